@@ -111,6 +111,8 @@ class Load:
         await asyncio.sleep(0.01)
         continue
       self.clients[name] = client
+      # The load may have been stopped while this client was connecting.
+      client.stops = self.stops
       await client.ended
 
   async def stop(self) -> Tally:
