@@ -83,7 +83,7 @@ private func text(ofStatus answer: [UInt8]) -> String {
     "shardkv-proxy \(text("version")) for \(text("mode")), up for \(uptime)"
       + (text("draining") == "true" ? ", stopping when all requests are done" : ""),
     "threads: \(text("workers")), clients: \(text("clients")), active requests: "
-      + text("requests"),
+      + text("requests") + (status["queued"]?.number ?? 0 > 0 ? ", queued: \(text("queued"))" : ""),
   ]
   lines += (status["problems"]?.list ?? []).compactMap { $0.text.map { "problem: \($0)" } }
   lines += (status["notices"]?.list ?? []).compactMap { $0.text.map { "note: \($0)" } }

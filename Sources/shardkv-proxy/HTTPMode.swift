@@ -5,6 +5,7 @@ import HTTPProxy
 import Proxy
 import ProxyOptions
 import Settings
+import Synchronization
 
 /// `shardkv-proxy http`
 enum HTTPMode: ProxyMode {
@@ -34,12 +35,23 @@ enum HTTPMode: ProxyMode {
   static func pools(_ settings: HTTPProxySettings) -> [PoolSettings] { settings.pools }
 
   static func limits(_ settings: HTTPProxySettings) -> LoopLimits {
-    LoopLimits(relaying: settings.timeouts.connect)
+    LoopLimits(relaying: settings.longestConnectTimeout)
   }
 
   static func makeWorker(
     _ settings: HTTPProxySettings, _ number: Int, of count: Int, seed: UInt64
   ) -> HTTPProxy {
-    HTTPProxy(settings, worker: number, of: count, seed: seed)
+    HTTPProxy(settings, worker: number, sharing: occupancy, seed: seed)
+  }
+
+  /// A process has one set of workers.
+  private static let occupancy = LockedOccupancy()
+}
+
+private final class LockedOccupancy: SharedOccupancy {
+  private let value = Mutex(Occupancy())
+
+  func access<Result: Sendable>(_ body: (inout Occupancy) -> Result) -> Result {
+    value.withLock { body(&$0) }
   }
 }

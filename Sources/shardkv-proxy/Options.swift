@@ -37,8 +37,9 @@ let options = CommandLineTable(
       RedisMode.self, "NODE", of: "cluster-nodes",
       summary: "Serves Redis clients, and forwards their commands to a Redis Cluster.",
       details: """
-          NODE is redis://HOST:PORT, HOST:PORT, or a port of this machine. The proxy learns of the
-          other nodes from it. It can also be a single server without a cluster.
+          NODE is redis://HOST:PORT, HOST:PORT, or a port of this machine; rediss://HOST:PORT for
+          TLS. The proxy learns of the other nodes from it. It can also be a single server without
+          a cluster.
         """),
     Command(
       "run", summary: "Serves with the settings of a file, in the mode that the file names.",

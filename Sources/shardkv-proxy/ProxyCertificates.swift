@@ -1,6 +1,7 @@
 import Basics
 import Daemon
-import Proxy
+import EventLoop
+import Links
 import ProxyOptions
 import TLS
 
@@ -10,6 +11,15 @@ struct ProxyContexts: Sendable {
   var clients: TLSContext?
   /// For connections to backends that use TLS.
   var backends: TLSContext?
+  /// The name that their certificates must contain; `nil`: the host of each backend.
+  var backendName: String?
+
+  /// Makes a loop use TLS for the connections that it opens at this door.
+  func secure(_ door: Door, of loop: Loop) {
+    // Keep the old context if no backend needs one any more: active requests must never continue
+    // without TLS.
+    if let backends { loop.secure(door, opened: backends, serverName: backendName) }
+  }
 }
 
 /// The certificates and keys of a proxy, as last read.
@@ -18,14 +28,18 @@ struct ProxyCertificates {
   private var files = Certificates()
 
   /// Throws if a file cannot be used, or if OpenSSL is needed but not installed.
-  init(_ settings: TLSFiles, _ pools: [PoolSettings]) throws(Failure) {
+  init<Mode>(_ given: GivenProxy<Mode>) throws(Failure) {
+    let settings = given.process.tls
     if let certificate = settings.certificate {
       let clients = TLSSettings(
         certificate: certificate, key: settings.key, authorities: settings.clientAuthorities)
       contexts.clients = try files.context(.server, clients)
     }
-    if pools.contains(where: { $0.backends.contains(where: \.isSecure) }) {
-      let backends = TLSSettings(authorities: settings.backendAuthorities)
+    if Mode.connectsByTLS(given.settings) {
+      let backends = TLSSettings(
+        certificate: settings.backendCertificate, key: settings.backendKey,
+        authorities: settings.backendAuthorities)
+      contexts.backendName = settings.backendName
       contexts.backends = try files.context(.client, backends)
     }
   }

@@ -29,6 +29,8 @@ protocol ProxyMode: Sendable {
   /// Reads the settings of the workers. Adds mistakes to the reading.
   static func settings(_ reading: inout SettingsReading) -> Worker.Settings
   static func pools(_ settings: Worker.Settings) -> [PoolSettings]
+  /// Whether the proxy connects to any backend by TLS.
+  static func connectsByTLS(_ settings: Worker.Settings) -> Bool
   /// The limits of a worker's loop.
   static func limits(_ settings: Worker.Settings) -> LoopLimits
   static func makeWorker(
@@ -39,6 +41,10 @@ protocol ProxyMode: Sendable {
 extension ProxyMode {
   static var steersBackends: Bool { true }
   static var filesPerClient: Int { 2 }
+
+  static func connectsByTLS(_ settings: Worker.Settings) -> Bool {
+    pools(settings).contains { $0.backends.contains(where: \.isSecure) }
+  }
 }
 
 extension LoopLimits {

@@ -41,6 +41,8 @@ enum RedisMode: ProxyMode {
 
   static func pools(_ settings: RedisProxySettings) -> [PoolSettings] { [] }
 
+  static func connectsByTLS(_ settings: RedisProxySettings) -> Bool { settings.nodesUseTLS }
+
   static func limits(_ settings: RedisProxySettings) -> LoopLimits {
     var limits = LoopLimits(relaying: settings.timeouts.connect)
     // The worker keeps what has arrived until the request or answer is complete.

@@ -15,7 +15,7 @@ func serve<Mode: ProxyMode>(_ mode: Mode.Type, _ command: ParsedCommand) throws(
   var source = SettingsSource(command, Mode.table)
   let given = try GivenProxy<Mode>(&source)
   _ = try given.admin()
-  let certificates = try ProxyCertificates(given.process.tls, Mode.pools(given.settings))
+  let certificates = try ProxyCertificates(given)
   if command.isOn("test") {
     try certificates.check()
     EventLog.put("The settings are valid.\n", on: STDOUT_FILENO)

@@ -214,7 +214,7 @@ extension Supervisor {
     _ = source.takeChange()
     do throws(Failure) {
       let new = try GivenProxy<Mode>(&source)
-      let newCertificates = try ProxyCertificates(new.process.tls, Mode.pools(new.settings))
+      let newCertificates = try ProxyCertificates(new)
       try newCertificates.check(insteadOf: certificates)
       admin.change(try new.admin())
       certificates = newCertificates
@@ -263,10 +263,7 @@ extension Supervisor {
     if reminder.isDue(at: now.monotonic) { log.write(.warning, notice) }
   }
 
-  private func secureChecks() {
-    guard let context = certificates.contexts.backends else { return }
-    loop.secure(.secureProxyChecks, opened: context)
-  }
+  private func secureChecks() { certificates.contexts.secure(.secureProxyChecks, of: loop) }
 }
 
 // Upgrades.

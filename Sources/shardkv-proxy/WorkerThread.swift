@@ -26,7 +26,8 @@ enum WorkerNews: Sendable {
   case drained
 }
 
-/// One worker with its loop, in its own thread. It never waits for another thread.
+/// One worker with its loop, in its own thread. It waits for no other thread, except for
+/// the moment in which one counts a request at a backend with `max-connections`.
 struct WorkerThread<Mode: ProxyMode>: Sendable {
   let number: Int
   let count: Int
@@ -128,9 +129,7 @@ private struct WorkerRun<Mode: ProxyMode>: ~Copyable {
 
   private func take(_ contexts: ProxyContexts) {
     for door in thread.doors { loop.secure(door, accepted: contexts.clients) }
-    // Keep the old context if no backend needs one any more: active requests must never continue
-    // without TLS.
-    if let backends = contexts.backends { loop.secure(.secureProxyBackends, opened: backends) }
+    for door in [Door.secureProxyBackends, .secureProxyChecks] { contexts.secure(door, of: loop) }
   }
 
   private mutating func takeMail() {

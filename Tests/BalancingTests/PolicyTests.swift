@@ -74,7 +74,8 @@ struct PolicyTests {
     var pool = pool(.roundRobin, [1, 3, 2])
     #expect((0..<7).map { _ in pool.choose(now: 1) } == [a, b, b, b, c, c, a])
     // Repeated attempts go evenly to the others.
-    #expect((0..<4).map { _ in pool.choose(now: 1, excluding: [b]) } == [a, c, a, c])
+    let retries = (0..<4).map { _ in pool.choose(now: 1, excluding: [b], isRetry: true) }
+    #expect(retries == [a, c, a, c])
     #expect(pool.choose(now: 1) == b)
   }
 
@@ -88,6 +89,33 @@ struct PolicyTests {
         #expect(counts[1] >= (policy == .random ? 120 : 150), "\(policy) without \(failed)")
       }
     }
+  }
+
+  @Test(arguments: BackendPool.Policy.allCases.filter { $0 != .consistentHash })
+  func aRetryGoesToEachOtherBackendEquallyOften(policy: BackendPool.Policy) {
+    var pool = pool(policy, [5, 1, 9], seed: 7)
+    let chosen = (0..<3_000).map { number in
+      pool.choose(now: 1, key: Array("user\(number)".utf8), excluding: [a], isRetry: true)
+    }
+    #expect(!chosen.contains(a) && !chosen.contains(nil))
+    // A hash keeps the keys that never belonged to the failed backend: 1 and 9 of 15.
+    let expected = policy == .hash ? 700 : 1_500
+    #expect(abs(chosen.count { $0 == b } - expected) < 100)
+  }
+
+  @Test(arguments: [BackendPool.Policy.smoothWeighted, .roundRobin, .random, .hash])
+  func theShareOfAFailingBackendIsSplitEvenlyWhateverTheWeights(policy: BackendPool.Policy) {
+    var pool = pool(policy, [10, 1, 9], seed: 7)
+    pool.observe(a, isHealthy: false)
+    let chosen = (0..<4_000).map { pool.choose(now: 1, key: Array("user\($0)".utf8)) }
+    // Its own twentieth, and half of ten twentieths.
+    #expect(abs(chosen.count { $0 == b } - 1_200) <= (policy == .smoothWeighted ? 2 : 100))
+  }
+
+  @Test func theShareOfADrainedBackendIsSplitByWeight() {
+    var pool = pool(.smoothWeighted, [10, 1, 9])
+    pool.setEnabled(a, false)
+    #expect(counts(&pool) == [0, 30, 270])
   }
 
   @Test func workersBeginInDifferentPlaces() {

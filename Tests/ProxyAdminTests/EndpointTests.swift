@@ -129,6 +129,7 @@ struct EndpointTests {
     port.pools["web"]?.update([backend])
     port.pools["web"]?.began(address)
     #expect(reason() == "full: it has as many requests as its limit allows")
+    #expect(port.ask("GET /readyz").text == "ok\n", "requests wait for a backend that is only full")
   }
 
   @Test mutating func settingsAreServedAsGiven() {

@@ -160,6 +160,58 @@ struct HTTPOptionsTests {
       ])
   }
 
+  @Test func poolsAndRoutesHaveSettingsOfTheirOwn() throws {
+    let workers = try proxy.given(
+      """
+      backends = ["a:1"]
+      [proxy]
+      sticky-cookie = "at"
+      retry-on = [502, 503]
+      [health]
+      weight-header = "X-Weight"
+      [timeouts]
+      queue = 0
+      [limits]
+      kept-backend-age = "1m"
+      keep-alive-requests = 7
+      [[pools]]
+      name = "my api"
+      backends = ["b:1"]
+      balance = "hash"
+      hash-key = "query:User"
+      retry-on = []
+      first-byte-timeout = 2
+      [[routes]]
+      path = "/upload"
+      pool = "my api"
+      body_bytes = "1GiB"
+      connect-timeout = "1m"
+      """
+    ).workers
+    #expect(workers.pools.map(\.stickyCookie) == ["at", "at-my_api"])
+    #expect(workers.pools.map(\.retriesOn) == [[502, 503], []])
+    #expect(workers.pools.map(\.check?.weightField) == ["X-Weight", "X-Weight"])
+    #expect(workers.pools[1].balance == .hash(.query("User")))
+    #expect(workers.pools.map(\.overrides.firstByte) == [nil, 2_000_000_000])
+    #expect(workers.routes.map(\.overrides.bodyBytesMax) == [1 << 30, nil])
+    #expect(workers.longestConnectTimeout == 60_000_000_000 && workers.timeouts.queue == 0)
+    #expect(workers.limits.backendReuse.ageMax == 60_000_000_000)
+    #expect(workers.limits.clientReuse.requestsMax == 7)
+  }
+
+  @Test(arguments: [
+    (["--sticky-cookie", "a; Secure"], "write only a name"),
+    (["--retry-on", "200"], "retry-on '200': write a status from 400 to 599"),
+    (["--hash-key", "query:"], "query:NAME"),
+    (["--health-weight-header", "W", "--health-interval", "0"], "without health checks"),
+    (["--tls-backend-key", "a.key"], "no effect without tls-backend-cert"),
+    (["--tls-backend-name", "db:1"], "write only a host name"),
+  ])
+  func settingsThatCannotWorkAreRefused(arguments: [String], reason: String) {
+    let found = proxy.mistakes(nil, arguments + ["a:1"])
+    #expect(found.count == 1 && found[0].contains(reason), "\(found)")
+  }
+
   @Test func aTimeoutThatNobodyGaveFollowsTheInterval() throws {
     func check(_ health: String) throws -> CheckSettings? {
       try proxy.given("backends = [\"a:1\"]\n[health]\n\(health)").workers.pools[0].check
@@ -230,7 +282,7 @@ struct HTTPOptionsTests {
         "proxy.toml:3:10: listen 'nowhere': write HOST:PORT, such as 127.0.0.1:8080 or [::1]:8080",
         "proxy.toml:4:18: worker-threads '0': it is out of range (allowed: 1 to 1024)",
         "proxy.toml:6:11: balance 'leastconnections': it is not allowed; did you mean 'least-connections'? (allowed: weighted, round-robin, least-connections, random, response-time, hash or consistent-hash)",
-        "proxy.toml:7:12: hash-key 'colour': write address, target, header:NAME or cookie:NAME",
+        "proxy.toml:7:12: hash-key 'colour': write address, target, query:NAME, header:NAME or cookie:NAME",
         "proxy.toml:8:11: fail-on '200': write a status from 400 to 599",
         "proxy.toml:11:8: health-path 'ping': a path begins with /, and spaces and other special "
           + "characters are written as %20",

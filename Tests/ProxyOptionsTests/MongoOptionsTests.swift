@@ -48,6 +48,17 @@ struct MongoOptionsTests {
     #expect(mongo.pool.check?.interval == 2_000_000_000)
   }
 
+  @Test func allMongosCanUseTLS() throws {
+    let pool = try proxy.given("[tls]\nto-backends = true", ["a:1", "b:1"]).workers.pool
+    #expect(pool.backends.map(\.isSecure) == [true, true])
+    #expect(
+      proxy.mistakes(nil, ["--tls-backend-ca", "ca.pem", "a:1"]).first?.contains(
+        "tls-backend-ca has no effect without tls-to-backends") == true)
+    #expect(
+      proxy.mistakes(nil, ["--tls-to-backends", "--send-proxy", "v2", "a:1"]).first?.contains(
+        "send-proxy cannot be used together with tls-to-backends") == true)
+  }
+
   @Test func mistakesAreTold() {
     #expect(proxy.mistakes(nil)[0].contains("no backend is set: name a mongos"))
     #expect(proxy.mistakes(nil, ["http://a:1"])[0].contains("write mongodb://HOST:PORT"))

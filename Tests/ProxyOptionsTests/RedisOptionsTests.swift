@@ -28,6 +28,19 @@ struct RedisOptionsTests {
     #expect(redis == expected)
   }
 
+  @Test func allNodesUseTLSOrNone() throws {
+    let redis = try proxy.given(nil, ["--replica-reads", "on-request", "rediss://a", "b:1"]).workers
+    #expect(redis.nodesUseTLS && redis.nodes.map(\.text) == ["a:6379", "b:1"])
+    #expect(redis.replicaReads == .onRequest)
+    #expect(try proxy.given(nil, ["--tls-to-backends", "a:1"]).workers.nodesUseTLS)
+    #expect(
+      proxy.mistakes(nil, ["rediss://a", "redis://b"])
+        == ["command line: node 'redis://b': either all nodes use TLS or none: write rediss://"])
+    #expect(
+      proxy.mistakes(nil, ["--tls-backend-ca", "ca.pem", "a:1"]).first?.contains(
+        "has no effect without tls-to-backends") == true)
+  }
+
   /// With the names of Puerta, too.
   @Test func aFileSaysMore() throws {
     let (process, redis, _) = try proxy.given(

@@ -94,18 +94,22 @@ package struct BackendPool: Sendable {
   ///   - key: the key for hash policies; without one they choose in turn by weight.
   ///   - preferred: chosen if it is available; for example the leader.
   ///   - tried: not chosen, for example because this request has tried them already.
+  ///   - isRetry: the request has failed at another backend. Then all others have the same chance,
+  ///     whatever their weights, except on the ring of ``Policy/consistentHash``.
+  ///   - sparesFailed: ``asksFailed`` does not apply to this choice.
   package mutating func choose(
     now: UInt64, key: [UInt8] = [], preferring preferred: BackendAddress? = nil,
-    excluding tried: [BackendAddress] = []
+    excluding tried: [BackendAddress] = [], isRetry: Bool = false, sparesFailed: Bool = false
   ) -> BackendAddress? {
     if let preferred, !tried.contains(preferred), take(preferred, now: now) { return preferred }
     if let address = pick(
-      Choice(now: now, key: key, ignoresFailures: isOnly, excluding: tried))
+      Choice(now: now, key: key, ignoresFailures: isOnly, excluding: tried, isRetry: isRetry))
     {
       return address
     }
-    guard asksFailed, !isOnly else { return nil }
-    return pick(Choice(now: now, key: key, ignoresFailures: true, excluding: tried))
+    guard asksFailed, !sparesFailed, !isOnly else { return nil }
+    return pick(
+      Choice(now: now, key: key, ignoresFailures: true, excluding: tried, isRetry: isRetry))
   }
 
   private mutating func pick(_ choice: Choice) -> BackendAddress? {
@@ -140,6 +144,11 @@ package struct BackendPool: Sendable {
   /// been failing. The next set of backends restores the limits of the pool.
   package mutating func rest(_ address: BackendAddress, for time: UInt64) {
     change(address) { $0.limits.failTimeout = time }
+  }
+
+  /// Sets how much of a backend's ``PeerLimits/maxConnections`` others use, such as other threads.
+  package mutating func reserve(_ count: Int, at address: BackendAddress) {
+    change(address) { $0.reserved = count }
   }
 
   /// Deletes the failures of a backend that has proved to be healthy by other means than a request.
@@ -193,6 +202,21 @@ package struct BackendPool: Sendable {
   /// Whether a backend can be chosen now.
   package func isAvailable(_ address: BackendAddress, now: UInt64) -> Bool {
     peer(address)?.isAvailable(now, isOnly: ignoresFailures(now: now)) ?? false
+  }
+
+  /// Whether a backend could be chosen if one of its active requests ended.
+  package func isFull(_ address: BackendAddress, now: UInt64) -> Bool {
+    peer(address)?.isFull(now, isOnly: isOnly) ?? false
+  }
+
+  /// Whether any backend but these could be chosen if one of its active requests ended.
+  ///
+  /// - Parameter countsFailed: whether suspended backends count, too.
+  package func hasFull(now: UInt64, excluding tried: [BackendAddress], countsFailed: Bool) -> Bool {
+    func isFull(_ peer: Peer) -> Bool {
+      peer.isFull(now, isOnly: isOnly || countsFailed) && !tried.contains(peer.address)
+    }
+    return primary.peers.contains(where: isFull) || backup.peers.contains(where: isFull)
   }
 
   /// Whether failures are ignored now, because all other backends are unavailable.

@@ -8,15 +8,18 @@ package struct Choice: Sendable {
   let ignoresFailures: Bool
   /// Peers to skip, for example because this request has tried them.
   let tried: [BackendAddress]
+  /// Whether the request has failed at another peer.
+  let isRetry: Bool
 
   package init(
     now: UInt64, key: [UInt8] = [], ignoresFailures: Bool = false,
-    excluding tried: [BackendAddress] = []
+    excluding tried: [BackendAddress] = [], isRetry: Bool = false
   ) {
     self.now = now
     self.key = key
     self.ignoresFailures = ignoresFailures
     self.tried = tried
+    self.isRetry = isRetry
   }
 
   func allows(_ peer: Peer) -> Bool {

@@ -8,7 +8,8 @@ package enum NginxHash {
   package static let triesMax = 20
 
   /// The plain hash, with which a new backend changes the choices for most keys. The hash
-  /// accumulates over the attempts, as in Perl's Cache::Memcached. O(n).
+  /// accumulates over the attempts, as in Perl's Cache::Memcached. Unlike in nginx, weights count
+  /// only in the first attempt, so that the keys of a failed peer are spread evenly. O(n).
   package static func pick(_ peers: inout [Peer], _ choice: Choice) -> Int? {
     let isHashed = !choice.ignoresFailures && !choice.key.isEmpty
     let total = isHashed ? peers.reduce(0) { $0 + $1.weight } : 0
@@ -17,10 +18,11 @@ package enum NginxHash {
       let salt = attempt > 0 ? Array(String(attempt).utf8) : []
       let sum = CRC32.checksum(choice.key, continuing: CRC32.checksum(salt))
       hash &+= (sum >> 16) & 0x7FFF
-      var rest = Int(hash) % total
+      let weightMax = attempt > 0 ? 1 : Int.max
+      var rest = Int(hash) % (attempt > 0 ? peers.count { $0.weight > 0 } : total)
       var index = 0
-      while rest >= peers[index].weight {
-        rest -= peers[index].weight
+      while rest >= min(peers[index].weight, weightMax) {
+        rest -= min(peers[index].weight, weightMax)
         index += 1
       }
       if choice.allows(peers[index]) {

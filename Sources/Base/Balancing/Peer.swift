@@ -36,6 +36,8 @@ package struct Peer: Sendable {
   package internal(set) var health = HealthState()
   /// The number of active requests.
   package internal(set) var inFlight = 0
+  /// How much of ``PeerLimits/maxConnections`` is used by others than this pool.
+  var reserved = 0
   package internal(set) var responseTime = ResponseTime()
 
   /// Its balance in the smooth weighted round robin.
@@ -66,12 +68,26 @@ package struct Peer: Sendable {
     now > checked && now - checked > limits.failTimeout
   }
 
-  private var hasRoom: Bool { limits.maxConnections == 0 || inFlight < limits.maxConnections }
+  private var hasRoom: Bool {
+    limits.maxConnections == 0 || inFlight + reserved < limits.maxConnections
+  }
+
+  private func works(_ now: UInt64, isOnly: Bool) -> Bool {
+    health.isHealthy && (isOnly || !isFailed || isRested(now))
+  }
+
+  /// Whether operators allow it to be chosen, but it is unhealthy or suspended.
+  func isFailing(_ now: UInt64, isOnly: Bool) -> Bool { mayBeChosen && !works(now, isOnly: isOnly) }
+
+  /// Whether only its number of active requests keeps it from being chosen.
+  func isFull(_ now: UInt64, isOnly: Bool) -> Bool {
+    !hasRoom && mayBeChosen && works(now, isOnly: isOnly)
+  }
 
   /// Whether it can be chosen now. After ``PeerLimits/failTimeout`` a failed one can be chosen
   /// once. That keeps other requests away for another such period, until it succeeds.
   package func isAvailable(_ now: UInt64, isOnly: Bool = false) -> Bool {
-    mayBeChosen && health.isHealthy && hasRoom && (isOnly || !isFailed || isRested(now))
+    mayBeChosen && hasRoom && works(now, isOnly: isOnly)
   }
 
   /// It was chosen: if its suspension is over, this request is the probe.

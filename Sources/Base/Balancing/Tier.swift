@@ -19,6 +19,12 @@ struct Tier: Sendable {
     if peers.isEmpty { return nil }
     let index: Int?
     switch policy {
+    // A key's next backend must not depend on chance, so the hashes have their own rules for this.
+    case .smoothWeighted where choice.isRetry || turns.isTurnOfFailing(peers, choice),
+      .leastConnections where choice.isRetry, .dynamicWeights where choice.isRetry,
+      .hash where choice.isRetry && choice.key.isEmpty,
+      .consistentHash where choice.isRetry && choice.key.isEmpty:
+      index = turns.pickEvenly(&peers, choice)
     case .smoothWeighted: index = SmoothWeighted.pick(&peers, choice)
     case .leastConnections: index = LeastConnections.pick(&peers, choice)
     case .dynamicWeights: index = DynamicWeights.pick(&peers, choice)

@@ -78,6 +78,15 @@ package struct HTTPRequestParser: Sendable {
     }
   }
 
+  /// Sets another limit for the body of the request whose head was just read, for callers whose
+  /// limit depends on the head. Throws 413 if the head announces a longer body.
+  package mutating func limitBody(of head: HTTPRequestHead, to bytesMax: Int) throws(HTTPError) {
+    if case .length(let length) = head.framing, length > bytesMax {
+      throw fail(.bodyTooLarge(limit: bytesMax))
+    }
+    body = BodyReader(head.framing, limits: limits, bytesMax: bytesMax)
+  }
+
   private mutating func fail(_ error: HTTPError) -> HTTPError {
     failure = error
     hasFailed = true

@@ -41,6 +41,8 @@ struct DoorContexts {
   var accepted: TLSContext?
   var plain: PlainClients
   var opened: TLSContext?
+  /// The name that servers' certificates must contain; `nil`: the host of each connection.
+  var serverName: String?
 }
 
 // Connections with TLS. This layer is between the socket and the queues: the deciding side sees
@@ -49,11 +51,14 @@ extension Loop {
   /// From now on connections at this door use TLS: accepted ones with the first context, and opened
   /// ones with the second, for the host in ``LinkEffect/connect(_:_:)``. Without a context they do
   /// not use TLS. Existing connections do not change.
+  ///
+  /// - Parameter serverName: replaces the host of opened connections in the TLS handshake.
   package func secure(
     _ door: Door, accepted: TLSContext? = nil, plain: PlainClients = .refused([]),
-    opened: TLSContext? = nil
+    opened: TLSContext? = nil, serverName: String? = nil
   ) {
-    contexts[door] = DoorContexts(accepted: accepted, plain: plain, opened: opened)
+    contexts[door] = DoorContexts(
+      accepted: accepted, plain: plain, opened: opened, serverName: serverName)
   }
 
   /// Closes connections without TLS that were accepted at a door which now requires it.
@@ -97,8 +102,9 @@ extension Loop {
     -> Encryption?
   {
     guard !contexts.isEmpty, let context = contexts[door]?.opened else { return nil }
+    let name = contexts[door]?.serverName ?? host
     do throws(TLSFailure) {
-      return Encryption(try TLSSession(context, with: endpoint, name: host), from: "")
+      return Encryption(try TLSSession(context, with: endpoint, name: name), from: "")
     } catch {
       throw LoopError(error.description)
     }

@@ -9,10 +9,12 @@ import Proxy
 final class BackendConnection: @unchecked Sendable {
   let id: ConnectionID
   let backend: HTTPBackend
+  /// In monotonic nanoseconds.
+  let openedAt: UInt64
   /// The client whose request it handles; `nil`: it is idle.
   @exclusivity(unchecked) private(set) var client: ConnectionID?
-  /// Whether the connection has answered earlier requests.
-  @exclusivity(unchecked) private(set) var isKept = false
+  /// The number of its requests, including the active one.
+  @exclusivity(unchecked) private(set) var requests = 1
   /// Whether the backend has accepted the connection, so that it may have read what was sent.
   @exclusivity(unchecked) var isOpen = false
   @exclusivity(unchecked) var parser: HTTPResponseParser
@@ -31,17 +33,24 @@ final class BackendConnection: @unchecked Sendable {
   /// For the time that it may be idle.
   @exclusivity(unchecked) var timer = Timers.Timer()
 
-  init(_ id: ConnectionID, _ backend: HTTPBackend, for client: ConnectionID, limits: HTTPLimits) {
+  init(
+    _ id: ConnectionID, _ backend: HTTPBackend, for client: ConnectionID, limits: HTTPLimits,
+    now: UInt64
+  ) {
+    openedAt = now
     self.id = id
     self.backend = backend
     self.client = client
     parser = HTTPResponseParser(limits: limits)
   }
 
+  /// Whether the connection has answered earlier requests.
+  var isKept: Bool { requests > 1 }
+
   /// Begins another request on the idle connection.
   func begin(for client: ConnectionID, limits: HTTPLimits) {
     self.client = client
-    isKept = true
+    requests += 1
     hasAnswered = false
     isCongested = false
     isPaused = false

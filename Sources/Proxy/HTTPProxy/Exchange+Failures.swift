@@ -15,7 +15,7 @@ extension Exchange {
     // The loop's connect timeout ends at the same moment as ours, and another attempt at this
     // backend would take as long again.
     let took = shared.now.monotonic - min(askedAt, shared.now.monotonic)
-    let reason: FailureReason = took < shared.settings.timeouts.connect ? .refused : .timeout
+    let reason: FailureReason = took < timeouts.connect ? .refused : .timeout
     return fail(reason, saying: problem, &shared)
   }
 
@@ -49,7 +49,7 @@ extension Exchange {
       return .goesOn
     }
     tries.lastFailure = reason
-    tries.problem = problem ?? words(for: reason, failed, shared.settings.timeouts)
+    tries.problem = problem ?? words(for: reason, failed)
     count(reason, of: failed.backend)
     if case .answering = stage {
       // A backend that sent the head of a response is reachable. Usually only this response broke
@@ -62,9 +62,7 @@ extension Exchange {
       ? tryAgain(after: reason, failed, &shared) : giveUp(failed, &shared)
   }
 
-  private func words(
-    for reason: FailureReason, _ failed: BackendConnection, _ timeouts: HTTPProxyTimeouts
-  ) -> String {
+  private func words(for reason: FailureReason, _ failed: BackendConnection) -> String {
     func within(_ time: UInt64) -> String {
       "within \(lasting(milliseconds: time / nanosecondsPerMillisecond))"
     }
@@ -122,7 +120,7 @@ extension Exchange {
   /// Counts the failure against the backend. Of several backends that fail the same request only
   /// the first is blamed, and those that could not be connected to, since the request cannot be the
   /// cause there.
-  private func blame(_ failed: BackendConnection, _ shared: inout HTTPWorkerState) {
+  func blame(_ failed: BackendConnection, _ shared: inout HTTPWorkerState) {
     let isOwnFault = !failed.isOpen || !tries.isCounted
     tries.isCounted = tries.isCounted || failed.isOpen
     let isSuspended = end(failed.backend, isOwnFault ? .failure : .abandoned, &shared)
@@ -149,6 +147,7 @@ extension Exchange {
     backend.counts.sentBytes += UInt64(figures.receivedBytes)
     backend.counts.receivedBytes += UInt64(figures.sentBytes)
     let isSuspended = shared.backends.ended(backend, outcome, now: now, took: answerTook)
+    shared.queues.wake()
     if isSuspended { shared.effects.orders.append(.failed(backend.address)) }
     if outcome == .success { shared.logRecovery(of: backend) }
     return isSuspended
@@ -157,6 +156,7 @@ extension Exchange {
   /// Ends the exchange because the client left or made a mistake. This does not count against the
   /// backend.
   func abandon(_ shared: inout HTTPWorkerState) {
+    if case .queued = stage { leaveQueue(since: since, &shared) }
     if case .waiting(let backend) = stage { end(backend, .abandoned, &shared) }
     guard let backend = backend.take() else { return }
     // Close the connection: otherwise the backend would send the rest of a response that nobody

@@ -1,3 +1,4 @@
+import Balancing
 import Basics
 import HTTP
 import Links
@@ -28,7 +29,8 @@ extension Exchange {
     backend?.isFinished = true
     backend?.parser.finish()
     let step = readResponse(&shared)
-    guard case .goesOn = step, backend != nil else { return step }
+    // After a retry the request is at another backend, which has not finished.
+    guard case .goesOn = step, backend?.isFinished == true else { return step }
     return fail(.closed, &shared)
   }
 
@@ -41,6 +43,7 @@ extension Exchange {
           step = take(part, &shared)
         } else {
           guard let head = try backend.parser.nextHead() else { break }
+          if head.status >= 400, retries(after: head, &shared) { break }
           try take(head, &shared)
           if case .tunnel = stage { break }
           figures.sentBytes += backend.parser.moveBody(to: &response)
@@ -92,16 +95,19 @@ extension Exchange {
     // The rest of the request can only be dropped once the response is complete.
     endsWithConnection = framing == .untilClose
     closesClient = !keepsAlive || !isComplete || shared.isDraining || endsWithConnection
+    var added = try head.fieldsToAdd(for: version, closes: closesClient, wall: shared.now.wall)
+    if let cookie = route.destination.cookie, let address = tries.last?.address,
+      address != route.sticky
+    {
+      let isSecure = shared.settings.forwarding.clientsUseTLS
+      try added.append("Set-Cookie", cookie.field(for: address, isSecure: isSecure))
+    }
     response.pass(
-      head,
-      adding: try head.fieldsToAdd(for: version, closes: closesClient, wall: shared.now.wall),
-      framing: isTunnel ? head.framing : framing, isForHEAD: isForHEAD)
+      head, adding: added, framing: isTunnel ? head.framing : framing, isForHEAD: isForHEAD)
     stage = .answering
     status = head.status
     figures.firstByteTook = shared.now.monotonic - min(beganAt, shared.now.monotonic)
-    keepsBackendFor =
-      head.keepsAlive && !isTunnel
-      ? Self.keptNanoseconds(head, shared.settings.timeouts.keptBackend) : nil
+    keepsBackendFor = isTunnel ? nil : Self.keptNanoseconds(head, timeouts.keptBackend)
     guard let backend = backend?.backend else { return }
     let took = shared.now.monotonic - min(askedAt, shared.now.monotonic)
     answerTook = took
@@ -113,6 +119,7 @@ extension Exchange {
   /// How long to keep the connection: a little less than the backend says, so that no request
   /// arrives just as the backend closes it.
   private static func keptNanoseconds(_ head: HTTPResponseHead, _ most: UInt64) -> UInt64? {
+    guard head.keepsAlive else { return nil }
     guard let seconds = head.keepAliveSeconds else { return most }
     return seconds > 1 ? min(most, min(seconds - 1, 86_400) * 1_000_000_000) : nil
   }
@@ -123,7 +130,9 @@ extension Exchange {
     let backend = connection.backend
     let isFailure =
       status >= 400 && shared.backends.pools[backend.pool].settings.failsOn.contains(status)
-    let isSuspended = end(backend, isFailure ? .failure : .success, &shared)
+    // A request that fails at several backends counts only against the first.
+    let outcome: Outcome = !isFailure ? .success : tries.isCounted ? .abandoned : .failure
+    let isSuspended = end(backend, outcome, &shared)
     if isFailure {
       count(.status, of: backend)
       tries.problem = "it answered \(status)"
@@ -133,15 +142,32 @@ extension Exchange {
     return .over(keepsAlive: !closesClient)
   }
 
+  /// Drops a response that the client does not get. Its connection is kept only if all of the
+  /// response has arrived.
+  func dropResponse(
+    _ head: HTTPResponseHead, on connection: BackendConnection, _ shared: inout HTTPWorkerState
+  ) {
+    while let part = try? connection.parser.nextOfBody() {
+      guard case .end = part else { continue }
+      keepsBackendFor = Self.keptNanoseconds(head, timeouts.keptBackend)
+      return release(connection, &shared)
+    }
+    shared.abort(connection.id)
+    shared.backends.forget(connection)
+  }
+
   /// Keeps the connection for another request, if it can be used again.
   private func release(_ connection: BackendConnection, _ shared: inout HTTPWorkerState) {
     let now = shared.now.monotonic
+    let reuse = shared.settings.limits.backendReuse
     if let time = keepsBackendFor, isComplete, connection.parser.bufferedBytes == 0,
       !shared.isDraining, !connection.isOutdated, !connection.isFinished,
+      reuse.allowsMore(after: connection.requests, openedAt: connection.openedAt, now: now),
       shared.backends.keep(connection, now: now)
     {
       if connection.isPaused { shared.effects.links.append(.resume(connection.id)) }
-      shared.timers.set(&connection.timer, of: connection.id, at: now + time)
+      let end = min(now + time, reuse.end(openedAt: connection.openedAt))
+      shared.timers.set(&connection.timer, of: connection.id, at: end)
       return
     }
     shared.close(connection.id)

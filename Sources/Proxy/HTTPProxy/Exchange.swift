@@ -30,6 +30,8 @@ struct ExchangeFigures: Sendable {
   var sentBytes = 0
   /// Nanoseconds until the head of the response arrived.
   var firstByteTook: UInt64 = 0
+  /// Nanoseconds in the queue.
+  var queueTook: UInt64 = 0
 }
 
 /// One request of a client, from its head until the response is sent, with all backends that are
@@ -53,6 +55,8 @@ final class Exchange: @unchecked Sendable {
   }
 
   enum Stage {
+    /// Waits in its pool's queue for room at a backend.
+    case queued
     /// Waits a moment before the next attempt at the same backend.
     case waiting(HTTPBackend)
     case connecting
@@ -102,10 +106,11 @@ final class Exchange: @unchecked Sendable {
   @exclusivity(unchecked) var status = 0
   @exclusivity(unchecked) var figures = ExchangeFigures()
 
-  init(_ sent: ForwardedRequest, _ route: RoutedRequest, now: UInt64) {
+  /// - Parameter isLast: the client's connection must close after this request.
+  init(_ sent: ForwardedRequest, _ route: consuming RoutedRequest, isLast: Bool, now: UInt64) {
     self.route = route
     version = sent.head.version
-    keepsAlive = sent.head.keepsAlive
+    keepsAlive = sent.head.keepsAlive && !isLast
     isIdempotent =
       switch sent.head.method {
       case "GET", "HEAD", "OPTIONS", "PUT", "DELETE": true
@@ -120,19 +125,9 @@ final class Exchange: @unchecked Sendable {
   }
 
   var client: ConnectionID { route.client }
+  var timeouts: HTTPProxyTimeouts { route.destination.timeouts }
 
   // MARK: Attempts
-
-  /// Chooses a backend and sends it the request.
-  func begin(_ shared: inout HTTPWorkerState) -> Step {
-    let now = shared.now.monotonic
-    guard now - min(beganAt, now) < shared.settings.timeouts.tries || figures.attempts == 0,
-      let backend = shared.backends.choose(
-        pool: route.pool, key: route.key, excluding: tries.failed, now: now)
-    else { return .refused(refusal(shared)) }
-    ask(backend, &shared)
-    return .goesOn
-  }
 
   /// - Parameter isFresh: requires a new connection instead of a kept one.
   func ask(_ chosen: HTTPBackend, isFresh: Bool = false, _ shared: inout HTTPWorkerState) {
@@ -152,7 +147,7 @@ final class Exchange: @unchecked Sendable {
       connection = kept
       stage = .asked
     } else {
-      connection = shared.backends.open(chosen, for: client, limits: limits)
+      connection = shared.backends.open(chosen, for: client, limits: limits, now: now)
       shared.effects.links.append(.connect(connection.id, chosen.address.text))
       stage = .connecting
     }
@@ -226,8 +221,9 @@ final class Exchange: @unchecked Sendable {
   // MARK: Time
 
   /// When ``timedOut(_:)`` must be called, in monotonic nanoseconds.
-  func deadline(_ timeouts: HTTPProxyTimeouts, isClientCongested: Bool) -> UInt64 {
+  func deadline(isClientCongested: Bool) -> UInt64 {
     switch stage {
+    case .queued: since + timeouts.queue
     case .waiting: since + AttemptBudget.pause
     case .connecting: since + timeouts.connect
     // No timeout while the client does not read: the proxy does not read from the backend then, and
@@ -241,6 +237,8 @@ final class Exchange: @unchecked Sendable {
 
   func timedOut(_ shared: inout HTTPWorkerState) -> Step {
     switch stage {
+    // A suspension may have ended in the meantime, which is no event.
+    case .queued: return resume(&shared) ?? .refused(refusal(instead: .queueTimeout, shared))
     case .waiting(let backend):
       ask(backend, &shared)
       return .goesOn
@@ -276,6 +274,7 @@ final class Exchange: @unchecked Sendable {
     record.receivedBytes = figures.receivedBytes
     record.sentBytes = figures.sentBytes
     record.firstByteTook = figures.firstByteTook
+    record.queueTook = figures.queueTook
     record.problem = problem
     record.detail = tries.problem
     record.took = now.monotonic - min(beganAt, now.monotonic)

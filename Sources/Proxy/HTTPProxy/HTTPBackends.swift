@@ -15,6 +15,12 @@ struct HTTPBackends: Sendable {
     var secure: Set<BackendAddress> = []
     /// The backends in the settings whose names have not resolved yet.
     var unresolved: [BackendAddress] = []
+    /// The backends in the settings that have a limit of requests.
+    var limited: [Backend] = []
+    /// Whether this worker has given up room at one of those in this turn.
+    var hasMadeRoom = false
+    /// The weights that backends report in their answers to the pool's health check.
+    var reportedWeights: [BackendAddress: UInt16] = [:]
 
     /// Where a backend stands in `members`, or belongs.
     private func place(of address: BackendAddress) -> Int {
@@ -41,14 +47,18 @@ struct HTTPBackends: Sendable {
   static let idleMax = 256
 
   /// All pools, including removed ones, which may still have active requests.
-  private(set) var pools: [Pool] = []
+  var pools: [Pool] = []
   /// For each pool in the settings, in order, its index in `pools`.
   private(set) var places: [Int] = []
   /// All open connections.
   private(set) var connections: [ConnectionID: BackendConnection] = [:]
+  /// Whether ``Pool/hasMadeRoom`` is true for any pool.
+  var hasMadeRoom = false
   /// All names that have ever resolved.
   private var names: Set<String> = []
-  private let share: WorkerShare
+  /// The backends whose weight an operator has set since the settings were read.
+  private var pinned: Set<BackendAddress> = []
+  let share: WorkerShare
   private var opened: UInt64 = 0
 
   init(share: WorkerShare) { self.share = share }
@@ -62,6 +72,7 @@ struct HTTPBackends: Sendable {
       refresh(index, effects: &effects)
     }
     places.removeAll()
+    pinned.removeAll()
     for new in settings {
       let index = self.index(ofPool: new.name) ?? pools.count
       if index == pools.count {
@@ -70,6 +81,7 @@ struct HTTPBackends: Sendable {
         pools.append(Pool(settings: new, choices: choices))
       }
       places.append(index)
+      if pools[index].settings.check != new.check { pools[index].reportedWeights = [:] }
       pools[index].settings = new
       refresh(index, effects: &effects)
     }
@@ -79,7 +91,12 @@ struct HTTPBackends: Sendable {
     let backends = pools[index].settings.backends
     pools[index].secure = Set(backends.filter(\.isSecure).map(\.address))
     pools[index].choices.policy = pools[index].settings.balance.policy
-    pools[index].choices.update(backends.map(share.part))
+    pools[index].choices.update(backends)
+    pools[index].limited = backends.filter { $0.limits.maxConnections > 0 }
+    for backend in pools[index].limited { tellActive(at: backend.address, pool: index) }
+    let reported = pools[index].reportedWeights
+    pools[index].reportedWeights = [:]
+    for backend in backends { take(reported[backend.address], of: backend, inPool: index) }
     pools[index].unresolved = backends.map(\.address).filter { address in
       if case .name(let name) = address.host { !names.contains(name) } else { false }
     }
@@ -101,60 +118,42 @@ struct HTTPBackends: Sendable {
 
   func index(ofPool name: String) -> Int? { pools.firstIndex { $0.settings.name == name } }
 
-  // Requests.
-
-  /// Chooses a backend. The request counts as active there until ``ended(_:_:now:took:)``.
-  mutating func choose(
-    pool: Int, key: [UInt8], excluding tried: [BackendAddress], now: UInt64
-  ) -> HTTPBackend? {
-    guard let address = address(pool, key, excluding: tried, now) else { return nil }
-    pools[pool].choices.began(address)
-    if let known = pools[pool].member(at: address) { return known }
-    let backend = HTTPBackend(
-      pool: pool, address, isSecure: pools[pool].secure.contains(address))
-    pools[pool].add(backend)
-    return backend
-  }
-
-  private mutating func address(
-    _ pool: Int, _ key: [UInt8], excluding tried: [BackendAddress], _ now: UInt64
-  ) -> BackendAddress? {
-    // A request to a backend without a known address would have to wait, so the others go first.
-    if !pools[pool].unresolved.isEmpty,
-      let address = pools[pool].choices.choose(
-        now: now, key: key, excluding: tried + pools[pool].unresolved)
-    {
-      return address
-    }
-    return pools[pool].choices.choose(now: now, key: key, excluding: tried)
-  }
-
-  /// - Returns: whether the backend is suspended from now on, which the other workers should know.
-  mutating func ended(
-    _ backend: HTTPBackend, _ outcome: Outcome, now: UInt64, took: UInt64? = nil
-  ) -> Bool {
-    pools[backend.pool].choices.ended(backend.address, outcome, now: now, took: took)
-  }
-
   func isFailed(_ backend: HTTPBackend) -> Bool {
     pools[backend.pool].choices.peer(backend.address)?.isFailed ?? false
   }
 
   /// Applies a change of a backend to all pools that contain it.
   mutating func take(_ order: BackendOrder, now: UInt64) {
-    for index in pools.indices { pools[index].choices.take(order, now: now) }
+    if case .weight(let address, _) = order { pinned.insert(address) }
+    guard case .reportedWeight(let address, let weight, let check) = order else {
+      for index in pools.indices { pools[index].choices.take(order, now: now) }
+      return
+    }
+    for index in pools.indices where pools[index].settings.check == check {
+      for backend in pools[index].settings.backends where backend.address == address {
+        take(weight, of: backend, inPool: index)
+      }
+    }
+  }
+
+  /// Applies the weight that a backend reports; `nil`: none. It must not undo what an operator has
+  /// decided: a weight by command, or the weight 0 in the settings.
+  private mutating func take(_ reported: UInt16?, of backend: Backend, inPool index: Int) {
+    pools[index].reportedWeights[backend.address] = reported
+    guard backend.weight > 0, !pinned.contains(backend.address) else { return }
+    pools[index].choices.setWeight(backend.address, reported ?? backend.weight)
   }
 
   // Connections.
 
   /// Numbers a connection that is about to be opened for a client.
   mutating func open(
-    _ backend: HTTPBackend, for client: ConnectionID, limits: HTTPLimits
+    _ backend: HTTPBackend, for client: ConnectionID, limits: HTTPLimits, now: UInt64
   ) -> BackendConnection {
     opened += 1
     let door = backend.isSecure ? Door.secureProxyBackends : .proxyBackends
     let connection = BackendConnection(
-      ConnectionID(door, opened), backend, for: client, limits: limits)
+      ConnectionID(door, opened), backend, for: client, limits: limits, now: now)
     connections[connection.id] = connection
     backend.counts.connectionsOpened += 1
     backend.counts.connections += 1
@@ -208,7 +207,8 @@ struct HTTPBackends: Sendable {
   /// The state of all backends in the settings, in their order.
   func report(now: UInt64) -> [BackendReport] {
     var reports: [BackendReport] = []
-    for pool in pools {
+    for (index, var pool) in pools.enumerated() {
+      share.occupancy.access { pool.reserve(by: $0, index, share.worker, arrivedAt: 0) }
       let ignoresFailures = pool.choices.ignoresFailures(now: now)
       for peer in pool.choices.peers {
         let isResolved = !pool.unresolved.contains(peer.address)
@@ -227,21 +227,11 @@ struct HTTPBackends: Sendable {
   }
 }
 
-/// The number of this worker among all workers.
+/// The number of this worker, and what it shares with the others.
 struct WorkerShare: Sendable {
   let worker: Int
-  let workers: Int
   let seed: UInt64
-
-  /// This worker's part of limits that apply to all workers together. It is at least 1, because 0
-  /// would mean no requests at all.
-  func part(of backend: Backend) -> Backend {
-    guard backend.limits.maxConnections > 0, workers > 1 else { return backend }
-    var part = backend
-    let (whole, rest) = backend.limits.maxConnections.quotientAndRemainder(dividingBy: workers)
-    part.limits.maxConnections = max(1, whole + (worker < rest ? 1 : 0))
-    return part
-  }
+  let occupancy: any SharedOccupancy
 }
 
 extension Balance {

@@ -14,6 +14,20 @@ extension HTTPError {
     crowded("tooManyClients", "the proxy has reached its limit of connections").dated(time)
   }
 
+  /// The responses to a request that finds its pool's queue full, or waits there for too long.
+  static var queueFull: HTTPError {
+    busy("queueFull", "the backends are busy, and too many requests wait for them")
+  }
+  static var queueTimeout: HTTPError {
+    busy("queueTimeout", "the backends are busy, and none became free in time")
+  }
+
+  private static func busy(_ code: String, _ message: String) -> HTTPError {
+    var error = HTTPError(status: 503, code: code, message: message)
+    error.tell("connection_limit_reached", nil)
+    return error
+  }
+
   private static func crowded(_ code: String, _ message: String) -> HTTPError {
     var error = HTTPError(status: 503, code: code, message: message)
     try? error.fields.append("Retry-After", "1")

@@ -13,11 +13,12 @@ package struct HTTPProxy: ProxyWorker {
   private var shared: HTTPWorkerState
 
   /// - Parameters:
-  ///   - worker: the number of this worker among `workers`, from 0; each gets its part of the
-  ///     backends' limits.
+  ///   - worker: the number of this worker, from 0.
   ///   - seed: decides which backend gets the first request.
-  package init(_ settings: HTTPProxySettings, worker: Int, of workers: Int, seed: UInt64) {
-    let share = WorkerShare(worker: worker, workers: workers, seed: seed &+ UInt64(worker))
+  package init(
+    _ settings: HTTPProxySettings, worker: Int, sharing occupancy: any SharedOccupancy, seed: UInt64
+  ) {
+    let share = WorkerShare(worker: worker, seed: seed &+ UInt64(worker), occupancy: occupancy)
     shared = HTTPWorkerState(settings, share: share)
   }
 
@@ -31,15 +32,21 @@ package struct HTTPProxy: ProxyWorker {
       switch input {
       case .link(let link): handle(link)
       case .settings(let settings): shared.take(settings)
-      case .order(let order): shared.backends.take(order, now: now.monotonic)
+      case .order(let order):
+        shared.backends.take(order, now: now.monotonic)
+        shared.queues.wake()
       case .report: shared.effects.report = report()
       case .drain: drain()
       case .hurry:
         shared.idleGrace = HTTPWorkerState.shortGrace
         drain()
       }
+      while shared.queues.isDue { serveQueues() }
     }
-    while let connection = shared.timers.popDue(now.monotonic) { timedOut(connection) }
+    repeat {
+      while shared.queues.isDue { serveQueues() }
+    } while expireNext()
+    if shared.backends.takeRoomForOthers() { shared.effects.orders.append(.room) }
     shared.effects.isDrained = shared.isDraining && clients.isEmpty
     var effects = WorkerEffects()
     swap(&effects, &shared.effects)
@@ -48,6 +55,7 @@ package struct HTTPProxy: ProxyWorker {
 
   package mutating func resolved(_ name: ResolvedName, outdated: [ConnectionID]) {
     shared.backends.resolved(name.name)
+    shared.queues.wake()
     for id in outdated {
       guard let connection = shared.backends.connections[id] else { continue }
       connection.isOutdated = true
@@ -107,6 +115,34 @@ package struct HTTPProxy: ProxyWorker {
     if !client.isTrusted { shared.counts.leave(client.host) }
   }
 
+  /// Sends waiting requests to the backends that have room, the oldest first.
+  private mutating func serveQueues() {
+    shared.queues.isDue = false
+    for pool in shared.queues.pools.indices {
+      shared.backends.claim(for: shared.queues.pools[pool], pool: pool, now: shared.now.monotonic)
+      var place = 0
+      while place < shared.queues.count(inPool: pool) {
+        let exchange = shared.queues.pools[pool][place]
+        if let step = exchange.resume(&shared) {
+          guard let client = clients[exchange.client] else { continue }
+          client.continueAfter(step, &shared)
+          settle(client)
+        } else if exchange.acceptsAnyBackend {
+          break
+        } else {
+          place += 1
+        }
+      }
+    }
+  }
+
+  /// Handles the next timer that is due; `false`: there is none.
+  private mutating func expireNext() -> Bool {
+    guard let id = shared.timers.popDue(shared.now.monotonic) else { return false }
+    timedOut(id)
+    return true
+  }
+
   private mutating func timedOut(_ id: ConnectionID) {
     let now = shared.now.monotonic
     if id.door.isForBackends {
@@ -131,6 +167,7 @@ package struct HTTPProxy: ProxyWorker {
     var report = WorkerReport()
     report.clients = clients.count
     report.requests = clients.values.reduce(0) { $0 + ($1.exchange == nil ? 0 : 1) }
+    report.queued = shared.queues.count
     report.refusals = shared.refusals
     report.backends = shared.backends.report(now: shared.now.monotonic)
     return report

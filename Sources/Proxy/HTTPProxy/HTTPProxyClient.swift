@@ -1,3 +1,4 @@
+import Balancing
 import Basics
 import HTTP
 import Links
@@ -6,12 +7,19 @@ import Proxy
 /// A request and the pool that gets it.
 struct RoutedRequest: Sendable {
   let client: ConnectionID
-  let pool: Int
+  let destination: RouteDestination
   /// The value that is hashed to choose a backend, if the pool uses hashing.
   let key: [UInt8]
   /// The address of the client that a trusted proxy sent this request for; `nil`: the sender itself
   /// is the client.
   var speaksFor: String?
+  /// See ``StickyCookie/place(of:)``. An address here would need a stricter alignment, which makes
+  /// each exchange slower to allocate.
+  var stickyPlace: Int?
+
+  var pool: Int { destination.pool }
+  /// The backend that the request's cookie names.
+  var sticky: BackendAddress? { stickyPlace.flatMap { destination.cookie?.backends[$0] } }
 }
 
 /// One connection of a client, with its active request. Requests are handled one after the other.
@@ -32,6 +40,14 @@ final class HTTPProxyClient: @unchecked Sendable {
   @exclusivity(unchecked) private(set) var isOver = false
   /// Whether the client has ended its direction of the connection.
   @exclusivity(unchecked) private var isFinished = false
+  /// Whether it did so in the middle of a response, so that it has probably left.
+  @exclusivity(unchecked) private var mayHaveLeft = false
+  /// When the latest bytes of the client arrived, or the proxy began to read from it again, in
+  /// monotonic nanoseconds.
+  @exclusivity(unchecked) private var heardAt: UInt64
+  private let acceptedAt: UInt64
+  /// The number of its requests, including the active one.
+  @exclusivity(unchecked) private var requests = 0
   /// Whether the client reads more slowly than the proxy sends.
   @exclusivity(unchecked) private var isCongested = false
   /// Whether the proxy has stopped reading from the client, because earlier bytes still wait.
@@ -53,8 +69,13 @@ final class HTTPProxyClient: @unchecked Sendable {
     isTrusted = shared.settings.forwarding.trusts(host)
     forwarding = ForwardingFields(
       client: host, scheme: shared.settings.forwarding.clientsUseTLS ? "https" : "http")
-    parser = HTTPRequestParser(limits: shared.settings.limits.messages)
+    // The limit for a body depends on the request's route.
+    var limits = shared.settings.limits.messages
+    limits.bodyBytesMax = .max
+    parser = HTTPRequestParser(limits: limits)
     since = shared.now.monotonic
+    heardAt = since
+    acceptedAt = since
   }
 
   // MARK: Events of the client
@@ -68,11 +89,15 @@ final class HTTPProxyClient: @unchecked Sendable {
       isBetweenRequests = false
       since = shared.now.monotonic
     }
+    heardAt = shared.now.monotonic
     parser.append(bytes)
     proceed(&shared)
   }
 
-  /// The client has ended its direction of the connection, and still gets its responses.
+  /// The client has ended its direction of the connection.
+  ///
+  /// TCP does not tell whether it has left, or only has nothing more to send. A client that still
+  /// wants its responses ends its direction right after its last request.
   func finished(_ shared: inout HTTPWorkerState) {
     isFinished = true
     if case .tunnel? = exchange?.stage, let backend = exchange?.backend {
@@ -80,11 +105,18 @@ final class HTTPProxyClient: @unchecked Sendable {
       if backend.isFinished { endTunnel(&shared) }
       return
     }
+    if let exchange {
+      guard shared.now.monotonic < heardAt + exchange.timeouts.halfClose else {
+        return close(aborts: exchange.endsWithConnection, &shared)
+      }
+      if case .answering = exchange.stage { mayHaveLeft = true }
+    }
     proceed(&shared)
   }
 
   func congested(_ isCongested: Bool, _ shared: inout HTTPWorkerState) {
     self.isCongested = isCongested
+    heardAt = shared.now.monotonic
     holdBackend(&shared)
     exchange?.since = shared.now.monotonic
     if !isCongested { proceed(&shared) }
@@ -183,33 +215,47 @@ final class HTTPProxyClient: @unchecked Sendable {
   private func pause(_ pauses: Bool, _ shared: inout HTTPWorkerState) {
     guard pauses != isPaused else { return }
     isPaused = pauses
+    heardAt = shared.now.monotonic
     shared.effects.links.append(pauses ? .pause(id) : .resume(id))
   }
 
   private func begin(
     _ head: consuming HTTPRequestHead, _ shared: inout HTTPWorkerState
   ) throws(HTTPError) {
-    guard let place = try shared.routes.pool(for: head) else {
+    guard let place = try shared.routes.route(for: head) else {
       throw HTTPError(status: 404, code: "noRoute", message: "no pool serves this host and path")
     }
-    let pool = shared.backends.places[place]
+    let destination = shared.destinations[place]
+    if head.framing != .none { try parser.limitBody(of: head, to: destination.bodyBytesMax) }
     let isTrusted = shared.settings.forwarding.trusts(host)
     let speaksFor =
       isTrusted ? head.fields.client(behind: shared.settings.forwarding.trustedProxies) : nil
-    let route = RoutedRequest(
-      client: id, pool: pool,
-      key: shared.backends.pools[pool].settings.balance.key(of: head, from: speaksFor ?? host),
-      speaksFor: speaksFor)
+    let key = shared.backends.pools[destination.pool].settings.balance.key(
+      of: head, from: speaksFor ?? host)
+    let stickyPlace = destination.cookie?.place(of: head)
     let sent = try ForwardedRequest(
       head, from: &forwarding, isTrusted: isTrusted,
       sendsVia: shared.settings.forwarding.sendsVia)
     if let speaksFor, shared.isCrowded(speaksFor) { throw .tooManyConnections }
-    let exchange = Exchange(sent, route, now: shared.now.monotonic)
+    requests += 1
+    let now = shared.now.monotonic
+    let reuse = shared.settings.limits.clientReuse
+    let isLast = !reuse.allowsMore(after: requests, openedAt: acceptedAt, now: now)
+    let route = RoutedRequest(
+      client: id, destination: destination, key: key, speaksFor: speaksFor, stickyPlace: stickyPlace
+    )
+    let exchange = Exchange(sent, route, isLast: isLast, now: now)
     self.exchange = exchange
     take(exchange.begin(&shared), &shared)
   }
 
   // MARK: Responses
+
+  /// Goes on after a step that no event of a connection has caused.
+  func continueAfter(_ step: Exchange.Step, _ shared: inout HTTPWorkerState) {
+    take(step, &shared)
+    proceed(&shared)
+  }
 
   private func take(_ step: Exchange.Step, _ shared: inout HTTPWorkerState) {
     switch step {
@@ -274,7 +320,7 @@ final class HTTPProxyClient: @unchecked Sendable {
     let timeouts = shared.settings.timeouts
     let deadline: UInt64
     if let exchange {
-      deadline = exchange.deadline(timeouts, isClientCongested: isCongested)
+      deadline = min(exchange.deadline(isClientCongested: isCongested), leftAt)
     } else if isBetweenRequests {
       let drain = min(shared.idleGrace, timeouts.keepAlive)
       deadline = since + (shared.isDraining ? drain : timeouts.keepAlive)
@@ -284,10 +330,20 @@ final class HTTPProxyClient: @unchecked Sendable {
     shared.timers.set(&timer, of: id, at: deadline)
   }
 
+  /// When a client that may have left counts as gone, in monotonic nanoseconds. While its response
+  /// flows, sending shows whether it is there; a pause would hide that.
+  private var leftAt: UInt64 {
+    guard mayHaveLeft, !isCongested, let exchange, case .answering = exchange.stage else {
+      return .max
+    }
+    return exchange.since + exchange.timeouts.halfClose
+  }
+
   func timedOut(_ shared: inout HTTPWorkerState) {
-    if let step = exchange?.timedOut(&shared) {
-      take(step, &shared)
-      proceed(&shared)
+    if leftAt <= shared.now.monotonic {
+      close(aborts: exchange?.endsWithConnection ?? false, &shared)
+    } else if let step = exchange?.timedOut(&shared) {
+      continueAfter(step, &shared)
     } else if parser.isBetweenRequests {
       // The client would take a response now for that to a request which it is just sending.
       close(&shared)

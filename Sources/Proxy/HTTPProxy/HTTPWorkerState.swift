@@ -9,7 +9,10 @@ struct HTTPWorkerState: Sendable {
   var now = Moment(monotonic: 0, wall: 0)
   private(set) var settings: HTTPProxySettings
   private(set) var routes: RouteTable
+  /// For each route, in order, where its requests go.
+  private(set) var destinations: [RouteDestination] = []
   var backends: HTTPBackends
+  var queues = RequestQueues()
   var timers = Timers()
   var effects = WorkerEffects()
   /// Whether the worker finishes its work, so that no connection is kept for another request.
@@ -27,7 +30,7 @@ struct HTTPWorkerState: Sendable {
 
   init(_ settings: HTTPProxySettings, share: WorkerShare) {
     self.settings = settings
-    routes = RouteTable([], pools: [])
+    routes = RouteTable([])
     backends = HTTPBackends(share: share)
     take(settings)
   }
@@ -35,8 +38,18 @@ struct HTTPWorkerState: Sendable {
   /// Applies new settings. Active requests stay with their backends.
   mutating func take(_ settings: HTTPProxySettings) {
     self.settings = settings
-    routes = RouteTable(settings.routes, pools: settings.pools.map(\.name))
     backends.update(settings.pools, effects: &effects)
+    let all =
+      settings.routes.isEmpty
+      ? settings.pools.prefix(1).map { Route(pool: $0.name) } : settings.routes
+    routes = RouteTable(all)
+    destinations = all.map { route in
+      let place = settings.pools.firstIndex { $0.name == route.pool }
+      invariant(place != nil, "a route to an unknown pool, \(route.pool)")
+      return RouteDestination(
+        route, settings.pools[place ?? 0], at: backends.places[place ?? 0], settings)
+    }
+    queues.wake()
   }
 
   mutating func send(_ bytes: [UInt8], on connection: ConnectionID) {

@@ -23,15 +23,26 @@ extension HashKey {
     case .address: Array(address.utf8)
     case .header(let name): Array(head.fields.values(of: name).joined(separator: Array(", ".utf8)))
     case .cookie(let name): head.fields.cookie(name)
+    case .query(let name): head.target.argument(name)
     case .target: head.target.originForm(for: head.method).bytes
     }
+  }
+}
+
+extension HTTPTarget {
+  /// The value of the first argument of the query with this name; empty if there is none. It is not
+  /// decoded, as in nginx, so both choose the same backend.
+  fileprivate func argument(_ name: String) -> [UInt8] {
+    let start = Array(name.utf8) + [UInt8(ascii: "=")]
+    let pair = query?.split(separator: UInt8(ascii: "&")).first { $0.starts(with: start) }
+    return Array(pair?.dropFirst(start.count) ?? [])
   }
 }
 
 extension HTTPFields {
   /// The value of the first cookie with this name, without surrounding quotes (RFC 6265, section
   /// 4.2.1). Names are case-sensitive. Empty if there is none.
-  fileprivate func cookie(_ name: String) -> [UInt8] {
+  func cookie(_ name: String) -> [UInt8] {
     let start = Array(name.utf8) + [UInt8(ascii: "=")]
     for line in values(of: "Cookie") {
       for cookie in line.split(separator: UInt8(ascii: ";")) {

@@ -21,10 +21,13 @@ package struct PageQuestion: HealthQuestion {
   private var parser = HTTPResponseParser(limits: limits)
   private var receivedBytes = 0
   private var isAnswered = false
+  private let weightField: String?
+  package private(set) var reportedWeight: String?
 
   package init(_ settings: CheckSettings) {
     // Many servers have no page at `/`, but a server that answers 404 is running.
     wellStatuses = settings.path == "/" ? 200..<500 : 200..<400
+    weightField = settings.weightField
   }
 
   package static func name(_ settings: CheckSettings) -> String { "GET \(settings.path)" }
@@ -66,6 +69,7 @@ package struct PageQuestion: HealthQuestion {
         case .head(let head) where !head.isInterim:
           guard wellStatuses ~= head.status else { return .failure("it answered \(head.status)") }
           isAnswered = true
+          reportedWeight = weightField.flatMap { head.fields[$0] }
         case .head, .body: continue
         case .end: return .well
         }

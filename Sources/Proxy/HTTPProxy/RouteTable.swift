@@ -1,7 +1,6 @@
-import Basics
 import HTTP
 
-/// Finds the pool of a request.
+/// Finds the route of a request.
 ///
 /// Hosts are compared without port, case and a dot at the end. A slash at the end of a route's path
 /// has no meaning: `/api/` equals `/api`, which matches `/api/x` but not `/apis`.
@@ -10,27 +9,21 @@ package struct RouteTable: Sendable {
     let host: HostPattern
     /// The path without a slash at the end; empty if all paths match.
     let path: [UInt8]
-    let pool: Int
+    let route: Int
   }
 
-  /// The only pool, if the result does not depend on host and path; `nil`: it does, or there is no
-  /// pool.
+  /// The index of the route that all requests take; `nil`: it depends on host and path, or there is
+  /// no route.
   package let only: Int?
   /// The routes in order of precedence: the first match counts.
   private let entries: [Entry]
   private let readsPath: Bool
 
-  /// - Parameters:
-  ///   - routes: without any, all requests go to the first pool.
-  ///   - pools: the names of all pools. Each pool that a route names must be among them.
-  package init(_ routes: [Route], pools: [String]) {
-    let all = routes.isEmpty ? pools.prefix(1).map { Route(pool: $0) } : routes
-    let unsorted = all.map { route in
-      let pool = pools.firstIndex(of: route.pool)
-      invariant(pool != nil, "a route to an unknown pool, \(route.pool)")
+  package init(_ routes: [Route]) {
+    let unsorted = routes.enumerated().map { index, route in
       let path = Array(route.path.utf8)
       let end = path.lastIndex { $0 != UInt8(ascii: "/") }.map { $0 + 1 } ?? 0
-      return Entry(host: HostPattern(route.host), path: Array(path[..<end]), pool: pool ?? 0)
+      return Entry(host: HostPattern(route.host), path: Array(path[..<end]), route: index)
     }
     // Of two routes with the same host and path the first counts.
     let order = unsorted.indices.sorted { left, right in
@@ -39,27 +32,27 @@ package struct RouteTable: Sendable {
     }
     entries = order.map { unsorted[$0] }
     readsPath = entries.contains { !$0.path.isEmpty }
-    only = entries.first.flatMap { $0.host.length == 0 && $0.path.isEmpty ? $0.pool : nil }
+    only = entries.first.flatMap { $0.host.length == 0 && $0.path.isEmpty ? $0.route : nil }
   }
 
-  /// The index of the pool; `nil` if no route matches.
+  /// The index of the route; `nil` if none matches.
   ///
   /// - Parameters:
   ///   - host: from the field `Host` or the target, with or without a port.
   ///   - path: decoded, without dot segments: ``HTTPTarget/route()``.
-  package func pool(host: String, path: String) -> Int? {
+  package func route(host: String, path: String) -> Int? {
     if let only { return only }
     let host = HostPattern.name(Array(host.utf8)[...])
     let path = Array(path.utf8)
-    return entries.first { $0.host.fits(host) && Self.isBelow($0.path, path) }?.pool
+    return entries.first { $0.host.fits(host) && Self.isBelow($0.path, path) }?.route
   }
 
-  /// The pool of a request, whose host and path are only decoded if a route needs them. Throws 400
+  /// The route of a request, whose host and path are only decoded if a route needs them. Throws 400
   /// if the path is needed and contains an invalid escape or an encoded NUL.
-  package func pool(for head: HTTPRequestHead) throws(HTTPError) -> Int? {
+  package func route(for head: HTTPRequestHead) throws(HTTPError) -> Int? {
     if let only { return only }
     let path = readsPath ? try head.target.route() : ""
-    return pool(host: head.fields["Host"] ?? "", path: path)
+    return route(host: head.fields["Host"] ?? "", path: path)
   }
 
   private static func isBelow(_ prefix: [UInt8], _ path: [UInt8]) -> Bool {

@@ -11,6 +11,8 @@ struct MongoBackends: Sendable {
 
   private var choices: BackendPool
   private var pool: String
+  /// Whether new connections use TLS. Either all backends do, or none.
+  private var isSecure = false
   /// All backends, including removed ones, which may still have connections of clients.
   private var members: [Member] = []
   private var places: [BackendAddress: Int] = [:]
@@ -27,6 +29,7 @@ struct MongoBackends: Sendable {
 
   mutating func update(_ settings: PoolSettings) {
     pool = settings.name
+    isSecure = settings.backends.contains(where: \.isSecure)
     choices.update(settings.backends)
   }
 
@@ -94,7 +97,7 @@ struct MongoBackends: Sendable {
   /// Assigns a number to the connection that is about to be opened for a client.
   mutating func open(_ place: Int, for client: ConnectionID) -> ConnectionID {
     opened += 1
-    let id = ConnectionID(.proxyBackends, opened)
+    let id = ConnectionID(isSecure ? .secureProxyBackends : .proxyBackends, opened)
     owners[id] = client
     members[place].counts.connectionsOpened += 1
     members[place].counts.connections += 1

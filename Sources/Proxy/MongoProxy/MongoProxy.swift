@@ -57,7 +57,7 @@ package struct MongoProxy: ProxyWorker {
 
   private mutating func handle(_ link: LinkInput) {
     let connection = link.connection
-    if connection.door == .proxyBackends {
+    if connection.door.isForBackends {
       guard let client = shared.backends.owners[connection] else { return }
       return change(client) { $0.handle(link, &$1) }
     }
@@ -113,7 +113,7 @@ package struct MongoProxy: ProxyWorker {
       shared.moved += shared.affinity.othersJoined(session, now: now)
     case .left(let session):
       shared.affinity.othersLeft(session, now: now, keeping: shared.settings.sessionTimeout)
-    case .healthy, .failed, .enabled, .weight, .blocked: break
+    case .healthy, .failed, .enabled, .weight, .reportedWeight, .room, .blocked: break
     }
   }
 

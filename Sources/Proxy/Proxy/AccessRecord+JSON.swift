@@ -24,6 +24,7 @@ extension AccessRecord {
     add("attempts", .integer(attempts))
     add("received_bytes", .integer(receivedBytes))
     add("sent_bytes", .integer(sentBytes))
+    if queueTook > 0 { add("queue_ms", .milliseconds(queueTook)) }
     if firstByteTook > 0 { add("first_byte_ms", .milliseconds(firstByteTook)) }
     add("ms", .milliseconds(took))
     if let problem { add("problem", .string(problem)) }

@@ -14,7 +14,7 @@ extension BackendPool {
       }
     case .enabled(let address, let isEnabled): setEnabled(address, isEnabled)
     case .weight(let address, let weight): setWeight(address, weight)
-    case .joined, .left, .blocked: break
+    case .reportedWeight, .room, .joined, .left, .blocked: break
     }
   }
 }

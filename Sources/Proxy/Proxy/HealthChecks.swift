@@ -22,6 +22,7 @@ package struct HealthChecks<Question: HealthQuestion>: Sendable {
     /// When the next check begins.
     var dueAt: UInt64
     var asked: Asked?
+    var report = WeightReport()
 
     var wakeAt: UInt64 { asked?.endsAt ?? dueAt }
   }
@@ -88,6 +89,8 @@ package struct HealthChecks<Question: HealthQuestion>: Sendable {
       if let asked = check.asked { effects.links.append(.close(asked.connection)) }
     }
     placesChanged()
+    // A new pool may share a check with an old one, and does not know its weight yet.
+    for check in checks where check.report.weight != nil { tellWeight(check) }
     tellAfterUpdate(old, isPresent: Set(pools.flatMap { $0.backends.map(\.address) }))
   }
 
@@ -193,6 +196,7 @@ package struct HealthChecks<Question: HealthQuestion>: Sendable {
     deadline = min(deadline, checks[index].dueAt)
 
     let (address, settings) = (checks[index].subject.address, checks[index].subject.settings)
+    if finding == .well { take(asked.question.reportedWeight, at: index) }
     guard checks[index].health.observe(finding == .well, settings.thresholds) else { return }
     switch finding {
     case .well:
@@ -209,5 +213,38 @@ package struct HealthChecks<Question: HealthQuestion>: Sendable {
         LogEvent(
           .warning, "backend \(address) is unhealthy: \(reason) (\(Question.name(settings)))"))
     }
+  }
+}
+
+// Weights that backends report.
+extension HealthChecks {
+  private struct WeightReport: Sendable {
+    /// `nil`: the latest answer had no valid weight.
+    var weight: UInt16?
+    var isInvalid = false
+  }
+
+  private mutating func take(_ text: String?, at index: Int) {
+    let (address, before) = (checks[index].subject.address, checks[index].report)
+    let weight = text.flatMap { UInt16($0) }
+    checks[index].report = WeightReport(weight: weight, isInvalid: text != nil && weight == nil)
+    if let text, weight == nil, !before.isInvalid {
+      effects.events.append(
+        LogEvent(
+          .warning,
+          "backend \(address) reports the weight \(shown(Array(text.utf8))), which is not a "
+            + "number from 0 to 65535; the weight in the settings applies"))
+    }
+    guard weight != before.weight else { return }
+    tellWeight(checks[index])
+    // Weights that follow the load change with every check, so only draining is worth a line.
+    let level: LogEvent.Level = weight == 0 || before.weight == 0 ? .info : .debug
+    let words = weight.map { "the weight \($0)" } ?? "no weight any more"
+    effects.events.append(LogEvent(level, "backend \(address) reports \(words)"))
+  }
+
+  private mutating func tellWeight(_ check: Check) {
+    effects.orders.append(
+      .reportedWeight(check.subject.address, check.report.weight, check.subject.settings))
   }
 }

@@ -18,4 +18,10 @@ package protocol HealthQuestion: Sendable {
   mutating func receive(_ bytes: [UInt8]) -> HealthFinding?
   /// The result when the connection ends.
   mutating func closed(_ reason: String) -> HealthFinding
+  /// The weight in the backend's answer, as it was written; `nil`: there is none.
+  var reportedWeight: String? { get }
+}
+
+extension HealthQuestion {
+  package var reportedWeight: String? { nil }
 }

@@ -9,6 +9,11 @@ package struct PoolSettings: Hashable, Sendable {
   /// Response statuses that count as failures of the backend, such as 503. Clients still get these
   /// responses.
   package var failsOn: [Int] = []
+  /// Response statuses after which GET and HEAD are tried at another backend, such as 503.
+  package var retriesOn: [Int] = []
+  /// The name of the cookie that keeps a client at its backend; `nil`: the proxy sets none.
+  package var stickyCookie: String?
+  package var overrides = RequestOverrides()
   /// The health checks; `nil`: only failed requests show that a backend is down.
   package var check: CheckSettings? = CheckSettings()
   /// Whether requests get the backend's address as `Host`, instead of the host that the client
@@ -19,6 +24,21 @@ package struct PoolSettings: Hashable, Sendable {
     self.name = name
     self.backends = backends
   }
+}
+
+/// The timeouts, in nanoseconds, and the body limit of one HTTP pool or route; `nil`: the more
+/// general setting applies.
+package struct RequestOverrides: Hashable, Sendable {
+  package var body: UInt64?
+  package var queue: UInt64?
+  package var connect: UInt64?
+  package var firstByte: UInt64?
+  package var answer: UInt64?
+  package var tunnel: UInt64?
+  package var tries: UInt64?
+  package var bodyBytesMax: Int?
+
+  package init() {}
 }
 
 /// How a backend is chosen from a pool.
@@ -43,6 +63,8 @@ package enum HashKey: Hashable, Sendable {
   case address
   case header(String)
   case cookie(String)
+  /// The value of one argument of the query.
+  case query(String)
   /// Path and query.
   case target
 }
@@ -54,6 +76,8 @@ package struct CheckSettings: Hashable, Sendable {
   package var path = "/"
   /// The `Host` of checks, with or without a port; `nil`: the backend's address.
   package var host: String?
+  /// The header field in which backends report their weight; `nil`: they do not.
+  package var weightField: String?
   /// The PROXY header that is sent first, if backends require one on every connection.
   package var proxyHeader: ProxyHeader.Version?
   /// The time between two checks of one backend, in nanoseconds.

@@ -17,6 +17,8 @@ extension Door {
 
   /// Whether connections at this door carry requests of clients to backends.
   package var isForBackends: Bool { self == .proxyBackends || self == .secureProxyBackends }
+  /// Whether connections at this door carry the proxy's own questions to backends.
+  package var isForChecks: Bool { self == .proxyChecks || self == .secureProxyChecks }
 }
 
 /// One worker of the proxy, in one of its modes, as a value: everything that one thread decides.
@@ -69,6 +71,11 @@ package enum BackendOrder: Hashable, Sendable {
   case enabled(BackendAddress, Bool)
   /// A new weight, until the settings are read again.
   case weight(BackendAddress, UInt16)
+  /// The weight that the backend reports in its answers to this check; `nil`: it reports none any
+  /// more. It applies only to the pools with that check.
+  case reportedWeight(BackendAddress, UInt16?, CheckSettings)
+  /// A backend has room, and requests of other workers wait in a queue.
+  case room
   /// A client of another worker has opened a connection to its backend, which its next connections
   /// must also use.
   case joined(ClientSession)
@@ -170,6 +177,8 @@ package struct AccessRecord: Hashable, Sendable {
   /// Nanoseconds until the head of the response arrived, and until everything was done.
   package var firstByteTook: UInt64 = 0
   package var took: UInt64 = 0
+  /// How many of these nanoseconds the request waited in a queue.
+  package var queueTook: UInt64 = 0
   /// Why the proxy itself answered, as named in `Proxy-Status`; `nil`: a backend answered.
   package var problem: String?
   /// What the last failing backend did wrong, in words, even if another one answered afterwards;
@@ -185,6 +194,8 @@ package struct WorkerReport: Sendable {
   package var clients = 0
   /// Active requests of clients.
   package var requests = 0
+  /// How many of these wait in a queue.
+  package var queued = 0
   /// Requests that the proxy answered itself, by status.
   package var refusals: [Int: Int] = [:]
   /// How often nodes of a Redis Cluster did not carry out a command, by the error that they sent

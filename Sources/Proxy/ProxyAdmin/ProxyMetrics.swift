@@ -44,6 +44,10 @@ package enum ProxyMetrics {
       Double($0.requests)
     },
     Metric(
+      "shardkv_proxy_queued_requests", .gauge,
+      "Active requests that wait because their backends have reached max-connections."
+    ) { Double($0.queued) },
+    Metric(
       "shardkv_proxy_refusals_total", .counter,
       "Requests that the proxy answered itself, by status.", labels: ["code"]
     ) { status in

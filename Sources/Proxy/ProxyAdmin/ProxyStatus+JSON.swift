@@ -24,6 +24,7 @@ extension ProxyStatus {
       "workers": .integer(workers),
       "clients": .integer(clients),
       "requests": .integer(requests),
+      "queued": .integer(queued),
       "refusals": Self.object(refusals.mapValues { UInt64(clamping: $0) }) { "\($0)" },
       "durationBounds": .array(
         (0..<LatencyHistogram.boundCount).map { .milliseconds(LatencyHistogram.bound($0)) }),

@@ -15,6 +15,8 @@ package struct ProxyStatus: Sendable {
   private(set) var clients = 0
   /// Active requests of clients.
   private(set) var requests = 0
+  /// How many of these wait in a queue.
+  private(set) var queued = 0
   /// Requests that the proxy answered itself, by status.
   private(set) var refusals: [Int: Int] = [:]
   /// How often nodes of a Redis Cluster refused a command, by error.
@@ -26,8 +28,8 @@ package struct ProxyStatus: Sendable {
     let name: String
     fileprivate(set) var backends: [BackendStatus] = []
 
-    /// Whether any backend is available.
-    var isAvailable: Bool { backends.contains { $0.isAvailable } }
+    /// Whether any backend is available, or will be when one of its requests ends.
+    var isAvailable: Bool { backends.contains { $0.isAvailable || $0.state == .full } }
   }
 
   init(_ facts: ProxyFacts, _ reports: [WorkerReport], _ process: ProcessReading?, time: UInt64) {
@@ -39,6 +41,7 @@ package struct ProxyStatus: Sendable {
     for report in reports {
       clients += report.clients
       requests += report.requests
+      queued += report.queued
       refusals.merge(report.refusals, uniquingKeysWith: &+)
       redirects.merge(report.redirects, uniquingKeysWith: &+)
       for backend in report.backends { add(backend, &places) }

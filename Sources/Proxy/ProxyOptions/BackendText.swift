@@ -19,8 +19,9 @@ extension BackendAddress {
       switch rest[..<mark.lowerBound].lowercased() {
       case scheme: usual = usualPort
       case "https" where scheme == "http": usual = 443
+      case "rediss" where scheme == "redis": usual = usualPort
       case let name:
-        let secure = scheme == "http" ? ", or https://" : ""
+        let secure = ["http": ", or https://", "redis": ", or rediss://"][scheme] ?? ""
         throw ValueError("unsupported scheme '\(name)': write \(scheme)://HOST:PORT\(secure)")
       }
       rest = String(rest[mark.upperBound...])
@@ -51,11 +52,11 @@ extension BackendAddress {
 
   /// Whether the proxy connects to this backend by TLS.
   package static func isSecure(typed text: String) -> Bool {
-    trimmed(text).lowercased().hasPrefix("https://")
+    ["https://", "rediss://"].contains { trimmed(text).lowercased().hasPrefix($0) }
   }
 
-  private static func isHostName(_ name: String) -> Bool {
-    name.utf8.count <= 253
+  static func isHostName(_ name: String) -> Bool {
+    (1...253).contains(name.utf8.count)
       && name.utf8.allSatisfy { byte in
         switch byte {
         case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "0")...UInt8(ascii: "9"),

@@ -33,6 +33,8 @@ extension HTTPProxyTimeouts {
     tunnel = settings.nanoseconds("tunnel-timeout") ?? tunnel
     keptBackend = settings.nanoseconds("kept-backend-timeout") ?? keptBackend
     tries = settings.nanoseconds("tries-timeout") ?? tries
+    queue = settings.nanoseconds("queue-timeout") ?? queue
+    halfClose = settings.nanoseconds("half-close-timeout") ?? halfClose
   }
 }
 
@@ -44,6 +46,11 @@ extension HTTPProxyLimits {
     messages.fieldsMax = settings.integer("fields") ?? messages.fieldsMax
     messages.bodyBytesMax = settings.integer("body-bytes") ?? messages.bodyBytesMax
     keptBodyBytesMax = settings.integer("kept-body-bytes") ?? keptBodyBytesMax
+    queuedMax = settings.integer("queued-requests") ?? queuedMax
+    clientReuse.requestsMax = settings.integer("keep-alive-requests") ?? 0
+    clientReuse.ageMax = settings.nanoseconds("keep-alive-age") ?? 0
+    backendReuse.requestsMax = settings.integer("kept-backend-requests") ?? 0
+    backendReuse.ageMax = settings.nanoseconds("kept-backend-age") ?? 0
     connectionsPerAddressMax =
       settings.integer("connections-per-address") ?? connectionsPerAddressMax
   }
@@ -54,6 +61,7 @@ extension SettingsReading {
     var routes: [Route] = []
     for item in settings.tables("routes") {
       var route = Route(path: item["path"] ?? "/", pool: item["pool"] ?? "")
+      route.overrides = RequestOverrides(item)
       let host = item["host"] ?? ""
       route.host = DomainName.ascii(host) ?? host
       if DomainName.ascii(host) == nil {

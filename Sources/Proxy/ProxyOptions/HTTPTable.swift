@@ -30,7 +30,7 @@ package enum HTTPTable {
   private static let proxy =
     [
       SharedTable.mode("http"),
-      balance, hashKey, failOn,
+      balance, hashKey, stickyCookie, failOn, retryOn,
       Setting(
         "backend-as-host", in: "proxy", .toggle,
         help: "Send the backend's address in the Host field, instead of the host that the client "
@@ -56,12 +56,22 @@ package enum HTTPTable {
   private static let hashKey = Setting(
     "hash-key", in: "proxy", .text, value: "KEY", default: "address", example: "cookie:session",
     help: "The part of a request that is hashed: address (the client's), target (path and "
-      + "query), header:NAME or cookie:NAME.")
+      + "query), query:NAME (one argument of the query), header:NAME or cookie:NAME.")
+
+  private static let stickyCookie = Setting(
+    "sticky-cookie", in: "proxy", .text, value: "NAME", example: "backend",
+    help: "Set a cookie with this name, which keeps a client at its backend for as long as that "
+      + "works. A pool that has no name of its own for it uses NAME-POOL. Default: no cookie.")
+
+  private static let retryOn = Setting(
+    "retry-on", in: "proxy", .texts("STATUS"), example: "502,503,504",
+    help: "Response statuses after which GET and HEAD are tried at another backend, three backends "
+      + "at most. The client gets the last response.")
 
   private static let failOn = Setting(
     "fail-on", in: "proxy", .texts("STATUS"), example: "503",
     help: "Response statuses that count as failures of the backend. Clients still get these "
-      + "responses.")
+      + "responses, unless retry-on names them.")
 
   private static let health = [
     Setting(
@@ -73,11 +83,19 @@ package enum HTTPTable {
       help:
         "The Host field of health checks, for backends that accept only their own names. Default: "
         + "the backend's address."),
+    Setting(
+      "health-weight-header", in: "health", .text, value: "NAME", example: "X-Weight",
+      help: "The header field in which backends report their own weight, from 0 to 65535, when "
+        + "they answer a health check. It replaces the weight in the settings, unless that is 0."),
   ]
 
   private static let timeouts = [
     timeout("head", "30s", "Time limit for the request line and all header fields of a request."),
     timeout("body", nil, "Longest pause while a request body arrives."),
+    timeout(
+      "queue", "10s",
+      "How long a request waits while its backends have reached max-connections; 0s: it gets 503 "
+        + "at once.", least: 0),
     timeout("connect", "5s", "Time limit for a backend to accept a connection."),
     timeout("first-byte", nil, "Time limit for a backend to begin its response."),
     timeout("answer", nil, "Longest pause while a response arrives."),
@@ -87,11 +105,19 @@ package enum HTTPTable {
       "kept-backend", "55s",
       "How long an idle connection to a backend is kept for more requests."),
     timeout("tries", "10s", "Time limit for all attempts to send one request to a backend."),
+    timeout(
+      "half-close", "250ms",
+      "A client that ends its direction of the connection within this time after its request "
+        + "still gets the response. If it does so later, it has left, and the proxy closes the "
+        + "connection to the backend.", least: 0),
   ]
 
-  static func timeout(_ key: String, _ fallback: String?, _ help: String) -> Setting {
+  /// - Parameter least: the shortest time that is allowed, in milliseconds.
+  static func timeout(
+    _ key: String, _ fallback: String?, _ help: String, least: UInt64 = 1
+  ) -> Setting {
     Setting(
-      "\(key)-timeout", in: "timeouts", key: key, .duration(1...365 * 86_400_000),
+      "\(key)-timeout", in: "timeouts", key: key, .duration(least...365 * 86_400_000),
       default: fallback, example: "60s",
       help: fallback == nil ? help + " Default: connection-timeout." : help
     ).also("\(key)-timeout")
@@ -114,7 +140,41 @@ package enum HTTPTable {
       "kept-body-bytes", in: "limits", .bytes(0...64 << 20), default: "64KiB",
       help: "How much of a request body the proxy keeps, so that it can send the request to "
         + "another backend."),
+    Setting(
+      "queued-requests", in: "limits", .count(1...100_000), default: "1000",
+      help: "Most requests that wait for the backends of one pool in one thread; further ones get "
+        + "503."),
+    Setting(
+      "keep-alive-requests", in: "limits", .count(0...1_000_000_000), default: "0",
+      help: "Most requests on one client connection; 0: no limit."),
+    Setting(
+      "keep-alive-age", in: "limits", .duration(0...365 * 86_400_000), default: "0s",
+      help: "A client connection that is older than this closes after its next request; 0s: no "
+        + "limit."),
+    Setting(
+      "kept-backend-requests", in: "limits", .count(0...1_000_000_000), default: "0",
+      help: "Most requests on one connection to a backend; 0: no limit."),
+    Setting(
+      "kept-backend-age", in: "limits", .duration(0...365 * 86_400_000), default: "0s",
+      help: "A connection to a backend that is older than this gets no more requests; 0s: no "
+        + "limit."),
   ]
+
+  /// The names of the settings that a pool or a route can override.
+  private static let overridable: Set = [
+    "body-timeout", "queue-timeout", "connect-timeout", "first-byte-timeout", "answer-timeout",
+    "tunnel-timeout", "tries-timeout", "body-bytes",
+  ]
+
+  /// - Parameter fallback: where the value comes from if the element has none, in words.
+  private static func overrides(in section: String, fallback: String) -> [Setting] {
+    (timeouts + limits).filter { overridable.contains($0.name) }.map { general in
+      var own = general.moved(to: section).inSeconds
+      own.example = general.fallback ?? general.example
+      own.help = "\(general.help.split(separator: " Default: ")[0]) Default: \(fallback)."
+      return own
+    }
+  }
 
   private static let access = [
     Setting(
@@ -140,7 +200,7 @@ package enum HTTPTable {
     Setting(
       "pools", in: "proxy", .tables(SettingTables(pool)),
       help: "More groups of backends, for the routes that name them. Settings that a pool does not "
-        + "have come from [proxy] and [health]."
+        + "have come from the other sections."
     ).also("pool"),
     Setting(
       "routes", in: "proxy", .tables(SettingTables(route)),
@@ -173,7 +233,8 @@ package enum HTTPTable {
     ).inSeconds,
     Setting(
       "max-connections", in: "backends", .count(0...1_000_000), default: "0",
-      help: "Most concurrent requests to this backend; 0: no limit."),
+      help: "Most concurrent requests to this backend; 0: no limit. While all backends are "
+        + "full, requests wait for up to queue-timeout."),
   ]
 
   private static let pool =
@@ -187,22 +248,30 @@ package enum HTTPTable {
         help: "The servers that get the requests of this pool."
       ).also("backend"),
     ]
-    + ([balance, hashKey, failOn] + health).map { setting in
-      var ofPool = setting
-      (ofPool.section, ofPool.key, ofPool.fallback) = ("pools", setting.name, nil)
-      return ofPool
-    }
+    + ([balance, hashKey, stickyCookie, failOn, retryOn] + health).map { $0.moved(to: "pools") }
+    + overrides(in: "pools", fallback: "as in [timeouts] or [limits]")
 
-  private static let route = [
-    Setting(
-      "host", in: "routes", .text, value: "NAME", example: "example.org",
-      help: "The host that clients request, without a port; *.example.org: all names below it. "
-        + "Default: any host."),
-    Setting(
-      "path", in: "routes", .text, value: "PATH", default: "/",
-      help: "The beginning of the path: /api matches /api and /api/users, not /apis."),
-    Setting(
-      "pool", in: "routes", .text, value: "NAME", example: "api",
-      help: "The pool that gets the matching requests."),
-  ]
+  private static let route =
+    [
+      Setting(
+        "host", in: "routes", .text, value: "NAME", example: "example.org",
+        help: "The host that clients request, without a port; *.example.org: all names below it. "
+          + "Default: any host."),
+      Setting(
+        "path", in: "routes", .text, value: "PATH", default: "/",
+        help: "The beginning of the path: /api matches /api and /api/users, not /apis."),
+      Setting(
+        "pool", in: "routes", .text, value: "NAME", example: "api",
+        help: "The pool that gets the matching requests; default is the name for the backends "
+          + "outside of all pools."),
+    ] + overrides(in: "routes", fallback: "as in the pool")
+}
+
+extension Setting {
+  /// The same setting for the elements of a list, where it has its full name and no default.
+  fileprivate func moved(to section: String) -> Setting {
+    var setting = self
+    (setting.section, setting.key, setting.fallback, setting.aliases) = (section, name, nil, [])
+    return setting
+  }
 }

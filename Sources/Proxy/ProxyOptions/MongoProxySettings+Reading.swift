@@ -18,6 +18,17 @@ extension MongoProxySettings {
           + "in [proxy]: backends = [\"10.0.0.1:27017\"]")
     }
     let header = settings["send-proxy"].flatMap { ProxyHeader.Version(rawValue: $0) }
+    if settings.isOn("tls-to-backends") {
+      for index in pool.backends.indices { pool.backends[index].isSecure = true }
+      if header != nil {
+        reading.complain(
+          settings.origin(of: "send-proxy"),
+          "send-proxy cannot be used together with tls-to-backends: switch it off, and name the "
+            + "usual port of each mongos; loadBalanced=true works there, too")
+      }
+    } else {
+      reading.refuseBackendTLS()
+    }
     pool.check = PoolReader.check(settings)
     pool.check?.proxyHeader = header
     self.init(pool: pool)

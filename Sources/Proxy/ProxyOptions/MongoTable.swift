@@ -6,7 +6,7 @@ package enum MongoTable {
     program: SharedTable.program, sections: sections,
     settings: (server + proxy + SharedTable.health
       + [HTTPTable.timeout("connect", "5s", "Time limit for a backend to accept a connection.")]
-      + SharedTable.access + SharedTable.clientTLS + SharedTable.admin
+      + SharedTable.access + SharedTable.clientTLS + SharedTable.databaseTLS + SharedTable.admin
       + SharedTable.log(record: "closed connection")
       + [backends]).map(\.ofProxy),
     rules: [SharedTable.checkRule, SharedTable.modeRule("mongodb")])

@@ -33,7 +33,14 @@ package enum PoolReader {
       if backends.isEmpty, !item.isUnreadable("backends") {
         reading.complain(item.origin, "the pool '\(name)' has no backends")
       }
-      pools.append(pool(name, backends, item, within: settings, &reading))
+      var pool = pool(name, backends, item, within: settings, &reading)
+      pool.overrides = RequestOverrides(item)
+      if !item.isGiven("sticky-cookie") {
+        // Pools behind one host name would overwrite each other's cookie.
+        let suffix = String(name.map { isToken(String($0)) ? $0 : "_" })
+        pool.stickyCookie = pool.stickyCookie.map { "\($0)-\(suffix)" }
+      }
+      pools.append(pool)
     }
     let isTold = settings.isUnreadable("backends") || settings.isUnreadable("pools")
     if pools.isEmpty, !isTold {
@@ -58,10 +65,20 @@ package enum PoolReader {
     func source(of setting: String) -> EffectiveSettings { own.isGiven(setting) ? own : all }
     var pool = PoolSettings(name: name, backends: backends(items, &reading))
     pool.balance = balance(source(of: "balance"), key: source(of: "hash-key"), &reading)
-    pool.failsOn = statuses(source(of: "fail-on"), &reading)
+    pool.failsOn = statuses("fail-on", of: source(of: "fail-on"), &reading)
+    pool.retriesOn = statuses("retry-on", of: source(of: "retry-on"), &reading)
+    pool.stickyCookie = token("sticky-cookie", of: source(of: "sticky-cookie"), &reading)
     pool.sendsBackendAsHost = all.isOn("backend-as-host")
     pool.check = check(all, path: source(of: "health-path"), &reading)
     pool.check?.host = host(of: source(of: "health-host"), &reading)
+    let reporting = source(of: "health-weight-header")
+    let weightField = token("health-weight-header", of: reporting, &reading)
+    pool.check?.weightField = weightField
+    if weightField != nil, pool.check == nil {
+      reading.complain(
+        reporting.origin(of: "health-weight-header"),
+        "health-weight-header has no effect without health checks: set health-interval")
+    }
     return pool
   }
 
@@ -113,7 +130,7 @@ package enum PoolReader {
     if key == nil {
       reading.complain(
         source.origin(of: "hash-key"),
-        "hash-key '\(typed)': write address, target, header:NAME or cookie:NAME")
+        "hash-key '\(typed)': write address, target, query:NAME, header:NAME or cookie:NAME")
     }
     switch settings["balance"] {
     case "round-robin": return .roundRobin
@@ -127,14 +144,34 @@ package enum PoolReader {
   }
 
   private static func statuses(
-    _ settings: EffectiveSettings, _ reading: inout SettingsReading
+    _ name: String, of settings: EffectiveSettings, _ reading: inout SettingsReading
   ) -> [Int] {
-    settings.list("fail-on").compactMap { text in
+    settings.list(name).compactMap { text in
       if let status = Int(text), 400...599 ~= status { return status }
       reading.complain(
-        settings.origin(of: "fail-on"), "fail-on '\(text)': write a status from 400 to 599")
+        settings.origin(of: name), "\(name) '\(text)': write a status from 400 to 599")
       return nil
     }
+  }
+
+  /// The value of a setting that names a cookie or a header field.
+  private static func token(
+    _ name: String, of settings: EffectiveSettings, _ reading: inout SettingsReading
+  ) -> String? {
+    guard let text = settings[name].map(trimmed) else { return nil }
+    if isToken(text) { return text }
+    reading.complain(
+      settings.origin(of: name),
+      "\(name) '\(text)': write only a name, of ASCII letters, digits, - and _")
+    return nil
+  }
+
+  /// RFC 9110, section 5.6.2.
+  private static func isToken(_ text: String) -> Bool {
+    !text.isEmpty
+      && text.allSatisfy {
+        $0.isASCII && ($0.isLetter || $0.isNumber || "!#$%&'*+-.^_`|~".contains($0))
+      }
   }
 
   private static func check(
@@ -180,13 +217,29 @@ package enum PoolReader {
   }
 }
 
+extension RequestOverrides {
+  /// - Parameter settings: those of one pool or route.
+  init(_ settings: EffectiveSettings) {
+    self.init()
+    body = settings.nanoseconds("body-timeout")
+    queue = settings.nanoseconds("queue-timeout")
+    connect = settings.nanoseconds("connect-timeout")
+    firstByte = settings.nanoseconds("first-byte-timeout")
+    answer = settings.nanoseconds("answer-timeout")
+    tunnel = settings.nanoseconds("tunnel-timeout")
+    tries = settings.nanoseconds("tries-timeout")
+    bodyBytesMax = settings.integer("body-bytes")
+  }
+}
+
 extension HashKey {
-  /// Reads `address`, `target`, `header:NAME` or `cookie:NAME`.
+  /// Reads `address`, `target`, `query:NAME`, `header:NAME` or `cookie:NAME`.
   init?(typed text: String) {
     let parts = text.split(separator: ":", maxSplits: 1).map { trimmed(String($0)) }
     switch (parts.first?.lowercased(), parts.dropFirst().first) {
     case ("address", nil): self = .address
     case ("target", nil): self = .target
+    case ("query", let name?) where !name.isEmpty: self = .query(name)
     case ("header", let name?) where !name.isEmpty: self = .header(name.lowercased())
     case ("cookie", let name?) where !name.isEmpty: self = .cookie(name)
     default: return nil

@@ -14,6 +14,8 @@ extension RedisProxySettings {
   ) {
     let settings = reading.settings
     self.init(nodes: reading.nodes("cluster-nodes"))
+    nodesUseTLS = reading.nodesUseTLS("cluster-nodes")
+    replicaReads = settings["replica-reads"].flatMap { ReplicaReads(rawValue: $0) } ?? replicaReads
     accounts.password = reading.secret("password-file", secret)
     accounts.users = reading.users(secret)
     upstream = reading.secret("node-password-file", secret).map { password in
@@ -86,6 +88,20 @@ extension SettingsReading {
       }
     }
     return nodes
+  }
+
+  fileprivate mutating func nodesUseTLS(_ name: String) -> Bool {
+    let typed = settings.list(name)
+    guard settings.isOn("tls-to-backends") || typed.contains(where: BackendAddress.isSecure) else {
+      refuseBackendTLS()
+      return false
+    }
+    for text in typed where trimmed(text).lowercased().hasPrefix("redis://") {
+      complain(
+        settings.origin(of: name),
+        "node '\(text)': either all nodes use TLS or none: write rediss://")
+    }
+    return true
   }
 
   fileprivate mutating func users(

@@ -1,3 +1,4 @@
+import RedisProxy
 import Settings
 
 /// The settings of `shardkv-proxy redis`.
@@ -5,8 +6,7 @@ package enum RedisTable {
   package static let table = SettingsTable(
     program: SharedTable.program, sections: sections,
     settings: (server + proxy + timeouts + limits + access + SharedTable.clientTLS
-      + SharedTable.admin
-      + log)
+      + SharedTable.databaseTLS + SharedTable.admin + log)
       .map(\.ofProxy),
     rules: [SharedTable.modeRule("redis")])
 
@@ -50,6 +50,11 @@ package enum RedisTable {
       "strict-order", in: "proxy", .toggle, default: "false",
       help: "Always send commands of one client for the same slot one at a time, not only while "
         + "slots move or nodes fail. This makes pipelines of such commands slower."),
+    Setting(
+      "replica-reads", in: "proxy", .choice(ReplicaReads.allCases.map(\.rawValue)), default: "off",
+      example: "always",
+      help: "Whether replicas answer reads, which may then miss the latest writes: off, on-request "
+        + "(for clients that have sent READONLY) or always."),
   ]
 
   private static let timeouts = [

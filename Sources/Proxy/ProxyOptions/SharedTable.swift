@@ -118,9 +118,29 @@ package enum SharedTable {
   static let backendTLS = [
     Setting(
       "tls-backend-ca", in: "tls", .path, value: "FILE", example: "/etc/shardkv/backends.pem",
-      help: "Authorities that sign the certificates of backends with https://. Default: those that "
-        + "the system trusts.")
+      help: "Authorities that sign the certificates of backends that use TLS. Default: those that "
+        + "the system trusts."),
+    Setting(
+      "tls-backend-name", in: "tls", .text, value: "NAME", example: "db.example.org",
+      help: "The name that the certificates of all backends must contain. Default: the host name "
+        + "or IP address at which the proxy reaches each one."),
+    Setting(
+      "tls-backend-cert", in: "tls", .path, value: "FILE", example: "/etc/shardkv/client.pem",
+      help: "The certificate that the proxy shows to backends which ask for one, followed by the "
+        + "intermediate certificates."),
+    Setting(
+      "tls-backend-key", in: "tls", .path, value: "FILE", example: "/etc/shardkv/client.key",
+      help: "The private key of tls-backend-cert, without a passphrase. Default: it is in the file "
+        + "of that certificate."),
   ]
+
+  /// For the modes whose backends all use TLS, or none.
+  static let databaseTLS =
+    [
+      Setting(
+        "tls-to-backends", in: "tls", .toggle,
+        help: "Connect to all servers behind the proxy by TLS, and verify their certificates.")
+    ] + backendTLS
 
   static let admin = [
     Setting(

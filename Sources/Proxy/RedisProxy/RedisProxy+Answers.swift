@@ -59,6 +59,16 @@ extension RedisProxy {
       let reason = String(decoding: reply.dropFirst().dropLast(2), as: UTF8.self)
       return lose(upstream, .refused, reason)
     }
+    upstream.greetings -= 1
+    guard upstream.greetings == 0 else { return }
+    if upstream.master != nil, !Self.isInSync(role: reply) {
+      if let omitted = lostLine.admit(at: now.monotonic) {
+        let text = "replica \(upstream.address) gets no reads until it is in sync with its master"
+        effects.events.append(LogEvent(.info, text + omitted))
+      }
+      avoid(upstream)
+      return drop(upstream)
+    }
     upstream.phase = .ready
     upstreams.reached(upstream)
     upstreams.mark(upstream)
@@ -154,6 +164,12 @@ extension RedisProxy {
     let bytes = upstream.bytes(of: call)
     upstream.calls.removeFirst()
     pendingBytes -= Int(call.length)
+    if upstream.master != nil {
+      // A replica's view of the cluster may be old, so ask the master instead of following it.
+      avoid(upstream)
+      guard let client = clients[call.requester] else { return }
+      return send(call, bytes, 0..<bytes.count, client)
+    }
     var target: Int?
     if case .moved(let slot, let address) = redirection {
       let node = cluster.place(of: address)

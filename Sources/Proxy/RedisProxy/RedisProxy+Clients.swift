@@ -138,9 +138,13 @@ extension RedisProxy {
       entry.accepts(argumentCount: request.count), entry.isReadOnly || client.session.mayWrite
     {
       let slot = Self.slot(request.bytes, request.range(Int(entry.keyPlace)))
-      if queue(request, slot: slot, client) { return }
-      let call = client.call(
-        client.answers.open(slot: slot), slot: slot, entry.isReadOnly ? .isReadOnly : [], at: now)
+      var flags: Call.Flags = entry.isReadOnly ? .isReadOnly : []
+      if entry.isReadOnly, fitsReplica(request, entry, client) {
+        flags.insert(.fitsReplica)
+      } else if queue(request, slot: slot, client) {
+        return
+      }
+      let call = client.call(client.answers.open(slot: slot), slot: slot, flags, at: now)
       return send(call, request.bytes, request.whole, client)
     }
     begin(request, entry, client)

@@ -93,8 +93,8 @@ extension RedisProxy {
       return enqueue(request, command, entry, client)
     }
     switch entry.treatment {
-    case .passed: pass(request, command, client)
-    case .parted: part(request, command, client)
+    case .passed: pass(request, command, client, toReplica: fitsReplica(request, entry, client))
+    case .parted: part(request, command, client, toReplica: fitsReplica(request, entry, client))
     case .toAll: sendToAll(request, command, client)
     case .scan: scan(request, client)
     case .own: answerHere(request, command, client)
@@ -181,10 +181,14 @@ extension RedisProxy {
   }
 
   /// Forwards a request unchanged.
-  mutating func pass(_ request: RESPRequest, _ command: ProxyCommand, _ client: ProxyClient) {
+  /// - Parameter toReplica: see ``fitsReplica(_:_:_:)``.
+  mutating func pass(
+    _ request: RESPRequest, _ command: ProxyCommand, _ client: ProxyClient, toReplica: Bool = false
+  ) {
     guard let slot = slot(request, command, client) else { return refuse(.crossSlot, client) }
-    if queue(request, slot: slot, client) { return }
+    if !toReplica, queue(request, slot: slot, client) { return }
     var flags: Call.Flags = command.flags.contains(.readOnly) ? .isReadOnly : []
+    if toReplica { flags.insert(.fitsReplica) }
     if command.keys.isEmpty {
       flags.insert(.fitsAnyMaster)
       if command.name == "publish" { keepMapFresh() }

@@ -10,8 +10,7 @@ extension RedisProxy {
 
   /// Moves other commands to another connection, if this one is receiving a long answer.
   mutating func relieve(_ upstream: Upstream) {
-    guard upstream.replies.unfinishedBytes > Self.longAnswerBytes,
-      upstreams.shared(upstream.node, upstream.version) === upstream
+    guard upstream.replies.unfinishedBytes > Self.longAnswerBytes, upstreams.isShared(upstream)
     else { return }
     upstreams.unshare(upstream)
     upstream.isRelieved = true
@@ -42,7 +41,9 @@ extension RedisProxy {
     guard upstream.isRelieved, upstream.replies.unfinishedBytes == 0, !upstream.isAwaited else {
       return
     }
-    guard upstream.calls.isEmpty, !upstream.isRetired else { return drop(upstream) }
+    guard upstream.calls.isEmpty, !upstream.isRetired, upstream.master == nil else {
+      return drop(upstream)
+    }
     upstream.isRelieved = false
     upstream.activeAt = now.monotonic
     upstreams.keep(upstream)

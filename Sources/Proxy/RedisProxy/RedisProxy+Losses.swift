@@ -21,6 +21,7 @@ extension RedisProxy {
     upstreams.remove(upstream)
     effects.links.append(.close(upstream.connection))
     cluster.doubt(now: now.monotonic)
+    if upstream.master != nil, isFailure { avoid(upstream) }
     if !wasReady {
       // Without this pause every new command would cause an attempt to connect.
       let retryAt = now.monotonic.addingClamped(settings.timeouts.retry)
@@ -52,7 +53,8 @@ extension RedisProxy {
         !cluster.map.masters.contains(upstream.node),
         !upstream.calls.isEmpty, !upstream.calls[0].flags.contains(.isForNode)
       {
-        lose(upstream, .refused, "it has no slots any more")
+        let reason = upstream.master == nil ? "it has no slots any more" : "it does not answer"
+        lose(upstream, .refused, reason)
       }
     }
   }

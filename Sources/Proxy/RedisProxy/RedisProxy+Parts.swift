@@ -5,7 +5,10 @@ import RedisCommands
 extension RedisProxy {
   /// Divides MGET and similar commands into one per slot, because a node refuses keys of several
   /// slots even if it has them all.
-  mutating func part(_ request: RESPRequest, _ command: ProxyCommand, _ client: ProxyClient) {
+  /// - Parameter toReplica: see ``fitsReplica(_:_:_:)``.
+  mutating func part(
+    _ request: RESPRequest, _ command: ProxyCommand, _ client: ProxyClient, toReplica: Bool
+  ) {
     let step = Self.step(of: command)
     guard (request.count - 1) % step == 0 else { return refuse(.arity(command.name), client) }
     // Keys by slot, in the order in which the slots first appear.
@@ -17,13 +20,14 @@ extension RedisProxy {
       places[slot, default: []].append(place)
     }
     guard order.count > 1, !cluster.map.isAlone else {
-      return pass(request, command, client)
+      return pass(request, command, client, toReplica: toReplica)
     }
-    if queue(request, client) { return }
+    if !toReplica, queue(request, client) { return }
     let pieces = order.map { places[$0] ?? [] }
     let number = open(client)
     join(Self.rule(of: command, pieces), parts: order.count, number, client)
-    let flags: Call.Flags = command.flags.contains(.readOnly) ? .isReadOnly : []
+    var flags: Call.Flags = command.flags.contains(.readOnly) ? .isReadOnly : []
+    if toReplica { flags.insert(.fitsReplica) }
     for (part, slot) in order.enumerated() {
       let bytes = Self.piece(of: request, pieces[part], step)
       let call = client.call(number, part: part, slot: slot, flags, at: now)

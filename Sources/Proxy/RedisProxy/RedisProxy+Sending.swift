@@ -10,6 +10,7 @@ extension RedisProxy {
   mutating func send(
     _ call: Call, _ bytes: [UInt8], _ range: Range<Int>, _ client: ProxyClient
   ) {
+    if call.flags.contains(.fitsReplica) { return sendRead(call, bytes, range, client) }
     var node =
       call.flags.contains(.isForNode)
       ? Int(call.slot) : cluster.map.owner(of: Int(call.slot) & 0x3FFF)
@@ -109,17 +110,22 @@ extension RedisProxy {
     return upstream
   }
 
-  private mutating func open(_ node: Int, _ version: RESPVersion) -> Upstream? {
+  /// Opens a connection; `nil` while the node cannot be reached.
+  /// - Parameter master: see ``Upstream/master``.
+  mutating func open(_ node: Int, _ version: RESPVersion, master: Int? = nil) -> Upstream? {
     guard !upstreams.isResting(node, now: now.monotonic), !hasFailed(node),
       let address = nodeAddress(node)
     else { return nil }
     let (now, answerBytesMax) = (now.monotonic, settings.limits.answerBytesMax)
-    let upstream = upstreams.add { connection in
+    let upstream = upstreams.add(isSecure: settings.nodesUseTLS) { connection in
       Upstream(
-        connection, node: node, address, version, now: now, answerBytesMax: answerBytesMax)
+        connection, node: node, address, version, master: master, now: now,
+        answerBytesMax: answerBytesMax)
     }
+    let requests = [RESPRequest(greeting(version))] + (master == nil ? [] : Self.replicaGreeting)
+    upstream.greetings = requests.count
     effects.links.append(.connect(upstream.connection, address.text))
-    effects.links.append(.send(upstream.connection, RESPRequest(greeting(version)).bytes))
+    effects.links.append(.send(upstream.connection, requests.flatMap(\.bytes)))
     if checkAt == .max { checkAt = now + Self.checkInterval }
     return upstream
   }
@@ -191,7 +197,7 @@ extension RedisProxy {
         if idle > timeouts.connect { lose(upstream, .timeout, "it did not answer a PING") }
       case .ready:
         if upstream.calls.isEmpty {
-          let isKept = upstream.owner == nil && !isShared(upstream)
+          let isKept = upstream.owner == nil && !upstreams.isShared(upstream)
           if upstream.isRetired || isKept && idle > timeouts.keptConnection { drop(upstream) }
         } else if !upstream.calls[0].flags.contains(.isPatient) {
           let isLeft = upstream.isRetired && upstream.isSilent(now: now, for: Upstream.longSilence)
@@ -209,10 +215,6 @@ extension RedisProxy {
     checkAt = everyone.isEmpty ? .max : now + Self.checkInterval
     arrangeSubscriptions()
     if !unblockings.isEmpty { expireUnblockings() }
-  }
-
-  private func isShared(_ upstream: Upstream) -> Bool {
-    upstreams.shared(upstream.node, upstream.version) === upstream
   }
 
   /// Another node now has this place in the map.

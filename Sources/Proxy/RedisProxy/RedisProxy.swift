@@ -103,7 +103,14 @@ package struct RedisProxy: ProxyWorker {
   private mutating func adopt(_ settings: RedisProxySettings) {
     if settings.nodes != self.settings.nodes { cluster.forget(now: now.monotonic) }
     let isOther = settings.accounts != self.settings.accounts
+    let isEncryptionOther = settings.nodesUseTLS != self.settings.nodesUseTLS
     self.settings = settings
+    if isEncryptionOther {
+      // Shared connections would otherwise stay as they are for as long as their nodes run.
+      for upstream in upstreams.everyone {
+        lose(upstream, .closed, "TLS was switched \(settings.nodesUseTLS ? "on" : "off")")
+      }
+    }
     guard isOther else { return }
     for client in clients.clients.compactMap(\.self)
     where !client.session.follow(settings.accounts) { end(client) }
@@ -111,10 +118,10 @@ package struct RedisProxy: ProxyWorker {
 
   private mutating func receive(_ input: LinkInput) {
     let connection = input.connection
-    if connection.door == .proxyBackends {
+    if connection.door.isForBackends {
       guard let upstream = upstreams[connection] else { return }
       receive(input, from: upstream)
-    } else if connection.door == .proxyChecks {
+    } else if connection.door.isForChecks {
       cluster.receive(input, now: now.monotonic, &effects.links)
     } else if case .accepted(_, let from) = input {
       accept(connection, from: from)

@@ -8,6 +8,9 @@ package struct RedisProxySettings: Hashable, Sendable {
   /// One or more nodes, from which the proxy learns of all others. It can also be a single server
   /// without a cluster.
   package var nodes: [BackendAddress]
+  /// Whether the proxy connects to all nodes by TLS.
+  package var nodesUseTLS = false
+  package var replicaReads = ReplicaReads.off
   /// The login for the nodes; `nil`: none.
   package var upstream: Credentials?
   /// The users and passwords of clients. Without any, clients need not log in.
@@ -32,6 +35,14 @@ package struct RedisProxySettings: Hashable, Sendable {
   package var port: UInt16 = 6379
 
   package init(nodes: [BackendAddress]) { self.nodes = nodes }
+}
+
+/// Which clients get their reads answered by replicas.
+package enum ReplicaReads: String, CaseIterable, Sendable {
+  case off
+  /// Those that have sent READONLY.
+  case onRequest = "on-request"
+  case always
 }
 
 /// Timeouts in nanoseconds.

@@ -6,18 +6,28 @@ import Proxy
 
 typealias HTTPStage = ProxyStage<HTTPProxy>
 
+/// For workers that one thread runs in turn.
+final class PlainOccupancy: SharedOccupancy, @unchecked Sendable {
+  private var value = Occupancy()
+
+  func access<Result: Sendable>(_ body: (inout Occupancy) -> Result) -> Result { body(&value) }
+}
+
 extension HTTPStage {
   static let get = "GET / HTTP/1.1\r\nHost: a\r\n\r\n"
   static let ok = "HTTP/1.1 200 OK\r\nDate: x\r\nContent-Length: 2\r\n\r\nok"
 
-  init(_ backends: String..., change: (inout HTTPProxySettings) -> Void = { _ in }) {
+  init(
+    _ backends: String..., worker: Int = 0, sharing occupancy: PlainOccupancy = PlainOccupancy(),
+    change: (inout HTTPProxySettings) -> Void = { _ in }
+  ) {
     var settings = HTTPProxySettings(pools: [
       PoolSettings(name: "web", backends: backends.map { Backend($0) })
     ])
     settings.forwarding.sendsVia = false
     settings.recordsRequests = true
     change(&settings)
-    self.init(HTTPProxy(settings, worker: 0, of: 1, seed: 0))
+    self.init(HTTPProxy(settings, worker: worker, sharing: occupancy, seed: 0))
   }
 
   mutating func send(_ text: String, on id: ConnectionID, pieces: Int = .max) {

@@ -1,4 +1,5 @@
 import Balancing
+import Basics
 import HTTP
 import HTTPProxy
 import Proxy
@@ -50,6 +51,24 @@ struct HashKeyTests {
   func cookies(line: String, value: String) throws {
     #expect(try text(.cookie("sid"), ["Cookie": line]) == value)
     #expect(try text(.cookie("sid"), ["Cookie": "b=3", "cookie": line]) == value)
+  }
+
+  @Test(arguments: [
+    ("/?id=1", "1"), ("/?a=2&id=1&id=3", "1"), ("/?xid=2&id&id=a=b", "a=b"), ("/id=1", ""),
+    ("/?id=a%20b+%zz", "a%20b+%zz"), ("/?ID=1", ""), ("/?&&=", ""), ("/?", ""),
+  ])
+  func arguments(target: String, value: String) throws {
+    #expect(try text(.query("id"), target: target) == value)
+  }
+
+  @Test func randomQueriesAreReadAsTheTargetsOwnParserReadsThem() throws {
+    var random = SeededGenerator(seed: 1)
+    let pieces = ["id=", "xid=", "i", "=", "&", "&", "1", "?", ";"]
+    for _ in 0..<2_000 {
+      let query = (0..<random.next(in: 0...8)).map { _ in pieces[random.next(in: pieces.indices)] }
+      let target = "/?" + query.joined()
+      #expect(try text(.query("id"), target: target) == HTTPTarget(target).parameter("id") ?? "")
+    }
   }
 
   @Test func policiesWithoutAKeyHaveNone() throws {

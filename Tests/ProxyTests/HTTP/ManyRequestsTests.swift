@@ -58,7 +58,8 @@ struct ManyRequestsTests {
     expect(ask(14), weights: [5, 1, 1], "one is slow")
     world.time.after(2_000_000...2_000_000) { other.die() }
     _ = ask(14)
-    expect(ask(14), weights: [5, 1, 0], "one is dead")
+    // Each of the others gets half of its share.
+    expect(ask(14), weights: [11, 3, 0], "one is dead")
     world.supervisor.pass([.enabled(light.address, false)], from: nil)
     world.run(seconds: 1)
     expect(ask(14), weights: [1, 0, 0], "and one is drained")

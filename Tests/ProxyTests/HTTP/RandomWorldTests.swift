@@ -89,8 +89,7 @@ extension World {
       settings.limits.maxFails = time.random.next(in: 0...3)
       settings.limits.failTimeout = UInt64(time.random.next(in: 1_000_000...1_000_000_000))
       settings.limits.isBackup = time.random.chance(0.1)
-      // The first has room for all.
-      if !pool.backends.isEmpty, time.random.chance(0.2) {
+      if time.random.chance(0.2) {
         settings.limits.maxConnections = time.random.next(in: 1...4)
       }
       pool.backends.append(settings)
@@ -103,6 +102,9 @@ extension World {
     settings.timeouts.firstByte = 500_000_000
     settings.timeouts.answer = 500_000_000
     settings.timeouts.keptBackend = UInt64(time.random.next(in: 1_000_000...5_000_000_000))
+    settings.timeouts.queue = 1_000 * Timeline.second
+    settings.limits.backendReuse.requestsMax = time.random.next(in: 0...4)
+    settings.limits.clientReuse.requestsMax = time.random.chance(0.2) ? 3 : 0
     settings.recordsRequests = true
     return settings
   }

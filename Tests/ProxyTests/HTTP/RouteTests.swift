@@ -4,10 +4,22 @@ import Proxy
 import Testing
 
 struct RouteTests {
-  private let pools = ["web", "api", "images", "admin"]
+  /// Routes that tell the number of a request's pool.
+  private struct Routes {
+    let routes: [Route]
+    var table: RouteTable { RouteTable(routes) }
+    var only: Int? { pool(of: table.only) }
 
-  private func table(_ routes: [(host: String, path: String, pool: String)]) -> RouteTable {
-    RouteTable(routes.map { Route(host: $0.host, path: $0.path, pool: $0.pool) }, pools: pools)
+    func pool(host: String, path: String) -> Int? { pool(of: table.route(host: host, path: path)) }
+    func pool(for head: HTTPRequestHead) throws -> Int? { pool(of: try table.route(for: head)) }
+
+    private func pool(of route: Int?) -> Int? {
+      route.flatMap { ["web", "api", "images", "admin"].firstIndex(of: routes[$0].pool) }
+    }
+  }
+
+  private func table(_ routes: [(host: String, path: String, pool: String)]) -> Routes {
+    Routes(routes: routes.map { Route(host: $0.host, path: $0.path, pool: $0.pool) })
   }
 
   private func head(_ target: String, host: String?) throws -> HTTPRequestHead {
@@ -16,13 +28,13 @@ struct RouteTests {
     return HTTPRequestHead(method: "GET", target: try HTTPTarget(target), fields: fields)
   }
 
-  @Test func withoutRoutesAllGoToTheFirstPool() throws {
-    let table = RouteTable([], pools: pools)
+  @Test func oneRouteForAllTakesAnyRequest() throws {
+    let table = table([("", "/", "web")])
     #expect(table.only == 0)
     #expect(table.pool(host: "example.org", path: "/any") == 0)
     // The path is not looked at, so it is no reason to refuse the request.
     #expect(try table.pool(for: head("/%zz", host: nil)) == 0)
-    #expect(RouteTable([], pools: []).pool(host: "a", path: "/") == nil)
+    #expect(RouteTable([]).route(host: "a", path: "/") == nil)
   }
 
   @Test func oneRouteForAllNeedsNeitherHostNorPath() {

@@ -92,9 +92,9 @@ final class SimulatedWorker: SimulatedThread {
   private(set) var isDraining = false
   private(set) var isDrained = false
 
-  init(_ world: World, _ settings: HTTPProxySettings, _ number: Int, of count: Int, seed: UInt64) {
+  init(_ world: World, _ settings: HTTPProxySettings, _ number: Int, seed: UInt64) {
     self.number = number
-    proxy = HTTPProxy(settings, worker: number, of: count, seed: seed)
+    proxy = HTTPProxy(settings, worker: number, sharing: world.occupancy, seed: seed)
     super.init(world)
   }
 

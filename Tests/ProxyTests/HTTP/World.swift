@@ -8,6 +8,7 @@ import Proxy
 final class World {
   let time: Timeline
   let ledger = Ledger()
+  let occupancy = PlainOccupancy()
   /// Nanoseconds that bytes are on their way.
   var latency = 20_000...200_000
   /// How often an arrival has only a part of what could come.
@@ -46,7 +47,7 @@ final class World {
 
   func start(_ settings: HTTPProxySettings, workers count: Int, seed: UInt64 = 0) {
     main = SimulatedSupervisor(self)
-    workers = (0..<count).map { SimulatedWorker(self, settings, $0, of: count, seed: seed) }
+    workers = (0..<count).map { SimulatedWorker(self, settings, $0, seed: seed) }
     supervisor.tell(settings)
   }
 
@@ -81,7 +82,9 @@ final class World {
         ledger.note("worker \(number) does not report")
         continue
       }
-      let underWay = report.backends.reduce(report.requests) { $0 + $1.peer.inFlight }
+      let underWay = report.backends.reduce(report.requests + report.queued) {
+        $0 + $1.peer.inFlight
+      }
       let counted = report.backends.reduce(report.clients) { $0 + $1.counts.connections }
       if underWay + counted + worker.connections.count > 0 {
         ledger.note(

@@ -61,6 +61,8 @@ final class ProxyClient: @unchecked Sendable {
   /// Requests before this one may be active on several connections to one node, so that a later one
   /// could overtake them; `nil`: none is.
   @exclusivity(unchecked) var spreadEnd: UInt32?
+  /// The number after that of the latest request that a replica may answer.
+  @exclusivity(unchecked) var replicaReadsEnd: UInt32?
   @exclusivity(unchecked) var lastRequestAt: UInt64
   /// When the client was last sent something.
   @exclusivity(unchecked) var lastAnswerAt: UInt64 = 0

@@ -18,6 +18,17 @@ struct ProxyCommand: Hashable, Sendable {
   /// Whether all masters, or all nodes, get the command.
   var isForAll: Bool { tips.contains(.allShards) || tips.contains(.allNodes) }
 
+  /// Whether a replica answers it as its master would have a moment ago.
+  var fitsReplica: Bool {
+    flags.contains(.readOnly) && !flags.contains(.blocking) && !keys.isEmpty
+      && !Self.boundToNode.contains(container)
+  }
+
+  /// Reads that depend on more than the data: on a cursor, loaded scripts, or times of access.
+  private static let boundToNode: Set<Substring> = [
+    "hscan", "sscan", "zscan", "eval_ro", "evalsha_ro", "fcall_ro", "touch", "object", "memory",
+  ]
+
   /// The positions of the keys among the arguments of a request.
   func keyPlaces(in request: RESPRequest) -> [Int] { keys.flatMap { $0.places(in: request) } }
 }

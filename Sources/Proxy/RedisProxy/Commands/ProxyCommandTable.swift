@@ -12,6 +12,8 @@ struct ProxyCommandTable: Sendable {
     /// The position of the only key; 0: rules find the keys.
     let keyPlace: UInt8
     let isReadOnly: Bool
+    /// See ``ProxyCommand/fitsReplica``.
+    let fitsReplica: Bool
     let arity: Int16
     /// The right that a client needs.
     let right: Right
@@ -47,7 +49,7 @@ struct ProxyCommandTable: Sendable {
       return Entry(
         place: Int32(place), treatment: isContainer ? .container : Treatment(of: command),
         keyPlace: keyPlace, isReadOnly: command.flags.contains(.readOnly),
-        arity: Int16(clamping: command.arity),
+        fitsReplica: command.fitsReplica, arity: Int16(clamping: command.arity),
         right: CommandDescription.right(toUse: command.name, command.flags))
     }
   }

@@ -13,6 +13,8 @@ struct ClusterNodes: Hashable, Sendable {
     /// If two nodes claim a slot, it belongs to the one with the higher epoch.
     var epoch: UInt64
     var slots: [ClosedRange<Int>]
+    /// The id of the master that it replicates; `nil`: none.
+    var master: String?
   }
 
   var nodes: [Node]
@@ -61,6 +63,7 @@ extension ClusterNodes.Node {
     self.address = address
     self.epoch = epoch
     isMaster = flags.contains("master")
+    master = flags.contains("slave") ? String(fields[3]) : nil
     hasFailed = flags.contains("fail")
     // Slots that are moving are in brackets, and belong to their old owner until they have moved.
     slots = fields[8...].filter { $0.first != "[" }.compactMap { text in

@@ -48,8 +48,9 @@ struct Inquiry: Sendable {
   ) {
     found = Findings()
     isUnderWay = true
+    let door = settings.nodesUseTLS ? Door.secureProxyChecks : .proxyChecks
     for (place, address) in nodes.enumerated() {
-      let connection = ConnectionID(.proxyChecks, nextConnection)
+      let connection = ConnectionID(door, nextConnection)
       nextConnection += 1
       var requests: [(Item, [String])] = [
         (.ping, ["PING"]), (.slots, ["CLUSTER", "SLOTS"]), (.nodes, ["CLUSTER", "NODES"]),

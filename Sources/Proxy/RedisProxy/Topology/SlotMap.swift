@@ -12,6 +12,8 @@ struct SlotMap: Sendable {
     var id = ""
     var isMaster = false
     var hasFailed = false
+    /// The id of the master that it replicates; `nil`: none.
+    var master: String?
   }
 
   static let nobody = UInt16.max
@@ -27,6 +29,8 @@ struct SlotMap: Sendable {
   private(set) var slotsVersion = 0
   /// Masters with slots, in the order of their first slots.
   private(set) var masters: [Int] = []
+  /// By the place of a master, the places of its replicas that have not failed.
+  private var replicas: [[Int]] = []
   private(set) var isKnown = false
   /// Whether this is a single server without a cluster, which accepts any keys together.
   private(set) var isAlone = false
@@ -70,7 +74,8 @@ struct SlotMap: Sendable {
         if let epoch = seen[node.address], epoch > node.epoch { continue }
         seen[node.address] = node.epoch
         nodes[place] = Node(
-          address: node.address, id: node.id, isMaster: node.isMaster, hasFailed: node.hasFailed)
+          address: node.address, id: node.id, isMaster: node.isMaster, hasFailed: node.hasFailed,
+          master: node.master)
         for slot in node.slots.joined()
         where owners[slot] == Self.nobody || node.epoch > epochs[slot] {
           owners[slot] = UInt16(place)
@@ -93,8 +98,20 @@ struct SlotMap: Sendable {
       places[node.address] = nil
       nodes[place] = nil
     }
+    findReplicas()
     return gone
   }
+
+  private mutating func findReplicas() {
+    var places: [String: Int] = [:]
+    for place in masters { places[nodes[place]?.id ?? ""] = place }
+    replicas = Array(repeating: [], count: nodes.count)
+    for place in living {
+      if let id = nodes[place]?.master, let master = places[id] { replicas[master].append(place) }
+    }
+  }
+
+  func replicas(of master: Int) -> [Int] { master < replicas.count ? replicas[master] : [] }
 
   private mutating func findMasters() {
     var seen = [Bool](repeating: false, count: nodes.count)

@@ -58,5 +58,7 @@ struct Call: Sendable {
     static let isRepeated = Flags(rawValue: 1 << 10)
     /// CLIENT ID, which tells the proxy the node's number for the connection.
     static let asksNumber = Flags(rawValue: 1 << 11)
+    /// A replica may answer the call's first attempt.
+    static let fitsReplica = Flags(rawValue: 1 << 12)
   }
 }

@@ -10,7 +10,7 @@ import RESP
 final class Upstream: @unchecked Sendable {
   enum Phase: Sendable {
     case connecting
-    /// The node has not answered the first request yet, which is a login or a PING.
+    /// The node has not answered the first requests yet, which begin with a login or a PING.
     case greeting
     case ready
     case closed
@@ -36,7 +36,12 @@ final class Upstream: @unchecked Sendable {
   let node: Int
   let address: BackendAddress
   let version: RESPVersion
+  /// If the connection is for reads from a replica, the place of that replica's master. Such a
+  /// connection accepts stale data, so it serves nothing else, even if its node becomes a master.
+  let master: Int?
   let openedAt: UInt64
+  /// How many answers to the first requests are still to come.
+  @exclusivity(unchecked) var greetings = 1
   @exclusivity(unchecked) var phase = Phase.connecting
   /// The place of the client that has the connection for itself; `nil`: it is shared, or kept for
   /// the next client.
@@ -75,8 +80,9 @@ final class Upstream: @unchecked Sendable {
 
   init(
     _ connection: ConnectionID, node: Int, _ address: BackendAddress, _ version: RESPVersion,
-    now: UInt64, answerBytesMax: Int
+    master: Int?, now: UInt64, answerBytesMax: Int
   ) {
+    self.master = master
     self.connection = connection
     self.node = node
     self.address = address

@@ -8,6 +8,10 @@ struct UpstreamTable: Sendable {
   private struct Node: Sendable {
     /// The shared connections for RESP2 and RESP3.
     var shared: (Upstream?, Upstream?) = (nil, nil)
+    /// The shared connections for reads from this replica, one for each protocol version.
+    var readers: [Upstream] = []
+    /// Reads do not go to this replica before this time, because it could not serve one.
+    var avoidedUntil: UInt64 = 0
     /// Idle connections, the latest used at the end.
     var kept: [Upstream] = []
     /// The counters of all connections that have ended.
@@ -33,9 +37,21 @@ struct UpstreamTable: Sendable {
     return version == .two ? nodes[node].shared.0 : nodes[node].shared.1
   }
 
+  /// The connection for reads from a replica.
+  func reader(_ node: Int, _ version: RESPVersion) -> Upstream? {
+    node < nodes.count ? nodes[node].readers.first { $0.version == version } : nil
+  }
+
+  func isShared(_ upstream: Upstream) -> Bool {
+    shared(upstream.node, upstream.version) === upstream
+      || reader(upstream.node, upstream.version) === upstream
+  }
+
   mutating func share(_ upstream: Upstream) {
     reach(upstream.node)
-    if upstream.version == .two {
+    if upstream.master != nil {
+      nodes[upstream.node].readers.append(upstream)
+    } else if upstream.version == .two {
       nodes[upstream.node].shared.0 = upstream
     } else {
       nodes[upstream.node].shared.1 = upstream
@@ -47,11 +63,12 @@ struct UpstreamTable: Sendable {
     guard upstream.node < nodes.count else { return }
     if nodes[upstream.node].shared.0 === upstream { nodes[upstream.node].shared.0 = nil }
     if nodes[upstream.node].shared.1 === upstream { nodes[upstream.node].shared.1 = nil }
+    nodes[upstream.node].readers.removeAll { $0 === upstream }
   }
 
   /// - Parameter make: creates the connection for its id.
-  mutating func add(_ make: (ConnectionID) -> Upstream) -> Upstream {
-    let upstream = make(ConnectionID(.proxyBackends, nextNumber))
+  mutating func add(isSecure: Bool, _ make: (ConnectionID) -> Upstream) -> Upstream {
+    let upstream = make(ConnectionID(isSecure ? .secureProxyBackends : .proxyBackends, nextNumber))
     reach(upstream.node)
     nodes[upstream.node].counts.connectionsOpened += 1
     all[nextNumber] = upstream
@@ -124,6 +141,15 @@ struct UpstreamTable: Sendable {
     reach(node)
     nodes[node].restsUntil = until
     nodes[node].isUnreachable = true
+  }
+
+  /// Keeps reads away from the replica of this connection before this time.
+  mutating func avoid(_ upstream: Upstream, until: UInt64) {
+    if !upstream.isRetired { nodes[upstream.node].avoidedUntil = until }
+  }
+
+  func isAvoided(_ node: Int, now: UInt64) -> Bool {
+    node < nodes.count && nodes[node].avoidedUntil > now
   }
 
   /// A connection to the node is ready.
