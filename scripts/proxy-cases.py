@@ -14,10 +14,11 @@ import time
 sys.path.extend(f"{sys.path[0]}/{name}" for name in ("lib", "proxy"))
 
 import choose_cases  # noqa: F401
+import feature_cases  # noqa: F401
 import forward_cases  # noqa: F401
 import request_cases  # noqa: F401
 from processes import end_with
-from proxies import NGINX, OURS
+from proxies import HAPROXY, NGINX, OURS
 from runner import difference, play_all
 from stage import CASES
 
@@ -26,11 +27,12 @@ def main() -> int:
   parser = argparse.ArgumentParser(
     description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
   parser.add_argument("words", nargs="*", help="only cases whose row or name has one of them")
-  parser.add_argument("--proxy", choices=(OURS, NGINX), default=OURS,
+  parser.add_argument("--proxy", choices=(OURS, NGINX, HAPROXY), default=OURS,
                       help="who is tried (%(default)s, in the folder SHARDKV_BIN)")
   parser.add_argument("--program", help="its path")
-  parser.add_argument("--beside", choices=(NGINX,),
-                      help="plays what this one keeps, too, with it as well, and compares")
+  parser.add_argument("--beside", choices=(NGINX, HAPROXY), action="append", default=[],
+                      help="plays what this one keeps, too, with it as well, and compares; "
+                           "may be given twice")
   parser.add_argument("--list", action="store_true", help="prints the cases and plays none")
   parser.add_argument("--side-by-side", type=int, default=16, metavar="N", help="(%(default)s)")
   options = parser.parse_args()
@@ -38,13 +40,14 @@ def main() -> int:
            or any(word.lower() in f"{one.row} {one.name}".lower() for word in options.words)]
   if options.list:
     for one in cases:
-      print(f"{one.row}: {one.name}{'' if one.nginx else ' (not nginx)'}")
+      print(f"{one.row}: {one.name}{'' if one.nginx else ' (not nginx)'}"
+            f"{' (also HAProxy)' * one.haproxy}")
     return 0
   begin = time.monotonic()
   works = [
     (one, kind, in_pieces, options.program if kind == options.proxy else None)
     for one in cases for in_pieces in ((False, True) if one.in_pieces else (False,))
-    for kind in (options.proxy, options.beside) if kind and (kind != NGINX or one.nginx)]
+    for kind in (options.proxy, *options.beside) if one.fits(kind)]
   results = play_all(works, int(os.environ.get("SHARDKV_PORT_BASE", "23000")), options.side_by_side)
   faults = collections.Counter[str]()
   mine = None

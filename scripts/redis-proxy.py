@@ -15,6 +15,7 @@ SHARDKV_BIN (.build/release). With --proxy it is any command: {listen} is where 
   state          events, counts of subscribers, SCRIPT KILL and WAIT are those of the whole cluster
   great          values that are too long, or take long, are no matter of other clients
   program        other settings, another version and the end of shardkv-proxy, while clients ask
+  replicas       with replica-reads they answer the reads, and masters step in when they fail
 """
 
 import argparse
@@ -223,9 +224,10 @@ def is_like(words: Request, queued: list[Request], ours: Reply, theirs: Reply) -
 COMPARISONS = {"same": same, "moving": moving}
 OURS = (f"{shlex.quote(proxy_program.PROGRAM)} redis --admin-listen off --log-level warning "
         "--listen {listen} {nodes}")
-PROGRAM = "program"
+# Those that start shardkv-proxy themselves.
+OWN = {"program": proxy_program.program, "replicas": proxy_program.replicas}
 # What takes a few seconds.
-SHORT = ["same", "blocking", "reshard", "state", PROGRAM]
+SHORT = ["same", "blocking", "reshard", "state", "program"]
 # Those whose commands the store serves.
 OF_STORE = ["same", "moving", "reshard", "watch", "failover"]
 PARTS: dict[str, collections.abc.Callable[[Address, typing.Any], None]] = {
@@ -251,7 +253,7 @@ def main() -> int:
   parser.add_argument("--commands", type=int, default=100_000, metavar="N")
   parser.add_argument("--seed", type=int, default=1, metavar="S")
   options = parser.parse_args()
-  if unknown := set(options.parts) - {*COMPARISONS, *PARTS, PROGRAM}:
+  if unknown := set(options.parts) - {*COMPARISONS, *PARTS, *OWN}:
     parser.error(f"there is no part {sorted(unknown)[0]}")
   if options.short:
     options.parts = options.parts or SHORT
@@ -278,9 +280,10 @@ def main() -> int:
           scene(proxy.address, cluster)
     finally:
       proxy.close()
-    if isinstance(cluster, RealCluster) and (
-      PROGRAM in options.parts or not options.parts and options.proxy == OURS):
-      proxy_program.program(options.port + 16, cluster)
+    for name, story in OWN.items():
+      if isinstance(cluster, RealCluster) and (
+        name in options.parts or not options.parts and options.proxy == OURS):
+        story(options.port + 16, cluster)
   except Wrong as error:
     print(f"WRONG: {error}")
     return 1

@@ -31,7 +31,7 @@ Without a pass it runs these, which take 10 to 15 minutes on two processors with
              shardkv-sim
   redis      random commands to real redis-servers and to ours: replies must be equal, byte by byte; the
              same commands through the proxy in front of a Redis Cluster; skipped without redis-server
-  proxy      the HTTP proxy case by case, byte by byte; with nginx installed both must give the same answers
+  proxy      the HTTP proxy case by case, byte by byte; nginx and HAProxy, if installed, must give the same answers
   cost       instructions for each operation, against bench/cost.json; skipped without valgrind
   cluster    real clusters: replicas that move to other addresses or are restored from copies, lost
              majorities, backups, TLS, logins, packages, containers, queues of jobs, a proxy that is
@@ -83,9 +83,15 @@ pass_redis() {
 
 pass_proxy() {
   need_build
-  local beside=()
-  # Debian has it there.
-  if PATH=$PATH:/usr/sbin command -v nginx >/dev/null; then beside=(--beside nginx); fi
+  local beside=() peer
+  for peer in nginx haproxy; do
+    # Debian has them there.
+    if PATH=$PATH:/usr/sbin command -v "$peer" >/dev/null; then
+      beside+=(--beside "$peer")
+    else
+      echo "SKIPPED: the comparison with $peer, which is not installed"
+    fi
+  done
   scripts/proxy-cases.py "${beside[@]}"
 }
 

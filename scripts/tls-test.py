@@ -5,17 +5,24 @@ refused and with which line in the log, and that certificates are replaced witho
 `tls-test.py [PORT]` uses ports from PORT on (22700) of this machine, and the program in SHARDKV_BIN
 (.build/release)."""
 
+import contextlib
 import http.server
 import os
 import shutil
+import socket
+import socketserver
+import ssl
+import struct
 import subprocess
 import sys
+import threading
 
 sys.path.append(f"{sys.path[0]}/lib")
 
 import tls
 from backend import Backend
 from processes import PATIENCE, Program, Wrong, wait_for
+from resp import Connection
 from trial import read_port
 
 PROGRAM = os.path.abspath(f"{os.environ.get('SHARDKV_BIN', '.build/release')}/shardkv-proxy")
@@ -130,6 +137,70 @@ def redis_clients(port: int) -> None:
     server.wait(PATIENCE)
 
 
+def redis_nodes(port: int) -> None:
+  """A real Redis that accepts only TLS, and only clients with a certificate."""
+  if not shutil.which("redis-server"):
+    print("redis_nodes: skipped, it needs redis-server")
+    return
+  trusting = 'backend-ca = "authority.pem"'
+  certified = f'{trusting}\nbackend-cert = "client.pem"\nbackend-key = "client.key"'
+  server = subprocess.Popen(
+    ["redis-server", "--port", "0", "--bind", "127.0.0.1", "--tls-port", str(port + 9), "--save",
+     "", "--tls-cert-file", "other.pem", "--tls-key-file", "other.key", "--tls-ca-cert-file",
+     "authority.pem"], stdout=subprocess.DEVNULL)
+  node, named = f"rediss://127.0.0.1:{port + 9}", '\nbackend-name = "db2"'
+  try:
+    with Proxy(port, node, certified + named, Proxy.REDIS) as proxy:
+      client, value = Connection(("127.0.0.1", port), PATIENCE), b"v" * (5 << 20)
+      client.ask("RPUSH", "list", value)
+      if client.ask("BLPOP", "list", 1).content[1].content != value:
+        raise Wrong(f"a value does not come back:\n{proxy.said()}")
+      client.close()
+    with Proxy(port, node, certified, Proxy.REDIS) as proxy:
+      proxy.wait_for(tls.FAULTS["other"])
+    with Proxy(port, node, trusting + named, Proxy.REDIS) as proxy:
+      proxy.wait_for("requires a client certificate")
+  finally:
+    server.terminate()
+    server.wait(PATIENCE)
+
+
+class Mongos(socketserver.BaseRequestHandler):
+  """A stand-in that accepts only TLS, and answers every message like `hello`."""
+
+  DOCUMENT = b"\x10ok\0\1\0\0\0\x08isWritablePrimary\0\1\0"
+  # An OP_MSG without flags, with one section.
+  ANSWER = struct.pack("<5iBi", 25 + len(DOCUMENT), 1, 1, 2013, 0, 0, 4 + len(DOCUMENT)) + DOCUMENT
+
+  def handle(self) -> None:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("server.pem", "server.key")
+    with contextlib.suppress(OSError), context.wrap_socket(self.request, server_side=True) as wire:
+      while wire.recv(1 << 16):
+        wire.sendall(self.ANSWER)
+
+
+def mongos(port: int) -> None:
+  """Clients and health checks reach a mongos by TLS, if its certificate is trusted."""
+
+  def ask() -> bytes:
+    with socket.create_connection(("127.0.0.1", port), PATIENCE) as client:
+      client.sendall(Mongos.ANSWER)
+      return client.recv(1 << 16)
+
+  with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Mongos) as server:
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    address = f"127.0.0.1:{server.server_address[1]}"
+    mode = Proxy.HTTP + '[proxy]\nmode = "mongodb"\n'
+    with Proxy(port, address, 'to-backends = true\nbackend-ca = "authority.pem"', mode) as proxy:
+      wait_for(lambda: ask() == Mongos.ANSWER, PATIENCE, lambda: f"no answer:\n{proxy.said()}")
+    with Proxy(port, address, 'to-backends = true\nbackend-ca = "stranger.pem"', mode) as proxy:
+      if ask():
+        raise Wrong("a mongos with a certificate of another authority gets clients")
+      proxy.wait_for("which is not a trusted authority here (hello)")
+    server.shutdown()
+
+
 def replacement(port: int) -> None:
   """Another certificate while it runs."""
   tls.use_certificate("server")
@@ -150,4 +221,5 @@ if __name__ == "__main__":
   port = read_port(__doc__, 22700)
   Backend(port + 1, answer)
   sys.exit(tls.run_stories(
-    port, clients, certified_clients, backends, redis_clients, replacement, missing_library))
+    port, clients, certified_clients, backends, redis_clients, redis_nodes, mongos, replacement,
+    missing_library))

@@ -16,6 +16,8 @@ from processes import Wrong, is_listening, wait_for
 
 START_SECONDS = 30.0
 NGINX, HAPROXY, OURS = "nginx", "haproxy", "shardkv-proxy"
+# More requests and seconds than any connection of a trial reaches.
+ENDLESS = (1_000_000_000, 3600)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -49,6 +51,21 @@ class Settings:
   names: tuple[str, ...] = ()
   # Connections to backends that each worker keeps.
   kept: int = 64
+  # The most requests at one backend, and how long others wait for it.
+  backend_requests_max: int = 0
+  queue_timeout: float | None = None
+  # Statuses after which GET and HEAD go to another backend.
+  retries_on: tuple[int, ...] = ()
+  # The first-byte timeout and the body limit of requests below /own.
+  own_route: tuple[float, int] | None = None
+  # The most requests, and the greatest age, of connections to backends and of those of clients.
+  backend_reuse: tuple[int, float] = ENDLESS
+  client_reuse: tuple[int, float] = ENDLESS
+  sticky_cookie: str | None = None
+  # The argument of the query that is hashed.
+  hashed_argument: str | None = None
+  # Backends report their weights at each check: in X-Weight, or as HAProxy's agent at /agent.
+  reports_weights: bool = False
 
 
 class Proxy:
@@ -142,17 +159,28 @@ def milliseconds(seconds: float | None, default: float) -> str:
 def nginx(settings: Settings, port: int, backends: list[int], folder: str) -> tuple[str, ...]:
   # In whole seconds.
   fail = f"{max(1, round(settings.fail_timeout or 10))}s"
+  # nginx counts a status that leads to a retry as a failure.
+  fails = 0 if settings.retries_on else 1
   upstreams = [(f"pool{number}", [backend]) for number, backend in enumerate(backends)]
   servers = "\n".join(
     f"""  upstream {name} {{
-    {' '.join(f'server 127.0.0.1:{one} max_fails=1 fail_timeout={fail};' for one in ports)}
+    {f'hash $arg_{settings.hashed_argument};' if settings.hashed_argument else ''}
+    {' '.join(f'server 127.0.0.1:{one} max_fails={fails} fail_timeout={fail};' for one in ports)}
     keepalive {settings.kept};
-    keepalive_requests 1000000000;
+    keepalive_requests {settings.backend_reuse[0]};
+    keepalive_time {milliseconds(settings.backend_reuse[1], 0)};
   }}""" for name, ports in [("all", backends), *upstreams])
   locations = "\n".join(
     f"    location {path} {{ proxy_pass http://{pool}; }}" for path, pool in
     [*((path, f"pool{number}") for path, number in settings.routes),
      *([] if any(path == "/" for path, _ in settings.routes) else [("/", "all")])])
+  if settings.own_route:
+    locations += f"""
+    location /own {{
+      proxy_pass http://all;
+      proxy_read_timeout {milliseconds(settings.own_route[0], 0)};
+      client_max_body_size {settings.own_route[1]};
+    }}"""
   addresses = "$proxy_add_x_forwarded_for" if settings.trusts else "$remote_addr"
   temporary = "\n".join(f"  {one}_temp_path {folder}/{one};" for one in (
     "client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
@@ -176,7 +204,9 @@ http {{
     client_body_timeout {milliseconds(settings.body_timeout, 60)};
     client_max_body_size {settings.body_bytes_max or 0};
     keepalive_timeout {milliseconds(settings.keep_alive_timeout, 75)};
-    keepalive_requests 1000000000;
+    keepalive_requests {settings.client_reuse[0]};
+    keepalive_time {milliseconds(settings.client_reuse[1], 0)};
+    proxy_next_upstream error timeout {' '.join(f'http_{one}' for one in settings.retries_on)};
     proxy_connect_timeout {milliseconds(settings.connect_timeout, 5)};
     proxy_read_timeout {milliseconds(
       settings.first_byte_timeout or settings.answer_timeout or settings.tunnel_timeout, 60)};
@@ -202,8 +232,17 @@ http {{
 
 
 def haproxy(settings: Settings, port: int, backends: list[int], _folder: str) -> tuple[str, ...]:
-  servers = "\n".join(
-    f"  server b{number} 127.0.0.1:{backend}" for number, backend in enumerate(backends))
+  def server(number: int, port: int) -> str:
+    words = f"  server b{number} 127.0.0.1:{port} maxconn {settings.backend_requests_max}"
+    if settings.sticky_cookie:
+      words += f" cookie b{number}"
+    if settings.reports_weights:
+      words += (rf' agent-check agent-port {port} agent-send "GET /agent HTTP/1.1\r\n\r\n"'
+                f" agent-inter {milliseconds(settings.check_interval, 0)}")
+    return words
+
+  servers = "\n".join(server(number, backend) for number, backend in enumerate(backends))
+  cookie = f"  cookie {settings.sticky_cookie} insert indirect\n" if settings.sticky_cookie else ""
   forwarded = "" if settings.trusts else "  http-request del-header X-Forwarded-For\n"
   text = f"""global
   nbthread {settings.workers}
@@ -217,6 +256,7 @@ defaults
   timeout server {milliseconds(settings.first_byte_timeout or settings.answer_timeout, 60)}
   timeout http-keep-alive {milliseconds(settings.keep_alive_timeout, 75)}
   timeout tunnel {milliseconds(settings.tunnel_timeout, 3600)}
+  timeout queue {milliseconds(settings.queue_timeout, 10)}
   option http-keep-alive
   http-reuse always
   option redispatch 1
@@ -226,8 +266,10 @@ frontend clients
 {forwarded}  option forwardfor
   default_backend all
 backend all
-  retry-on conn-failure empty-response
-{servers}
+  balance roundrobin
+  retry-on conn-failure empty-response {' '.join(map(str, settings.retries_on))}
+  http-request disable-l7-retry if METH_POST
+{cookie}{servers}
 """
   return text, "-db", "-f", "FILE"
 
@@ -239,19 +281,29 @@ def ours(settings: Settings, port: int, backends: list[int], _folder: str) -> tu
     "head": settings.head_timeout, "body": settings.body_timeout,
     "connect": settings.connect_timeout, "first-byte": settings.first_byte_timeout,
     "answer": settings.answer_timeout, "keep-alive": settings.keep_alive_timeout,
-    "tunnel": settings.tunnel_timeout}
-  limits = {} if settings.body_bytes_max is None else {"body-bytes": settings.body_bytes_max}
+    "tunnel": settings.tunnel_timeout, "queue": settings.queue_timeout}
+  limits: dict[str, float | None] = {"body-bytes": settings.body_bytes_max}
+  reuses = {"kept-backend": settings.backend_reuse, "keep-alive": settings.client_reuse}
+  for name, reuse in reuses.items():
+    if reuse != ENDLESS:
+      limits |= {f"{name}-requests": reuse[0], f"{name}-age": reuse[1]}
+  argument = settings.hashed_argument
   interval = settings.check_interval
   health = {"interval": milliseconds(interval, 0), "path": "/check"} | (
-    {"timeout": milliseconds(interval / 2, 0)} if interval else {})
-  fail = {"fail-timeout": milliseconds(settings.fail_timeout, 10)}
+    {"timeout": milliseconds(interval / 2, 0)} if interval else {}) | (
+    {"weight-header": "X-Weight"} if settings.reports_weights else {})
+  fail = {"fail-timeout": milliseconds(settings.fail_timeout, 10),
+          "max-connections": settings.backend_requests_max}
   addresses = [*(f"127.0.0.1:{one}" for one in backends), *settings.names]
   pools = [{"address": one} | fail for one in addresses]
   text = [
     *section("[server]", server),
     *section("[proxy]", {
       "via": settings.sends_via, "backend-as-host": settings.sends_backend_as_host,
-      "fail-on": [str(one) for one in settings.fails_on]}),
+      "fail-on": [str(one) for one in settings.fails_on],
+      "retry-on": settings.retries_on or None,
+      "sticky-cookie": settings.sticky_cookie, "balance": "hash" if argument else None,
+      "hash-key": f"query:{argument}" if argument else None}),
     *section("[timeouts]", {
       name: milliseconds(time, 0) for name, time in times.items() if time is not None}),
     *section("[limits]", limits), *section("[health]", health),
@@ -265,9 +317,15 @@ def ours(settings: Settings, port: int, backends: list[int], _folder: str) -> tu
   else:
     for pool in pools:
       text += section("[[backends]]", pool)
+  if settings.own_route:
+    text += section("[[routes]]", {
+      "path": "/own", "pool": "default", "first-byte-timeout": settings.own_route[0],
+      "body-bytes": settings.own_route[1]})
   return "\n".join(text) + "\n", "run", "-c", "FILE"
 
 
 def section(name: str, values: collections.abc.Mapping[str, object]) -> list[str]:
-  """Lines of a TOML file, whose numbers, texts and lists are written as those of JSON."""
-  return [name, *(f"{key} = {json.dumps(value)}" for key, value in values.items())]
+  """Lines of a TOML file, whose numbers, texts and lists are written as those of JSON. Values
+  that are None are left out."""
+  return [
+    name, *(f"{key} = {json.dumps(value)}" for key, value in values.items() if value is not None)]

@@ -6,7 +6,7 @@ import select
 import socket
 import time
 
-from proxies import Proxy, Settings
+from proxies import HAPROXY, NGINX, Proxy, Settings
 from wires import OK, PATIENCE_SECONDS, Failed, Message, Wire
 
 # Ports of one stage: the proxy's, then those of its backends.
@@ -28,6 +28,12 @@ class Case:
   nginx: bool
   # Whether it is played once more with all bytes in small pieces.
   in_pieces: bool
+  # Whether it is played with HAProxy, too.
+  haproxy: bool
+
+  def fits(self, kind: str) -> bool:
+    """Whether it is played with this proxy."""
+    return {NGINX: self.nginx, HAPROXY: self.haproxy}.get(kind, True)
 
 
 CASES: list[Case] = []
@@ -36,13 +42,13 @@ Play = collections.abc.Callable[["Stage"], None]
 
 def case(
   row: str, name: str, settings: Settings | None = None, *, backends: int = 1,
-  refusing: tuple[int, ...] = (), nginx: bool = True, in_pieces: bool = True
+  refusing: tuple[int, ...] = (), nginx: bool = True, in_pieces: bool = True, haproxy: bool = False
 ) -> collections.abc.Callable[[Play], Play]:
   """Makes a function a case."""
 
   def add(play: Play) -> Play:
     CASES.append(
-      Case(name, row, play, settings or Settings(), backends, refusing, nginx, in_pieces))
+      Case(name, row, play, settings or Settings(), backends, refusing, nginx, in_pieces, haproxy))
     return play
 
   return add

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import signal
 import tempfile
 import time
@@ -10,7 +11,7 @@ import urllib.request
 
 from load import Load
 from processes import Program, Wrong, run, until, wait_for
-from real_cluster import RealCluster, check
+from real_cluster import RealCluster, Server, check
 from resp import Address, Connection
 
 PROGRAM = os.path.join(os.environ.get("SHARDKV_BIN", ".build/release"), "shardkv-proxy")
@@ -153,6 +154,48 @@ def change(proxy: Proxy) -> None:
   proxy.save()
   proxy.process.send_signal(signal.SIGHUP)
   proxy.wait_for("max-redirects is now 3")
+
+
+def replicas(port: int, cluster: RealCluster) -> None:
+  """Replicas answer the reads, and a replica that is killed or frozen costs no error."""
+
+  def count(server: Server) -> int:
+    found = re.search(rb"cmdstat_get:calls=(\d+)", server.ask("INFO", "commandstats").content)
+    return int(found[1]) if found else 0
+
+  def read_all() -> None:
+    for key in keys:
+      if (got := client.ask("GET", key).content) != key.encode():
+        raise Wrong(f"{key} is {got!r}")
+
+  def is_by_replicas() -> bool:
+    before = [count(server) for server in cluster.servers]
+    read_all()
+    return all((count(server) > old) != (server in masters)
+               for server, old in zip(cluster.servers, before, strict=True))
+
+  cluster.settle()
+  masters, keys = cluster.masters(), [f"replicated:{number}" for number in range(100)]
+  with tempfile.TemporaryDirectory(prefix="redis-proxy-") as folder, Proxy(
+      folder, port, cluster.endpoints[:1], 'replica-reads = "always"'):
+    client = Connection(("127.0.0.1", port), 10)
+    check(client.ask("AUTH", "clients"))
+    for key in keys:
+      check(client.ask("SET", key, key))
+    check(client.ask("WAIT", 1, 5_000))
+    wait_for(is_by_replicas, PATIENCE, "masters answer reads")
+    killed, frozen, _ = (server for server in cluster.servers if server not in masters)
+    killed.kill()
+    frozen.signal(signal.SIGSTOP)
+    try:
+      read_all()
+    finally:
+      frozen.signal(signal.SIGCONT)
+      killed.start()
+    # The restarted one is empty at first, which no read may show.
+    wait_for(is_by_replicas, PATIENCE, "replicas that are back get no reads")
+    client.close()
+  print("replicas: they answer all reads; none fails while one is killed and one frozen")
 
 
 def alone(port: int, cluster: RealCluster) -> None:
