@@ -99,7 +99,7 @@ let package = Package(
     folder(
       "Base",
       [
-        target("Basics", [], .inlined),
+        target("Basics", ["CSharedBlock"], .inlined),
         .systemLibrary(name: "CChecksums"),
         target("Checksums", ["CChecksums"], .inlined),
         target("Access", ["Basics"], .inlined),

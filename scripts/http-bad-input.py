@@ -29,7 +29,7 @@ CASES: list[tuple[str, bytes, list[int]]] = [
   ("an empty line before the request", b"\r\n" + raw(GET, HOST), [200]),
   ("lines that end in LF alone", f"{GET}\n{HOST}\n\n".encode(), [200]),
   ("a long body",
-   raw("PUT /v1/kv/a HTTP/1.1", HOST, f"Content-Length: {(1 << 20) + 1}"), [413]),
+   raw("PUT /v1/kv/a HTTP/1.1", HOST, f"Content-Length: {(16 << 20) + 1}"), [413]),
   ("the absolute form", raw("GET http://localhost/livez HTTP/1.1", "Host: other"), [200]),
   ("requests one after the other", raw(GET, HOST) * 3, [200, 200, 200]),
   ("another site's name", raw("GET /status HTTP/1.1", "Host: example.org"), [421]),

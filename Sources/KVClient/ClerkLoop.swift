@@ -36,7 +36,7 @@ package final class ClerkLoop {
   /// - Parameter certificates: `nil`: no TLS.
   package init(
     endpoints: [String], clients count: Int = 1, settings: ClerkSettings = ClerkSettings(),
-    limits: LoopLimits = LoopLimits(), certificates: ClientCertificates? = nil
+    limits: LoopLimits = .store, certificates: ClientCertificates? = nil
   ) {
     loop = Loop(limits: limits)
     self.certificates = certificates

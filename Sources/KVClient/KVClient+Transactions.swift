@@ -27,7 +27,7 @@ extension KVClient {
   /// A consistent read of several keys; `nil` for missing keys. It sees all writes that were
   /// acknowledged before it began.
   ///
-  /// The limits are 16,384 keys with 4 MiB, and 12 MiB of values.
+  /// The limits are 16,384 keys with 4 MiB, and 64 MiB of values.
   public func get(all keys: [some KVBytes]) async throws(KVClientError) -> [KVValue?] {
     if keys.isEmpty { return [] }
     return try await found(keys.map(\.storedBytes), until: deadline).map {
@@ -36,7 +36,7 @@ extension KVClient {
       guard found.value != nil else {
         throw KVClientError(
           .invalid,
-          "a key does not contain a string, or the values have more than 12 MiB together")
+          "a key does not contain a string, or the values have more than 64 MiB together")
       }
       return entry.value
     }
@@ -45,8 +45,8 @@ extension KVClient {
   /// Makes all changes atomically if all conditions are met, or none. They are applied at most
   /// once, even if an answer is lost.
   ///
-  /// The limits are 16,384 changes and 1,024 conditions, with 4 MiB of keys and values. If a change
-  /// is impossible, such as adding to a text, the transaction fails with
+  /// The limits are 16,384 changes and 1,024 conditions, with 64 MiB of keys and values. If a
+  /// change is impossible, such as adding to a text, the transaction fails with
   /// ``KVClientError/Code/invalid`` and changes nothing.
   public func commit(
     if conditions: [KVCondition] = [], _ changes: [KVChange]

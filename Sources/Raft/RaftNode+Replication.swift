@@ -94,10 +94,13 @@ extension RaftNode {
     }
   }
 
-  /// The followers may be silent for so many ticks, at most 10 s, because they are busy. That does
-  /// not end this leadership. It serves no reads without them.
-  package mutating func expectSilence(ticks count: UInt64) {
-    leadership.silentUntil = ticks + min(count, Self.silentTicksMax)
+  /// This replica has computed for so many ticks, which does not count as waiting for its disk.
+  /// Followers carry out the same entries later, so a leader accepts their silence for twice as
+  /// long, at most 10 s. It serves no reads without them.
+  package mutating func wasBusy(ticks count: UInt64) {
+    timers.diskWait -= min(timers.diskWait, Int(clamping: count))
+    leadership.silentUntil = max(
+      leadership.silentUntil, ticks + 2 * min(count, Self.silentTicksMax / 2))
   }
 
   private static let silentTicksMax = 10_000 / RaftSettings.tickMilliseconds

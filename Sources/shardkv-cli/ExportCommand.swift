@@ -59,7 +59,7 @@ extension App {
     if file != nil { Console.message("\(counted(count)) exported to \(path)") }
     guard leftOut > 0 else { return .done }
     Console.message(
-      "\(counted(leftOut)) with collections over 1 MiB were not exported: 'backup' saves them")
+      "\(counted(leftOut)) with collections over 64 MiB were not exported: 'backup' saves them")
     return .no
   }
 

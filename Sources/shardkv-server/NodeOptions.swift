@@ -29,6 +29,7 @@ extension NodeSettings {
     }
     redis = try RedisSettings(settings)
     http.accounts = redis.accounts
+    http.sizes = redis.sizes
     access = try NodeAccess(settings)
     http.hosts = Endpoint.items(typed: settings["http-hosts"] ?? "")
     httpPages.settings = Array(settings.json.text.utf8)

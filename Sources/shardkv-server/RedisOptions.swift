@@ -23,6 +23,11 @@ extension RedisSettings {
     clients.perAddressMax = settings.integer("redis-clients-per-address-max")
     clients.idleMilliseconds =
       settings.milliseconds("redis-idle-timeout") ?? clients.idleMilliseconds
+    sizes.valueBytesMax = settings.integer("value-max") ?? sizes.valueBytesMax
+    if let most = settings.integer("command-max") {
+      // As much for the names of commands and keys as the highest limit leaves.
+      sizes.commandBytesMax = most + most / 64
+    }
     allowsDebug = settings.isOn("redis-debug")
     runsScripts = settings["redis-scripts"] != "off"
     masterName = settings["redis-master-name"] ?? masterName

@@ -53,7 +53,7 @@ func serve(_ command: ParsedCommand) throws {
   let own = recovery.ownAddress.map { [$0.peer, $0.redis] } ?? []
   settings.http.hosts += own.compactMap { Endpoint($0)?.host }
   fit(&settings, into: raiseDescriptorLimit(), servesHTTP: given["http-listen"] != nil, log)
-  let loop = Loop()
+  let loop = Loop(limits: .store)
   loop.catchSignals([SIGTERM, SIGINT] + HarmlessSignals.numbers)
   let (address, latePort) = try listen(
     loop, given, recovery.ownAddress, identity, &settings, log)

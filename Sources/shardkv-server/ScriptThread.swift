@@ -9,7 +9,7 @@ import Wire
 struct ScriptThread {
   /// Long patterns need a deep stack; the system allocates only what is used.
   private static let stackBytes = 64 << 20
-  private static let scriptBytesMax = 64 << 20
+  private static let scriptBytesMax = 256 << 20
 
   private let batches = Mailbox<ScriptBatch>()
   private let results = Mailbox<NodeInput>()

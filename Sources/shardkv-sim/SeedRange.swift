@@ -15,6 +15,7 @@ struct SeedRange {
   private let seedTimeout: Double
   /// One in so many seeds is run twice; 0: none.
   private let verifiedShare: Int
+  private let usesParts: Bool
   private let bug: (name: String, bug: PlantedBugs)?
   private let isJSON: Bool
 
@@ -34,6 +35,7 @@ struct SeedRange {
     seconds = try command.integer("seconds", in: 8...100_000) ?? 60
     seedTimeout = Double(try command.milliseconds("seed-timeout") ?? 300_000) / 1_000
     verifiedShare = try command.integer("verify-replays", in: 0...1_000_000_000) ?? 50
+    usesParts = command.isOn("parts")
     bug = try SimulatorProgram.bug(command)
     isJSON = command.isOn("json")
   }
@@ -75,7 +77,7 @@ struct SeedRange {
   /// A seed that is to be run again comes first, then the next one; `nil` if nothing is left.
   private mutating func nextWorker(stop: Double) -> WorkerProcess? {
     let now = Self.now()
-    let settings = [String(seconds), String(bug?.bug.rawValue ?? 0)]
+    let settings = [String(seconds), String(bug?.bug.rawValue ?? 0), String(usesParts)]
     if let (seed, hash) = toRepeat.popLast() {
       return WorkerProcess(
         seed: seed, settings: settings, repeating: hash, deadline: now + seedTimeout)
@@ -129,7 +131,7 @@ struct SeedRange {
   }
 
   private func replayCommand(_ seed: UInt64) -> String {
-    let planted = bug.map { " --bug \($0.name)" } ?? ""
+    let planted = (bug.map { " --bug \($0.name)" } ?? "") + (usesParts ? " --parts" : "")
     return "shardkv-sim replay \(seed) --seconds \(seconds)\(planted)"
   }
 

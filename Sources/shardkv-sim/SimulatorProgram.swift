@@ -14,6 +14,9 @@ enum SimulatorProgram {
     static let usage: Int32 = 64
   }
 
+  private static let partsFlag = Flag(
+    "parts", help: "Send long commands in parts with every seed, not only with three of ten")
+
   static let table = CommandLineTable(
     program: "shardkv-sim",
     summary: "Runs whole clusters in virtual time under faults, and checks what clients saw.",
@@ -37,6 +40,7 @@ enum SimulatorProgram {
             "verify-replays", value: "N", default: "50",
             help: "Repeat 1 in N seeds in a new process and compare the traces; 0: none"),
           Flag("bug", value: "NAME", help: "Plant a bug and stop at the first seed that finds it"),
+          partsFlag,
           Flag("json", help: "Print the totals as JSON"),
         ],
         details: "Exit codes: 0 fine, 3 a wrong result, 4 no progress, 5 a trap."),
@@ -45,6 +49,7 @@ enum SimulatorProgram {
         flags: [
           Flag("seconds", value: "S", default: "60", help: "Virtual seconds"),
           Flag("bug", value: "NAME", help: "Plant a bug"),
+          partsFlag,
           Flag("trace", help: "Print everything that happens"),
         ]),
       Command(
@@ -112,7 +117,7 @@ enum SimulatorProgram {
     }
     let options = SwarmOptions(
       seed: seed, seconds: try command.integer("seconds", in: 8...100_000) ?? 60,
-      bugs: try bug(command)?.bug ?? [])
+      bugs: try bug(command)?.bug ?? [], usesParts: command.isOn("parts"))
     LineOutput.write("seed \(seed): \(options)")
     let run = SwarmRun(options, tracer: command.isOn("trace") ? { LineOutput.write($0) } : nil)
     let result = run.run()

@@ -38,12 +38,13 @@ enum Worker {
     }
   }
 
-  /// `arguments`: seed, virtual seconds, planted bugs.
+  /// `arguments`: seed, virtual seconds, planted bugs, whether every seed uses parts.
   static func run(_ arguments: [String]) -> Int32 {
-    guard arguments.count == 3, let seed = UInt64(arguments[0]), let seconds = Int(arguments[1]),
-      let bugs = UInt64(arguments[2])
+    guard arguments.count == 4, let seed = UInt64(arguments[0]), let seconds = Int(arguments[1]),
+      let bugs = UInt64(arguments[2]), let usesParts = Bool(arguments[3])
     else { return SimulatorProgram.ExitCode.usage }
-    let options = SwarmOptions(seed: seed, seconds: seconds, bugs: PlantedBugs(rawValue: bugs))
+    let options = SwarmOptions(
+      seed: seed, seconds: seconds, bugs: PlantedBugs(rawValue: bugs), usesParts: usesParts)
     let result = SwarmRun(options).run()
     let report = Report(
       code: SimulatorProgram.code(of: result.failure),

@@ -61,7 +61,7 @@ struct BenchTests {
     #expect(throws: UsageError.self) { try options("--mix", "walk=1") }
     #expect(throws: UsageError.self) { try options("--mix", "get=0") }
     #expect(throws: UsageError.self) { try options("-c", "0") }
-    #expect(throws: UsageError.self) { try options("-d", "1048577") }
+    #expect(throws: UsageError.self) { try options("-d", "16777217") }
     #expect(throws: UsageError.self) { try options("-z", "soon") }
   }
 

@@ -294,7 +294,7 @@ struct ClerkBoundTests {
     let cluster = try FakeCluster(settings: settings)
     let long = cluster.submit(.get(key: [UInt8](repeating: 0, count: 65_537)))
     let large = cluster.submit(
-      .write(key: [1], .append(value: [UInt8](repeating: 0, count: (1 << 20) + 1))))
+      .write(key: [1], .append(value: [UInt8](repeating: 0, count: Limits.valueBytesMax + 1))))
     for _ in 0..<2 { cluster.put("a", "1") }
     let third = cluster.put("a", "1")
     cluster.run(for: 0)

@@ -105,7 +105,7 @@ struct ClerkTransactionTests {
     let cluster = try FakeCluster()
     let condition = KeyCondition(key: [0x61], .absent)
     let command = Self.set("a", "").commands[0]
-    let megabyte = [UInt8](repeating: 0, count: 1 << 20)
+    let longest = [UInt8](repeating: 0, count: Limits.valueBytesMax)
     let requests: [(TransactRequest, String)] = [
       (TransactRequest(commands: Array(repeating: command, count: 16_385)), "16385 commands"),
       (
@@ -113,14 +113,14 @@ struct ClerkTransactionTests {
         "1025 conditions"
       ),
       (
-        TransactRequest(commands: Array(repeating: [[0x61], [0x61], megabyte], count: 4)),
-        "4194312 bytes"
+        TransactRequest(commands: Array(repeating: [[0x61], [0x61], longest], count: 5)),
+        "83886090 bytes"
       ),
-      (TransactRequest(commands: [[[0x61], [0x61], megabyte + [0]]]), "1048577 bytes"),
-      (TransactRequest(commands: [[[0x61], Array(megabyte.prefix(65_537))]]), "65537 bytes"),
+      (TransactRequest(commands: [[[0x61], [0x61], longest + [0]]]), "16777217 bytes"),
+      (TransactRequest(commands: [[[0x61], Array(longest.prefix(65_537))]]), "65537 bytes"),
       (
         TransactRequest(
-          conditions: [KeyCondition(key: Array(megabyte.prefix(65_537)), .absent)], commands: []),
+          conditions: [KeyCondition(key: Array(longest.prefix(65_537)), .absent)], commands: []),
         "65537 bytes"
       ),
     ]

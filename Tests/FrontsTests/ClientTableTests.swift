@@ -74,7 +74,7 @@ struct ClientTableTests {
 
     mutating func effects() -> [String] {
       var links: [LinkEffect] = []
-      table.flush(into: &links)
+      table.flush(into: &links, now: now)
       return links.map {
         switch $0 {
         case .send(let id, let bytes): "\(id.number) gets \(bytes.count)"

@@ -191,12 +191,16 @@ struct KeyTests {
     #expect(port.ask("PUT /v1/kv/a", body: whole).status == 999)
     #expect(port.operations.first == .write(key: [0x61], .put(value: Array(whole.utf8))))
     #expect(port.ask("PUT /v1/kv/a", "Content-Length: \(size + 1)").code == "bodyTooLarge")
-    let chunk = "\(String(size + 1, radix: 16))\r\n"
-    let connection = port.connect()
-    port.send(
-      "PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n" + chunk,
-      on: connection)
-    #expect(port.responses(on: connection).first?.status == 413)
+    for chunks in [
+      "\(String(size + 1, radix: 16))\r\n\(whole)x\r\n0\r\n\r\n",
+      "\(String(Limits.commandBytesMax + 1, radix: 16))\r\n",
+    ] {
+      let connection = port.connect()
+      port.send(
+        "PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n" + chunks,
+        on: connection)
+      #expect(port.responses(on: connection).first?.status == 413)
+    }
   }
 
   @Test func aPutNeedsAValue() {

@@ -34,6 +34,33 @@ struct Parsed: Equatable {
 }
 
 struct RequestParserTests {
+  /// Long arguments are collected while they arrive, and can be given up at any moment.
+  @Test(arguments: 1...30 as ClosedRange<UInt64>) func longArgumentsInAnyPieces(seed: UInt64) throws
+  {
+    var random = SeededGenerator(seed: seed)
+    let sizes = [3, 1 << 18 - 1, 1 << 18, 700_000, 0, 1 << 20]
+    let arguments = (0..<4).map { [UInt8](repeating: $0, count: sizes[random.next(in: 0..<6)]) }
+    let long = RESPRequest([Array("MSET".utf8)] + arguments)
+    var rest = (long.bytes + Array("*1\r\n$4\r\nPING\r\n".utf8))[...]
+    var parser = RequestParser(limits: .known, skipsExcess: true)
+    var (found, isAbandoned) = ([RESPRequest](), false)
+    while !rest.isEmpty {
+      let count = [1, 2, 5_000, 300_000][random.next(in: 0..<4)]
+      parser.append(Array(rest.prefix(count)))
+      rest = rest.dropFirst(count)
+      while let request = try parser.next() {
+        #expect((parser.takeExcess() == .memory) == (isAbandoned && found.isEmpty))
+        found.append(request)
+      }
+      if seed % 2 == 0, parser.argumentBytes > 1_000, random.chance(0.2) {
+        parser.abandon()
+        isAbandoned = true
+      }
+    }
+    let isRight = found == [isAbandoned ? [Array("MSET".utf8)] : long, [Array("PING".utf8)]]
+    #expect(isRight && (isAbandoned || found[0].bytes[found[0].whole] == long.bytes[...]))
+  }
+
   /// Whatever the pieces, what follows is read, and little memory is held meanwhile.
   @Test(arguments: [1, 7, 1_000, 100_000]) func aLongRequestIsSkipped(piece: Int) throws {
     let limits = RequestLimits(

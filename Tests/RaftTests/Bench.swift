@@ -122,14 +122,14 @@ struct Bench {
 
   mutating func acknowledge(
     _ from: Int, _ index: UInt64, round: UInt64 = 0, wall: UInt64 = 1_000_000,
-    promise: UInt64 = 500, trust: TrustReport = .sound, hasRoom: Bool = true
+    promise: UInt64 = 500, trust: TrustReport = .sound, hasRoom: Bool = true, syncs: Bool = true
   ) {
     hear(
       from, term: node.term.rawValue,
       .appendReply(
         AppendReply(
           outcome: .matched(LogIndex(index)), round: round, wall: wall, promise: promise,
-          trust: trust, hasRoom: hasRoom)))
+          trust: trust, hasRoom: hasRoom)), syncs: syncs)
   }
 
   /// A follower of this leader has no such entry as `previous`.

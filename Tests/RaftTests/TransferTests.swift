@@ -138,6 +138,29 @@ struct TransferTests {
     #expect(cluster.term(next) <= term + 2)
   }
 
+  /// The entries of a long turn go to the disk only at its end.
+  @Test(arguments: [true, false])
+  func theTimeOfALongCommandIsNotBlamedOnTheDisk(wasBusy: Bool) {
+    var bench = Bench.led()
+    let last = bench.node.propose([1])?.index.rawValue ?? 0
+    bench.drain(syncs: false)
+    bench.node.pass(ticks: 150)
+    if wasBusy { bench.node.wasBusy(ticks: 150) }
+    for follower in [2, 3] { bench.acknowledge(follower, last, syncs: false) }
+    bench.tick(1, syncs: false)
+    #expect((bench.node.transferTarget == nil) == wasBusy)
+  }
+
+  @Test func aShorterCommandDoesNotEndThePatienceForBusyFollowers() {
+    var bench = Bench.led()
+    bench.node.wasBusy(ticks: 100)
+    bench.node.wasBusy(ticks: 10)
+    bench.tick(190)
+    #expect(bench.node.role == .leader)
+    bench.tick(70)
+    #expect(bench.node.role != .leader)
+  }
+
   /// A follower's disk does not matter to the leader, and who is alone can hand over to nobody.
   @Test func otherStalledDisksChangeNothing() throws {
     let cluster = Cluster(3, seed: 4)

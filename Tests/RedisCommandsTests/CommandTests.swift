@@ -61,10 +61,10 @@ struct CommandTests {
     ("DECRBY a -9223372036854775808", "-ERR decrement would overflow"),
     ("SETRANGE a -1 b", "-ERR offset is out of range"), ("BITCOUNT a x", ":0"),
     (
-      "SETRANGE a 1048576 b", "-ERR string exceeds maximum allowed size (proto-max-bulk-len)"
+      "SETRANGE a 16777216 b", "-ERR string exceeds maximum allowed size (proto-max-bulk-len)"
     ),
     ("SETBIT a -1 1", "-ERR bit offset is not an integer or out of range"),
-    ("SETBIT a 8388608 1", "-ERR bit offset is not an integer or out of range"),
+    ("SETBIT a 134217728 1", "-ERR bit offset is not an integer or out of range"),
     ("SETBIT a 1 2", "-ERR bit is not an integer or out of range"),
     ("BITPOS a 2", "-ERR The bit argument must be 1 or 0."), ("BITPOS a 1 x", ":-1"),
     ("BITOP no a b", "-ERR syntax error"),
@@ -80,7 +80,7 @@ struct CommandTests {
     ("BITFIELD a SET u8 0 x", "-ERR value is not an integer or out of range"),
     ("BITFIELD_RO a SET u8 0 1", "-ERR BITFIELD_RO only supports the GET subcommand"),
     (
-      "BITFIELD a SET u8 8388607 1",
+      "BITFIELD a SET u8 134217727 1",
       "-ERR string exceeds maximum allowed size (proto-max-bulk-len)"
     ),
     ("EXPIRE a 1 NX GT", "-ERR NX and XX, GT or LT options at the same time are not compatible"),

@@ -61,7 +61,7 @@ extension AgainstRedis {
     }
 
     /// The encoding of a string depends on how it came about. And a Redis whose values have at most
-    /// 1 MiB, as here, also refuses to read what no value has.
+    /// 16 MiB, as here, also refuses to read what no value has.
     private func isOfItsOwn(_ answer: [UInt8]) -> Bool {
       ["$3\r\nraw", "-ERR bit offset", "-ERR Insufficient memory"].contains {
         answer.starts(with: $0.utf8)

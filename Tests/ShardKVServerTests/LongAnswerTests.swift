@@ -3,14 +3,16 @@ import Testing
 
 @testable import ShardKVServer
 
-/// Answers that are longer than the 12 MiB which may be in memory at once.
+/// Answers that are longer than what may be in memory at once, which is 12 MiB here.
 struct LongAnswerTests {
   private static let element = String(repeating: "x", count: 500_000)
   private static let elementText = "$500000;\(element);"
 
   /// With a list of 15 MB.
   private func leader(_ client: ConnectionID) throws -> UpgradedLeader {
-    var leader = try UpgradedLeader.make(isProxy: true) { $0.redis.keysBytesMax = 4_000 }
+    var leader = try UpgradedLeader.make(isProxy: true) {
+      ($0.redis.keysBytesMax, $0.shardGroup.replyBytesMax) = (4_000, 12 << 20)
+    }
     #expect(leader.seat.table.redis(1) == client)
     _ = try leader.ask("FLUSHALL", client)
     for _ in 0..<30 {

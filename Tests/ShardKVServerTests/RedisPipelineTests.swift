@@ -13,13 +13,13 @@ struct RedisPipelineTests {
     var seat = try Seat()
     let term = try seat.lead()
     let client = seat.table.redis(1)
-    let value = String(repeating: "v", count: Limits.valueBytesMax)
+    let value = String(repeating: "v", count: 1 << 20)
     seat.table.receive(
       Array("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$\(value.count)\r\n\(value)\r\n".utf8), on: client)
     let written = seat.table.node.raft.lastIndex.rawValue
     try seat.acknowledge(written, term: term)
     #expect(seat.table.text(on: client) == "+OK\r\n")
-    let count = 2 * MachineLimits().replyBytesMax / value.count + 1
+    let count = 2 * MachineLimits.sharedReplyBytesMax / value.count + 1
     seat.table.receive(
       Array((String(repeating: "GET a\r\n", count: count) + "PING\r\n").utf8), on: client)
     var answer = ""
@@ -54,7 +54,7 @@ struct RedisPipelineTests {
     var seat = try Seat()
     let term = try seat.lead()
     let clients = (1...2).map { seat.table.redis($0) }
-    let value = String(repeating: "v", count: Limits.valueBytesMax)
+    let value = String(repeating: "v", count: 1 << 20)
     seat.table.receive(Array("SET b x\r\n".utf8), on: clients[1])
     seat.table.receive(
       Array("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$\(value.count)\r\n\(value)\r\n".utf8), on: clients[0])

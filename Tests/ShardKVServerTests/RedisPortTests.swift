@@ -313,7 +313,7 @@ struct RedisPortTests {
 
   /// An entry that fits into no frame would end the leader that sends it.
   @Test func longKeysThatAreWatchedDoNotMakeAnEntryTooLong() throws {
-    var seat = try Seat()
+    var seat = try Seat(level: .four)
     let term = try seat.lead()
     let client = seat.table.redis(1)
     let tail = String(repeating: "x", count: 60_000)
@@ -331,16 +331,18 @@ struct RedisPortTests {
   @Test func anArgumentThatIsTooLongFailsOnlyItsCommand() throws {
     var seat = try Seat()
     let client = seat.table.redis(1)
-    let value = String(repeating: "x", count: 1_500_000)
-    let refusal = "-ERR an argument has 1500000 bytes, and this server accepts at most 1048576."
-    seat.table.receive(Array("PING\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1500000\r\n".utf8), on: client)
+    let value = String(repeating: "x", count: 17_000_000)
+    let refusal = "-ERR an argument has 17000000 bytes, and this server accepts at most 16777216."
+    seat.table.receive(
+      Array("PING\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$17000000\r\n".utf8), on: client)
     seat.table.receive(Array(value.utf8), on: client)
     #expect(seat.table.text(on: client) == "+PONG\r\n")
     seat.table.receive(Array("\r\nPING\r\n".utf8), on: client)
     let answer = seat.table.text(on: client)
     #expect(answer.hasPrefix(refusal) && answer.hasSuffix("\r\n+PONG\r\n"))
     seat.table.receive(
-      Array("MULTI\r\n*2\r\n$3\r\nGET\r\n$1500000\r\n\(value)\r\nEXEC\r\nPING\r\n".utf8), on: client
+      Array("MULTI\r\n*2\r\n$3\r\nGET\r\n$17000000\r\n\(value)\r\nEXEC\r\nPING\r\n".utf8),
+      on: client
     )
     let lines = seat.table.text(on: client).split(separator: "\r\n")
     #expect(lines.count == 4 && lines[1].hasPrefix("-ERR an argument"))

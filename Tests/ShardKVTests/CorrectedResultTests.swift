@@ -182,7 +182,7 @@ struct CorrectedResultTests {
     #expect(
       group.run(
         "GETBIT 0b 4294967295", "BITFIELD 0b SET u8 0 1 GET u8 4000000000", "STRLEN 0b",
-        "SETBIT 0b 8388608 1") == [
+        "SETBIT 0b 134217728 1") == [
           ":0", "*2 :0 :0", ":1", "-ERR bit offset is not an integer or out of range",
         ])
     group.level = .four

@@ -88,7 +88,7 @@ struct ExpiryTests {
         == .write(.compareFailed))
     #expect(
       write(3, 1, .compareAndSet(expected: nil, value: [1])) == .write(.written(version: 1)))
-    let long = [UInt8](repeating: 1, count: Limits.valueBytesMax)
+    let long = [UInt8](repeating: 1, count: Limits.valueBytesMax(at: .four))
     #expect(write(4, 2, .append(value: long)) == .write(.written(version: 1)))
     #expect(write(5, 3, .put(value: [3])) == .write(.written(version: 1)))
     #expect(group.value(keys[2]) == long && group.value(keys[3]) == [3])
@@ -116,7 +116,7 @@ struct ExpiryTests {
   @Test func deadlinesAndTheCounterSurviveASnapshot() throws {
     var group = TestMachine.alone()
     _ = group.run("SET 0a x PXAT 100", "SET 0b x", "SET 2a x PXAT 90", "SET 0z 1", "DEL 0z")
-    let long = String(repeating: "v", count: Limits.valueBytesMax)
+    let long = String(repeating: "v", count: Limits.valueBytesMax(at: .four))
     _ = group.run("SET 0l \(long) PXAT 200", "SET 0m \(long) PXAT 210", at: 60)
     let hash = group.machine.stateHash()
     let versions = group.machine.versions(of: [Array("0a".utf8)], now: 60)

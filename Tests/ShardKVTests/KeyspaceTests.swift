@@ -117,7 +117,7 @@ struct KeyspaceTests {
   @Test func partsOfAValueMustAgree() {
     var keys = Keyspace()
     let marks = EntryMarks(version: 3, modified: 4, deadline: 70)
-    let other = EntryMarks(version: 3, modified: 4, deadline: 71)
+    let other = EntryMarks(version: 3, modified: 5, deadline: 70)
     let attempts: [(offset: Int, part: [UInt8], marks: EntryMarks, isNext: Bool)] = [
       (2, [9], marks, false), (0, [9, 8], marks, true), (0, [7], marks, false),
       (3, [7], marks, false), (2, [7], other, false), (2, [7], marks, true),

@@ -70,11 +70,12 @@ struct LoggedCommandTests {
       group.run("SET \(long) x", "GET \(long)", "SET \(full) x", "RENAME \(full) \(long)")
         == [refused, refused, "+OK", refused])
     #expect(group.run("COPY \(full) \(long)", "EXISTS \(full)") == [refused, ":1"])
+    group.level = .five
     let value = String(repeating: "v", count: Limits.valueBytesMax)
     let tooLong = "-ERR string exceeds maximum allowed size (proto-max-bulk-len)"
     #expect(
-      group.run("SET 0a \(value)", "APPEND 0a v", "SETRANGE 0a 1048576 v", "STRLEN 0a")
-        == ["+OK", tooLong, tooLong, ":1048576"])
+      group.run("SET 0a \(value)", "APPEND 0a v", "SETRANGE 0a 16777216 v", "STRLEN 0a")
+        == ["+OK", tooLong, tooLong, ":16777216"])
     #expect(
       group.run("SET 0b \(value)v", "MSET 0b 1 0c \(value)v", "EXISTS 0b 0c")
         == [tooLong, tooLong, ":0"])
@@ -222,7 +223,7 @@ struct LoggedCommandTests {
   /// 100,000 times a value of 1 MiB would be 100 GB.
   @Test func askingForOneKeyManyTimesCostsNothing() {
     var group = TestMachine.alone()
-    _ = group.run("SET 0a \(String(repeating: "v", count: Limits.valueBytesMax))")
+    _ = group.run("SET 0a \(String(repeating: "v", count: Limits.valueBytesMax(at: .four)))")
     let names = repeatElement(Array("0a".utf8), count: 100_000)
     func answer(_ name: String) -> String {
       guard
@@ -233,7 +234,7 @@ struct LoggedCommandTests {
     #expect(answer("EXISTS") == ":100000")
     #expect(
       answer("MGET")
-        == "-ERR the answer would be longer than 12582912 bytes: request less at a time")
+        == "-ERR the answer would be longer than 68157440 bytes: request less at a time")
   }
 
   @Test func bytesOfRepliesAreCounted() {

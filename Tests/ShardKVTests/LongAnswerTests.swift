@@ -17,15 +17,16 @@ struct LongAnswerTests {
         "HSET h \(names.map { "\($0) value" }.joined(separator: " "))",
         "ZADD z \(numbers.map { "\($0 % 7) name:\($0)" }.joined(separator: " "))", "SET k\(start) v"
       )
+      _ = group.run("XADD x 1-\(start + 1) a 1 b \(start)", "APPEND text \(names.joined())")
     }
     return group
   }
 
-  private func bytes(_ answer: LongAnswer?) throws -> [UInt8] {
+  private func bytes(_ answer: LongAnswer?, _ version: RESPVersion = .two) throws -> [UInt8] {
     var answer = try #require(answer)
     var bytes: [UInt8] = []
     while !answer.isDone {
-      let part = answer.next(bytesMax: 700)
+      let part = answer.next(version, bytesMax: 700)
       #expect(part.count < 800)
       bytes += part
     }
@@ -38,29 +39,33 @@ struct LongAnswerTests {
     for line in [
       "LRANGE l 0 -1", "LRANGE l 10 -20", "LRANGE l 5 4", "HGETALL h", "HKEYS h", "HVALS h",
       "SMEMBERS s", "ZRANGE z 0 -1", "ZRANGE z 5 2000 REV", "ZRANGEBYSCORE z 2 5 LIMIT 3 900",
+      "ZRANGE z 0 -1 WITHSCORES", "ZREVRANGEBYSCORE z 5 2 WITHSCORES", "XRANGE x - +",
+      "XREVRANGE x + - COUNT 20", "GET text",
     ] {
       var group = group()
       var counts = KeyCounts()
       let command = keyed(line)
       let whole = group.machine.write(
         KeyedCommands([command]), version, room: 100, now: 1, spansShards: true, &counts)
-      let long = group.machine.longAnswer(to: command, version, now: 1)
-      _ = group.run("LSET l 2000 other", "DEL s h z")
-      #expect(try bytes(long) == whole?.bytes, "\(line)")
+      let long = group.machine.longAnswer(to: command, now: 1)
+      _ = group.run("LSET l 2000 other", "DEL s h z x", "SETRANGE text 5000 other")
+      #expect(try bytes(long, version) == whole?.bytes, "\(line)")
     }
   }
 
   @Test func otherCommandsHaveNone() {
     let machine = group().machine
-    for line in ["GET k0", "LLEN l", "LRANGE none 0 -1", "LRANGE s 0 -1", "LRANGE l x 1"] {
-      #expect(machine.longAnswer(to: keyed(line), .two, now: 1) == nil, "\(line)")
+    for line in [
+      "GET none", "GET l", "LLEN l", "LRANGE none 0 -1", "LRANGE s 0 -1", "LRANGE l x 1",
+    ] {
+      #expect(machine.longAnswer(to: keyed(line), now: 1) == nil, "\(line)")
     }
   }
 
   @Test func keysAreCountedBeforeTheyAreSent() throws {
     var group = group()
     let long = group.machine.longAnswer(
-      toKeysLike: Array("k*".utf8), database: 0, before: 4, .two, now: 1)
+      toKeysLike: Array("k*".utf8), database: 0, before: 4, now: 1)
     _ = group.run("DEL k0", "SET k1 v")
     var writer = ReplyWriter()
     let keys = stride(from: 0, to: 3_000, by: 100).map { "k\($0)" }

@@ -67,11 +67,11 @@ struct MachineTests {
 
   @Test func whatIsTooLargeChangesNothingAndStaysSo() {
     var group = Self.group()
-    let full = [UInt8](repeating: 1, count: Limits.valueBytesMax)
+    let full = [UInt8](repeating: 1, count: Limits.valueBytesMax(at: .four))
     #expect(
       group.apply(.write(Self.id(1), key: [0], .put(value: full))) == .write(.written(version: 1)))
     #expect(group.apply(.write(Self.id(2), key: [0], .append(value: [1]))) == .tooLarge)
-    #expect(group.value([0])?.count == Limits.valueBytesMax)
+    #expect(group.value([0])?.count == Limits.valueBytesMax(at: .four))
     // A repeat gets the same, though it would fit by now.
     group.apply(.write(Self.id(3), key: [0], .delete))
     #expect(group.apply(.write(Self.id(2), key: [0], .append(value: [1]))) == .tooLarge)

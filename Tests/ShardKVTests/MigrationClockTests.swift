@@ -17,7 +17,7 @@ struct MigrationClockTests: TwoGroups {
   /// for whom each chunk takes ten milliseconds.
   private mutating func move(source: UInt64, to clock: UInt64) throws {
     adopt([0: Self.one, 1: Self.two, 2: Self.two, 3: Self.two])
-    let long = String(repeating: "w", count: Limits.valueBytesMax)
+    let long = String(repeating: "w", count: Limits.valueBytesMax(at: .four))
     _ = first.run(
       "SET 0a x PXAT \(source + 600_000)", "SET 0b \(long) PXAT \(source + 700_000)", "SET 0c x",
       "SET 0d x PXAT \(source + 5)", at: source)
@@ -46,7 +46,7 @@ struct MigrationClockTests: TwoGroups {
     let left = second.ask("PTTL 0a", "PTTL 0b", "PTTL 0c", "GET 0d", "STRLEN 0b", at: now)
       .map { Int($0.dropFirst()) ?? 0 }
     #expect(599_000...599_990 ~= left[0] && 699_000...699_990 ~= left[1])
-    #expect(left[2...] == [-1, -1, Limits.valueBytesMax])
+    #expect(left[2...] == [-1, -1, Limits.valueBytesMax(at: .four)])
     // Its sessions are those of a later time, and known all the same; new ones are taken.
     let known = SessionID(issued: 100_000 + Self.hour, nonce: 7)
     #expect(second.put([48], [1], session: known, 1) == .write(.written(version: 1)))

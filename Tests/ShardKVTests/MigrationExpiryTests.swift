@@ -28,7 +28,7 @@ struct MigrationExpiryTests: TwoGroups {
       _ = first.run("SET 0k\(1000 + number) \(text) PXAT \(1000 + number)", at: 500)
     }
     // Longer than a piece, so that it is cut.
-    let long = String(repeating: "w", count: Limits.valueBytesMax)
+    let long = String(repeating: "w", count: Limits.valueBytesMax(at: .four))
     _ = first.run("SET 0l \(long) PXAT 2000", "SET 0z 1", "INCR 0z", "DEL 0k1299")
     let keys = ["0k1000", "0l", "0z", "0k1299"].map { Array($0.utf8) }
     let versions = first.machine.versions(of: keys, now: 500)
@@ -121,7 +121,7 @@ struct MigrationExpiryTests: TwoGroups {
 
   @Test mutating func aReceiverMayRestartWithinAValue() throws {
     begin()
-    let long = String(repeating: "w", count: Limits.valueBytesMax)
+    let long = String(repeating: "w", count: Limits.valueBytesMax(at: .four))
     _ = first.run("SET 0l \(long) PXAT 2000", "SET 0m x PXAT 100", at: 50)
     adopt([0: Self.two])
     for _ in 0..<40 {

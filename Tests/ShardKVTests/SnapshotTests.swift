@@ -19,7 +19,7 @@ struct SnapshotTests {
       _ = group.put([number % 2, number], [number], session: session, UInt64(number) + 1)
     }
     for number: UInt8 in 0..<4 {
-      let big = [UInt8](repeating: number, count: Limits.valueBytesMax - Int(number))
+      let big = [UInt8](repeating: number, count: Limits.valueBytesMax(at: .four) - Int(number))
       _ = group.put([0, 100, number], big, session: session, 200 + UInt64(number))
     }
     group.apply(.adopt(controller.move([1: two, 2: one])))
@@ -145,7 +145,7 @@ struct SnapshotTests {
     let before = Self.pieces(group.machine)
     let key: [UInt8] = [0, 100, 3]
     let part = group.machine.layout.shard(of: key).index + 1
-    for bit in [0, 7, 8 * (Limits.valueBytesMax - 4)] {
+    for bit in [0, 7, 8 * (Limits.valueBytesMax(at: .four) - 4)] {
       var isFlipped = group.machine.flipBit(bit, ofValueOf: key)
       #expect(isFlipped)
       let after = Self.pieces(group.machine)
@@ -156,7 +156,7 @@ struct SnapshotTests {
       #expect(Self.pieces(group.machine) == before)
     }
     let flips = [
-      group.machine.flipBit(8 * Limits.valueBytesMax, ofValueOf: key),
+      group.machine.flipBit(8 * Limits.valueBytesMax(at: .four), ofValueOf: key),
       group.machine.flipBit(0, ofValueOf: [0, 0]),
     ]
     #expect(flips == [false, false])
@@ -167,11 +167,12 @@ struct SnapshotTests {
     var group = Self.busyGroup()
     for number: UInt8 in 0..<3 {
       let key = [0] + [UInt8](repeating: number, count: Limits.keyBytesMax - 1)
-      let value = [UInt8](repeating: 1, count: Limits.valueBytesMax)
+      let value = [UInt8](repeating: 1, count: Limits.valueBytesMax(at: .four))
       group.machine.shards[group.machine.layout.shard(of: key).index].keys.put(key, value, now: 0)
     }
     #expect(
-      Self.pieces(group.machine).values.reduce(0) { $0 + $1.count } > 3 * Limits.valueBytesMax)
+      Self.pieces(group.machine).values.reduce(0) { $0 + $1.count } > 3
+        * Limits.valueBytesMax(at: .four))
   }
 
   @Test func aSmallStoreHasASmallSnapshot() {

@@ -96,7 +96,7 @@ struct FrameDecoderTests {
     let limit = 16 << 20
     let most = Int(UInt32.max)
     #expect(failure(announced(most, 0)) == .jsonTooLong(bytes: most, limit: limit))
-    #expect(failure(announced(0, most)) == .tailTooLong(bytes: most, limit: limit))
+    #expect(failure(announced(0, most)) == .tailTooLong(bytes: most, limit: 96 << 20))
     #expect(failure(announced(limit, 0)) == nil)
     #expect(failure(announced(limit + 1, 0)) == .jsonTooLong(bytes: limit + 1, limit: limit))
     #expect(

@@ -7,6 +7,7 @@ import unicodedata
 from resp import request
 
 KIB, MIB = 1 << 10, 1 << 20
+VALUE_MAX = 16 * MIB
 PING, PONG, OK = request("PING"), b"+PONG\r\n", b"+OK\r\n"
 NULL = b"$-1\r\n"
 STAYS, CLOSES, WAITS, EITHER = "stays open", "closes", "waits for more", "may close"
@@ -20,7 +21,7 @@ class Case:
   sent: bytes
   answer: bytes | tuple[bytes, ...]
   end: str = CLOSES
-  # Whether Redis 7.0 does the same, with proto-max-bulk-len 1mb.
+  # Whether Redis 7.0 does the same, with proto-max-bulk-len 16mb.
   redis: bool = True
   # Before logging in.
   stranger: bool = False
@@ -154,20 +155,20 @@ def keys_and_values(tag: bytes) -> list[Case]:
     kept("value of all bytes", b"all", bytes(range(256)) * 8),
     kept("empty value", b"empty", b""),
     kept("key of 64 KiB", long_key[len(tag) :]),
-    kept("value of 1 MiB", b"big", b"v" * MIB),
+    kept("value of 16 MiB", b"big", b"v" * VALUE_MAX),
     Case("keys that look alike", two + request("DEL", tag + composed), OK + NULL + b":1\r\n",
          STAYS),
     Case("empty key", request("SET", "", "v") + request("DEL", ""), OK + b":1\r\n", STAYS),
     Case("key of 64 KiB and a byte", request("SET", long_key + b"k", "v"),
          error("ERR the key is longer than 65536 bytes"), STAYS, redis=False),
-    Case("value of 1 MiB and a byte", request("SET", tag, b"v" * (MIB + 1)),
-         error(f"ERR an argument has {MIB + 1} bytes, and this server accepts at most {MIB}. "
-               "Nothing was changed"),
+    Case("value of 16 MiB and a byte", request("SET", tag, b"v" * (VALUE_MAX + 1)),
+         error(f"ERR an argument has {VALUE_MAX + 1} bytes, and this server accepts at most "
+               f"{VALUE_MAX}. Nothing was changed"),
          STAYS, redis=False),
-    Case("append to 1 MiB",
-         request("SET", tag, b"v" * MIB) + request("APPEND", tag, "v") + request("DEL", tag),
+    Case("append to 16 MiB",
+         request("SET", tag, b"v" * VALUE_MAX) + request("APPEND", tag, "v") + request("DEL", tag),
          OK + too_long + b":1\r\n", STAYS),
-    Case("SETRANGE beyond 1 MiB", request("SETRANGE", tag, MIB, "v"), too_long, STAYS),
+    Case("SETRANGE beyond 16 MiB", request("SETRANGE", tag, VALUE_MAX, "v"), too_long, STAYS),
     Case("unknown command with line ends", request("foo", b"a\r\nb"),
          error("ERR unknown command 'foo', with args beginning with: 'a  b' "), STAYS),
     Case("command without a name", request("", "a"),
@@ -271,7 +272,7 @@ def strangers(tag: bytes, password: str) -> list[Case]:
     stranger("*11", b"*11\r\n", count),
     stranger("*10", b"*10\r\n", b"", WAITS),
     stranger("*3000000000", b"*3000000000\r\n", refused("invalid multibulk length")),
-    # Redis does so, too, when its own limit is not 1 MiB.
+    # Redis does so, too, when its own limit is not 16 MiB.
     stranger("$100000000", b"*1\r\n$100000000\r\n", length, redis=False),
     stranger("$16385", b"*1\r\n$16385\r\n", length),
     stranger("$1048576", b"*1\r\n$1048576\r\n", length),

@@ -91,7 +91,7 @@ class Commands:
     return request + self.random.choices(words, k=self.random.randrange(7))
 
   def note(self, request: Request, payload: bytes) -> None:
-    """That a DUMP returned this. A great value can be too long for a request."""
+    """That a DUMP returned this. Great values would make the run slow."""
     if len(payload) > 100_000:
       return
     if b"P" in request[1]:

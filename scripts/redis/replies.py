@@ -153,7 +153,7 @@ class Judge:
     return own == other if words[2] == b"100000" else len(own) == len(other)
 
   def of_getbit(self, _: list[bytes], ours: Reply, theirs: Reply) -> bool:
-    """What only a Redis refuses whose values have at most 1 MiB, as here."""
+    """What only a Redis refuses whose values have at most 16 MiB, as here."""
     return theirs.kind == "-" and theirs.content[:14] in (b"ERR bit offset", b"ERR Insufficie")
 
   of_lcs = of_getbit

@@ -2,7 +2,7 @@
 
 Starts a redis-server in a temporary folder, on a free port of 127.0.0.1, and runs COMMAND with its
 HOST:PORT as the last argument. The exit code is that of the command. SHARDKV_REDIS_PID is the
-process of the (first) server. Values can have at most 1 MiB, as in shardkv.
+process of the (first) server. Values can have at most 16 MiB, as in shardkv.
 
   scripts/with-redis.sh --cluster scripts/redis-clients.sh --cluster
 """
@@ -53,7 +53,7 @@ def main() -> int:
     parser.error("a command is missing")
   need("redis-server", "redis-cli")
   # Clients may come from any address of 127.0.0.0/8.
-  options = ["--protected-mode", "no", "--proto-max-bulk-len", "1mb"]
+  options = ["--protected-mode", "no", "--proto-max-bulk-len", "16mb"]
   options += CLUSTER if given.size else ()
   if given.password:
     options += ["--requirepass", given.password, "--masterauth", given.password]

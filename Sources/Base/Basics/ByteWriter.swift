@@ -4,7 +4,7 @@ package struct ByteWriter: Sendable {
 
   package init() {}
 
-  package init(reserving capacity: Int) { bytes.reserveCapacity(capacity) }
+  package init(reserving capacity: Int) { bytes.reserveToFill(capacity) }
 
   /// Writes into the memory of an array, which is empty afterwards. This saves getting much memory
   /// from the system each time, which would take longer than writing it.
@@ -18,7 +18,7 @@ package struct ByteWriter: Sendable {
 
   /// Reserves space for so many more bytes. Pass the whole remaining size, because each smaller
   /// step would copy everything.
-  package mutating func reserve(_ more: Int) { bytes.reserveCapacity(bytes.count + more) }
+  package mutating func reserve(_ more: Int) { bytes.reserveToFill(bytes.count + more) }
 
   package mutating func u8(_ value: UInt8) { bytes.append(value) }
 
@@ -63,6 +63,10 @@ package struct ByteWriter: Sendable {
     varint(content.count)
     bytes.append(contentsOf: content)
   }
+
+  /// Lets `body` append to the bytes.
+  @inline(__always)
+  package mutating func append(_ body: (inout [UInt8]) -> Void) { body(&bytes) }
 
   /// Overwrites four bytes at `offset`, for lengths and checksums that are only known later.
   package mutating func patch(u32 value: UInt32, at offset: Int) {

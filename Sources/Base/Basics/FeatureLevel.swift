@@ -26,7 +26,8 @@ package struct FeatureLevel: RawRepresentable, Hashable, Comparable, Sendable,
   /// Corrects the results of commands: lists whose only element is moved within them, copies of
   /// streams without entries, `LIMIT` of XADD and XTRIM, ranges of sorted sets, and values that
   /// Valkey 9 has dumped. Adds groups whose data was given up to the logs of groups and
-  /// controllers, and to the latter which groups have served shards. Adds eviction.
+  /// controllers, and to the latter which groups have served shards. Adds eviction, and
+  /// higher limits for values and commands, which are in the log in parts.
   package static let five = FeatureLevel(rawValue: 5)
   /// The highest level that this program supports.
   package static let newest = five

@@ -136,6 +136,9 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
   /// Elements that are removed while their shard is copied stay in the copy.
   package static let copyKeepsRuns = PlantedBugs(rawValue: 1 << 61)
 
+  /// A snapshot lacks the parts of a long command that is not complete.
+  package static let snapshotWithoutParts = PlantedBugs(rawValue: 1 << 62)
+
   /// All planted bugs with their names for `shardkv-sim --bug`.
   package static let named: [(name: String, bug: PlantedBugs)] = [
     ("reply-before-disk", .replyBeforeDisk),
@@ -187,6 +190,7 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
     ("copy-keeps-deleted", .copyKeepsDeleted),
     ("copy-tears-values", .copyTearsValues),
     ("served-by-both", .servedByBoth),
+    ("snapshot-without-parts", .snapshotWithoutParts),
   ]
 
   /// Bugs that only specific tests look for, because a random search hardly ever triggers them.

@@ -2,6 +2,7 @@
 
 #include <malloc.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 
 // What a block is when nobody has it any more. The count keeps its place.
 typedef struct Block {
@@ -67,6 +68,13 @@ static void drop_spare(void) {
   }
 }
 
+void shardkv_prefer_huge_pages(const void *memory, size_t size) {
+  // madvise takes only whole pages, and these are whole whatever size pages have.
+  const uintptr_t mask = (2 << 20) - 1;
+  uintptr_t start = ((uintptr_t)memory + mask) & ~mask, end = ((uintptr_t)memory + size) & ~mask;
+  if (memory && start < end) madvise((void *)start, end - start, MADV_HUGEPAGE);
+}
+
 void *shardkv_block_make(size_t size) {
   size = rounded(size < sizeof(Block) ? sizeof(Block) : size);
   size_t class = class_of(size);
@@ -76,6 +84,7 @@ void *shardkv_block_make(size_t size) {
   if (is_keeper && !block && class + 1 < classes) block = take_spare(class + 1);
   if (!block) block = malloc(size);
   if (!block) return NULL;
+  if (size >= SHARDKV_HUGE_BYTES_MIN) shardkv_prefer_huge_pages(block, size);
   __atomic_fetch_add(&used, malloc_usable_size(block), __ATOMIC_RELAXED);
   block->count = 1;
   return block;

@@ -1,3 +1,5 @@
+import Basics
+
 /// A change of one key.
 package enum WriteOperation: Hashable, Sendable {
   case put(value: [UInt8])
@@ -105,8 +107,13 @@ package enum ShardStatus: Sendable, CaseIterable {
 package enum Limits {
   /// The longest key in bytes.
   package static let keyBytesMax = 64 << 10
-  /// The longest value in bytes, also after an append.
-  package static let valueBytesMax = 1 << 20
+  /// The longest value, element or message in bytes, also after an append.
+  package static let valueBytesMax = 16 << 20
+  /// The longest payload of DUMP and RESTORE in bytes.
+  package static let payloadBytesMax = 64 << 20
+  /// The most bytes of the arguments of a command or transaction, and of an answer that is not sent
+  /// in parts: 64 MiB, and 1 MiB for the names of commands and keys.
+  package static let commandBytesMax = payloadBytesMax + (1 << 20)
   /// The most groups that the controllers know at a time, members or not.
   package static let groupsMax = 1_024
   /// The highest weight of a group.
@@ -117,6 +124,23 @@ package enum Limits {
   package static let replicasPerGroupMax = 15
   /// The longest address in bytes: a host name of 255, a colon and a port.
   package static let addressBytesMax = 261
+
+  /// ``valueBytesMax`` in a group of this feature level.
+  @inline(__always)
+  package static func valueBytesMax(at level: FeatureLevel) -> Int {
+    level >= .five ? valueBytesMax : 1 << 20
+  }
+
+  /// The most bytes of arguments that write, in a group of this feature level.
+  package static func commandBytesMax(at level: FeatureLevel) -> Int {
+    level >= .five ? commandBytesMax : 4 << 20
+  }
+
+  /// Why a group below feature level 5 refuses a request that later ones accept.
+  package static let beforeUpgrade =
+    "a value can have at most \(valueBytesMax(at: .four)) bytes, and a command or transaction "
+    + "\(commandBytesMax(at: .four)), until the upgrade of the servers with these keys is "
+    + "confirmed. 'shardkv-cli upgrade' shows what to do. Nothing was changed"
 }
 
 /// A group's state for one shard.

@@ -39,8 +39,6 @@ package struct TransactRequest: Hashable, Sendable {
 
   package static let commandsMax = 16_384
   package static let conditionsMax = 1_024
-  /// The most bytes of all keys, values and other arguments together.
-  package static let bytesMax = 4 << 20
 
   package init(
     conditions: [KeyCondition] = [], commands: [[[UInt8]]], answersVersion: Bool = false
@@ -64,21 +62,15 @@ package struct TransactRequest: Hashable, Sendable {
     if conditions.count > Self.conditionsMax {
       return "a transaction with \(conditions.count) conditions: the limit is \(Self.conditionsMax)"
     }
-    var keys = commands.compactMap { Self.key(of: $0)?.count }
-    var values = commands.flatMap { $0.map(\.count) }
-    var bytes = values.reduce(0, +)
-    for condition in conditions {
-      keys.append(condition.key.count)
-      bytes += condition.key.count
-      guard case .value(let value) = condition.state else { continue }
-      values.append(value.count)
-      bytes += value.count
-    }
-    if bytes > Self.bytesMax {
-      return "a transaction of \(bytes) bytes: the limit is \(Self.bytesMax)"
-    }
-    return Limits.problem(keyBytes: keys.max() ?? 0)
-      ?? Limits.problem(valueBytes: values.max() ?? 0)
+    let keys = commands.compactMap { Self.key(of: $0)?.count } + conditions.map(\.key.count)
+    return Limits.problem(keyBytes: keys.max() ?? 0) ?? size.problem(SizeLimits())
+  }
+
+  /// The size of its arguments and conditions.
+  package var size: RequestSize {
+    var size = RequestSize(conditions)
+    for command in commands { for argument in command { size.add(value: argument.count) } }
+    return size
   }
 
   /// The first key of a command; `nil`: it has none. Only BITOP has another argument before its
@@ -94,11 +86,6 @@ extension Limits {
   /// What is wrong with a key of this length; `nil`: nothing.
   package static func problem(keyBytes count: Int) -> String? {
     count > keyBytesMax ? "a key of \(count) bytes: the limit is \(keyBytesMax)" : nil
-  }
-
-  /// What is wrong with a value of this length; `nil`: nothing.
-  package static func problem(valueBytes count: Int) -> String? {
-    count > valueBytesMax ? "a value of \(count) bytes: the limit is \(valueBytesMax)" : nil
   }
 }
 
@@ -134,6 +121,8 @@ package struct ValuesRequest: Hashable, Sendable {
   package let keys: [[UInt8]]
 
   package static let keysMax = TransactRequest.commandsMax
+  /// The most bytes of all keys together.
+  package static let keysBytesMax = 4 << 20
   /// The first bytes of the request between programs. Then come the keys.
   package static let head: [UInt8] = [1, 6]
 
@@ -145,8 +134,8 @@ package struct ValuesRequest: Hashable, Sendable {
       return "a request for \(keys.count) keys: the limit is \(Self.keysMax)"
     }
     let bytes = keys.reduce(0) { $0 + $1.count }
-    if bytes > TransactRequest.bytesMax {
-      return "a request for keys of \(bytes) bytes: the limit is \(TransactRequest.bytesMax)"
+    if bytes > Self.keysBytesMax {
+      return "a request for keys of \(bytes) bytes: the limit is \(Self.keysBytesMax)"
     }
     return Limits.problem(keyBytes: keys.map(\.count).max() ?? 0)
   }

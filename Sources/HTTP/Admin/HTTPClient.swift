@@ -11,6 +11,8 @@ final class HTTPClient<Resource: HTTPResource>: PortClient, @unchecked Sendable 
   var requestCount: UInt64 = 0
   /// Whether the request is being carried out.
   var isWaiting = false
+  /// The size of the last body, which the owner of the port has while the client waits.
+  var bodyBytes = 0
 
   init(_ state: ClientState, _ limits: HTTPLimits) {
     self.state = state
@@ -19,6 +21,7 @@ final class HTTPClient<Resource: HTTPResource>: PortClient, @unchecked Sendable 
 
   /// A request counts until it is answered, even if its body is not kept, so that its time counts.
   var heldBytes: Int { parser.bufferedBytes + (request.map { $0.body.count + 1 } ?? 0) }
+  var requestBytes: Int { isWaiting ? bodyBytes : request?.body.count ?? 0 }
   var isIdle: Bool { !isWaiting }
   /// A client has as long for the first head as others have for a login.
   var isLoggedIn: Bool { requestCount > 0 }

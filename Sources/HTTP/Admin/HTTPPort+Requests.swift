@@ -66,6 +66,7 @@ extension HTTPPort {
       return nil
     case .success(let resource):
       client.isWaiting = true
+      client.bodyBytes = request.body.count
       client.state.lastRequestAt = now.monotonic
       client.request?.body = []
       return Request(

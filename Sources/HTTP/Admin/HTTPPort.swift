@@ -123,13 +123,18 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
       events += self.events
       self.events.removeAll()
     }
-    clients.flush(into: &links)
+    clients.flush(into: &links, now: now.monotonic)
   }
 
   /// The bytes of requests that are held for clients. The owner adds what it holds itself.
   package var heldBytes: Int {
     get { clients.heldBytes }
     set { clients.heldBytes = newValue }
+  }
+  /// The budget for large requests.
+  package var large: LargeRequests {
+    get { clients.large }
+    set { clients.large = newValue }
   }
   package var isEmpty: Bool { clients.count == 0 }
   /// Whether a client is connected and waits for the answer to this request.
@@ -160,6 +165,11 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
         let message = "the request was not complete in time"
         refuse(client, HTTPError(status: 408, code: "tooSlow", message: message))
       }
+      clients.close(client)
+    }
+    for client in clients.takeStarved(now: now.monotonic) {
+      let message = "this server has too little memory for such a large request at the moment"
+      refuse(client, .unavailable("tooManyBytes", message))
       clients.close(client)
     }
     var late: [(Requester, Result<Response, HTTPError>)] = []

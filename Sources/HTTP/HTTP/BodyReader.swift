@@ -136,7 +136,7 @@ struct BodyReader: Sendable {
 }
 
 extension HTTPError {
-  static func bodyTooLarge(limit: Int) -> HTTPError {
+  package static func bodyTooLarge(limit: Int) -> HTTPError {
     HTTPError(
       status: 413, code: "bodyTooLarge", message: "the body has more than \(limit) bytes")
   }

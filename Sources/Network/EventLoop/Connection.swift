@@ -68,6 +68,8 @@ final class Connection {
 
   /// How many bytes are waiting to be sent.
   var waitingBytes: Int { output.count + (encryption?.waitingCount ?? 0) }
+  /// See ``LoopLimits/sparesLongestSend``.
+  @exclusivity(unchecked) var longestSend = 0
 
   /// Creates a connection that this side opens.
   init(opening id: ConnectionID, isRelay: Bool = false) {

@@ -50,6 +50,10 @@ extension Loop {
   }
 
   private func queue(_ bytes: [UInt8], on connection: Connection) {
+    if limits.sparesLongestSend {
+      connection.longestSend = max(
+        bytes.count, connection.waitingBytes == 0 ? 0 : connection.longestSend)
+    }
     if let own = connection.encryption { return queue(bytes, on: connection, own) }
     let before = connection.output.count
     if bytes.count >= LoopLimits.largeBytesMin, connection.phase == .open, !connection.isFull {
@@ -122,7 +126,7 @@ extension Loop {
     pendingBytes -= before - connection.output.count
     if error != 0 { return fail(connection, "sending: \(text(of: error))") }
     let waiting = connection.output.count
-    if waiting > limits.outputHardMax {
+    if waiting > limits.outputHardMax + connection.longestSend {
       return fail(
         connection, "it does not read its answers: \(waiting) bytes are waiting", fault: .overfull)
     }

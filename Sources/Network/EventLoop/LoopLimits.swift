@@ -11,6 +11,9 @@ package struct LoopLimits: Sendable {
   package var outputSoftMax = 8 << 20
   /// If more bytes wait on a connection, it is closed.
   package var outputHardMax = 32 << 20
+  /// Whether the longest piece that was sent since a connection's queue was empty does not count
+  /// in ``outputHardMax``. For callers whose messages may be longer than that.
+  package var sparesLongestSend = false
   /// If more bytes wait on all connections together, the one with the most is closed.
   package var outputTotalMax = 256 << 20
   /// The most bytes read from all connections in one turn; the others follow in the next.
@@ -39,6 +42,13 @@ package struct LoopLimits: Sendable {
   /// connection.
   package var acceptPause: UInt64 = 100 * nanosecondsPerMillisecond
   package init() {}
+
+  /// The limits for nodes of a store and their clients.
+  package static var store: LoopLimits {
+    var limits = LoopLimits()
+    limits.sparesLongestSend = true
+    return limits
+  }
 
   /// The most bytes read from one connection in one turn.
   static let readBytesMax = 256 << 10

@@ -8,7 +8,7 @@ import Links
 /// 2. ``enqueue(_:)`` and ``nextReady()`` serve clients in the order in which they became ready.
 /// 3. ``settle(_:now:)`` puts a client back that was taken out.
 /// 4. ``send(_:to:)`` works at any time, also for messages that no request asked for.
-/// 5. ``flush(into:)`` returns what must be done on connections.
+/// 5. ``flush(into:now:)`` returns what must be done on connections.
 package struct ClientTable<Client: PortClient>: Sendable {
   /// What is left for the port to do after an event. Clients in it are taken out.
   package enum Event {
@@ -40,6 +40,8 @@ package struct ClientTable<Client: PortClient>: Sendable {
   /// The bytes of all clients' requests that are incomplete or have not started. The port can add
   /// what it holds for them elsewhere.
   package var heldBytes = 0
+  /// Large requests have a budget of their own, and are not in ``heldBytes``.
+  package var large = LargeRequests()
 
   package init(_ limits: ClientLimits) { self.limits = limits }
 
@@ -123,10 +125,19 @@ package struct ClientTable<Client: PortClient>: Sendable {
 
   package mutating func putBack(_ client: consuming Client) {
     guard let place = places[client.connection] else { return }
-    let held = client.heldBytes
+    countBytes(of: client)
+    clients[place] = consume client
+  }
+
+  @inline(__always)
+  private mutating func countBytes(of client: Client) {
+    if client.state.isLarge || client.requestBytes > LargeRequests.bytesMin {
+      client.state.isLarge = large.note(client.requestBytes, of: client.connection)
+      if !client.state.isLarge { client.state.isHeld = false }
+    }
+    let held = client.state.isLarge ? 0 : client.heldBytes
     heldBytes += held - client.state.countedBytes
     client.state.countedBytes = held
-    clients[place] = consume client
   }
 
   /// Closes the connection of a client that was taken out, and removes it.
@@ -141,6 +152,7 @@ package struct ClientTable<Client: PortClient>: Sendable {
     loads.left(client)
     freePlaces.append(place)
     heldBytes -= client.state.countedBytes
+    if client.state.isLarge { large.note(0, of: client.connection) }
     let host = client.state.host
     if let count = perAddress[host] { perAddress[host] = count > 1 ? count - 1 : nil }
   }
@@ -148,21 +160,31 @@ package struct ClientTable<Client: PortClient>: Sendable {
   /// Whether the waiting bytes of all clients are too many because of this one, which was taken
   /// out. The port tells the client, and closes it.
   package func isFlooded(by client: Client) -> Bool {
-    heldBytes + client.heldBytes - client.state.countedBytes > limits.inputTotalMax
+    !client.state.isLarge
+      && heldBytes + client.heldBytes - client.state.countedBytes > limits.inputTotalMax
   }
 
   /// Puts a client back that was taken out, and reads from it or pauses that.
   /// - Returns: `false` if the client is done. Then it is not put back: close it.
   package mutating func settle(_ client: consuming Client, now: UInt64) -> Bool {
-    let isIdle = client.isIdle
     let hasMore = client.state.isReady || client.state.isCongested
-    if isIdle, client.state.isClosing || client.state.isFinished && !hasMore { return false }
+    if client.isIdle, client.state.isClosing || client.state.isFinished && !hasMore { return false }
+    guard let place = places[client.connection] else { return true }
+    countBytes(of: client)
+    updatePause(of: client, now)
+    clients[place] = consume client
+    return true
+  }
+
+  @inline(__always)
+  private mutating func updatePause(of client: Client, _ now: UInt64) {
     let held = client.heldBytes
     let isFull =
       held > limits.inputBytesMax || held > 0 && heldBytes > limits.inputTotalMax / 2
     // Read on while a request is incomplete, but not while one only waits for its turn.
-    let isWaiting = !isIdle || hasMore
-    let holds = isFull && isWaiting || client.state.isFinished
+    let isWaiting =
+      !client.isIdle || client.state.isReady || client.state.isCongested || client.state.isHeld
+    let holds = isFull && isWaiting || client.state.isFinished || client.state.isHeld
     if holds != client.state.isPaused {
       client.state.isPaused = holds
       links.append(holds ? .pause(client.connection) : .resume(client.connection))
@@ -173,8 +195,6 @@ package struct ClientTable<Client: PortClient>: Sendable {
     } else if client.state.partial == nil {
       client.state.partial = (now, client.state.bytesReceived)
     }
-    putBack(consume client)
-    return true
   }
 
   /// Calls `body` for all clients that are not taken out, in the order of their places.
@@ -239,6 +259,14 @@ package struct ClientTable<Client: PortClient>: Sendable {
     return isIdle ? "it was idle for too long" : nil
   }
 
+  /// Takes out the clients whose large requests have waited for memory for too long. Refuse these
+  /// requests, and settle or close the clients.
+  package mutating func takeStarved(now: UInt64) -> [Client] {
+    large.starved(now: now).compactMap { connection in
+      client(of: connection)?.isIdle == true ? take(connection) : nil
+    }
+  }
+
   /// Computes which hosts send the most.
   package mutating func updateLoads(now: UInt64) { loads.update(clients, now: now) }
 
@@ -250,7 +278,14 @@ package struct ClientTable<Client: PortClient>: Sendable {
   }
 
   /// Returns what must be done on connections.
-  package mutating func flush(into links: inout [LinkEffect]) {
+  package mutating func flush(into links: inout [LinkEffect], now: UInt64) {
+    if !large.isEmpty {
+      for (connection, isHeld) in large.takeChanges(now: now) {
+        guard let client = client(of: connection) else { continue }
+        client.state.isHeld = isHeld
+        updatePause(of: client, now)
+      }
+    }
     guard !self.links.isEmpty else { return }
     links += self.links
     self.links.removeAll(keepingCapacity: true)

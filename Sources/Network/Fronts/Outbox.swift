@@ -30,6 +30,11 @@ package struct Outbox: Sendable {
     return queue.count - 1
   }
 
+  /// How many bytes were collected for a connection.
+  package func byteCount(on connection: ConnectionID) -> Int {
+    places[connection].map { queue[$0].bytes.count } ?? 0
+  }
+
   /// Drops the bytes for a connection that is gone.
   package mutating func drop(_ connection: ConnectionID) {
     if let place = places[connection] { queue[place].bytes = [] }

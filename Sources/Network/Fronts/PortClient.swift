@@ -9,6 +9,8 @@ package protocol PortClient: AnyObject, Sendable {
   var state: ClientState { get set }
   /// The bytes from the client that no request has used yet.
   var heldBytes: Int { get }
+  /// The bytes of the request that is being read or carried out.
+  var requestBytes: Int { get }
   /// Whether every request of the client is answered, so that the next one can start.
   var isIdle: Bool { get }
   var isLoggedIn: Bool { get }
@@ -40,6 +42,9 @@ package struct ClientState: Sendable {
   /// Since when the client has sent an incomplete request, and how many bytes it had sent in all at
   /// that time.
   var partial: (since: UInt64, bytes: UInt64)?
+  /// Whether the client has a large request, and whether that must wait; see ``LargeRequests``.
+  var isLarge = false
+  var isHeld = false
   /// The held bytes at the last count.
   var countedBytes = 0
 
@@ -62,6 +67,7 @@ package struct ClientState: Sendable {
 }
 
 extension PortClient {
+  package var requestBytes: Int { heldBytes }
   package var connection: ConnectionID { state.connection }
   package var from: String { state.from }
 }

@@ -73,9 +73,11 @@ package struct HTTPFront: Sendable {
     self.replica = replica
     port.isDraining = replica.isDraining
     continueSurvey(&clerk)
-    let (access, wall) = (access, now.wall)
+    let (access, sizes, wall) = (access, settings.sizes, now.wall)
     while let request = port.next({ head, isRemote throws(HTTPError) in
-      try access.admit(head, isRemote: isRemote, now: wall)
+      let resource = try access.admit(head, isRemote: isRemote, now: wall)
+      if case .length(let count) = head.framing { try resource.check(bodyBytes: count, sizes) }
+      return resource
     }) {
       if let order = carryOut(request, &clerk) { return order }
     }
@@ -85,6 +87,12 @@ package struct HTTPFront: Sendable {
   /// Returns what must be done on connections, and the new log lines.
   package mutating func flush(into links: inout [LinkEffect], _ events: inout [LogEvent]) {
     port.flush(into: &links, &events)
+  }
+
+  /// The budget for large requests.
+  package var large: LargeRequests {
+    get { port.large }
+    set { port.large = newValue }
   }
 
   /// Whether ``next(_:_:)`` may have something to do.
@@ -103,6 +111,13 @@ package struct HTTPFront: Sendable {
     _ request: HTTPPort<Resource>.Request, _ clerk: inout Clerk
   ) -> Order? {
     let requester = request.requester
+    do throws(HTTPError) {
+      // A body in chunks does not announce its length.
+      try request.resource.check(bodyBytes: request.body.count, settings.sizes)
+    } catch {
+      port.respond(.failure(error), to: requester)
+      return nil
+    }
     switch request.resource {
     case .liveness: port.respond(.success(.text("ok\n")), to: requester)
     case .settings(let isPretty):
@@ -115,11 +130,15 @@ package struct HTTPFront: Sendable {
     case .key(let key): carryOut(key, request.body, for: requester, &clerk)
     case .transaction:
       do throws(HTTPError) {
-        let operation = ClerkOperation.transact(
-          nil, try TransactionRequest.request(request.body))
-        if let deadline = deadlineForKeys(requester) {
+        let transaction = try TransactionRequest.request(request.body)
+        if let problem = transaction.size.problem(settings.sizes) {
+          throw HTTPError(status: 400, code: "invalid", message: problem)
+        }
+        if let deadline = deadlineForKeys(
+          requester, plus: clerk.patience(forBytes: request.body.count))
+        {
           let question = Question(requester: requester, bytes: request.body.count)
-          ask(operation, question, until: deadline, &clerk)
+          ask(.transact(nil, transaction), question, until: deadline, &clerk)
         }
       } catch {
         port.respond(.failure(error), to: requester)
@@ -130,19 +149,21 @@ package struct HTTPFront: Sendable {
 
   /// When to give up a request for keys that starts now, in monotonic nanoseconds; `nil`: there are
   /// too many, and it was refused.
-  private mutating func deadlineForKeys(_ requester: Requester) -> UInt64? {
+  /// - Parameter more: nanoseconds that it may take longer than usual.
+  private mutating func deadlineForKeys(_ requester: Requester, plus more: UInt64) -> UInt64? {
     guard questions.count < settings.questionsMax else {
       let message = "too many requests for keys are in progress"
       port.respond(.failure(.unavailable("tooManyRequests", message)), to: requester)
       return nil
     }
-    return now.monotonic + settings.clients.answerMilliseconds * nanosecondsPerMillisecond
+    return now.monotonic + settings.clients.answerMilliseconds * nanosecondsPerMillisecond + more
   }
 
   private mutating func carryOut(
     _ key: KeyRequest, _ value: [UInt8], for requester: Requester, _ clerk: inout Clerk
   ) {
-    guard let deadline = deadlineForKeys(requester) else { return }
+    guard let deadline = deadlineForKeys(requester, plus: clerk.patience(forBytes: value.count))
+    else { return }
     var question = Question(requester: requester, bytes: key.key.count + value.count)
     question.write = key.conditionalWrite(value, layout, deadline: deadline)
     let operation = question.write?.firstOperation ?? key.operation(value)

@@ -12,13 +12,16 @@ package struct HTTPSettings: Sendable {
   /// node's own addresses, and what the operator adds.
   package var hosts: [String] = []
 
-  /// The limits for clients. Requests to other nodes have the same time limit, and the body of a
-  /// request is a value.
+  /// The limits for clients. Requests to other nodes have the same time limit, and the largest
+  /// body is a transaction.
   package var clients: HTTPClientLimits = {
     var limits = HTTPClientLimits()
-    limits.message.bodyBytesMax = Limits.valueBytesMax
+    limits.message.bodyBytesMax = Limits.commandBytesMax
+    limits.table.inputTotalMax = 256 << 20
     return limits
   }()
+  /// The largest value and transaction.
+  package var sizes = SizeLimits()
   /// How many requests for keys may be in progress, including those of clients that have left.
   /// Above that, a client gets 503. The clerk also sends the node's own requests, which need room.
   package var questionsMax = 4_096

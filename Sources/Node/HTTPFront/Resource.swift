@@ -1,6 +1,7 @@
 import Access
 import Admin
 import HTTP
+import ShardMap
 
 /// The purpose of a request.
 enum Resource: HTTPResource {
@@ -84,6 +85,12 @@ enum Resource: HTTPResource {
     case .put, .change(_, isDelete: false): true
     case .get, .delete, .change(_, isDelete: true): false
     }
+  }
+
+  /// Throws 413 if the body is too long for this resource.
+  func check(bodyBytes: some BinaryInteger, _ sizes: SizeLimits) throws(HTTPError) {
+    let limit = if case .transaction = self { sizes.commandBytesMax } else { sizes.valueBytesMax }
+    if bodyBytes > limit { throw .bodyTooLarge(limit: limit) }
   }
 
   func lateAnswer(seconds: UInt64) -> Result<Response, HTTPError>? {

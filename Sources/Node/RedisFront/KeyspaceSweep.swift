@@ -16,7 +16,10 @@ struct KeyspaceSweep: Sendable {
   /// The present request.
   var question: KeyspaceQuestion?
   var count = 0
-  var keys: [[UInt8]] = []
+  /// The keys that KEYS has found, as the client gets them, and their size in bytes.
+  private var written: (pages: [[UInt8]], bytes: Int) = ([], 0)
+  /// Where KEYS continues as a scan, because one answer of a group was too long; `nil`: none was.
+  var cursor: UInt64?
   /// The answers of the groups to a command about scripts.
   var replies: [RESPReply] = []
   /// How the leader is asked. Those of released versions know neither databases nor, before that,
@@ -35,15 +38,34 @@ struct KeyspaceSweep: Sendable {
     end = layout.shardCount
   }
 
-  /// The answer when all shards are done.
+  /// Adds keys to the answer of KEYS.
+  /// - Returns: `false` if it is too long now.
+  mutating func add(_ keys: [[UInt8]]) -> Bool {
+    var writer = ReplyWriter()
+    for key in keys { writer.bulk(key) }
+    count += keys.count
+    written.pages.append(writer.bytes)
+    written.bytes += writer.bytes.count
+    return written.bytes <= Limits.commandBytesMax
+  }
+
+  /// The answer of KEYS when all shards are done, which is the same in both versions.
+  var foundKeys: [UInt8] {
+    var writer = ReplyWriter()
+    writer.bytes.reserveCapacity(written.bytes + 32)
+    writer.array(count: count)
+    for page in written.pages { writer.bytes += page }
+    return writer.bytes
+  }
+
+  /// The answer of other commands when all shards are done.
   func answer(to command: KeyspaceCommand) -> RESPReply {
     switch command {
-    case .matching: .array(keys.map { .bulk($0) })
     case .count: .integer(Int64(count))
     case .flush, .notify: .ok
     case .swap: replies.first ?? .null
     case .scan: .array([.bulk("0"), .array([])])
-    case .anyKey, .countInSlot, .inSlot, .statistics: .null
+    case .matching, .anyKey, .countInSlot, .inSlot, .statistics: .null
     case .scripts(.load), .scripts(.text), .scripts(.all), .scripts(.loadLibrary),
       .scripts(.deleteLibrary), .scripts(.libraries), .scripts(.dumpLibraries),
       .scripts(.restoreLibraries):
@@ -117,7 +139,11 @@ extension RedisFront {
   {
     switch command {
     case .matching(let pattern):
-      asksOfDatabase(sweep) ? .database(sweep.database, .matching(pattern)) : .matching(pattern)
+      if let cursor = sweep.cursor {
+        topic(of: ScanOptions(cursor: cursor, pattern: pattern, count: .max), sweep)
+      } else {
+        asksOfDatabase(sweep) ? .database(sweep.database, .matching(pattern)) : .matching(pattern)
+      }
     case .scan(let options): topic(of: options, sweep)
     case .count: asksOfDatabase(sweep) ? .database(sweep.database, .count) : .count
     case .anyKey: asksOfDatabase(sweep) ? .database(sweep.database, .anyKey) : .anyKey
@@ -136,8 +162,57 @@ extension RedisFront {
     sweep.database != 0 || sweep.form == .newest && server.replica.level >= .four
   }
 
-  /// Takes a result. Returns the answer for the client when no more requests are needed.
-  mutating func fold(
+  /// Takes a result, and answers the client when no more requests are needed.
+  mutating func continueSweep(
+    with result: StoreResult, of command: KeyspaceCommand, for client: RedisClient
+  ) {
+    guard var sweep = client.pipeline.sweep.take() else { return }
+    let answer =
+      if case .matching = command {
+        foldKeys(result, into: &sweep)
+      } else {
+        fold(result, into: &sweep, of: command)
+      }
+    client.pipeline.sweep = sweep
+    if let answer {
+      finishTail(answer, of: client)
+    } else if sweep.next >= sweep.end {
+      finishSweep(sweep, of: command, for: client)
+    }
+  }
+
+  /// Answers the client when all shards are done.
+  mutating func finishSweep(
+    _ sweep: KeyspaceSweep, of command: KeyspaceCommand, for client: RedisClient
+  ) {
+    guard case .matching = command else { return finishTail(sweep.answer(to: command), of: client) }
+    finishTail(client.pipeline.nextVersion == nil ? [] : sweep.foundKeys, of: client)
+  }
+
+  /// Takes a result for KEYS.
+  /// - Returns: an error that ends the command.
+  private mutating func foldKeys(
+    _ result: StoreResult, into sweep: inout KeyspaceSweep
+  ) -> RESPReply? {
+    guard let asked = sweep.question.take() else { return .null }
+    let (keys, next): ([[UInt8]], UInt64?)
+    switch result {
+    case .keys(nil): (keys, next) = ([], ScanCursors.beginning(of: asked.shards.lowerBound))
+    case .keys(let found?): (keys, next) = (found, nil)
+    case .scannedFrom(let found, let cursor): (keys, next) = (found, cursor)
+    case .scanned(let found, let place): (keys, next) = (found, place.map { cursor(behind: $0) })
+    case .cursorLost: return .error("TRYAGAIN the keys have changed their leader during the search")
+    default: (keys, next) = ([], nil)
+    }
+    if let next { sweep.cursor = next }
+    sweep.next = next.map { ScanCursors.shard(of: $0) } ?? asked.shards.upperBound
+    if sweep.add(keys) { return nil }
+    return .error("ERR the names of all keys exceed \(Limits.commandBytesMax) bytes: use SCAN")
+  }
+
+  /// Takes a result for another command.
+  /// - Returns: the answer, if it is known before all shards are done.
+  private mutating func fold(
     _ result: StoreResult, into sweep: inout KeyspaceSweep, of command: KeyspaceCommand
   ) -> RESPReply? {
     guard let asked = sweep.question else { return .null }
@@ -149,12 +224,7 @@ extension RedisFront {
     }
     switch result {
     case .count(let count): sweep.count += count
-    case .keys(nil): return tooManyKeys
-    case .keys(let keys?):
-      sweep.keys += keys
-      sweep.count += keys.reduce(0) { $0 + $1.count + MachineLimits.replyUpkeepBytes }
-      if sweep.count > settings.keysBytesMax { return tooManyKeys }
-      if command == .anyKey, let key = keys.first { return .bulk(key) }
+    case .keys(let keys): if let key = keys?.first { return .bulk(key) }
     case .scannedFrom(let keys, let next): return scanned(keys, next, sweep, command)
     case .scanned(let keys, let next):
       return scanned(keys, next.map { cursor(behind: $0) }, sweep, command)
@@ -163,17 +233,12 @@ extension RedisFront {
       if reply.isError { return reply }
       sweep.replies.append(reply)
     case .commands, .transaction, .transact, .versions, .values, .shardsChanged, .elsewhere,
-      .backup, .restore:
+      .backup, .restore, .longAnswer:
       break
     }
-    if sweep.next < sweep.end { return nil }
     // This replica may not have applied it yet.
-    if case .notify(let letters) = command { learn(letters) }
-    return sweep.answer(to: command)
-  }
-
-  private var tooManyKeys: RESPReply {
-    .error("ERR the names of all keys exceed \(settings.keysBytesMax) bytes: use SCAN")
+    if sweep.next >= sweep.end, case .notify(let letters) = command { learn(letters) }
+    return nil
   }
 
   // SCAN. The node that serves a shard creates the cursors that continue there and understands

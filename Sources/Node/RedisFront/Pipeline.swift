@@ -257,8 +257,10 @@ struct Pipeline: Sendable {
     openCount = 0
   }
 
-  /// The style of the next answer.
-  var nextStyle: ReplyStyle? {
+  /// The version of the protocol for the next answer; `nil`: the client wants none.
+  var nextVersion: RESPVersion? { nextStyle.flatMap { $0.isMuted ? nil : $0.version } }
+
+  private var nextStyle: ReplyStyle? {
     if stage == .tail, case .keyspace(_, let style)? = tail { return style }
     guard itemsWritten < items.count, case .commands(_, let style) = items[itemsWritten] else {
       return nil

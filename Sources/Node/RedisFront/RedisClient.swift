@@ -23,16 +23,18 @@ final class RedisClient: PortClient, @unchecked Sendable {
   @exclusivity(unchecked) var redirectedSince: UInt64 = 0
   /// How many failed logins have been logged.
   @exclusivity(unchecked) var wrongPasswords = 0
+  /// Messages that must follow the long answer that is being sent; `nil`: there is no such answer.
+  @exclusivity(unchecked) var delayed: [UInt8]?
 
-  init(_ state: ClientState, to: String, session: RedisSession) {
+  init(_ state: ClientState, to: String, session: RedisSession, _ limits: RequestLimits) {
     self.state = state
     link = ClientDescription.Link(address: Array(state.from.utf8), localAddress: Array(to.utf8))
     self.session = session
-    parser = RequestParser(
-      limits: session.isAuthenticated ? .known : .stranger, skipsExcess: true)
+    parser = RequestParser(limits: limits, skipsExcess: true)
   }
 
   var heldBytes: Int { parser.bufferedBytes }
+  var requestBytes: Int { parser.argumentBytes + session.queuedBytes + pipeline.bytes }
   var isIdle: Bool { pipeline.isIdle }
   var isLoggedIn: Bool { session.isAuthenticated }
   var isListening: Bool { subscriptions != nil }

@@ -136,7 +136,7 @@ extension RedisFront {
         let version =
           subscriber == publisher?.connection
           ? publisher?.session.version : clients.client(of: subscriber)?.session.version
-        send(version == .three ? push : answer, subscriber)
+        self.push(version == .three ? push : answer, to: subscriber)
       }
       count += subscribers.count
     }

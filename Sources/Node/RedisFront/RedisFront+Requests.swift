@@ -123,13 +123,16 @@ extension RedisFront {
     case .waitForReplicas(let wait, let style):
       client.pipeline.tail = .replicas(ReplicaCount(wait, style, now: now.monotonic))
     case .messages(let command, let style):
-      if cost > settings.writeBytesMax {
-        client.pipeline.add(style.bytes(.error(Self.tooLong(settings.writeBytesMax))))
+      if server.replica.level < .five, Self.size(of: request).needsLevelFive {
+        client.pipeline.add(style.bytes(.error(CommandError.needsHigherLimits.text)))
       } else {
+        client.pipeline.bytes += cost
         client.pipeline.tail = .messages(command, style)
       }
     case .watch(let keys):
-      if settings.routing == .proxy, !hasOneOwner, layout.shard(ofAll: keys) == nil {
+      if keys.contains(where: { $0.count > Limits.keyBytesMax }) {
+        client.pipeline.add(client.session.finishWatch(.failure(.keyTooLong)))
+      } else if settings.routing == .proxy, !hasOneOwner, layout.shard(ofAll: keys) == nil {
         client.pipeline.add(client.session.finishWatch(.failure(.crossShard)))
       } else {
         client.pipeline.tail = .watch(keys)
@@ -147,7 +150,7 @@ extension RedisFront {
 
   /// Carries out the effects of a step besides its answer.
   mutating func follow(_ step: Step, of client: RedisClient) {
-    client.parser.limits = client.session.isAuthenticated ? .known : .stranger
+    client.parser.limits = settings.requestLimits(isLoggedIn: client.session.isAuthenticated)
     if step.closes { client.state.isClosing = true }
     if client.session.wrongPasswords > client.wrongPasswords { countPasswords(of: client) }
     carryOut(step.effects, of: client)
@@ -183,9 +186,6 @@ extension RedisFront {
     _ command: KeyedCommand, _ cost: Int, _ style: ReplyStyle, _ mayBeStale: Bool,
     of client: RedisClient
   ) {
-    guard cost <= settings.writeBytesMax || !command.isWrite else {
-      return client.pipeline.add(style.bytes(.error(Self.tooLong(settings.writeBytesMax))))
-    }
     client.pipeline.bytes += cost
     client.redirectedSince = 0
     if client.session.isTracked,
@@ -240,9 +240,19 @@ extension RedisFront {
 
   private static let redirectionNanoseconds = 1_000 * nanosecondsPerMillisecond
 
-  private static func tooLong(_ limit: Int) -> String {
-    "ERR a command that writes may have at most \(limit) bytes of arguments: send it in parts. "
-      + "Nothing was changed"
+  private static func size(of request: RESPRequest) -> RequestSize {
+    request.indices.reduce(into: RequestSize()) { $0.add(value: request.range($1).count) }
+  }
+
+  /// Refuses the large requests that have waited for memory for too long. Their clients stay
+  /// connected.
+  mutating func refuseStarved() {
+    for client in clients.takeStarved(now: now.monotonic) {
+      client.parser.abandon()
+      client.session.abandonTransaction()
+      clients.enqueue(client)
+      settle(client)
+    }
   }
 
   /// Carries out what a request changes at the server.

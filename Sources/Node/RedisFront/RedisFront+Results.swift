@@ -34,9 +34,7 @@ extension RedisFront {
     }
 
     /// The version of the protocol for the next answer; `nil`: the client wants none.
-    package var version: RESPVersion? {
-      client.pipeline.nextStyle.flatMap { $0.isMuted ? nil : $0.version }
-    }
+    package var version: RESPVersion? { client.pipeline.nextVersion }
   }
 
   /// Takes out the client that waits for a read; `nil`: there is none any more.
@@ -76,38 +74,6 @@ extension RedisFront {
     reader.client.pipeline.noteWritten()
     send(bytes, reader.client.connection)
     leave(reader.client)
-  }
-
-  // Long answers.
-
-  /// Whether a client waits for commands that change nothing.
-  package func onlyReads(_ requester: Requester) -> Bool {
-    clients.client(of: requester.connection).map { !$0.pipeline.isWrite } ?? false
-  }
-
-  /// Whether a client can take the next part of its answer; `nil`: it is gone.
-  package func takesPart(_ requester: Requester) -> Bool? {
-    guard let client = clients.client(of: requester.connection),
-      client.pipeline.number == requester.request, case .underWay = client.pipeline.phase
-    else { return nil }
-    return !client.state.isCongested
-  }
-
-  /// Sends a part of the answer to the only command that a client waits for.
-  package mutating func answer(_ requester: Requester, part: [UInt8], isLast: Bool) {
-    guard let client = takeWaiting(requester) else { return }
-    guard isLast else {
-      send(part, client.connection)
-      return clients.putBack(consume client)
-    }
-    client.pipeline.phase = .new
-    if client.pipeline.stage == .tail {
-      finishTail(part, of: client)
-    } else {
-      send(part, client.connection)
-      client.pipeline.noteReplyWritten()
-    }
-    leave(consume client)
   }
 
   /// The answer to ``Question/slots(_:)``.
@@ -155,7 +121,7 @@ extension RedisFront {
     case .invalid(let text):
       // Nothing else is refused in this way: servers of the previous version cannot even read the
       // command.
-      if !asksAsReleased(client), !refuseForLevel(client, above: .zero) {
+      if !asksAsReleased(client), !refuseForSize(client), !refuseForLevel(client, above: .zero) {
         fail(client, CommandError("ERR \(text)"))
       }
     case .failed(let text): fail(client, CommandError("TRYAGAIN nothing was changed: \(text)"))
@@ -248,10 +214,8 @@ extension RedisFront {
       if result == .elsewhere, settings.routing == .proxy || command.needsWholeShards {
         client.pipeline.sweep?.question = nil
         stall(client)
-      } else if var sweep = client.pipeline.sweep {
-        let answer = fold(result, into: &sweep, of: command)
-        client.pipeline.sweep = sweep
-        if let answer { finishTail(answer, of: client) }
+      } else {
+        continueSweep(with: result, of: command, for: client)
       }
     default:
       fail(

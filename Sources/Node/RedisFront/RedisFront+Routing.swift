@@ -28,7 +28,7 @@ extension RedisFront {
         let sweep =
           client.pipeline.sweep
           ?? KeyspaceSweep(command, database: client.pipeline.database, layout)
-        finishTail(sweep.answer(to: command), of: client)
+        finishSweep(sweep, of: command, for: client)
         return .answered
       case .replicas(let count)?: return submit(count, of: client, requester)
       default: break
@@ -41,6 +41,7 @@ extension RedisFront {
     if settings.routing == .proxy, !leads(shard(of: client.pipeline)) {
       return askOthers(client, requester)
     }
+    if replica.level < .five, refuseForSize(client) { return .answered }
     if replica.level < .newest, refuseForLevel(client, above: replica.level) { return .answered }
     guard replica.isLeader else {
       if replica.isCaughtUp, answersHere(client.pipeline, client.session) {
@@ -64,17 +65,33 @@ extension RedisFront {
 
   /// An order for this replica, which is the leader.
   private mutating func order(_ client: RedisClient, _ requester: Requester) -> Submission {
-    guard client.pipeline.isWrite else { return .order(.read(requester)) }
-    // The pipeline counts more bytes for its commands than they need in an entry.
-    guard let request = client.pipeline.request,
-      client.pipeline.stage == .commands && client.pipeline.bytes <= settings.entryBytesMax
-        || request.entry(replica.level).count <= settings.entryBytesMax
-    else {
-      fail(client, Self.tooLong)
-      return .answered
+    guard client.pipeline.isWrite, let request = client.pipeline.request else {
+      return .order(.read(requester))
     }
+    if !fits(client, at: replica.level) { return .answered }
     return .order(.write(requester, request))
   }
+
+  /// Checks that the arguments fit into a frame together with the watched keys and the prefixes of
+  /// databases, which the limits for requests do not count. Otherwise the client gets an error.
+  private mutating func fits(_ client: RedisClient, at level: FeatureLevel) -> Bool {
+    guard client.pipeline.stage == .tail || client.pipeline.bytes > Self.checkedBytesMin else {
+      return true
+    }
+    let bytes =
+      switch client.pipeline.request {
+      case .commands(let commands)?: commands.argumentBytes
+      case .transaction(let transaction)?: transaction.size.bytes
+      case .versions(let keys)?: keys.reduce(0) { $0 + $1.count }
+      default: 0
+      }
+    if bytes <= Limits.commandBytesMax(at: level) + Self.extraBytesMax { return true }
+    fail(client, Self.tooLong)
+    return false
+  }
+
+  private static let checkedBytesMin = 1 << 20
+  private static let extraBytesMax = 8 << 20
 
   /// Selects the commands that are carried out together; for a proxy those of one group.
   func choose(_ pipeline: inout Pipeline) {
@@ -120,14 +137,10 @@ extension RedisFront {
       return .answered
     }
     if configuration.owner(of: shard) == .none { return stall(client) }
-    let bytes = request.encoded()
-    guard bytes.count <= settings.entryBytesMax else {
-      fail(client, Self.tooLong)
-      return .answered
-    }
+    if !fits(client, at: .newest) { return .answered }
     return .order(
       .ask(
-        requester, shard, request: bytes, isWrite: request.isWrite,
+        requester, shard, request: request.encoded(), isWrite: request.isWrite,
         isLong: request.needsScriptEngine))
   }
 

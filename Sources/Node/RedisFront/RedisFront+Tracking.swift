@@ -98,7 +98,7 @@ extension RedisFront {
     clients.forEach { other in
       if other.session.id == target { message = (other.connection, Self.message(names, other)) }
     }
-    if let message { return send(message.1, message.0) }
+    if let message { return push(message.1, to: message.0) }
     var writer = ReplyWriter(version: client.session.version)
     guard writer.version == .three else { return }
     writer.write(.push([.bulk("tracking-redir-broken"), .integer(target)]))

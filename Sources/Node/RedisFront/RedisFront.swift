@@ -205,6 +205,7 @@ package struct RedisFront: Sendable {
       return nil
     }
     for (client, reason) in clients.takeOverdue(now: now.monotonic) { close(client, reason) }
+    if !clients.large.isEmpty { refuseStarved() }
     if let pause, pause.until <= now.monotonic { self.pause = nil }
     if !blocked.isEmpty { endWaits() }
     if !stalled.isEmpty, now.monotonic >= nextRetry {
@@ -227,6 +228,12 @@ package struct RedisFront: Sendable {
 
   /// Adds what commands have found.
   package mutating func count(_ keys: KeyCounts) { counters.keys += keys }
+
+  /// The budget for large requests.
+  package var large: LargeRequests {
+    get { clients.large }
+    set { clients.large = newValue }
+  }
 
   package var clientCount: Int { clients.count }
 
@@ -257,7 +264,7 @@ package struct RedisFront: Sendable {
 
   /// Returns what must be done on connections, and the new log lines.
   package mutating func flush(into links: inout [LinkEffect], _ events: inout [LogEvent]) {
-    clients.flush(into: &links)
+    clients.flush(into: &links, now: now.monotonic)
     if !self.events.isEmpty {
       events += self.events
       self.events = []
@@ -287,7 +294,8 @@ package struct RedisFront: Sendable {
     case .clientsOfAddress: refuse(connection, RedisSettings.fullAddress)
     case nil:
       let session = RedisSession(id: clientIDs.next(at: now.wall), settings: server.settings)
-      clients.add(RedisClient(state, to: address, session: session))
+      let limits = settings.requestLimits(isLoggedIn: session.isAuthenticated)
+      clients.add(RedisClient(state, to: address, session: session, limits))
     }
   }
 

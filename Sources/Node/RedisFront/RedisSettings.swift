@@ -35,17 +35,15 @@ package struct RedisSettings: Sendable {
   package var batchCommandsMax = 1_024
   /// The bytes of their arguments, and of answers that need no keys, above which no more commands
   /// are added.
-  package var batchBytesMax = 1 << 20
+  package var batchBytesMax = 512 << 10
   /// After so many requests of all clients, or so many bytes of requests and answers, no more work
   /// starts in a turn. So long pipelines do not delay a leader's heartbeats, and the loop can
   /// report clients that do not read. The last work may exceed the limits.
   package var requestsPerTurnMax = 256
   package var bytesPerTurnMax = 256 << 10
-  /// The most bytes of arguments for one command that writes, because it must fit into an entry.
-  package var writeBytesMax = 4 << 20
-  /// The most bytes of an entry, or of a request to another group, with all keys and arguments:
-  /// both must fit into a frame between nodes.
-  package var entryBytesMax = 8 << 20
+  /// The largest argument, and the largest command or transaction, where each argument counts 16
+  /// bytes more.
+  package var sizes = SizeLimits()
   /// The time between two checks of requests that wait for a leader, a shard or the end of a pause.
   package var retryMilliseconds: UInt64 = 10
   /// How long a request waits until a leader is elected or a shard has arrived.
@@ -56,7 +54,7 @@ package struct RedisSettings: Sendable {
   package var subscriptionBytesTotalMax = 128 << 20
   /// How many keys one SCAN looks at, whatever number it asks for.
   package var scanLooksMax = 10_000
-  /// The most bytes of keys in the answer to KEYS, where each key counts 16 more.
+  /// The most bytes of names in one answer of another node, where each counts 16 more.
   package var keysBytesMax = 12 << 20
   /// How long another group may take to answer.
   package var remoteMilliseconds: UInt64 = 5_000
@@ -74,12 +72,19 @@ extension RedisSettings {
     server.isCluster = routing == .redirect
     server.accounts = accounts
     server.wrongPasswordsMax = wrongPasswordsMax
-    server.valueBytesMax = Limits.valueBytesMax
+    server.valueBytesMax = sizes.valueBytesMax
+    server.transaction.bytesMax = sizes.commandBytesMax
     server.clientsMax = clients.clientsMax
     server.allowsDebug = allowsDebug
     server.notifications = notifications
     server.masterName = masterName
     return server
+  }
+
+  /// The limits for the requests of a client.
+  func requestLimits(isLoggedIn: Bool) -> RequestLimits {
+    guard isLoggedIn else { return .stranger }
+    return .known(argumentBytesMax: sizes.valueBytesMax, requestBytesMax: sizes.commandBytesMax)
   }
 
   /// The answer to a client above `--redis-clients-max`.

@@ -90,6 +90,16 @@ extension RedisFront {
     return refuse(client, .needsUpgrade) { $0.level > level }
   }
 
+  /// Refuses the commands, or the transaction, that are too large for a group below feature level
+  /// 5; the others are still carried out.
+  /// - Returns: whether any command was refused.
+  mutating func refuseForSize(_ client: RedisClient) -> Bool {
+    guard client.pipeline.request?.needsHigherLimits == true else { return false }
+    return refuse(client, .needsHigherLimits) { [isCommands = client.pipeline.stage == .commands] in
+      !isCommands || $0.size.needsLevelFive
+    }
+  }
+
   /// Answers the selected commands with an error, or the transaction if it contains one; the others
   /// are still carried out.
   /// - Returns: whether any command was refused.

@@ -5,6 +5,20 @@ import Links
 import ShardMap
 import Wire
 
+/// How a caller takes long answers.
+package enum AnswerForm: Sendable {
+  /// Its program is below feature level 5, and reads only frames of up to 16 MiB.
+  case released
+  /// In one large frame.
+  case whole
+  /// In parts that it fetches, if the command allows that.
+  case parts
+
+  init(_ hello: Hello) {
+    self = hello.level < .five ? .released : hello.takesParts ? .parts : .whole
+  }
+}
+
 /// A connection that another process has opened.
 struct AcceptedLink: Sendable {
   enum Standing: Sendable {
@@ -23,6 +37,9 @@ struct AcceptedLink: Sendable {
   var decoder = FrameDecoder()
   var from: String
   var login = Login.everybody
+  var answers = AnswerForm.released
+  /// Whether a large frame is arriving, which ``Callers/large`` counts.
+  var isLarge = false
   /// Requests on this connection that are not answered yet.
   var openRequests = 0
   /// Set when the other side has ended its direction: the connection closes when everything is
@@ -37,10 +54,15 @@ struct AcceptedLink: Sendable {
 /// monotonic nanoseconds.
 struct Callers: Sendable {
   /// Why a connection has expired.
-  enum Overdue { case ended, silent }
+  enum Overdue { case ended, silent, starved }
 
   private var links: [ConnectionID: AcceptedLink] = [:]
   private var nextCheck: UInt64 = 0
+  /// The memory of large frames that are arriving.
+  var large = LargeRequests()
+  /// Connections that do not take what was sent, and those that have enough for this turn.
+  private var congested: Set<ConnectionID> = []
+  private var filled: Set<ConnectionID> = []
   /// Log lines about failed logins.
   var refusals = RareLine()
   /// How long a connection may stay open without a hello, or after its end.
@@ -81,11 +103,16 @@ struct Callers: Sendable {
     links[connection] = AcceptedLink(standing: .stranger(deadline: now + patience), from: from)
   }
 
-  mutating func remove(_ connection: ConnectionID) { links[connection] = nil }
+  mutating func remove(_ connection: ConnectionID) {
+    if links.removeValue(forKey: connection)?.isLarge == true { large.note(0, of: connection) }
+    congested.remove(connection)
+  }
 
   mutating func greeted(
-    _ connection: ConnectionID, as standing: AcceptedLink.Standing, _ login: Login
+    _ connection: ConnectionID, as standing: AcceptedLink.Standing, _ login: Login,
+    _ answers: AnswerForm
   ) {
+    links[connection]?.answers = answers
     links[connection]?.login = login
     links[connection]?.decoder.limits = .conversation
     links[connection]?.standing = standing
@@ -108,6 +135,52 @@ struct Callers: Sendable {
     return try links.values[place].decoder.next()
   }
 
+  /// Counts the incomplete frame of a client, after its complete ones were taken.
+  /// - Returns: whether a large frame has ended, so that the connection must be read again.
+  mutating func countInput(on connection: ConnectionID) -> Bool {
+    guard let place = links.index(forKey: connection) else { return false }
+    let (bytes, wasLarge) = (links.values[place].decoder.bufferedBytes, links.values[place].isLarge)
+    guard wasLarge || bytes > LargeRequests.bytesMin, case .client = links.values[place].standing
+    else { return false }
+    links.values[place].isLarge = large.note(bytes, of: connection)
+    return !links.values[place].isLarge
+  }
+
+  func answers(on connection: ConnectionID) -> AnswerForm {
+    links.index(forKey: connection).map { links.values[$0].answers } ?? .released
+  }
+
+  /// Above this, a connection gets no more answers to reads in a turn.
+  private static let turnBytesMax = 8 << 20
+
+  /// Notes how many bytes a connection gets in this turn.
+  mutating func noteOutput(_ bytes: Int, on connection: ConnectionID) {
+    if bytes > Self.turnBytesMax { filled.insert(connection) }
+  }
+
+  mutating func noteCongestion(_ isCongested: Bool, of connection: ConnectionID) {
+    if isCongested, contains(connection) {
+      congested.insert(connection)
+    } else {
+      congested.remove(connection)
+    }
+  }
+
+  func isCongested(_ connection: ConnectionID) -> Bool { congested.contains(connection) }
+
+  /// Whether answers to reads must wait for a later turn.
+  @inline(__always)
+  func isBackedUp(_ connection: ConnectionID) -> Bool {
+    !filled.isEmpty && filled.contains(connection) || !congested.isEmpty && isCongested(connection)
+  }
+
+  /// Ends a turn, and returns which connections must be read, or no longer.
+  mutating func flush(into effects: inout [LinkEffect], now: UInt64) {
+    if !filled.isEmpty { filled = [] }
+    if large.isEmpty { return }
+    effects += large.takeChanges(now: now).map { $1 ? .pause($0) : .resume($0) }
+  }
+
   /// Changes the number of unanswered requests.
   mutating func countRequests(_ change: Int, on connection: ConnectionID) {
     guard let place = links.index(forKey: connection) else { return }
@@ -125,9 +198,11 @@ struct Callers: Sendable {
     return links.values[place].endsAt != nil && links.values[place].openRequests <= 0
   }
 
-  /// Returns connections without a hello, and ended ones whose answers take too long.
+  /// Returns connections without a hello, ended ones whose answers take too long, and those whose
+  /// large frames find no memory.
   mutating func takeOverdue(now: UInt64) -> [(ConnectionID, Overdue)] {
-    guard now >= nextCheck else { return [] }
+    let starved = large.isEmpty ? [] : large.starved(now: now).map { ($0, Overdue.starved) }
+    guard now >= nextCheck, starved.isEmpty else { return starved }
     nextCheck = now + patience / 4
     return links.keys.sorted().compactMap { connection in
       if let end = links[connection]?.endsAt, end <= now { return (connection, .ended) }

@@ -190,7 +190,7 @@ package struct ControllerService: NodeService {
   }
 
   package var evicts: Bool { false }
-  package mutating func measured(_ space: MemorySpace) {}
+  package mutating func measured(_ space: MemorySpace, spare: Int) {}
   package mutating func memoryChanged(isShort: Bool) {}
   package mutating func takeDiscarded() -> [any Sendable] { [] }
 

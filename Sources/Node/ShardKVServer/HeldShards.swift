@@ -120,6 +120,7 @@ struct HeldShards: Sendable {
         piece.entries += 1
         let (value, next) = state.value(of: element, from: 0)
         piece.bytes += element.key.count + value.count
+        piece.note(valueBytes: value.count)
         writer.entry(Array(element.key), value, element.marks)
         if let next, let next = addMore(of: element, from: next, state, &piece, &writer) {
           piece.next = BackupCursor(key: Array(element.key), element: next).bytes
@@ -143,15 +144,22 @@ struct HeldShards: Sendable {
     _ writer: inout ByteWriter
   ) -> Int? {
     var first = first
-    let start = writer.count
-    while writer.count == start || writer.count < pieceBytesMax {
+    while writer.count < pieceBytesMax {
       let (part, next) = state.value(of: element, from: first)
       piece.bytes += part.count
+      piece.note(valueBytes: part.count)
       BackupRecord.write(more: part, of: Array(element.key), into: &writer)
       guard let next else { return nil }
       first = next
     }
     return first
+  }
+}
+
+extension BackupPiece {
+  /// Notes a value, or a part of a collection, that only programs of level 5 may restore.
+  fileprivate mutating func note(valueBytes count: Int) {
+    if count > Limits.valueBytesMax(at: .four) { level = .five }
   }
 }
 

@@ -45,10 +45,4 @@ extension Node {
       }
     }
   }
-
-  /// The last turn has taken so long, in nanoseconds. The followers carry out the same entries a
-  /// little later, and are as silent then.
-  mutating func wasBusy(_ duration: UInt64) {
-    raft.expectSilence(ticks: 2 * duration / RaftSettings.tickNanoseconds)
-  }
 }

@@ -40,11 +40,16 @@ struct MemoryRoom: Sendable {
   /// copied here, because they would use what is left for clients.
   var isTight: Bool { space.map { $0.free < reserve / 4 * 5 } ?? false }
 
+  /// The free bytes below which writes are refused.
+  private var needed: UInt64 { evicts ? reserve / 2 : reserve }
+
+  /// How many more bytes the process can use before writes are refused; negative if they are.
+  var spareBytes: Int { space.map { Int(clamping: $0.free) - Int(clamping: needed) } ?? .max / 2 }
+
   mutating func measured(_ space: MemorySpace, evicts: Bool = false, now: UInt64) {
     if level == .enough { lacksSince = now }
     self.space = space
     self.evicts = evicts
-    let needed = evicts ? reserve / 2 : reserve
     level = level.next(free: space.free, reserve: needed, slack: reserve / 10)
   }
 

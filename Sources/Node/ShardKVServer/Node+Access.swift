@@ -63,7 +63,8 @@ extension Request.Body {
     switch self {
     case .get, .getAnywhere, .staleGet, .query, .plan, .status: .read
     case .write, .openSession: .write
-    case .redis(_, let work) where MessageRequest.begins(work): .administer
+    case .redis(_, let work) where MessageRequest.begins(work) || AnswerPartRequest.begins(work):
+      .administer
     case .redis(_, let work): (try? StoreRequest(encoded: work))?.right ?? .read
     case .control, .register, .shardData, .deleteShard, .report, .copyShard, .membership, .reach:
       .administer

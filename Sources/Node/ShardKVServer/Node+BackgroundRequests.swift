@@ -37,8 +37,9 @@ extension Node {
     backgroundRequests.beginLook(
       applied: applied, isDone: isDone,
       pause: settings.backgroundLookMilliseconds * nanosecondsPerMillisecond, now: now.monotonic)
-    let context = LeaderContext(
+    var context = LeaderContext(
       now: now, term: raft.term, record: record, nonce: random.next(), shardRoom: shardRoom)
+    context.busyLanes = waiters.long.busyLanes(applied: applied)
     if backgroundRequests.mayTakeInitiative(applied: applied) {
       for payload in service.initiatives(context) {
         guard let id = raft.propose(payload) else { break }

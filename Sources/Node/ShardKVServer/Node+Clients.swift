@@ -55,13 +55,9 @@ extension Node {
           now.monotonic, now.monotonic
         )
       }
-      guard let id = raft.propose(payload) else {
-        reply(requester, .refused(.notReady))
-        for share in others { reply(share.requester, .refused(.notReady)) }
-        return
-      }
-      waiters.proposals[id.index] = Proposal(
-        term: id.term, since: now.monotonic, requester: requester, body: nil, others: others)
+      if propose(payload, for: requester, others: others) { return }
+      reply(requester, .refused(.notReady))
+      for share in others { reply(share.requester, .refused(.notReady)) }
     case .read(var requester):
       (requester.operation, requester.since) = (RequestOperation.redisRead.rawValue, now.monotonic)
       waiters.reads.add(Reader(requester: requester, body: nil))

@@ -42,7 +42,7 @@ extension Node {
   var wantsTurn: Bool {
     waiters.reads.hasNew || service.wantsTurn || http.wantsTurn
       || service.awaitsClock && isClockWanted
-      || raft.hasReady
+      || raft.hasReady || canServeBacklog
       || !disk.entriesToFree.isEmpty
   }
 
@@ -108,7 +108,8 @@ extension Node {
 
   private var wantsSnapshot: Bool {
     now.monotonic >= disk.retryAt
-      && (isSnapshotWorthIt() || now.monotonic >= quietDeadline || lacksMemory && isLittleWorthIt
+      && (isSnapshotWorthIt() || now.monotonic >= quietDeadline
+        || (lacksMemory || lackingBytes > 0) && isLittleWorthIt
         || makesRoom)
   }
 

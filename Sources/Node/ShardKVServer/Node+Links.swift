@@ -40,8 +40,9 @@ extension Node {
     case .closed(let connection, _, _):
       outbox.drop(connection)
       callers.remove(connection)
-    // The size of the answers is limited by the number of requests.
-    case .congested, .connected, .name: break
+    case .congested(let connection, let isCongested):
+      callers.noteCongestion(isCongested, of: connection)
+    case .connected, .name: break
     }
   }
 
@@ -60,6 +61,7 @@ extension Node {
       while let message = try callers.nextMessage(on: connection) {
         handle(message, on: connection)
       }
+      if callers.countInput(on: connection) { effects.links.append(.resume(connection)) }
     } catch {
       effects.rarePaths.insert(.frameDamaged)
       close(connection, "\(error)")
@@ -101,7 +103,8 @@ extension Node {
         }
         noteStranger(caller)
       }
-      callers.greeted(connection, as: hello.replica.map { .peer($0) } ?? .client, login)
+      callers.greeted(
+        connection, as: hello.replica.map { .peer($0) } ?? .client, login, AnswerForm(hello))
       outbox.send(
         .welcome(
           Welcome(
@@ -209,6 +212,8 @@ extension Node {
     for (connection, reason) in callers.takeOverdue(now: now.monotonic) {
       switch reason {
       case .ended: close(connection, nil)
+      case .starved:
+        close(connection, "this node has too little memory for such a large request at the moment")
       case .silent:
         effects.rarePaths.insert(.helloExpired)
         close(connection, "no hello within \(settings.helloMilliseconds) ms")

@@ -57,14 +57,32 @@ extension Node {
     }
   }
 
+  /// Answers the reads that have waited for their connections, as far as these take more.
+  mutating func serveBacklog() {
+    guard !waiters.backlog.isEmpty else { return }
+    let readers = waiters.backlog
+    waiters.backlog = []
+    for reader in readers where callers.contains(reader.requester.connection) { serve(reader) }
+  }
+
+  /// Whether ``serveBacklog()`` has something to do in the next turn.
+  var canServeBacklog: Bool {
+    waiters.backlog.contains { !callers.isCongested($0.requester.connection) }
+  }
+
   private mutating func serve(_ reader: Reader) {
+    // A few short requests can ask for gigabytes.
+    if callers.isBackedUp(reader.requester.connection) { return waiters.backlog.append(reader) }
     if reader.requester.connection.door == .http {
       return http.confirmed(reader.requester, replicaState.room, leader: leaderAddress, &clerk)
     }
     switch reader.body {
     case .redis?, nil:
       let time = raft.role == .leader ? raft.nextStamp() : 0
-      if let answer = service.confirmed(reader.requester, reader.body, at: time, applied: applied) {
+      let form = reader.body == nil ? .parts : callers.answers(on: reader.requester.connection)
+      if let answer = service.confirmed(
+        reader.requester, reader.body, form, at: time, applied: applied)
+      {
         reply(reader.requester, answer)
       } else {
         measure(reader.requester, .ok)

@@ -118,6 +118,7 @@ extension Node {
     var clerkSettings = ClerkSettings()
     clerkSettings.programVersion = settings.redis.program.version
     clerkSettings.credentials = settings.access.credentials
+    (clerkSettings.level, clerkSettings.takesParts) = (settings.level, true)
     clerk = Clerk(
       settings: clerkSettings, controllers: settings.controllers,
       cluster: recovery.identity.cluster, door: .clerk, seed: random.next())

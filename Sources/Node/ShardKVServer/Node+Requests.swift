@@ -1,10 +1,12 @@
 import Access
+import Backup
 import Basics
 import Fronts
 import Links
 import Metrics
 import Raft
 import ShardMap
+import StoreRequests
 import Wire
 
 /// A client that waits until its entry is applied.
@@ -23,7 +25,11 @@ struct Proposal: Sendable {
 struct Waiters: Sendable {
   /// The clients whose proposals are in the log, by index.
   var proposals: [LogIndex: Proposal] = [:]
+  /// The clients whose commands are too long for one entry, and not in the log as a whole yet.
+  var long = LongProposals()
   var reads = ReadQueue()
+  /// Confirmed reads of callers that have not taken their earlier answers yet.
+  var backlog: [Reader] = []
   var arrivals = ArrivalQueue()
   var reaches = ReachQuestions()
   var slow = SlowRequests()
@@ -31,7 +37,7 @@ struct Waiters: Sendable {
   var history = NodeHistory()
 
   /// The number of requests that are being carried out.
-  var count: Int { proposals.count + reads.count }
+  var count: Int { proposals.count + long.count + reads.count + backlog.count }
 }
 
 extension Node {
@@ -102,16 +108,14 @@ extension Node {
         service.count(body, answer: nil)
         return carryOut(order, replicaState)
       }
-      guard let id = raft.propose(payload) else {
+      var begun = requester
+      begun.begunAt = now.monotonic
+      let isPlanned = if case .control = body { true } else { false }
+      guard propose(payload, for: begun, body: isPlanned ? body : nil) else {
         effects.rarePaths.insert(.overloaded)
         return reply(requester, .refused(.overloaded))
       }
       service.count(body, answer: nil)
-      var requester = requester
-      requester.begunAt = now.monotonic
-      let isPlanned = if case .control = body { true } else { false }
-      waiters.proposals[id.index] = Proposal(
-        term: id.term, since: now.monotonic, requester: requester, body: isPlanned ? body : nil)
     }
   }
 
@@ -152,8 +156,33 @@ extension Node {
     case .refused(.notReady): effects.rarePaths.insert(.shardNotReady)
     default: break
     }
-    outbox.send(.reply(Reply(id: requester.request, body: body)), on: requester.connection)
+    if body.contentBytes > Self.checkedAnswerBytes {
+      sendLarge(body, to: requester)
+    } else {
+      outbox.send(.reply(Reply(id: requester.request, body: body)), on: requester.connection)
+    }
     noteAnswer(on: requester.connection)
+  }
+
+  private static var checkedAnswerBytes: Int { 16 << 10 }
+
+  /// Sends an answer unless the caller's program cannot read it, and notes if the caller's
+  /// connection has enough for this turn.
+  private mutating func sendLarge(_ body: Reply.Body, to requester: Requester) {
+    let connection = requester.connection
+    let level = callers.answers(on: connection) == .released ? FeatureLevel.four : .newest
+    var most = FrameLimits.contentBytesMax(at: level)
+    if level < .five, case .redis(let bytes) = body, StoreResult.isOfBackup(bytes) {
+      most = PartWriter.formerBlockBytesMax
+    }
+    var body = body
+    if body.contentBytes > most {
+      let advice = level < .five ? "upgrade the program that asks" : "request less at a time"
+      let text = "an answer of \(body.contentBytes) bytes: the limit is \(most); \(advice)"
+      body = .refused(requester.begunAt == 0 ? .invalid(Reason(text)) : .outcomeUnknown)
+    }
+    outbox.send(.reply(Reply(id: requester.request, body: body)), on: connection)
+    callers.noteOutput(outbox.byteCount(on: connection), on: connection)
   }
 
   /// The address of this group's leader, or of its likely next one, if that is another replica.
@@ -168,6 +197,7 @@ extension Node {
   /// requests.
   mutating func abandonLeadership() {
     if !settings.bugs.contains(.answersByIndexAlone) { abandonProposals() }
+    abandonLongProposals()
     abandonReads()
     for operation in backgroundRequests.abandon() { clerk.cancel(operation) }
   }

@@ -54,7 +54,12 @@ extension Node {
   mutating func measured(_ space: MemorySpace) {
     let before = room.memory.level
     room.memory.measured(space, evicts: service.evicts, now: now.monotonic)
-    service.measured(space)
+    let spare = room.memory.spareBytes
+    callers.large.measured(spare: spare)
+    http.large.measured(spare: spare)
+    // A cache deletes keys for a large request, too.
+    service.measured(
+      MemorySpace(used: space.used + UInt64(lackingBytes), limit: space.limit), spare: spare)
     guard room.memory.level != before else { return }
     raft.hasRoom = hasRoom
     service.memoryChanged(isShort: room.memory.level != .enough)
@@ -109,7 +114,13 @@ extension Node {
   }
 
   /// Whether disk and memory must be measured often, so that writes are accepted again soon.
-  package var watchesRoom: Bool { !hasRoom }
+  package var watchesRoom: Bool { !hasRoom || lackingBytes > 0 }
+
+  /// How many bytes of memory large requests wait for.
+  var lackingBytes: Int {
+    waiters.long.lackingBytes + callers.large.lackingBytes + http.large.lackingBytes
+      + service.lackingBytes
+  }
 
   /// Whether freed memory must be returned to the system, so that it counts as free.
   package var lacksMemory: Bool { room.memory.level != .enough }

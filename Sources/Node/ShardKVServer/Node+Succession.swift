@@ -58,9 +58,7 @@ extension Node {
     if current.hasBegun {
       guard raft.transferTarget == nil else { return }
       fail(current, "the other replica did not take over in time. This one still leads: try again.")
-    } else if (waiters.proposals.isEmpty && waiters.reads.count == 0)
-      || now.monotonic >= current.quietDeadline
-    {
+    } else if waiters.count == 0 || now.monotonic >= current.quietDeadline {
       if let refusal = raft.transferLeadership(to: current.target) {
         return fail(current, "\(refusal)")
       }
@@ -93,7 +91,8 @@ extension Node {
   mutating func drain() {
     guard let deadline = succession.drainDeadline else { return }
     let isIdle =
-      waiters.proposals.isEmpty && !waiters.reads.hasRounds && succession.held.isEmpty
+      waiters.proposals.isEmpty && waiters.long.count == 0 && !waiters.reads.hasRounds
+      && waiters.backlog.isEmpty && succession.held.isEmpty
       && !service.isBusy && !http.isBusy
       && disk.flight == nil && effects.sync == nil
     let mayGo = isIdle && (raft.role != .leader || isAlone)

@@ -50,7 +50,8 @@ extension Node {
   /// Whether the node needs a turn for each tick: during a transfer of leadership and before a stop
   /// many things may become possible with time.
   private var needsEachTick: Bool {
-    isTransferring || !succession.held.isEmpty || service.wantsTicks
+    isTransferring || !succession.held.isEmpty || service.wantsTicks || waiters.long.count > 0
+      || !callers.large.isEmpty
   }
 
   /// When the node itself next has something to do, apart from Raft and the clerk, in monotonic

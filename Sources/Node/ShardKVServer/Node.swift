@@ -83,8 +83,10 @@ package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Mac
       case .memorySpace(let space): measured(space)
       case .folderLost: folderIsLost()
       case .background(let result): backgroundDone(result)
-      case .scripts(let results): service.finished(results)
-      case .wasBusy(let duration): wasBusy(duration)
+      case .scripts(let results):
+        // Before any other write, which could make the scripts run again.
+        if let order = service.finished(results) { carryOut(order, replicaState) }
+      case .wasBusy(let duration): raft.wasBusy(ticks: duration / RaftSettings.tickNanoseconds)
       case .measured(let process): counters.process = process
       case .noticed(let notices): counters.notices = notices
       case .settings(let new):
@@ -103,6 +105,8 @@ package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Mac
     proposeClock()
     noteClocks()
     settle()
+    if proposeParts() { settle() }
+    serveBacklog()
     noteArrivals()
     if serveOwnClients() {
       beginReads()
@@ -118,6 +122,7 @@ package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Mac
     drain()
     schedule.nextTurn = deadline
     outbox.flush(into: &effects.links)
+    callers.flush(into: &effects.links, now: now.monotonic)
     service.flush(into: &effects.links, &effects.events)
     http.flush(into: &effects.links, &effects.events)
     var result = NodeEffects()

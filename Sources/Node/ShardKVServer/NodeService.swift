@@ -3,6 +3,7 @@ import Clerk
 import Journal
 import Metrics
 import Raft
+import ShardKV
 import ShardMap
 import Wire
 
@@ -82,8 +83,8 @@ package protocol NodeService: ServiceClients {
 
   /// Whether the leader can delete keys when memory runs out.
   var evicts: Bool { get }
-  /// A measurement of the process's memory.
-  mutating func measured(_ space: MemorySpace)
+  /// A measurement of the process's memory. `spare`: see ``MemoryRoom/spareBytes``.
+  mutating func measured(_ space: MemorySpace, spare: Int)
   /// The memory of the process has become low, or is sufficient again.
   mutating func memoryChanged(isShort: Bool)
   /// Parts of the state that are no longer used and take long to free. Whatever is not taken is
@@ -176,6 +177,8 @@ package struct LeaderContext: Sendable {
   package var nonce: UInt64
   /// The largest shard for which there is enough disk and memory, in bytes; `nil`: unknown.
   package var shardRoom: Int?
+  /// The lanes in which this leader is proposing a command in parts.
+  package var busyLanes: [CommandParts.Lane] = []
 
   package init(
     now: Moment, term: Term, record: GroupRecord?, nonce: UInt64 = 0, shardRoom: Int? = nil

@@ -25,6 +25,13 @@ package struct NodeSettings: Sendable {
   package var appliedBytesMax = 256 << 10
   package var appliedCommandsMax = 256
 
+  /// A longer command goes into the log in parts of ``partBytes``, so that other writes wait for a
+  /// few parts at most.
+  package var entryBytesMax = 960 << 10
+  package var partBytes = 256 << 10
+  /// The most parts that are proposed and not applied.
+  package var partsAheadMax = 4
+
   /// A snapshot begins when the journal since the last one has at least this many bytes…
   package var snapshotBytes: UInt64 = 16 << 20
   /// …and at least this many times the size of the newest snapshot.

@@ -31,6 +31,8 @@ package struct RarePaths: OptionSet, Sendable {
     // Restored folders.
     "toldOfDoubt", "contradicted", "beganFromCopies", "askedBeforeResuming", "askedWhatToServe",
     "replacedItself",
+    // Long commands.
+    "proposedInParts", "partsAbandoned",
   ]
 
   private static func bit(_ position: Int) -> RarePaths { RarePaths(rawValue: 1 << position) }
@@ -112,4 +114,8 @@ package struct RarePaths: OptionSet, Sendable {
   static let askedWhatToServe = bit(47)
   /// A new replica asked to replace the one that had lost its folder.
   static let replacedItself = bit(48)
+  /// The last entry of a command in parts was proposed.
+  static let proposedInParts = bit(49)
+  /// Leadership ended before all parts of a command were proposed.
+  static let partsAbandoned = bit(50)
 }

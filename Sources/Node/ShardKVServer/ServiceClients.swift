@@ -12,7 +12,7 @@ package enum ServiceOrder: Sendable {
   /// Append this entry. Its result goes to ``ServiceClients/deliver(_:to:_:)``. Its last commands
   /// belong to `others`, in their order.
   case propose(Requester, [UInt8], others: [CommandShare] = [])
-  /// Confirm the present state, then call ``ServiceClients/confirmed(_:_:at:)``.
+  /// Confirm the present state, then call ``ServiceClients/confirmed(_:_:_:at:applied:)``.
   case read(Requester)
   /// Send this answer to the node that has asked.
   case reply(Requester, Reply.Body)
@@ -61,7 +61,8 @@ package protocol ServiceClients: Sendable {
   /// - Returns: the answer for another node; `nil`: the reader is not another node, or is answered
   ///   later.
   mutating func confirmed(
-    _ requester: Requester, _ body: Request.Body?, at time: UInt64, applied: LogIndex
+    _ requester: Requester, _ body: Request.Body?, _ form: AnswerForm, at time: UInt64,
+    applied: LogIndex
   ) -> Reply.Body?
   /// An order for this client could not be carried out.
   mutating func refused(_ requester: Requester, _ refusal: Reply.Body)
@@ -77,7 +78,10 @@ package protocol ServiceClients: Sendable {
   mutating func beginScripts(
     after proposed: [Entry], time: UInt64, refusesGrowth: Bool
   ) -> ScriptOrder?
-  mutating func finished(_ scripts: ScriptResults)
+  /// - Returns: the order for what they have written.
+  mutating func finished(_ scripts: ScriptResults) -> ServiceOrder?
+  /// Whether what scripts have written is still being proposed in parts.
+  mutating func noteScriptWrites(areInParts: Bool)
   /// Whether scripts are running, so that writes of clients must wait.
   var isRunningScripts: Bool { get }
   /// The answer to a write that has waited for scripts, and was not carried out. Until the scripts
@@ -90,6 +94,8 @@ package protocol ServiceClients: Sendable {
   /// this node wait; `nil`: there are none, or they are served by the next entry.
   mutating func serveBlocked(by body: Request.Body, of requester: Requester) -> ServiceOrder?
 
+  /// See ``LargeRequests/lackingBytes``.
+  var lackingBytes: Int { get }
   /// Whether a client waits for an answer.
   var isBusy: Bool { get }
   /// Whether something can continue at once.
@@ -110,7 +116,8 @@ extension ServiceClients {
   package mutating func change(_ settings: NodeSettings) {}
   package mutating func next(_ replica: ReplicaState, _ clerk: inout Clerk) -> ServiceOrder? { nil }
   package mutating func confirmed(
-    _ requester: Requester, _ body: Request.Body?, at time: UInt64, applied: LogIndex
+    _ requester: Requester, _ body: Request.Body?, _ form: AnswerForm, at time: UInt64,
+    applied: LogIndex
   ) -> Reply.Body? { nil }
   package mutating func refused(_ requester: Requester, _ refusal: Reply.Body) {}
   package mutating func answered(_ question: OperationID, _ outcome: ClerkOutcome) {}
@@ -123,7 +130,9 @@ extension ServiceClients {
   package mutating func beginScripts(
     after proposed: [Entry], time: UInt64, refusesGrowth: Bool
   ) -> ScriptOrder? { nil }
-  package mutating func finished(_ scripts: ScriptResults) {}
+  package mutating func finished(_ scripts: ScriptResults) -> ServiceOrder? { nil }
+  package mutating func noteScriptWrites(areInParts: Bool) {}
+  package var lackingBytes: Int { 0 }
   package var isRunningScripts: Bool { false }
   package func busyAnswer(to body: Request.Body) -> Reply.Body { .refused(.overloaded) }
   package var isBusy: Bool { false }

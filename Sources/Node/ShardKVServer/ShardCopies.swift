@@ -15,6 +15,11 @@ struct ShardCopies: Sendable {
   /// So few chunks may be missing when the shard moves, because no group serves it while they are
   /// sent.
   private static let lastChunksMax = 4
+  /// After so many attempts to catch up with its changes, a shard moves with what is left.
+  private static let roundsMax = 8
+  static let needsUpgrade =
+    "it has values that are too long for this group until its upgrade is confirmed. "
+    + "'shardkv-cli upgrade' shows what to do"
   /// How often a complete copy asks for later changes.
   private static let followNanoseconds = 10 * nanosecondsPerMillisecond
   /// The pause after something has failed.
@@ -36,6 +41,8 @@ struct ShardCopies: Sendable {
     var isReady = false
     /// How often the copy was complete while more than a few changes were missing.
     var fullRounds = 0
+    /// How often a long value has changed while it was sent.
+    var repeatedValues = 0
     /// Whether the owner does not know this copy.
     var isLost = false
     var obstacle: String?
@@ -172,7 +179,7 @@ struct ShardCopies: Sendable {
   /// Takes the owner's answer, and returns the chunks to propose.
   mutating func answered(
     _ shard: ShardID, _ outcome: ClerkOutcome, _ machine: ShardGroupMachine, pace: CopyPace,
-    now: UInt64, clock: UInt64
+    now: UInt64, clock: UInt64, level: FeatureLevel
   ) -> [[UInt8]] {
     guard var known = progress[shard] else { return [] }
     defer { progress[shard] = known }
@@ -188,6 +195,11 @@ struct ShardCopies: Sendable {
         known.nextAsk = now + Self.restNanoseconds
         return []
       }
+      guard !chunks.contains(where: { ShardGroupMachine.isTooLong($0, for: level) }) else {
+        (known.obstacle, known.isReady) = (Self.needsUpgrade, false)
+        known.nextAsk = now + 5 * Self.restNanoseconds
+        return []
+      }
       if known.awaited.isEmpty { known.steppedAt = now }
       known.total = part.bytes
       known.rate.add(bytes.count, now: now)
@@ -195,10 +207,11 @@ struct ShardCopies: Sendable {
       if part.isWhole {
         let isLittle = part.chunks.count <= Self.lastChunksMax
         known.fullRounds += isLittle ? 0 : 1
-        known.isReady = isLittle || known.fullRounds > 8
+        known.isReady = isLittle || known.fullRounds > Self.roundsMax
         known.nextAsk = now + (part.chunks.isEmpty ? Self.followNanoseconds : 0)
       } else {
-        known.isReady = false
+        known.repeatedValues += part.repeatsValue ? 1 : 0
+        known.isReady = known.repeatedValues > Self.roundsMax
         known.nextAsk = now
       }
       for chunk in part.chunks {

@@ -43,7 +43,8 @@ extension ShardGroupService {
     machine.evictionPolicies.keys.contains { machine.keyCount(database: $0) > 0 }
   }
 
-  package mutating func measured(_ space: MemorySpace) {
+  package mutating func measured(_ space: MemorySpace, spare: Int) {
+    redis.large.measured(spare: spare)
     redis.learn(memoryMax: space.limit)
     guard !machine.evictionPolicies.isEmpty, traffic != nil else { return }
     traffic?.dataLimit.measured(space, data: machine.memoryBytes)

@@ -111,12 +111,14 @@ package struct ShardGroupService: NodeService {
     switch output {
     case .write(let answer): return .reply(.written(answer))
     case .expired: return .reply(.refused(.sessionExpired))
-    case .tooLarge: return .reply(.refused(Self.tooLarge))
+    case .tooLarge: return .reply(.refused(tooLarge))
     case .wrongGroup: return .reply(wrongGroup(entry))
     case .commands(let outcomes): return .outcome(.commands(outcomes), commands: outcomes.count)
     case .transaction(let outcome): return .outcome(.transaction(outcome), commands: 1)
     case .transacted(.answer(let answer)): return .outcome(.transact(answer), commands: 1)
-    case .transacted(let outcome): return .reply(reply(outcome, at: home(of: entry)))
+    case .transacted(.wrongGroup): return .reply(wrongGroup(entry))
+    case .transacted(.expired): return .reply(.refused(.sessionExpired))
+    case .transacted(.notReady), .partsMissing: return .reply(.refused(.notReady))
     case .shardsChanged(let isWhole):
       return .outcome(isWhole ? .shardsChanged : .elsewhere, commands: 1)
     case .flushed(let left):
@@ -125,7 +127,7 @@ package struct ShardGroupService: NodeService {
     case .scripted(let isApplied):
       return .outcome(isApplied ? .shardsChanged : .elsewhere, commands: 1)
     case .restored(let answer): return .outcome(.restore(answer), commands: 1)
-    case .done: return .reply(.done(machine.configuration.number))
+    case .done, .parts: return .reply(.done(machine.configuration.number))
     case .unreadable(let reason): return .unreadable(reason)
     }
   }
@@ -171,7 +173,8 @@ package struct ShardGroupService: NodeService {
     }
     let answer = machine.copy(
       of: shard, cursor: cursor, bytesMax: settings.copyChunkBytes,
-      chunksMax: activity.isBusy ? settings.busyCopyChunksMax : settings.copyChunksMax)
+      chunksMax: activity.isBusy ? settings.busyCopyChunksMax : settings.copyChunksMax, level: level
+    )
     switch answer {
     case .part(var part):
       part.isBusy = activity.isBusy
@@ -230,6 +233,7 @@ package struct ShardGroupService: NodeService {
 
   package mutating func answerAnywhere(_ body: Request.Body) -> Reply.Body? {
     if case .redis(let shard, let bytes) = body {
+      if AnswerPartRequest.begins(bytes) { return answerPart(bytes) }
       guard MessageRequest.begins(bytes) else { return continueBackup(bytes, of: shard) }
       guard let request = try? MessageRequest(encoded: bytes) else { return Self.unreadable }
       if case .used(let keys) = request { machine.noteUse(of: keys) }
@@ -237,7 +241,7 @@ package struct ShardGroupService: NodeService {
     }
     guard case .shardData(let shard, let left, let cursor) = body else { return nil }
     let chunk = machine.shardChunk(
-      shard, left: left, cursor: cursor, bytesMax: settings.shardChunkBytes)
+      shard, left: left, cursor: cursor, bytesMax: settings.shardChunkBytes, level: level)
     switch chunk {
     case .chunk(let bytes): return .shardChunk(bytes)
     case .notReady: return .refused(.notReady)
@@ -304,7 +308,7 @@ package struct ShardGroupService: NodeService {
       defer { if copies.ready(machine).count > wasReady { nextPoll = 0 } }
       return copies.answered(
         shard, outcome, machine, pace: CopyPace(rate: moveRate, isBusy: activity.isBusy), now: now,
-        clock: clock
+        clock: clock, level: level
       )
       .map { ShardGroupMachine.encode(.installChunk(shard, left: .zero, bytes: $0)) }
     }
@@ -327,13 +331,7 @@ package struct ShardGroupService: NodeService {
     case (.configuration, .configuration(let configuration, _)):
       return follow(configuration, request.operation, now: now)
     case (.pull(let shard, let left), .shardChunk(let bytes)):
-      guard let fitting = try? machine.fitted(bytes, of: shard, left: left, clock: clock) else {
-        copies.rest(shard, now: now)
-        aftermath.findings.append(
-          .warning("a part of shard \(shard) arrived damaged, and is requested again"))
-        break
-      }
-      return [ShardGroupMachine.encode(.installChunk(shard, left: left, bytes: fitting))]
+      return install(bytes, of: shard, left: left, now: now, clock: clock)
     case (.deletion(let shard, let left), .done):
       return [ShardGroupMachine.encode(.confirmDeleted(shard, left: left))]
     default: break
@@ -382,6 +380,7 @@ package struct ShardGroupService: NodeService {
     guard level >= .two else { return [] }
     let commands =
       copies.commands(machine, nonce: leader.nonce) + endedMigrations() + evictions()
+      + machine.parts.lanes.filter { !leader.busyLanes.contains($0) }.map { .parts(.drop($0)) }
     return commands.map { ShardGroupMachine.encode($0) }
   }
 }

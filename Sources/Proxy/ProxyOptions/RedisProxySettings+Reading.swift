@@ -55,6 +55,7 @@ extension RedisProxyLimits {
     self.init()
     request.requestBytesMax = settings.integer("request-bytes") ?? request.requestBytesMax
     request.argumentBytesMax = request.requestBytesMax
+    request.payloadBytesMax = request.requestBytesMax
     answerBytesMax = settings.integer("answer-bytes") ?? answerBytesMax
     pipelineMax = settings.integer("pipeline") ?? pipelineMax
     pendingBytesMax = settings.integer("pending-bytes") ?? pendingBytesMax

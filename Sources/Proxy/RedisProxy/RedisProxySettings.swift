@@ -71,7 +71,11 @@ package struct RedisProxyLimits: Hashable, Sendable {
     argumentsMax: 1 << 20, argumentBytesMax: 512 << 20, lineBytesMax: 64 << 10,
     requestBytesMax: 512 << 20, isKnown: true)
   /// Limits of the commands between MULTI and EXEC.
-  package var transaction = TransactionLimits()
+  package var transaction: TransactionLimits = {
+    var limits = TransactionLimits()
+    limits.bytesMax = 4 << 20
+    return limits
+  }()
   /// The longest answer in bytes; a longer one becomes an error. A value in Redis has up to 512
   /// MiB.
   package var answerBytesMax = 520 << 20

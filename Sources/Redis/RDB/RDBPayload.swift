@@ -5,7 +5,9 @@ package enum RDBPayload {
   private static let (version, oldVersion): (UInt16, UInt16) = (10, 8)
   private static let footBytes = 10
   /// A short payload must not fill the memory.
-  private static let expandedBytesMax = 32 << 20
+  package static let expandedBytesMax = 128 << 20
+  /// The same in versions that have no feature level 5.
+  package static let formerExpandedBytesMax = 32 << 20
 
   package static func bytes(_ value: RDBValue) -> [UInt8] {
     var output = RDBOutput()
@@ -25,7 +27,7 @@ package enum RDBPayload {
   package static func libraries(_ bytes: [UInt8]) -> [[UInt8]]? {
     guard isWhole(bytes) else { return nil }
     var input = RDBInput(
-      Array(bytes.dropLast(footBytes)), expandedBytesMax: expandedBytesMax)
+      Array(bytes.dropLast(footBytes)), expandedBytesMax: formerExpandedBytesMax)
     var libraries: [[UInt8]] = []
     while input.offset < UInt64(bytes.count - footBytes) {
       guard (try? input.byte()) == 0xF5, let code = try? input.string() else { return nil }
@@ -61,7 +63,9 @@ package enum RDBPayload {
   }
 
   /// The value in a payload that ``isWhole(_:)``.
-  package static func value(_ bytes: [UInt8]) throws(RDBError) -> RDBValue {
+  package static func value(
+    _ bytes: [UInt8], expandedBytesMax: Int = expandedBytesMax
+  ) throws(RDBError) -> RDBValue {
     var input = RDBInput(
       Array(bytes.dropLast(footBytes)), expandedBytesMax: expandedBytesMax)
     input.isOfValkey = version(of: bytes) == RDBInput.valkeyVersion

@@ -1,3 +1,5 @@
+import Basics
+
 /// A request: bytes, and where its arguments are in them. The bytes usually contain others, too:
 /// requests that arrive together, or are in one entry of the log, need no memory of their own.
 package struct RESPRequest: RandomAccessCollection, Sendable {
@@ -69,6 +71,30 @@ package struct RESPRequest: RandomAccessCollection, Sendable {
     end += 1
     frame = Place(0..<bytes.count)
   }
+
+  /// Begins an argument whose bytes arrive in pieces. ``extend(by:)`` adds them, and
+  /// ``endArgument(count:)`` follows the last.
+  mutating func beginArgument(count: Int) {
+    // Memory that is reserved and not written takes no space.
+    let needed = bytes.count + count + Self.lengthBytesMax + Self.restBytes
+    if needed > bytes.capacity { bytes.reserveToFill(Swift.max(needed, 2 * bytes.count)) }
+    bytes += "$\(count)\r\n".utf8
+  }
+
+  /// Room for the short arguments that usually follow a long one.
+  private static let restBytes = 1 << 10
+
+  mutating func extend(by piece: UnsafeRawBufferPointer) { bytes.append(contentsOf: piece) }
+
+  mutating func endArgument(count: Int) {
+    places.append(Place(bytes.count - count..<bytes.count))
+    bytes += "\r\n".utf8
+    end += 1
+    frame = Place(0..<bytes.count)
+  }
+
+  /// Reserves memory for arguments of so many more bytes, which ``include(_:)`` will copy.
+  package mutating func reserve(_ count: Int) { bytes.reserveToFill(bytes.count + count) }
 
   package var startIndex: Int { 0 }
   @inline(__always)

@@ -48,6 +48,13 @@ package struct ReplyWriter: Sendable {
     }
   }
 
+  /// Writes a part of a long string. The parts must follow each other from its first byte on.
+  package mutating func bulk(_ content: UnsafeRawBufferPointer, part: Range<Int>) {
+    if part.lowerBound == 0 { number(UInt8(ascii: "$"), Int64(content.count)) }
+    bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: content[part]))
+    if part.upperBound == content.count { endLine() }
+  }
+
   package mutating func null() { text(version == .two ? "$-1\r\n" : "_\r\n") }
 
   package mutating func nullArray() {

@@ -1,10 +1,12 @@
-/// Why a request was skipped: it is longer than a server accepts.
+/// Why a request was skipped: it is longer than a server accepts, always or at the moment.
 package enum RequestExcess: Hashable, Sendable {
   /// An argument has more than `max` bytes.
   case argument(bytes: Int, max: Int)
   /// All arguments together have more, where each counts
   /// ``RequestLimits/argumentUpkeepBytes`` more.
   case request(max: Int)
+  /// The server had no memory for the rest of the request.
+  case memory
 
   /// The answer, without `-` and line end.
   package var reply: String {
@@ -15,6 +17,9 @@ package enum RequestExcess: Hashable, Sendable {
     case .request(let max):
       "ERR the arguments have more than \(max) bytes together: send the command in parts. Nothing "
         + "was changed"
+    case .memory:
+      "OOM this server has too little memory for such a large request at the moment. Nothing was "
+        + "changed; try again, or send less at a time"
     }
   }
 }

@@ -4,6 +4,8 @@ package struct RequestLimits: Hashable, Sendable {
   package var argumentsMax: Int
   /// The longest argument in bytes.
   package var argumentBytesMax: Int
+  /// The longest payload of RESTORE in bytes, which contains a whole collection.
+  package var payloadBytesMax: Int
   /// The longest line in bytes: an inline request, or a line that announces a length.
   package var lineBytesMax: Int
   /// The most bytes of all arguments together, where each argument counts 16 more.
@@ -17,6 +19,7 @@ package struct RequestLimits: Hashable, Sendable {
   ) {
     self.argumentsMax = argumentsMax
     self.argumentBytesMax = argumentBytesMax
+    payloadBytesMax = argumentBytesMax
     self.lineBytesMax = lineBytesMax
     self.requestBytesMax = requestBytesMax
     self.isKnown = isKnown
@@ -30,9 +33,15 @@ package struct RequestLimits: Hashable, Sendable {
     argumentsMax: 10, argumentBytesMax: 4 << 10, lineBytesMax: 16 << 10,
     requestBytesMax: 16 << 10, isKnown: false)
 
-  /// Limits after a login: 1,048,576 arguments with up to 1 MiB each, 32 MiB in all; lines of up to
-  /// 64 KiB as in Redis.
-  package static let known = RequestLimits(
-    argumentsMax: 1 << 20, argumentBytesMax: 1 << 20, lineBytesMax: 64 << 10,
-    requestBytesMax: 32 << 20, isKnown: true)
+  /// Limits after a login: 1,048,576 arguments, and lines of up to 64 KiB as in Redis.
+  package static func known(argumentBytesMax: Int, requestBytesMax: Int) -> RequestLimits {
+    var limits = RequestLimits(
+      argumentsMax: 1 << 20, argumentBytesMax: argumentBytesMax, lineBytesMax: 64 << 10,
+      requestBytesMax: requestBytesMax, isKnown: true)
+    limits.payloadBytesMax = max(argumentBytesMax, requestBytesMax)
+    return limits
+  }
+
+  /// Such limits with arguments of 1 MiB and 32 MiB in all, which tests and fuzzers can reach.
+  package static let known = known(argumentBytesMax: 1 << 20, requestBytesMax: 32 << 20)
 }

@@ -21,6 +21,8 @@ package struct RequestParser: Sendable {
   private(set) var argumentsLeft = 0
   /// The announced length of the present argument.
   private var argumentLength: Int?
+  /// How many bytes of a long argument are in ``partial`` already; `nil`: the argument is short.
+  private var collected: Int?
   /// The arguments of the present request that have arrived; `nil`: none.
   private var partial: RESPRequest?
   /// Requests at `offset` that need no more work.
@@ -53,6 +55,17 @@ package struct RequestParser: Sendable {
 
   /// The bytes held for an incomplete request.
   package var bufferedBytes: Int { buffer.count - offset + requestBytes }
+
+  /// How many of these bytes were recognized as its arguments.
+  package var argumentBytes: Int { requestBytes }
+
+  /// Skips the rest of the request whose arguments are being read, because there is no memory for
+  /// it. Only for a parser that skips excess.
+  package mutating func abandon() {
+    guard argumentsLeft > 0, excess == nil else { return }
+    if let argumentLength { skippedLeft = argumentLength + 2 - (collected ?? 0) }
+    beginSkipping(.memory)
+  }
 
   package mutating func append(_ bytes: [UInt8]) {
     guard failure == nil else { return }
@@ -108,7 +121,7 @@ package struct RequestParser: Sendable {
     else { return }
     moveOn(to: start)
     (argumentsLeft, argumentLength, requestBytes) = (0, nil, 0)
-    (partial, excess, skippedLeft) = (nil, nil, 0)
+    (partial, collected, excess, skippedLeft) = (nil, nil, nil, 0)
   }
 
   private static let rewoundBytesMax = 1 << 10
@@ -162,23 +175,27 @@ package struct RequestParser: Sendable {
         throw .expectedArgument(found: buffer[line.lowerBound])
       }
       let skips = skipsExcess && limits.isKnown
+      let isPayload = partial?.count == 3 && partial?.isWord("RESTORE", at: 0) == true
+      let most = isPayload ? limits.payloadBytesMax : limits.argumentBytesMax
       guard let length = strictInteger(buffer, in: first + 1..<line.upperBound), length >= 0,
-        length <= (limits.isKnown && !skips ? limits.argumentBytesMax : Self.lengthMax)
+        length <= (limits.isKnown && !skips ? most : Self.lengthMax)
       else { throw .badArgumentLength }
-      guard skips || length <= limits.argumentBytesMax else { throw .strangersArgumentLength }
+      guard skips || length <= most else { throw .strangersArgumentLength }
       let cost = Int(length) + RequestLimits.argumentUpkeepBytes
       let isTooLong = requestBytes + cost > limits.requestBytesMax
       guard skips || !isTooLong else { throw .requestTooLong }
       argumentLength = Int(length)
-      if length > limits.argumentBytesMax {
-        beginSkipping(.argument(bytes: Int(length), max: limits.argumentBytesMax))
+      if length > most {
+        beginSkipping(.argument(bytes: Int(length), max: most))
       } else if isTooLong {
         beginSkipping(.request(max: limits.requestBytesMax))
       }
       if excess != nil { skippedLeft = Int(length) + 2 }
     }
     if excess != nil { return skipArgument() }
-    guard let length = argumentLength, buffer.count - offset >= length + 2 else { return false }
+    guard let length = argumentLength else { return false }
+    if length >= Self.collectedBytesMin { return collectArgument(length) }
+    guard buffer.count - offset >= length + 2 else { return false }
     if partial == nil { partial = RESPRequest(announcing: argumentsLeft) }
     buffer.withUnsafeBytes {
       partial?.append(UnsafeRawBufferPointer(rebasing: $0[offset..<offset + length]))
@@ -190,11 +207,39 @@ package struct RequestParser: Sendable {
     return true
   }
 
+  private static let collectedBytesMin = 256 << 10
+
+  /// Takes what has arrived of a long argument, so that no call copies all of it; `false` until it
+  /// is complete.
+  private mutating func collectArgument(_ length: Int) -> Bool {
+    if collected == nil {
+      // A client that only announces a length gets no memory for it.
+      guard buffer.count - offset >= Self.collectedBytesMin else { return false }
+      if partial == nil { partial = RESPRequest(announcing: argumentsLeft) }
+      partial?.beginArgument(count: length)
+    }
+    let count = min(length - (collected ?? 0), buffer.count - offset)
+    buffer.withUnsafeBytes {
+      partial?.extend(by: UnsafeRawBufferPointer(rebasing: $0[offset..<offset + count]))
+    }
+    collected = (collected ?? 0) + count
+    requestBytes += count
+    moveOn(to: offset + count)
+    guard collected == length, buffer.count - offset >= 2 else { return false }
+    partial?.endArgument(count: length)
+    requestBytes += RequestLimits.argumentUpkeepBytes
+    moveOn(to: offset + 2)
+    (argumentLength, collected) = (nil, nil)
+    argumentsLeft -= 1
+    return true
+  }
+
   /// From now on, only the command's name is kept of the present request.
   private mutating func beginSkipping(_ reason: RequestExcess) {
     guard excess == nil else { return }
     excess = reason
     partial = RESPRequest([partial?.first ?? []])
+    collected = nil
     requestBytes = 0
   }
 

@@ -1,4 +1,5 @@
 import RESP
+import ShardMap
 
 /// A refusal with the text of Redis 7.0, without `-` and line end.
 package struct CommandError: Error, Hashable, Sendable {
@@ -98,6 +99,13 @@ extension CommandError {
         + "confirmed, because the previous version cannot read it. 'shardkv-cli upgrade' shows "
         + "what to do. Nothing was changed")
   }
+
+  package static var keyTooLong: CommandError {
+    CommandError("ERR the key is longer than \(Limits.keyBytesMax) bytes")
+  }
+
+  /// The error for commands that are within the limits only from feature level 5 on.
+  package static var needsHigherLimits: CommandError { CommandError("ERR \(Limits.beforeUpgrade)") }
 }
 
 /// The text of an error reply for people, without the generic code word `ERR`.

@@ -10,6 +10,12 @@ package struct ScanOptions: Hashable, Sendable {
   /// The type in lower case.
   package var type: String?
 
+  package init(cursor: UInt64, pattern: [UInt8]?, count: Int64) {
+    self.cursor = cursor
+    self.pattern = pattern
+    self.count = count
+  }
+
   package init(_ arguments: RESPRequest) throws(CommandError) {
     guard let cursor = Self.cursor(arguments[1]) else { throw CommandError("ERR invalid cursor") }
     self.cursor = cursor

@@ -1,10 +1,29 @@
 import Basics
+import ShardMap
 
 /// Where a run is divided that has become too long.
 extension CollectionValue {
   /// The number of the first element of the second part. Where elements are added one after the
   /// other at an end, full runs are left behind.
-  static func cut(_ elements: [Run.Element], _ growth: Growth) -> Int {
+  /// - Returns: `nil` if no part would have a short enough place.
+  func cut(
+    _ run: Run, _ elements: [Run.Element], _ order: ElementOrder, _ growth: Growth
+  ) -> Int? {
+    let best = Self.cut(elements, growth)
+    if order.kind == .listed || isShort(run.bytes.count) { return best }
+    return ([best] + (1..<elements.count)).first { cut in
+      let (low, high) = (run.name(elements[cut - 1]), run.name(elements[cut]))
+      return isShort(
+        low.withUnsafeBytes { low in high.withUnsafeBytes { commonPrefix(low, $0) } } + 1)
+    }
+  }
+
+  /// Whether the place of a run can have so many bytes. It contains what the elements on both sides
+  /// begin with, and pieces of a shard cannot divide it. So elements that differ only later stay in
+  /// one run.
+  func isShort(_ placeBytes: Int) -> Bool { rules < .five || placeBytes <= Limits.keyBytesMax }
+
+  private static func cut(_ elements: [Run.Element], _ growth: Growth) -> Int {
     switch growth {
     case .end: return elements.count - 1
     case .start: return 1

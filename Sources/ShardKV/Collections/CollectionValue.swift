@@ -373,9 +373,9 @@ struct CollectionValue: Sendable {
     let place: [UInt8]
     if order.kind == .hashed {
       (parts, place) = Self.dividedByHash(run, elements, order)
-      guard parts.low.count > 0 else { return store.put(key, run) }
+      guard parts.low.count > 0, isShort(place.count) else { return store.put(key, run) }
     } else {
-      let cut = Self.cut(elements, growth)
+      guard let cut = cut(run, elements, order, growth) else { return store.put(key, run) }
       let start = elements[cut].start
       parts = (
         run.part(Run.headBytes..<start, count: cut),

@@ -45,7 +45,7 @@ struct Bitfield {
         let field = try Field(
           type: Array(call[index + 1]), offset: Array(call[index + 2]),
           bytesMax: part == .get && call.rules >= .five
-            ? CommandCall.readBytesMax : Limits.valueBytesMax)
+            ? CommandCall.readBytesMax : call.valueBytesMax)
         let action: Action =
           switch part {
           case .set: .set(try call.integer(index + 3))
@@ -84,7 +84,7 @@ struct Bitfield {
   /// written.
   func run(_ call: inout CommandCall) throws(CommandError) -> RESPReply {
     let countMin = highestWritten.map { Int($0 >> 3) + 1 } ?? 0
-    guard countMin <= Limits.valueBytesMax else { throw .tooLong }
+    try call.checkValue(bytes: countMin)
     let (count, (replies, written)) =
       try call.readString(1) { ($0.count, run(on: $0)) }
       ?? (0, run(on: UnsafeRawBufferPointer(start: nil, count: 0)))

@@ -53,10 +53,10 @@ extension CommandCall {
   /// Up to which byte Redis reads bits by default. Those behind a value are zero.
   static let readBytesMax = 512 << 20
 
-  func bitOffset(
-    _ place: Int, bytesMax: Int = Limits.valueBytesMax
-  ) throws(CommandError) -> Int64 {
-    guard let offset = strictInteger(self[place]), offset >= 0, offset >> 3 < bytesMax
+  /// - Parameter bytesMax: `nil`: the offset must be within the longest value.
+  func bitOffset(_ place: Int, bytesMax: Int? = nil) throws(CommandError) -> Int64 {
+    guard let offset = strictInteger(self[place]), offset >= 0,
+      offset >> 3 < bytesMax ?? valueBytesMax
     else { throw .bitOffset }
     return offset
   }

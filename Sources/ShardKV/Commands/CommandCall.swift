@@ -91,7 +91,7 @@ struct CommandCall {
 
   private mutating func answer() -> RESPReply {
     do {
-      if arguments.memoryBytes > Limits.keyBytesMax { try checkKeys() }
+      if arguments.memoryBytes > Limits.keyBytesMax { try checkLengths() }
       return try CommandFunction.steps[number].run(&self)
     } catch let error as CommandError {
       return .error(error.text)
@@ -101,10 +101,24 @@ struct CommandCall {
     }
   }
 
-  private func checkKeys() throws(CommandError) {
-    for key in keys where self[key].count > Limits.keyBytesMax {
-      throw CommandError("ERR the key is longer than \(Limits.keyBytesMax) bytes")
+  private func checkLengths() throws(CommandError) {
+    for key in keys where self[key].count > Limits.keyBytesMax { throw .keyTooLong }
+    // Scripts can make arguments that no client could send.
+    guard rules >= .five, arguments.memoryBytes > valueBytesMax else { return }
+    for place in 1..<count where self[place].count > valueBytesMax {
+      if place != description.payloadPlace { throw .tooLong }
     }
+  }
+
+  /// The longest value or element, in bytes.
+  @inline(__always)
+  var valueBytesMax: Int { Limits.valueBytesMax(at: rules) }
+
+  /// Throws unless a value can have so many bytes.
+  @inline(__always)
+  func checkValue(bytes: some BinaryInteger) throws(CommandError) {
+    guard bytes > valueBytesMax else { return }
+    throw bytes > Limits.valueBytesMax ? .tooLong : .needsHigherLimits
   }
 
   // Arguments.
@@ -182,7 +196,7 @@ struct CommandCall {
   mutating func put(
     _ key: Int, _ value: UnsafeRawBufferPointer, deadline: UInt64? = 0
   ) throws(CommandError) {
-    if value.count > Limits.valueBytesMax { throw .tooLong }
+    try checkValue(bytes: value.count)
     noteWrite(key, hasDeadline: deadline ?? 0 != 0)
     let now = now
     _ = change(key) { $0.put($1, value, deadline: deadline, now: now) }

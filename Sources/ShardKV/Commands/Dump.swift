@@ -16,6 +16,9 @@ extension CommandFunction {
         return call.refuseReply()
       }
       let bytes = RDBPayload.bytes(value)
+      guard bytes.count <= Limits.payloadBytesMax else {
+        throw CommandError("ERR the payload would be longer than \(Limits.payloadBytesMax) bytes")
+      }
       var reply = LongReply(call)
       reply.add(bytes)
       return call.finish(reply) { $0.first ?? .null }
@@ -31,11 +34,11 @@ extension CommandFunction {
       guard RDBPayload.isWhole(payload, acceptsValkey: call.rules >= .five) else {
         throw CommandError("ERR DUMP payload version or checksum are wrong")
       }
-      guard let value = try? RDBPayload.value(payload), !value.isEmpty,
-        value.longest <= Limits.valueBytesMax
-      else {
-        throw CommandError("ERR Bad data format")
-      }
+      let expandable =
+        call.rules >= .five ? RDBPayload.expandedBytesMax : RDBPayload.formerExpandedBytesMax
+      guard let value = try? RDBPayload.value(payload, expandedBytesMax: expandable), !value.isEmpty
+      else { throw CommandError("ERR Bad data format") }
+      try call.checkValue(bytes: value.longest)
       let deadline =
         life == 0 ? 0 : options.isAbsolute ? UInt64(life) : call.now &+ UInt64(life)
       // As in Redis, a time that is too far away is over.

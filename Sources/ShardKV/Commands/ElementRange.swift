@@ -28,11 +28,19 @@ struct ElementRange: Sendable {
     self.part = part
   }
 
-  /// Takes whole elements until `body`, which gets their texts, returns `false`.
-  mutating func take(while body: (ArraySlice<UInt8>) -> Bool) {
+  /// Takes elements until `body`, which gets their names and values, returns `false`.
+  mutating func takeElements(while body: (ArraySlice<UInt8>, ArraySlice<UInt8>) -> Bool) {
     var taken = 0
     collection.forEach(numbers, order, isReversed: isReversed) { name, value in
       taken += 1
+      return body(name, value)
+    }
+    numbers = isReversed ? numbers.dropLast(taken) : numbers.dropFirst(taken)
+  }
+
+  /// Takes whole elements until `body`, which gets their texts, returns `false`.
+  mutating func take(while body: (ArraySlice<UInt8>) -> Bool) {
+    takeElements { [part] name, value in
       switch part {
       case .name: return body(name)
       case .value: return body(value)
@@ -42,7 +50,6 @@ struct ElementRange: Sendable {
       case .member: return body(name.dropFirst(Score.byteCount))
       }
     }
-    numbers = isReversed ? numbers.dropLast(taken) : numbers.dropFirst(taken)
   }
 }
 
@@ -52,7 +59,7 @@ extension CommandCall {
     with elements: ElementRange?, as form: LongText.Form = .array
   ) -> RESPReply {
     if case .wanted = longAnswer {
-      if let elements { longAnswer = .found(elements, form) }
+      if let elements { longAnswer = .found(.texts(elements, form)) }
       return .null
     }
     var reply = LongText(self)
@@ -60,9 +67,9 @@ extension CommandCall {
     return reply.finish(&self, as: form)
   }
 
-  /// Elements for a ``LongAnswer``.
+  /// Content for a ``LongAnswer``.
   enum LongElements {
     case unwanted, wanted
-    case found(ElementRange, LongText.Form)
+    case found(LongAnswer.Content)
   }
 }

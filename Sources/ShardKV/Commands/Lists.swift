@@ -140,7 +140,7 @@ extension CommandCall {
   ) throws(CommandError) -> RESPReply {
     guard count < 4 else { throw .arity(description.name) }
     // One element fits into the reply, so that it can be read and removed in one step.
-    if count == 2, replyBytesMax > Limits.valueBytesMax + MachineLimits.replyUpkeepBytes {
+    if count == 2, replyBytesMax > valueBytesMax + MachineLimits.replyUpkeepBytes {
       guard try elementCount(1, .list) > 0 else { return .null }
       var element = try popInPlace(at: end)
       if element == nil { element = try change(1, .list) { $0.pop(at: end) } }

@@ -15,6 +15,11 @@ extension CommandFunction {
             ElementRange($0, .scores, ranks, isReversed: question.isReversed, .member)
           })
       }
+      if case .wanted = call.longAnswer, let set {
+        call.longAnswer = .found(
+          .scores(ElementRange(set, .scores, ranks, isReversed: question.isReversed)))
+        return .null
+      }
       var reply = LongReply(call)
       set?.forEachMember(ranks, isReversed: question.isReversed) {
         reply.add($0) && reply.add(.double($1))

@@ -29,6 +29,11 @@ extension CommandFunction {
       } else {
         entries = entries.lowerBound..<entries.lowerBound + min(most, entries.count)
       }
+      if case .wanted = call.longAnswer {
+        call.longAnswer = .found(
+          .entries(ElementRange(stream, .entries, entries, isReversed: isReversed)))
+        return .null
+      }
       var reply = LongReply(call)
       stream.forEachEntry(entries, isReversed: isReversed) { id, fields in
         reply.add(entry(id, fields), bytes: fields.count + 64)

@@ -45,7 +45,7 @@ extension CommandFunction {
     },
     CommandFunction("append") { call in
       let count = try call.length(1) + call[2].count
-      guard count <= Limits.valueBytesMax else { throw CommandError.tooLong }
+      try call.checkValue(bytes: count)
       call.append(1, call[2])
       return .integer(Int64(count))
     },
@@ -66,7 +66,7 @@ extension CommandFunction {
       let (count, part) = (try call.length(1), call[3])
       if part.isEmpty { return .integer(Int64(count)) }
       let (end, overflows) = offset.addingReportingOverflow(Int64(part.count))
-      guard !overflows, end <= Limits.valueBytesMax else { throw CommandError.tooLong }
+      try call.checkValue(bytes: overflows ? .max : end)
       call.edit(1, countMin: Int(end)) { value in
         UnsafeMutableRawBufferPointer(rebasing: value[Int(offset)..<Int(end)]).copyMemory(
           from: part)
@@ -178,7 +178,7 @@ extension CommandCall {
   /// MSET: sets all keys or none.
   fileprivate mutating func setAll() throws(CommandError) {
     guard count % 2 == 1 else { throw .arity(description.name) }
-    for key in keys where self[key + 1].count > Limits.valueBytesMax { throw .tooLong }
+    for key in keys { try checkValue(bytes: self[key + 1].count) }
     for key in keys { try put(key, self[key + 1]) }
   }
 

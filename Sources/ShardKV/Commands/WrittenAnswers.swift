@@ -43,15 +43,24 @@ package struct WrittenAnswers {
 extension CommandCall {
   /// Answers with a string.
   mutating func answer(withValueOf key: Int) throws(CommandError) -> RESPReply {
-    guard let answers, replyBytesMax > Limits.valueBytesMax + MachineLimits.replyUpkeepBytes else {
-      let value = try readString(key) { RESPReply.bulk(Array($0)) }
-      isFound = value != nil
-      return value ?? .null
+    let room = replyBytesMax - MachineLimits.replyUpkeepBytes
+    if let answers {
+      let fits = try readString(key) { value in
+        if value.count <= room { answers.pointee.add(value) }
+        return value.count <= room
+      }
+      answers.pointee.isWritten = fits == true
+      isFound = fits != nil
+      return fits == false ? refuseReply() : .null
     }
-    let found: Void? = try readString(key) { answers.pointee.add($0) }
-    answers.pointee.isWritten = found != nil
-    isFound = found != nil
-    return .null
+    if case .wanted = longAnswer {
+      if try length(key) > 0 { longAnswer = .found(.value(keyspace(key).map, Array(self[key]))) }
+      return .null
+    }
+    let value = try readString(key) { $0.count <= room ? RESPReply.bulk(Array($0)) : nil }
+    isFound = value != nil
+    guard let value else { return .null }
+    return value ?? refuseReply()
   }
 
   /// Answers with the strings that some keys contain.

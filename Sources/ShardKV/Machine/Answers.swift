@@ -32,6 +32,10 @@ package enum Output: Hashable, Sendable {
   /// The result of ``ScriptWrites``. `isApplied`: the shards were as the scripts had found them;
   /// otherwise nothing was done, and the scripts must run again.
   case scripted(isApplied: Bool)
+  /// A part of a long command was stored, or parts were dropped.
+  case parts
+  /// Parts of a long command are missing, so nothing was done.
+  case partsMissing
   /// The result of every other command.
   case done
   /// This program does not know the command; nothing was changed.
@@ -47,7 +51,7 @@ package enum CommandOutcome: Hashable, Sendable {
   /// Nothing was done: this group owns the shard, but its data has not arrived yet.
   case notReady
   /// Nothing was done, neither for this command nor for the later ones, because earlier replies
-  /// leave too little space for its own (``MachineLimits/replyBytesMax``). Send all of these
+  /// leave too little space for its own (``MachineLimits/sharedReplyBytesMax``). Send all of these
   /// commands again.
   case later
 

@@ -64,6 +64,8 @@ extension ShardGroupMachine {
     case follow(EvictionPolicies)
     /// Deletes keys because memory runs out.
     case evict([EvictedKey])
+    /// A step of a command that is too long for one entry.
+    case parts(CommandParts.Step)
   }
 
   enum Tag: UInt8 {
@@ -94,6 +96,9 @@ extension ShardGroupMachine {
     case reroute = 28
     case follow = 29
     case evict = 30
+    case part = 31
+    case finishParts = 32
+    case dropParts = 33
 
     /// The feature level that a program needs to read the command, unless the entry names it.
     var level: FeatureLevel {
@@ -103,7 +108,8 @@ extension ShardGroupMachine {
       case .transact, .raiseRevisions, .scripted, .forgetScripts, .notify, .flushDatabase,
         .swapDatabases, .deleteLibrary:
         .four
-      case .adoptKeeping, .startEmpty, .reroute, .follow, .evict: .five
+      case .adoptKeeping, .startEmpty, .reroute, .follow, .evict, .part, .finishParts, .dropParts:
+        .five
       default: .zero
       }
     }
@@ -127,6 +133,7 @@ extension ShardGroupMachine {
       .raiseRevisions, .scripted, .forgetScripts, .notify, .flushDatabase, .swapDatabases,
       .deleteLibrary:
       writer.leveledVersion(rules)
+    case .write where rules >= .five: writer.leveledVersion(rules)
     default: writer.u8(version)
     }
     switch command {
@@ -175,6 +182,7 @@ extension ShardGroupMachine {
       writer.u8(Tag.follow.rawValue)
       writer.evictionPolicies(policies)
     case .evict(let keys): writer.evictedKeys(Tag.evict.rawValue, keys)
+    case .parts(let step): writer.step(step)
     case .raiseRevisions, .scripted, .forgetScripts, .flushDatabase, .deleteLibrary, .swapDatabases,
       .notify:
       encodeLeveled(command, into: &writer)
@@ -253,15 +261,7 @@ extension ShardGroupMachine {
     case .flush: command = .flush(try reader.shards())
     case .raiseRevisions:
       command = .raiseRevisions(try reader.shards(), above: try reader.lowerHalf("revision"))
-    case .lend: command = .lend(try reader.shardID("shard"), ticket: try reader.u64("ticket"))
-    case .endLending:
-      command = .endLending(try reader.shardID("shard"), ticket: try reader.u64("ticket"))
-    case .stage:
-      let shard = try reader.shardID("shard")
-      let ticket = try reader.u64("ticket")
-      command = .stage(shard, from: try reader.groupID("source"), ticket: ticket)
-    case .unstage:
-      command = .unstage(try reader.shardID("shard"), ticket: try reader.u64("ticket"))
+    case .lend, .endLending, .stage, .unstage: command = try reader.copy(tag)
     case .restore:
       command = .restore(try RestoredKeys(payload, &reader, hasKinds: isLeveled))
     case .scripted:
@@ -282,15 +282,16 @@ extension ShardGroupMachine {
         one, try reader.count("database", limit: DatabaseNames.count - 1))
     case .follow: command = .follow(try reader.evictionPolicies())
     case .evict: command = .evict(try reader.evictedKeys())
+    case .part, .finishParts, .dropParts: command = .parts(try reader.step(tag))
     }
     try reader.finish("command")
     return command
   }
 
   /// The bytes before the keys in an entry that stores keys of a backup.
-  /// - Parameter hasKinds: whether the entry names the kind of each value.
-  static func headOfRestore(hasKinds: Bool) -> [UInt8] {
-    (hasKinds ? [leveledVersion, FeatureLevel.four.rawValue] : [version]) + [Tag.restore.rawValue]
+  /// - Parameter level: from 4 on, the entry names the kind of each value.
+  static func headOfRestore(_ level: FeatureLevel) -> [UInt8] {
+    (level >= .four ? [leveledVersion, level.rawValue] : [version]) + [Tag.restore.rawValue]
   }
 
   private static func readHead(

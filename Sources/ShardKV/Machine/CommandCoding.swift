@@ -72,6 +72,17 @@ extension ByteReader {
       shard, left: left, to: try groupID("source"), since: try configNumber("fence of the source"))
   }
 
+  /// Reads a command that begins or ends the copy of a shard.
+  mutating func copy(_ tag: ShardGroupMachine.Tag) throws(ByteError) -> ShardGroupMachine.Command {
+    let (shard, ticket) = (try shardID("shard"), try u64("ticket"))
+    return switch tag {
+    case .lend: .lend(shard, ticket: ticket)
+    case .endLending: .endLending(shard, ticket: ticket)
+    case .stage: .stage(shard, from: try groupID("source"), ticket: ticket)
+    default: .unstage(shard, ticket: ticket)
+    }
+  }
+
   mutating func shards() throws(ByteError) -> Range<Int> {
     let start = try count("first shard", limit: ShardLayout.shardCountMax)
     let end = try count("last shard", limit: ShardLayout.shardCountMax)

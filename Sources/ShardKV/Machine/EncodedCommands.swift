@@ -13,9 +13,7 @@ package struct EncodedCommands: Sendable {
   package var isEmpty: Bool { count == 0 }
 
   package mutating func add(_ commands: KeyedCommands) {
-    commands.arguments.withMemory { memory, places in
-      for facts in commands.facts { bytes.append(memory, places, facts.positions) }
-    }
+    bytes.append(commands)
     count += commands.count
   }
 
@@ -46,6 +44,18 @@ extension [UInt8] {
   /// The most bytes of a length.
   private static var lengthBytesMax: Int { 10 }
 
+  @inline(__always)
+  fileprivate mutating func append(_ commands: KeyedCommands) {
+    commands.arguments.withMemory { memory, places in
+      // Otherwise many long commands would be copied each time that the array grows.
+      if memory.count > 1 << 20 {
+        reserveToFill(
+          count + commands.argumentBytes + (places.count + commands.count) * Self.lengthBytesMax)
+      }
+      for facts in commands.facts { append(memory, places, facts.positions) }
+    }
+  }
+
   /// Writes the number of arguments, and each after its length.
   @inline(__always)
   fileprivate mutating func append(
@@ -66,9 +76,8 @@ extension [UInt8] {
 
 extension ByteWriter {
   mutating func keyedCommands(_ commands: KeyedCommands) {
-    var encoded = EncodedCommands()
-    encoded.add(commands)
-    keyedCommands(encoded)
+    varint(commands.count)
+    append { $0.append(commands) }
   }
 
   fileprivate mutating func keyedCommands(_ commands: EncodedCommands) {

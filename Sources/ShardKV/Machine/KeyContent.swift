@@ -61,14 +61,14 @@ extension Keyspace {
   /// have changed it since.
   mutating func restore(
     more elements: UnsafeRawBufferPointer, of key: UnsafeRawBufferPointer, _ kind: ValueKind,
-    version: UInt64, before: Int, now: UInt64
+    version: UInt64, before: Int, now: UInt64, rules: FeatureLevel
   ) {
     let isWhole = read(key, now: now) { element in
       element.marks.kind == kind && element.marks.version == version
         && CollectionValue.count(element.value) == before
     }
     guard isWhole == true else { return }
-    _ = try? change(key, kind, now: now, version: version) { collection in
+    _ = try? change(key, kind, now: now, version: version, rules: rules) { collection in
       collection.add(part: elements)
     }
   }

@@ -15,9 +15,11 @@ package struct MachineLimits: Hashable, Sendable {
   /// The most expired keys that one entry of the log removes, so that applying it takes a limited
   /// time.
   package var expiredPerEntryMax = 256
-  /// The most bytes of replies to the commands of one entry or one read, where each reply counts
-  /// ``replyUpkeepBytes`` more. They must fit into one frame between nodes.
-  package var replyBytesMax = 12 << 20
+  /// The most bytes of the reply to a command, transaction or script, where each reply in it counts
+  /// ``replyUpkeepBytes`` more.
+  package var replyBytesMax = Limits.commandBytesMax
+  /// Longer values are divided when a shard is copied, so that each chunk fits into an entry.
+  package var undividedBytesMax = 768 << 10
   /// The most bytes of values that one BITOP reads, where a key counts as often as it is named.
   package var combinedBytesMax = 512 << 20
   /// The feature level that the program supports; lower when a simulation runs older programs. Only
@@ -27,5 +29,19 @@ package struct MachineLimits: Hashable, Sendable {
   /// What a reply costs besides its bytes, also one inside another.
   package static let replyUpkeepBytes = 16
 
+  /// The most bytes of replies to independent commands of one entry or one read, unless the first
+  /// alone has more. It is also the longest reply that programs below feature level 5 can receive.
+  package static let sharedReplyBytesMax = 12 << 20
+
   package init() {}
+
+  /// ``undividedBytesMax`` in a group of this feature level.
+  func undividedBytesMax(at level: FeatureLevel) -> Int {
+    level >= .five ? undividedBytesMax : .max
+  }
+
+  /// ``replyBytesMax`` by the rules of a feature level.
+  package func replyBytesMax(at level: FeatureLevel) -> Int {
+    level >= .five ? replyBytesMax : min(replyBytesMax, Self.sharedReplyBytesMax)
+  }
 }

@@ -4,25 +4,42 @@ import ShardMap
 
 /// Limits the bytes of replies that are in memory together, whatever clients request.
 package struct ReplyBudget {
+  /// The most bytes of one reply; of all together if they are not divisible.
   private let max: Int
   /// Whether commands whose replies do not fit because of earlier ones can be requested again.
   private let isDivisible: Bool
+  /// The most bytes of all replies, unless one alone has more.
+  private let shared: Int
   private var used = 0
 
   init(_ max: Int, isDivisible: Bool) {
     self.max = max
     self.isDivisible = isDivisible
+    shared = isDivisible ? min(max, MachineLimits.sharedReplyBytesMax) : max
   }
 
-  /// The bytes that are left, counted as in ``bytes(of:)``.
-  var left: Int { max - used }
+  /// The bytes that are left for the next reply, counted as in ``bytes(of:)``.
+  var left: Int { used == 0 ? max : shared - used }
 
-  /// Whether the reply to a write with so many arguments may not fit, and be requested again. It
-  /// has at most one value, or a number for each argument.
+  /// Whether all further commands must be requested again.
+  var isSpent: Bool { isDivisible && used >= shared }
+
+  /// Below feature level 5: whether the reply to a write with so many arguments may not fit, and be
+  /// requested again. It has at most one value, or a number for each argument.
   func mayRefuse(_ arguments: Int) -> Bool {
     isDivisible && used > 0
-      && left < Limits.valueBytesMax + MachineLimits.replyUpkeepBytes * (arguments + 2)
+      && left < Limits.valueBytesMax(at: .four) + MachineLimits.replyUpkeepBytes * (arguments + 2)
   }
+
+  /// Gives the next reply as much room as the first, so that its command never has to be undone.
+  /// - Returns: what to pass to ``rejoin(_:)`` after the reply.
+  mutating func separate() -> Int {
+    guard isDivisible else { return 0 }
+    defer { used = 0 }
+    return used
+  }
+
+  mutating func rejoin(_ earlier: Int) { used += earlier }
 
   /// Returns the reply, or a replacement if it does not fit.
   mutating func admit(_ reply: RESPReply) -> RESPReply? {

@@ -50,6 +50,7 @@ package struct RestoredKeys: Equatable, Sendable {
   /// Reads the rest of an entry. Refuses keys and values that exceed ``Limits``, numbers that have
   /// no successor, and values that are not of their kind.
   init(_ entry: [UInt8], _ reader: inout ByteReader, hasKinds: Bool) throws(ByteError) {
+    level = hasKinds ? max(.four, ShardGroupMachine.rules(of: entry)) : .three
     id = try reader.writeID()
     last = try reader.varint("last change")
     let count = try reader.count("number of keys", limit: reader.remaining / Self.itemBytesMin)
@@ -70,7 +71,10 @@ package struct RestoredKeys: Equatable, Sendable {
       let deadline = try reader.lowerHalf("deadline")
       guard version > 0 else { throw .malformed(field: "version", offset: reader.offset) }
       let key = try reader.place("key", limit: Limits.keyBytesMax)
-      let value = try reader.place("value", limit: Limits.valueBytesMax)
+      // A part of a collection has at least one element, and an entry of a stream has many values.
+      let most =
+        kind == .string || level < .five ? Limits.valueBytesMax(at: level) : Self.partBytesMax
+      let value = try reader.place("value", limit: most)
       let isUsable =
         before != nil
         || entry.withUnsafeBytes {
@@ -81,10 +85,11 @@ package struct RestoredKeys: Equatable, Sendable {
         Item(
           key: key, value: value, version: version, deadline: deadline, kind: kind, before: before))
     }
-    level = hasKinds ? .four : .three
     self.items = items
     self.entry = entry
   }
+
+  private static let partBytesMax = Limits.commandBytesMax + (1 << 20)
 
   /// Marks more elements of a collection.
   fileprivate static let moreFlag: UInt8 = 0x10
@@ -100,6 +105,8 @@ extension RestoredKeys {
     /// For each key, where it begins in the bytes, and the kind of its value.
     private var kinds: [(start: Int, kind: ValueKind, before: Int?)] = []
     private var itemCount = 0
+    /// The feature level that a program needs to read the entry.
+    private var level = FeatureLevel.three
     /// The number of keys.
     package private(set) var count = 0
     /// Whether there are elements for collections of earlier entries, which must be applied first.
@@ -124,6 +131,8 @@ extension RestoredKeys {
       writer.blob(key)
       writer.blob(value)
       itemCount += 1
+      if kind != .string { level = max(level, .four) }
+      if value.count > Limits.valueBytesMax(at: .four) { level = .five }
       if before == nil { count += 1 } else { hasMore = true }
     }
 
@@ -137,10 +146,9 @@ extension RestoredKeys {
     package func entry(
       _ ticket: RestoreTicket, number: UInt64, first: UInt64, isReplacing: Bool
     ) -> [UInt8] {
-      // A released program reads the entry, unless it needs the kinds.
-      let hasKinds = kinds.contains { $0.kind != .string }
+      let hasKinds = level >= .four
       var entry = ByteWriter(reserving: writer.count + 64 + (hasKinds ? itemCount : 0))
-      entry.raw(ShardGroupMachine.headOfRestore(hasKinds: hasKinds))
+      entry.raw(ShardGroupMachine.headOfRestore(level))
       entry.writeID(
         WriteID(session: ticket.session, sequence: number, firstUnanswered: first))
       entry.varint(isReplacing ? ticket.changes : 0)
@@ -154,7 +162,7 @@ extension RestoredKeys {
         entry.u8(item.kind.rawValue | (item.before == nil ? 0 : RestoredKeys.moreFlag))
         if let before = item.before { entry.varint(before) }
         let end = place + 1 < itemCount ? kinds[place + 1].start : bytes.count
-        entry.raw(Array(bytes[item.start..<end]))
+        bytes[item.start..<end].withUnsafeBytes { entry.raw($0) }
       }
       return entry.bytes
     }

@@ -37,14 +37,17 @@ extension ShardGroupMachine {
   /// ``hasDeadline(of:before:)`` to find keys that exist at ``clock`` but not at `now`.
   /// - Parameters:
   ///   - spansShards: whether a command may have keys of several shards.
+  ///   - bytesMax: a limit for the first reply that is lower than that of the machine.
   ///   - counts: what the commands have found is added to it.
   package func answer(
-    _ commands: KeyedCommands, now: UInt64, spansShards: Bool = false, _ counts: inout KeyCounts
+    _ commands: KeyedCommands, now: UInt64, spansShards: Bool = false, bytesMax: Int = .max,
+    _ counts: inout KeyCounts
   ) -> [CommandOutcome] {
     var call = makeReadingCall(now: now)
     call.mayWait = true
+    let budget = ReplyBudget(min(bytesMax, limits.replyBytesMax), isDivisible: true)
     let outcomes = commands.arguments.withMemory {
-      answer(commands.facts, $0, $1, spansShards: spansShards, &call)
+      answer(commands.facts, $0, $1, spansShards: spansShards, budget, &call)
     }
     counts += call.counts
     return outcomes
@@ -52,9 +55,10 @@ extension ShardGroupMachine {
 
   private func answer(
     _ commands: [CommandFacts], _ bytes: UnsafeRawBufferPointer,
-    _ places: UnsafeBufferPointer<RESPRequest.Place>, spansShards: Bool, _ call: inout CommandCall
+    _ places: UnsafeBufferPointer<RESPRequest.Place>, spansShards: Bool, _ budget: ReplyBudget,
+    _ call: inout CommandCall
   ) -> [CommandOutcome] {
-    var budget = ReplyBudget(limits.replyBytesMax, isDivisible: true)
+    var budget = budget
     var outcomes: [CommandOutcome] = []
     outcomes.reserveCapacity(commands.count)
     for facts in commands {
@@ -65,6 +69,7 @@ extension ShardGroupMachine {
         outcomes.append(place.outcome)
         continue
       }
+      if budget.isSpent { break }
       let reply = call.carryOut(facts, arguments, in: home, replyBytesMax: budget.left)
       guard let reply = call.isExcessive ? budget.excess(facts.description) : budget.admit(reply)
       else { break }
@@ -128,12 +133,13 @@ extension ShardGroupMachine {
 
   /// Answers a transaction that only reads, under the conditions of ``answer(_:now:)``.
   package func answer(
-    _ transaction: Transaction, now: UInt64, spansShards: Bool = false, _ counts: inout KeyCounts
+    _ transaction: Transaction, now: UInt64, spansShards: Bool = false, bytesMax: Int = .max,
+    _ counts: inout KeyCounts
   ) -> TransactionOutcome {
     let place = place(of: transaction.keys, spansShards: spansShards)
     guard case .served(let home) = place else { return place.transactionOutcome }
     guard holds(transaction.conditions, now: now) else { return .result(.changed) }
-    var budget = ReplyBudget(limits.replyBytesMax, isDivisible: false)
+    var budget = ReplyBudget(min(bytesMax, limits.replyBytesMax), isDivisible: false)
     var call = makeReadingCall(now: now)
     let replies = transaction.commands.compactMap { command in
       call.place += 1
@@ -174,7 +180,7 @@ extension ShardGroupMachine {
     _ commands: [CommandFacts], _ bytes: UnsafeRawBufferPointer,
     _ places: UnsafeBufferPointer<RESPRequest.Place>, spansShards: Bool
   ) -> [CommandOutcome] {
-    var budget = ReplyBudget(limits.replyBytesMax, isDivisible: true)
+    var budget = ReplyBudget(replyBytesMax, isDivisible: true)
     var call = makeCall(now: clock)
     call.mayWait = true
     var outcomes: [CommandOutcome] = []
@@ -207,7 +213,7 @@ extension ShardGroupMachine {
 
   /// The replies to all commands.
   mutating func carryOut(_ commands: KeyedCommands, in home: Int?) -> [RESPReply] {
-    var budget = ReplyBudget(limits.replyBytesMax, isDivisible: false)
+    var budget = ReplyBudget(replyBytesMax, isDivisible: false)
     var call = makeCall(now: clock)
     var replies: [RESPReply] = []
     for command in commands {
@@ -222,7 +228,7 @@ extension ShardGroupMachine {
   /// Carries out a command of a script at a time that is not after ``clock``, or would be the next
   /// value of it. Its reply may be as long as if it were alone.
   mutating func perform(_ command: KeyedCommand, at time: UInt64) -> RESPReply {
-    var budget = ReplyBudget(limits.replyBytesMax, isDivisible: false)
+    var budget = ReplyBudget(replyBytesMax, isDivisible: false)
     var call = makeCall(now: time)
     let reply = command.withArguments { carryOut($0, $1, in: nil, &call, &budget) }
     keyCounts += call.counts
@@ -325,6 +331,9 @@ extension ShardGroupMachine {
     }
   }
 
+  /// The longest reply by the present ``rules``.
+  var replyBytesMax: Int { limits.replyBytesMax(at: rules) }
+
   private func makeCall(now: UInt64) -> CommandCall {
     var call = CommandCall(layout, limits, now: now, rules: rules)
     call.ownsAll = ownsAll
@@ -345,11 +354,14 @@ extension ShardGroupMachine {
     _ facts: CommandFacts, _ arguments: CallArguments, in home: Int?, _ call: inout CommandCall,
     _ budget: inout ReplyBudget
   ) -> RESPReply? {
+    if budget.isSpent { return nil }
     // Keys are changed in place. So a change whose reply turns out to be too long can only be
-    // undone with a copy, which costs nothing until something changes.
-    let before =
-      facts.flags.contains(.write) && budget.mayRefuse(arguments.count)
-      ? shards : nil
+    // undone with a copy, which costs nothing until something changes. From level 5 on, a change
+    // has room for any reply instead.
+    let isWrite = facts.flags.contains(.write)
+    let earlier = isWrite && rules >= .five ? budget.separate() : 0
+    defer { budget.rejoin(earlier) }
+    let before = isWrite && budget.mayRefuse(arguments.count) ? shards : nil
     swap(&call.shards, &shards)
     let reply = call.carryOut(facts, arguments, in: home, replyBytesMax: budget.left)
     swap(&call.shards, &shards)

@@ -34,8 +34,9 @@ extension ShardGroupMachine {
   }
 
   /// The next part of a copy after `cursor`: some chunks with about `bytesMax` bytes each.
+  /// - Parameter level: the feature level of the group.
   package func copy(
-    of shard: ShardID, cursor: [UInt8], bytesMax: Int, chunksMax: Int
+    of shard: ShardID, cursor: [UInt8], bytesMax: Int, chunksMax: Int, level: FeatureLevel = .newest
   ) -> CopyAnswer {
     guard canServe(shard) else { return .elsewhere }
     let state = shards[shard.index]
@@ -47,10 +48,16 @@ extension ShardGroupMachine {
       return .gone
     }
     var part = CopyPart(bytes: state.keys.bytes, isWhole: false, chunks: [])
-    while part.chunks.count < chunksMax, position != state.endOfChanges {
+    if case .insideCopy(_, _, let modified, _) = position, let since = state.keys.lending?.since {
+      part.repeatsValue = modified > since && state.isOutdated(position)
+    }
+    // Values that are not divided make chunks longer.
+    var room = 2 * chunksMax * max(bytesMax, limits.pieceBytesMin)
+    while part.chunks.count < chunksMax, room > 0, position != state.endOfChanges {
       let chunk = ShardChunk.encode(
         state, shard: shard, left: .zero, from: position, clock: clock, bugs: bugs,
-        sizes: (bytesMax, limits.pieceBytesMin))
+        sizes: (bytesMax, limits.pieceBytesMin), undividedMax: limits.undividedBytesMax(at: level))
+      room -= chunk.bytes.count
       guard chunk.next != .start else { return .gone }
       part.chunks.append(CopyPart.Chunk(bytes: chunk.bytes, next: chunk.next.cursor))
       position = chunk.next
@@ -138,7 +145,7 @@ extension ShardPosition {
   /// The ticket if this is the position of a copy.
   var ticket: UInt64? {
     switch self {
-    case .copy(let ticket, _), .changes(let ticket, _): ticket
+    case .copy(let ticket, _), .changes(let ticket, _), .insideCopy(let ticket, _, _, _): ticket
     case .start, .entries, .inside, .sessions, .gone, .end: nil
     }
   }

@@ -110,8 +110,8 @@ extension ShardGroupMachine {
   }
 
   /// SCAN: looks at `looks` keys, at least one, beginning at `place`; at fewer if the results reach
-  /// ``MachineLimits/replyBytesMax``. `next` is `nil` at the end, which is before shard number
-  /// `end`.
+  /// ``MachineLimits/sharedReplyBytesMax``. `next` is `nil` at the end, which is before shard
+  /// number `end`.
   ///
   /// Shards are read in the order of their numbers, and keys in the order of their bytes. So a
   /// complete scan returns each key exactly once that existed here all the time, whatever else has
@@ -124,7 +124,7 @@ extension ShardGroupMachine {
     database: Int? = nil, kind: String? = nil, now: UInt64
   ) -> (keys: [[UInt8]], next: ScanPlace?) {
     var keys: [[UInt8]] = []
-    var room = limits.replyBytesMax
+    var room = limits.replyBytesMax(at: .four)
     var looksLeft = max(1, looks)
     for shard in shards.indices where shard >= place.shard && shard < end {
       guard isServed(shard) else { continue }

@@ -127,8 +127,10 @@ extension ShardGroupMachine {
   ///
   /// In the state BePulling a shard does not change, so every replica that knows the migration
   /// returns the same bytes, and the next chunk can come from another one.
+  /// - Parameter level: the feature level of the group.
   package func shardChunk(
-    _ shard: ShardID, left: ConfigNumber, cursor: [UInt8], bytesMax: Int
+    _ shard: ShardID, left: ConfigNumber, cursor: [UInt8], bytesMax: Int,
+    level: FeatureLevel = .newest
   ) -> ChunkAnswer {
     guard shard.index < shards.count else { return .gone }
     guard configuration.number >= left else { return .notReady }
@@ -147,7 +149,7 @@ extension ShardGroupMachine {
     return .chunk(
       ShardChunk.encode(
         state, shard: shard, left: left, from: position, clock: state.leftClock, bugs: bugs,
-        sizes: (bytesMax, limits.pieceBytesMin)
+        sizes: (bytesMax, limits.pieceBytesMin), undividedMax: limits.undividedBytesMax(at: level)
       ).bytes)
   }
 
@@ -162,6 +164,7 @@ extension ShardGroupMachine {
   mutating func install(_ shard: ShardID, left: ConfigNumber, chunk bytes: [UInt8]) {
     guard shard.index < shards.count, shards[shard.index].isIncomplete,
       shards[shard.index].left == left,
+      !ShardChunk.continueValue(bytes, shard: shard, left: left, of: &shards[shard.index]),
       let chunk = try? ShardChunk(
         bytes, shard: shard, left: left, onto: shards[shard.index], bugs: bugs)
     else { return }

@@ -6,8 +6,10 @@ import ShardMap
 extension ShardGroupMachine {
   /// Why the leader should not propose a write; `nil`: it should. Entries that are not applied yet
   /// may change the result, so owner and session are checked again when the write is applied.
-  package func refusal(write id: WriteID, key: [UInt8], operation: WriteOperation) -> WriteRefusal?
-  {
+  /// - Parameter level: the feature level of the group.
+  package func refusal(
+    write id: WriteID, key: [UInt8], operation: WriteOperation, level: FeatureLevel = .newest
+  ) -> WriteRefusal? {
     let shard = layout.shard(of: key)
     guard canServe(shard) else { return awaitsData(shard) ? .notReady : .wrongGroup }
     switch shards[shard.index].sessions.verdict(for: id) {
@@ -15,7 +17,7 @@ extension ShardGroupMachine {
     case .repeated(let code):
       if case .write(let answer) = AnswerCode.decode(code) { return .answered(answer) }
       return .tooLarge
-    case .new: return Self.isTooLarge(key: key, operation) ? .tooLarge : nil
+    case .new: return Self.isTooLarge(key: key, operation, level) ? .tooLarge : nil
     }
   }
 
@@ -55,9 +57,9 @@ extension ShardGroupMachine {
   private mutating func perform(_ operation: WriteOperation, on key: [UInt8], in shard: Int)
     -> Output
   {
-    if Self.isTooLarge(key: key, operation) { return .tooLarge }
+    if Self.isTooLarge(key: key, operation, rules) { return .tooLarge }
     let output = key.withUnsafeBytes {
-      shards[shard].keys.perform(operation, on: $0, now: clock)
+      shards[shard].keys.perform(operation, on: $0, now: clock, rules: rules)
     }
     if listsEvents { note(operation, on: key, output) }
     return output
@@ -75,11 +77,13 @@ extension ShardGroupMachine {
     events.append(event)
   }
 
-  private static func isTooLarge(key: [UInt8], _ operation: WriteOperation) -> Bool {
+  private static func isTooLarge(
+    key: [UInt8], _ operation: WriteOperation, _ level: FeatureLevel
+  ) -> Bool {
     if key.count > Limits.keyBytesMax { return true }
     switch operation {
     case .put(let value), .append(let value), .compareAndSet(_, let value):
-      return value.count > Limits.valueBytesMax
+      return value.count > Limits.valueBytesMax(at: level)
     case .delete: return false
     }
   }
@@ -87,7 +91,7 @@ extension ShardGroupMachine {
 
 extension Keyspace {
   fileprivate mutating func perform(
-    _ operation: WriteOperation, on key: UnsafeRawBufferPointer, now: UInt64
+    _ operation: WriteOperation, on key: UnsafeRawBufferPointer, now: UInt64, rules: FeatureLevel
   ) -> Output {
     switch operation {
     case .put(let value):
@@ -96,7 +100,7 @@ extension Keyspace {
     case .append(let suffix):
       // What is not a string has no room for more.
       let size = read(key, now: now) { $0.marks.kind == .string ? $0.value.count : .max } ?? 0
-      guard size <= Limits.valueBytesMax - suffix.count else { return .tooLarge }
+      guard size <= Limits.valueBytesMax(at: rules) - suffix.count else { return .tooLarge }
       let version = suffix.withUnsafeBytes { append(key, $0, now: now) }
       return .write(.written(version: version))
     case .delete: return .write(remove(key, now: now) ? .written(version: 0) : .missing)

@@ -26,7 +26,7 @@ extension ShardGroupMachine {
           shards[shard.index].keys.restore(
             more: UnsafeRawBufferPointer(rebasing: bytes[item.value]),
             of: UnsafeRawBufferPointer(rebasing: bytes[item.key]), item.kind,
-            version: item.version, before: before, now: clock)
+            version: item.version, before: before, now: clock, rules: rules)
           continue
         }
         let restored = shards[shard.index].keys.restore(

@@ -76,27 +76,31 @@ extension ShardGroupMachine {
 
   /// The content of the conditions' keys now.
   private func found(_ transaction: Transaction) -> [FoundKey] {
-    found(transaction.conditions.map(\.key), now: clock)
+    found(transaction.conditions.map(\.key), now: clock, bytesMax: limits.replyBytesMax(at: .four))
   }
 
   /// The values of keys at time `now`, under the conditions of ``answer(_:now:)``; `nil` unless
   /// this group serves them together. Values that would make the answer too long are left out.
-  package func values(of keys: [[UInt8]], now: UInt64) -> [FoundKey]? {
+  package func values(of keys: [[UInt8]], now: UInt64, bytesMax: Int = .max) -> [FoundKey]? {
     guard case .served = place(of: keys, spansShards: true) else { return nil }
-    return found(keys, now: now)
+    return found(keys, now: now, bytesMax: min(bytesMax, limits.replyBytesMax))
   }
 
-  private func found(_ keys: [[UInt8]], now: UInt64) -> [FoundKey] {
-    var room = limits.replyBytesMax
+  private func found(_ keys: [[UInt8]], now: UInt64, bytesMax: Int) -> [FoundKey] {
+    var room = bytesMax
     return keys.map { key in
       let shard = layout.shard(of: key)
-      guard canServe(shard),
-        let (value, marks) = shards[shard.index].keys.value(of: key, now: now)
-      else { return FoundKey(key: key, value: nil, version: 0, revision: 0) }
-      room -= value.count + key.count
-      return FoundKey(
-        key: key, value: marks.kind == .string && room >= 0 ? value : nil, version: marks.version,
-        revision: marks.modified)
+      let absent = FoundKey(key: key, value: nil, version: 0, revision: 0)
+      guard canServe(shard) else { return absent }
+      return key.withUnsafeBytes { name in
+        shards[shard.index].keys.read(name, now: now) { element in
+          room -= element.value.count + key.count
+          let marks = element.marks
+          return FoundKey(
+            key: key, value: marks.kind == .string && room >= 0 ? Array(element.value) : nil,
+            version: marks.version, revision: marks.modified)
+        }
+      } ?? absent
     }
   }
 

@@ -19,15 +19,16 @@ package struct ShardGroupMachine: Sendable {
   package internal(set) var configuration: Configuration {
     didSet { findOwned() }
   }
-  /// For each shard whether ``configuration`` gives it to this group. Every request needs this.
-  private var owned: [Bool]
-  /// Whether ``configuration`` gives all shards to this group.
-  package private(set) var ownsAll = false
+  /// For each shard whether ``configuration`` gives it to this group, and whether it gives all of
+  /// them. Every request needs this.
+  private var owned: (shards: [Bool], all: Bool)
   /// The replicated clock: the highest stamp that was applied, in milliseconds since 1970.
   package internal(set) var clock: UInt64 = 0
   /// All shards of the layout, by number.
   var shards: [Shard]
   var scripts = ScriptTexts()
+  /// The parts of long commands that are not complete yet.
+  package internal(set) var parts = CommandParts()
   /// The keyspace notifications that clients have set, as letters of Redis; `nil`: none have.
   package internal(set) var notifications: String?
   var eviction = Eviction()
@@ -69,7 +70,7 @@ package struct ShardGroupMachine: Sendable {
     self.bugs = bugs
     configuration = Configuration(layout: layout)
     shards = Array(repeating: Shard(limits: limits.sessions), count: layout.shardCount)
-    owned = Array(repeating: false, count: layout.shardCount)
+    owned = (Array(repeating: false, count: layout.shardCount), false)
     firstDeadlines = Array(repeating: .max, count: layout.shardCount)
   }
 
@@ -79,6 +80,10 @@ package struct ShardGroupMachine: Sendable {
     appliedIndex = index
     if !discarded.isEmpty { discarded = [] }
     if !finishedMoves.isEmpty { finishedMoves = [] }
+    return apply(payload, stamp: stamp)
+  }
+
+  private mutating func apply(_ payload: [UInt8], stamp: UInt64) -> Output {
     rules = Self.rules(of: payload)
     let command: Command
     do {
@@ -131,8 +136,19 @@ package struct ShardGroupMachine: Sendable {
       return .shardsChanged(isWhole: true)
     case .follow(let policies): eviction.policies = policies
     case .evict(let keys): evict(keys)
+    case .parts(let step): return apply(step, stamp: stamp)
     }
     return .done
+  }
+
+  private mutating func apply(_ step: CommandParts.Step, stamp: UInt64) -> Output {
+    switch step {
+    case .add(let lane, let offset, let part): parts.add(part, at: offset, to: lane)
+    case .drop(let lane): parts.drop(lane)
+    case .finish(let lane, let count):
+      return parts.take(lane, count: count).map { apply($0, stamp: stamp) } ?? .partsMissing
+    }
+    return .parts
   }
 
   /// Advances the clock for an entry without a command. Like each command, this first removes
@@ -196,15 +212,20 @@ package struct ShardGroupMachine: Sendable {
   }
 
   /// About how many bytes a snapshot of the present state would have.
-  package var snapshotBytes: Int { shards.reduce(0) { $0 + $1.snapshotBytes } }
+  package var snapshotBytes: Int { shards.reduce(parts.bytes) { $0 + $1.snapshotBytes } }
 
   /// Whether the configuration gives the shard to this group, and not to another with the same
   /// number.
-  package func owns(_ shard: ShardID) -> Bool { shard.index < owned.count && owned[shard.index] }
+  package func owns(_ shard: ShardID) -> Bool {
+    shard.index < owned.shards.count && owned.shards[shard.index]
+  }
+
+  /// Whether ``configuration`` gives all shards to this group.
+  package var ownsAll: Bool { owned.all }
 
   private mutating func findOwned() {
-    for index in owned.indices { owned[index] = isOwner(of: ShardID(index), in: configuration) }
-    ownsAll = !owned.contains(false)
+    let shards = owned.shards.indices.map { isOwner(of: ShardID($0), in: configuration) }
+    owned = (shards, !shards.contains(false))
   }
 
   func isOwner(of shard: ShardID, in configuration: Configuration) -> Bool {
@@ -222,7 +243,7 @@ package struct ShardGroupMachine: Sendable {
   /// Whether this group owns the shard with this index and has its data, regardless of planted
   /// bugs.
   func isServed(_ index: Int) -> Bool {
-    guard owned[index] else {
+    guard owned.shards[index] else {
       return bugs.contains(.servedByBoth) && shards[index].status == .bePulling
         && shards[index].keys.lending != nil
     }

@@ -13,7 +13,7 @@ package struct ScriptRun: Sendable {
   package private(set) var counts = (finished: 0, ended: 0)
 
   /// Enough for one entry.
-  private static let entryBytes = 1 << 20
+  private static let entryBytes = 512 << 10
 
   package init(_ stage: ScriptStage) { self.stage = stage }
 
@@ -21,7 +21,7 @@ package struct ScriptRun: Sendable {
   package mutating func run(
     _ commands: KeyedCommands, _ engine: inout some ScriptEngine
   ) -> [CommandOutcome] {
-    var room = stage.machine.limits.replyBytesMax
+    var room = stage.machine.replyBytesMax
     return commands.map { command in
       guard !isOver else { return .later }
       let outcome = run(command, &engine, room: &room)
@@ -38,7 +38,7 @@ package struct ScriptRun: Sendable {
     guard case .served = place else { return place.transactionOutcome }
     guard stage.holds(transaction.conditions) else { return .result(.changed) }
     let mark = stage.mark
-    var room = stage.machine.limits.replyBytesMax
+    var room = stage.machine.replyBytesMax
     var replies: [RESPReply] = []
     for command in transaction.commands {
       let outcome = run(command, &engine, room: &room)
@@ -89,7 +89,7 @@ package struct ScriptRun: Sendable {
     // The stage has the command's effects, so that nothing more may run on it.
     stage.cut(to: mark)
     isOver = true
-    let most = stage.machine.limits.replyBytesMax
+    let most = stage.machine.replyBytesMax
     guard room == most else { return .later }
     return .reply(
       .error("ERR the answer would be longer than \(most) bytes. Nothing was changed"))

@@ -9,9 +9,6 @@ import ShardMap
 ///
 /// Time stands still: all scripts of a stage run in the same millisecond.
 package struct ScriptStage: Sendable {
-  /// The most bytes of commands that one entry can have. A script that writes more is ended.
-  static let writtenBytesMax = 4 << 20
-
   private(set) var machine: ShardGroupMachine
   /// In milliseconds of the replicated clock.
   package let time: UInt64
@@ -258,11 +255,13 @@ package struct ScriptStage: Sendable {
 
   private mutating func note(_ command: KeyedCommand) {
     written.append(command)
-    writtenBytes += command.arguments.reduce(0) { $0 + $1.count + 2 }
-    if writtenBytes > Self.writtenBytesMax {
-      refusal = CommandError(
-        "ERR a script may write at most \(Self.writtenBytesMax) bytes. Nothing was changed")
-    }
+    writtenBytes += command.arguments.argumentBytes + 2 * command.arguments.count
+    let most = Limits.commandBytesMax(at: machine.rules)
+    guard writtenBytes > most else { return }
+    refusal =
+      machine.rules < .five
+      ? .needsHigherLimits
+      : CommandError("ERR a script may write at most \(most) bytes. Nothing was changed")
   }
 
   /// Notes that scripts use a shard.
@@ -298,7 +297,7 @@ package struct ScriptStage: Sendable {
   private func keys(matching pattern: [UInt8]) -> [RESPReply]? {
     machine.keys(
       matching: GlobPattern(pattern), database: database, now: time,
-      bytesMax: machine.limits.replyBytesMax
+      bytesMax: machine.replyBytesMax
     ).map { $0.map { .bulk($0) } }
   }
 

@@ -23,6 +23,9 @@ package struct CopyPart: Hashable, Sendable {
   package var isWhole: Bool
   /// Whether clients are active at the owner, so that the copy should be slow.
   package var isBusy = false
+  /// Whether a long value has changed again while it was sent. If that goes on, the copy never
+  /// becomes complete.
+  package var repeatsValue = false
   package var chunks: [Chunk]
 
   package init(bytes: Int, isWhole: Bool, chunks: [Chunk]) {
@@ -36,7 +39,7 @@ package struct CopyPart: Hashable, Sendable {
       reserving: chunks.reduce(32) { $0 + $1.bytes.count + $1.next.count + 10 })
     writer.u8(Self.version)
     writer.varint(bytes)
-    writer.u8((isWhole ? 1 : 0) | (isBusy ? 2 : 0))
+    writer.u8((isWhole ? 1 : 0) | (isBusy ? 2 : 0) | (repeatsValue ? 4 : 0))
     writer.varint(chunks.count)
     for chunk in chunks {
       writer.blob(chunk.bytes)
@@ -54,6 +57,7 @@ package struct CopyPart: Hashable, Sendable {
     let flags = try reader.u8("state of the copy")
     isWhole = flags & 1 == 1
     isBusy = flags & 2 == 2
+    repeatsValue = flags & 4 == 4
     chunks = []
     for _ in 0..<(try reader.count("number of chunks", limit: reader.remaining)) {
       chunks.append(Chunk(bytes: try reader.blob("chunk"), next: try reader.blob("cursor")))

@@ -14,12 +14,16 @@ extension Keyspace {
     _ key: EntryKey, at offset: Int, _ part: [UInt8], _ marks: EntryMarks
   ) -> Bool {
     let present = withEntry(of: key) { ($0.value.count, $0.marks) }
-    guard offset == present?.0 ?? 0, present?.1 ?? marks == marks else { return false }
+    // The first part has the kind, and the deadline by the clock of this group.
+    let first = present?.1 ?? marks
+    guard offset == present?.0 ?? 0, first.version == marks.version,
+      first.modified == marks.modified
+    else { return false }
     raiseChanges(to: marks.modified)
     if key.isRun {
-      lend(runs.append(key.bytes, part, ByteMap.Update(marks)), key)
+      lend(runs.append(key.bytes, part, ByteMap.Update(first)), key)
     } else {
-      note(map.append(key.bytes, part, ByteMap.Update(marks)), of: key.bytes)
+      note(map.append(key.bytes, part, ByteMap.Update(first)), of: key.bytes)
     }
     return true
   }

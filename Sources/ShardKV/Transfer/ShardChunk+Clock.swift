@@ -69,3 +69,10 @@ extension ShardGroupMachine {
       chunk, shard: shard, left: left, onto: shards[shard.index], clock: clock)
   }
 }
+
+extension ShardGroupMachine {
+  /// Whether a chunk begins a value that is too long for a group of this feature level.
+  package static func isTooLong(_ chunk: [UInt8], for level: FeatureLevel) -> Bool {
+    level < .five && ShardChunk.level(of: chunk) >= .five
+  }
+}

@@ -14,9 +14,10 @@ struct ShardChunk {
 
   /// - Parameter left: the configuration in which the source lost the shard, which has not changed
   ///   since; `zero`: this is a copy of a shard that is still served.
+  /// - Parameter undividedMax: see ``MachineLimits/undividedBytesMax``; `Int.max` below level 5.
   static func encode(
     _ state: Shard, shard: ShardID, left: ConfigNumber, from start: ShardPosition, clock: UInt64,
-    bugs: PlantedBugs, sizes: (max: Int, min: Int)
+    bugs: PlantedBugs, sizes: (max: Int, min: Int), undividedMax: Int = .max
   ) -> (bytes: [UInt8], next: ShardPosition) {
     var state = state
     if bugs.contains(.runsLeftBehind) { state.keys.loseRuns { _ in true } }
@@ -30,13 +31,15 @@ struct ShardChunk {
       writer.u8(leveledVersion)
       writer.u8(state.keys.level.rawValue)
     }
+    let versionBytes = writer.count
     writer.shardID(shard)
     writer.configNumber(left)
     writer.blob(start.cursor)
     let next: ShardPosition
     if start.isOfCopy {
       next = state.encodeRest(
-        of: start, isFrozen: left != .zero, into: &writer, sizes: sizes, bugs: bugs)
+        of: start, isFrozen: left != .zero, into: &writer, sizes: sizes, undividedMax: undividedMax,
+        bugs: bugs)
     } else {
       next = state.encodePiece(
         from: start, into: &writer, sizes: sizes,
@@ -44,7 +47,47 @@ struct ShardChunk {
     }
     writer.blob(next.cursor)
     writer.varint(clock)
+    // Groups of lower levels must not get such a value. They cannot pass its first chunk.
+    if state.length(around: next) > undividedMax {
+      writer.append {
+        $0.replaceSubrange(..<versionBytes, with: [leveledVersion, FeatureLevel.five.rawValue])
+      }
+    }
     return (writer.bytes, next)
+  }
+
+  /// The feature level that a group needs for a chunk.
+  static func level(of bytes: [UInt8]) -> FeatureLevel {
+    bytes.count > 1 && bytes[0] == leveledVersion ? FeatureLevel(rawValue: bytes[1]) : .zero
+  }
+
+  /// Adds a chunk in place if it only continues a value. Other chunks are added to a copy of the
+  /// shard, which would copy the value each time.
+  /// - Returns: `false` if it is another chunk, or not the next one; then nothing was changed.
+  static func continueValue(
+    _ bytes: [UInt8], shard: ShardID, left: ConfigNumber, of state: inout Shard
+  ) -> Bool {
+    guard state.position.isInValue else { return false }
+    do throws(ByteError) {
+      var reader = ByteReader(bytes)
+      try readHead(from: &reader, shard: shard, left: left)
+      guard ShardPosition(cursor: try reader.blob("cursor")) == state.position,
+        let tag = PieceTag(rawValue: try reader.u8("tag")), tag == .part || tag == .partOfRun
+      else { return false }
+      var part = reader
+      _ = try (reader.place("key"), reader.marks(), reader.count("offset"), reader.place("value"))
+      guard try reader.u8("tag") == PieceTag.close.rawValue,
+        let next = ShardPosition(cursor: try reader.blob("cursor")), next.isInValue,
+        next != state.position
+      else { return false }
+      _ = try reader.varint("clock")
+      try reader.finish("chunk")
+      try state.addPart(from: &part, isRun: tag == .partOfRun, withVersions: true)
+      state.position = next
+      return true
+    } catch {
+      return false
+    }
   }
 
   /// Why only later programs can read the bytes; `nil`: this one can, or they are damaged.
@@ -106,13 +149,25 @@ extension Shard {
     return shard
   }
 
+  /// The length of the value that a position is within; 0: it is between values.
+  fileprivate func length(around position: ShardPosition) -> Int {
+    switch position {
+    case .inside(let key, _), .insideCopy(_, let key, _, _):
+      keys.withEntry(of: key) { $0.value.count } ?? 0
+    default: 0
+    }
+  }
+
   /// Writes how a copy continues. For a frozen shard, after the last change come the parts that can
   /// only be sent then.
   fileprivate func encodeRest(
     of start: ShardPosition, isFrozen: Bool, into writer: inout ByteWriter,
-    sizes: (max: Int, min: Int), bugs: PlantedBugs
+    sizes: (max: Int, min: Int), undividedMax: Int, bugs: PlantedBugs
   ) -> ShardPosition {
-    let next = encodeCopy(from: start, into: &writer, bytesMax: sizes.max, bugs: bugs) ?? .start
+    let next =
+      encodeCopy(
+        from: start, into: &writer, bytesMax: sizes.max, undividedMax: undividedMax, bugs: bugs)
+      ?? .start
     if isFrozen, next == endOfChanges {
       return encodePiece(
         from: .sessions(after: nil), into: &writer, sizes: sizes,
@@ -127,8 +182,15 @@ extension ShardPosition {
   /// Whether the shard was still being served when its copy began.
   fileprivate var isOfCopy: Bool {
     switch self {
-    case .copy, .changes: true
+    case .copy, .changes, .insideCopy: true
     case .start, .entries, .inside, .sessions, .gone, .end: false
+    }
+  }
+
+  fileprivate var isInValue: Bool {
+    switch self {
+    case .inside, .insideCopy: true
+    case .start, .entries, .sessions, .copy, .changes, .gone, .end: false
     }
   }
 

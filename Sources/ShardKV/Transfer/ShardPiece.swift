@@ -34,27 +34,30 @@ extension Shard {
 
   /// Writes the content after `start`, with at most `sizes.max` bytes, or `sizes.min`
   /// (``MachineLimits/pieceBytesMin``) if that is more. Returns the position after it.
-  /// - Parameter withLending: also write what only a replica of this group needs.
+  /// - Parameters:
+  ///   - withLending: also write what only a replica of this group needs.
+  ///   - isForHash: divide values as all released programs do, although their kinds are lost.
   func encodePiece(
     from start: ShardPosition, into writer: inout ByteWriter, sizes: (max: Int, min: Int),
-    withSessions: Bool = true, withLending: Bool = false
+    withSessions: Bool = true, withLending: Bool = false, isForHash: Bool = false
   ) -> ShardPosition {
     let limit = writer.count + max(sizes.max, sizes.min)
-    let partMin = min(Self.partBytesMin, sizes.min / 4)
     var position = start
     if case .inside(let key, let offset) = start {
-      position = encodePart(of: key, from: offset, into: &writer, limit: limit)
+      let keyBytes = Self.counted(key: key.bytes.count, sizes.min)
+      position = encodePart(of: key, from: offset, into: &writer, limit: limit - keyBytes)
     }
     switch position {
-    case .start: position = encodeEntries(after: nil, into: &writer, limit: limit, partMin)
+    case .start:
+      position = encodeEntries(after: nil, into: &writer, limit: limit, sizes.min, isForHash)
     case .entries(let key):
-      position = encodeEntries(after: key, into: &writer, limit: limit, partMin)
+      position = encodeEntries(after: key, into: &writer, limit: limit, sizes.min, isForHash)
     default: break
     }
     if withLending, let lending = keys.lending {
       if position == .sessions(after: nil) { position = .gone(after: nil) }
       if case .gone(let key) = position {
-        position = encodeGone(lending, after: key, into: &writer, limit: limit)
+        position = encodeGone(lending, after: key, into: &writer, limit: limit, sizes.min)
       }
     }
     if case .sessions(let id) = position {
@@ -65,20 +68,39 @@ extension Shard {
     return position
   }
 
+  private static func partMin(_ pieceMin: Int) -> Int { min(partBytesMin, pieceMin / 4) }
+
+  /// The room that a key of so many bytes takes in a piece. The key of a run contains what
+  /// neighbouring elements begin with. If that fits into no piece, its piece becomes longer.
+  private static func counted(key count: Int, _ pieceMin: Int) -> Int {
+    count + itemBytes + partMin(pieceMin) <= pieceMin ? count : 0
+  }
+
   private func encodeEntries(
-    after cursor: EntryKey?, into writer: inout ByteWriter, limit: Int, _ partMin: Int
+    after cursor: EntryKey?, into writer: inout ByteWriter, limit: Int, _ pieceMin: Int,
+    _ isForHash: Bool
   ) -> ShardPosition {
     var last: (key: UnsafeRawBufferPointer, isRun: Bool)?
     var stop: ShardPosition?
     keys.forEachEntry(after: cursor) { element, isRun in
-      let used = writer.count + Self.itemBytes + element.key.count
-      if used + element.value.count <= limit {
+      let used = writer.count + Self.itemBytes + Self.counted(key: element.key.count, pieceMin)
+      let isDivided = used + element.value.count > limit && limit - used >= Self.partMin(pieceMin)
+      // A restored collection may be long and in the value of its key. Parts have no kind, and
+      // programs below level 5 take them for a string.
+      let isString = isRun || isForHash || element.marks.kind == .string
+      if used + element.value.count <= limit
+        || isDivided && !isString && element.value.count <= Limits.valueBytesMax(at: .four)
+      {
         writer.entry(element, isRun: isRun)
         last = (element.key, isRun)
         return true
       }
-      if limit - used >= partMin {
-        encodePart(element, isRun, 0..<limit - used, into: &writer)
+      if isDivided {
+        if isString {
+          encodePart(element, isRun, 0..<limit - used, into: &writer)
+        } else {
+          writer.entry(element, valueBytes: limit - used)
+        }
         stop = .inside(key: EntryKey(element.key, isRun: isRun), offset: limit - used)
       } else if let last {
         stop = .entries(after: EntryKey(last.key, isRun: last.isRun))
@@ -91,14 +113,16 @@ extension Shard {
   }
 
   private func encodeGone(
-    _ lending: Lending, after cursor: EntryKey?, into writer: inout ByteWriter, limit: Int
+    _ lending: Lending, after cursor: EntryKey?, into writer: inout ByteWriter, limit: Int,
+    _ pieceMin: Int
   ) -> ShardPosition {
     var last = cursor
     var isDone = true
     for isRun in [false, true] where isDone && (isRun || cursor?.isRun != true) {
       let start = cursor?.isRun == isRun ? cursor?.bytes : nil
       (isRun ? lending.goneRuns : lending.gone).forEach(after: start) { element in
-        isDone = writer.count + Self.itemBytes + element.key.count <= limit
+        let keyBytes = Self.counted(key: element.key.count, pieceMin)
+        isDone = writer.count + Self.itemBytes + keyBytes <= limit
         guard isDone else { return false }
         let key = EntryKey(element.key, isRun: isRun)
         writer.gone(key, element.marks.modified)
@@ -110,11 +134,12 @@ extension Shard {
     return isDone ? .sessions(after: nil) : .gone(after: last)
   }
 
-  private func encodePart(
+  /// - Parameter limit: without the room for the key.
+  func encodePart(
     of key: EntryKey, from offset: Int, into writer: inout ByteWriter, limit: Int
   ) -> ShardPosition {
     let end = keys.withEntry(of: key) { element in
-      let room = limit - writer.count - Self.itemBytes - key.bytes.count
+      let room = limit - writer.count - Self.itemBytes
       let start = min(offset, element.value.count)
       let end = min(element.value.count, start + room)
       encodePart(element, key.isRun, start..<end, into: &writer)
@@ -229,7 +254,7 @@ extension Shard {
     }
   }
 
-  private mutating func addPart(
+  mutating func addPart(
     from reader: inout ByteReader, isRun: Bool, withVersions: Bool
   ) throws(ByteError) {
     let key = EntryKey(try reader.blob("key"), isRun: isRun)

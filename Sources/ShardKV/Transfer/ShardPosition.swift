@@ -17,6 +17,9 @@ enum ShardPosition: Hashable, Sendable {
   case copy(ticket: UInt64, after: EntryKey?)
   /// The copy has all changes up to this number.
   case changes(ticket: UInt64, after: UInt64)
+  /// In a copy: within the value that a key got by the change `modified`, of which `offset` bytes
+  /// were sent. Only from feature level 5 on.
+  case insideCopy(ticket: UInt64, key: EntryKey, modified: UInt64, offset: Int)
   /// In a snapshot of a shard that is lent: between the removed keys, which follow the entries.
   case gone(after: EntryKey?)
   /// Everything was sent.
@@ -48,6 +51,12 @@ enum ShardPosition: Hashable, Sendable {
       writer.u8(8)
       writer.u64(ticket)
       writer.varint(number)
+    case .insideCopy(let ticket, let key, let modified, let offset):
+      writer.u8(Self.code(11, key))
+      writer.u64(ticket)
+      writer.varint(modified)
+      writer.varint(offset)
+      writer.raw(key.bytes)
     case .gone(let key):
       writer.u8(key.map { Self.code(10, $0) } ?? 9)
       writer.raw(key?.bytes ?? [])
@@ -75,7 +84,7 @@ enum ShardPosition: Hashable, Sendable {
 
   private static func read(_ reader: inout ByteReader) throws(ByteError) -> ShardPosition {
     let code = try reader.u8("kind of cursor")
-    let isRun = [1, 2, 7, 10].contains(code &- runCode)
+    let isRun = [1, 2, 7, 10, 11].contains(code &- runCode)
     func key(_ reader: inout ByteReader) throws(ByteError) -> EntryKey {
       EntryKey(try reader.raw(count: reader.remaining, "cursor"), isRun: isRun)
     }
@@ -97,6 +106,10 @@ enum ShardPosition: Hashable, Sendable {
       return .changes(ticket: try reader.u64("ticket"), after: try reader.varint("change"))
     case 9: return .gone(after: nil)
     case 10: return .gone(after: try key(&reader))
+    case 11:
+      let (ticket, modified) = (try reader.u64("ticket"), try reader.varint("change"))
+      let offset = try reader.count("offset in a value")
+      return .insideCopy(ticket: ticket, key: try key(&reader), modified: modified, offset: offset)
     default: throw .malformed(field: "kind of cursor", offset: reader.offset)
     }
   }

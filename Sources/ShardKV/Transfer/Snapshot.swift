@@ -22,6 +22,9 @@ enum SnapshotTag: UInt8 {
   case notifications = 7
   /// The eviction policies of databases, after the head. Only groups at level 5 have any.
   case eviction = 8
+  // 9 is for transactions over several groups.
+  /// Bytes of a long command that is not complete, before the shards. Only at level 5.
+  case part = 10
 }
 
 enum ShardSnapshotFormat {
@@ -56,6 +59,7 @@ extension ShardGroupMachine {
     machine.discarded = []
     machine.finishedMoves = []
     machine.events = []
+    if bugs.contains(.snapshotWithoutParts) { machine.parts = CommandParts() }
     return Capture(machine: machine, max(level, shards.map(\.keys.level).max() ?? .zero))
   }
 
@@ -79,6 +83,8 @@ extension ShardGroupMachine {
     private var sectionNumber = 0
     /// The scripts that were not written yet.
     private var scripts: ArraySlice<UInt8> = []
+    /// How many bytes of incomplete commands were written.
+    private var partBytes = 0
     private var shard = 0
     /// The position in the present shard; `nil`: the shard has not been started.
     private var position: ShardPosition?
@@ -132,6 +138,12 @@ extension ShardGroupMachine {
         writer.u8(SnapshotTag.scripts.rawValue)
         writer.blob(Array(scripts.prefix(room)))
         scripts = scripts.dropFirst(room)
+      }
+      while partBytes < machine.parts.bytes {
+        let room = machine.limits.sectionBytesMax - writer.count - 32
+        guard room > 0 else { return }
+        writer.u8(SnapshotTag.part.rawValue)
+        partBytes = machine.parts.encode(from: partBytes, bytesMax: room, into: &writer)
       }
       while shard < machine.shards.count {
         guard writer.count + 2 * machine.limits.pieceBytesMin <= machine.limits.sectionBytesMax
@@ -236,6 +248,7 @@ extension ShardGroupMachine {
         case .scripts: scripts += try reader.blob("scripts")
         case .notifications: machine.notifications = try reader.text("notifications")
         case .eviction: machine.eviction.policies = try reader.evictionPolicies()
+        case .part: try machine.parts.decode(from: &reader)
         case .end:
           if !scripts.isEmpty { machine.scripts = try ScriptTexts(encoded: scripts) }
           machine.findDeadlines()

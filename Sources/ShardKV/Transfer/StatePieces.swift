@@ -24,6 +24,8 @@ extension ShardGroupMachine {
     private var machine: ShardGroupMachine
     /// `nil`: the head was not returned yet.
     private var shard: Int?
+    /// How many bytes of incomplete commands were returned.
+    private var partBytes = 0
     /// The position in the present shard.
     private var position = ShardPosition.start
 
@@ -42,6 +44,11 @@ extension ShardGroupMachine {
         if !machine.scripts.isEmpty { writer.blob(machine.scripts.encoded()) }
         return (0, writer.bytes)
       }
+      if partBytes < machine.parts.bytes {
+        var writer = ByteWriter()
+        partBytes = machine.parts.encode(from: partBytes, bytesMax: Self.pieceBytes, into: &writer)
+        return (0, writer.bytes)
+      }
       guard let next = machine.shards[first...].firstIndex(where: { !$0.isBlank }) else {
         return nil
       }
@@ -50,7 +57,7 @@ extension ShardGroupMachine {
       if position == .start { state.encodeHead(of: ShardID(next), into: &writer) }
       position = state.encodePiece(
         from: position, into: &writer, sizes: (Self.pieceBytes, Self.pieceBytes),
-        withLending: true)
+        withLending: true, isForHash: true)
       if position == .end {
         machine.forget(next)
         shard = next + 1

@@ -1,6 +1,7 @@
 import Basics
 import Checksums
 import ShardMap
+import Wire
 
 /// Identifies the files of one backup.
 package struct BackupID: RandomIdentity {
@@ -20,8 +21,8 @@ enum PartFormat {
   static let magic = Array("shardkvB".utf8)
   static let version: UInt32 = 1
   static let headBytes = 32
-  /// The maximum size of a block's records, many times that of the largest key and value.
-  static let blockBytesMax = 8 << 20
+  /// The maximum size of a block's records, which come from one frame.
+  static let blockBytesMax = FrameLimits.conversation.tailBytesMax
 
   static func head(_ backup: BackupID, _ shard: ShardID, number: Int) -> [UInt8] {
     var writer = ByteWriter(reserving: headBytes)
@@ -42,6 +43,9 @@ enum PartFormat {
 package struct PartWriter: Sendable {
   /// A part of this size should be finished. The last block may exceed it.
   package static let partBytesMax = 8 << 20
+
+  /// The largest block that programs below feature level 5 write and read, in bytes.
+  package static let formerBlockBytesMax = 8 << 20
 
   private let name: String
   private var writer: ByteWriter

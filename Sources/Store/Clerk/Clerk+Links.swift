@@ -63,9 +63,12 @@ extension Clerk {
     endpoints[index].connection = connection
     endpoints[index].decoder = FrameDecoder(limits: .greeting)
     effects.links.append(.connect(connection, endpoints[index].address))
-    let hello = Hello(
+    var hello = Hello(
       versions: 1...1, cluster: cluster, replica: nil, programVersion: settings.programVersion,
       credentials: settings.credentials)
+    if settings.level >= .five {
+      (hello.level, hello.takesParts) = (settings.level, settings.takesParts)
+    }
     effects.links.append(.send(connection, FrameCodec.encode(.hello(hello))))
     timers.push(.greeting(connection), at: now.monotonic + settings.attemptTimeout)
   }
@@ -80,6 +83,13 @@ extension Clerk {
       passOver(endpoints[index].address, of: party)
       return waitAfterMismatch(id, problem, index)
     }
+    if endpoints[index].welcome?.level ?? .zero < .five, work.needsLevelFive {
+      return refuseBeforeUpgrade(id, Limits.beforeUpgrade)
+    }
+    let patience = LargeTraffic.patience(forBytes: work.byteCount)
+    if patience > 0, sendsLargeRequest(on: index) {
+      return endpoints[index].large.queue.append((ticket, party))
+    }
     let write = stamp(id)
     guard let body = work.body(write, at: operations[id]?.shard) else {
       return fail(id, .outcomeUnknown, "the request lost its number")
@@ -88,6 +98,10 @@ extension Clerk {
       Attempt(
         operation: id, connection: connection, endpoint: index, party: party,
         sentAt: now.monotonic))
+    if patience > 0 {
+      endpoints[index].large.request = request
+      endpoints[index].large.requestDeadline = now.monotonic + patience
+    }
     operations[id]?.attempts += 1
     operations[id]?.lastEndpoint = endpoints[index].address
     enter(.inFlight(request), id)
@@ -149,6 +163,11 @@ extension Clerk {
       {
         send(ticket, party, on: index)
       }
+      while !endpoints[index].large.queue.isEmpty, isOpen(index), !sendsLargeRequest(on: index),
+        let (ticket, party) = endpoints[index].large.queue.popFirst()
+      {
+        send(ticket, party, on: index)
+      }
     }
   }
 
@@ -171,6 +190,9 @@ extension Clerk {
     guard let index = connections[connection] else { return }
     endpoints[index].lastReceived = now.monotonic
     endpoints[index].decoder.append(bytes)
+    if endpoints[index].decoder.bufferedBytes > LargeTraffic.bytesMin {
+      endpoints[index].large.receivedAt = now.monotonic
+    }
     do throws(WireError) {
       // A message can close or replace the connection.
       while endpoints[index].connection == connection,
@@ -218,7 +240,7 @@ extension Clerk {
     connections[connection] = nil
     if !isClosed { effects.links.append(.close(connection)) }
     let requests = attempts.keys { $0.connection == connection && !$0.isLate }
-    let queued = endpoints[index].queue.removeAll()
+    let queued = endpoints[index].queue.removeAll() + endpoints[index].large.queue.removeAll()
     let address = endpoints[index].address
     var fresh = ServerLink(address: address, backend: endpoints[index].backend)
     fresh.party = endpoints[index].party

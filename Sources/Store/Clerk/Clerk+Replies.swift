@@ -54,7 +54,7 @@ extension Clerk {
     endpoints[index].inFlight -= 1
     parties[party]?.pool.ended(
       endpoints[index].backend, outcome, now: now.monotonic, took: took)
-    if !endpoints[index].queue.isEmpty { touch(index) }
+    if !endpoints[index].queue.isEmpty || !endpoints[index].large.queue.isEmpty { touch(index) }
   }
 
   private mutating func complete(_ id: OperationID, _ work: Pending.Work, _ body: Reply.Body) {
@@ -177,6 +177,9 @@ extension Clerk {
   mutating func timeOut(_ request: UInt64) {
     guard let attempt = attempts[request], !attempt.isLate else { return }
     let index = attempt.endpoint
+    if isSlowedDown(index) {
+      return timeouts.append((request, now.monotonic + settings.attemptTimeout))
+    }
     if endpoints[index].lastReceived <= attempt.sentAt, !hasRequestForOnce(index) {
       return failLink(index, "no reply in time", isClosed: false, isSilent: true)
     }

@@ -12,15 +12,23 @@ extension Clerk {
     switch pending.work {
     case .user(.transact): isTransaction = true
     case .user(.values): break
+    case .user(.write) where reason.code == .upgradeNeeded:
+      return refuseBeforeUpgrade(id, reason.text)
     default: return fail(id, .invalid, reason)
     }
     if program < .four || isTransaction && reason.code == .upgradeNeeded {
-      // The shard's previous owner may have executed an earlier attempt.
-      if pending.mayHaveBeenApplied { return fail(id, .outcomeUnknown, Reason(Self.needsUpgrade)) }
-      return fail(id, .invalid, Reason(Self.needsUpgrade, .upgradeNeeded))
+      return refuseBeforeUpgrade(
+        id, pending.work.needsLevelFive ? Limits.beforeUpgrade : Self.needsUpgrade)
     }
     let isUnreadable = isTransaction && reason.code == .unreadable
     fail(id, .invalid, isUnreadable ? Self.unknownCommand : reason)
+  }
+
+  /// The group cannot execute this operation until it is upgraded.
+  mutating func refuseBeforeUpgrade(_ id: OperationID, _ text: String) {
+    // The shard's previous owner may have executed an earlier attempt.
+    if operations[id]?.mayHaveBeenApplied == true { return fail(id, .outcomeUnknown, Reason(text)) }
+    fail(id, .invalid, Reason(text, .upgradeNeeded))
   }
 
   private static let needsUpgrade =

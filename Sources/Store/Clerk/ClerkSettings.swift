@@ -35,6 +35,11 @@ package struct ClerkSettings: Sendable {
   /// `nil`: no login.
   package var credentials: Credentials?
 
+  /// The highest feature level of the program; lower when a simulation runs older programs.
+  package var level = FeatureLevel.newest
+  /// Whether the caller fetches long answers to Redis commands in parts.
+  package var takesParts = false
+
   package var bugs: PlantedBugs = []
 
   package init() {}

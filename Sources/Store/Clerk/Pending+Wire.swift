@@ -40,7 +40,7 @@ extension Pending.Work {
   private static func work(
     _ write: WriteID, _ shard: ShardID, _ request: TransactRequest
   ) -> [UInt8] {
-    var writer = ByteWriter()
+    var writer = ByteWriter(reserving: request.size.bytes + 16 * request.commands.count + 256)
     writer.raw(TransactRequest.head)
     writer.writeID(write)
     writer.shardID(shard)
@@ -102,13 +102,7 @@ extension Clerk {
     switch operation {
     case .get(let key, _): return Limits.problem(keyBytes: key.count)
     case .write(let key, let change):
-      if let problem = Limits.problem(keyBytes: key.count) { return problem }
-      switch change {
-      case .put(let value), .append(let value): return Limits.problem(valueBytes: value.count)
-      case .delete: return nil
-      case .compareAndSet(let expected, let value):
-        return Limits.problem(valueBytes: max(expected?.count ?? 0, value.count))
-      }
+      return Limits.problem(keyBytes: key.count) ?? RequestSize(change).problem(SizeLimits())
     case .transact(_, let request): return request.problem
     case .values(let request): return request.problem
     case .control(let command, _), .plan(let command): return controlProblem(command)

@@ -144,6 +144,7 @@ struct ServerLink {
   var decoder = FrameDecoder(limits: .greeting)
   var output: [UInt8] = []
   var queue = Queue<(ticket: Ticket, party: Party)>()
+  var large = LargeTraffic()
   /// Open requests without late ones.
   var inFlight = 0
   var lastReceived: UInt64 = 0
@@ -167,7 +168,7 @@ struct ServerLink {
     self.backend = backend
   }
 
-  var isIdle: Bool { queue.isEmpty && inFlight == 0 && output.isEmpty }
+  var isIdle: Bool { queue.isEmpty && large.queue.isEmpty && inFlight == 0 && output.isEmpty }
 }
 
 /// The session for exactly-once writes to a shard or the controllers.

@@ -3,6 +3,7 @@ import Basics
 import RESP
 import RedisCommands
 import ShardKV
+import ShardMap
 
 /// Collects the commands of a file that build one collection, such as RPUSH. The collection then
 /// replaces the key at once, because a repeated import would otherwise add elements twice.
@@ -12,8 +13,11 @@ struct BuiltCollections {
   static let names =
     repeatable + ["rpush", "lpush", "xadd", "xclaim", "xgroup create", "xsetid"]
 
-  /// Above this size of all arguments, the oldest collections are stored.
+  /// Above this size of all arguments, the oldest collections are stored, unless a list or stream
+  /// is being built: later commands could not be added to that.
   private static let bytesMax = 3 << 20
+  /// The limit in that case, so that one more element still fits into a payload.
+  private static let orderedBytesMax = Limits.payloadBytesMax - Limits.valueBytesMax - (8 << 20)
 
   private var store = ScratchStore()
   /// The size of the arguments for each unfinished collection.
@@ -28,7 +32,10 @@ struct BuiltCollections {
     return hash.value
   }
 
-  var isFull: Bool { bytes > Self.bytesMax }
+  /// Whether the latest command added to a list or stream, and the other collections are small.
+  private var isOrdered = false
+
+  var isFull: Bool { bytes > (isOrdered ? Self.orderedBytesMax : Self.bytesMax) }
 
   func has(_ key: [UInt8]) -> Bool { sizes[key] != nil }
 
@@ -37,7 +44,8 @@ struct BuiltCollections {
     guard stored.contains(Self.hash(key)) else { return false }
     guard Self.repeatable.contains(command.description.name) else {
       throw ValueError(
-        "the commands for one list or stream can have \(Self.bytesMax >> 20) MiB, and "
+        "the commands for one list or stream can have \(Self.orderedBytesMax >> 20) MiB if they "
+          + "follow each other; otherwise \(Self.bytesMax >> 20) MiB, and "
           + "\(HeldItems.countMax) other keys between them: import an RDB file instead")
     }
     return true
@@ -50,9 +58,12 @@ struct BuiltCollections {
   ) throws(ValueError) -> Bool {
     let time = UInt64(clamping: now)
     if case .error(let text) = store.run(command, now: time) { throw ValueError(reason(text)) }
-    let size = command.arguments.reduce(0) { $0 + $1.count }
+    let size = command.arguments.argumentBytes
     sizes[key, default: 0] += size
     bytes += size
+    isOrdered =
+      !Self.repeatable.contains(command.description.name)
+      && bytes - sizes[key, default: 0] <= Self.bytesMax
     if store.content(of: key, now: time) != nil { return true }
     remove(key)
     return false
@@ -63,6 +74,7 @@ struct BuiltCollections {
     stored.remove(Self.hash(key))
     guard let size = sizes.removeValue(forKey: key) else { return }
     bytes -= size
+    isOrdered = false
     if let command = KeyedCommand([Array("DEL".utf8), key]) { _ = store.run(command, now: 0) }
   }
 

@@ -18,7 +18,7 @@ package struct ImportItem {
   var isOver = false
 
   /// An estimate that includes overhead.
-  var bytes: Int { command.arguments.reduce(64) { $0 + $1.count + 16 } }
+  var bytes: Int { 64 + command.arguments.cost }
 }
 
 /// A mistake in a file with its position.
@@ -35,14 +35,15 @@ package struct ImportError: Error, Hashable {
 /// Parses files of `export` and other tools. Skips expired keys, because the cluster may have newer
 /// values for them.
 package struct ImportParser {
-  /// A key and a value of maximum size, with all bytes escaped.
-  private static let lineBytesMax = 6 * (Limits.keyBytesMax + Limits.valueBytesMax) + 1_024
+  /// A key and a collection of maximum size, with all bytes escaped.
+  private static let lineBytesMax = 6 * Limits.commandBytesMax
 
   /// `nil`: not known before the first byte.
   private(set) var format: DumpFormat?
   private var encoding = SavedText()
   private var lines = SavedLines()
-  var requests = RequestParser(limits: .known)
+  var requests = RequestParser(
+    limits: .known(argumentBytesMax: Limits.valueBytesMax, requestBytesMax: Limits.commandBytesMax))
   var commands = 0
   /// The last SELECT.
   var database = 0
@@ -189,19 +190,14 @@ package struct ImportParser {
     if key.count > Limits.keyBytesMax {
       throw ValueError("the key has \(key.count) bytes; the limit is \(Limits.keyBytesMax)")
     }
-    // RESTORE has a whole collection in one argument, and checks the elements itself.
-    if command.description.name != "restore",
-      arguments.contains(where: { $0.count > Limits.valueBytesMax })
-    {
+    let size = command.size
+    if size.longest > Limits.valueBytesMax {
       throw ValueError("the value is larger than \(Limits.valueBytesMax) bytes")
     }
-    let bytes = arguments.reduce(0) { $0 + $1.count }
-    if bytes > commandBytesMax {
-      throw ValueError("the command has \(bytes) bytes; the limit is \(commandBytesMax)")
+    if size.bytes > Limits.commandBytesMax {
+      throw ValueError(
+        "the command has \(size.bytes) bytes; the limit is \(Limits.commandBytesMax)")
     }
     return (command, key)
   }
-
-  /// The limit for the arguments of a command, as for Redis clients.
-  private static let commandBytesMax = 4 << 20
 }

@@ -116,9 +116,7 @@ package struct ShardWalk {
         var entry = StoredKey(key: key, value: value)
         if !isString {
           entry.value = nil
-          // `import` cannot store larger values at once.
-          entry.isTooLarge = value.count > Limits.valueBytesMax
-          if !entry.isTooLarge { entry.collection = try? RDBPayload.value(value) }
+          entry.collection = try? RDBPayload.value(value)
         }
         if step == 2, case .integer(let end) = replies[start + 1], end >= 0 {
           entry.expiresAt = end

@@ -1,5 +1,6 @@
 import Basics
 import RESP
+import ShardMap
 
 /// Fields that several kinds of requests and results contain.
 extension ByteReader {
@@ -15,7 +16,8 @@ extension ByteReader {
 
   /// Scripts return tables in tables.
   private static let replyLimits: ReplyLimits = {
-    var limits = ReplyLimits(bulkBytesMax: 64 << 20, elementsMax: 1 << 22, depthMax: 128)
+    var limits = ReplyLimits(
+      bulkBytesMax: Limits.commandBytesMax, elementsMax: 1 << 23, depthMax: 128)
     limits.isFromNode = true
     return limits
   }()

@@ -31,8 +31,11 @@ extension StoreRequest {
     case .transact, .values: break
     case .commands, .transaction, .restore:
       writer.u8(1)
-      // Every released program reads this form. The receiver chooses that of its log.
-      writer.blob(entry(.zero))
+      // Every released program reads this form, unless it must refuse the request for its size.
+      // The receiver chooses the form of its log.
+      let entry = entry(needsHigherLimits ? .five : .zero)
+      writer.reserve(entry.count + 10)
+      writer.blob(entry)
     case .versions(let keys):
       writer.u8(2)
       writer.blobs(keys)

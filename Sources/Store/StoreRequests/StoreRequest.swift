@@ -82,6 +82,17 @@ package enum StoreRequest: Equatable, Sendable {
     }
   }
 
+  /// Whether the request is too large for groups below feature level 5.
+  package var needsHigherLimits: Bool {
+    switch self {
+    case .commands(let commands): commands.needsHigherLimits
+    case .transaction(let transaction): transaction.size.needsLevelFive
+    case .transact(let request): request.transaction.size.needsLevelFive
+    case .restore(let keys): keys.level >= .five
+    case .versions, .values, .keyspace, .backup: false
+    }
+  }
+
   package var keys: [[UInt8]] {
     switch self {
     case .commands(let commands): commands.flatMap(\.keys)

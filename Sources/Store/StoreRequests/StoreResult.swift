@@ -28,6 +28,14 @@ package enum StoreResult: Hashable, Sendable {
   case backup(BackupAnswer)
   /// The answer of one group, which the front combines with others or passes on.
   case scripts(RESPReply)
+  /// The answer to the first command is long, and the node at this address has it for an
+  /// ``AnswerPartRequest``. The other commands must be requested again.
+  case longAnswer(ticket: UInt64, address: String)
+
+  private static let backupKind: UInt8 = 12
+
+  /// Whether these bytes are a piece of a backup.
+  package static func isOfBackup(_ bytes: [UInt8]) -> Bool { bytes.first == backupKind }
 
   /// One reply per executed command. The last ones are missing if the shard moves or the replies
   /// get too large.
@@ -53,11 +61,7 @@ extension StoreResult {
       writer.outcome(outcome)
     case .versions(let versions):
       writer.u8(3)
-      writer.varint(versions.count)
-      for version in versions {
-        writer.u8(version == nil ? 0 : 1)
-        if let version { writer.varint(version) }
-      }
+      writer.versions(versions)
     case .count(let count):
       writer.u8(4)
       writer.varint(count)
@@ -68,11 +72,7 @@ extension StoreResult {
     case .scanned(let keys, let next):
       writer.u8(7)
       writer.blobs(keys)
-      writer.u8(next == nil ? 0 : 1)
-      if let next {
-        writer.varint(next.shard)
-        writer.optional(next.after)
-      }
+      writer.scanPlace(next)
     case .shardsChanged: writer.u8(8)
     case .elsewhere: writer.u8(ResultKind.elsewhere)
     case .scannedFrom(let keys, let next):
@@ -82,7 +82,7 @@ extension StoreResult {
       writer.u64(next ?? 0)
     case .cursorLost: writer.u8(11)
     case .backup(let answer):
-      writer.u8(12)
+      writer.u8(Self.backupKind)
       answer.write(into: &writer)
     case .restore(let answer):
       writer.u8(13)
@@ -94,6 +94,11 @@ extension StoreResult {
     case .scripts(let reply):
       writer.u8(16)
       writer.reply(reply)
+    // 17 and 18 are for transactions over several groups.
+    case .longAnswer(let ticket, let address):
+      writer.u8(19)
+      writer.u64(ticket)
+      writer.text(address)
     }
     return writer.bytes
   }
@@ -139,11 +144,13 @@ extension StoreResult {
       let next = try reader.u64("cursor")
       self = .scannedFrom(keys, next: next == 0 ? nil : next)
     case 11: self = .cursorLost
-    case 12: self = .backup(try BackupAnswer(from: &reader))
+    case Self.backupKind: self = .backup(try BackupAnswer(from: &reader))
     case 13: self = .restore(try RestoreAnswer(from: &reader))
     case ResultKind.transact: self = .transact(try reader.transactAnswer())
     case ResultKind.values: self = .values(try reader.foundKeys())
     case 16: self = .scripts(try reader.reply())
+    case 19:
+      self = .longAnswer(ticket: try reader.u64("ticket"), address: try reader.text("address"))
     default: throw .malformed(field: "kind of result", offset: reader.offset)
     }
     try reader.finish("result")
@@ -170,6 +177,21 @@ extension StoreResult {
 }
 
 extension ByteWriter {
+  fileprivate mutating func versions(_ versions: [UInt64?]) {
+    varint(versions.count)
+    for version in versions {
+      u8(version == nil ? 0 : 1)
+      if let version { varint(version) }
+    }
+  }
+
+  fileprivate mutating func scanPlace(_ place: ShardGroupMachine.ScanPlace?) {
+    u8(place == nil ? 0 : 1)
+    guard let place else { return }
+    varint(place.shard)
+    optional(place.after)
+  }
+
   fileprivate mutating func outcomes(_ outcomes: [CommandOutcome]) {
     varint(outcomes.count)
     for outcome in outcomes {

@@ -38,7 +38,12 @@ struct FrameBytes {
   }
 
   func copy(_ range: Range<Int>) -> [UInt8] {
-    [UInt8](UnsafeRawBufferPointer(rebasing: bytes[range]))
+    let part = UnsafeRawBufferPointer(rebasing: bytes[range])
+    guard part.count > 1 << 20 else { return [UInt8](part) }
+    var copy: [UInt8] = []
+    copy.reserveToFill(part.count)
+    copy.append(contentsOf: part)
+    return copy
   }
 
   @inline(__always)

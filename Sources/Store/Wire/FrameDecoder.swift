@@ -3,7 +3,7 @@ import Basics
 /// Reads messages from the bytes of one connection.
 ///
 /// The bytes may arrive in any pieces. Each is copied at most twice, however small the pieces are,
-/// and memory is used only for bytes that have arrived, not for announced lengths.
+/// and memory is written only for bytes that have arrived, not for announced lengths.
 package struct FrameDecoder: Sendable {
   /// The limits for frames that were not read yet. Raise them after the hello.
   package var limits: FrameLimits
@@ -39,9 +39,30 @@ package struct FrameDecoder: Sendable {
       (bytes) throws(WireError) -> (WireMessage, end: Int)? in
       try Self.read(UnsafeRawBufferPointer(UnsafeBufferPointer(rebasing: bytes[start...])), limits)
     }
-    guard let (message, end) = found else { return nil }
+    guard let (message, end) = found else {
+      if bufferedBytes > Self.largeBytes { reserveFrame() }
+      return nil
+    }
     offset += end
+    // An idle connection must not keep the memory of a large frame.
+    if end > Self.largeBytes { (buffer, offset) = (Array(buffer[offset...]), 0) }
     return message
+  }
+
+  private static let largeBytes = 1 << 20
+
+  /// Makes room for a large frame whose header was checked, so that it is not copied as it grows.
+  /// Memory that is reserved and not written takes no space.
+  private mutating func reserveFrame() {
+    let size = buffer.withUnsafeBytes { bytes in
+      [FrameHeader.jsonLengthOffset, FrameHeader.tailLengthOffset].reduce(0) { sum, field in
+        sum
+          + Int(
+            UInt32(
+              littleEndian: bytes.loadUnaligned(fromByteOffset: offset + field, as: UInt32.self)))
+      }
+    }
+    buffer.reserveToFill(offset + size + Self.largeBytes)
   }
 
   /// The message at the beginning of `bytes`, and its end; `nil`: it has not arrived completely.

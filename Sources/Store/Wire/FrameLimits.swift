@@ -15,8 +15,14 @@ package struct FrameLimits: Hashable, Sendable {
 
   /// Limits until the hello and its answer have been exchanged: 4 KiB, and no tail.
   package static let greeting = FrameLimits(jsonBytesMax: 4 << 10, tailBytesMax: 0)
-  /// Limits after that: 16 MiB each, enough for every valid message.
-  package static let conversation = FrameLimits(jsonBytesMax: 16 << 20, tailBytesMax: 16 << 20)
+  /// Limits after that: 16 MiB of JSON and a tail of 96 MiB, enough for every valid message.
+  package static let conversation = FrameLimits(jsonBytesMax: 16 << 20, tailBytesMax: 96 << 20)
+
+  /// The most bytes of keys and values in a message to a program of this feature level. Programs
+  /// below level 5 close the connection at a tail above 16 MiB.
+  package static func contentBytesMax(at level: FeatureLevel) -> Int {
+    level >= .five ? conversation.tailBytesMax : 16 << 20
+  }
 }
 
 /// The layout of the 16 bytes at the beginning of each frame, in little-endian order;

@@ -212,6 +212,7 @@ struct FrameWriter {
   ) {
     bytes.append(0x7D)
     let jsonEnd = bytes.count
+    if tailCount > 1 << 20 { bytes.reserveToFill(bytes.count + tailCount + (64 << 10)) }
     for part in tailParts { bytes.append(contentsOf: part) }
     writeTail(&bytes)
     FrameHeader.complete(&bytes, frameAt: start, jsonEnd: jsonEnd)

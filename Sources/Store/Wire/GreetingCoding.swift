@@ -26,6 +26,8 @@ extension Hello {
       }
     }
     if !programVersion.isEmpty { writer.text("programVersion", programVersion) }
+    if level != .zero { writer.number("level", level.rawValue) }
+    if takesParts { writer.flag("takesParts", true) }
     if let credentials {
       if let user = credentials.user { writer.content("user", user) }
       writer.content("password", credentials.password)
@@ -45,6 +47,8 @@ extension Hello {
       replica: object.has("replica") ? try ReplicaHello(object.object("replica")) : nil,
       programVersion: try object.optionalText("programVersion") ?? "",
       credentials: object.has("password") ? try Credentials(object) : nil)
+    level = try object.level("level")
+    takesParts = object.has("takesParts") ? try object.flag("takesParts") : false
   }
 }
 

@@ -34,6 +34,10 @@ package struct Hello: Hashable, Sendable {
   package var programVersion: String
   /// The login, for nodes that require one.
   package var credentials: Credentials?
+  /// The highest feature level that a client's program knows. From 5 on it reads large frames.
+  package var level = FeatureLevel.zero
+  /// Whether the client is a node that fetches long answers in parts.
+  package var takesParts = false
 
   package init(
     versions: ClosedRange<Int>, cluster: ClusterID?, replica: ReplicaHello?,
@@ -267,5 +271,17 @@ package struct StaleValue: Hashable, Sendable {
     self.value = value
     self.version = version
     self.age = age
+  }
+}
+
+extension Reply.Body {
+  /// The size of the value or the other bytes that only their receiver understands.
+  @inline(__always)
+  package var contentBytes: Int {
+    switch self {
+    case .value(let bytes, _, _), .shardChunk(let bytes), .redis(let bytes): bytes.count
+    case .stale(let stale): stale.value?.count ?? 0
+    default: 0
+    }
   }
 }

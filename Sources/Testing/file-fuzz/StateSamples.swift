@@ -139,6 +139,13 @@ struct StateSamples {
     apply(ShardGroupMachine.encode(.notify("KEA")), to: 0)
     apply(ShardGroupMachine.encode(.flushDatabase(3, 0..<4)), to: 0)
     apply(ShardGroupMachine.encode(.swapDatabases(1, 2)), to: 0)
+    // A command in parts, and one that stays incomplete.
+    let whole = ShardGroupMachine.encode(.commands(commands))
+    let steps: [CommandParts.Step] = [
+      .add(.clients, offset: 0, whole[..<9]), .add(.clients, offset: 9, whole[9...]),
+      .finish(.clients, count: whole.count), .drop(.clients), .add(.scripts, offset: 0, long[...]),
+    ]
+    for step in steps { apply(ShardGroupMachine.encode(.parts(step)), to: 0) }
   }
 
   /// An entry with keys that were restored from a backup.

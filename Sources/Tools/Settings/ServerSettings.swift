@@ -1,4 +1,5 @@
 import Arguments
+import ShardMap
 
 /// The settings of `shardkv-server run`.
 package enum ServerSettings {
@@ -120,6 +121,14 @@ package enum ServerSettings {
         + "memory of the machine. If less than an eighth of it is left (at least 32 MiB, or a "
         + "quarter if that is less), the node refuses writes that make the data grow; reads and "
         + "deletes continue. 0: no limit."),
+    Setting(
+      "value-max", in: "limits", .bytes(1 << 10...Limits.valueBytesMax), example: "1MiB",
+      help: "The longest value, element or message that this node accepts from its clients. If not "
+        + "set, 16 MiB, which is also the highest limit."),
+    Setting(
+      "command-max", in: "limits", .bytes(1 << 10...Limits.payloadBytesMax), example: "4MiB",
+      help: "The largest command or transaction that this node accepts from its clients. If not "
+        + "set, 64 MiB, which is also the highest limit."),
   ]
 
   private static let access = [

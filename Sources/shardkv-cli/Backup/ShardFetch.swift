@@ -73,9 +73,9 @@ struct ShardFetch {
       shard.logIndex = piece.logIndex
       shard.clock = piece.clock
       shard.changes = piece.changes
-      shard.level = piece.level
       shard.isOlder = piece.isOlder
     }
+    shard.level = max(shard.level, piece.level)
     let isLast = piece.next == nil
     var records = piece.records
     if difference != nil {

@@ -47,3 +47,10 @@ size_t shardkv_blocks_spare(void);
 
 // The bytes of the blocks that somebody has a reference to.
 size_t shardkv_blocks_used(void);
+
+// The smallest memory for which huge pages are worth a system call.
+#define SHARDKV_HUGE_BYTES_MIN (4 << 20)
+
+// Asks for huge pages for the part of this memory that was not written yet. It is only advice: the
+// contents stay the same, and the system may ignore it.
+void shardkv_prefer_huge_pages(const void *_Nullable memory, size_t size);

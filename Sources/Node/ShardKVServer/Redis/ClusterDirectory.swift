@@ -38,11 +38,16 @@ struct ClusterDirectory: Sendable {
     members = identity.members
   }
 
-  /// The address of this node for Redis clients; empty: none.
-  var ownAddress: String {
-    (members.first { $0.id == identity.replica }
-      ?? identity.members.first { $0.id == identity.replica })?.redis ?? ""
+  private var own: ReplicaAddress? {
+    members.first { $0.id == identity.replica }
+      ?? identity.members.first { $0.id == identity.replica }
   }
+
+  /// The address of this node for Redis clients; empty: none.
+  var ownAddress: String { own?.redis ?? "" }
+
+  /// The address of this node for other nodes; empty: unknown.
+  var ownPeerAddress: String { own?.peer ?? "" }
 
   /// In all these groups, at least how many replicas besides the leader have every acknowledged
   /// write; `nil`: not all of their leaders have answered.

@@ -10,53 +10,6 @@ import ShardMap
 import StoreRequests
 import Wire
 
-/// A confirmed read that waits until the replicated clock reaches a time.
-struct ClockReader: Sendable {
-  let requester: Requester
-  /// The request of another node; `nil`: a client of this node, whose request the front keeps.
-  let request: StoreRequest?
-  let time: UInt64
-}
-
-/// The active requests of this node's Redis clients.
-struct ClientOrders: Sendable {
-  /// Requests that were sent to other groups, with their clients.
-  var asked: [OperationID: Requester] = [:]
-  /// Reads that wait until the replicated clock reaches a time.
-  var clockReaders: [ClockReader] = []
-  /// Writes of this turn that were not proposed yet.
-  var writes = WriteBatch()
-  /// Likewise, those that return values.
-  var takes = WriteBatch()
-  /// Until then, in monotonic nanoseconds, these have their own entries: in a shared one not all
-  /// answers had room, and those of one client could keep others waiting again and again.
-  var takesAloneUntil: UInt64 = 0
-  /// Clients that wait for what the last entry may bring.
-  var served = WriteBatch()
-  var supply = SupplyQuestions()
-  var relay = MessageRelay()
-  /// Keyspace notifications for the nodes of other groups.
-  var events = MessageRelay()
-  /// The notifications in force, and the letters that clients have set for them.
-  var notifications: (inForce: KeyNotifications, letters: String?) = (KeyNotifications(), nil)
-  var uses = KeyUses()
-  var longAnswers = LongAnswers()
-  /// Reads that this follower answers itself, because the leader's answer would be too long.
-  var ownReads: [Requester] = []
-  var scripts = ScriptDesk()
-  /// Answers to other nodes.
-  var replies = Queue<ServiceOrder>()
-  /// The latest request of another node in this turn, and its bytes.
-  var decoded: (bytes: [UInt8], request: StoreRequest)?
-  /// The space for the answers to a pipeline that only reads: about that of the longest of the last
-  /// ones.
-  private(set) var answerRoom = 256
-
-  mutating func noteAnswer(_ bytes: Int) {
-    answerRoom = min(max(bytes, answerRoom - answerRoom / 8, 256), 64 << 10)
-  }
-}
-
 /// Redis clients. Their front says what they need from the store, and this service gets it from its
 /// own state machine, the log, or the group that owns the shard.
 extension ShardGroupService {
@@ -66,7 +19,7 @@ extension ShardGroupService {
     reading.held.expire(now: now.monotonic)
     traffic?.advance(to: now.monotonic)
     redis.beginTurn(now)
-    if !orders.longAnswers.isEmpty { orders.longAnswers.send(&redis) }
+    if !orders.longAnswers.isEmpty { orders.longAnswers.send(&redis, now: now.monotonic) }
     orders.decoded = nil
   }
 
@@ -87,6 +40,7 @@ extension ShardGroupService {
     if let requester = orders.ownReads.popLast() { return .read(requester) }
     sendEvents(&clerk, replica)
     if orders.uses.areWaiting { sendUses(&clerk, replica.now) }
+    if !orders.fetched.isEmpty { orders.fetched.ask(redis, &clerk, replica.now) }
     if redis.hasNewlyAwaited { checkAwaited() }
     if redis.hasForeignWaits { askForSupply(&clerk, replica) }
     if now.monotonic >= orders.supply.held.deadline { endSupplyQuestions() }
@@ -160,6 +114,7 @@ extension ShardGroupService {
         isLong
         ? ScriptDesk.longestNanoseconds
         : settings.redis.remoteMilliseconds * nanosecondsPerMillisecond
+          + clerk.patience(forBytes: request.count)
       let operation = clerk.submit(
         .redis(shard, work: request, isWrite: isWrite),
         deadline: replica.now.monotonic + patience, now: replica.now)
@@ -267,6 +222,7 @@ extension ShardGroupService {
       return answer(answers)
     }
     if orders.events.answered(question, outcome, bytesMax: 0) != nil { return }
+    if orders.fetched.answered(question, outcome, &redis, now: now.monotonic) { return }
     if let digest = orders.scripts.takeQuestion(question) { return learn(digest, outcome) }
     if let place = orders.supply.asked.removeValue(forKey: question) {
       return learnSupply(at: place, outcome)
@@ -280,7 +236,9 @@ extension ShardGroupService {
         return redis.refused(requester, .unknown)
       }
       refreshMap()
-      if result.isTooLong, machine.ownsAll, redis.onlyReads(requester) {
+      if case .longAnswer(let ticket, let address) = result {
+        orders.fetched.begin(ticket: ticket, at: address, for: requester, &redis)
+      } else if result.isTooLong, machine.ownsAll, redis.onlyReads(requester) {
         orders.ownReads.append(requester)
       } else {
         redis.finished(requester, result)
@@ -303,7 +261,8 @@ extension ShardGroupService {
   }
 
   package mutating func confirmed(
-    _ requester: Requester, _ body: Request.Body?, at time: UInt64, applied: LogIndex
+    _ requester: Requester, _ body: Request.Body?, _ form: AnswerForm, at time: UInt64,
+    applied: LogIndex
   ) -> Reply.Body? {
     if ScriptDesk.isBatch(requester) {
       finishScripts(requester, isApplied: true)
@@ -316,14 +275,16 @@ extension ShardGroupService {
         return beginBackup(question, of: shard, applied: applied)
       }
       if machine.hasDeadline(of: request.keys, before: time) {
-        orders.clockReaders.append(ClockReader(requester: requester, request: request, time: time))
+        orders.clockReaders.append(
+          ClockReader(requester: requester, request: request, form: form, time: time))
         return nil
       }
-      return .redis(result(of: request, now: max(time, machine.clock)).encoded())
+      return answer(request, form, now: max(time, machine.clock))
     }
     guard let reader = redis.takeReader(requester) else { return nil }
     if machine.nextDeadline < time, machine.hasDeadline(of: reader.question.keys, before: time) {
-      orders.clockReaders.append(ClockReader(requester: requester, request: nil, time: time))
+      orders.clockReaders.append(
+        ClockReader(requester: requester, request: nil, form: form, time: time))
       redis.putBack(reader)
     } else {
       answer(reader, now: max(time, machine.clock))
@@ -341,7 +302,7 @@ extension ShardGroupService {
       let isServed = replica.isLeader && machine.clock >= reader.time
       switch reader.request {
       case let request? where isServed:
-        return .reply(reader.requester, .redis(result(of: request, now: machine.clock).encoded()))
+        return .reply(reader.requester, answer(request, reader.form, now: machine.clock))
       case nil where isServed:
         if let reader = redis.takeReader(reader.requester) { answer(reader, now: machine.clock) }
       // The clock of another leader may be behind, and would show keys again that this answer
@@ -363,7 +324,8 @@ extension ShardGroupService {
   package var wantsTurn: Bool {
     redis.wantsTurn || !orders.longAnswers.isEmpty && orders.longAnswers.goOn(redis)
   }
-  package var wantsTicks: Bool { redis.hasStalled }
+  package var wantsTicks: Bool { redis.hasStalled || !orders.fetched.isEmpty }
+  package var lackingBytes: Int { redis.large.lackingBytes }
   package var awaitsClock: Bool { !orders.clockReaders.isEmpty }
   package var clientDeadline: UInt64 {
     min(

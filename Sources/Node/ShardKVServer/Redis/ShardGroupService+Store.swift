@@ -20,6 +20,16 @@ extension ShardGroupService {
     {
       return .reply(reply(outcome, at: shard))
     }
+    if level < .five,
+      request.needsHigherLimits || bytes.count > FrameLimits.contentBytesMax(at: level) - (1 << 20)
+    {
+      return .reply(.refused(Self.needsHigherLimits))
+    }
+    if case .transact(let native) = request,
+      let problem = native.transaction.size.problem(settings.redis.sizes)
+    {
+      return .reply(.refused(.invalid(Reason(problem))))
+    }
     // The other node passes the redirection on to its client, as this node would.
     guard level == .newest || request.level <= level else {
       let text = String(decoding: CommandError.needsUpgrade.text, as: UTF8.self)
@@ -80,8 +90,6 @@ extension ShardGroupService {
     case .commands(let commands, let version):
       if let answers = write(commands, version, now: now) {
         redis.answer(reader, written: answers)
-      } else if commands.count == 1, let answer = longAnswer(to: .commands(commands), reader, now) {
-        begin(answer, reader)
       } else {
         answer(reader, .commands(commands), now)
       }
@@ -93,54 +101,30 @@ extension ShardGroupService {
   private mutating func answer(
     _ reader: consuming RedisFront.Reader, _ request: StoreRequest, _ now: UInt64
   ) {
-    let result =
-      if case .keyspace(let question) = request, settings.redis.routing == .redirect {
-        answer(question, now: now)
-      } else {
-        result(of: request, now: now)
-      }
-    if result.isTooLong, let answer = longAnswer(to: request, reader, now) {
-      begin(answer, reader)
+    let version = reader.version
+    let reading: Reading
+    if case .keyspace(let question) = request {
+      reading = read(question, inParts: version != nil, now: now)
     } else {
-      redis.answer(reader, result)
+      reading = read(request, version == nil ? .whole : .parts, now: now)
+    }
+    switch reading {
+    case .result(let result): redis.answer(reader, result)
+    case .long(let answer):
+      orders.longAnswers.begin(answer, for: reader.requester, version ?? .two)
+      redis.putBack(reader)
     }
   }
 
-  /// The answer to the first command of a request, to be written while it is sent; `nil`: that is
-  /// not possible. Those behind it are requested again.
-  private func longAnswer(
-    to request: StoreRequest, _ reader: borrowing RedisFront.Reader, _ now: UInt64
-  ) -> LongAnswer? {
-    guard orders.longAnswers.hasRoom, let version = reader.version else { return nil }
-    switch request {
-    case .commands(let commands): return machine.longAnswer(to: commands[0], version, now: now)
-    case .keyspace(let question) where question.shards == 0..<identity.layout.shardCount:
-      let (database, pattern): (Int, [UInt8])
-      switch question.topic {
-      case .matching(let text): (database, pattern) = (0, text)
-      case .database(let number, .matching(let text)): (database, pattern) = (number, text)
-      default: return nil
-      }
-      return machine.longAnswer(
-        toKeysLike: pattern, database: database, before: question.shards.upperBound, version,
-        now: now)
-    default: return nil
-    }
-  }
-
-  private mutating func begin(_ answer: LongAnswer, _ reader: consuming RedisFront.Reader) {
-    orders.longAnswers.begin(answer, for: reader.requester)
-    redis.putBack(reader)
-  }
-
-  /// The answers as a client gets them; `nil`: ask for the ``result(of:now:)``.
+  /// The answers as a client gets them; `nil`: ask for the ``result(of:now:bytesMax:)``.
   private mutating func write(
     _ commands: KeyedCommands, _ version: RESPVersion, now: UInt64
   ) -> [UInt8]? {
     var counts = KeyCounts()
     // Before the call, because the machine would be copied for the time in which they are found.
     let (room, spansShards) = (orders.answerRoom, level >= .four)
-    let bytesMax = commands.count == 1 ? LongAnswers.shortBytesMax : .max
+    let bytesMax =
+      commands.count == 1 ? LongAnswers.shortBytesMax : MachineLimits.sharedReplyBytesMax
     let answers = machine.write(
       commands, version, room: room, bytesMax: bytesMax, now: now, spansShards: spansShards, &counts
     )
@@ -153,11 +137,13 @@ extension ShardGroupService {
   }
 
   /// The result of a request that only reads, at the time `now` of the replicated clock.
-  mutating func result(of request: StoreRequest, now: UInt64) -> StoreResult {
+  /// - Parameter bytesMax: a limit for the answer that is lower than that of the state machine.
+  mutating func result(of request: StoreRequest, now: UInt64, bytesMax: Int) -> StoreResult {
     switch request {
     case .commands(let commands):
       var counts = KeyCounts()
-      var outcomes = machine.answer(commands, now: now, spansShards: level >= .four, &counts)
+      var outcomes = machine.answer(
+        commands, now: now, spansShards: level >= .four, bytesMax: bytesMax, &counts)
       // A blocking command that finds something after all has taken it from a copy of the state.
       if commands.isWrite, !Self.areEmpty(outcomes) {
         outcomes = outcomes.map { _ in .later }
@@ -169,31 +155,33 @@ extension ShardGroupService {
     case .transaction(let transaction):
       var counts = KeyCounts()
       let outcome = machine.answer(
-        transaction, now: now, spansShards: level >= .four, &counts)
+        transaction, now: now, spansShards: level >= .four, bytesMax: bytesMax, &counts)
       noteUse(of: transaction.commands)
       redis.count(counts)
       return .transaction(outcome)
     case .versions(let watched):
       return machine.versions(of: watched, now: now).map { .versions($0) } ?? .elsewhere
     case .keyspace(let question):
-      return machine.areServed(question.shards) ? answer(question, now: now) : .elsewhere
+      guard machine.areServed(question.shards) else { return .elsewhere }
+      return answer(question, now: now, bytesMax: bytesMax)
     case .values(let keys):
-      return machine.values(of: keys, now: now).map { .values($0) } ?? .elsewhere
+      return machine.values(of: keys, now: now, bytesMax: bytesMax).map { .values($0) }
+        ?? .elsewhere
     // These are answered earlier.
     case .backup: return .backup(.lost)
     case .restore, .transact: return .elsewhere
     }
   }
 
-  private mutating func answer(_ question: KeyspaceQuestion, now: UInt64) -> StoreResult {
+  mutating func answer(_ question: KeyspaceQuestion, now: UInt64, bytesMax: Int) -> StoreResult {
     let shards = question.shards
+    let bytesMax = min(bytesMax, settings.redis.keysBytesMax)
     switch question.topic {
     case .count: return .count(machine.keyCount(in: shards))
     case .matching(let pattern):
       return .keys(
         machine.keys(
-          matching: GlobPattern(pattern), in: shards, now: now,
-          bytesMax: settings.redis.keysBytesMax))
+          matching: GlobPattern(pattern), in: shards, now: now, bytesMax: bytesMax))
     case .scanFrom(let cursor, let looks, let pattern):
       guard let place = place(of: cursor) else { return .cursorLost }
       let (found, next) = scan(from: place, shards, looks, pattern, now: now)
@@ -208,7 +196,7 @@ extension ShardGroupService {
       return .keys(key.map { [$0] } ?? [])
     case .scripts(let command): return .scripts(answer(command))
     case .database(let number, let question):
-      return answer(question, of: number, in: shards, now: now)
+      return answer(question, of: number, in: shards, now: now, bytesMax: bytesMax)
     // These are answered earlier.
     case .flush, .raiseRevisions, .notify, .supply: return .elsewhere
     case .restoreTicket:
@@ -220,7 +208,7 @@ extension ShardGroupService {
 
   private mutating func answer(
     _ question: KeyspaceQuestion.DatabaseQuestion, of database: Int, in shards: Range<Int>,
-    now: UInt64
+    now: UInt64, bytesMax: Int
   ) -> StoreResult {
     switch question {
     case .count: return .count(machine.keyCount(database: database, in: shards))
@@ -231,7 +219,7 @@ extension ShardGroupService {
       return .keys(
         machine.keys(
           matching: GlobPattern(pattern), in: shards, database: database, now: now,
-          bytesMax: settings.redis.keysBytesMax))
+          bytesMax: bytesMax))
     case .scan(let cursor, let looks, let pattern, let kind):
       guard let place = place(of: cursor) else { return .cursorLost }
       let (found, next) = machine.scan(

@@ -66,6 +66,8 @@ struct ScriptDesk: Sendable {
   private var questions: [OperationID: [UInt8]] = [:]
   /// Writes of other clients that wait for the end of the batch.
   private var held = Queue<ServiceOrder>()
+  /// Whether the entry of a batch is being proposed in parts. Writes and batches wait for it.
+  var isInParts = false
   /// Whether the thread does not answer, so that no script can run.
   private(set) var isLost = false
   /// How many scripts have run to their end, and how many were ended.
@@ -81,9 +83,9 @@ struct ScriptDesk: Sendable {
     requester.connection == ConnectionID(.redis, 0)
   }
 
-  var isRunning: Bool { running != nil }
+  var isRunning: Bool { running != nil || isInParts }
   /// Whether a batch can start.
-  var isReady: Bool { running == nil && !waiting.isEmpty }
+  var isReady: Bool { !isRunning && !waiting.isEmpty }
   /// Whether a request waits for an answer.
   var isBusy: Bool {
     running != nil || !waiting.isEmpty || !held.isEmpty || !ran.isEmpty || !unconfirmed.isEmpty
@@ -146,7 +148,7 @@ struct ScriptDesk: Sendable {
   mutating func hold(_ order: ServiceOrder) { held.append(order) }
 
   /// The next write that had to wait.
-  mutating func takeHeld() -> ServiceOrder? { running == nil ? held.popFirst() : nil }
+  mutating func takeHeld() -> ServiceOrder? { isRunning ? nil : held.popFirst() }
 
   /// Everything that waits for the end of the running scripts.
   mutating func takeWaiting() -> (jobs: [Job], orders: [ServiceOrder]) {

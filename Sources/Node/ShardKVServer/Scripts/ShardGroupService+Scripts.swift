@@ -179,12 +179,15 @@ extension ShardGroupService {
         random: SeededGenerator(seed: random.next())))
   }
 
-  package mutating func finished(_ scripts: ScriptResults) {
+  package mutating func finished(_ scripts: ScriptResults) -> ServiceOrder? {
     orders.scripts.finished(scripts)
     for line in scripts.lines {
       redis.log(LogEvent(line.isWarning ? .warning : .info, "a script: \(line.text)"))
     }
+    return scripts.entry == nil ? nil : orders.scripts.takeOrder(applied: .zero)
   }
+
+  package mutating func noteScriptWrites(areInParts: Bool) { orders.scripts.isInParts = areInParts }
 
   // Answers.
 
@@ -205,7 +208,8 @@ extension ShardGroupService {
     guard let ran = orders.scripts.take(batch) else { return }
     let isUnknown = ran.results.entry != nil && refusal == .refused(.outcomeUnknown)
     for job in ran.answered {
-      refuse(job.requester, .refused(isUnknown ? .outcomeUnknown : .notReady))
+      refuse(
+        job.requester, isUnknown || refusal == .refused(.noRoom) ? refusal : .refused(.notReady))
     }
   }
 

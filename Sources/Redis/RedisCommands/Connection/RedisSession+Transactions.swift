@@ -44,6 +44,17 @@ extension RedisSession {
     open?.bytes += cost
   }
 
+  /// The bytes of the commands since MULTI, where each argument counts 16 more.
+  package var queuedBytes: Int { open?.bytes ?? 0 }
+
+  /// Drops the commands since MULTI, because there is no memory for more. EXEC will fail.
+  package mutating func abandonTransaction() {
+    open?.queue = []
+    open?.bytes = 0
+    open?.isBroken = true
+    open?.isAbandoned = true
+  }
+
   private static func concernsAllShards(_ description: CommandDescription) -> Bool {
     switch description.name {
     case "keys", "scan", "dbsize", "randomkey", "flushall", "flushdb", "swapdb",
@@ -134,18 +145,27 @@ extension RedisSession {
     try checkPlace(of: keys, mayBeStale, facts)
     if transaction.isBroken {
       discard()
+      if transaction.isAbandoned {
+        throw CommandError(RequestExcess.memory.reply).discardingTransaction
+      }
       throw CommandError("EXECABORT Transaction discarded because of previous errors.")
     }
     if !watched.isEmpty { try checkPlace(of: keys + watched.map(\.key), mayBeStale, facts) }
     var items: [Item] = []
     var commands = KeyedCommands()
     for queued in transaction.queue {
-      let item = read(queued, facts.settings, &commands)
-      items.append(item)
+      let isFirst = commands.isEmpty
+      items.append(read(queued, facts.settings, &commands))
+      // Otherwise the arguments would be copied each time that their memory grows.
+      if isFirst, commands.count == 1, transaction.bytes - queued.arguments.cost > 64 << 10 {
+        commands.reserve(transaction.bytes)
+      }
     }
     let batch = Transaction(conditions: watched, commands: commands)
     guard batch.commands.isEmpty && batch.conditions.isEmpty else {
       pending = .transaction(items)
+      // The batch has the arguments now. They count until the result is there.
+      open?.queue = []
       return Decided(.commit(batch))
     }
     if facts.details == nil, Self.tellDetails(items) { return Decided(.describe) }

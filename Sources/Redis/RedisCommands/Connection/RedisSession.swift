@@ -59,6 +59,8 @@ package struct RedisSession: Sendable {
     var database: Int
     /// Whether a request was refused, so that EXEC must fail.
     var isBroken = false
+    /// Whether the server had no memory for more commands, and has dropped those that it had.
+    var isAbandoned = false
   }
 
   /// A command whose arguments are only checked at EXEC, as in Redis.

@@ -13,6 +13,18 @@ package struct Transaction: Equatable, Sendable {
     self.commands = KeyedCommands(commands)
   }
 
+  package init(conditions: [KeyCondition] = [], commands: KeyedCommands) {
+    self.conditions = conditions
+    self.commands = commands
+  }
+
+  /// The size of its arguments and conditions.
+  package var size: RequestSize {
+    var size = RequestSize(conditions)
+    for command in commands { command.addSize(to: &size) }
+    return size
+  }
+
   /// All keys, including those of conditions, possibly with duplicates.
   package var keys: [[UInt8]] { conditions.map(\.key) + commands.flatMap(\.keys) }
 

@@ -1,6 +1,7 @@
 import Access
 import Basics
 import RESP
+import ShardMap
 
 /// A command on keys, as a store carries it out and a log stores it. The arguments are read when it
 /// is carried out, by all replicas in the same way.
@@ -71,6 +72,21 @@ package struct KeyedCommand: Sendable {
       ? .four : description.level
   }
 
+  /// The size of its arguments.
+  package var size: RequestSize {
+    var size = RequestSize()
+    addSize(to: &size)
+    return size
+  }
+
+  func addSize(to size: inout RequestSize) {
+    let payload = description.payloadPlace
+    for place in arguments.indices {
+      let count = arguments.range(place).count
+      if place == payload { size.add(other: count) } else { size.add(value: count) }
+    }
+  }
+
   /// Whether the command writes, and its reply has at most a few hundred bytes, whatever the keys
   /// contain.
   package var repliesBriefly: Bool {
@@ -85,4 +101,9 @@ extension KeyedCommand: Equatable {
   package static func == (one: KeyedCommand, other: KeyedCommand) -> Bool {
     one.arguments == other.arguments
   }
+}
+
+extension CommandDescription {
+  /// The position of the argument that contains a whole collection, and may be longer than a value.
+  package var payloadPlace: Int? { name == "restore" ? 3 : nil }
 }

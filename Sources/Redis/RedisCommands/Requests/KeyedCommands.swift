@@ -1,5 +1,6 @@
 import Basics
 import RESP
+import ShardMap
 
 /// Commands on keys in order, whose arguments share their memory.
 package struct KeyedCommands: Sendable {
@@ -47,6 +48,9 @@ package struct KeyedCommands: Sendable {
     facts.append(command.facts.moved(to: arguments.include(command.arguments)))
   }
 
+  /// Reserves memory for commands with so many bytes of arguments, after the first was added.
+  package mutating func reserve(_ count: Int) { arguments.reserve(count) }
+
   package mutating func removeAll(keepingCapacity: Bool = false) {
     arguments = RESPRequest([], [], 0..<0)
     facts.removeAll(keepingCapacity: keepingCapacity)
@@ -76,6 +80,10 @@ package struct KeyedCommands: Sendable {
       else { return false }
     }
     return true
+  }
+  /// Whether one of the commands is too large for groups below feature level 5.
+  package var needsHigherLimits: Bool {
+    arguments.bytes.count > Limits.valueBytesMax(at: .four) && contains { $0.size.needsLevelFive }
   }
   /// The highest feature level that one of the commands needs.
   package var level: FeatureLevel { map(\.level).max() ?? .zero }

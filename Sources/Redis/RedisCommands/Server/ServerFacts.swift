@@ -58,7 +58,7 @@ package struct RedisServerSettings: Hashable, Sendable {
   /// After so many wrong passwords, a connection is refused even with the right one.
   package var wrongPasswordsMax = Int.max
   /// The largest value in bytes.
-  package var valueBytesMax = 1 << 20
+  package var valueBytesMax = Limits.valueBytesMax
   package var clientsMax = 10_000
   package var allowsDebug = false
   package var notifications = KeyNotifications()
@@ -84,7 +84,7 @@ package struct TransactionLimits: Hashable, Sendable {
   /// The most commands between MULTI and EXEC.
   package var commandsMax = 16_384
   /// The most bytes of their arguments, where each argument counts 16 more.
-  package var bytesMax = 4 << 20
+  package var bytesMax = Limits.commandBytesMax
   /// The most keys that can be watched at a time.
   package var watchedMax = 1_024
 

@@ -23,10 +23,11 @@ package struct SlowRequest: Hashable, Sendable {
     self.microseconds = microseconds
     self.address = Array(address.utf8)
     self.client = client
-    var shown = request.prefix(Self.argumentsMax).map { argument in
+    var shown = request.indices.prefix(Self.argumentsMax).map { place -> [UInt8] in
+      let argument = request.bytes[request.range(place)]
       let rest = argument.count - Self.bytesMax
-      return rest > 0
-        ? argument.prefix(Self.bytesMax) + Array("... (\(rest) more bytes)".utf8) : argument
+      let head = Array(argument.prefix(Self.bytesMax))
+      return rest > 0 ? head + "... (\(rest) more bytes)".utf8 : head
     }
     let rest = request.count - Self.argumentsMax
     if rest > 0 { shown[shown.count - 1] = Array("... (\(rest + 1) more arguments)".utf8) }

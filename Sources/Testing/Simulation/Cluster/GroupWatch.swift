@@ -60,6 +60,8 @@ package final class GroupWatch {
   @exclusivity(unchecked) private var committed = LogIndex.zero
   private let ledger: WriteLedger
   var didMigrate = false
+  /// The parts of long commands that were seen in the log.
+  private var parts: [CommandParts.Lane: [UInt8]] = [:]
   /// The chunks of moving shards that were seen in the log.
   private var chunks: Set<[UInt8]> = []
   package private(set) var repeatedChunks = 0
@@ -309,10 +311,27 @@ package final class GroupWatch {
     return didMigrate
   }
 
+  /// Returns the command that a step completes.
+  private func join(_ step: CommandParts.Step) -> ShardGroupMachine.Command? {
+    switch step {
+    case .add(let lane, let offset, let part):
+      parts[lane] = (offset == 0 ? [] : parts[lane] ?? []) + part
+    case .drop(let lane): parts[lane] = nil
+    case .finish(let lane, let count):
+      let whole = parts.removeValue(forKey: lane) ?? []
+      if whole.count != count {
+        fail("group \(group) has \(whole.count) of \(count) bytes in parts")
+      }
+      return try? ShardGroupMachine.decode(whole)
+    }
+    return nil
+  }
+
   private func checkAnswer(_ applied: AppliedCommand, _ name: String) {
-    guard group != .none, let command = try? ShardGroupMachine.decode(applied.payload) else {
+    guard group != .none, var command = try? ShardGroupMachine.decode(applied.payload) else {
       return
     }
+    if case .parts(let step) = command { command = join(step) ?? command }
     if case .installChunk = command, !chunks.insert(applied.payload).inserted {
       repeatedChunks += 1
     }
@@ -320,7 +339,8 @@ package final class GroupWatch {
     if case .unstage = command { copies.givenUp += 1 }
     switch command {
     case .write, .commands, .transaction, .transact, .flush, .restore, .raiseRevisions, .scripted,
-      .forgetScripts, .notify, .flushDatabase, .swapDatabases, .deleteLibrary, .follow, .evict:
+      .forgetScripts, .notify, .flushDatabase, .swapDatabases, .deleteLibrary, .follow, .evict,
+      .parts:
       break
     case .adopt, .installChunk, .deleteShard, .confirmDeleted, .lend, .endLending, .stage, .unstage,
       .adoptKeeping, .startEmpty, .reroute:

@@ -1,6 +1,7 @@
 import Basics
 import Journal
 import Raft
+import ShardKV
 import ShardKVServer
 import ShardMap
 import Wire
@@ -11,6 +12,8 @@ package protocol SimulatedNode: SimulatedProcess {
   var observation: NodeObservation { get }
   func stateHash() -> UInt64
   func shardReports() -> [ShardSummary]
+  /// Whether the state has parts of a long command.
+  var hasParts: Bool { get }
   /// Flips a bit of the state, in a shard group in the value of the given key. Returns false if
   /// that value does not exist.
   func flipBit(_ bit: Int, ofValueOf key: [UInt8]) -> Bool
@@ -74,6 +77,8 @@ where Service.Machine: Sendable {
   package func stateHash() -> UInt64 { node.service.stateHash() }
 
   package func shardReports() -> [ShardSummary] { node.service.shardReports() }
+
+  package var hasParts: Bool { (node.service.machine as? ShardGroupMachine)?.parts.bytes ?? 0 > 0 }
 
   package func flipBit(_ bit: Int, ofValueOf key: [UInt8]) -> Bool {
     node.flipBit(bit, ofValueOf: key)

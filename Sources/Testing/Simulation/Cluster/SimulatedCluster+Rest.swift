@@ -47,6 +47,7 @@ extension SimulatedCluster {
       guard Set(nodes.map { $0.stateHash() }).count == 1 else {
         return "replicas of group \(group.id) have different states"
       }
+      if leader.hasParts { return "group \(group.id) keeps parts of a command" }
       guard groups.contains(group.id), let node = nodes.first else { continue }
       guard node.observation.configuration == configuration else {
         return "group \(group.id) is in configuration \(node.observation.configuration) of "

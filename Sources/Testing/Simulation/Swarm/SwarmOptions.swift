@@ -155,8 +155,12 @@ package struct SwarmOptions: Sendable {
   package var upgradePause = 0
   /// The probability that a client sends an append as a transaction.
   package var transactionShare = 0.0
+  /// The size of the parts of long commands, and the longest value that a copy of a shard does not
+  /// divide; 0: as in real clusters.
+  package var partBytes = 0
 
-  package init(seed: UInt64, seconds: Int = 60, bugs: PlantedBugs = []) {
+  /// - Parameter usesParts: whether commands are in parts with every seed, not only with some.
+  package init(seed: UInt64, seconds: Int = 60, bugs: PlantedBugs = [], usesParts: Bool = false) {
     self.seed = seed
     self.seconds = seconds
     self.bugs = bugs
@@ -176,6 +180,10 @@ package struct SwarmOptions: Sendable {
     transactionShare = generator.chance(0.5) ? 0.5 : 0
     replacesItself = changesMembers && generator.chance(0.5)
     if replacesItself, wipePause == 0 { wipePause = 5_000 }
+    if generator.chance(0.3) || usesParts {
+      partBytes = generator.next(in: 200...500)
+      valueBytes = 1...max(valueBytes.upperBound, generator.next(in: 600...2_000))
+    }
   }
 
   private mutating func drawThreads(_ generator: inout SeededGenerator) {
@@ -371,7 +379,7 @@ extension SwarmOptions: CustomStringConvertible {
       backgroundCuts=\(backgroundCutShare) twoSnapshots=\(keepsTwoSnapshots) \
       sectionsWaiting=\(receivedSectionsMax)\(every("scrub", scrubPause))\
       \(every("copy", copyPause)) putsBackCopies=\(putsBackCopies)\
-      \(every("upgrade", upgradePause)) transactions=\(transactionShare)
+      \(every("upgrade", upgradePause)) transactions=\(transactionShare) parts=\(partBytes)B
       """
   }
 

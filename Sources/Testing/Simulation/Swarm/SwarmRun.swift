@@ -96,6 +96,14 @@ package final class SwarmRun {
     settings.shardGroup.pieceBytesMin = options.pieceBytes
     settings.shardGroup.sessions.sessionsMax = options.sessionsMax
     settings.shardGroup.sessions.idleMilliseconds = options.sessionIdleMilliseconds
+    if options.partBytes > 0 {
+      (settings.entryBytesMax, settings.partBytes) = (options.partBytes, options.partBytes)
+      // Such values do not move to groups whose upgrade is not confirmed, and a run may end so.
+      if options.upgradePause == 0 {
+        settings.shardGroup.undividedBytesMax = options.partBytes
+        settings.copyChunkBytes = 2 * options.partBytes
+      }
+    }
     settings.receivedSectionsMax = options.receivedSectionsMax
     settings.comparisonMilliseconds = 10_000
     settings.scrubBytesPerSecond = options.scrubPause > 0 ? 4 << 20 : 0

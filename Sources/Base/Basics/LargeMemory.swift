@@ -1,0 +1,15 @@
+import CSharedBlock
+
+extension [UInt8] {
+  /// Like `reserveCapacity`, for bytes that will all be written. Several MiB come in huge pages if
+  /// the system has them, which are written and freed in less than half of the time.
+  @inline(__always)
+  package mutating func reserveToFill(_ count: Int) {
+    reserveCapacity(count)
+    if count >= SHARDKV_HUGE_BYTES_MIN { preferHugePages() }
+  }
+
+  private func preferHugePages() {
+    withUnsafeBytes { shardkv_prefer_huge_pages($0.baseAddress, capacity) }
+  }
+}

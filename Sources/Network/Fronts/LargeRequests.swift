@@ -1,0 +1,92 @@
+import Basics
+import Links
+
+/// The memory that the large requests at one port take, from their first bytes until they are
+/// answered. Clients that would use too much are not read until others are done.
+///
+/// The client that began first is read as long as there is memory, so some request always ends.
+/// Times are monotonic nanoseconds.
+package struct LargeRequests: Sendable {
+  /// A request with more bytes is large.
+  package static let bytesMin = (1 << 20) + (128 << 10)
+  /// How long a large request waits for memory while no other one ends.
+  package static let patience = 4_000 * nanosecondsPerMillisecond
+  /// The most bytes of all but the oldest.
+  private static let sharedBytesMax = 64 << 20
+  /// The oldest is always read up to this size, so that a full node can still delete many keys.
+  package static let certainBytes = 4 << 20
+  /// Further clients do not wait, since each has its first bytes in memory.
+  private static let countMax = 256
+
+  private struct Request: Sendable {
+    let connection: ConnectionID
+    var bytes: Int
+    /// Since when the client is not read; `nil`: it is.
+    var heldSince: UInt64?
+  }
+
+  /// The oldest first.
+  private var requests: [Request] = []
+  private var total = 0
+  /// The most bytes of all, by the last measurement of the memory.
+  private var room = Int.max
+  /// Whether a request has ended since the last ``takeChanges(now:)``, and when one did before.
+  private var progress = (isNew: false, at: UInt64(0))
+
+  package init() {}
+
+  package var isEmpty: Bool { requests.isEmpty }
+
+  /// How many more bytes of memory would let the oldest request continue for a while.
+  package var lackingBytes: Int { requests.first.map { $0.heldSince == nil ? 0 : $0.bytes } ?? 0 }
+
+  /// Takes the memory that the process can still use, in bytes. A complete request is copied once.
+  package mutating func measured(spare: Int) { room = max(0, spare / 2 + total / 2) }
+
+  /// Notes the present size of a client's request; 0 if it has none.
+  /// - Returns: whether it is large.
+  @discardableResult
+  package mutating func note(_ bytes: Int, of connection: ConnectionID) -> Bool {
+    let isLarge = bytes > Self.bytesMin
+    guard let place = requests.firstIndex(where: { $0.connection == connection }) else {
+      if isLarge {
+        requests.append(Request(connection: connection, bytes: bytes))
+        total += bytes
+      }
+      return isLarge
+    }
+    total += (isLarge ? bytes : 0) - requests[place].bytes
+    if isLarge {
+      requests[place].bytes = bytes
+    } else {
+      if requests.remove(at: place).heldSince == nil { progress.isNew = true }
+    }
+    return isLarge
+  }
+
+  private func mayRead(_ place: Int) -> Bool {
+    if place == 0 { return total < room || requests[0].bytes <= Self.certainBytes }
+    return place < Self.countMax && total < room && total - requests[0].bytes < Self.sharedBytesMax
+  }
+
+  /// The clients that must no longer be read, or be read again.
+  package mutating func takeChanges(now: UInt64) -> [(connection: ConnectionID, isHeld: Bool)] {
+    if progress.isNew { progress = (false, now) }
+    var changes: [(ConnectionID, Bool)] = []
+    for place in requests.indices where mayRead(place) == (requests[place].heldSince != nil) {
+      requests[place].heldSince = requests[place].heldSince == nil ? now : nil
+      changes.append((requests[place].connection, requests[place].heldSince != nil))
+    }
+    return changes
+  }
+
+  /// The clients whose requests must be refused, because they cannot wait any longer.
+  package func starved(now: UInt64) -> [ConnectionID] {
+    requests.indices.compactMap { place in
+      guard let since = requests[place].heldSince,
+        place >= Self.countMax || now >= max(since, progress.at) + Self.patience
+      else { return nil }
+      return requests[place].connection
+    }
+  }
+}

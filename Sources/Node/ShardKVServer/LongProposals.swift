@@ -1,0 +1,75 @@
+import Basics
+import Raft
+import ShardKV
+
+/// The commands that a leader puts into its log in parts. Each lane sends one after the other.
+struct LongProposals: Sendable {
+  typealias Lane = CommandParts.Lane
+
+  struct Command: Sendable {
+    let payload: [UInt8]
+    /// Who waits for the result.
+    var proposal: Proposal
+    /// How many bytes are in the log.
+    var offset = 0
+  }
+
+  /// The most bytes of all commands, unless one alone has more.
+  private static let bytesMax = 256 << 20
+
+  private var queues: [[Command]] = Lane.allCases.map { _ in [] }
+  /// For each lane its entries that may not be applied yet.
+  private var entries: [[LogIndex]] = Lane.allCases.map { _ in [] }
+  /// When an entry was last proposed, in monotonic nanoseconds.
+  private var progressAt: UInt64 = 0
+  private(set) var count = 0
+  /// How many more bytes of memory the next command of a client waits for.
+  var lackingBytes = 0
+
+  /// Whether a command of this size can wait here.
+  func hasRoom(for bytes: Int) -> Bool {
+    count == 0 || queues.joined().reduce(bytes) { $0 + $1.payload.count } <= Self.bytesMax
+  }
+
+  mutating func add(_ command: Command, to lane: Lane) {
+    queues[Int(lane.rawValue)].append(command)
+    count += 1
+  }
+
+  func first(of lane: Lane) -> Command? { queues[Int(lane.rawValue)].first }
+
+  /// How many entries of a lane are behind this index.
+  func entryCount(of lane: Lane, after applied: LogIndex) -> Int {
+    entries[Int(lane.rawValue)].count { $0 > applied }
+  }
+
+  /// The lanes whose parts in the state may belong to a command of this leader.
+  func busyLanes(applied: LogIndex) -> [Lane] {
+    Lane.allCases.filter { first(of: $0) != nil || entryCount(of: $0, after: applied) > 0 }
+  }
+
+  /// Since when a command has waited while nothing was proposed, in monotonic nanoseconds.
+  func stallBegin(of command: Command) -> UInt64 { max(progressAt, command.proposal.since) }
+
+  /// Notes an entry with so many more bytes of the first command.
+  mutating func proposed(
+    bytes: Int, of lane: Lane, at index: LogIndex, applied: LogIndex, now: UInt64
+  ) {
+    let place = Int(lane.rawValue)
+    queues[place][0].offset += bytes
+    entries[place] = entries[place].filter { $0 > applied } + [index]
+    progressAt = now
+  }
+
+  mutating func removeFirst(of lane: Lane) {
+    queues[Int(lane.rawValue)].removeFirst()
+    count -= 1
+    if lane == .clients { lackingBytes = 0 }
+  }
+
+  /// Returns all clients, none of whose commands was carried out, and starts again.
+  mutating func abandon() -> [Proposal] {
+    defer { self = LongProposals() }
+    return queues.joined().map(\.proposal)
+  }
+}

@@ -1,0 +1,116 @@
+import Basics
+import Fronts
+import Raft
+import ShardKV
+import Wire
+
+/// How the commands of clients get into the log: as one entry, or in parts with other entries in
+/// between.
+extension Node {
+  /// Proposes a command, whose clients then wait for its result.
+  /// - Returns: `false` if the log cannot take it now.
+  @inline(__always)
+  mutating func propose(
+    _ payload: [UInt8], for requester: Requester, body: Request.Body? = nil,
+    others: [CommandShare] = []
+  ) -> Bool {
+    let proposal = Proposal(
+      term: raft.term, since: now.monotonic, requester: requester, body: body, others: others)
+    if payload.count > settings.entryBytesMax, level >= .five, identity.group != .none {
+      return proposeInParts(payload, proposal)
+    }
+    guard let id = raft.propose(payload) else { return false }
+    waiters.proposals[id.index] = proposal
+    return true
+  }
+
+  private mutating func proposeInParts(_ payload: [UInt8], _ proposal: Proposal) -> Bool {
+    let lane: CommandParts.Lane = ScriptDesk.isBatch(proposal.requester) ? .scripts : .clients
+    guard raft.role == .leader, lane == .scripts || waiters.long.hasRoom(for: payload.count) else {
+      return false
+    }
+    waiters.long.add(LongProposals.Command(payload: payload, proposal: proposal), to: lane)
+    proposeParts()
+    return true
+  }
+
+  /// Proposes the next entries of long commands.
+  /// - Returns: whether there are commands, so that Raft may have something ready.
+  @discardableResult
+  mutating func proposeParts() -> Bool {
+    guard waiters.long.count > 0 else { return false }
+    while proposeNext(of: .scripts) {}
+    service.noteScriptWrites(areInParts: waiters.long.first(of: .scripts) != nil)
+    while proposeNext(of: .clients) {}
+    return true
+  }
+
+  /// - Returns: whether the lane has made progress.
+  private mutating func proposeNext(of lane: CommandParts.Lane) -> Bool {
+    guard var command = waiters.long.first(of: lane) else { return false }
+    let (count, offset) = (command.payload.count, command.offset)
+    if offset == 0, let refusal = refusalToBegin(command, lane) {
+      return refuse(command, of: lane, refusal)
+    }
+    guard offset > 0 || lane == .scripts || waiters.long.lackingBytes == 0,
+      waiters.long.entryCount(of: lane, after: applied) < settings.partsAheadMax,
+      // Scripts run on a copy of the state, which must stay right.
+      offset < count || lane == .scripts || !service.isRunningScripts
+    else { return false }
+    let part = command.payload[offset...].prefix(settings.partBytes)
+    let step: CommandParts.Step =
+      part.isEmpty ? .finish(lane, count: count) : .add(lane, offset: offset, part)
+    guard let id = raft.propose(ShardGroupMachine.encode(.parts(step))) else {
+      return hasWaitedTooLong(command) && refuse(command, of: lane, .notReady)
+    }
+    waiters.long.proposed(
+      bytes: part.count, of: lane, at: id.index, applied: applied, now: now.monotonic)
+    if part.isEmpty {
+      effects.rarePaths.insert(.proposedInParts)
+      command.proposal.since = now.monotonic
+      waiters.proposals[id.index] = command.proposal
+      waiters.long.removeFirst(of: lane)
+    }
+    return true
+  }
+
+  /// Checks the memory for a command of which no part is in the log.
+  /// - Returns: why it will not be carried out; `nil`: it can begin, or wait for memory.
+  private mutating func refusalToBegin(
+    _ command: LongProposals.Command, _ lane: CommandParts.Lane
+  ) -> Refusal? {
+    // A client that has sent its request again elsewhere must not be in the queue twice.
+    let connection = command.proposal.requester.connection
+    if connection.door != .redis, command.proposal.others.isEmpty, !callers.contains(connection) {
+      return .notReady
+    }
+    // The log, the joined parts and the state each have the bytes, but by then the leader has
+    // freed one copy, and followers never had it.
+    let count = command.payload.count
+    let lacking = count > LargeRequests.certainBytes ? 2 * count - room.memory.spareBytes : 0
+    if lane == .clients { waiters.long.lackingBytes = max(0, lacking) }
+    // All writes would wait together with scripts.
+    return lacking > 0 && (lane == .scripts || hasWaitedTooLong(command)) ? .noRoom : nil
+  }
+
+  private func hasWaitedTooLong(_ command: LongProposals.Command) -> Bool {
+    now.monotonic >= waiters.long.stallBegin(of: command) + LargeRequests.patience
+  }
+
+  /// - Returns: `true`, because the next command of the lane can continue.
+  private mutating func refuse(
+    _ command: LongProposals.Command, of lane: CommandParts.Lane, _ refusal: Refusal
+  ) -> Bool {
+    waiters.long.removeFirst(of: lane)
+    reply(command.proposal, .refused(refusal))
+    return true
+  }
+
+  /// This replica no longer leads. The next leader drops the parts that are in the log.
+  mutating func abandonLongProposals() {
+    let proposals = waiters.long.abandon()
+    if !proposals.isEmpty { effects.rarePaths.insert(.partsAbandoned) }
+    service.noteScriptWrites(areInParts: false)
+    for proposal in proposals { reply(proposal, .refused(.wrongLeader(hint: leaderAddress))) }
+  }
+}

@@ -1,0 +1,138 @@
+import Basics
+
+/// The parts of commands that are too long for one entry of the log. Entries store the parts, and
+/// another one carries out the whole command, so that short commands can go in between.
+package struct CommandParts: Sendable {
+  /// Who has made the command. Each lane has parts of one command at a time.
+  package enum Lane: UInt8, CaseIterable, Sendable {
+    /// What scripts have written. Other writes wait for it, so it must not wait for them.
+    case scripts = 0
+    case clients = 1
+  }
+
+  /// What an entry does with the parts of a lane.
+  package enum Step: Equatable, Sendable {
+    /// Stores bytes of a command. At offset 0 they replace whatever the lane has.
+    case add(Lane, offset: Int, ArraySlice<UInt8>)
+    /// Carries out the command, which has so many bytes.
+    case finish(Lane, count: Int)
+    /// Removes the parts of a command that no leader will finish.
+    case drop(Lane)
+  }
+
+  /// The parts are not joined before the last one, because then the first part after each copy of
+  /// the state would copy all others. They share their memory with the entries of the log.
+  private struct Command: Sendable {
+    var parts: [ArraySlice<UInt8>] = []
+    var count = 0
+  }
+
+  /// More than the longest command that a frame can bring.
+  static let bytesMax = 128 << 20
+
+  private var commands = Lane.allCases.map { _ in Command() }
+
+  /// The lanes that have parts.
+  package var lanes: [Lane] { Lane.allCases.filter { count(of: $0) > 0 } }
+
+  /// The size of all parts in bytes.
+  package var bytes: Int { commands.reduce(0) { $0 + $1.count } }
+
+  private func count(of lane: Lane) -> Int { commands[Int(lane.rawValue)].count }
+
+  /// - Returns: `false` if the part does not continue those of its lane, which are then dropped.
+  @discardableResult
+  mutating func add(_ part: ArraySlice<UInt8>, at offset: Int, to lane: Lane) -> Bool {
+    if offset != count(of: lane) { drop(lane) }
+    guard offset == count(of: lane) else { return false }
+    commands[Int(lane.rawValue)].parts.append(part)
+    commands[Int(lane.rawValue)].count += part.count
+    return true
+  }
+
+  mutating func drop(_ lane: Lane) { commands[Int(lane.rawValue)] = Command() }
+
+  /// Removes the parts of a lane, and returns them joined; `nil`: they do not have so many bytes.
+  mutating func take(_ lane: Lane, count: Int) -> [UInt8]? {
+    defer { drop(lane) }
+    guard count == self.count(of: lane), count > 0 else { return nil }
+    var writer = ByteWriter(reserving: count)
+    write(0..<count, of: lane, into: &writer)
+    return writer.bytes
+  }
+
+  private func write(_ range: Range<Int>, of lane: Lane, into writer: inout ByteWriter) {
+    var start = 0
+    for part in commands[Int(lane.rawValue)].parts {
+      let wanted = range.clamped(to: start..<start + part.count)
+      part.dropFirst(wanted.lowerBound - start).prefix(wanted.count).withUnsafeBytes {
+        writer.raw($0)
+      }
+      start += part.count
+    }
+  }
+
+  /// Writes up to `bytesMax` of the ``bytes`` from a position on, in the form of ``Step/add``.
+  /// Equal commands give equal bytes, however they were divided.
+  /// - Returns: the position behind them.
+  func encode(from position: Int, bytesMax: Int, into writer: inout ByteWriter) -> Int {
+    var offset = position
+    for lane in Lane.allCases {
+      guard offset < count(of: lane) else {
+        offset -= count(of: lane)
+        continue
+      }
+      let length = min(bytesMax, count(of: lane) - offset)
+      writer.headOfPart(lane, offset: offset, count: length)
+      write(offset..<offset + length, of: lane, into: &writer)
+      return position + length
+    }
+    return position
+  }
+
+  /// Adds what ``encode(from:bytesMax:into:)`` has written.
+  mutating func decode(from reader: inout ByteReader) throws(ByteError) {
+    guard case .add(let lane, let offset, let part) = try reader.step(.part),
+      // A copy, because the memory of a section is used again.
+      add(ArraySlice(Array(part)), at: offset, to: lane)
+    else { throw .malformed(field: "offset of a part", offset: reader.offset) }
+  }
+}
+
+extension ByteWriter {
+  fileprivate mutating func headOfPart(_ lane: CommandParts.Lane, offset: Int, count: Int) {
+    u8(lane.rawValue)
+    varint(offset)
+    varint(count)
+  }
+
+  mutating func step(_ step: CommandParts.Step) {
+    typealias Tag = ShardGroupMachine.Tag
+    switch step {
+    case .add(let lane, let offset, let part):
+      reserve(part.count + 32)
+      u8(Tag.part.rawValue)
+      headOfPart(lane, offset: offset, count: part.count)
+      part.withUnsafeBytes { raw($0) }
+    case .finish(let lane, let count):
+      u8(Tag.finishParts.rawValue)
+      u8(lane.rawValue)
+      varint(count)
+    case .drop(let lane):
+      u8(Tag.dropParts.rawValue)
+      u8(lane.rawValue)
+    }
+  }
+}
+
+extension ByteReader {
+  mutating func step(_ tag: ShardGroupMachine.Tag) throws(ByteError) -> CommandParts.Step {
+    guard let lane = CommandParts.Lane(rawValue: try u8("lane")) else {
+      throw .malformed(field: "lane", offset: offset - 1)
+    }
+    if tag == .dropParts { return .drop(lane) }
+    let count = try count("bytes of a command", limit: CommandParts.bytesMax)
+    if tag == .finishParts { return .finish(lane, count: count) }
+    return .add(lane, offset: count, bytes[try place("part", limit: CommandParts.bytesMax - count)])
+  }
+}

@@ -1,0 +1,68 @@
+import Basics
+import ShardMap
+import Wire
+
+/// The large messages on one connection. Large requests are sent one at a time, so that a small
+/// one waits behind one of them at most, and all answers may be late while they travel.
+struct LargeTraffic {
+  /// A message with more bytes is large.
+  static let bytesMin = (1 << 20) + (128 << 10)
+
+  /// How much longer than usual the answer to a request of so many bytes may take, in nanoseconds:
+  /// the leader may wait for memory, and the network may carry only 4 MiB a second.
+  static func patience(forBytes count: Int) -> UInt64 {
+    count > bytesMin ? UInt64(5_000 + count >> 12) * nanosecondsPerMillisecond : 0
+  }
+
+  /// The last large request, which may still be open.
+  var request: UInt64?
+  /// Until when that request excuses late answers, in monotonic nanoseconds.
+  var requestDeadline: UInt64 = 0
+  /// When bytes of a large answer last arrived, in monotonic nanoseconds; 0: never.
+  var receivedAt: UInt64 = 0
+  /// Large requests that wait for the answer to the open one.
+  var queue = Queue<(ticket: Ticket, party: Party)>()
+}
+
+extension Clerk {
+  /// How much longer than usual the answer to a new request of so many bytes may take, in
+  /// nanoseconds. A large one may have to wait for all other large ones.
+  package func patience(forBytes count: Int) -> UInt64 {
+    let own = LargeTraffic.patience(forBytes: count)
+    guard own > 0 else { return 0 }
+    let queued = endpoints.reduce(0) { $0 + $1.large.queue.count }
+    return own * UInt64(1 + queued + endpoints.indices.count(where: sendsLargeRequest))
+  }
+
+  func sendsLargeRequest(on index: Int) -> Bool {
+    endpoints[index].large.request.flatMap { attempts[$0] }.map { !$0.isLate } ?? false
+  }
+
+  /// Whether answers may be late because of a large message.
+  func isSlowedDown(_ index: Int) -> Bool {
+    let large = endpoints[index].large
+    return sendsLargeRequest(on: index) && now.monotonic < large.requestDeadline
+      || large.receivedAt > 0 && now.monotonic < large.receivedAt + settings.attemptTimeout
+  }
+}
+
+extension Pending.Work {
+  /// About how many bytes of keys and values the request has.
+  var byteCount: Int {
+    switch self {
+    case .user(.write(_, let operation)): operation.byteCount
+    case .user(.transact(_, let request)): request.size.bytes
+    case .user(.redis(_, let work, _)), .user(.redisAt(_, _, let work)): work.count
+    default: 0
+    }
+  }
+
+  /// Whether programs below feature level 5 refuse the request, or cannot even receive it.
+  var needsLevelFive: Bool {
+    switch self {
+    case .user(.write(_, let operation)): RequestSize(operation).needsLevelFive
+    case .user(.transact(_, let request)): request.size.needsLevelFive
+    default: byteCount > FrameLimits.contentBytesMax(at: .four)
+    }
+  }
+}
