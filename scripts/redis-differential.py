@@ -141,16 +141,16 @@ class Comparison:
 
   def play(self, number: int) -> None:
     """A round, on new connections and without keys."""
-    one_slot = self.layout.redirects or self.layout.is_split
     stories = self.stories = Stories(
-      f"{self.options.seed}:{number}", self.options.epoch, one_slot, self.options.without)
+      f"{self.options.seed}:{number}", self.options.epoch, self.layout.redirects,
+      self.options.without, self.layout.is_split)
     pairs = [Pair(place, node, self.options) for place, node in enumerate(self.layout.nodes)]
     writers = [pair for pair in pairs if pair.node.leader is None]
     self.history.clear()
     for pair in writers if self.layout.redirects else writers[:1]:
       self.ask(pair, [[b"FLUSHALL"]])
     for pair in writers if self.layout.redirects else writers[:1]:
-      for tag in pair.node.tags:
+      for tag in dict.fromkeys(pair.node.tags):
         self.ask(pair, stories.first(tag))
     end = self.total + REQUESTS_OF_ROUND
     while self.total < end:
@@ -165,7 +165,7 @@ class Comparison:
       self.ask(pair, [[b"RESET"]])
     if number % 20 == 0:
       pair = next(pair for pair in writers if b"{t}" in pair.node.tags)
-      if not one_slot:
+      if not stories.is_split:
         self.scan(pair)
       making, asking = short_lives(stories)
       self.ask(pair, making)

@@ -34,8 +34,8 @@ Without a pass it runs these, which take 10 to 15 minutes on two processors with
   proxy      the HTTP proxy case by case, byte by byte; nginx and HAProxy, if installed, must give the same answers
   cost       instructions for each operation, against bench/cost.json; skipped without valgrind
   cluster    real clusters: replicas that move to other addresses or are restored from copies, lost
-             majorities, backups, TLS, logins, packages, containers, queues of jobs, large values, a proxy
-             that is reconfigured under load; an upgrade from the released versions, if SHARDKV_RELEASED
+             majorities, backups, TLS, logins, packages, containers, queues of jobs, large values,
+             transactions, a proxy that is reconfigured under load; an upgrade from the released versions, if SHARDKV_RELEASED
              names their folder
   torture    processes that are killed, lose power and have bad disks, briefly; skips what the machine
              does not allow (root, strace)
@@ -123,7 +123,7 @@ pass_cluster() {
   local scripts=(move-test.sh copy-test.sh recover-test.sh lost-group-test.sh rebuild-test.sh
     backup-test.sh restore-test.sh upgrade-test.sh mixed-test.sh package-test.sh image-test.sh pods-test.sh
     proxy-test.py tls-test.py store-tls-test.py access-test.py redis-sentinel.sh
-    "redis-jobs.sh 300 1")
+    "redis-jobs.sh 300 1" "transactions.sh transfers 10")
   declare -A running=()
   for name in "${scripts[@]}"; do
     read -ra words <<<"$name"

@@ -495,6 +495,18 @@ groups:
             Raise the limit ('ulimit -n', LimitNOFILE), or find out which clients keep connections
             open.
 
+      - alert: ShardkvKeysStayLocked
+        expr: max by (cluster, group) (shardkv_transaction_oldest_lock_seconds) > 10
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Keys of group {{ $labels.group }} have been locked for {{ $value | humanizeDuration }}."
+          description: >-
+            A transaction over several groups has locked them, and the group that coordinates it does
+            not answer. Clients of these keys get errors.
+          action: "'shardkv-cli status' names a key and that group. Bring the group back."
+
       - alert: ShardkvRedisClientsNearlyAll
         expr: shardkv_redis_clients > 0.8 * shardkv_redis_clients_max
         for: 5m

@@ -472,6 +472,19 @@ tests:
           - labels: '{alertname="ShardkvRedisClientsNearlyAll"}'
             value: 1
 
+  - name: a lock stays, and others come and go
+    interval: 15s
+    input_series:
+      - {series: 'shardkv_transaction_oldest_lock_seconds{group="1", instance="a"}', values: '0+15x20'}
+      - {series: 'shardkv_transaction_oldest_lock_seconds{group="1", instance="b"}', values: '0+15x20'}
+      - {series: 'shardkv_transaction_oldest_lock_seconds{group="2", instance="c"}', values: '0.004x20'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - labels: '{alertname="ShardkvKeysStayLocked"}'
+            value: 1
+
   - name: a disk will be full tomorrow
     interval: 5m
     input_series:

@@ -2,10 +2,10 @@ import Clerk
 import EventLoop
 import ShardMap
 
-/// Operations on several keys. In a cluster with several groups, these keys must be in one shard:
-/// give them a common tag in braces, such as `{user1}:name` and `{user1}:mail`. Transactions need a
-/// cluster whose upgrade is confirmed, and fail with ``KVClientError/Code/needsUpgrade`` before
-/// that.
+/// Operations on several keys. They can be in any groups, but an operation is about twice as fast
+/// if they have a common tag in braces, such as `{user1}:name` and `{user1}:mail`. Transactions
+/// need a cluster whose upgrade is confirmed, and fail with ``KVClientError/Code/needsUpgrade``
+/// before that.
 extension KVClient {
   /// Sets a key's value with an expiry time.
   ///

@@ -17,8 +17,8 @@ let transactCommand = Command(
   details: """
     Each COMMAND is one argument: a Redis command that changes keys, with words as in a shell. All
     of them are carried out, or none. Give each condition as often as you need it. If one does not
-    hold, the exit code is 1, and you see what the keys of all conditions contain. In a cluster with
-    several groups the keys need a common tag in braces, here {shop}.
+    hold, the exit code is 1, and you see what the keys of all conditions contain. The keys can be
+    in any groups; with a common tag in braces, here {shop}, the transaction is faster.
     Example: shardkv-cli transact --if-absent {shop}:order:7 \\
                'SET {shop}:order:7 ada' 'INCRBY {shop}:stock -1'
     """)

@@ -15,7 +15,7 @@ struct SeedRange {
   private let seedTimeout: Double
   /// One in so many seeds is run twice; 0: none.
   private let verifiedShare: Int
-  private let usesParts: Bool
+  private let focus: SwarmOptions.Focus?
   private let bug: (name: String, bug: PlantedBugs)?
   private let isJSON: Bool
 
@@ -35,7 +35,7 @@ struct SeedRange {
     seconds = try command.integer("seconds", in: 8...100_000) ?? 60
     seedTimeout = Double(try command.milliseconds("seed-timeout") ?? 300_000) / 1_000
     verifiedShare = try command.integer("verify-replays", in: 0...1_000_000_000) ?? 50
-    usesParts = command.isOn("parts")
+    focus = try SimulatorProgram.focus(command)
     bug = try SimulatorProgram.bug(command)
     isJSON = command.isOn("json")
   }
@@ -77,7 +77,7 @@ struct SeedRange {
   /// A seed that is to be run again comes first, then the next one; `nil` if nothing is left.
   private mutating func nextWorker(stop: Double) -> WorkerProcess? {
     let now = Self.now()
-    let settings = [String(seconds), String(bug?.bug.rawValue ?? 0), String(usesParts)]
+    let settings = [String(seconds), String(bug?.bug.rawValue ?? 0), focus?.rawValue ?? "none"]
     if let (seed, hash) = toRepeat.popLast() {
       return WorkerProcess(
         seed: seed, settings: settings, repeating: hash, deadline: now + seedTimeout)
@@ -131,7 +131,7 @@ struct SeedRange {
   }
 
   private func replayCommand(_ seed: UInt64) -> String {
-    let planted = (bug.map { " --bug \($0.name)" } ?? "") + (usesParts ? " --parts" : "")
+    let planted = (bug.map { " --bug \($0.name)" } ?? "") + (focus.map { " --focus \($0)" } ?? "")
     return "shardkv-sim replay \(seed) --seconds \(seconds)\(planted)"
   }
 

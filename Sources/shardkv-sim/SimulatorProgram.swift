@@ -14,8 +14,9 @@ enum SimulatorProgram {
     static let usage: Int32 = 64
   }
 
-  private static let partsFlag = Flag(
-    "parts", help: "Send long commands in parts with every seed, not only with three of ten")
+  private static let focusFlag = Flag(
+    "focus", value: "WHAT",
+    help: "Use with every seed what only some use: parts (of long commands) or transactions")
 
   static let table = CommandLineTable(
     program: "shardkv-sim",
@@ -40,7 +41,7 @@ enum SimulatorProgram {
             "verify-replays", value: "N", default: "50",
             help: "Repeat 1 in N seeds in a new process and compare the traces; 0: none"),
           Flag("bug", value: "NAME", help: "Plant a bug and stop at the first seed that finds it"),
-          partsFlag,
+          focusFlag,
           Flag("json", help: "Print the totals as JSON"),
         ],
         details: "Exit codes: 0 fine, 3 a wrong result, 4 no progress, 5 a trap."),
@@ -49,7 +50,7 @@ enum SimulatorProgram {
         flags: [
           Flag("seconds", value: "S", default: "60", help: "Virtual seconds"),
           Flag("bug", value: "NAME", help: "Plant a bug"),
-          partsFlag,
+          focusFlag,
           Flag("trace", help: "Print everything that happens"),
         ]),
       Command(
@@ -94,6 +95,11 @@ enum SimulatorProgram {
     }
   }
 
+  static func focus(_ command: ParsedCommand) throws(UsageError) -> SwarmOptions.Focus? {
+    try command.choice("focus", of: SwarmOptions.Focus.allCases.map(\.rawValue))
+      .flatMap { SwarmOptions.Focus(rawValue: $0) }
+  }
+
   /// The planted bug that `--bug` names, if any.
   static func bug(_ command: ParsedCommand) throws(UsageError) -> (name: String, bug: PlantedBugs)?
   {
@@ -117,7 +123,7 @@ enum SimulatorProgram {
     }
     let options = SwarmOptions(
       seed: seed, seconds: try command.integer("seconds", in: 8...100_000) ?? 60,
-      bugs: try bug(command)?.bug ?? [], usesParts: command.isOn("parts"))
+      bugs: try bug(command)?.bug ?? [], focus: try focus(command))
     LineOutput.write("seed \(seed): \(options)")
     let run = SwarmRun(options, tracer: command.isOn("trace") ? { LineOutput.write($0) } : nil)
     let result = run.run()

@@ -38,13 +38,14 @@ enum Worker {
     }
   }
 
-  /// `arguments`: seed, virtual seconds, planted bugs, whether every seed uses parts.
+  /// `arguments`: seed, virtual seconds, planted bugs, focus.
   static func run(_ arguments: [String]) -> Int32 {
     guard arguments.count == 4, let seed = UInt64(arguments[0]), let seconds = Int(arguments[1]),
-      let bugs = UInt64(arguments[2]), let usesParts = Bool(arguments[3])
+      let bugs = UInt128(arguments[2])
     else { return SimulatorProgram.ExitCode.usage }
     let options = SwarmOptions(
-      seed: seed, seconds: seconds, bugs: PlantedBugs(rawValue: bugs), usesParts: usesParts)
+      seed: seed, seconds: seconds, bugs: PlantedBugs(rawValue: bugs),
+      focus: SwarmOptions.Focus(rawValue: arguments[3]))
     let result = SwarmRun(options).run()
     let report = Report(
       code: SimulatorProgram.code(of: result.failure),

@@ -15,6 +15,8 @@ enum SampleNode {
     reading.waiting.commit = 3
     reading.diskReserve = 256 << 20
     reading.redis = redis()
+    reading.transactions = TransactionReading()
+    reading.transactions?.oldestLockSeconds = 0.004
     reading.process = process()
     return reading
   }

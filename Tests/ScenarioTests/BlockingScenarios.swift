@@ -88,18 +88,13 @@ struct BlockingScenarios {
       ("LPOP none 1", RESPReply.nullArray), ("BLPOP none 0.01", .nullArray),
       ("BLMOVE {q}none {q}none LEFT LEFT 0.01", .nullArray), ("GET none", .null),
       ("GEOPOS none a", .array([.nullArray])),
+      ("BLPOP a b c d 0.1", .nullArray), ("LMOVE a b LEFT RIGHT", .null),
+      ("SMOVE a b x", .integer(0)), ("COPY a b REPLACE", .integer(0)),
       ("ZINTER 3 a b", .error("ERR syntax error")),
     ]
     for address in client.addresses {
       client.address = address
       for (line, answer) in asked { #expect(try client.ask(line) == answer, "\(line)") }
-      for line in ["BLPOP a b c d 0.1", "LMOVE a b LEFT RIGHT", "SMOVE a b x", "COPY a b REPLACE"] {
-        guard case .error(let text) = try client.ask(line) else {
-          Issue.record("\(line) is carried out")
-          continue
-        }
-        #expect(String(decoding: text, as: UTF8.self).hasPrefix("CROSSSLOT"), "\(line)")
-      }
       guard case .error(let text) = try client.ask("MSET a 1 b") else { throw LabFailure("MSET") }
       #expect(String(decoding: text, as: UTF8.self).hasPrefix("ERR wrong number"))
     }

@@ -251,7 +251,9 @@ def much(tag: bytes) -> list[Case]:
          seconds=60),
     Case("answers of 50 MB", many, OK + (b"$500000\r\n" + value + b"\r\n") * 100 + b":1\r\n",
          STAYS, seconds=60),
-    Case("a request over 32 MiB", b"*40\r\n$4\r\nMGET\r\n" + megabyte * 39, b"", redis=False),
+    Case("a request over 65 MiB", b"*67\r\n$4\r\nMGET\r\n" + megabyte * 66,
+         error(f"ERR the arguments have more than {65 * MIB} bytes together: send the command in "
+               "parts. Nothing was changed"), STAYS, redis=False, seconds=60),
   ]
 
 

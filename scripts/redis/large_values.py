@@ -3,71 +3,22 @@
 import asyncio
 import contextlib
 import importlib
-import json
 import multiprocessing
 import os
 import random
-import subprocess
 import sys
 import time
-import urllib.request
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 import redis
+
 from bystanders import Bystanders
+from local_cluster import NODES, Node, check, cli, client, http, leader, owner, port, shard, status
 
 MIB = 1 << 20
-BASE = int(os.environ["SHARDKV_PORT_BASE"])
 FOLDER = Path(os.environ["SHARDKV_CLUSTER_DIR"])
-SHARDS = 64
-NODES = [(group, number) for group in (1, 2) for number in (1, 2, 3)]
-
-Node = tuple[int, int]
-
-
-def check(holds: bool, what: str) -> None:
-  if not holds:
-    raise SystemExit(f"FAIL: {what}")
-
-
-def cli(*words: str, given: bytes = b"") -> bytes:
-  done = subprocess.run(["scripts/cluster.sh", "cli", *words], input=given, capture_output=True)
-  check(done.returncode == 0, f"{' '.join(words)}: {done.stderr.decode()}")
-  return done.stdout
-
-
-def port(node: Node, offset: int = 200) -> int:
-  return BASE + offset + 10 * node[0] + node[1]
-
-
-def client(node: Node) -> Any:
-  return redis.Redis(port=port(node), retry=None, socket_timeout=120)
-
-
-def http(node: Node, path: str, body: bytes | None = None) -> bytes:
-  url = f"http://127.0.0.1:{port(node, 100)}{path}"
-  request = urllib.request.Request(url, body, method="GET" if body is None else "PUT")
-  with urllib.request.urlopen(request, timeout=60) as response:
-    return bytes(response.read())
-
-
-def status(node: Node) -> Any:
-  return json.loads(http(node, "/status"))
-
-
-def leader(group: int) -> Node:
-  return next(node for node in NODES if node[0] == group and status(node)["role"] == "leader")
-
-
-def shard(key: str) -> int:
-  return int(redis.crc.key_slot(key.encode())) * SHARDS // 16384
-
-
-def owner(key: str) -> int:
-  owned = [part["shard"] for part in status(leader(1))["shards"] if part["owned"]]
-  return 1 if shard(key) in owned else 2
 
 
 def places(key: str) -> list[tuple[str, Node]]:

@@ -6,8 +6,6 @@ from resp import Address, Connection
 from store import slot
 from stories import TAGS
 
-MANY = [b"x%d" % number for number in range(100)]
-
 
 @dataclasses.dataclass
 class Node:
@@ -36,10 +34,9 @@ def layout(addresses: list[Address]) -> Layout:
   try:
     if b"cluster_enabled:1" in first.ask("INFO", "cluster").content:
       return of_slots(first)
-    reply = first.ask("SINTER", *MANY)
-    is_split = reply.kind == "-" and reply.content.startswith(b"CROSSSLOT")
-    # Keys without a tag are in slots of their own.
-    tags = TAGS if is_split else [*TAGS, b""]
+    is_split = first.ask("SWAPDB", 0, 0).kind == "-"
+    # Keys without a tag are in slots of their own. With several groups they are the hard case.
+    tags = [*TAGS, b""] + [b""] * (6 if is_split else 0)
     return Layout([Node(address, tags) for address in addresses], False, is_split)
   finally:
     first.close()

@@ -33,13 +33,14 @@ class Link:
 
 class Stories:
   """A round of requests, drawn from its seed. With `one_slot`, the keys of a transaction have one
-  tag."""
+  tag. With `is_split`, no request needs one group with all keys."""
 
   def __init__(self, seed: str, epoch: int, one_slot: bool,
-               without: re.Pattern[bytes] | None = None) -> None:
+               without: re.Pattern[bytes] | None = None, is_split: bool = False) -> None:
     self.commands = Commands(seed, epoch)
     self.random = self.commands.random
     self.one_slot, self.without = one_slot, without
+    self.is_split = one_slot or is_split
 
   def batch(self, link: Link) -> list[Request]:
     """Requests to be sent at once, each with one answer unless said otherwise."""
@@ -51,7 +52,7 @@ class Stories:
     if link.is_open and self.random.random() < 0.7 or draw < 0.13:
       requests = self.transaction(link)
     elif draw < 0.50:
-      more = ["counts"] if self.one_slot else ["counts", "lookups"]
+      more = ["counts"] if self.is_split else ["counts", "lookups"]
       requests = [self.keyed(link, *KEYED, *more) for _ in range(count)]
     elif draw < 0.75:
       # Commands on few keys, which meet more often.
@@ -77,7 +78,7 @@ class Stories:
                   [b"DEL", commands.tag + b"great"]]
     elif draw < 0.985 and not link.is_open:
       requests = self.muted()
-    elif draw < 0.995 or self.one_slot:
+    elif draw < 0.995 or self.is_split:
       requests = [self.keyed(link, "draws", "keys") for _ in range(3)]
     else:
       requests = [commands.request("databases") for _ in range(5)]

@@ -3,8 +3,8 @@
 /// Each name marks the place in the code that contains the wrong branch. No program except
 /// `shardkv-sim` has a flag for them.
 package struct PlantedBugs: OptionSet, Hashable, Sendable {
-  package let rawValue: UInt64
-  package init(rawValue: UInt64) { self.rawValue = rawValue }
+  package let rawValue: UInt128
+  package init(rawValue: UInt128) { self.rawValue = rawValue }
 
   /// Replies and append acknowledgements leave before the journal is synced.
   package static let replyBeforeDisk = PlantedBugs(rawValue: 1 << 0)
@@ -139,6 +139,39 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
   /// A snapshot lacks the parts of a long command that is not complete.
   package static let snapshotWithoutParts = PlantedBugs(rawValue: 1 << 62)
 
+  /// A read does not wait for the lock on its key.
+  package static let readsIgnoreLocks = PlantedBugs(rawValue: 1 << 64)
+  /// A plain write changes a locked key.
+  package static let writesIgnoreLocks = PlantedBugs(rawValue: 1 << 65)
+  /// Keys that a transaction only has conditions on are not locked.
+  package static let readKeysUnlocked = PlantedBugs(rawValue: 1 << 66)
+  /// Conflicts of locks are checked when proposing but not again when applying.
+  package static let locksUncheckedWhenApplied = PlantedBugs(rawValue: 1 << 67)
+  /// A coordinator calls a transaction aborted while its commit is in the log.
+  package static let forgetsAtProposal = PlantedBugs(rawValue: 1 << 68)
+  /// A repeated request to resolve a transaction carries out its commands again.
+  package static let resolveRepeated = PlantedBugs(rawValue: 1 << 69)
+  /// A lock from a late copy of a request counts as the one that was resolved before.
+  package static let prepareRepeated = PlantedBugs(rawValue: 1 << 70)
+  /// A shard is handed over although keys of it are locked.
+  package static let handoverWithLocks = PlantedBugs(rawValue: 1 << 71)
+  /// A client learns that its transaction is committed when that is proposed.
+  package static let answersBeforeCommit = PlantedBugs(rawValue: 1 << 72)
+  /// A leader tells the outcome of a transaction without confirming its state.
+  package static let newLeaderAnswersEarly = PlantedBugs(rawValue: 1 << 73)
+  /// A decision is forgotten when it was sent, and not when it was confirmed.
+  package static let decisionForgottenEarly = PlantedBugs(rawValue: 1 << 74)
+  /// A leader that is replaced aborts transactions whose commit it has proposed.
+  package static let abortedAfterProposal = PlantedBugs(rawValue: 1 << 75)
+  /// Keys are locked in a shard that another group owns by now.
+  package static let lockedWhenFrozen = PlantedBugs(rawValue: 1 << 76)
+  /// A transaction that only reads is answered without proof that its locks still exist.
+  package static let readsAsOldLeader = PlantedBugs(rawValue: 1 << 77)
+  /// A session does not record that a condition of a transaction did not hold.
+  package static let refusalsForgotten = PlantedBugs(rawValue: 1 << 78)
+  /// A snapshot lacks the locks and decisions of transactions.
+  package static let snapshotWithoutLocks = PlantedBugs(rawValue: 1 << 79)
+
   /// All planted bugs with their names for `shardkv-sim --bug`.
   package static let named: [(name: String, bug: PlantedBugs)] = [
     ("reply-before-disk", .replyBeforeDisk),
@@ -191,6 +224,22 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
     ("copy-tears-values", .copyTearsValues),
     ("served-by-both", .servedByBoth),
     ("snapshot-without-parts", .snapshotWithoutParts),
+    ("reads-ignore-locks", .readsIgnoreLocks),
+    ("writes-ignore-locks", .writesIgnoreLocks),
+    ("read-keys-unlocked", .readKeysUnlocked),
+    ("locks-unchecked-when-applied", .locksUncheckedWhenApplied),
+    ("forgets-at-proposal", .forgetsAtProposal),
+    ("resolve-repeated", .resolveRepeated),
+    ("prepare-repeated", .prepareRepeated),
+    ("handover-with-locks", .handoverWithLocks),
+    ("answers-before-commit", .answersBeforeCommit),
+    ("new-leader-answers-early", .newLeaderAnswersEarly),
+    ("decision-forgotten-early", .decisionForgottenEarly),
+    ("aborted-after-proposal", .abortedAfterProposal),
+    ("locked-when-frozen", .lockedWhenFrozen),
+    ("reads-as-old-leader", .readsAsOldLeader),
+    ("refusals-forgotten", .refusalsForgotten),
+    ("snapshot-without-locks", .snapshotWithoutLocks),
   ]
 
   /// Bugs that only specific tests look for, because a random search hardly ever triggers them.

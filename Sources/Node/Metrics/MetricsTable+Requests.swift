@@ -90,6 +90,30 @@ extension MetricsTable {
       "How long the present scripts have run. Meanwhile, writes to the group wait."
     ) { $0.redis.map { $0.scriptSeconds } },
     NodeMetric(
+      "shardkv_transactions_committed_total", .counter,
+      "Requests with keys of several groups that this node has coordinated to their end."
+    ) { $0.transactions.map { Double($0.committed) } },
+    NodeMetric(
+      "shardkv_transactions_failed_total", .counter,
+      "Such requests that got an error, and changed nothing."
+    ) { $0.transactions.map { Double($0.failed) } },
+    NodeMetric(
+      "shardkv_transaction_conflicts_total", .counter,
+      "Attempts that were aborted because a key was locked or moving, or a group did not answer."
+    ) { $0.transactions.map { Double($0.conflicts) } },
+    NodeMetric(
+      "shardkv_transaction_locked_keys", .gauge,
+      "Keys of this group that transactions over several groups have locked."
+    ) { $0.transactions.map { Double($0.lockedKeys) } },
+    NodeMetric(
+      "shardkv_transaction_oldest_lock_seconds", .gauge,
+      "The age of the oldest of these locks. Clients of its keys wait."
+    ) { $0.transactions.map { $0.oldestLockSeconds } },
+    NodeMetric(
+      "shardkv_transaction_decisions", .gauge,
+      "Transactions that this group has committed, and another group has not confirmed yet."
+    ) { $0.transactions.map { Double($0.decisions) } },
+    NodeMetric(
       "shardkv_deleted_keys_total", .counter,
       "Keys that were deleted without a client's command: because they had expired, or were "
         + "evicted for lack of memory; from a leader.", labels: ["reason"]

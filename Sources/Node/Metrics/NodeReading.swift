@@ -15,6 +15,8 @@ package struct NodeReading: Sendable {
   package var diskReserve: UInt64 = 0
   /// `nil`: the node has no port for Redis clients.
   package var redis: RedisReading?
+  /// `nil`: this is a controller.
+  package var transactions: TransactionReading?
   /// The resources that the process uses; `nil`: not measured.
   package var process: ProcessReading?
 
@@ -94,6 +96,21 @@ package struct RedisReading: Hashable, Sendable {
       self.commands = commands
     }
   }
+
+  package init() {}
+}
+
+/// Transactions over several groups.
+package struct TransactionReading: Sendable {
+  /// Requests that this node has coordinated to their end, and those that it has refused.
+  package var committed: UInt64 = 0
+  package var failed: UInt64 = 0
+  /// Attempts that it has aborted and repeated.
+  package var conflicts: UInt64 = 0
+  package var lockedKeys = 0
+  package var oldestLockSeconds: Double = 0
+  /// Committed transactions whose writes another group has not confirmed yet.
+  package var decisions = 0
 
   package init() {}
 }

@@ -160,6 +160,9 @@ package struct BlockedClients: Sendable {
     return found
   }
 
+  /// Whether a client's time is over, or it is about to try again.
+  func isDue(_ order: UInt64, now: UInt64) -> Bool { waits[order].map { $0.dueAt <= now } ?? false }
+
   /// Lets a client try again at another time.
   /// - Returns: how it waits; `nil`: it does not any more.
   @discardableResult

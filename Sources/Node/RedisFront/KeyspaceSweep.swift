@@ -233,7 +233,7 @@ extension RedisFront {
       if reply.isError { return reply }
       sweep.replies.append(reply)
     case .commands, .transaction, .transact, .versions, .values, .shardsChanged, .elsewhere,
-      .backup, .restore, .longAnswer:
+      .backup, .restore, .longAnswer, .prepared, .outcome:
       break
     }
     // This replica may not have applied it yet.

@@ -1,6 +1,7 @@
 import Basics
 import RESP
 import RedisCommands
+import ShardKV
 import StoreRequests
 
 /// Requests that a client sent together. They have two consecutive parts: known answers mixed with

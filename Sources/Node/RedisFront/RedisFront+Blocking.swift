@@ -137,6 +137,8 @@ extension RedisFront {
   /// Continues the wait of a client whose keys have another owner, which has said whether there is
   /// something for it now.
   package mutating func continueForeignWait(at place: UInt64, isSupplied: Bool) {
+    // Another of its groups may just have said that it has something.
+    guard isSupplied || !blocked.isDue(place, now: now.monotonic) else { return }
     let next = isSupplied ? now.monotonic : now.monotonic + Self.foreignNanoseconds
     guard let wait = blocked.reschedule(place, to: next) else { return }
     if !isSupplied { return foreignWaits.append((place, wait.command)) }

@@ -132,7 +132,7 @@ extension RedisFront {
     case .watch(let keys):
       if keys.contains(where: { $0.count > Limits.keyBytesMax }) {
         client.pipeline.add(client.session.finishWatch(.failure(.keyTooLong)))
-      } else if settings.routing == .proxy, !hasOneOwner, layout.shard(ofAll: keys) == nil {
+      } else if settings.routing == .proxy, !spansShards, layout.shard(ofAll: keys) == nil {
         client.pipeline.add(client.session.finishWatch(.failure(.crossShard)))
       } else {
         client.pipeline.tail = .watch(keys)
@@ -202,7 +202,7 @@ extension RedisFront {
   }
 
   /// For clients without cluster support, commands on keys of several shards are divided, unless
-  /// one group has all shards and can carry them out in one step.
+  /// they are carried out in one step.
   private func add(
     _ command: KeyedCommand, _ style: ReplyStyle, _ mayBeStale: Bool, to pipeline: inout Pipeline
   ) {
@@ -217,13 +217,22 @@ extension RedisFront {
     }
     if command.keys.isUneven, !command.description.hasMovableKeys {
       pipeline.add(style.bytes(.error(CommandError.arity(command.description.name).text)))
-    } else if let spread = SpreadCommand(command, layout: layout) {
+    } else if !isAtomic(command), let spread = SpreadCommand(command, layout: layout) {
       pipeline.add(spread, style)
-    } else if hasOneOwner {
+    } else if spansShards {
       pipeline.add(command, style, mayBeStale: mayBeStale)
     } else {
       pipeline.add(style.bytes(.error(CommandError.crossShard.text)))
     }
+  }
+
+  /// Whether a command can have keys of any shards.
+  private var spansShards: Bool { hasOneOwner || server.replica.level >= .five }
+
+  /// MSET is a transaction, unless the cluster is being upgraded. For the other commands that can
+  /// be divided, clients prefer speed.
+  private func isAtomic(_ command: KeyedCommand) -> Bool {
+    command.growsData && server.replica.level >= .five && !knowsOlderGroup
   }
 
   /// Clients of Redis Sentinel do not follow redirections, and would ask a former leader forever. A

@@ -59,6 +59,17 @@ extension RedisFront {
     return Reader(question: .store(request), client: client)
   }
 
+  /// The request of a client that waits for a read, if a command or transaction in it may have
+  /// several keys.
+  package mutating func requestOfSeveralKeys(_ requester: Requester) -> StoreRequest? {
+    guard let client = takeWaiting(requester) else { return nil }
+    defer { clients.putBack(client) }
+    let isSimple =
+      client.pipeline.stage == .commands
+      && !client.pipeline.commands.facts.contains { $0.keyPlaces.count > 1 }
+    return isSimple ? nil : client.pipeline.request
+  }
+
   /// Puts the client back, which continues to wait.
   package mutating func putBack(_ reader: consuming Reader) { clients.putBack(reader.client) }
 
@@ -207,6 +218,7 @@ extension RedisFront {
     case (.tail, .watch, .versions(let versions)):
       finishTail(client.session.finishWatch(.success(versions)), of: client)
     case (.tail, .commit, .transaction(.result(let result))): finish(result, of: client)
+    case (.tail, .commit, .transaction(.notReady)): stall(client)
     case (.tail, .commit, .transaction), (.tail, .watch, .elsewhere):
       if settings.routing == .proxy { stall(client) } else { redirect(client) }
     case (.tail, .keyspace(let command, _), let result):

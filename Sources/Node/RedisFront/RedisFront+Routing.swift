@@ -103,8 +103,14 @@ extension RedisFront {
       func owner(_ command: KeyedCommand) -> GroupID {
         configuration.owner(of: command.keys.first.map { layout.shard(of: $0) } ?? Self.keyless)
       }
+      func spansGroups(_ command: KeyedCommand, _ group: GroupID) -> Bool {
+        command.facts.keyPlaces.count > 1
+          && command.keys.contains { configuration.owner(of: layout.shard(of: $0)) != group }
+      }
       let group = owner(first)
-      pipeline.chooseRun(upTo: { mayServe($0) }, { owner($0) == group })
+      let isSpanning = spansGroups(first, group)
+      pipeline.chooseRun(
+        upTo: { mayServe($0) }, { owner($0) == group && spansGroups($0, group) == isSpanning })
     case (.tail, .keyspace(let command, _)):
       var sweep = pipeline.sweep ?? KeyspaceSweep(command, database: pipeline.database, layout)
       sweep.question = question(for: command, &sweep)

@@ -85,6 +85,10 @@ package struct RedisFront: Sendable {
   private(set) var ownsAll = false
   /// Whether one group owns all shards, this one or another.
   private(set) var hasOneOwner = false
+  package var knowsOlderGroup: Bool {
+    get { server.knowsOlderGroup }
+    set { server.knowsOlderGroup = newValue }
+  }
 
   var clients: ClientTable<RedisClient>
   private var clientIDs: ClientIDs

@@ -18,7 +18,9 @@ extension RedisFront {
       "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
   }
   static var notReady: CommandError {
-    CommandError("TRYAGAIN the keys are moving to another group; nothing was changed")
+    CommandError(
+      "TRYAGAIN the keys are moving to another group, or a transaction has locked them; nothing "
+        + "was changed")
   }
   static var overloaded: CommandError {
     CommandError("TRYAGAIN this server has too many waiting requests; nothing was changed")

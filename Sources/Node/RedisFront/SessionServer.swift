@@ -18,6 +18,8 @@ struct SessionServer: ServerFacts, Sendable {
   var topics = Topics()
   var tracking = KeyTracking()
   var slowLog = SlowLog()
+  /// Whether another group cannot take part in transactions yet.
+  var knowsOlderGroup = false
   /// Whether the node's own group has all keys.
   var ownsAll = false
 

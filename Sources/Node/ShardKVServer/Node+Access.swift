@@ -65,6 +65,7 @@ extension Request.Body {
     case .write, .openSession: .write
     case .redis(_, let work) where MessageRequest.begins(work) || AnswerPartRequest.begins(work):
       .administer
+    case .redis(_, let work) where TransactionMessage.begins(work): .administer
     case .redis(_, let work): (try? StoreRequest(encoded: work))?.right ?? .read
     case .control, .register, .shardData, .deleteShard, .report, .copyShard, .membership, .reach:
       .administer

@@ -3,7 +3,8 @@ import Basics
 import ShardMap
 import Wire
 
-/// Requests that wait for moving shards, which takes a moment, or for the end of scripts.
+/// Requests that wait for moving shards, which takes a moment, for locks, or for the end of
+/// scripts.
 struct ArrivalQueue: Sendable {
   struct Waiter: Sendable {
     var requester: Requester
@@ -74,9 +75,9 @@ extension Node {
     }
   }
 
-  /// Whether the client's shard belongs to this group and has not arrived yet.
-  private func isAwaited(_ body: Request.Body) -> Bool {
-    waiters.arrivals.awaitedShards > 0 && service.awaits(body)
+  /// Whether the client's shard belongs to this group and has not arrived yet, or a key is locked.
+  private mutating func isAwaited(_ body: Request.Body) -> Bool {
+    (waiters.arrivals.awaitedShards > 0 || service.hasLocks) && service.awaits(body)
   }
 
   /// Continues the requests whose shards have arrived.

@@ -51,6 +51,7 @@ extension ShardGroupService {
   package mutating func complete(_ reading: inout NodeReading) {
     redis.updateLoads()
     reading.shards = traffic?.measures ?? measures
+    reading.transactions = transactionReading
     var clients = RedisReading()
     clients.clients = redis.clientCount
     clients.clientsMax = settings.redis.clients.clientsMax

@@ -76,6 +76,31 @@ extension Node {
     if reader.requester.connection.door == .http {
       return http.confirmed(reader.requester, replicaState.room, leader: leaderAddress, &clerk)
     }
+    if service.hasLocks, let wait = service.lockWait(of: reader.requester, reader.body) {
+      let until = now.monotonic + LockedRead.patience
+      return waiters.locked.append(LockedRead(reader: reader, wait: wait, until: until))
+    }
+    answer(reader)
+  }
+
+  /// Answers the reads whose keys are no longer locked. Call this after each entry, because the
+  /// next one may lock them again.
+  mutating func serveLockedReads() {
+    let all = waiters.locked
+    waiters.locked = []
+    for read in all {
+      if !service.isLocked(read.wait) {
+        let isBackedUp = callers.isBackedUp(read.reader.requester.connection)
+        if isBackedUp { waiters.backlog.append(read.reader) } else { answer(read.reader) }
+      } else if now.monotonic < read.until {
+        waiters.locked.append(read)
+      } else {
+        reply(read.reader.requester, .refused(.notReady))
+      }
+    }
+  }
+
+  private mutating func answer(_ reader: Reader) {
     switch reader.body {
     case .redis?, nil:
       let time = raft.role == .leader ? raft.nextStamp() : 0

@@ -30,6 +30,8 @@ struct Waiters: Sendable {
   var reads = ReadQueue()
   /// Confirmed reads of callers that have not taken their earlier answers yet.
   var backlog: [Reader] = []
+  /// Confirmed reads of locked keys, the oldest first.
+  var locked: [LockedRead] = []
   var arrivals = ArrivalQueue()
   var reaches = ReachQuestions()
   var slow = SlowRequests()
@@ -37,7 +39,7 @@ struct Waiters: Sendable {
   var history = NodeHistory()
 
   /// The number of requests that are being carried out.
-  var count: Int { proposals.count + long.count + reads.count + backlog.count }
+  var count: Int { proposals.count + long.count + reads.count + backlog.count + locked.count }
 }
 
 extension Node {

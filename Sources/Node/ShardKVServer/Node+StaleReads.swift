@@ -62,7 +62,9 @@ extension Node {
 
   /// The answer of any replica of a shard group, without asking another.
   func staleRead(_ key: [UInt8]) -> Reply.Body {
-    guard let age else { return .refused(.notReady) }
+    guard var age else { return .refused(.notReady) }
+    // The transaction that has locked the key may have been acknowledged since then.
+    if service.hasLocks { age = max(age, service.lockAge(of: key)) }
     switch service.read(.get(key: key)) {
     case .value(let value, let version, _):
       return .stale(StaleValue(value: value, version: version, age: age))

@@ -59,7 +59,7 @@ extension Node {
   private var ownDeadline: UInt64 {
     var deadline = min(
       nextBackgroundLook, expiryDeadline, comparisonDeadline, quietDeadline,
-      waiters.arrivals.deadline, groupSearchDeadline)
+      waiters.arrivals.deadline, groupSearchDeadline, waiters.locked.first?.until ?? .max)
     if let again = disk.receiveAgainAt { deadline = min(deadline, again) }
     return min(deadline, http.deadline, service.clientDeadline, callers.deadline, peers.deadline)
   }

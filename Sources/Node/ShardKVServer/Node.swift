@@ -107,6 +107,7 @@ package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Mac
     settle()
     if proposeParts() { settle() }
     serveBacklog()
+    if !waiters.locked.isEmpty { serveLockedReads() }
     noteArrivals()
     if serveOwnClients() {
       beginReads()
@@ -150,6 +151,7 @@ package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Mac
       for entry in ready.committed where effects.stop == nil {
         applying.bytes += entry.weight
         apply(entry)
+        if !waiters.locked.isEmpty { serveLockedReads() }
       }
       followMembership()
       for outcome in ready.reads { finishRead(outcome) }

@@ -130,8 +130,8 @@ package protocol NodeService: ServiceClients {
 
   /// How many shards of this group have not arrived yet.
   var awaitedShards: Int { get }
-  /// Whether the client's shard is one of them.
-  func awaits(_ body: Request.Body) -> Bool
+  /// Whether the client's shard is one of them, or the client writes a locked key.
+  mutating func awaits(_ body: Request.Body) -> Bool
   /// Whether whole shards of other groups are being copied here.
   var isCopyingShards: Bool { get }
   /// When the replicated clock alone next changes the state, by that clock; `nil`: never.

@@ -94,6 +94,14 @@ package protocol ServiceClients: Sendable {
   /// this node wait; `nil`: there are none, or they are served by the next entry.
   mutating func serveBlocked(by body: Request.Body, of requester: Requester) -> ServiceOrder?
 
+  /// Whether transactions over several groups have locked keys.
+  var hasLocks: Bool { get }
+  /// What a confirmed read must wait for; `nil`: nothing.
+  mutating func lockWait(of requester: Requester, _ body: Request.Body?) -> LockWait?
+  func isLocked(_ wait: LockWait) -> Bool
+  /// For how many milliseconds a key has been locked; 0: it is not.
+  func lockAge(of key: [UInt8]) -> UInt64
+
   /// See ``LargeRequests/lackingBytes``.
   var lackingBytes: Int { get }
   /// Whether a client waits for an answer.
@@ -132,6 +140,12 @@ extension ServiceClients {
   ) -> ScriptOrder? { nil }
   package mutating func finished(_ scripts: ScriptResults) -> ServiceOrder? { nil }
   package mutating func noteScriptWrites(areInParts: Bool) {}
+  package var hasLocks: Bool { false }
+  package mutating func lockWait(of requester: Requester, _ body: Request.Body?) -> LockWait? {
+    nil
+  }
+  package func isLocked(_ wait: LockWait) -> Bool { false }
+  package func lockAge(of key: [UInt8]) -> UInt64 { 0 }
   package var lackingBytes: Int { 0 }
   package var isRunningScripts: Bool { false }
   package func busyAnswer(to body: Request.Body) -> Reply.Body { .refused(.overloaded) }

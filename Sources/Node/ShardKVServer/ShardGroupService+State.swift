@@ -13,6 +13,8 @@ extension ShardGroupService {
 
   package mutating func beginLeading(now: UInt64, seed: UInt64) {
     traffic = ShardTraffic(layout: identity.layout, measures: measures, now: now, seed: seed)
+    orders.transactions.coordinator.random = SeededGenerator(seed: ~seed)
+    restartTransactions()
   }
 
   /// The rate limit for copies of arriving shards, in bytes per second; 0: no limit.
@@ -25,6 +27,7 @@ extension ShardGroupService {
     measures = traffic?.measures ?? measures
     traffic = nil
     aftermath.lostShards = [:]
+    restartTransactions()
   }
 
   package mutating func count(_ body: Request.Body, answer: Reply.Body?) {
@@ -45,8 +48,10 @@ extension ShardGroupService {
 
   package var awaitedShards: Int { machine.awaitedCount }
 
-  package func awaits(_ body: Request.Body) -> Bool {
-    switch body {
+  package mutating func awaits(_ body: Request.Body) -> Bool {
+    if case .redis(_, let bytes) = body, TransactionMessage.begins(bytes) { return false }
+    if writesLockedKey(body) { return true }
+    return switch body {
     case .get(let key), .getAnywhere(let key), .write(_, let key, _):
       machine.awaitsData(identity.layout.shard(of: key))
     case .openSession(let shard?), .redis(let shard, _): machine.awaitsData(shard)
@@ -84,7 +89,7 @@ extension ShardGroupService {
   package static var piecesFormat: Int { ShardGroupMachine.piecesFormat }
 
   package static func name(ofPart part: Int) -> String {
-    part == 0 ? "its configuration or its scripts" : "shard \(part - 1)"
+    part == 0 ? "its configuration, its scripts or its locks" : "shard \(part - 1)"
   }
 
   package var clock: UInt64 { machine.clock }
@@ -118,6 +123,7 @@ extension ShardGroupService {
     if let mixedKeysNotice {
       status.notices.append(NodeStatus.Notice("keys", mixedKeysNotice))
     }
+    if let lockNotice { status.notices.append(NodeStatus.Notice("locks", lockNotice)) }
     status.copies = copies.reports(machine)
     if let traffic { (status.loads, status.hotKeys) = (traffic.loads, traffic.hotKeys) }
   }

@@ -99,6 +99,7 @@ package struct ShardGroupService: NodeService {
     reading.appliedCount &+= 1
     let output = machine.apply(
       index: entry.index.rawValue, stamp: entry.stamp, payload: entry.payload)
+    machine.rules = level
     tellEvents()
     if case .done = output {
       isHurried = true
@@ -108,28 +109,7 @@ package struct ShardGroupService: NodeService {
       finishedMoves += machine.finishedMoves.map { ($0, Self.tellingsOfAMove) }
       for move in machine.finishedMoves { traffic?.measures.record(move) }
     }
-    switch output {
-    case .write(let answer): return .reply(.written(answer))
-    case .expired: return .reply(.refused(.sessionExpired))
-    case .tooLarge: return .reply(.refused(tooLarge))
-    case .wrongGroup: return .reply(wrongGroup(entry))
-    case .commands(let outcomes): return .outcome(.commands(outcomes), commands: outcomes.count)
-    case .transaction(let outcome): return .outcome(.transaction(outcome), commands: 1)
-    case .transacted(.answer(let answer)): return .outcome(.transact(answer), commands: 1)
-    case .transacted(.wrongGroup): return .reply(wrongGroup(entry))
-    case .transacted(.expired): return .reply(.refused(.sessionExpired))
-    case .transacted(.notReady), .partsMissing: return .reply(.refused(.notReady))
-    case .shardsChanged(let isWhole):
-      return .outcome(isWhole ? .shardsChanged : .elsewhere, commands: 1)
-    case .flushed(let left):
-      return .outcome(left.map { .count($0) } ?? .elsewhere, commands: 1)
-    case .answered(let reply): return .outcome(.scripts(reply), commands: 1)
-    case .scripted(let isApplied):
-      return .outcome(isApplied ? .shardsChanged : .elsewhere, commands: 1)
-    case .restored(let answer): return .outcome(.restore(answer), commands: 1)
-    case .done, .parts: return .reply(.done(machine.configuration.number))
-    case .unreadable(let reason): return .unreadable(reason)
-    }
+    return result(of: output, entry)
   }
 
   /// The leader of the controllers may change, and forget what it has not proposed.
@@ -170,6 +150,10 @@ package struct ShardGroupService: NodeService {
   private func copy(_ shard: ShardID, _ cursor: [UInt8]) -> Admission {
     guard level >= .two else {
       return .reply(.refused(.invalid("group \(identity.group) cannot lend shards yet")))
+    }
+    // The whole shard would be frozen until the lock is gone.
+    if orders.transactions.participant.overdueShards.contains(shard) {
+      return .reply(.refused(.notReady))
     }
     let answer = machine.copy(
       of: shard, cursor: cursor, bytesMax: settings.copyChunkBytes,

@@ -50,9 +50,9 @@ package struct CommandError: Error, Hashable, Sendable {
     "CROSSSLOT Keys in request don't hash to the same slot")
   /// Clients recognize the first words.
   package static let crossShard = CommandError(
-    "CROSSSLOT Keys in request don't hash to the same slot: a cluster with several groups carries "
-      + "out this command only on keys of one shard. Give the keys a common tag in braces, such as "
-      + "{user1}:name and {user1}:mail")
+    "CROSSSLOT Keys in request don't hash to the same slot: keys of several shards need a cluster "
+      + "whose upgrade is confirmed ('shardkv-cli upgrade' shows what to do), or a common tag in "
+      + "braces, such as {user1}:name and {user1}:mail")
   package static let bitOffset = CommandError("ERR bit offset is not an integer or out of range")
   package static let bit = CommandError("ERR bit is not an integer or out of range")
 

@@ -33,6 +33,8 @@ struct CommandCall {
   var place = 0
   /// Makes random replies differ that read the same state at the same time.
   var salt: UInt64 = 0
+  /// Unless it is 0, random results depend on nothing else but the keys.
+  var seed: UInt64 = 0
   /// Whether the group owns all shards, so that it can read keys that are not named.
   var ownsAll = false
   /// Whether the client can wait for elements: not in a transaction or script.

@@ -5,6 +5,7 @@ import RedisCommands
 extension CommandCall {
   /// Random numbers that are the same on all replicas, for a command that writes.
   func generator(_ key: Int) -> SeededGenerator {
+    if seed != 0 { return SeededGenerator(seed: seed) }
     return SeededGenerator(
       seed: (keyspace(key).changes &* 0x9E37_79B9) ^ (UInt64(place) << 32) ^ now ^ salt)
   }

@@ -9,13 +9,16 @@ package struct ScratchStore: Sendable {
   private var shards = [Shard(limits: SessionLimits())]
   private let limits = MachineLimits()
 
-  package init() {}
+  private let hasAllKeys: Bool
+
+  /// - Parameter hasAllKeys: otherwise commands fail that read keys which they do not name.
+  package init(hasAllKeys: Bool = true) { self.hasAllKeys = hasAllKeys }
 
   /// Carries a command out at the time `now`, in milliseconds since 1970.
   package mutating func run(_ command: KeyedCommand, now: UInt64) -> RESPReply {
     guard let layout = ShardLayout(mapping: .slots, shardCount: 1) else { return .null }
     var call = CommandCall(layout, limits, now: now)
-    call.ownsAll = true
+    call.ownsAll = hasAllKeys
     swap(&call.shards, &shards)
     defer { swap(&call.shards, &shards) }
     return call.carryOut(command, in: 0, replyBytesMax: limits.replyBytesMax)
@@ -24,6 +27,11 @@ package struct ScratchStore: Sendable {
   /// Sets a string. Deadline 0: none.
   package mutating func put(_ key: [UInt8], _ value: [UInt8], deadline: UInt64 = 0, now: UInt64) {
     shards[0].keys.put(key, value, deadline: deadline, now: now)
+  }
+
+  /// The number of a key's last change; `nil`: it does not exist at `now`.
+  func revision(of key: [UInt8], now: UInt64) -> UInt64? {
+    shards[0].keys.marks(of: key, now: now)?.modified
   }
 
   /// The value of a key at `now`, with its marks.

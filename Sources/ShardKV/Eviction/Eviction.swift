@@ -35,7 +35,7 @@ extension ShardGroupMachine {
   mutating func evict(_ keys: [EvictedKey]) {
     for chosen in keys {
       let shard = layout.shard(of: chosen.key).index
-      guard isServed(shard),
+      guard isServed(shard), !locksOut([chosen.key]),
         shards[shard].keys.marks(of: chosen.key, now: clock)?.modified == chosen.revision
       else { continue }
       shards[shard].keys.remove(chosen.key)
@@ -56,6 +56,7 @@ extension ShardGroupMachine {
     case .transaction(let transaction, _): noteUse(of: transaction.commands)
     case .transact(let request): noteUse(of: request.transaction.commands)
     case .scripted(let writes): noteUse(of: writes.commands)
+    case .locks(.lock(_, let keys)): _ = noteUse(of: keys)
     default: break
     }
   }

@@ -36,6 +36,14 @@ package enum Output: Hashable, Sendable {
   case parts
   /// Parts of a long command are missing, so nothing was done.
   case partsMissing
+  /// Nothing was done, because a transaction has locked a key. `isSweep`: the command concerns
+  /// whole shards, so it may never succeed while new locks are taken all the time.
+  case locked(isSweep: Bool)
+  /// The result of ``LockStep/commit(_:_:_:)``, and the keys that are no longer locked. The
+  /// ``LockTable`` tells whether other groups have writes to carry out.
+  case committed(TransactOutcome, unlocked: [[UInt8]])
+  /// The result of another ``LockStep``.
+  case resolved(unlocked: [[UInt8]])
   /// The result of every other command.
   case done
   /// This program does not know the command; nothing was changed.
@@ -51,8 +59,8 @@ package enum CommandOutcome: Hashable, Sendable {
   /// Nothing was done: this group owns the shard, but its data has not arrived yet.
   case notReady
   /// Nothing was done, neither for this command nor for the later ones, because earlier replies
-  /// leave too little space for its own (``MachineLimits/sharedReplyBytesMax``). Send all of these
-  /// commands again.
+  /// leave too little space for its own (``MachineLimits/sharedReplyBytesMax``), or because one of
+  /// its keys is locked or in another group than the others. Send all of these commands again.
   case later
 
   package var isReply: Bool { if case .reply = self { true } else { false } }
@@ -63,7 +71,8 @@ package enum TransactionOutcome: Hashable, Sendable {
   case result(Transaction.Result)
   /// Nothing was done: another group owns the shard of the keys.
   case wrongGroup
-  /// Nothing was done: this group owns the shard, but its data has not arrived yet.
+  /// Nothing was done: this group owns the shard, but its data has not arrived yet, or a key is
+  /// locked.
   case notReady
 }
 
@@ -74,7 +83,8 @@ package enum TransactOutcome: Hashable, Sendable {
   case expired
   /// Nothing was done: another group owns a shard of the keys.
   case wrongGroup
-  /// Nothing was done: this group owns the shards, but data has not arrived yet.
+  /// Nothing was done: this group owns the shards, but data has not arrived yet, or a key is
+  /// locked.
   case notReady
 }
 

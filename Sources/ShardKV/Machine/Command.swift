@@ -66,6 +66,8 @@ extension ShardGroupMachine {
     case evict([EvictedKey])
     /// A step of a command that is too long for one entry.
     case parts(CommandParts.Step)
+    /// A step of a transaction over several groups.
+    case locks(LockStep)
   }
 
   enum Tag: UInt8 {
@@ -85,7 +87,10 @@ extension ShardGroupMachine {
     case scripted = 14
     case forgetScripts = 15
     case transact = 16
-    // 17 to 20 are for transactions over several groups.
+    case lock = 17
+    case commit = 18
+    case resolve = 19
+    case forget = 20
     case raiseRevisions = 21
     case notify = 22
     case flushDatabase = 23
@@ -108,7 +113,8 @@ extension ShardGroupMachine {
       case .transact, .raiseRevisions, .scripted, .forgetScripts, .notify, .flushDatabase,
         .swapDatabases, .deleteLibrary:
         .four
-      case .adoptKeeping, .startEmpty, .reroute, .follow, .evict, .part, .finishParts, .dropParts:
+      case .adoptKeeping, .startEmpty, .reroute, .follow, .evict, .part, .finishParts, .dropParts,
+        .lock, .commit, .resolve, .forget:
         .five
       default: .zero
       }
@@ -131,7 +137,7 @@ extension ShardGroupMachine {
     switch command {
     case .commands(_, spansShards: true), .transaction(_, spansShards: true), .transact,
       .raiseRevisions, .scripted, .forgetScripts, .notify, .flushDatabase, .swapDatabases,
-      .deleteLibrary:
+      .deleteLibrary, .locks:
       writer.leveledVersion(rules)
     case .write where rules >= .five: writer.leveledVersion(rules)
     default: writer.u8(version)
@@ -183,6 +189,7 @@ extension ShardGroupMachine {
       writer.evictionPolicies(policies)
     case .evict(let keys): writer.evictedKeys(Tag.evict.rawValue, keys)
     case .parts(let step): writer.step(step)
+    case .locks(let step): writer.lockStep(step)
     case .raiseRevisions, .scripted, .forgetScripts, .flushDatabase, .deleteLibrary, .swapDatabases,
       .notify:
       encodeLeveled(command, into: &writer)
@@ -283,6 +290,7 @@ extension ShardGroupMachine {
     case .follow: command = .follow(try reader.evictionPolicies())
     case .evict: command = .evict(try reader.evictedKeys())
     case .part, .finishParts, .dropParts: command = .parts(try reader.step(tag))
+    case .lock, .commit, .resolve, .forget: command = .locks(try reader.lockStep(tag, level))
     }
     try reader.finish("command")
     return command

@@ -27,9 +27,10 @@ extension ShardGroupMachine {
     return worst
   }
 
-  /// Whether this group owns all of these keys' shards, and the data of one has not arrived yet.
+  /// Whether this group owns all of these keys' shards, and the data of one has not arrived yet; or
+  /// whether one of the keys is locked.
   package func mustWait(for keys: @autoclosure () -> [[UInt8]]) -> Bool {
-    !arriving.isEmpty && standing(of: keys()) == .awaited
+    !arriving.isEmpty && standing(of: keys()) == .awaited || locksOut(keys())
   }
 
   /// Answers commands that only read from the applied state, at time `now`, which is not before
@@ -66,6 +67,7 @@ extension ShardGroupMachine {
       let arguments = CallArguments(bytes, places, facts.positions)
       let place = place(of: facts, arguments, spansShards: spansShards)
       guard case .served(let home) = place else {
+        if case .shared = place { break }
         outcomes.append(place.outcome)
         continue
       }
@@ -163,7 +165,7 @@ extension ShardGroupMachine {
   /// such a key has expired, because another leader with a slower clock could otherwise show it
   /// again.
   package func hasDeadline(of keys: @autoclosure () -> [[UInt8]], before now: UInt64) -> Bool {
-    guard nextDeadline < now else { return false }
+    guard nextDeadline < now || !locks.isEmpty else { return false }
     return keys().contains { key in
       let shard = layout.shard(of: key)
       guard canServe(shard), let marks = shards[shard.index].keys.marks(of: key, now: clock)
@@ -189,9 +191,12 @@ extension ShardGroupMachine {
       let arguments = CallArguments(bytes, places, facts.positions)
       let place = place(of: facts, arguments, spansShards: spansShards)
       guard case .served(let home) = place else {
+        // Later commands may have the same keys, and must not overtake this one.
+        if case .shared = place { break }
         outcomes.append(place.outcome)
         continue
       }
+      if locksOut(facts.keyPlaces.lazy.map { Array(arguments[$0]) }) { break }
       call.place = places[facts.positions.lowerBound].range.lowerBound
       guard let reply = carryOut(facts, arguments, in: home, &call, &budget) else { break }
       outcomes.append(.reply(reply))
@@ -207,6 +212,7 @@ extension ShardGroupMachine {
   ) -> TransactionOutcome {
     let place = place(of: transaction.keys, spansShards: spansShards)
     guard case .served(let home) = place else { return place.transactionOutcome }
+    if locksOut(transaction.keys) { return .notReady }
     guard holds(transaction.conditions, now: clock) else { return .result(.changed) }
     return .result(.applied(carryOut(transaction.commands, in: home)))
   }
@@ -227,9 +233,12 @@ extension ShardGroupMachine {
 
   /// Carries out a command of a script at a time that is not after ``clock``, or would be the next
   /// value of it. Its reply may be as long as if it were alone.
-  mutating func perform(_ command: KeyedCommand, at time: UInt64) -> RESPReply {
+  /// - Parameter seed: for the commands of a transaction over several groups.
+  mutating func perform(_ command: KeyedCommand, at time: UInt64, seed: UInt64? = nil) -> RESPReply
+  {
     var budget = ReplyBudget(replyBytesMax, isDivisible: false)
     var call = makeCall(now: time)
+    if let seed { (call.seed, call.mayWait, call.ownsAll) = (seed | 1 << 63, true, false) }
     let reply = command.withArguments { carryOut($0, $1, in: nil, &call, &budget) }
     keyCounts += call.counts
     return reply ?? .null
@@ -243,76 +252,6 @@ extension ShardGroupMachine {
       noteDeadline(index)
     }
     return areServed(range)
-  }
-
-  private func standing(of shard: ShardID) -> Standing {
-    canServe(shard) ? .served : awaitsData(shard) ? .awaited : .elsewhere
-  }
-
-  /// The location of a command's keys.
-  enum Place {
-    /// This group serves them all, in this shard; `nil`: in several.
-    case served(Int?)
-    /// The keys are in several shards, and must not be.
-    case crossing
-    case awaited, elsewhere
-
-    /// The result if the group does not serve the keys together.
-    var outcome: CommandOutcome {
-      switch self {
-      case .served, .crossing: .reply(.error(CommandError.crossShard.text))
-      case .awaited: .notReady
-      case .elsewhere: .wrongGroup
-      }
-    }
-
-    /// The result of a transaction if the group does not serve its keys together.
-    var transactionOutcome: TransactionOutcome {
-      switch self {
-      case .served, .crossing: .result(.failed(CommandError.crossShard))
-      case .awaited: .notReady
-      case .elsewhere: .wrongGroup
-      }
-    }
-  }
-
-  @inline(__always)
-  private func place(
-    of facts: CommandFacts, _ arguments: CallArguments, spansShards: Bool
-  ) -> Place {
-    if layout.mapping == .slots, case .one(let slot) = facts.slots {
-      return place(of: layout.shard(ofSlot: slot))
-    }
-    return place(
-      of: facts.keyPlaces.lazy.map { [layout] in layout.shard(of: arguments[$0]) },
-      spansShards: spansShards)
-  }
-
-  func place(of keys: [[UInt8]], spansShards: Bool) -> Place {
-    place(of: keys.lazy.map { [layout] in layout.shard(of: $0) }, spansShards: spansShards)
-  }
-
-  /// Only a group that owns all shards of the cluster may combine several: what works must not
-  /// depend on where shards are at the moment.
-  private func place(of keys: some Sequence<ShardID>, spansShards: Bool) -> Place {
-    var home: ShardID?
-    for shard in keys where shard != home {
-      guard home != nil else {
-        home = shard
-        continue
-      }
-      guard spansShards, ownsAll else { return .crossing }
-      return arriving.isEmpty || keys.allSatisfy(canServe) ? .served(nil) : .awaited
-    }
-    return home.map { place(of: $0) } ?? .served(0)
-  }
-
-  private func place(of shard: ShardID) -> Place {
-    switch standing(of: shard) {
-    case .served: .served(shard.index)
-    case .awaited: .awaited
-    case .elsewhere: .elsewhere
-    }
   }
 
   func holds(_ conditions: [KeyCondition], now: UInt64) -> Bool {

@@ -125,7 +125,7 @@ extension ShardGroupMachine {
 
   /// The part of a shard after `cursor` (empty: from the beginning), with about `bytesMax` bytes.
   ///
-  /// In the state BePulling a shard does not change, so every replica that knows the migration
+  /// In the state BePulling a shard without locks does not change, so every replica that answers
   /// returns the same bytes, and the next chunk can come from another one.
   /// - Parameter level: the feature level of the group.
   package func shardChunk(
@@ -145,6 +145,7 @@ extension ShardGroupMachine {
           clock: clock, bugs: [], sizes: (bytesMax, limits.pieceBytesMin)
         ).bytes)
     }
+    if keepsForTransactions(shard.index) { return .notReady }
     guard let position = ShardPosition(cursor: cursor), position != .end else { return .gone }
     return .chunk(
       ShardChunk.encode(

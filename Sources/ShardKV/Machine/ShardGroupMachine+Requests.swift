@@ -40,6 +40,7 @@ extension ShardGroupMachine {
   mutating func applyWrite(_ id: WriteID, key: [UInt8], _ operation: WriteOperation) -> Output {
     let shard = layout.shard(of: key)
     guard canServe(shard) || bugs.contains(.ownershipOnlyWhenProposing) else { return .wrongGroup }
+    if locksOut([key]) { return .locked(isSweep: false) }
     switch shards[shard.index].sessions.admit(id, clock: clock) {
     case .expired:
       return bugs.contains(.expiredSessionsWrite)

@@ -40,10 +40,11 @@ extension ShardGroupMachine {
     }
     let answer: TransactAnswer
     switch place(of: request.transaction.keys, spansShards: true) {
-    case .served(let shard): answer = carryOut(request, in: shard)
+    case .served(let shard) where !locksOut(request.transaction.keys):
+      answer = carryOut(request, in: shard)
     case .crossing, .elsewhere: answer = .failed(CommandError.crossShard.text)
     // The session does not record this, so that the request can be repeated.
-    case .awaited: return .transacted(.notReady)
+    case .served, .shared, .awaited: return .transacted(.notReady)
     }
     shards[home.index].sessions.record(request.id, answer: Self.code(of: answer), clock: clock)
     return .transacted(.answer(answer))
@@ -66,12 +67,18 @@ extension ShardGroupMachine {
       }
       return .failed(text)
     }
-    let key = transaction.commands.first?.keys.first
+    return applied(
+      to: transaction.commands.first?.keys.first, home: request.home,
+      answersVersion: request.answersVersion)
+  }
+
+  /// The answer to a transaction that was just carried out, and whose first command has this key.
+  func applied(to key: [UInt8]?, home: ShardID, answersVersion: Bool) -> TransactAnswer {
     let marks = key.flatMap { key in
       shards[layout.shard(of: key).index].keys.marks(of: key, now: clock)
     }
-    if request.answersVersion { return .applied(marks?.version ?? 0) }
-    return .applied(marks?.modified ?? shards[request.home.index].keys.changes)
+    if answersVersion { return .applied(marks?.version ?? 0) }
+    return .applied(marks?.modified ?? shards[home.index].keys.changes)
   }
 
   /// The content of the conditions' keys now.
@@ -89,24 +96,28 @@ extension ShardGroupMachine {
   private func found(_ keys: [[UInt8]], now: UInt64, bytesMax: Int) -> [FoundKey] {
     var room = bytesMax
     return keys.map { key in
-      let shard = layout.shard(of: key)
-      let absent = FoundKey(key: key, value: nil, version: 0, revision: 0)
-      guard canServe(shard) else { return absent }
-      return key.withUnsafeBytes { name in
-        shards[shard.index].keys.read(name, now: now) { element in
-          room -= element.value.count + key.count
-          let marks = element.marks
-          return FoundKey(
-            key: key, value: marks.kind == .string && room >= 0 ? Array(element.value) : nil,
-            version: marks.version, revision: marks.modified)
-        }
-      } ?? absent
+      canServe(layout.shard(of: key))
+        ? found(key, now: now, room: &room)
+        : FoundKey(key: key, value: nil, version: 0, revision: 0)
     }
+  }
+
+  /// - Parameter room: how many more bytes the answer may have. Without room the value is left out.
+  func found(_ key: [UInt8], now: UInt64, room: inout Int) -> FoundKey {
+    key.withUnsafeBytes { name in
+      shards[layout.shard(of: key).index].keys.read(name, now: now) { element in
+        room -= element.value.count + key.count
+        let marks = element.marks
+        return FoundKey(
+          key: key, value: marks.kind == .string && room >= 0 ? Array(element.value) : nil,
+          version: marks.version, revision: marks.modified)
+      }
+    } ?? FoundKey(key: key, value: nil, version: 0, revision: 0)
   }
 
   // The form of an answer in a session.
 
-  private static func code(of answer: TransactAnswer) -> UInt64 {
+  static func code(of answer: TransactAnswer) -> UInt64 {
     switch answer {
     case .refused: 0
     case .failed: 1
@@ -114,7 +125,7 @@ extension ShardGroupMachine {
     }
   }
 
-  private func answer(_ code: UInt64, _ transaction: Transaction) -> TransactAnswer {
+  func answer(_ code: UInt64, _ transaction: Transaction) -> TransactAnswer {
     switch code {
     case 0: .refused(found(transaction))
     case 1: .failed(Array("ERR a command failed when this request first arrived".utf8))

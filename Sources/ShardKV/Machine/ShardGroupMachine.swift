@@ -29,18 +29,20 @@ package struct ShardGroupMachine: Sendable {
   var scripts = ScriptTexts()
   /// The parts of long commands that are not complete yet.
   package internal(set) var parts = CommandParts()
+  package internal(set) var locks = LockTable()
   /// The keyspace notifications that clients have set, as letters of Redis; `nil`: none have.
   package internal(set) var notifications: String?
   var eviction = Eviction()
   /// Shards in the states Pulling and GCing, in ascending order, for which the leader must take
   /// steps.
   var arriving: [ShardID] = []
-  /// For each shard the earliest deadline of its keys; `UInt64.max`: there is none, or this group
-  /// does not serve the shard, so that its keys do not expire now.
-  private var firstDeadlines: [UInt64]
-  /// The earliest deadline of all keys that this group serves; `UInt64.max`: there is none. The key
-  /// still exists while ``clock`` is not past its deadline.
-  package private(set) var nextDeadline = UInt64.max
+  /// For each shard the earliest deadline of its keys, and the earliest of these. `UInt64.max`:
+  /// there is none, or keys are not removed now, because the shard is not served here or has locks.
+  private var deadlines: (first: [UInt64], next: UInt64)
+  /// When the next key must be removed; `UInt64.max`: never. The key still exists while ``clock``
+  /// is not past its deadline.
+  @inline(__always)
+  package var nextDeadline: UInt64 { deadlines.next }
   /// Maps that are no longer used; see ``takeDiscarded()``.
   var discarded: [ByteMap] = []
   /// Moves from this group that the last command ended. Not part of the state.
@@ -71,7 +73,7 @@ package struct ShardGroupMachine: Sendable {
     configuration = Configuration(layout: layout)
     shards = Array(repeating: Shard(limits: limits.sessions), count: layout.shardCount)
     owned = (Array(repeating: false, count: layout.shardCount), false)
-    firstDeadlines = Array(repeating: .max, count: layout.shardCount)
+    deadlines = (Array(repeating: .max, count: layout.shardCount), .max)
   }
 
   /// Applies a committed command.
@@ -93,6 +95,7 @@ package struct ShardGroupMachine: Sendable {
     }
     advanceClock(to: stamp)
     defer { if eviction.recordsUse { noteUse(of: command) } }
+    if !locks.isEmpty, sweepsLockedKeys(command) { return .locked(isSweep: true) }
     switch command {
     case .write(let id, let key, let operation):
       return applyWrite(id, key: key, operation)
@@ -137,6 +140,7 @@ package struct ShardGroupMachine: Sendable {
     case .follow(let policies): eviction.policies = policies
     case .evict(let keys): evict(keys)
     case .parts(let step): return apply(step, stamp: stamp)
+    case .locks(let step): return apply(step)
     }
     return .done
   }
@@ -157,31 +161,34 @@ package struct ShardGroupMachine: Sendable {
     clock = max(clock, stamp)
     guard nextDeadline < clock else { return }
     var room = limits.expiredPerEntryMax
-    for index in shards.indices where room > 0 && firstDeadlines[index] < clock {
+    for index in shards.indices where room > 0 && deadlines.first[index] < clock {
       let expired = shards[index].keys.removeExpired(now: clock, max: room)
       room -= expired.count
       keyCounts.expired += Int64(expired.count)
       if listsEvents { events += expired.map { KeyEvent(.expired, "expired", $0) } }
-      firstDeadlines[index] = shards[index].keys.firstDuty
+      deadlines.first[index] = shards[index].keys.firstDuty
     }
-    nextDeadline = firstDeadlines.min() ?? .max
+    deadlines.next = deadlines.first.min() ?? .max
   }
 
   /// Must be called after each change of a shard's keys.
   mutating func noteDeadline(_ shard: Int) {
-    let old = firstDeadlines[shard]
-    let new = isServed(shard) ? shards[shard].keys.firstDuty : .max
+    let old = deadlines.first[shard]
+    let new = firstDuty(shard)
     guard old != new else { return }
-    firstDeadlines[shard] = new
-    nextDeadline = old == nextDeadline ? firstDeadlines.min() ?? .max : min(nextDeadline, new)
+    deadlines.first[shard] = new
+    deadlines.next = old == nextDeadline ? deadlines.first.min() ?? .max : min(nextDeadline, new)
   }
 
   /// Must be called after each change of the shards that this group serves.
   mutating func findDeadlines() {
-    for index in shards.indices {
-      firstDeadlines[index] = isServed(index) ? shards[index].keys.firstDuty : .max
-    }
-    nextDeadline = firstDeadlines.min() ?? .max
+    for index in shards.indices { deadlines.first[index] = firstDuty(index) }
+    deadlines.next = deadlines.first.min() ?? .max
+  }
+
+  @inline(__always)
+  private func firstDuty(_ shard: Int) -> UInt64 {
+    isServed(shard) && !locks.hasLocks(in: shard) ? shards[shard].keys.firstDuty : .max
   }
 
   /// Returns what has happened to keys since the last call.

@@ -9,8 +9,12 @@ package struct ScriptRun: Sendable {
   /// because there is enough for one entry.
   package private(set) var isOver = false
 
+  /// Whether nothing of the last request was carried out, because a script in it has used a key of
+  /// another group.
+  package private(set) var needsOtherGroups = false
+
   /// How many scripts have run to their end, and how many were ended.
-  package private(set) var counts = (finished: 0, ended: 0)
+  package internal(set) var counts = (finished: 0, ended: 0)
 
   /// Enough for one entry.
   private static let entryBytes = 512 << 10
@@ -22,10 +26,15 @@ package struct ScriptRun: Sendable {
     _ commands: KeyedCommands, _ engine: inout some ScriptEngine
   ) -> [CommandOutcome] {
     var room = stage.machine.replyBytesMax
-    return commands.map { command in
+    needsOtherGroups = false
+    return commands.indices.map { place in
       guard !isOver else { return .later }
-      let outcome = run(command, &engine, room: &room)
-      isOver = isOver || stage.writtenBytes > Self.entryBytes
+      let outcome = run(commands[place], &engine, room: &room)
+      // A later command is the first when it is sent again.
+      needsOtherGroups = place == 0 && stage.obstacle == .otherGroups
+      // Later commands must not overtake one that is sent again.
+      isOver = isOver || stage.writtenBytes > Self.entryBytes || outcome == .notReady
+      isOver = isOver || outcome == .later
       return outcome
     }
   }
@@ -34,7 +43,8 @@ package struct ScriptRun: Sendable {
   package mutating func run(
     _ transaction: Transaction, _ engine: inout some ScriptEngine
   ) -> TransactionOutcome {
-    let place = stage.machine.place(of: transaction.keys, spansShards: true)
+    needsOtherGroups = false
+    let place = stage.place(of: transaction.keys)
     guard case .served = place else { return place.transactionOutcome }
     guard stage.holds(transaction.conditions) else { return .result(.changed) }
     let mark = stage.mark
@@ -48,6 +58,8 @@ package struct ScriptRun: Sendable {
       }
       stage.cut(to: mark)
       isOver = true
+      needsOtherGroups = stage.obstacle == .otherGroups
+      if needsOtherGroups { return .notReady }
       switch outcome {
       case .reply(.error(let text)): return .result(.failed(CommandError(text: text)))
       case .reply, .later: return .result(.failed(Self.tooLong))
@@ -95,7 +107,7 @@ package struct ScriptRun: Sendable {
       .error("ERR the answer would be longer than \(most) bytes. Nothing was changed"))
   }
 
-  private mutating func runScript(
+  mutating func runScript(
     _ command: KeyedCommand, _ engine: inout some ScriptEngine
   ) -> CommandOutcome {
     if command.description.name.hasPrefix("fcall") { return runFunction(command, &engine) }
@@ -130,7 +142,7 @@ package struct ScriptRun: Sendable {
     _ part: ScriptCall.Part, isReadOnly: Bool, _ engine: inout some ScriptEngine
   ) -> CommandOutcome {
     let arguments = command.arguments
-    let place = stage.machine.place(of: Array(command.keys), spansShards: true)
+    let place = stage.place(of: Array(command.keys))
     guard case .served = place else { return place.outcome }
     let mark = stage.mark
     stage.begin(
@@ -143,10 +155,10 @@ package struct ScriptRun: Sendable {
       arguments: Array(arguments[end...])[...])
     call.part = part
     let result = engine.run(call, on: &stage)
-    if stage.awaitsShard {
+    if let obstacle = stage.obstacle {
       isOver = true
       stage.cut(to: mark)
-      return .notReady
+      return obstacle == .notReady ? .notReady : .later
     }
     switch result {
     case .invalid(let error): return .reply(.error(error.text))

@@ -11,7 +11,7 @@ import ShardMap
 package struct ScriptStage: Sendable {
   private(set) var machine: ShardGroupMachine
   /// In milliseconds of the replicated clock.
-  package let time: UInt64
+  package private(set) var time: UInt64
   /// Whether commands are refused that may make the data grow.
   private let refusesGrowth: Bool
   /// Whether scripts can use DEBUG.
@@ -22,7 +22,7 @@ package struct ScriptStage: Sendable {
   private var used: [Int: ScriptWrites.Used] = [:]
   private var written: [KeyedCommand] = []
   private(set) var writtenBytes = 0
-  private var texts: [[UInt8]] = []
+  private(set) var texts: [[UInt8]] = []
   private var messages: [ChannelMessage] = []
 
   /// Whether the present script may only read.
@@ -31,8 +31,17 @@ package struct ScriptStage: Sendable {
   private var database = 0
   /// Why the present script must end, although the engine would continue.
   private(set) var refusal: CommandError?
-  /// Whether the present script needs a shard whose data has not arrived yet.
-  private(set) var awaitsShard = false
+  /// Why the present script must run again later; `nil`: it need not.
+  private(set) var obstacle: Obstacle?
+  /// Carries out all commands on keys, if they belong to a transaction over several groups.
+  private(set) var rehearsal: Rehearsal?
+
+  enum Obstacle {
+    /// It needs a locked key, or a shard whose data has not arrived yet.
+    case notReady
+    /// It needs other groups.
+    case otherGroups
+  }
 
   /// - Parameters:
   ///   - level: the group's feature level, which the entry will have, too.
@@ -48,6 +57,15 @@ package struct ScriptStage: Sendable {
     self.time = max(time, machine.clock)
     self.refusesGrowth = refusesGrowth
     self.random = random
+  }
+
+  /// Another stage with the same scripts, on which all keys are elsewhere.
+  func stage(for script: ScriptContinuation) -> ScriptStage {
+    var stage = ScriptStage(
+      machine, level: machine.rules, time: 0, refusesGrowth: refusesGrowth,
+      allowsDebug: allowsDebug, random: SeededGenerator(seed: script.seed))
+    (stage.time, stage.rehearsal) = (script.time, script.rehearsal)
+    return stage
   }
 
   // Texts.
@@ -92,7 +110,7 @@ package struct ScriptStage: Sendable {
     self.isReadOnly = isReadOnly
     self.database = database
     refusal = nil
-    awaitsShard = false
+    obstacle = nil
   }
 
   /// The entry of the log with everything that the scripts have changed; `nil`: nothing.
@@ -161,7 +179,8 @@ package struct ScriptStage: Sendable {
     do throws(CommandError) {
       let (stored, arguments) = try description.stored(arguments, in: database)
       if let command = KeyedCommand(stored, stored.keys(in: arguments)) {
-        return carryOut(command, placeOf: machine.place(of: Array(command.keys), spansShards: true))
+        if rehearsal != nil { return rehearse(command) }
+        return carryOut(command, placeOf: place(of: Array(command.keys)))
       }
       switch try RedisRequest(description, description.keys(in: arguments)) {
       case .keyspace(let command): return answer(command)
@@ -218,7 +237,7 @@ package struct ScriptStage: Sendable {
 
   /// Carries out a command that is not in a script, but between them.
   mutating func carryOut(_ command: KeyedCommand) -> CommandOutcome {
-    let place = machine.place(of: Array(command.keys), spansShards: true)
+    let place = place(of: Array(command.keys))
     guard case .served = place else { return place.outcome }
     if refusesGrowth, command.growsData {
       return .reply(.error("OOM command not allowed when used memory > 'maxmemory'."))
@@ -232,10 +251,9 @@ package struct ScriptStage: Sendable {
     switch place {
     case .served: break
     case .crossing: return .error(CommandError.crossShard.text)
-    case .awaited:
-      awaitsShard = true
-      refusal = Self.awaited
-      return .error(Self.awaited.text)
+    case .awaited: return interrupt(.notReady)
+    case .shared: return interrupt(.otherGroups)
+    case .elsewhere where machine.rules >= .five: return interrupt(.otherGroups)
     case .elsewhere:
       return .error("ERR Script attempted to access a non local key in a cluster node")
     }
@@ -251,7 +269,25 @@ package struct ScriptStage: Sendable {
     return refusal.map { .error($0.text) } ?? reply
   }
 
-  private static let awaited = CommandError("TRYAGAIN the keys are moving to this group")
+  /// A locked key counts as one whose shard has not arrived yet.
+  func place(of keys: [[UInt8]]) -> ShardGroupMachine.Place {
+    if rehearsal != nil { return .served(nil) }
+    let place = machine.place(of: keys, spansShards: true)
+    if case .served = place, machine.locksOut(keys) { return .awaited }
+    return place
+  }
+
+  private mutating func rehearse(_ command: KeyedCommand) -> RESPReply {
+    if case .reply(let reply)? = rehearsal?.carryOut(command, mayWait: false) { return reply }
+    return interrupt(.otherGroups)
+  }
+
+  /// Ends the present script, which will run again.
+  private mutating func interrupt(_ obstacle: Obstacle) -> RESPReply {
+    let error = CommandError("TRYAGAIN the keys are not here yet")
+    (self.obstacle, refusal) = (obstacle, error)
+    return .error(error.text)
+  }
 
   private mutating func note(_ command: KeyedCommand) {
     written.append(command)
@@ -272,9 +308,10 @@ package struct ScriptStage: Sendable {
   }
 
   private mutating func answer(_ command: KeyspaceCommand) -> RESPReply {
-    guard machine.ownsAll else {
+    guard machine.ownsAll, rehearsal == nil else {
       return .error("ERR a script can only search all keys if one group has all of them")
     }
+    guard machine.locks.isEmpty else { return interrupt(.notReady) }
     for shard in machine.shards.indices { _ = use(shard) }
     switch command {
     case .count: return .integer(Int64(machine.keyCount(database: database)))

@@ -27,6 +27,7 @@ extension ShardGroupMachine {
   /// - Returns: `false` if a shard has changed since the scripts ran, so that nothing was done.
   mutating func apply(_ writes: ScriptWrites) -> Bool {
     guard writes.used.allSatisfy({ isUnchanged($0, since: writes.time) }) else { return false }
+    if locksOut(writes.commands.lazy.flatMap(\.keys)) { return false }
     for text in writes.texts { scripts.add(text) }
     // They were counted when the scripts ran.
     let counts = keyCounts

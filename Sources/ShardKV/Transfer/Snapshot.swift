@@ -22,7 +22,8 @@ enum SnapshotTag: UInt8 {
   case notifications = 7
   /// The eviction policies of databases, after the head. Only groups at level 5 have any.
   case eviction = 8
-  // 9 is for transactions over several groups.
+  /// A part of the locks and decisions of transactions, before the shards. Only at level 5.
+  case locks = 9
   /// Bytes of a long command that is not complete, before the shards. Only at level 5.
   case part = 10
 }
@@ -60,6 +61,7 @@ extension ShardGroupMachine {
     machine.finishedMoves = []
     machine.events = []
     if bugs.contains(.snapshotWithoutParts) { machine.parts = CommandParts() }
+    if bugs.contains(.snapshotWithoutLocks) { machine.locks = LockTable() }
     return Capture(machine: machine, max(level, shards.map(\.keys.level).max() ?? .zero))
   }
 
@@ -81,8 +83,8 @@ extension ShardGroupMachine {
     private var machine: ShardGroupMachine
     private let level: FeatureLevel
     private var sectionNumber = 0
-    /// The scripts that were not written yet.
-    private var scripts: ArraySlice<UInt8> = []
+    /// The scripts and locks that were not written yet.
+    private var records: [(tag: SnapshotTag, bytes: ArraySlice<UInt8>)] = []
     /// How many bytes of incomplete commands were written.
     private var partBytes = 0
     private var shard = 0
@@ -129,15 +131,16 @@ extension ShardGroupMachine {
           writer.u8(SnapshotTag.eviction.rawValue)
           writer.evictionPolicies(machine.eviction.policies)
         }
-        if !machine.scripts.isEmpty { scripts = machine.scripts.encoded()[...] }
+        if !machine.scripts.isEmpty { records.append((.scripts, machine.scripts.encoded()[...])) }
+        if !machine.locks.isBlank { records.append((.locks, machine.locks.encoded()[...])) }
       }
       sectionNumber += 1
-      while !scripts.isEmpty {
+      while let (tag, bytes) = records.first {
         let room = machine.limits.sectionBytesMax - writer.count - 16
         guard room > 0 else { return }
-        writer.u8(SnapshotTag.scripts.rawValue)
-        writer.blob(Array(scripts.prefix(room)))
-        scripts = scripts.dropFirst(room)
+        writer.u8(tag.rawValue)
+        writer.blob(Array(bytes.prefix(room)))
+        if bytes.count > room { records[0].bytes.removeFirst(room) } else { records.removeFirst() }
       }
       while partBytes < machine.parts.bytes {
         let room = machine.limits.sectionBytesMax - writer.count - 32
@@ -194,6 +197,7 @@ extension ShardGroupMachine {
     private var hasHead = false
     private var hasEnd = false
     private var scripts: [UInt8] = []
+    private var locks: [UInt8] = []
     /// The shard of the last head, to which the next pieces belong.
     private var shard: Int?
 
@@ -246,11 +250,13 @@ extension ShardGroupMachine {
               ticket: try reader.u64("ticket"), since: try reader.varint("first change"),
               began: try reader.varint("time of a lending")))
         case .scripts: scripts += try reader.blob("scripts")
+        case .locks: locks += try reader.blob("locks")
         case .notifications: machine.notifications = try reader.text("notifications")
         case .eviction: machine.eviction.policies = try reader.evictionPolicies()
         case .part: try machine.parts.decode(from: &reader)
         case .end:
           if !scripts.isEmpty { machine.scripts = try ScriptTexts(encoded: scripts) }
+          if !locks.isEmpty { machine.locks = try LockTable(encoded: locks, machine.layout) }
           machine.findDeadlines()
           hasEnd = true
         }

@@ -42,6 +42,7 @@ extension ShardGroupMachine {
           writer.evictionPolicies(machine.eviction.policies)
         }
         if !machine.scripts.isEmpty { writer.blob(machine.scripts.encoded()) }
+        if !machine.locks.isBlank { writer.blob(machine.locks.encoded()) }
         return (0, writer.bytes)
       }
       if partBytes < machine.parts.bytes {

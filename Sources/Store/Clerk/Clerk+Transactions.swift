@@ -38,7 +38,7 @@ extension Clerk {
     "a command of the transaction is unknown, is not about keys, or has too few or too many "
       + "arguments. Nothing was changed")
 
-  /// This leader serves the first key, but not all of them.
+  /// This leader serves the first key, but not all of them, and its group is below feature level 5.
   mutating func findKeys(of request: ValuesRequest, for id: OperationID) {
     guard let pauses = operations[id]?.pauses, let configuration else { return }
     let shards = Set(request.keys.map { configuration.layout.shard(of: $0) })
@@ -47,8 +47,9 @@ extension Clerk {
       return fail(
         id, .invalid,
         Reason(
-          "a cluster with several groups cannot read keys of several shards at one moment. Give "
-            + "them a common tag in braces, such as {user1}:name and {user1}:mail"))
+          "reading keys of several shards at one moment needs a cluster whose upgrade is confirmed "
+            + "('shardkv-cli upgrade' shows what to do), or a common tag in braces, such as "
+            + "{user1}:name and {user1}:mail"))
     }
     waitForConfiguration(id, "the shards of its keys are moving")
   }

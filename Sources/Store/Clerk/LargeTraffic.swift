@@ -52,7 +52,9 @@ extension Pending.Work {
     switch self {
     case .user(.write(_, let operation)): operation.byteCount
     case .user(.transact(_, let request)): request.size.bytes
-    case .user(.redis(_, let work, _)), .user(.redisAt(_, _, let work)): work.count
+    case .user(.redis(_, let work, _)), .user(.redisAt(_, _, let work)),
+      .user(.toGroup(_, _, .redis(_, let work))):
+      work.count
     default: 0
     }
   }

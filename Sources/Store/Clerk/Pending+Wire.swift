@@ -63,7 +63,7 @@ extension Pending.Work {
       (.user(.toGroup(_, _, .shardData)), .shardChunk),
       (.user(.toGroup(_, _, .deleteShard)), .done), (.user(.status), .status),
       (.look, .status), (.user(.reach), .reached),
-      (.user(.toGroup(_, _, .openSession)), .session),
+      (.user(.toGroup(_, _, .openSession)), .session), (.user(.toGroup(_, _, .redis)), .redis),
       (.user(.toGroup(_, _, .query)), .configuration),
       (.user(.redis), .redis), (.user(.redisAt), .redis), (.user(.transact), .redis),
       (.user(.values), .redis):
@@ -108,7 +108,7 @@ extension Clerk {
     case .control(let command, _), .plan(let command): return controlProblem(command)
     case .toGroup(_, let record, let body):
       switch body {
-      case .shardData, .deleteShard, .copyShard, .openSession(.some), .query(nil): break
+      case .shardData, .deleteShard, .copyShard, .openSession(.some), .query(nil), .redis: break
       default: return "this request cannot be sent to a group by its record"
       }
       return record.peerAddresses.isEmpty ? "the group has no addresses" : nil

@@ -31,6 +31,9 @@ package enum StoreResult: Hashable, Sendable {
   /// The answer to the first command is long, and the node at this address has it for an
   /// ``AnswerPartRequest``. The other commands must be requested again.
   case longAnswer(ticket: UInt64, address: String)
+  case prepared(Prepared)
+  /// Whether the coordinator has nothing more to send for a transaction.
+  case outcome(mayUnlock: Bool)
 
   private static let backupKind: UInt8 = 12
 
@@ -94,7 +97,12 @@ extension StoreResult {
     case .scripts(let reply):
       writer.u8(16)
       writer.reply(reply)
-    // 17 and 18 are for transactions over several groups.
+    case .prepared(let answer):
+      writer.u8(17)
+      writer.prepared(answer)
+    case .outcome(let mayUnlock):
+      writer.u8(18)
+      writer.u8(mayUnlock ? 1 : 0)
     case .longAnswer(let ticket, let address):
       writer.u8(19)
       writer.u64(ticket)
@@ -149,6 +157,8 @@ extension StoreResult {
     case ResultKind.transact: self = .transact(try reader.transactAnswer())
     case ResultKind.values: self = .values(try reader.foundKeys())
     case 16: self = .scripts(try reader.reply())
+    case 17: self = .prepared(try reader.prepared())
+    case 18: self = .outcome(mayUnlock: try reader.u8("outcome") == 1)
     case 19:
       self = .longAnswer(ticket: try reader.u64("ticket"), address: try reader.text("address"))
     default: throw .malformed(field: "kind of result", offset: reader.offset)
@@ -221,7 +231,7 @@ extension ByteWriter {
   }
 
   /// Writes a reply in the third version of the protocol, which distinguishes all types.
-  fileprivate mutating func reply(_ reply: RESPReply) {
+  mutating func reply(_ reply: RESPReply) {
     var writer = ReplyWriter(version: .three, isForNode: true)
     writer.write(reply)
     blob(writer.bytes)

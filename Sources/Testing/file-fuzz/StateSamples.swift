@@ -146,7 +146,22 @@ struct StateSamples {
       .finish(.clients, count: whole.count), .drop(.clients), .add(.scripts, offset: 0, long[...]),
     ]
     for step in steps { apply(ShardGroupMachine.encode(.parts(step)), to: 0) }
+    // Transactions over several groups, of which a decision stays.
+    let (id, record) = (Self.lockOwner.id, Self.lockOwner.record)
+    let writes = GroupWrites(group: GroupID(2), record: record, serial: 1, commands: commands)
+    let lock = LockStep.lock(Self.lockOwner, keys: [Array("0locked".utf8)])
+    let lockSteps: [LockStep] = [
+      lock, .resolve(id, serial: 0, commands), .commit(id, [writes], nil),
+      .forget([LockStep.Confirmation(id, GroupID(3))]),
+    ]
+    for step in lockSteps { apply(step.entry, to: 0) }
   }
+
+  static let lockOwner = LockOwner(
+    id: TransactionID(coordinator: GroupID(1), number: 7),
+    record: GroupRecord(
+      identity: GroupIdentity(rawValue: 1), membershipIndex: 1,
+      replicas: [ReplicaAddress(id: ReplicaID(rawValue: 1), peer: "a:1")]), began: 5)
 
   /// An entry with keys that were restored from a backup.
   static let restored = ValueSamples.entry(
@@ -228,7 +243,18 @@ struct StateSamples {
       .backup(BackupQuestion(ticket: 1, after: [7], since: 8)),
     ].map { (work: StoreRequest) in work.encoded() }
       + [try? StoreRequest.restore(RestoredKeys(entry: restored)).encoded()].compactMap(\.self)
+      + transactionMessages.map { $0.encoded() }
   }()
+
+  private static var transactionMessages: [TransactionMessage] {
+    var preparation = Preparation(owner: lockOwner)
+    (preparation.keys, preparation.commands) = ([[48], []], KeyedCommands(commands))
+    preparation.conditions = [KeyCondition(key: [48], revision: 3)]
+    return [
+      .prepare(preparation), .resolve(lockOwner.id, serial: 2, preparation.commands),
+      .outcome(lockOwner.id, for: GroupID(2)),
+    ]
+  }
 
   static let results: [[UInt8]] = {
     var piece = BackupPiece(
@@ -245,6 +271,7 @@ struct StateSamples {
       .transaction(.result(.changed)), .transaction(.result(.failed(CommandError("ERR why")))),
       .versions([nil, 3, 1 << 40]), .count(9), .keys(nil), .keys([[], [1]]),
       .scanned([[5]], next: ShardGroupMachine.ScanPlace(shard: 3, after: [9])), .shardsChanged,
+      .prepared(.locked(.init(serial: 1, holds: true, replies: replies, shown: []))),
       .elsewhere, .scripts(.bulk("text")), .backup(.lost), .backup(.piece(piece)),
     ].map { (result: StoreResult) in result.encoded() }
   }()

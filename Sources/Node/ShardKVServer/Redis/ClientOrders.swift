@@ -40,6 +40,7 @@ struct ClientOrders: Sendable {
   /// Reads that this follower answers itself, because the leader's answer would be too long.
   var ownReads: [Requester] = []
   var scripts = ScriptDesk()
+  var transactions = Transactions()
   /// Answers to other nodes.
   var replies = Queue<ServiceOrder>()
   /// The latest request of another node in this turn, and its bytes.

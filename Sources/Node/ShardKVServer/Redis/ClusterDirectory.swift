@@ -29,6 +29,8 @@ struct ClusterDirectory: Sendable {
   private var membership: UInt64?
   private var leader: ReplicaID?
   private var mapOf: Sources?
+  /// The groups that have last reported a feature level without transactions over several groups.
+  private var olderGroups: Set<GroupID> = []
   /// Whether the other groups must be asked.
   private var asksOthers = false
 
@@ -54,6 +56,12 @@ struct ClusterDirectory: Sendable {
   func followersOfMajority(in groups: [GroupID]) -> Int? {
     let known = groups.compactMap { leaders.followersOfMajority(in: $0) }
     return known.count < groups.count ? nil : known.min() ?? 0
+  }
+
+  /// Whether a member is known to be below feature level 5.
+  @inline(__always)
+  func knowsOlderGroup(in configuration: borrowing Configuration) -> Bool {
+    !olderGroups.isEmpty && olderGroups.contains { configuration.groups[$0] != nil }
   }
 
   /// The health of a replica in this node's own group.
@@ -152,6 +160,13 @@ struct ClusterDirectory: Sendable {
   mutating func answered(_ question: OperationID, _ outcome: ClerkOutcome, now: UInt64) {
     var status: NodeStatus?
     if case .reply(.status(let answer)) = outcome { status = answer }
+    if let status, status.role == .leader {
+      if status.level < .five {
+        olderGroups.insert(status.group)
+      } else {
+        olderGroups.remove(status.group)
+      }
+    }
     leaders.finished(question, status, now: now)
     leaders.judge(now)
   }

@@ -5,6 +5,7 @@ import RESP
 import RedisCommands
 import RedisFront
 import ShardKV
+import ShardMap
 import StoreRequests
 import Wire
 
@@ -13,8 +14,15 @@ struct SupplyQuestions: Sendable {
   /// Shorter than the time after which a node considers an answer lost.
   static let patience = 500 * nanosecondsPerMillisecond
 
-  /// The places of this node's clients among all that wait here.
-  var asked: [OperationID: UInt64] = [:]
+  /// A client's place among all that wait here, and the group that is asked for it.
+  struct Question: Hashable, Sendable {
+    let place: UInt64
+    let group: GroupID
+  }
+
+  var asked: [OperationID: Question] = [:]
+  /// The same questions. A client with keys of several groups has one for each.
+  var open: Set<Question> = []
   /// Other nodes that wait for an answer.
   var held = BlockedClients()
 }
@@ -93,23 +101,27 @@ extension ShardGroupService {
 extension ShardGroupService {
   mutating func askForSupply(_ clerk: inout Clerk, _ replica: ReplicaState) {
     for wait in redis.takeForeignWaits() {
-      guard let key = wait.command.keys.first else { continue }
-      let shard = identity.layout.shard(of: key)
-      let question = KeyspaceQuestion(
-        topic: .supply(for: wait.command.arguments), shards: shard.index..<shard.index + 1)
-      let operation = clerk.submit(
-        .redis(shard, work: StoreRequest.keyspace(question).encoded(), isWrite: false),
-        deadline: replica.now.monotonic + 2 * SupplyQuestions.patience, now: replica.now)
-      orders.supply.asked[operation] = wait.place
+      for shard in wait.command.awaitedKeys.map({ identity.layout.shard(of: $0) }) {
+        let asked = SupplyQuestions.Question(
+          place: wait.place, group: machine.configuration.owner(of: shard))
+        guard orders.supply.open.insert(asked).inserted else { continue }
+        let question = KeyspaceQuestion(
+          topic: .supply(for: wait.command.arguments), shards: shard.index..<shard.index + 1)
+        let operation = clerk.submit(
+          .redis(shard, work: StoreRequest.keyspace(question).encoded(), isWrite: false),
+          deadline: replica.now.monotonic + 2 * SupplyQuestions.patience, now: replica.now)
+        orders.supply.asked[operation] = asked
+      }
     }
   }
 
   /// Takes the answer of another group. Without one the client tries again after a while.
-  mutating func learnSupply(at place: UInt64, _ outcome: ClerkOutcome) {
+  mutating func learnSupply(_ question: SupplyQuestions.Question, _ outcome: ClerkOutcome) {
+    orders.supply.open.remove(question)
     guard case .reply(.redis(let bytes)) = outcome,
       case .count(let count)? = try? StoreResult(encoded: bytes)
     else { return }
-    redis.continueForeignWait(at: place, isSupplied: count > 0)
+    redis.continueForeignWait(at: question.place, isSupplied: count > 0)
   }
 
   /// Answers another node's question, or holds it until there is something.

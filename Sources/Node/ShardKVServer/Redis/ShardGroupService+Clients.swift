@@ -16,6 +16,8 @@ extension ShardGroupService {
   package mutating func beginTurn(_ now: Moment) {
     self.now = now
     machine.salt &+= now.monotonic
+    machine.rules = level
+    if orders.transactions.isActive { orders.transactions.participant.noteChange() }
     reading.held.expire(now: now.monotonic)
     traffic?.advance(to: now.monotonic)
     redis.beginTurn(now)
@@ -65,6 +67,10 @@ extension ShardGroupService {
     }
     if let order = orders.writes.take(level), !waitsForScripts(order) { return order }
     if let order = orders.takes.take(level), !waitsForScripts(order) { return order }
+    // After the plain writes that have waited for locks, which new locks would keep out again.
+    if orders.transactions.isActive, let order = nextTransactionOrder(replica, &clerk) {
+      return order
+    }
     return orders.scripts.isReady && !replica.holdsRequests ? .runScripts : nil
   }
 
@@ -80,6 +86,8 @@ extension ShardGroupService {
     _ order: RedisFront.Order, _ replica: ReplicaState, _ clerk: inout Clerk
   ) -> ServiceOrder? {
     switch order {
+    case .write(let requester, let request) where spansGroups(request):
+      coordinate(request, of: requester)
     case .write(let requester, let request):
       guard !machine.mustWait(for: request.keys) else {
         redis.refused(requester, .notNow)
@@ -102,6 +110,11 @@ extension ShardGroupService {
       }
       if orders.takes.isFull { return orders.takes.take(level) }
     case .read(let requester):
+      if !machine.ownsAll, let request = redis.requestOfSeveralKeys(requester), spansGroups(request)
+      {
+        coordinate(request, of: requester)
+        return nil
+      }
       guard !mustWait(requester) else {
         redis.refused(requester, .notNow)
         return nil
@@ -158,6 +171,7 @@ extension ShardGroupService {
     if let map = directory.refresh(machine.configuration) {
       redis.learn(map, address: directory.ownAddress)
     }
+    redis.knowsOlderGroup = directory.knowsOlderGroup(in: machine.configuration)
   }
 
   /// Clients whose shards have arrived need not wait for the next tick.
@@ -176,6 +190,10 @@ extension ShardGroupService {
   ) -> Reply.Body? {
     if ScriptDesk.isBatch(requester) {
       finishScripts(requester, isApplied: result == .shardsChanged)
+      return nil
+    }
+    if Transactions.owns(requester) {
+      orders.transactions.take(.result(result), for: requester)
       return nil
     }
     guard !others.isEmpty, case .commands(let outcomes) = result else {
@@ -201,6 +219,9 @@ extension ShardGroupService {
 
   package mutating func refused(_ requester: Requester, _ refusal: Reply.Body) {
     if ScriptDesk.isBatch(requester) { return refuseScripts(requester, refusal) }
+    if Transactions.owns(requester), case .refused(let reason) = refusal {
+      return orders.transactions.take(.refused(reason), for: requester)
+    }
     switch refusal {
     case .refused(.outcomeUnknown): redis.refused(requester, .unknown)
     case .refused(.wrongLeader), .refused(.noLeader), .refused(.notReady):
@@ -224,9 +245,10 @@ extension ShardGroupService {
     if orders.events.answered(question, outcome, bytesMax: 0) != nil { return }
     if orders.fetched.answered(question, outcome, &redis, now: now.monotonic) { return }
     if let digest = orders.scripts.takeQuestion(question) { return learn(digest, outcome) }
-    if let place = orders.supply.asked.removeValue(forKey: question) {
-      return learnSupply(at: place, outcome)
+    if let asked = orders.supply.asked.removeValue(forKey: question) {
+      return learnSupply(asked, outcome)
     }
+    if answeredTransaction(question, outcome) { return }
     guard let requester = orders.asked.removeValue(forKey: question) else {
       return directory.answered(question, outcome, now: now.monotonic)
     }
@@ -268,6 +290,10 @@ extension ShardGroupService {
       finishScripts(requester, isApplied: true)
       return nil
     }
+    if Transactions.owns(requester) {
+      orders.transactions.take(.result(.shardsChanged), for: requester)
+      return nil
+    }
     // A key that has expired by the group's clock may still exist in the log.
     if case .redis(_, let bytes)? = body {
       guard let request = decode(bytes) else { return Self.unreadable }
@@ -282,7 +308,9 @@ extension ShardGroupService {
       return answer(request, form, now: max(time, machine.clock))
     }
     guard let reader = redis.takeReader(requester) else { return nil }
-    if machine.nextDeadline < time, machine.hasDeadline(of: reader.question.keys, before: time) {
+    if machine.nextDeadline < time || hasLocks,
+      machine.hasDeadline(of: reader.question.keys, before: time)
+    {
       orders.clockReaders.append(
         ClockReader(requester: requester, request: nil, form: form, time: time))
       redis.putBack(reader)
@@ -300,7 +328,12 @@ extension ShardGroupService {
     }) {
       let reader = orders.clockReaders.remove(at: place)
       let isServed = replica.isLeader && machine.clock >= reader.time
+      let isLocked =
+        reader.request.map { machine.isLocked($0.keys) }
+        ?? (hasLocks && lockWait(of: reader.requester, nil) != nil)
       switch reader.request {
+      case .some where isServed && isLocked: return .reply(reader.requester, .refused(.notReady))
+      case nil where isServed && isLocked: redis.refused(reader.requester, .notNow)
       case let request? where isServed:
         return .reply(reader.requester, answer(request, reader.form, now: machine.clock))
       case nil where isServed:
@@ -320,15 +353,19 @@ extension ShardGroupService {
     redis.flush(into: &links, &events)
   }
 
-  package var isBusy: Bool { redis.isBusy || orders.scripts.isBusy }
+  package var isBusy: Bool {
+    redis.isBusy || orders.scripts.isBusy || orders.transactions.coordinator.isBusy
+  }
   package var wantsTurn: Bool {
     redis.wantsTurn || !orders.longAnswers.isEmpty && orders.longAnswers.goOn(redis)
+      || orders.transactions.isActive && hasTransactionOrders
   }
   package var wantsTicks: Bool { redis.hasStalled || !orders.fetched.isEmpty }
   package var lackingBytes: Int { redis.large.lackingBytes }
   package var awaitsClock: Bool { !orders.clockReaders.isEmpty }
   package var clientDeadline: UInt64 {
     min(
-      redis.deadline, reading.held.deadline, orders.scripts.deadline, orders.supply.held.deadline)
+      redis.deadline, reading.held.deadline, orders.scripts.deadline, orders.supply.held.deadline,
+      transactionDeadline)
   }
 }

@@ -11,6 +11,7 @@ extension ShardGroupService {
   /// Admits the request of a Redis client of another node, which considers this group the owner of
   /// `shard`.
   mutating func admit(_ bytes: [UInt8], at shard: ShardID) -> Admission {
+    if level >= .five, TransactionMessage.begins(bytes) { return .taken }
     guard let request = decode(bytes) else { return .reply(Self.unreadable) }
     guard machine.canServe(shard) else {
       return .reply(machine.awaitsData(shard) ? .refused(.notReady) : wrongGroup(shard))
@@ -18,6 +19,8 @@ extension ShardGroupService {
     if case .transact(let transaction) = request,
       let outcome = machine.answerWithoutEntry(to: transaction)
     {
+      // This answer contains the keys of all conditions.
+      if case .answer(.refused) = outcome, spansGroups(request) { return .taken }
       return .reply(reply(outcome, at: shard))
     }
     if level < .five,
@@ -38,6 +41,7 @@ extension ShardGroupService {
     if case .restore(let keys) = request, keys.shard(in: identity.layout) != shard {
       return .reply(.refused(.invalid("not all of these keys are in shard \(shard)")))
     }
+    if spansGroups(request) { return .taken }
     if findsNothing(request) { return .read }
     if mustTry(request) || request.asksForSupply { return .taken }
     return request.isWrite ? .propose(request.entry(level), grows: request.growsData) : .read

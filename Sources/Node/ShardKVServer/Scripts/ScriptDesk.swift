@@ -161,12 +161,12 @@ struct ScriptDesk: Sendable {
   // Batches.
 
   /// Begins the next batch.
-  mutating func begin(seeing seen: LogIndex, now: UInt64) -> (number: UInt64, [StoreRequest]) {
+  mutating func begin(seeing seen: LogIndex, now: UInt64) -> (number: UInt64, [Job]) {
     let jobs = Array(waiting.prefix(Self.batchMax))
     waiting.removeFirst(jobs.count)
     defer { nextNumber += 1 }
     running = Running(number: nextNumber, jobs: jobs, since: now, seen: seen)
-    return (nextNumber, jobs.map(\.request))
+    return (nextNumber, jobs)
   }
 
   /// Notes that the thread was told to end the present script; returns the batch.
@@ -183,16 +183,20 @@ struct ScriptDesk: Sendable {
   }
 
   /// Takes the results of a batch; those of one that was given up are ignored.
-  mutating func finished(_ results: ScriptResults) {
+  /// - Returns: the requests that need a transaction over several groups.
+  mutating func finished(_ results: ScriptResults) -> [Job] {
     isLost = false
     finishedCount += UInt64(results.counts.finished)
     endedCount += UInt64(results.counts.ended)
-    guard let running, running.number == results.number else { return }
+    guard let running, running.number == results.number else { return [] }
     self.running = nil
-    let places = results.results.indices
+    let places = results.results.indices.filter { !results.handedOn.contains($0) }
     waiting.insert(
       contentsOf: places.filter { results.results[$0] == nil }.map { running.jobs[$0] }, at: 0)
-    ran.append(Ran(jobs: running.jobs, seen: running.seen, results: results))
+    if !places.isEmpty || results.entry != nil {
+      ran.append(Ran(jobs: running.jobs, seen: running.seen, results: results))
+    }
+    return results.handedOn.map { running.jobs[$0] }.filter { !Transactions.owns($0.requester) }
   }
 
   /// The next entry to propose or read to confirm.

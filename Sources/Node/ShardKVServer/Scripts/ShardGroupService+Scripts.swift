@@ -15,8 +15,13 @@ extension ShardGroupService {
   package var isRunningScripts: Bool { orders.scripts.isRunning }
 
   package mutating func take(_ body: Request.Body, of requester: Requester) {
+    if case .redis(_, let bytes) = body, let message = try? TransactionMessage(encoded: bytes) {
+      return take(message, of: requester)
+    }
     guard let request = decode(body) else { return answer(requester, Self.unreadable) }
-    if case .keyspace(let question) = request, case .supply(let command) = question.topic {
+    if spansGroups(request) {
+      coordinate(request, of: requester)
+    } else if case .keyspace(let question) = request, case .supply(let command) = question.topic {
       answerSupply(for: command, to: requester)
     } else {
       addScripts(request, of: requester)
@@ -171,16 +176,23 @@ extension ShardGroupService {
     after proposed: [Entry], time: UInt64, refusesGrowth: Bool
   ) -> ScriptOrder? {
     let seen = proposed.last?.index ?? .zero
-    let (number, requests) = orders.scripts.begin(seeing: seen, now: now.monotonic)
+    let (number, jobs) = orders.scripts.begin(seeing: seen, now: now.monotonic)
+    let tasks = jobs.map { job -> ScriptBatch.Work in
+      guard Transactions.owns(job.requester) else { return .request(job.request) }
+      return .continued(job.requester, orders.transactions.coordinator.script(of: job.requester))
+    }
     return .run(
       ScriptBatch(
-        number: number, requests, on: machine, after: proposed, level: level, time: time,
+        number: number, tasks, on: machine, after: proposed, level: level, time: time,
         refusesGrowth: refusesGrowth, allowsDebug: settings.redis.allowsDebug,
         random: SeededGenerator(seed: random.next())))
   }
 
   package mutating func finished(_ scripts: ScriptResults) -> ServiceOrder? {
-    orders.scripts.finished(scripts)
+    for job in orders.scripts.finished(scripts) { coordinate(job.request, of: job.requester) }
+    for (requester, script) in scripts.continued {
+      orders.transactions.take(.resumed(script), for: requester)
+    }
     for line in scripts.lines {
       redis.log(LogEvent(line.isWarning ? .warning : .info, "a script: \(line.text)"))
     }
@@ -213,15 +225,17 @@ extension ShardGroupService {
     }
   }
 
-  private mutating func finish(_ requester: Requester, _ result: StoreResult) {
-    if requester.connection.door == .redis {
+  mutating func finish(_ requester: Requester, _ result: StoreResult) {
+    if Transactions.owns(requester) {
+      orders.transactions.take(.result(result), for: requester)
+    } else if requester.connection.door == .redis {
       redis.finished(requester, result)
     } else {
       answer(requester, .redis(result.encoded()))
     }
   }
 
-  private mutating func refuse(_ requester: Requester, _ refusal: Reply.Body) {
+  mutating func refuse(_ requester: Requester, _ refusal: Reply.Body) {
     if requester.connection.door == .redis {
       refused(requester, refusal)
     } else {

@@ -340,7 +340,7 @@ package final class GroupWatch {
     switch command {
     case .write, .commands, .transaction, .transact, .flush, .restore, .raiseRevisions, .scripted,
       .forgetScripts, .notify, .flushDatabase, .swapDatabases, .deleteLibrary, .follow, .evict,
-      .parts:
+      .parts, .locks:
       break
     case .adopt, .installChunk, .deleteShard, .confirmDeleted, .lend, .endLending, .stage, .unstage,
       .adoptKeeping, .startEmpty, .reroute:

@@ -14,6 +14,8 @@ package protocol SimulatedNode: SimulatedProcess {
   func shardReports() -> [ShardSummary]
   /// Whether the state has parts of a long command.
   var hasParts: Bool { get }
+  /// Whether the state has locks or decisions of transactions over several groups.
+  var hasTransactions: Bool { get }
   /// Flips a bit of the state, in a shard group in the value of the given key. Returns false if
   /// that value does not exist.
   func flipBit(_ bit: Int, ofValueOf key: [UInt8]) -> Bool
@@ -79,6 +81,10 @@ where Service.Machine: Sendable {
   package func shardReports() -> [ShardSummary] { node.service.shardReports() }
 
   package var hasParts: Bool { (node.service.machine as? ShardGroupMachine)?.parts.bytes ?? 0 > 0 }
+  package var hasTransactions: Bool {
+    guard let locks = (node.service.machine as? ShardGroupMachine)?.locks else { return false }
+    return !locks.isEmpty || !locks.decisions.isEmpty
+  }
 
   package func flipBit(_ bit: Int, ofValueOf key: [UInt8]) -> Bool {
     node.flipBit(bit, ofValueOf: key)

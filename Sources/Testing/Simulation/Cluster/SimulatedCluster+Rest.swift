@@ -48,6 +48,7 @@ extension SimulatedCluster {
         return "replicas of group \(group.id) have different states"
       }
       if leader.hasParts { return "group \(group.id) keeps parts of a command" }
+      if leader.hasTransactions { return "group \(group.id) keeps locks or decisions" }
       guard groups.contains(group.id), let node = nodes.first else { continue }
       guard node.observation.configuration == configuration else {
         return "group \(group.id) is in configuration \(node.observation.configuration) of "

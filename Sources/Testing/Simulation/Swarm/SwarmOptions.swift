@@ -158,9 +158,15 @@ package struct SwarmOptions: Sendable {
   /// The size of the parts of long commands, and the longest value that a copy of a shard does not
   /// divide; 0: as in real clusters.
   package var partBytes = 0
+  /// The clients with transactions over any keys, their keys, and their mean pause in milliseconds.
+  package var transactors = 0
+  package var transactionKeys = 0
+  package var transactionPause = 0
 
-  /// - Parameter usesParts: whether commands are in parts with every seed, not only with some.
-  package init(seed: UInt64, seconds: Int = 60, bugs: PlantedBugs = [], usesParts: Bool = false) {
+  /// What only some seeds use, unless it is asked for.
+  package enum Focus: String, CaseIterable, Sendable { case parts, transactions }
+
+  package init(seed: UInt64, seconds: Int = 60, bugs: PlantedBugs = [], focus: Focus? = nil) {
     self.seed = seed
     self.seconds = seconds
     self.bugs = bugs
@@ -180,9 +186,13 @@ package struct SwarmOptions: Sendable {
     transactionShare = generator.chance(0.5) ? 0.5 : 0
     replacesItself = changesMembers && generator.chance(0.5)
     if replacesItself, wipePause == 0 { wipePause = 5_000 }
-    if generator.chance(0.3) || usesParts {
+    if generator.chance(0.3) || focus == .parts {
       partBytes = generator.next(in: 200...500)
       valueBytes = 1...max(valueBytes.upperBound, generator.next(in: 600...2_000))
+    }
+    if generator.chance(0.25) || focus == .transactions {
+      (transactors, transactionKeys) = (generator.next(in: 2...5), generator.next(in: 3...12))
+      transactionPause = generator.next(in: 10...150)
     }
   }
 
@@ -342,51 +352,5 @@ extension SwarmOptions {
     impatientClients = generator.chance(0.6) ? generator.next(in: 1..<clients) : 0
     impatience = [30, 100, 300][generator.next(in: 0..<3)]
     splitsMail = generator.chance(0.5)
-  }
-}
-
-extension SwarmOptions: CustomStringConvertible {
-  /// All options on one line.
-  package var description: String {
-    func every(_ name: String, _ pause: Int) -> String {
-      pause == 0 ? "" : " \(name)=\(pause)ms"
-    }
-    let network = conditions
-    return """
-      controllers=\(controllers) groups=\(groups) shards=\(shardCount) clients=\(clients) \
-      keys=\(keys) append=\(appendBytesMax)B snapshot=\(snapshotBytes)B segment=\(segmentBytes)B \
-      latency=\(network.latency)ns loss=\(network.loss) duplication=\(network.duplication) \
-      holding=\(network.holding) breaking=\(network.breaking) corruption=\(network.corruption) \
-      splitting=\(network.splitting) cut=\(network.cutStyle)\(every("crash", crashPause))\
-      \(every("massCrash", massCrashPause)) strike=\(strikeChance)\
-      \(every("partition", partitionPause)) oneWay=\(oneWayShare)\
-      \(every("stop", stopPause))\(every("clockStep", clockStepPause))\
-      \(every("clockLeap", clockLeapPause)) \
-      drift=\(driftPPM)ppm\(every("syncStall", syncStallPause))\
-      \(every("syncFailure", syncFailurePause))\(every("fullDisk", fullDiskPause))\
-      \(every("backgroundStall", backgroundStallPause))\(every("damage", damagePause))\
-      \(every("graph", graphPause))\(every("flap", flapPause))\
-      \(every("control", controlPause)) core=\(healsCore) \
-      lease=\(leaseReads ? "\(clockDriftPercentMax)%" : "no") anywhere=\(anywhereClients) \
-      impatient=\(impatientClients)x\(impatience)ms splitMail=\(splitsMail)\
-      \(every("misdirect", misdirectPause))\(members) \
-      section=\(sectionBytes)B \
-      piece=\(pieceBytes)B retained=\(retainedEntries) sessions=\(sessionsMax) \
-      idle=\(sessionIdleMilliseconds)ms oneShard=\(movesOneShard) losesGroup=\(losesGroup) \
-      candidateStrike=\(candidateStrikeChance) patient=\(patientClients) \
-      slowLeaders=\(slowsLeaders) doubles=\(doublesBlunders)\(every("rival", rivalPause)) \
-      sync=\(syncsInThread ? "thread" : "loop") background=\(background)ns \
-      backgroundCuts=\(backgroundCutShare) twoSnapshots=\(keepsTwoSnapshots) \
-      sectionsWaiting=\(receivedSectionsMax)\(every("scrub", scrubPause))\
-      \(every("copy", copyPause)) putsBackCopies=\(putsBackCopies)\
-      \(every("upgrade", upgradePause)) transactions=\(transactionShare) parts=\(partBytes)B
-      """
-  }
-
-  private var members: String {
-    guard changesMembers else { return "" }
-    return " operators=\(operators) member=\(memberPause)ms interruption=\(interruption) "
-      + "memberStrike=\(memberStrikeChance) lag=\(promotionLagMax) drain=\(drainPause)ms "
-      + "wipe=\(wipePause)ms replacesItself=\(replacesItself)"
   }
 }

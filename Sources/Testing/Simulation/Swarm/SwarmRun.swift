@@ -23,6 +23,8 @@ package final class SwarmRun {
   let administrator: SwarmAdministrator
   private let notes = SwarmClient.Notes()
   var clients: [SwarmClient] = []
+  let transactions = SwarmTransactor.Notes()
+  private(set) var transactors: [SwarmTransactor] = []
   private let desk = SwarmOperator.Desk()
   private var operators: [SwarmOperator] = []
   private var rival: SwarmRival?
@@ -32,7 +34,7 @@ package final class SwarmRun {
   var simulator: Simulator { cluster.simulator }
   private var users: [SwarmUser] {
     let others: [SwarmUser?] = [administrator, rival, upgrader]
-    return clients + operators + others.compactMap { $0 }
+    return clients + transactors + operators + others.compactMap { $0 }
   }
 
   /// The time limit after the faults in virtual nanoseconds: for the active operations, and again
@@ -67,6 +69,12 @@ package final class SwarmRun {
       upgrader = SwarmUpgrader(cluster, options, generator: generator.fork()) {
         [unowned nemesis] in nemesis.crash($0, losesPower: false)
       }
+    }
+    for number in 0..<options.transactors {
+      transactors.append(
+        SwarmTransactor(
+          number: number + 1, cluster: cluster, options: options, notes: transactions,
+          generator: generator.fork()))
     }
   }
 
@@ -120,6 +128,7 @@ package final class SwarmRun {
     simulator.after(1_000_000_000) { [unowned self] in
       nemesis.begin()
       for client in clients { client.begin() }
+      for client in transactors { client.begin() }
       for person in operators { person.begin() }
       rival?.begin()
       upgrader?.begin()
@@ -157,6 +166,7 @@ package final class SwarmRun {
     nemesis.heal()
     converge("a healthy cluster", nil)
     if simulator.failure == nil { workEverywhere("a healthy cluster") }
+    if simulator.failure == nil { checkTransactions() }
     if simulator.failure == nil, options.changesMembers { finishChanges() }
     if simulator.failure == nil, options.losesGroup { loseGroup() }
   }

@@ -28,6 +28,8 @@ package enum SwarmCount: Int, CaseIterable, Sendable {
   /// Groups that used the newest features after an upgrade during the run, and appends that were
   /// transactions.
   case upgradedGroups, transactions
+  /// Committed operations on the keys of transactions over several groups.
+  case checkedTransactions
   /// Data folders whose ids became known to their groups.
   case boundFolders
   case learnersAdded, learnersPromoted, jointMemberships, replicasRemoved, leadersRemoved

@@ -2,9 +2,8 @@ import RESP
 import RedisCommands
 import ShardMap
 
-/// A command on keys of several shards, divided into one for each shard. The parts are carried out
-/// at different moments.
-struct SpreadCommand: Sendable {
+/// A command on keys of several shards, divided into one for each shard.
+package struct SpreadCommand: Sendable {
   /// How the answers of the parts are combined.
   private enum Joint: Sendable {
     /// Arrays whose elements go to these positions.
@@ -13,12 +12,12 @@ struct SpreadCommand: Sendable {
     case allWell
   }
 
-  let parts: [KeyedCommand]
+  package let parts: [KeyedCommand]
   private let joint: Joint
 
   /// `nil` for a command that cannot be divided. Only MGET, MSET, DEL, UNLINK, EXISTS and TOUCH
   /// can; MSETNX depends on all of its keys.
-  init?(_ command: KeyedCommand, layout: ShardLayout) {
+  package init?(_ command: KeyedCommand, layout: ShardLayout) {
     let tips = command.description.tips
     guard tips.contains(.manyShards), !tips.contains(.minimum), let name = command.arguments.first
     else { return nil }
@@ -44,7 +43,7 @@ struct SpreadCommand: Sendable {
   }
 
   /// The combined answer; if a part failed, its error.
-  func join(_ replies: [RESPReply]) -> RESPReply {
+  package func join(_ replies: [RESPReply]) -> RESPReply {
     if let failed = replies.first(where: \.isError) { return failed }
     switch joint {
     case .allWell: return .ok

@@ -1,0 +1,109 @@
+import Basics
+import ShardMap
+
+/// The jobs of a coordinator that wait for an attempt. Those that are ready together become one
+/// batch, so that busy keys are locked once for many clients.
+struct TransactionQueue: Sendable {
+  /// How long a job gets new attempts, in nanoseconds.
+  static let patience = 2_000 * nanosecondsPerMillisecond
+  /// After this time later jobs no longer overtake one that waits for the same keys.
+  private static let fairAfter = 50 * nanosecondsPerMillisecond
+  private static let batchBytesMax = 256 << 10
+  private static let batchMax = 128
+  /// The calls of scripts need rounds of their own, during which all keys stay locked.
+  private static let scriptsMax = 16
+
+  private struct Batch {
+    var jobs: [TransactionJob]
+    let groups: Set<GroupID>
+    var bytes: Int
+
+    func accepts(_ job: TransactionJob, _ groups: Set<GroupID>, _ size: Int) -> Bool {
+      let first = jobs[0]
+      guard !job.isAlone, !first.isAlone, groups == self.groups, bytes + size <= batchBytesMax
+      else { return false }
+      guard job.transaction.commands.runsScript || first.transaction.commands.runsScript else {
+        return jobs.count < batchMax
+      }
+      return job.claims == first.claims && jobs.count < scriptsMax
+    }
+  }
+
+  private var jobs: [TransactionJob] = []
+  /// The claims of the attempts that are under way.
+  private var claimed: Set<[UInt8]> = []
+  /// When to look at the jobs again, in monotonic nanoseconds.
+  private(set) var deadline = UInt64.max
+
+  var count: Int { jobs.count }
+
+  mutating func add(_ job: TransactionJob) {
+    jobs.append(job)
+    deadline = 0
+  }
+
+  /// Lets jobs wait again, before all others.
+  mutating func putBack(_ again: [TransactionJob]) { jobs.insert(contentsOf: again, at: 0) }
+
+  /// An attempt with these jobs has ended.
+  mutating func release(_ batch: [TransactionJob]) {
+    for job in batch { claimed.subtract(job.claims) }
+    if !jobs.isEmpty { deadline = 0 }
+  }
+
+  /// Removes the jobs that can begin, as at most `most` batches, and those that have no time left.
+  mutating func take(
+    most: Int, _ configuration: Configuration, now: UInt64
+  ) -> (batches: [[TransactionJob]], expired: [TransactionJob]) {
+    var (batches, expired, rest): ([Batch], [TransactionJob], [TransactionJob]) = ([], [], [])
+    var places: [[UInt8]: Int] = [:]
+    var reserved: Set<[UInt8]> = []
+    deadline = .max
+    for job in jobs {
+      let end = job.arrival.monotonic + Self.patience
+      guard now < end else {
+        expired.append(job)
+        continue
+      }
+      if now >= job.notBefore, job.claims.isDisjoint(with: claimed),
+        job.claims.isDisjoint(with: reserved),
+        let place = Self.add(job, to: &batches, most: most, places, configuration)
+      {
+        for claim in job.claims { places[claim] = place }
+        continue
+      }
+      rest.append(job)
+      if now >= job.arrival.monotonic + Self.fairAfter { reserved.formUnion(job.claims) }
+      deadline = min(deadline, job.notBefore > now ? job.notBefore : now + Self.fairAfter, end)
+    }
+    jobs = rest
+    claimed.formUnion(places.keys)
+    return (batches.map(\.jobs), expired)
+  }
+
+  /// - Parameter places: the batch that has each claim.
+  /// - Returns: the position of the job's batch; `nil`: it must wait.
+  private static func add(
+    _ job: TransactionJob, to batches: inout [Batch], most: Int, _ places: [[UInt8]: Int],
+    _ configuration: Configuration
+  ) -> Int? {
+    let rivals = Set(job.claims.compactMap { places[$0] })
+    let groups = Set(job.keys.map { configuration.owner(of: configuration.layout.shard(of: $0)) })
+    let size = job.transaction.commands.argumentBytes
+    for place in batches.indices
+    where rivals.allSatisfy({ $0 == place }) && batches[place].accepts(job, groups, size) {
+      batches[place].jobs.append(job)
+      batches[place].bytes += size
+      return place
+    }
+    guard rivals.isEmpty, batches.count < most else { return nil }
+    batches.append(Batch(jobs: [job], groups: groups, bytes: size))
+    return batches.count - 1
+  }
+
+  /// Returns all jobs, and starts again.
+  mutating func removeAll() -> [TransactionJob] {
+    defer { self = TransactionQueue() }
+    return jobs
+  }
+}

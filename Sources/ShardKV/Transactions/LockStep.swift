@@ -1,0 +1,177 @@
+import Basics
+import RedisCommands
+import Sessions
+import ShardMap
+
+/// An entry of the log for a transaction over several groups.
+package enum LockStep: Equatable, Sendable {
+  /// Locks all of these keys, or none.
+  case lock(LockOwner, keys: [[UInt8]])
+  /// At the coordinator: carries out this group's writes, stores those of the others, and unlocks.
+  case commit(TransactionID, [GroupWrites], SessionNote?)
+  /// Unlocks. Before that it carries out the commands, if the lock has this serial number.
+  case resolve(TransactionID, serial: UInt64, KeyedCommands)
+  /// At the coordinator: these groups have carried out their writes.
+  case forget([Confirmation])
+
+  package struct Confirmation: Hashable, Sendable {
+    package let id: TransactionID
+    package let group: GroupID
+
+    package init(_ id: TransactionID, _ group: GroupID) {
+      self.id = id
+      self.group = group
+    }
+  }
+
+  /// What the session of a native client records, so that its transaction is applied only once.
+  package struct SessionNote: Equatable, Sendable {
+    package enum Answer: UInt8, Sendable {
+      case refused = 0
+      case failed = 1
+      /// The transaction is committed, and the answer is that number of the key.
+      case revision = 2
+      case version = 3
+    }
+
+    let id: WriteID
+    let home: ShardID
+    let answer: Answer
+    /// The first key of the first command.
+    let key: [UInt8]
+
+    /// Whether the transaction's writes count.
+    package var isCommit: Bool { answer == .revision || answer == .version }
+
+    package init(_ request: NumberedTransaction, _ answer: Answer) {
+      id = request.id
+      home = request.home
+      self.answer = answer
+      key = request.transaction.commands.first?.keys.first ?? []
+    }
+
+    fileprivate init(_ reader: inout ByteReader) throws(ByteError) {
+      id = try reader.writeID()
+      home = try reader.shardID("shard")
+      guard let answer = Answer(rawValue: try reader.u8("answer")) else {
+        throw .malformed(field: "answer", offset: reader.offset - 1)
+      }
+      self.answer = answer
+      key = try reader.blob("key")
+    }
+  }
+
+  package var entry: [UInt8] { ShardGroupMachine.encode(.locks(self), rules: .five) }
+}
+
+extension ByteWriter {
+  mutating func lockStep(_ step: LockStep) {
+    typealias Tag = ShardGroupMachine.Tag
+    switch step {
+    case .lock(let owner, let keys):
+      u8(Tag.lock.rawValue)
+      lockOwner(owner)
+      arguments(keys)
+    case .commit(let id, let writes, let note):
+      u8(Tag.commit.rawValue)
+      transactionID(id)
+      groupWrites(writes)
+      u8(note == nil ? 0 : 1)
+      guard let note else { return }
+      writeID(note.id)
+      shardID(note.home)
+      u8(note.answer.rawValue)
+      blob(note.key)
+    case .resolve(let id, let serial, let commands):
+      u8(Tag.resolve.rawValue)
+      transactionID(id)
+      varint(serial)
+      commandList(commands)
+    case .forget(let confirmations):
+      u8(Tag.forget.rawValue)
+      varint(confirmations.count)
+      for confirmation in confirmations {
+        transactionID(confirmation.id)
+        groupID(confirmation.group)
+      }
+    }
+  }
+
+  package mutating func transactionID(_ id: TransactionID) {
+    groupID(id.coordinator)
+    u64(id.number)
+  }
+
+  package mutating func lockOwner(_ owner: LockOwner) {
+    transactionID(owner.id)
+    groupRecord(owner.record)
+    varint(owner.began)
+  }
+
+  /// Writes commands with the version of the parser for their arguments.
+  package mutating func commandList(_ commands: KeyedCommands) {
+    dialect(false)
+    keyedCommands(commands)
+  }
+
+  mutating func groupWrites(_ list: [GroupWrites]) {
+    varint(list.count)
+    for writes in list {
+      groupID(writes.group)
+      groupRecord(writes.record)
+      varint(writes.serial)
+      commandList(writes.commands)
+    }
+  }
+}
+
+extension ByteReader {
+  mutating func lockStep(
+    _ tag: ShardGroupMachine.Tag, _ level: FeatureLevel
+  ) throws(ByteError) -> LockStep {
+    switch tag {
+    case .lock: return .lock(try lockOwner(), keys: try arguments())
+    case .commit:
+      let (id, writes) = (try transactionID(), try groupWrites(level))
+      return .commit(id, writes, try u8("session") == 1 ? try LockStep.SessionNote(&self) : nil)
+    case .resolve:
+      return .resolve(
+        try transactionID(), serial: try varint("serial number"), try commandList(level))
+    default:
+      var confirmations: [LockStep.Confirmation] = []
+      for _ in 0..<(try count("number of confirmations", limit: remaining)) {
+        confirmations.append(LockStep.Confirmation(try transactionID(), try groupID("group")))
+      }
+      return .forget(confirmations)
+    }
+  }
+
+  package mutating func transactionID() throws(ByteError) -> TransactionID {
+    TransactionID(coordinator: try groupID("coordinator"), number: try u64("transaction"))
+  }
+
+  package mutating func lockOwner() throws(ByteError) -> LockOwner {
+    LockOwner(id: try transactionID(), record: try groupRecord(), began: try varint("beginning"))
+  }
+
+  /// Refuses arguments that are not commands on keys.
+  package mutating func commandList(
+    _ level: FeatureLevel = .newest
+  ) throws(ByteError) -> KeyedCommands {
+    guard try u8("dialect") == ShardGroupMachine.dialect else {
+      throw .malformed(field: "dialect", offset: offset - 1)
+    }
+    return try keyedCommands(level)
+  }
+
+  mutating func groupWrites(_ level: FeatureLevel) throws(ByteError) -> [GroupWrites] {
+    var list: [GroupWrites] = []
+    for _ in 0..<(try count("number of groups", limit: Limits.groupsMax)) {
+      list.append(
+        GroupWrites(
+          group: try groupID("group"), record: try groupRecord(),
+          serial: try varint("serial number"), commands: try commandList(level)))
+    }
+    return list
+  }
+}

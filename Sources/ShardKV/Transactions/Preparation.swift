@@ -1,0 +1,112 @@
+import Basics
+import RESP
+import RedisCommands
+import ShardMap
+
+/// A coordinator's request to a group: lock these keys, and say what the commands would answer.
+/// Repeating it does no harm.
+package struct Preparation: Equatable, Sendable {
+  package let owner: LockOwner
+  /// All keys of the other fields, and those that later commands are known to need.
+  package var keys: [[UInt8]] = []
+  package var conditions: [KeyCondition] = []
+  /// The transaction's earlier writes in this group, which the commands must see.
+  package var writes = KeyedCommands()
+  package var commands = KeyedCommands()
+  /// Keys whose versions the answer shows.
+  package var shown: [[UInt8]] = []
+  /// Whether it also shows their values.
+  package var showsValues = false
+
+  package init(owner: LockOwner) { self.owner = owner }
+}
+
+/// The answer to a ``Preparation``.
+package enum Prepared: Hashable, Sendable {
+  /// The keys are locked, until the coordinator or its successor resolves the transaction.
+  case locked(Trial)
+  /// An older transaction has one of the keys, or the group does not serve it now.
+  case refused
+  /// The replies would be too long together.
+  case tooLong
+
+  /// The result of commands on a copy of the state.
+  package struct Trial: Hashable, Sendable {
+    package var serial: UInt64
+    /// Whether all conditions hold. Otherwise there are no replies.
+    package var holds: Bool
+    package var replies: [RESPReply]
+    package var shown: [FoundKey]
+
+    package init(serial: UInt64, holds: Bool, replies: [RESPReply], shown: [FoundKey]) {
+      self.serial = serial
+      self.holds = holds
+      self.replies = replies
+      self.shown = shown
+    }
+  }
+}
+
+/// Whether a transaction can lock some keys.
+package enum LockStanding: Sendable {
+  /// It has all of them.
+  case held
+  case free
+  /// A younger transaction has one of them, or its shard has not arrived yet.
+  case awaited
+  case refused
+}
+
+extension ShardGroupMachine {
+  package func standing(of keys: [[UInt8]], for owner: LockOwner) -> LockStanding {
+    var standing = LockStanding.held
+    for key in keys {
+      let holder = locks.holder(of: key)?.owner
+      if holder?.id == owner.id { continue }
+      let shard = layout.shard(of: key)
+      let isKept = bugs.contains(.lockedWhenFrozen) && shards[shard.index].status == .bePulling
+      if let holder {
+        guard owner.isOlder(than: holder) else { return .refused }
+        standing = .awaited
+      } else if canServe(shard) || isKept {
+        if standing == .held { standing = .free }
+      } else {
+        guard awaitsData(shard) else { return .refused }
+        standing = .awaited
+      }
+    }
+    return standing
+  }
+
+  /// Carries out the commands on a copy of the state. The keys must be ``LockStanding/held``, so
+  /// they do not change, and the commands will have the same effects when they are resolved.
+  package func tryOut(_ preparation: Preparation) -> Prepared {
+    guard let lock = locks.locks[preparation.owner.id],
+      [preparation.writes, preparation.commands].allSatisfy({ areLocked($0, by: lock) })
+    else { return .refused }
+    let room = preparation.showsValues ? limits.replyBytesMax : -1
+    var trial = Prepared.Trial(
+      serial: lock.serial, holds: holds(preparation.conditions, now: lock.time), replies: [],
+      shown: preparation.shown.reduce(into: (found: [FoundKey](), room: room)) {
+        $0.found.append(found($1, now: lock.time, room: &$0.room))
+      }.found)
+    guard trial.holds, !preparation.commands.isEmpty else { return .locked(trial) }
+    var copy = self
+    (copy.rules, copy.listsEvents) = (.five, false)
+    var (count, left) = (0, limits.replyBytesMax)
+    for command in preparation.writes { _ = copy.perform(command, under: lock, writes: &count) }
+    for command in preparation.commands {
+      let reply = copy.perform(command, under: lock, writes: &count)
+      left -= ReplyBudget.bytes(of: reply)
+      guard left >= 0 else { return .tooLong }
+      trial.replies.append(reply)
+    }
+    return .locked(trial)
+  }
+
+  private func areLocked(_ commands: KeyedCommands, by lock: LockTable.Lock) -> Bool {
+    commands.allSatisfy { command in
+      !command.runsScript && command.keys.allSatisfy { locks.holder(of: $0)?.serial == lock.serial }
+    }
+  }
+}

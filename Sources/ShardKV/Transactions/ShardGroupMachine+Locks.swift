@@ -1,0 +1,149 @@
+import Basics
+import RESP
+import RedisCommands
+import Sessions
+import ShardMap
+
+/// Transactions over several groups. While a key is locked, nothing but its transaction changes
+/// it: it does not expire, is not evicted, and its shard is not handed over.
+extension ShardGroupMachine {
+  /// Whether a transaction has locked one of these keys.
+  @inline(__always)
+  package func isLocked(_ keys: @autoclosure () -> some Sequence<[UInt8]>) -> Bool {
+    !locks.isEmpty && keys().contains { locks.isLocked($0) }
+  }
+
+  /// The same for a write that is being applied.
+  @inline(__always)
+  func locksOut(_ keys: @autoclosure () -> some Sequence<[UInt8]>) -> Bool {
+    isLocked(keys()) && !bugs.contains(.writesIgnoreLocks)
+  }
+
+  /// Whether a lock with this serial number or a lower one has a key of these shards.
+  package func hasLocks(in shards: Range<Int>, upTo serial: UInt64) -> Bool {
+    locks.locks.values.contains { lock in
+      lock.serial <= serial && lock.keys.contains { shards.contains(layout.shard(of: $0).index) }
+    }
+  }
+
+  /// Whether the command would change keys that it does not name, and some of them are locked.
+  func sweepsLockedKeys(_ command: Command) -> Bool {
+    switch command {
+    case .flush(let range), .flushDatabase(_, let range): locks.hasLocks(in: range)
+    case .swapDatabases: true
+    case .restore(let keys): keys.shard(in: layout).map { locks.hasLocks(in: $0.index) } ?? false
+    default: false
+    }
+  }
+
+  /// Whether a frozen shard must stay for now. A group without shards may be shut down, so it must
+  /// have delivered its decisions before its last shard is gone.
+  func keepsForTransactions(_ shard: Int) -> Bool {
+    locks.hasLocks(in: shard) && !bugs.contains(.handoverWithLocks)
+      || !locks.decisions.isEmpty && !ownsAny
+  }
+
+  private var ownsAny: Bool { shards.indices.contains { owns(ShardID($0)) } }
+
+  mutating func apply(_ step: LockStep) -> Output {
+    switch step {
+    case .lock(let owner, let keys): lock(keys, for: owner)
+    case .commit(let id, let writes, let note): return commit(id, writes, note)
+    case .resolve(let id, let serial, let commands):
+      return .resolved(unlocked: resolve(id, serial: serial, commands))
+    case .forget(let confirmations):
+      for confirmation in confirmations { locks.forget(confirmation.id, of: confirmation.group) }
+    }
+    return .resolved(unlocked: [])
+  }
+
+  private mutating func lock(_ keys: [[UInt8]], for owner: LockOwner) {
+    guard standing(of: keys, for: owner) == .free || bugs.contains(.locksUncheckedWhenApplied)
+    else { return }
+    for key in keys {
+      let shard = layout.shard(of: key).index
+      // The commands run at the time of the first lock, at which such a key may have existed.
+      if !locks.isLocked(key),
+        shards[shard].keys.marks(of: key, now: 0)?.isAlive(at: clock) == false
+      {
+        shards[shard].keys.remove(key)
+        keyCounts.expired += 1
+        if listsEvents { events.append(KeyEvent(.expired, "expired", key)) }
+      }
+      locks.add(key, in: shard, for: owner, time: clock)
+      noteDeadline(shard)
+    }
+  }
+
+  private mutating func commit(
+    _ id: TransactionID, _ writes: [GroupWrites], _ note: LockStep.SessionNote?
+  ) -> Output {
+    let (own, lock) = (writes.first { $0.group == group }, locks.locks[id])
+    var refusal: TransactOutcome?
+    if own.map({ $0.serial != lock?.serial }) ?? (lock == nil && !ownsAny) {
+      refusal = .notReady
+    } else if let note {
+      refusal = admit(note)
+    }
+    if let refusal { return .committed(refusal, unlocked: resolve(id, serial: 0, [])) }
+    let unlocked = resolve(id, serial: own?.serial ?? 0, own?.commands ?? [])
+    locks.decide(id, writes.filter { $0.group != group })
+    return .committed(.answer(note.map { record($0) } ?? .applied(0)), unlocked: unlocked)
+  }
+
+  /// The outcome unless the session accepts the transaction as new.
+  private mutating func admit(_ note: LockStep.SessionNote) -> TransactOutcome? {
+    guard canServe(note.home) else { return awaitsData(note.home) ? .notReady : .wrongGroup }
+    return switch shards[note.home.index].sessions.admit(note.id, clock: clock) {
+    case .expired: .expired
+    case .repeated(let code): .answer(answer(code, Transaction(commands: [])))
+    case .new: nil
+    }
+  }
+
+  private mutating func record(_ note: LockStep.SessionNote) -> TransactAnswer {
+    let answer: TransactAnswer =
+      switch note.answer {
+      case .refused: .refused([])
+      case .failed: .failed([])
+      case .revision, .version:
+        applied(to: note.key, home: note.home, answersVersion: note.answer == .version)
+      }
+    shards[note.home.index].sessions.record(note.id, answer: Self.code(of: answer), clock: clock)
+    return answer
+  }
+
+  /// - Returns: the keys that were unlocked.
+  private mutating func resolve(
+    _ id: TransactionID, serial: UInt64, _ commands: KeyedCommands
+  ) -> [[UInt8]] {
+    guard let lock = locks.remove(id, layout) else {
+      if bugs.contains(.resolveRepeated) { for next in commands { _ = perform(next, at: clock) } }
+      return []
+    }
+    // A late copy of a request may have locked the keys again after the commands were carried out.
+    if lock.serial == serial || bugs.contains(.prepareRepeated) {
+      var count = 0
+      for command in commands where command.keys.allSatisfy(hasData) {
+        _ = perform(command, under: lock, writes: &count)
+      }
+    }
+    for key in lock.keys { noteDeadline(layout.shard(of: key).index) }
+    return lock.keys
+  }
+
+  /// A frozen shard is deleted despite its locks if its next owner was given up.
+  private func hasData(of key: [UInt8]) -> Bool {
+    let shard = layout.shard(of: key).index
+    return isServed(shard) || shards[shard].status == .bePulling
+  }
+
+  /// Carries out a command whose result depends only on its keys, its lock, and the number of
+  /// writes before it.
+  mutating func perform(
+    _ command: KeyedCommand, under lock: LockTable.Lock, writes count: inout Int
+  ) -> RESPReply {
+    defer { if command.isWrite { count += 1 } }
+    return perform(command, at: lock.time, seed: lock.owner.id.number &+ UInt64(count))
+  }
+}

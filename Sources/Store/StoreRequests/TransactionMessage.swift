@@ -1,0 +1,107 @@
+import Basics
+import RedisCommands
+import ShardKV
+import ShardMap
+
+/// A request between the leaders of groups about a transaction. Each may be repeated.
+package enum TransactionMessage: Equatable, Sendable {
+  /// To a participant; the result is ``StoreResult/prepared(_:)``.
+  case prepare(Preparation)
+  /// To a participant: see ``LockStep/resolve(_:serial:_:)``. Without commands it only unlocks. The
+  /// result is ``StoreResult/shardsChanged``.
+  case resolve(TransactionID, serial: UInt64, KeyedCommands)
+  /// To the coordinator, from a group whose lock is overdue. The result is
+  /// ``StoreResult/outcome(mayUnlock:)``.
+  case outcome(TransactionID, for: GroupID)
+
+  private static let dialect: UInt8 = 1
+  private enum Kind: UInt8 {
+    case prepare = 8
+    case resolve = 9
+    case outcome = 10
+  }
+
+  /// Whether these bytes are such a request; they may still be invalid.
+  package static func begins(_ bytes: [UInt8]) -> Bool {
+    bytes.count > 1 && bytes[0] == dialect && Kind(rawValue: bytes[1]) != nil
+  }
+
+  package func encoded() -> [UInt8] {
+    var writer = ByteWriter()
+    writer.u8(Self.dialect)
+    switch self {
+    case .prepare(let preparation):
+      writer.u8(Kind.prepare.rawValue)
+      writer.lockOwner(preparation.owner)
+      writer.blobs(preparation.keys)
+      writer.conditions(preparation.conditions)
+      writer.blobs(preparation.shown)
+      writer.u8(preparation.showsValues ? 1 : 0)
+      writer.commandList(preparation.writes)
+      writer.commandList(preparation.commands)
+    case .resolve(let id, let serial, let commands):
+      writer.u8(Kind.resolve.rawValue)
+      writer.transactionID(id)
+      writer.varint(serial)
+      writer.commandList(commands)
+    case .outcome(let id, let group):
+      writer.u8(Kind.outcome.rawValue)
+      writer.transactionID(id)
+      writer.groupID(group)
+    }
+    return writer.bytes
+  }
+
+  package init(encoded bytes: [UInt8]) throws(ByteError) {
+    var reader = ByteReader(bytes)
+    guard try reader.u8("dialect") == Self.dialect,
+      let kind = Kind(rawValue: try reader.u8("kind of work"))
+    else { throw .malformed(field: "kind of work", offset: reader.offset) }
+    switch kind {
+    case .prepare:
+      var preparation = Preparation(owner: try reader.lockOwner())
+      preparation.keys = try reader.blobs("keys")
+      preparation.conditions = try reader.conditions()
+      preparation.shown = try reader.blobs("keys")
+      preparation.showsValues = try reader.u8("values") == 1
+      preparation.writes = try reader.commandList()
+      preparation.commands = try reader.commandList()
+      self = .prepare(preparation)
+    case .resolve:
+      self = .resolve(
+        try reader.transactionID(), serial: try reader.varint("serial number"),
+        try reader.commandList())
+    case .outcome: self = .outcome(try reader.transactionID(), for: try reader.groupID("group"))
+    }
+    try reader.finish("work")
+  }
+}
+
+extension ByteWriter {
+  mutating func prepared(_ answer: Prepared) {
+    switch answer {
+    case .refused: u8(0)
+    case .tooLong: u8(1)
+    case .locked(let trial):
+      u8(trial.holds ? 2 : 3)
+      varint(trial.serial)
+      foundKeys(trial.shown)
+      varint(trial.replies.count)
+      for next in trial.replies { reply(next) }
+    }
+  }
+}
+
+extension ByteReader {
+  mutating func prepared() throws(ByteError) -> Prepared {
+    let kind = try u8("answer")
+    if kind < 2 { return kind == 0 ? .refused : .tooLong }
+    guard kind < 4 else { throw .malformed(field: "answer", offset: offset - 1) }
+    var trial = Prepared.Trial(
+      serial: try varint("serial number"), holds: kind == 2, replies: [], shown: try foundKeys())
+    for _ in 0..<(try count("number of answers", limit: remaining)) {
+      trial.replies.append(try reply())
+    }
+    return .locked(trial)
+  }
+}
