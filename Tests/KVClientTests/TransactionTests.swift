@@ -199,7 +199,8 @@ struct TransactionTests {
       if Self.transaction(body) != nil { seen.withLock { $0 += 1 } }
       return false
     }
-    let client = cluster.client()
+    // Each of the 1,025 reads may wait for a thread while other tests run.
+    let client = cluster.client(timeout: .seconds(3_600))
     let many = await #expect(throws: KVClientError.self) {
       try await client.commit((0..<16_385).map { .delete("\($0)") })
     }

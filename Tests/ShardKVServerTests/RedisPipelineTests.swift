@@ -23,8 +23,8 @@ struct RedisPipelineTests {
     seat.table.receive(
       Array((String(repeating: "GET a\r\n", count: count) + "PING\r\n").utf8), on: client)
     var answer = ""
-    for part in 1...3 {
-      #expect(!answer.hasSuffix("+PONG\r\n"), "part \(part)")
+    for part in 1...count where !answer.hasSuffix("+PONG\r\n") {
+      #expect(answer.utf8.count <= (part - 1) * MachineLimits.sharedReplyBytesMax)
       try seat.acknowledge(written, term: term)
       answer += seat.table.text(on: client)
     }

@@ -323,7 +323,7 @@ struct RedisPortTests {
       #expect(seat.table.text(on: client) == "+OK\r\n")
     }
     let answer = seat.ask("MULTI", "SET {a} 1", "EXEC", on: client)
-    #expect(answer.hasPrefix("+OK\r\n+QUEUED\r\n-ERR the keys and arguments are too long"))
+    #expect(answer.hasPrefix("+OK\r\n+QUEUED\r\n-EXECABORT") && answer.contains("4194304"))
     #expect(seat.ask("PING", on: client) == "+PONG\r\n")
   }
 
