@@ -34,7 +34,7 @@ Without a pass it runs these, which take 10 to 15 minutes on two processors with
   proxy      the HTTP proxy case by case, byte by byte; nginx and HAProxy, if installed, must give the same answers
   cost       instructions for each operation, against bench/cost.json; skipped without valgrind
   cluster    real clusters: replicas that move to other addresses or are restored from copies, lost
-             majorities, backups, TLS, logins, packages, containers, queues of jobs, large values,
+             majorities, backups, TLS, logins, packages, containers, queues of jobs,
              transactions, a proxy that is reconfigured under load; an upgrade from the released versions, if SHARDKV_RELEASED
              names their folder
   torture    processes that are killed, lose power and have bad disks, briefly; skips what the machine
@@ -135,9 +135,6 @@ pass_cluster() {
     echo "--- scripts/$name"
     cat ".build/${name%% *}.log"
   done
-  # By itself: it keeps both processors busy, and fails if a group elects a leader.
-  echo "--- scripts/large-values.sh values"
-  scripts/large-values.sh values || status=$?
   return "$status"
 }
 

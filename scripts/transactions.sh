@@ -21,6 +21,6 @@ fi
 need_modules .build/transactions-venv hiredis,redis hiredis redis
 export PYTHONDONTWRITEBYTECODE=1 SHARDKV_REDIS_ROUTING=proxy
 
-trial_begin transactions 28100
+trial_begin transactions 24200
 trial_up --controllers 1
 .build/transactions-venv/bin/python "scripts/redis/transaction_$1.py" "${@:2}"
