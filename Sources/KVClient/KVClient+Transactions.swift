@@ -2,7 +2,7 @@ import Clerk
 import EventLoop
 import ShardMap
 
-/// Operations on several keys. They can be in any groups, but an operation is about twice as fast
+/// Operations on several keys. They can be in any groups, but an operation is much faster
 /// if they have a common tag in braces, such as `{user1}:name` and `{user1}:mail`. Transactions
 /// need a cluster whose upgrade is confirmed, and fail with ``KVClientError/Code/needsUpgrade``
 /// before that.

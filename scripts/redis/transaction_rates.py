@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from local_cluster import check, leader, port, shard, shards_of
 
-SECONDS = 3
+SECONDS = 2
 LOCK = "redis.call('SET', KEYS[1], ARGV[1], 'PX', 60000) return redis.call('INCR', KEYS[2])"
 
 # A request in the inline form, and the number of lines in its answer.
