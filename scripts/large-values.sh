@@ -10,7 +10,7 @@
 #   memory       ten clients write 16 MiB each for half a minute, to nodes that may use 1 GiB
 #   collections  collections of 1,000,000 elements are moved, written to a snapshot and deleted
 #
-# Without a name it runs all of them, which takes about five minutes. Needs PyPI for redis, django and bullmq in
+# Without a name it runs all of them, which takes several minutes. Needs PyPI for redis, django and bullmq in
 # .build/large-venv; otherwise it prints SKIPPED. Exits with 1 if an answer is wrong, a request fails, a node ends
 # or a group elects a leader. Waiting times are only shown.
 set -euo pipefail
