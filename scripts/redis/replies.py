@@ -31,7 +31,9 @@ class Judge:
   def same(self, request: Request, ours: Reply, theirs: Reply) -> bool:
     words = [part.lower() for part in request]
     name = words[0]
-    if self.is_split and ours.kind == theirs.kind == "-" and ours.content[:9] == b"CROSSSLOT":
+    if self.redirects and self.is_split and ours.kind == theirs.kind == "-" and (
+      ours.content[:9] == b"CROSSSLOT"
+    ):
       # By a wrong number of keys, other words are keys, too.
       return True
     if name.startswith((b"z", b"bz")):
