@@ -5,7 +5,7 @@
 # Usage: scripts/large-values.sh [values | libraries | memory | collections]...
 #
 #   values       a value of 16 MiB and a transaction of 64 MiB are written and read at every kind of node, moved,
-#                backed up, restored, exported and imported
+#                backed up, restored, exported and imported; also transactions with such values over two groups
 #   libraries    BullMQ's addBulk, Django's cache with pages of 5 MB, LRANGE and KEYS with millions of elements
 #   memory       ten clients write 16 MiB each for half a minute, to nodes that may use 1 GiB
 #   collections  collections of 1,000,000 elements are moved, written to a snapshot and deleted
@@ -28,5 +28,9 @@ for part in "${parts[@]}"; do
   if [[ $part == memory ]]; then export SHARDKV_MEMORY_MAX=1GiB; else unset SHARDKV_MEMORY_MAX; fi
   trial_up --controllers 1
   echo "=== $part"
-  .build/large-venv/bin/python scripts/redis/large_values.py "$part"
+  .build/large-venv/bin/python scripts/redis/large_values.py "$part" || {
+    # The reason for an election is only in the logs, which are deleted at the end.
+    tail -n 15 "$SHARDKV_CLUSTER_DIR"/g*/log
+    exit 1
+  }
 done

@@ -23,6 +23,8 @@ struct MemoryStore {
   var keys: [[UInt8]: StoredString] = [:]
   /// Milliseconds since 1970.
   var now: Int64 = 1_763_697_600_000
+  /// A value with so many bytes is the last reply in its answer.
+  var answerBytes = Int.max
   let layout: ShardLayout
 
   init(_ layout: ShardLayout) { self.layout = layout }
@@ -32,13 +34,22 @@ struct MemoryStore {
     let result: StoreResult
     switch try StoreRequest(encoded: request.encoded()) {
     case .commands(let commands):
-      result = .commands(commands.map { .reply(carryOut($0)) })
+      var isFull = false
+      result = .commands(
+        commands.map { command in
+          if isFull { return .later }
+          let reply = carryOut(command)
+          if case .bulk(let value) = reply { isFull = value.count >= answerBytes }
+          return .reply(reply)
+        })
+    case .transaction(let transaction):
+      result = .transaction(.result(.applied(transaction.commands.map { carryOut($0) })))
     case .keyspace(let question):
       guard case .scan(let after, let looks, let pattern) = question.topic else {
         return .elsewhere
       }
       result = scan(question.shards, after, looks, pattern.map { GlobPattern($0) })
-    case .transaction, .transact, .versions, .values, .backup, .restore: return .elsewhere
+    case .transact, .versions, .values, .backup, .restore: return .elsewhere
     }
     return try StoreResult(encoded: result.encoded())
   }

@@ -39,6 +39,8 @@ struct WalkTests {
     var random = SeededGenerator(seed: seed)
     let layout = try #require(ShardLayout(mapping: .slots, shardCount: 12))
     var store = MemoryStore(layout)
+    // Some values leave no room for their expiry times.
+    if seed % 2 == 0 { store.answerBytes = 30 }
     for _ in 0..<400 {
       store.keys[randomBytes(&random, max: 12)] = StoredString(
         randomBytes(&random, max: 40), deadline: random.next(in: 0..<3) == 0 ? store.now + 5 : nil)

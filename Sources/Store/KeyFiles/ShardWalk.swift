@@ -34,6 +34,9 @@ package struct ShardWalk {
   private var unread: ArraySlice<[UInt8]> = []
   /// Unread keys with collections.
   private var collections: ArraySlice<[UInt8]> = []
+  /// Whether the next value fills an answer, so that its expiry time does not fit behind it. Then
+  /// both are read by a transaction, whose answer is not divided.
+  private var isNextLong = false
   private(set) var found: [StoredKey] = []
   package private(set) var foundBytes = 0
 
@@ -60,11 +63,12 @@ package struct ShardWalk {
     let isString = collections.isEmpty
     if !unread.isEmpty || !isString {
       let keys = isString ? unread : collections
-      let commands = keys.prefix(valueCount).flatMap { key in
+      let commands = keys.prefix(isNextLong ? 1 : valueCount).flatMap { key in
         [KeyedCommand(isString ? "GET" : "DUMP", key)]
           + (detail == .lifetimes ? [KeyedCommand("PEXPIRETIME", key)] : [])
       }
-      return .commands(KeyedCommands(commands.compactMap(\.self)))
+      let list = KeyedCommands(commands.compactMap(\.self))
+      return isNextLong ? .transaction(Transaction(commands: list)) : .commands(list)
     }
     if isListed { return nil }
     let shards = shard.index..<shard.index + 1
@@ -84,8 +88,14 @@ package struct ShardWalk {
       }
       after = next?.after
       isListed = after.map(isBehindPrefix) ?? true
-    case .commands: try read(result.replies)
-    case .elsewhere: break
+    case .commands:
+      let replies = result.replies
+      isNextLong = detail == .lifetimes && replies.count % 2 == 1
+      try read(replies)
+    case .transaction(.result(.applied(let replies))):
+      try read(replies)
+      isNextLong = valueCount == 1
+    case .elsewhere, .transaction(.wrongGroup), .transaction(.notReady): break
     default: throw Failure(.internalError, "unexpected answer of the store")
     }
   }
@@ -109,7 +119,7 @@ package struct ShardWalk {
     let isString = collections.isEmpty
     for start in stride(from: 0, to: replies.count - step + 1, by: step) {
       guard let key = isString ? unread.popFirst() : collections.popFirst() else { return }
-      switch replies[start] {
+      switch replies[start..<start + step].first(where: \.isError) ?? replies[start] {
       // Deleted after it was listed.
       case .null, .nullArray: continue
       case .bulk(let value):
