@@ -95,12 +95,12 @@ extension RaftNode {
   }
 
   /// This replica has computed for so many ticks, which does not count as waiting for its disk.
-  /// Followers carry out the same entries later, so a leader accepts their silence for twice as
-  /// long, at most 10 s. It serves no reads without them.
+  /// Followers carry out the same entries later, so a leader accepts their silence for twice that
+  /// time longer than usual, at most 10 s. It serves no reads without them.
   package mutating func wasBusy(ticks count: UInt64) {
     timers.diskWait -= min(timers.diskWait, Int(clamping: count))
-    leadership.silentUntil = max(
-      leadership.silentUntil, ticks + 2 * min(count, Self.silentTicksMax / 2))
+    let patience = UInt64(settings.electionTicks.lowerBound) + 2 * min(count, Self.silentTicksMax)
+    leadership.silentUntil = max(leadership.silentUntil, ticks + min(patience, Self.silentTicksMax))
   }
 
   private static let silentTicksMax = 10_000 / RaftSettings.tickMilliseconds

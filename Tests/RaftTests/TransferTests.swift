@@ -155,7 +155,7 @@ struct TransferTests {
     var bench = Bench.led()
     bench.node.wasBusy(ticks: 100)
     bench.node.wasBusy(ticks: 10)
-    bench.tick(190)
+    bench.tick(240)
     #expect(bench.node.role == .leader)
     bench.tick(70)
     #expect(bench.node.role != .leader)
