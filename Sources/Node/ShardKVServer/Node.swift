@@ -159,6 +159,8 @@ package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Mac
       for wanted in ready.wantedSections { orderSection(wanted) }
       serveReads()
     }
+    // A leader that steps down because no quorum answers has nothing to store or send.
+    if effects.stop == nil { noteRole() }
   }
 
   private var appliesMore: Bool {
