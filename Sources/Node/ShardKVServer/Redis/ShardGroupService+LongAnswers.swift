@@ -15,7 +15,13 @@ extension ShardGroupService {
   /// Answers a confirmed read of another node or a native client.
   mutating func answer(_ request: StoreRequest, _ form: AnswerForm, now: UInt64) -> Reply.Body {
     switch read(request, form, now: now) {
-    case .result(let result): return .redis(result.encoded())
+    case .result(let result):
+      // A shard has moved since the read was admitted. A client that reads several keys would
+      // conclude from `elsewhere` that this group is not upgraded.
+      if case .values = request, case .elsewhere = result, level >= .five {
+        return .refused(.notReady)
+      }
+      return .redis(result.encoded())
     case .long(let answer):
       let ticket = random.next() ^ self.now.monotonic
       orders.longAnswers.offer(answer, ticket: ticket, now: self.now.monotonic)
