@@ -12,6 +12,17 @@ import Testing
 
 /// Work for Redis clients between nodes, as bytes, and commands that are cut for several shards.
 struct RemoteWorkTests {
+  @Test func refusalsOfReleasedGroupsGetTheAdviceToUpgrade() {
+    let (old, new) = (CommandError.crossSlot, CommandError.crossShard)
+    let other = CommandOutcome.reply(.error(CommandError.wrongType.text))
+    #expect(
+      StoreResult.commands([other, .reply(.error(old.text))]).withAdviceToUpgrade
+        == .commands([other, .reply(.error(new.text))]))
+    #expect(
+      StoreResult.transaction(.result(.failed(old))).withAdviceToUpgrade
+        == .transaction(.result(.failed(new))))
+  }
+
   private static func command(_ line: String) throws -> KeyedCommand {
     try #require(
       KeyedCommand(line.split(separator: " ").map { Array($0.utf8) }))

@@ -23,9 +23,6 @@ extension HTTPFront {
     surveyed?.requesters.append(requester)
   }
 
-  /// Whether all operations are answered, so that the survey can continue or end.
-  var surveyGoesOn: Bool { surveyed?.questions.isEmpty ?? false }
-
   /// Starts the next operations, or answers the waiting requests.
   mutating func continueSurvey(_ clerk: inout Clerk) {
     guard surveyGoesOn, var current = surveyed else { return }

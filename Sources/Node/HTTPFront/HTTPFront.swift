@@ -47,7 +47,12 @@ package struct HTTPFront: Sendable {
 
   var port: HTTPPort<Resource>
   private(set) var questions: [OperationID: Question] = [:]
-  var surveyed: SurveyUnderWay?
+  var surveyed: SurveyUnderWay? {
+    didSet { surveyGoesOn = surveyed?.questions.isEmpty ?? false }
+  }
+  /// Whether all operations are answered, so that the survey can continue or end. It is stored,
+  /// because each turn asks several times, and would copy the survey.
+  private(set) var surveyGoesOn = false
 
   package init(_ settings: HTTPSettings, layout: ShardLayout, pages: HTTPPages) {
     self.settings = settings

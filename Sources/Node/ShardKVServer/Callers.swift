@@ -46,6 +46,10 @@ struct AcceptedLink: Sendable {
   /// answered, or at this time at the latest, in monotonic nanoseconds.
   var endsAt: UInt64?
 
+  /// The replica that has opened the connection, if it was one.
+  var peer: ReplicaID? { if case .peer(let hello) = standing { hello.from } else { nil } }
+  var isClient: Bool { if case .client = standing { true } else { false } }
+
   /// The caller's name for log lines.
   var name: String { login.isNamed ? "\(login.text) at \(from)" : from }
 }
@@ -79,11 +83,8 @@ struct Callers: Sendable {
   func contains(_ connection: ConnectionID) -> Bool { links[connection] != nil }
 
   /// Whether this replica has opened the connection.
-  func isPeer(_ replica: ReplicaID, on connection: ConnectionID) -> Bool {
-    guard let place = links.index(forKey: connection),
-      case .peer(let caller) = links.values[place].standing
-    else { return false }
-    return caller.from == replica
+  mutating func isPeer(_ replica: ReplicaID, on connection: ConnectionID) -> Bool {
+    withLink(connection) { $0.peer == replica } ?? false
   }
 
   /// Replicas with their hellos, in the order of their connections.
@@ -93,11 +94,7 @@ struct Callers: Sendable {
     }
   }
 
-  func hasPeer(_ replica: ReplicaID) -> Bool {
-    links.values.contains {
-      if case .peer(let caller) = $0.standing { caller.from == replica } else { false }
-    }
-  }
+  func hasPeer(_ replica: ReplicaID) -> Bool { links.values.contains { $0.peer == replica } }
 
   mutating func accept(_ connection: ConnectionID, from: String, now: UInt64) {
     links[connection] = AcceptedLink(standing: .stranger(deadline: now + patience), from: from)
@@ -122,11 +119,18 @@ struct Callers: Sendable {
     links[connection]?.standing = .claimant
   }
 
-  // By index, because changing a value by its key would take it out and put it back each time.
+  /// Reads or changes a connection in place, for what each request needs: every other access copies
+  /// all its fields. `nil`: the connection is gone.
+  @inline(__always)
+  private mutating func withLink<Result>(
+    _ connection: ConnectionID, _ body: (inout AcceptedLink) -> Result
+  ) -> Result? {
+    guard let place = links.index(forKey: connection) else { return nil }
+    return body(&links.values[place])
+  }
 
   mutating func received(_ bytes: [UInt8], on connection: ConnectionID) {
-    guard let place = links.index(forKey: connection) else { return }
-    links.values[place].decoder.append(bytes)
+    withLink(connection) { $0.decoder.append(bytes) }
   }
 
   /// The next complete message; `nil`: there is none, or the connection is gone.
@@ -138,16 +142,16 @@ struct Callers: Sendable {
   /// Counts the incomplete frame of a client, after its complete ones were taken.
   /// - Returns: whether a large frame has ended, so that the connection must be read again.
   mutating func countInput(on connection: ConnectionID) -> Bool {
-    guard let place = links.index(forKey: connection) else { return false }
-    let (bytes, wasLarge) = (links.values[place].decoder.bufferedBytes, links.values[place].isLarge)
-    guard wasLarge || bytes > LargeRequests.bytesMin, case .client = links.values[place].standing
+    guard let (bytes, wasLarge) = withLink(connection, { ($0.decoder.bufferedBytes, $0.isLarge) }),
+      wasLarge || bytes > LargeRequests.bytesMin, links[connection]?.isClient == true
     else { return false }
-    links.values[place].isLarge = large.note(bytes, of: connection)
-    return !links.values[place].isLarge
+    let isLarge = large.note(bytes, of: connection)
+    links[connection]?.isLarge = isLarge
+    return !isLarge
   }
 
-  func answers(on connection: ConnectionID) -> AnswerForm {
-    links.index(forKey: connection).map { links.values[$0].answers } ?? .released
+  mutating func answers(on connection: ConnectionID) -> AnswerForm {
+    withLink(connection) { $0.answers } ?? .released
   }
 
   /// Above this, a connection gets no more answers to reads in a turn.
@@ -181,10 +185,17 @@ struct Callers: Sendable {
     effects += large.takeChanges(now: now).map { $1 ? .pause($0) : .resume($0) }
   }
 
-  /// Changes the number of unanswered requests.
-  mutating func countRequests(_ change: Int, on connection: ConnectionID) {
-    guard let place = links.index(forKey: connection) else { return }
-    links.values[place].openRequests += change
+  /// Counts a request, and returns who has sent it; `nil`: the caller is no client.
+  mutating func beginRequest(on connection: ConnectionID) -> Login? {
+    withLink(connection) { link in
+      guard link.isClient else { return nil }
+      link.openRequests += 1
+      return link.login
+    } ?? nil
+  }
+
+  mutating func endRequest(on connection: ConnectionID) {
+    withLink(connection) { $0.openRequests -= 1 }
   }
 
   /// The other side has ended its direction of the connection.
@@ -193,9 +204,8 @@ struct Callers: Sendable {
   }
 
   /// Whether the connection has ended and all its requests are answered.
-  func isDone(_ connection: ConnectionID) -> Bool {
-    guard let place = links.index(forKey: connection) else { return false }
-    return links.values[place].endsAt != nil && links.values[place].openRequests <= 0
+  mutating func isDone(_ connection: ConnectionID) -> Bool {
+    withLink(connection) { $0.endsAt != nil && $0.openRequests <= 0 } ?? false
   }
 
   /// Returns connections without a hello, ended ones whose answers take too long, and those whose

@@ -74,6 +74,9 @@ extension Node {
     {
       return take(message, on: connection)
     }
+    if case .request(let request) = message, let login = callers.beginRequest(on: connection) {
+      return handle(request, on: connection, by: login)
+    }
     guard let link = callers[connection] else { return }
     switch (link.standing, message) {
     case (.stranger, .hello(let hello)):
@@ -118,9 +121,6 @@ extension Node {
       counters.messagesReceived += 1
       heard(report, from: caller.from)
     case (.peer, .dismissal(let reason)): leave(because: reason)
-    case (.client, .request(let request)):
-      callers.countRequests(1, on: connection)
-      handle(request, on: connection, by: link.login)
     case (.claimant, .raft), (.claimant, .state): break
     case (_, .goodbye(let reason)):
       effects.rarePaths.insert(.goodbyeReceived)
@@ -199,7 +199,7 @@ extension Node {
 
   /// A request on this connection was answered.
   mutating func noteAnswer(on connection: ConnectionID) {
-    callers.countRequests(-1, on: connection)
+    callers.endRequest(on: connection)
     closeIfAnswered(connection)
   }
 

@@ -57,11 +57,13 @@ extension Node {
   /// When the node itself next has something to do, apart from Raft and the clerk, in monotonic
   /// nanoseconds.
   private var ownDeadline: UInt64 {
-    var deadline = min(
-      nextBackgroundLook, expiryDeadline, comparisonDeadline, quietDeadline,
-      waiters.arrivals.deadline, groupSearchDeadline, waiters.locked.first?.until ?? .max)
+    // In pairs, because `min` of more values makes an array.
+    var deadline = min(min(nextBackgroundLook, expiryDeadline), comparisonDeadline)
+    deadline = min(min(deadline, quietDeadline), waiters.arrivals.deadline)
+    deadline = min(min(deadline, groupSearchDeadline), waiters.locked.first?.until ?? .max)
     if let again = disk.receiveAgainAt { deadline = min(deadline, again) }
-    return min(deadline, http.deadline, service.clientDeadline, callers.deadline, peers.deadline)
+    deadline = min(min(deadline, http.deadline), service.clientDeadline)
+    return min(min(deadline, callers.deadline), peers.deadline)
   }
 
   /// Counts the ticks since the last turn. They have passed before the messages of this turn are

@@ -146,7 +146,11 @@ struct CommandCall {
   private(set) var keys = KeyPlaces.none
 
   @inline(__always)
-  private func shard(_ key: Int) -> Int { home ?? layout.shard(of: arguments[key]).index }
+  private func shard(_ key: Int) -> Int {
+    // Read in advance, because a call that needs `self` makes mutating callers copy all of it.
+    let (home, layout, name) = (home, layout, arguments[key])
+    return home ?? layout.shard(of: name).index
+  }
 
   // Reading keys. An expired key counts as missing.
 

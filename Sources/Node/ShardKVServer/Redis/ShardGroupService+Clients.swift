@@ -263,7 +263,7 @@ extension ShardGroupService {
       } else if result.isTooLong, machine.ownsAll, redis.onlyReads(requester) {
         orders.ownReads.append(requester)
       } else {
-        redis.finished(requester, result)
+        redis.finished(requester, result.withAdviceToUpgrade)
       }
     case .reply(let other): refused(requester, other)
     case .failed(let error) where error.mayHaveBeenApplied: redis.refused(requester, .unknown)
@@ -364,8 +364,7 @@ extension ShardGroupService {
   package var lackingBytes: Int { redis.large.lackingBytes }
   package var awaitsClock: Bool { !orders.clockReaders.isEmpty }
   package var clientDeadline: UInt64 {
-    min(
-      redis.deadline, reading.held.deadline, orders.scripts.deadline, orders.supply.held.deadline,
-      transactionDeadline)
+    let held = min(reading.held.deadline, orders.supply.held.deadline)
+    return min(min(redis.deadline, held), min(orders.scripts.deadline, transactionDeadline))
   }
 }

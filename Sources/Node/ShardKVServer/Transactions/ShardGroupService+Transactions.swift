@@ -39,13 +39,10 @@ extension ShardGroupService {
   /// How long the answer of another group may take, which is enough for an election there.
   private static let answerNanoseconds = 1_500 * nanosecondsPerMillisecond
 
-  /// Whether this group must coordinate the request, because it has only some of the keys.
-  @inline(__always)
-  func spansGroups(_ request: StoreRequest) -> Bool {
-    !machine.ownsAll && level >= .five && sharesKeys(request)
-  }
-
-  private func sharesKeys(_ request: StoreRequest) -> Bool {
+  /// Whether this group must coordinate the request, because it has only some of the keys. It
+  /// changes nothing, but without `mutating` each call would copy the whole service.
+  mutating func spansGroups(_ request: StoreRequest) -> Bool {
+    guard !machine.ownsAll, level >= .five else { return false }
     guard case .commands(let commands) = request else { return machine.isShared(request.keys) }
     return commands.facts.contains { $0.keyPlaces.count > 1 }
       && commands.contains { $0.keys.count > 1 && machine.isShared(Array($0.keys)) }

@@ -102,3 +102,22 @@ enum TransactionFailure: Equatable, Sendable {
   /// `command`: the position of the command that is to blame, if that is known.
   case error(CommandError, command: Int? = nil)
 }
+
+extension StoreResult {
+  /// The result of another group for a Redis client. Released programs refuse keys of several
+  /// shards without knowing that an upgrade would help.
+  var withAdviceToUpgrade: StoreResult {
+    func isRefusal(_ text: [UInt8]) -> Bool { text.starts(with: CommandError.crossSlot.text) }
+    func isRefused(_ outcome: CommandOutcome) -> Bool {
+      if case .reply(.error(let text)) = outcome { isRefusal(text) } else { false }
+    }
+    switch self {
+    case .transaction(.result(.failed(let error))) where isRefusal(error.text):
+      return .transaction(.result(.failed(.crossShard)))
+    case .commands(let outcomes) where outcomes.contains(where: isRefused):
+      let advice = CommandOutcome.reply(.error(CommandError.crossShard.text))
+      return .commands(outcomes.map { isRefused($0) ? advice : $0 })
+    default: return self
+    }
+  }
+}
