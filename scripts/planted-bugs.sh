@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Hunts planted bugs: planted-bugs.sh [--seeds N] [--jobs J] [NAME...], all of them if none is named.
+# Hunts planted bugs: planted-bugs.sh [--seeds N] [--seconds S] [--jobs J] [NAME...], all of them if none is named.
 # It prints a table of what found each, and succeeds if each was found within N seeds (2000).
 # SHARDKV_BIN names the folder of the programs.
 set -euo pipefail
@@ -10,7 +10,7 @@ arguments=(--seeds 2000)
 names=()
 while (($# > 0)); do
   case $1 in
-    --seeds | --jobs)
+    --seeds | --seconds | --jobs)
       arguments+=("$1" "${2:?$1 needs a number}")
       shift
       ;;

@@ -27,8 +27,8 @@ Without a pass it runs these, which take 10 to 15 minutes on two processors with
 
   python     ruff and mypy over the scripts
   alerts     promtool over the alerts, their tests, the metrics and the dashboard; skipped without promtool
-  seeds      40 more random clusters, planted bugs that a few seeds must find, the exit codes of
-             shardkv-sim
+  seeds      40 more random clusters, 60 with transactions over several groups, planted bugs that a few
+             seeds must find, the exit codes of shardkv-sim
   redis      random commands to real redis-servers and to ours: replies must be equal, byte by byte; the
              same commands through the proxy in front of a Redis Cluster; skipped without redis-server
   proxy      the HTTP proxy case by case, byte by byte; nginx and HAProxy, if installed, must give the same answers
@@ -104,6 +104,7 @@ pass_seeds() {
   need_build
   scripts/sim-test.sh
   "$SHARDKV_BIN/shardkv-sim" run --first 21 --seeds 40
+  "$SHARDKV_BIN/shardkv-sim" run --seeds 60 --seconds 20 --focus transactions
 }
 
 pass_smoke() {

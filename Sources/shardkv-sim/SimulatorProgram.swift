@@ -16,7 +16,8 @@ enum SimulatorProgram {
 
   private static let focusFlag = Flag(
     "focus", value: "WHAT",
-    help: "Use with every seed what only some use: parts (of long commands) or transactions")
+    help: "Use with every seed what only some use: parts (of long commands) or transactions "
+      + "(default: what the planted bug needs)")
 
   static let table = CommandLineTable(
     program: "shardkv-sim",
@@ -96,8 +97,10 @@ enum SimulatorProgram {
   }
 
   static func focus(_ command: ParsedCommand) throws(UsageError) -> SwarmOptions.Focus? {
-    try command.choice("focus", of: SwarmOptions.Focus.allCases.map(\.rawValue))
-      .flatMap { SwarmOptions.Focus(rawValue: $0) }
+    if let name = try command.choice("focus", of: SwarmOptions.Focus.allCases.map(\.rawValue)) {
+      return SwarmOptions.Focus(rawValue: name)
+    }
+    return try bug(command).flatMap { SwarmOptions.Focus(toFind: $0.bug) }
   }
 
   /// The planted bug that `--bug` names, if any.

@@ -79,6 +79,8 @@ package final class GroupWatch {
   package var didElect: ((Int) -> Void)?
   /// Called with a host that has become a candidate, before its requests for votes are sent.
   package var didCampaign: ((Int) -> Void)?
+  /// Called when the group has locked keys for a transaction that it coordinates.
+  package var didLock: (() -> Void)?
   package private(set) var leaderChanges = 0
   package private(set) var commandCount = 0
   @exclusivity(unchecked) package private(set) var configuration = ConfigNumber.zero
@@ -335,6 +337,7 @@ package final class GroupWatch {
     if case .installChunk = command, !chunks.insert(applied.payload).inserted {
       repeatedChunks += 1
     }
+    if case .locks(.lock(let owner, _)) = command, owner.id.coordinator == group { didLock?() }
     if case .stage = command { copies.begun += 1 }
     if case .unstage = command { copies.givenUp += 1 }
     switch command {

@@ -21,6 +21,9 @@ package struct NetworkConditions: Sendable {
   package var loss = 0.0
   /// A frame of the Raft protocol arrives twice.
   package var duplication = 0.0
+  /// A request about a transaction over several groups arrives again later, as if its sender had
+  /// repeated it.
+  package var repetition = 0.0
   /// A frame is delayed, so that all later frames overtake it.
   package var holding = 0.0
   /// The delay of such a frame, in nanoseconds.
@@ -36,7 +39,7 @@ package struct NetworkConditions: Sendable {
   package init() {}
 
   var touchesFrames: Bool {
-    loss > 0 || duplication > 0 || holding > 0 || corruption > 0 || breaking > 0
+    loss > 0 || duplication > 0 || repetition > 0 || holding > 0 || corruption > 0 || breaking > 0
   }
 }
 

@@ -1,5 +1,6 @@
 import Basics
 import Links
+import StoreRequests
 import Wire
 
 /// Connections between hosts as streams of bytes in virtual time.
@@ -7,7 +8,7 @@ import Wire
 /// Streams keep their order, as in TCP. Loss and reordering, which Raft must survive, affect whole
 /// frames before they enter the stream. Only Raft frames are duplicated: a stream never delivers
 /// bytes twice, and a client would take the refusal of a duplicated request for its answer.
-/// Requests arrive twice only if their clients repeat them.
+/// Requests arrive twice only with different numbers, as when their clients repeat them.
 package struct SimulatedNetwork {
   package var conditions = NetworkConditions()
   package internal(set) var counters = SwarmTotals()
@@ -25,6 +26,8 @@ package struct SimulatedNetwork {
   private var freeLinks: [Int] = []
   /// Whether a path is cut, at the position `from * hosts + to`.
   private var isCut: [Bool] = []
+  /// What one host sends to some others arrives no earlier than at this time.
+  package var jam: (from: Int, to: Set<Int>, until: UInt64)?
   var generator: SeededGenerator
 
   package init(generator: SeededGenerator) { self.generator = generator }
@@ -207,6 +210,12 @@ package struct SimulatedNetwork {
       counters[.duplicatedFrames] += 1
       hold(frame, on: end, now)
     }
+    if conditions.repetition > 0, let again = Self.repetition(of: frame),
+      generator.chance(conditions.repetition)
+    {
+      counters[.repeatedRequests] += 1
+      hold(again, on: end, now)
+    }
     if generator.chance(conditions.holding) {
       counters[.heldFrames] += 1
       hold(frame, on: end, now)
@@ -214,6 +223,18 @@ package struct SimulatedNetwork {
       passed += frame
     }
     return true
+  }
+
+  /// The same request about a transaction, with a number for which its sender does not wait; `nil`:
+  /// the frame is no such request.
+  private static func repetition(of frame: [UInt8]) -> [UInt8]? {
+    guard frame.first != FrameHeader.Kind.raft.rawValue else { return nil }
+    var decoder = FrameDecoder(limits: .conversation)
+    decoder.append(frame)
+    guard case .request(let request)? = try? decoder.next(),
+      case .redis(_, let work) = request.body, TransactionMessage.begins(work)
+    else { return nil }
+    return FrameCodec.encode(.request(Request(id: request.id | 1 << 40, body: request.body)))
   }
 
   private mutating func hold(_ frame: [UInt8], on end: Int, _ now: UInt64) {
@@ -231,7 +252,10 @@ package struct SimulatedNetwork {
   }
 
   private mutating func arrivalTime(_ direction: Int, _ now: UInt64) -> UInt64 {
-    let time = max(directions[direction].lastArrival, now + latency(from: ends[direction].host))
+    var time = max(directions[direction].lastArrival, now + latency(from: ends[direction].host))
+    if let jam, jam.from == ends[direction].host, jam.to.contains(ends[direction ^ 1].host) {
+      time = max(time, jam.until)
+    }
     directions[direction].lastArrival = time
     return time
   }

@@ -10,6 +10,8 @@ package final class Nemesis {
   var isActive = true
   /// The hosts outside the core that must stay down until all faults end.
   var gone: Set<Int> = []
+  /// From this time on, the next transaction over several groups is struck.
+  var nextStrike: UInt64 = 0
 
   package init(_ cluster: SimulatedCluster, _ options: SwarmOptions, seed: UInt64) {
     self.cluster = cluster
@@ -44,6 +46,7 @@ package final class Nemesis {
     every(options.drainPause) { $0.drainOne() }
     every(options.wipePause) { $0.wipeFolder() }
     every(options.copyPause) { $0.copyFolders() }
+    if options.transactionStrikePause > 0 { watchTransactions() }
     if options.misdirectPause > 0 {
       for replica in cluster.replicas { replica.host.disk.remembersWrites = true }
     }
@@ -60,6 +63,7 @@ package final class Nemesis {
       watch.didElect = { [unowned self] host in
         if options.slowsLeaders { slowDown(host, of: watch.group) }
         if options.strikeChance > 0 { strike(simulator.hosts[host]) }
+        if options.transactionStrikePause > 0 { delayFirstCommit(of: host, in: watch.group) }
       }
     }
     if options.candidateStrikeChance > 0 {

@@ -36,7 +36,9 @@ extension SwarmOptions: CustomStringConvertible {
       sectionsWaiting=\(receivedSectionsMax)\(every("scrub", scrubPause))\
       \(every("copy", copyPause)) putsBackCopies=\(putsBackCopies)\
       \(every("upgrade", upgradePause)) transactions=\(transactionShare) parts=\(partBytes)B \
-      transactors=\(transactors)x\(transactionPause)ms transactionKeys=\(transactionKeys)
+      transactors=\(transactors)x\(transactionPause)ms transactionKeys=\(transactionKeys) \
+      repetition=\(network.repetition)\(every("transactionStrike", transactionStrikePause)) \
+      freezes=\(freezesCoordinators)
       """
   }
 

@@ -162,9 +162,11 @@ package struct SwarmOptions: Sendable {
   package var transactors = 0
   package var transactionKeys = 0
   package var transactionPause = 0
-
-  /// What only some seeds use, unless it is asked for.
-  package enum Focus: String, CaseIterable, Sendable { case parts, transactions }
+  /// The least time between two faults that are aimed at the steps of transactions.
+  package var transactionStrikePause = 0
+  /// Whether these faults mostly freeze leaders. Then some clients only read and wait long for a
+  /// silent leader, while the others give up soon and continue with its successor.
+  package var freezesCoordinators = false
 
   package init(seed: UInt64, seconds: Int = 60, bugs: PlantedBugs = [], focus: Focus? = nil) {
     self.seed = seed
@@ -190,7 +192,9 @@ package struct SwarmOptions: Sendable {
       partBytes = generator.next(in: 200...500)
       valueBytes = 1...max(valueBytes.upperBound, generator.next(in: 600...2_000))
     }
-    if generator.chance(0.25) || focus == .transactions {
+    if focus == .transactions {
+      focusOnTransactions(&generator)
+    } else if generator.chance(0.25) {
       (transactors, transactionKeys) = (generator.next(in: 2...5), generator.next(in: 3...12))
       transactionPause = generator.next(in: 10...150)
     }

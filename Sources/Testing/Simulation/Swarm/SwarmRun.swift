@@ -124,7 +124,9 @@ package final class SwarmRun {
   package func run() -> SwarmResult {
     cluster.startAll()
     let all = cluster.plan.groups.dropFirst().map(\.id)
-    administrator.begin(joining: Array(all.prefix(max(1, all.count - 1))))
+    // Otherwise transactions would often have only one group until the faults are over.
+    let least = transactors.isEmpty ? 1 : 2
+    administrator.begin(joining: Array(all.prefix(max(least, all.count - 1))))
     simulator.after(1_000_000_000) { [unowned self] in
       nemesis.begin()
       for client in clients { client.begin() }

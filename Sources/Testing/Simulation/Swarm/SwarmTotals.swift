@@ -30,6 +30,8 @@ package enum SwarmCount: Int, CaseIterable, Sendable {
   case upgradedGroups, transactions
   /// Committed operations on the keys of transactions over several groups.
   case checkedTransactions
+  /// Faults that were aimed at such transactions, and requests about them that arrived twice.
+  case struckTransactions, repeatedRequests
   /// Data folders whose ids became known to their groups.
   case boundFolders
   case learnersAdded, learnersPromoted, jointMemberships, replicasRemoved, leadersRemoved

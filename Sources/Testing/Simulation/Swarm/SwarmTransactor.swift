@@ -26,6 +26,11 @@ final class SwarmTransactor: SwarmUser {
   private var seen: [String: String] = [:]
   /// The key to which the next operation appends.
   private var promised: String?
+  /// The key that the last operation has read, so that a condition on it probably holds.
+  private var fresh: String?
+
+  /// See ``SwarmOptions/freezesCoordinators``.
+  private let onlyReads: Bool
 
   init(
     number: Int, cluster: SimulatedCluster, options: SwarmOptions, notes: Notes,
@@ -33,15 +38,18 @@ final class SwarmTransactor: SwarmUser {
   ) {
     self.number = number
     self.notes = notes
+    onlyReads = options.freezesCoordinators && number % 2 == 0
     var settings = ClerkSettings()
     // Its requests are under way several times.
-    if number == 1 {
+    if number == 1 || options.freezesCoordinators {
       settings.attemptTimeout = UInt64(options.impatience) * nanosecondsPerMillisecond
     }
+    if onlyReads { settings.attemptTimeout = SwarmUser.patience }
     super.init(cluster, options, generator: generator, settings: settings)
   }
 
-  static func key(_ number: Int) -> String { "t\(number)" }
+  /// The first bytes differ, because they may choose the shards.
+  static func key(_ number: Int) -> String { "\(Unicode.Scalar(UInt8(65 + number)))t" }
 
   func begin() { pause(options.transactionPause) { [unowned self] in next() } }
 
@@ -52,10 +60,13 @@ final class SwarmTransactor: SwarmUser {
     let keys = (0..<generator.next(in: 2...3)).map { _ in
       all.remove(at: generator.next(in: 0..<all.count))
     }
-    let promise = promised.take()
+    let (promise, known) = (promised.take(), fresh.take())
     let (operation, read): (ClerkOperation, Reader) =
       switch generator.next(in: 0..<10) {
       case _ where promise != nil: append(promise ?? "", &record)
+      case _ where onlyReads: values(keys)
+      case 0...7 where options.freezesCoordinators: append(keys[0], &record)
+      case 0...6 where known != nil: native([known ?? ""] + keys.filter { $0 != known }, &record)
       case 0...2: exec(keys, &record)
       case 3...4: native(keys, &record)
       case 5: script(keys, &record)
@@ -65,7 +76,9 @@ final class SwarmTransactor: SwarmUser {
       }
     let place = notes.history.transactions.count
     notes.history.transactions.append(record)
-    ask(operation) { [unowned self, record] outcome in
+    let isHasty = options.freezesCoordinators && !onlyReads
+    ask(operation, timeout: isHasty ? 300 * nanosecondsPerMillisecond : Self.patience) {
+      [unowned self, record] outcome in
       notes.history.transactions[place] = completed(record, outcome, read)
       begin()
     }
@@ -84,6 +97,7 @@ final class SwarmTransactor: SwarmUser {
       }
     }
     for (key, value) in record.reads { seen[key] = value }
+    if record.appended.isEmpty { fresh = record.reads.first?.key }
     if record.fate == .committed { counters[.checkedTransactions] += 1 }
     cluster.simulator.trace("\(record)")
     return record
@@ -152,7 +166,7 @@ final class SwarmTransactor: SwarmUser {
 
   /// Appends to the other keys, perhaps only if the first one has not changed since it was read.
   private func native(_ keys: [String], _ record: inout Record) -> (ClerkOperation, Reader) {
-    var expected = generator.chance(0.6) ? seen[keys[0]] ?? "" : nil
+    var expected = generator.chance(0.75) ? seen[keys[0]] ?? "" : nil
     if expected != nil, generator.chance(0.3) {
       // Only a late copy of the request can find this value.
       expected? += "\(number).\(count + 1) "

@@ -35,9 +35,12 @@ class SwarmUser {
     }
   }
 
-  func ask(_ operation: ClerkOperation, _ then: @escaping (ClerkOutcome) -> Void) {
+  func ask(
+    _ operation: ClerkOperation, timeout: UInt64 = SwarmUser.patience,
+    _ then: @escaping (ClerkOutcome) -> Void
+  ) {
     isBusy = true
-    cluster.submit(operation, by: client, timeout: Self.patience) { [unowned self] outcome in
+    cluster.submit(operation, by: client, timeout: timeout) { [unowned self] outcome in
       isBusy = false
       then(outcome)
     }
