@@ -14,7 +14,8 @@ sys.path.append(f"{sys.path[0]}/lib")
 from resp import Connection, Reply, address, request
 
 PIPELINE = 100
-KEYS = [f"{{s}}{letter}" for letter in "abcdef"]
+# Without tags, so they are spread over all groups.
+KEYS = [f"key:{letter}" for letter in "abcdef"]
 
 RELEASE = """
 if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end

@@ -34,6 +34,7 @@ type result struct {
 type load struct {
 	operation  string
 	keys       int
+	puts       int
 	value      string
 	start, end time.Time
 	// When requests are due; nil in a closed loop.
@@ -54,15 +55,16 @@ func main() {
 	size := flag.Int("d", 256, "bytes of a value")
 	keys := flag.Int("r", 1000, "number of keys")
 	rate := flag.Float64("rate", 0, "requests a second; 0: a closed loop")
-	operation := flag.String("op", "put", "put, get (linearizable), or fill: puts each key once")
+	operation := flag.String("op", "put", "put, get (linearizable), txn, or fill: puts each key once")
+	puts := flag.Int("puts", 2, "keys that a txn puts")
 	seed := flag.Int64("seed", 1, "seed of the key choice")
 	flag.Parse()
-	if *operation != "put" && *operation != "get" && *operation != "fill" {
-		fail(fmt.Errorf("-op is put, get or fill, not %q", *operation))
+	if *operation != "put" && *operation != "get" && *operation != "txn" && *operation != "fill" {
+		fail(fmt.Errorf("-op is put, get, txn or fill, not %q", *operation))
 	}
 	connected := connect(strings.Split(*endpoints, ","), *clients)
 	begin := time.Now()
-	work := load{operation: *operation, keys: *keys, value: strings.Repeat("x", *size)}
+	work := load{operation: *operation, keys: *keys, puts: *puts, value: strings.Repeat("x", *size)}
 	work.start = begin.Add(time.Duration(*warmup * float64(time.Second)))
 	work.end = work.start.Add(time.Duration(*seconds * float64(time.Second)))
 	if *rate > 0 {
@@ -138,11 +140,15 @@ func (work *load) run(client *clientv3.Client, random *rand.Rand) result {
 		if !isThere {
 			return mine
 		}
-		key := fmt.Sprintf("bench:%d", random.Intn(work.keys))
+		number := random.Intn(work.keys)
+		key := fmt.Sprintf("bench:%d", number)
 		var err error
-		if work.operation == "put" {
+		switch work.operation {
+		case "put":
 			_, err = client.Put(context.Background(), key, work.value)
-		} else {
+		case "txn":
+			_, err = client.Txn(context.Background()).Then(work.putsFrom(number)...).Commit()
+		default:
 			_, err = client.Get(context.Background(), key)
 		}
 		if due.Before(work.start) {
@@ -153,6 +159,16 @@ func (work *load) run(client *clientv3.Client, random *rand.Rand) result {
 			mine.latencies = append(mine.latencies, time.Since(due))
 		}
 	}
+}
+
+// The puts of a transaction. Their keys are evenly spaced, because etcd refuses to put one key twice.
+func (work *load) putsFrom(first int) []clientv3.Op {
+	puts := make([]clientv3.Op, work.puts)
+	for place := range puts {
+		number := (first + place*work.keys/work.puts) % work.keys
+		puts[place] = clientv3.OpPut(fmt.Sprintf("bench:%d", number), work.value)
+	}
+	return puts
 }
 
 // Puts every key whose turn it is, of so many that share them.

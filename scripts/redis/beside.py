@@ -2,12 +2,12 @@
 
 Compares the answers to COMMANDS random commands with those of a real redis-server: a quarter of
 them each with one and with two groups, and with the routings redirect and proxy. All nodes are
-asked, leaders and followers. With redirect, the redis-server is a cluster by itself.
+asked, leaders and followers. With redirect, the redis-server is a cluster by itself. With proxy,
+scripts/redis-scripts.py compares a twentieth as many Lua scripts.
 
 With one group it also runs scripts/redis-clients.sh and scripts/redis-bad-input.py, both with
---light, and with the routing proxy scripts/redis-messages.py and scripts/redis-scripts.py, which
-runs a twentieth as many scripts. --short leaves these out. ROUTINGS selects the routings to test
-("redirect proxy").
+--light, and with the routing proxy scripts/redis-messages.py. --short leaves these out. ROUTINGS
+selects the routings to test ("redirect proxy").
 """
 
 import argparse
@@ -38,9 +38,6 @@ def try_clients(store: Store, routing: str, options: argparse.Namespace) -> None
   nodes = ["--cluster"]
   if routing == "proxy":
     nodes = store.redis((1,))[:2]
-    print("--- proxy: scripts", flush=True)
-    script("redis-scripts.py", "--scripts", options.commands // 20, "--seed", options.seed, leader,
-           beside=())
     print("--- proxy: messages", flush=True)
     script("redis-messages.py", *nodes, leader, beside=())
   print(f"--- {routing}: clients", flush=True)
@@ -58,6 +55,9 @@ def work(store: Store, options: argparse.Namespace) -> int:
       print(f"--- groups: {len(groups)}, routing {routing}: {count} commands", flush=True)
       script("redis-differential.py", "--commands", count, "--seed", options.seed,
              *store.redis(groups), beside=("--lone-cluster",) if routing == "redirect" else ())
+      if routing == "proxy":
+        script("redis-scripts.py", "--scripts", options.commands // 20, "--seed", options.seed,
+               store.redis(groups)[-1], beside=())
       if len(groups) == 1 and not options.short:
         try_clients(store, routing, options)
   return 0
@@ -70,5 +70,5 @@ if __name__ == "__main__":
   trial = Trial("redis-trial.sh", __doc__, 18300, "redis-server", "redis-cli")
   trial.add_number("commands", 1_000_000, "random commands")
   trial.add_number("seed", 1, "of the commands")
-  trial.add_short("40000 commands, and nothing else", commands=40_000)
+  trial.add_short("40000 commands and 2000 scripts, and nothing else", commands=40_000)
   trial.run(work)

@@ -15,7 +15,20 @@ from typing import Any
 import redis
 
 from bystanders import Bystanders
-from local_cluster import NODES, Node, check, cli, client, http, leader, owner, port, shard, status
+from local_cluster import (
+  NODES,
+  Node,
+  check,
+  cli,
+  client,
+  http,
+  key_of,
+  leader,
+  owner,
+  port,
+  shard,
+  status,
+)
 
 MIB = 1 << 20
 FOLDER = Path(os.environ["SHARDKV_CLUSTER_DIR"])
@@ -103,6 +116,13 @@ def values() -> None:
     for key in quarters:
       reads.get(key)
     check(reads.execute() == list(quarters.values()), "the answer of EXEC")
+  spread = {key_of(group): value for group in (1, 2)}
+  with watch.step("MSET of 2 values with 32 MiB over two groups"):
+    own.mset(spread)
+  with watch.step("RENAME of 16 MiB to another group"):
+    own.rename(*spread)
+  check(own.pipeline().mget(list(spread)).execute() == [[None, value]], "the renamed value")
+  own.delete(*spread)
   with watch.step("a script that copies 16 MiB"):
     script = "redis.call('SET', KEYS[2], redis.call('GET', KEYS[1])) "
     script += "return redis.call('GETDEL', KEYS[2])"

@@ -2,8 +2,11 @@
 
 import json
 import os
+import re
 import subprocess
+import time
 import urllib.request
+from collections.abc import Callable
 from typing import Any
 
 import redis
@@ -63,3 +66,32 @@ def shards_of(group: int) -> set[int]:
 
 def owner(key: str) -> int:
   return 1 if shard(key) in shards_of(1) else 2
+
+
+def key_of(group: int) -> str:
+  """A key that this group serves."""
+  keys = (f"any:{number}" for number in range(100))
+  return next(key for key in keys if json.loads(cli("where", key, "--json"))["group"] == group)
+
+
+def most(metric: str, nodes: list[Node]) -> float:
+  """The highest value of a metric about transactions."""
+  pattern = re.compile(rf"^shardkv_transaction_{metric}\b\S* (\S+)$", re.MULTILINE)
+  return max(float(pattern.findall(http(node, "/metrics").decode())[0]) for node in nodes)
+
+
+def await_leaders(groups: list[int]) -> list[Node]:
+  deadline = time.monotonic() + 30
+  while True:
+    try:
+      return [leader(group) for group in groups]
+    except (StopIteration, OSError):
+      check(time.monotonic() < deadline, "a group has no leader")
+      time.sleep(0.1)
+
+
+def wait_until(holds: Callable[[], bool], seconds: float, otherwise: str) -> None:
+  deadline = time.monotonic() + seconds
+  while not holds():
+    check(time.monotonic() < deadline, otherwise)
+    time.sleep(0.002)

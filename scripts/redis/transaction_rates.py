@@ -1,5 +1,7 @@
 """The part `rates` of scripts/transactions.sh."""
 
+import json
+import os
 import random
 import selectors
 import socket
@@ -7,9 +9,21 @@ import statistics
 import time
 from collections.abc import Callable
 
-from local_cluster import check, leader, port, shard, shards_of
+from local_cluster import BASE, check, cluster, leader, port, shard, shards_of
+from processes import run
+from servers import lacks
+from systems import Etcd, Span, Work
 
-SECONDS = 2
+SECONDS = 3
+CLIENTS = 64
+KEYS = 20_000
+# etcd has no INCR and no scripts, so its transactions only put keys: how many, and of how many.
+ETCD_ROWS = {
+  "put": ("put", 1, KEYS),
+  "a transaction on 2 of 20,000 keys": ("txn", 2, KEYS),
+  "a transaction on 2 busy keys": ("txn", 2, 2),
+  "a transaction on 10 keys": ("txn", 10, KEYS),
+}
 LOCK = "redis.call('SET', KEYS[1], ARGV[1], 'PX', 60000) return redis.call('INCR', KEYS[2])"
 
 # A request in the inline form, and the number of lines in its answer.
@@ -69,9 +83,31 @@ def requests(own: list[str], other: list[str]) -> dict[str, Callable[[], Request
   }
 
 
+def show(name: str, latency: float, plain: float, rate: float) -> None:
+  print(f"{name:50} {latency:6.2f} ms {latency / plain:6.1f} {rate:9,.0f} /s", flush=True)
+
+
+def measure_etcd() -> None:
+  if missing := lacks(Etcd.needs):
+    print(f"SKIPPED: etcd, because {missing}")
+    return
+  etcd, plain = Etcd(os.environ["SHARDKV_CLUSTER_DIR"], BASE + 50), 0.0
+  try:
+    etcd.start()
+    for name, (operation, puts, keys) in ETCD_ROWS.items():
+      works = (Work("SET", clients, 1, 1, keys) for clients in (1, CLIENTS))
+      commands = (etcd.client(operation, work, Span(SECONDS, 0.5)) for work in works)
+      one, many = (json.loads(run(*command, "-puts", str(puts))) for command in commands)
+      check(one["errors"] + many["errors"] == 0, f"etcd has failed with {name}")
+      plain = plain or one["latencyMs"]["p50"]
+      show(f"etcd: {name}", one["latencyMs"]["p50"], plain, many["operationsPerSecond"])
+  finally:
+    etcd.stop()
+
+
 def main() -> None:
   first, address = shards_of(1), port(leader(1))
-  keys = [f"key:{number}" for number in range(20_000)]
+  keys = [f"key:{number}" for number in range(KEYS)]
   own = [key for key in keys if shard(key) in first]
   other = [key for key in keys if shard(key) not in first]
   rows: dict[str, Callable[[], Request]] = {"SET": lambda: (f"SET {random.choice(own)} 1", 1)}
@@ -81,9 +117,11 @@ def main() -> None:
   print(f"{'':50} {'1 client':>9} {'× SET':>6} {'64 clients':>12}")
   plain = 0.0
   for name, request in rows.items():
-    (_, latency), (rate, _) = measure(request, 1, address), measure(request, 64, address)
+    (_, latency), (rate, _) = measure(request, 1, address), measure(request, CLIENTS, address)
     plain = plain or latency
-    print(f"{name:50} {latency:6.2f} ms {latency / plain:6.1f} {rate:9,.0f} /s", flush=True)
+    show(name, latency, plain, rate)
+  cluster("down")
+  measure_etcd()
 
 
 if __name__ == "__main__":

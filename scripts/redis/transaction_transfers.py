@@ -10,7 +10,7 @@ from typing import Any
 
 import redis
 
-from local_cluster import NODES, Node, check, client, cluster, http, leader
+from local_cluster import NODES, await_leaders, check, client, cluster, most, wait_until
 
 ACCOUNTS = [f"account:{number}" for number in range(20)]
 LISTS = [f"tokens:{number}" for number in range(6)]
@@ -97,21 +97,6 @@ class Load:
       thread.join()
 
 
-def most(metric: str, nodes: list[Node]) -> float:
-  pattern = re.compile(rf"^shardkv_transaction_{metric}\b\S* (\S+)$", re.MULTILINE)
-  return max(float(pattern.findall(http(node, "/metrics").decode())[0]) for node in nodes)
-
-
-def await_leaders(groups: list[int]) -> list[Node]:
-  deadline = time.monotonic() + 30
-  while True:
-    try:
-      return [leader(group) for group in groups]
-    except (StopIteration, OSError):
-      check(time.monotonic() < deadline, "a group has no leader")
-      time.sleep(0.1)
-
-
 def main(seconds: float) -> None:
   store, draw = client(NODES[0]), random.Random(1)
   store.mset(dict.fromkeys(ACCOUNTS, BALANCE))
@@ -143,10 +128,11 @@ def main(seconds: float) -> None:
   check(not load.problems, "\n".join(load.problems[:5]))
   check(all(load.counts[step.__name__] for step in STEPS), "a kind of request has never succeeded")
   audit(client(NODES[0]), draw)
-  deadline = time.monotonic() + 5
-  while any(most(name, await_leaders(groups)) for name in ("locked_keys", "decisions")):
-    check(time.monotonic() < deadline, "locks or decisions are left")
-    time.sleep(0.1)
+  wait_until(
+    lambda: not any(most(name, await_leaders(groups)) for name in ("locked_keys", "decisions")),
+    5,
+    "locks or decisions are left",
+  )
   print("the sum is right, and no lock or decision is left")
 
 
