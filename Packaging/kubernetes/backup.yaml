@@ -29,7 +29,7 @@ spec:
             seccompProfile: { type: RuntimeDefault }
           containers:
             - name: backup
-              image: shardkv:0.2
+              image: shardkv:0.3
               command: [shardkv-cli, backup]
               args:
                 - /data/$(POD_NAME)

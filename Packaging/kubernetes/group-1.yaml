@@ -41,7 +41,7 @@ spec:
                   matchLabels: { app: shardkv, group: g1 }
       containers:
         - name: node
-          image: shardkv:0.2
+          image: shardkv:0.3
           args:
             - run
             - --create
@@ -112,7 +112,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: join
-          image: shardkv:0.2
+          image: shardkv:0.3
           command: [shardkv-cli, join]
           args:
             - $(GROUP)=shardkv-g1-0.shardkv:7100,shardkv-g1-1.shardkv:7100,shardkv-g1-2.shardkv:7100

@@ -80,7 +80,7 @@ spec:
                   matchLabels: { app: shardkv, group: c }
       containers:
         - name: node
-          image: shardkv:0.2
+          image: shardkv:0.3
           args:
             - run
             - --create

@@ -68,11 +68,11 @@ extension ControllerMachine {
   /// The part of a command's final configuration that can take effect at once. Shards whose data
   /// can be copied first keep their owners until then, and get a target.
   func split(_ final: Configuration, _ context: PlanningContext) -> Configuration {
-    guard context.level >= .two else { return final }
+    guard context.level.allowsShardCopies else { return final }
     var forced: [GroupID] = []
     if case .leave(let groups, forced: true) = final.cause { forced = groups }
     let moving = Set(current.groups.keys).union(final.groups.keys)
-      .filter { !forced.contains($0) && level(of: $0, context) >= .two }
+      .filter { !forced.contains($0) && level(of: $0, context).allowsShardCopies }
     var targets: [ShardID: GroupID] = [:]
     var owners = final.shards.map(\.owner)
     for (place, now) in current.shards.enumerated() where now.owner != owners[place] {

@@ -24,13 +24,13 @@ extension ControllerMachine {
     var next = later.map { $0.number == current.number.next ? $0 : step(towards: $0) } ?? newest
     next.number = current.number.next
     next.move = nil
-    if next.number != newest.number || level < .two { next.goal = PlacementGoal() }
+    if next.number != newest.number || !level.allowsShardCopies { next.goal = PlacementGoal() }
     for (group, record) in next.groups.sorted(by: { $0.key < $1.key })
     where directory.newest(group)?.identity != record.identity {
       return .register(group, record)
     }
     let id = WriteID(session: issueSession(nonce: nonce), sequence: 1, firstUnanswered: 1)
-    return level >= .five ? .restore(id, next) : .change(id, next)
+    return level.tracksServedGroups ? .restore(id, next) : .change(id, next)
   }
 
   /// Whether a group knows more than these controllers: a later configuration, or a different one

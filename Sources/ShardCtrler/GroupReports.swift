@@ -76,7 +76,7 @@ package struct GroupReports: Sendable {
       self.term = term
     }
     seeNews(now)
-    guard level >= .two else { return [] }
+    guard level.allowsShardCopies else { return [] }
     let reports = heard.values.sorted { $0.report.identity.rawValue < $1.report.identity.rawValue }
     var commands = reports.flatMap { machine.news(in: $0.report, level) }
     commands += arrivals(machine, context(level), now)
@@ -103,7 +103,7 @@ package struct GroupReports: Sendable {
       guard commands.count < Self.arrivalsMax else { break }
       let since = configuration.shards[shard.index].since
       let canCopy = [group, configuration.owner(of: shard)]
-        .allSatisfy { machine.level(of: $0, context) >= .two }
+        .allSatisfy { machine.level(of: $0, context).allowsShardCopies }
       if !canCopy || isReady(shard, since, configuration.groups[group]?.identity, now) {
         commands.append(.arrival(shard, at: group, since: since))
       }
@@ -137,7 +137,7 @@ package struct GroupReports: Sendable {
     }
     watch.look(measured, configuration, now: now)
     guard configuration.isSettled,
-      configuration.groupIDs.allSatisfy({ machine.level(of: $0, context) >= .two })
+      configuration.groupIDs.allSatisfy({ machine.level(of: $0, context).allowsShardCopies })
     else {
       watch.pause(now)
       return nil
@@ -167,7 +167,7 @@ extension ControllerMachine {
   fileprivate func news(in report: GroupReport, _ level: FeatureLevel) -> [Command] {
     guard let known = directory.incarnation(report.group, report.identity) else { return [] }
     var commands: [Command] = []
-    if level >= .five, !known.hasServed, let follows = report.follows,
+    if level.tracksServedGroups, !known.hasServed, let follows = report.follows,
       current.groups[report.group]?.identity == report.identity,
       current.shards.contains(where: { $0.owner == report.group && $0.since <= follows })
     {

@@ -36,8 +36,8 @@ struct NextConfiguration {
     case .drain(let groups): try drained(groups, true)
     case .undrain(let groups): try drained(groups, false)
     case .rebalance: try rebalanced()
-    case .balanceLoad, .moveRate: try set(from: .two)
-    case .eviction: try set(from: .five)
+    case .balanceLoad, .moveRate: try set(from: .loadBalancing)
+    case .eviction: try set(from: .eviction)
     }
   }
 
@@ -122,7 +122,7 @@ struct NextConfiguration {
   /// The groups leave like forced ones. So if their replicas return after all, they lose their
   /// shards in the usual way, whichever program they run.
   private func givenUp(_ groups: [GroupID]) throws(PlanRefusal) -> Configuration? {
-    guard context.level >= .five else {
+    guard context.level.allowsGivingUpData else {
       throw PlanRefusal(
         "data cannot be given up until the upgrade of the controllers is confirmed: let the lost "
           + "groups leave with --force, then run 'shardkv-cli upgrade --confirm', and repeat this "

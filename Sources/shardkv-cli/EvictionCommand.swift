@@ -29,7 +29,7 @@ extension App {
     let policy = try Self.evictionPolicy(typed)
     let name = policy?.name ?? EvictionPolicy.none
     return try set(
-      .eviction(database: database, policy), since: .five,
+      .eviction(database: database, policy), since: .eviction,
       [
         .init(name: "database", value: .integer(database)),
         .init(name: "policy", value: .string(name)),

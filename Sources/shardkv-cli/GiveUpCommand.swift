@@ -89,7 +89,7 @@ extension App {
         "\(name) no leader at the moment, and may know more about the lost group: start the nodes "
           + "first" + (other.group == .none ? "" : ", or give up this group in the same command"))
     }
-    if let level = view.view(of: .none)?.leader?.level, level < .five {
+    if let level = view.view(of: .none)?.leader?.level, !level.allowsGivingUpData {
       throw refusal(
         "data cannot be given up until the upgrade of the controllers is confirmed: run "
           + "'shardkv-cli leave \(Self.names(groups)) --force', then 'shardkv-cli upgrade "
@@ -117,7 +117,7 @@ extension App {
     _ group: GroupID, _ record: GroupRecord, _ view: ClusterView
   ) -> [(replica: String, by: String)] {
     let nodes = view.groups.filter { $0.group != group }.flatMap(\.replicas)
-      .filter { $0.status?.knownLevel ?? .zero >= .five }.map(\.address)
+      .filter { $0.status?.knownLevel.allowsGivingUpData == true }.map(\.address)
     let outcomes = clients.runAll(
       nodes.map { .reach(address: $0, group, record) }, timeout: Self.reachPatience)
     return zip(nodes, outcomes).compactMap { node, outcome in

@@ -92,7 +92,7 @@ extension App {
   ///   - level: the first one that has the setting.
   ///   - members: of the object for programs.
   func set(
-    _ command: ControlCommand, since level: FeatureLevel = .two, _ members: [JSON.Field],
+    _ command: ControlCommand, since level: FeatureLevel = .loadBalancing, _ members: [JSON.Field],
     _ text: String
   ) throws -> ExitCode {
     let old = try levels(of: GroupParty(self, .none)).older(than: level)

@@ -75,7 +75,7 @@ private func relocate(
     moved: [Relocation.Move(before: before.peer, now: now)])
   // A replica that is its whole group has no other to confirm its identity.
   if recovery.membership?.voters != [replica], known != .unknown {
-    guard recovery.membership?.level ?? .zero >= .one else {
+    guard recovery.membership?.level.allowsRelocation == true else {
       throw Failure(
         .configuration,
         "group \(recovery.identity.group) expects this replica at \(before.peer), and members of "

@@ -128,18 +128,18 @@ package enum Limits {
   /// ``valueBytesMax`` in a group of this feature level.
   @inline(__always)
   package static func valueBytesMax(at level: FeatureLevel) -> Int {
-    level >= .five ? valueBytesMax : 1 << 20
+    level.allowsLargeValues ? valueBytesMax : 1 << 20
   }
 
   /// The most bytes of arguments that write, in a group of this feature level.
   package static func commandBytesMax(at level: FeatureLevel) -> Int {
-    level >= .five ? commandBytesMax : 4 << 20
+    level.allowsLargeValues ? commandBytesMax : 4 << 20
   }
 
   /// Why a group below feature level 5 refuses a request that later ones accept.
   package static let beforeUpgrade =
-    "a value can have at most \(valueBytesMax(at: .four)) bytes, and a command or transaction "
-    + "\(commandBytesMax(at: .four)), until the upgrade of the servers with these keys is "
+    "a value can have at most \(valueBytesMax(at: .smallValues)) bytes, and a command or transaction "
+    + "\(commandBytesMax(at: .smallValues)), until the upgrade of the servers with these keys is "
     + "confirmed. 'shardkv-cli upgrade' shows what to do. Nothing was changed"
 }
 

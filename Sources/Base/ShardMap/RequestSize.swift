@@ -57,7 +57,8 @@ package struct RequestSize: Hashable, Sendable {
   }
 
   /// Whether groups below feature level 5 refuse the request.
-  package var needsLevelFive: Bool {
-    longest > Limits.valueBytesMax(at: .four) || bytes > Limits.commandBytesMax(at: .four)
+  package var needsLargeValues: Bool {
+    longest > Limits.valueBytesMax(at: .smallValues)
+      || bytes > Limits.commandBytesMax(at: .smallValues)
   }
 }

@@ -159,7 +159,7 @@ extension RedisFront {
 
   /// Only database 0 can have keys below level 4.
   private func asksOfDatabase(_ sweep: KeyspaceSweep) -> Bool {
-    sweep.database != 0 || sweep.form == .newest && server.replica.level >= .four
+    sweep.database != 0 || sweep.form == .newest && server.replica.level.allowsDatabases
   }
 
   /// Takes a result, and answers the client when no more requests are needed.

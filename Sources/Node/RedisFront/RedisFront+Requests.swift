@@ -123,7 +123,7 @@ extension RedisFront {
     case .waitForReplicas(let wait, let style):
       client.pipeline.tail = .replicas(ReplicaCount(wait, style, now: now.monotonic))
     case .messages(let command, let style):
-      if server.replica.level < .five, Self.size(of: request).needsLevelFive {
+      if !server.replica.level.allowsLargeValues, Self.size(of: request).needsLargeValues {
         client.pipeline.add(style.bytes(.error(CommandError.needsHigherLimits.text)))
       } else {
         client.pipeline.bytes += cost
@@ -193,7 +193,7 @@ extension RedisFront {
     {
       track(command.keys, readBy: client)
     }
-    let isTogether = ownsAll && server.replica.level >= .four
+    let isTogether = ownsAll && server.replica.level.allowsMultiShardCommands
     if (settings.routing == .redirect || isTogether) && !command.facts.keyPlaces.isEmpty {
       client.pipeline.add(command, style, mayBeStale: mayBeStale)
     } else {
@@ -211,7 +211,7 @@ extension RedisFront {
       var nothing = ScratchStore()
       return pipeline.add(style.bytes(nothing.run(command, now: 0)))
     }
-    let isTogether = ownsAll && server.replica.level >= .four
+    let isTogether = ownsAll && server.replica.level.allowsMultiShardCommands
     guard settings.routing == .proxy, !isTogether, layout.shard(of: command.keys) == nil else {
       return pipeline.add(command, style, mayBeStale: mayBeStale)
     }
@@ -227,12 +227,12 @@ extension RedisFront {
   }
 
   /// Whether a command can have keys of any shards.
-  private var spansShards: Bool { hasOneOwner || server.replica.level >= .five }
+  private var spansShards: Bool { hasOneOwner || server.replica.level.allowsCrossGroupTransactions }
 
   /// MSET is a transaction, unless the cluster is being upgraded. For the other commands that can
   /// be divided, clients prefer speed.
   private func isAtomic(_ command: KeyedCommand) -> Bool {
-    command.growsData && server.replica.level >= .five && !knowsOlderGroup
+    command.growsData && server.replica.level.allowsCrossGroupTransactions && !knowsOlderGroup
   }
 
   /// Clients of Redis Sentinel do not follow redirections, and would ask a former leader forever. A

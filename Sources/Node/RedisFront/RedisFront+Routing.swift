@@ -41,7 +41,7 @@ extension RedisFront {
     if settings.routing == .proxy, !leads(shard(of: client.pipeline)) {
       return askOthers(client, requester)
     }
-    if replica.level < .five, refuseForSize(client) { return .answered }
+    if !replica.level.allowsLargeValues, refuseForSize(client) { return .answered }
     if replica.level < .newest, refuseForLevel(client, above: replica.level) { return .answered }
     guard replica.isLeader else {
       if replica.isCaughtUp, answersHere(client.pipeline, client.session) {

@@ -98,7 +98,7 @@ extension RedisFront {
   mutating func refuseForSize(_ client: RedisClient) -> Bool {
     guard client.pipeline.request?.needsHigherLimits == true else { return false }
     return refuse(client, .needsHigherLimits) { [isCommands = client.pipeline.stage == .commands] in
-      !isCommands || $0.size.needsLevelFive
+      !isCommands || $0.size.needsLargeValues
     }
   }
 

@@ -218,7 +218,7 @@ extension ShardGroupService {
     let lent = machine.lent
     if !lent.isEmpty { return lent.map { .endLending($0.shard, ticket: $0.ticket) } }
     if isNewest {
-      if level >= .four, let command = raiseRevisions() { return [command] }
+      if level.hasUniqueRevisions, let command = raiseRevisions() { return [command] }
       endCatchingUp()
     }
     return nil

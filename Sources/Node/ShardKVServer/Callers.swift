@@ -15,7 +15,7 @@ package enum AnswerForm: Sendable {
   case parts
 
   init(_ hello: Hello) {
-    self = hello.level < .five ? .released : hello.takesParts ? .parts : .whole
+    self = !hello.level.allowsLargeValues ? .released : hello.takesParts ? .parts : .whole
   }
 }
 

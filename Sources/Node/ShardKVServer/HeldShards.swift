@@ -159,7 +159,7 @@ struct HeldShards: Sendable {
 extension BackupPiece {
   /// Notes a value, or a part of a collection, that only programs of level 5 may restore.
   fileprivate mutating func note(valueBytes count: Int) {
-    if count > Limits.valueBytesMax(at: .four) { level = .five }
+    if count > Limits.valueBytesMax(at: .smallValues) { level = .largeValues }
   }
 }
 

@@ -34,7 +34,7 @@ struct Member: Hashable, Sendable {
     writer.text(address.redis)
     writer.text(address.http)
     if level != .zero { writer.u8(level.rawValue) }
-    if let copied, level >= .three {
+    if let copied, level.marksResumedGroups {
       writer.u64(copied.upTo)
       writer.u64(copied.since)
     }

@@ -49,7 +49,9 @@ extension Node {
   /// Whether a request must wait: from a client for a shard that is arriving here, or from another
   /// group for a shard that this group does not yet know to be lost.
   mutating func waitsForShard(_ requester: Requester, _ body: Request.Body) -> Bool {
-    guard level >= .two, raft.role == .leader, waiters.arrivals.count < settings.requestsMax else {
+    guard level.allowsShardCopies, raft.role == .leader,
+      waiters.arrivals.count < settings.requestsMax
+    else {
       return false
     }
     if case .shardData(_, let left, _) = body {

@@ -75,7 +75,7 @@ extension Node {
   /// Writes this into the membership entry of every member, so that it is remembered while any of
   /// them exists.
   func recordCopies(in contexts: inout [ReplicaID: [UInt8]]) {
-    guard let copied = raft.copied, level >= .three else { return }
+    guard let copied = raft.copied, level.marksResumedGroups else { return }
     for member in roster.members where member.copied != copied {
       let replica = member.address.id
       var noted = contexts[replica].flatMap { Member(replica, encoded: $0) } ?? member

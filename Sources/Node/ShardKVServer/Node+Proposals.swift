@@ -16,7 +16,7 @@ extension Node {
   ) -> Bool {
     let proposal = Proposal(
       term: raft.term, since: now.monotonic, requester: requester, body: body, others: others)
-    if payload.count > settings.entryBytesMax, level >= .five, identity.group != .none {
+    if payload.count > settings.entryBytesMax, level.allowsLargeValues, identity.group != .none {
       return proposeInParts(payload, proposal)
     }
     guard let id = raft.propose(payload) else { return false }

@@ -172,14 +172,15 @@ extension Node {
   /// connection has enough for this turn.
   private mutating func sendLarge(_ body: Reply.Body, to requester: Requester) {
     let connection = requester.connection
-    let level = callers.answers(on: connection) == .released ? FeatureLevel.four : .newest
+    let level = callers.answers(on: connection) == .released ? FeatureLevel.smallValues : .newest
     var most = FrameLimits.contentBytesMax(at: level)
-    if level < .five, case .redis(let bytes) = body, StoreResult.isOfBackup(bytes) {
+    if !level.allowsLargeValues, case .redis(let bytes) = body, StoreResult.isOfBackup(bytes) {
       most = PartWriter.formerBlockBytesMax
     }
     var body = body
     if body.contentBytes > most {
-      let advice = level < .five ? "upgrade the program that asks" : "request less at a time"
+      let advice =
+        !level.allowsLargeValues ? "upgrade the program that asks" : "request less at a time"
       let text = "an answer of \(body.contentBytes) bytes: the limit is \(most); \(advice)"
       body = .refused(requester.begunAt == 0 ? .invalid(Reason(text)) : .outcomeUnknown)
     }

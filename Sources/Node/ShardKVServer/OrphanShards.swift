@@ -87,7 +87,7 @@ extension ShardGroupService {
     machine.duties().compactMap { duty in
       switch duty {
       case .pull(let shard, let left, _, let record, _) where aftermath.orphans.isGivenUp(record):
-        guard level >= .five else { return nil }
+        guard level.allowsGivingUpData else { return nil }
         return BackgroundRequest(
           key: .orphan(shard, left: left), operation: aftermath.orphans.question(shard, left: left),
           term: leader.term)
@@ -133,7 +133,7 @@ extension ShardGroupService {
 
   /// The command that adopts the next configuration; `nil`: that is not possible yet.
   func adoption(of next: Configuration) -> ShardGroupMachine.Command? {
-    let givenUp = level >= .five ? aftermath.orphans.givenUp : []
+    let givenUp = level.allowsGivingUpData ? aftermath.orphans.givenUp : []
     let kept = machine.keptShards(returningIn: next, givenUp: givenUp)
     guard machine.canAdopt(next, keeping: kept) else { return nil }
     return kept.isEmpty ? .adopt(next) : .adoptKeeping(next, kept)

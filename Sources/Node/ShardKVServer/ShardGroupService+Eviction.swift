@@ -58,7 +58,7 @@ extension ShardGroupService {
 
   /// The commands that the leader proposes now.
   mutating func evictions() -> [ShardGroupMachine.Command] {
-    guard level >= .five else { return [] }
+    guard level.allowsEviction else { return [] }
     if let wanted = copies.newest?.goal.eviction, wanted != machine.evictionPolicies {
       return [.follow(wanted)]
     }

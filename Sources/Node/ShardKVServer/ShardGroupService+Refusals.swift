@@ -14,7 +14,7 @@ extension ShardGroupService {
       "the value would be longer than \(Limits.valueBytesMax(at: level)) bytes, or the key than "
       + "\(Limits.keyBytesMax): nothing was changed"
     return .invalid(
-      Reason(level < .five ? text + ". 'shardkv-cli upgrade' raises the limit" : text))
+      Reason(!level.allowsLargeValues ? text + ". 'shardkv-cli upgrade' raises the limit" : text))
   }
 
   /// Decides what to do with a native client's write.
@@ -23,7 +23,7 @@ extension ShardGroupService {
     case .wrongGroup: .reply(wrongGroup(key))
     case .notReady: .reply(.refused(.notReady))
     case .expired: .reply(.refused(.sessionExpired))
-    case .tooLarge where level < .five && RequestSize(operation).needsLevelFive:
+    case .tooLarge where !level.allowsLargeValues && RequestSize(operation).needsLargeValues:
       .reply(.refused(Self.needsHigherLimits))
     case .tooLarge: .reply(.refused(tooLarge))
     case .answered(let answer): .reply(.written(answer))

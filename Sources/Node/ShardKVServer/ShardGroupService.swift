@@ -148,7 +148,7 @@ package struct ShardGroupService: NodeService {
 
   /// Answers a group that will own the shard.
   private func copy(_ shard: ShardID, _ cursor: [UInt8]) -> Admission {
-    guard level >= .two else {
+    guard level.allowsShardCopies else {
       return .reply(.refused(.invalid("group \(identity.group) cannot lend shards yet")))
     }
     // The whole shard would be frozen until the lock is gone.
@@ -262,10 +262,10 @@ package struct ShardGroupService: NodeService {
       let wanted =
         controllers.isAskedForPresent ? machine.configuration.number : machine.wantedConfiguration
       // A group without any configuration has no level yet, but must say who it is.
-      let isSilent = level < .two && machine.configuration.number > .zero
+      let isSilent = !level.allowsShardCopies && machine.configuration.number > .zero
       add(.configuration, isSilent ? .query(wanted) : .report(wanted, report()))
     }
-    if level >= .two {
+    if level.allowsShardCopies {
       for (shard, operation) in copies.questions(machine, leader) { add(.copy(shard), operation) }
     }
     backgroundRequests += leftovers(leader)
@@ -328,7 +328,7 @@ package struct ShardGroupService: NodeService {
     _ configuration: Configuration, _ question: ClerkOperation, now: UInt64
   ) -> [[UInt8]] {
     aftermath.orphans.givenUp = configuration.givenUp
-    if case .report(_, let report) = question, report.level >= .two {
+    if case .report(_, let report) = question, report.level.allowsShardCopies {
       introduction.hasReported = true
     }
     switch controllers.compare(configuration, with: machine.configuration) {
@@ -361,7 +361,7 @@ package struct ShardGroupService: NodeService {
   }
 
   package mutating func initiatives(_ leader: LeaderContext) -> [[UInt8]] {
-    guard level >= .two else { return [] }
+    guard level.allowsShardCopies else { return [] }
     let commands =
       copies.commands(machine, nonce: leader.nonce) + endedMigrations() + evictions()
       + machine.parts.lanes.filter { !leader.busyLanes.contains($0) }.map { .parts(.drop($0)) }

@@ -21,7 +21,9 @@ extension CollectionValue {
   /// Whether the place of a run can have so many bytes. It contains what the elements on both sides
   /// begin with, and pieces of a shard cannot divide it. So elements that differ only later stay in
   /// one run.
-  func isShort(_ placeBytes: Int) -> Bool { rules < .five || placeBytes <= Limits.keyBytesMax }
+  func isShort(_ placeBytes: Int) -> Bool {
+    !rules.correctsCommands || placeBytes <= Limits.keyBytesMax
+  }
 
   private static func cut(_ elements: [Run.Element], _ growth: Growth) -> Int {
     switch growth {

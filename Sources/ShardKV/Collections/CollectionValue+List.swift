@@ -11,7 +11,9 @@ extension CollectionValue {
   /// Inserts an element before the one that has this position now.
   mutating func insert(_ element: UnsafeRawBufferPointer, at position: Int) {
     var spot = spot(position, .list)
-    if let key = spot.key, rules >= .five, ListPlace.isAtEdge(key.dropFirst(RunStore.prefixBytes)) {
+    if let key = spot.key, rules.correctsCommands,
+      ListPlace.isAtEdge(key.dropFirst(RunStore.prefixBytes))
+    {
       spreadRuns()
       spot = self.spot(position, .list)
     }

@@ -213,7 +213,7 @@ struct CollectionValue: Sendable {
     let size = size(order)
     let isEnd = number >= size && size > 0
     let wanted = base(order) + (isEnd ? size - 1 : number)
-    let isCorrected = rules >= .five
+    let isCorrected = rules.correctsCommands
     let found = store.map.withEntry(ofElement: wanted) { element, first -> Spot? in
       // Without elements of its own, the order has no run, and this one is another collection's.
       if isCorrected, !element.key.starts(with: prefix(order)) { return nil }

@@ -44,7 +44,7 @@ struct Bitfield {
       } else {
         let field = try Field(
           type: Array(call[index + 1]), offset: Array(call[index + 2]),
-          bytesMax: part == .get && call.rules >= .five
+          bytesMax: part == .get && call.rules.correctsCommands
             ? CommandCall.readBytesMax : call.valueBytesMax)
         let action: Action =
           switch part {

@@ -106,7 +106,7 @@ struct CommandCall {
   private func checkLengths() throws(CommandError) {
     for key in keys where self[key].count > Limits.keyBytesMax { throw .keyTooLong }
     // Scripts can make arguments that no client could send.
-    guard rules >= .five, arguments.memoryBytes > valueBytesMax else { return }
+    guard rules.allowsLargeValues, arguments.memoryBytes > valueBytesMax else { return }
     for place in 1..<count where self[place].count > valueBytesMax {
       if place != description.payloadPlace { throw .tooLong }
     }

@@ -31,11 +31,12 @@ extension CommandFunction {
       let life = try call.integer(2)
       if life < 0 { throw CommandError("ERR Invalid TTL value, must be >= 0") }
       let payload = Array(call[3])
-      guard RDBPayload.isWhole(payload, acceptsValkey: call.rules >= .five) else {
+      guard RDBPayload.isWhole(payload, acceptsValkey: call.rules.correctsCommands) else {
         throw CommandError("ERR DUMP payload version or checksum are wrong")
       }
       let expandable =
-        call.rules >= .five ? RDBPayload.expandedBytesMax : RDBPayload.formerExpandedBytesMax
+        call.rules.allowsLargeValues
+        ? RDBPayload.expandedBytesMax : RDBPayload.formerExpandedBytesMax
       guard let value = try? RDBPayload.value(payload, expandedBytesMax: expandable), !value.isEmpty
       else { throw CommandError("ERR Bad data format") }
       try call.checkValue(bytes: value.longest)

@@ -27,7 +27,7 @@ enum MemberRange {
   func ranks(
     in set: CollectionValue, isReversed: Bool = false, skipping skipped: Int = 0
   ) -> Range<Int> {
-    if case .names(let low, let high) = self, set.rules >= .five,
+    if case .names(let low, let high) = self, set.rules.correctsCommands,
       let first = set.member(0), let last = set.member(set.count - 1), first.score != last.score
     {
       guard low.admits(last.member, isLow: true), high.admits(first.member, isLow: false) else {
@@ -138,7 +138,7 @@ extension CommandCall {
   private func boundDouble(_ text: UnsafeRawBufferPointer) -> Double? {
     if text.isEmpty { return 0 }
     let isSpace: (UInt8) -> Bool = { $0 == 0x20 || 0x09...0x0D ~= $0 }
-    let digits = rules >= .five ? text.drop(while: isSpace) : text[...]
+    let digits = rules.correctsCommands ? text.drop(while: isSpace) : text[...]
     guard let value = Double(String(decoding: digits, as: UTF8.self)), !value.isNaN else {
       return nil
     }

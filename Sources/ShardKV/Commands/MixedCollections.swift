@@ -12,7 +12,9 @@ extension KeyedCommand {
   /// Whether the leader of a group of this feature level must try the command before it is
   /// proposed. Below level 4 there are no collections, and no entries for what was tried.
   package func mayMixCollections(in layout: ShardLayout, at level: FeatureLevel) -> Bool {
-    guard level == .four, let first = keys.first, let last = keys.last else { return false }
+    guard level.mayMixCollections, let first = keys.first, let last = keys.last else {
+      return false
+    }
     return switch description.name {
     case "lmove", "rpoplpush", "blmove", "brpoplpush": first == last
     case "copy": true
@@ -41,7 +43,7 @@ extension ShardGroupMachine {
     else { return nil }
     // The list stays as it is.
     var copy = self
-    copy.rules = .five
+    copy.rules = .correctedCommands
     return copy.perform(command, at: time)
   }
 }

@@ -221,7 +221,7 @@ private struct SetCombination {
         for (set, weight) in sorted.dropFirst() {
           guard let other = set?.scored(member) else { return }
           // As in Redis, a sum with an infinite part of nothing is 0.
-          let part = call.rules >= .five ? other * weight : Self.weighted(other, weight)
+          let part = call.rules.correctsCommands ? other * weight : Self.weighted(other, weight)
           sum = aggregate.combined(sum, part)
         }
         scores[member] = sum

@@ -133,7 +133,7 @@ struct Trimming {
       throw CommandError(
         "ERR syntax error, LIMIT cannot be used without the special ~ option")
     }
-    if call.rules >= .five { most = limit ?? 0 }
+    if call.rules.correctsCommands { most = limit ?? 0 }
   }
 
   /// Deletes the oldest entries. Where `~` allows more to stay, only LIMIT lets them.

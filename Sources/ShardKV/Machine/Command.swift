@@ -108,14 +108,17 @@ extension ShardGroupMachine {
     /// The feature level that a program needs to read the command, unless the entry names it.
     var level: FeatureLevel {
       switch self {
-      case .lend, .endLending, .stage, .unstage: .two
-      case .restore: .three
-      case .transact, .raiseRevisions, .scripted, .forgetScripts, .notify, .flushDatabase,
-        .swapDatabases, .deleteLibrary:
-        .four
-      case .adoptKeeping, .startEmpty, .reroute, .follow, .evict, .part, .finishParts, .dropParts,
-        .lock, .commit, .resolve, .forget:
-        .five
+      case .lend, .endLending, .stage, .unstage: .shardCopies
+      case .restore: .restores
+      case .transact: .nativeTransactions
+      case .raiseRevisions: .uniqueRevisions
+      case .scripted, .forgetScripts, .deleteLibrary: .scripts
+      case .notify: .keyspaceEvents
+      case .flushDatabase, .swapDatabases: .databases
+      case .adoptKeeping, .startEmpty, .reroute: .givingUpData
+      case .follow, .evict: .eviction
+      case .part, .finishParts, .dropParts: .largeValues
+      case .lock, .commit, .resolve, .forget: .crossGroupTransactions
       default: .zero
       }
     }
@@ -139,7 +142,7 @@ extension ShardGroupMachine {
       .raiseRevisions, .scripted, .forgetScripts, .notify, .flushDatabase, .swapDatabases,
       .deleteLibrary, .locks:
       writer.leveledVersion(rules)
-    case .write where rules >= .five: writer.leveledVersion(rules)
+    case .write where rules.allowsLargeValues: writer.leveledVersion(rules)
     default: writer.u8(version)
     }
     switch command {
@@ -299,7 +302,9 @@ extension ShardGroupMachine {
   /// The bytes before the keys in an entry that stores keys of a backup.
   /// - Parameter level: from 4 on, the entry names the kind of each value.
   static func headOfRestore(_ level: FeatureLevel) -> [UInt8] {
-    (level >= .four ? [leveledVersion, level.rawValue] : [version]) + [Tag.restore.rawValue]
+    (level.usesLeveledFormats ? [leveledVersion, level.rawValue] : [version]) + [
+      Tag.restore.rawValue
+    ]
   }
 
   private static func readHead(

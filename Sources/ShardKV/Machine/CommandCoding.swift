@@ -8,7 +8,7 @@ extension ByteWriter {
   /// The beginning of an entry that names the feature level that it needs.
   mutating func leveledVersion(_ rules: FeatureLevel) {
     u8(ShardGroupMachine.leveledVersion)
-    u8(max(.four, rules).rawValue)
+    u8(max(.leveledFormats, rules).rawValue)
   }
 
   /// - Parameter isLeveled: whether the entry also names its database, which is 0.

@@ -19,7 +19,7 @@ package struct EncodedCommands: Sendable {
 
   /// The entry with these commands, for a group of this feature level.
   package func entry(_ level: FeatureLevel) -> [UInt8] {
-    let spansShards = level >= .four
+    let spansShards = level.allowsMultiShardCommands
     var writer = ByteWriter(reserving: bytes.count + 16)
     if spansShards {
       writer.leveledVersion(level)

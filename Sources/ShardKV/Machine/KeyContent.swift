@@ -31,7 +31,7 @@ extension Keyspace {
   ) {
     var value = content.value
     // A stream without entries has no runs yet, but a number under which it will have them.
-    if !content.runs.isEmpty || content.isLarge && rules >= .five {
+    if !content.runs.isEmpty || content.isLarge && rules.correctsCommands {
       let number = changes + 1
       changeRuns { store in
         for (place, run) in content.runs { store.put(RunStore.key(number) + place, run) }

@@ -251,7 +251,7 @@ struct Keyspace: Sendable {
 
   /// Updates the index and the lending after a change of a key. Most changes do not need the key.
   mutating func note(_ changed: ByteMap.Changed, of key: @autoclosure () -> [UInt8]) {
-    if changed.marks.kind != .string { level = .four }
+    if changed.marks.kind != .string { level = .collections }
     if changed.marks.modified > 0, lending != nil {
       lending?.note(
         key(), changed.marks.modified, after: changed.oldModified, isRemoval: false)

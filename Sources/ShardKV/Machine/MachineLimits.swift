@@ -37,11 +37,11 @@ package struct MachineLimits: Hashable, Sendable {
 
   /// ``undividedBytesMax`` in a group of this feature level.
   func undividedBytesMax(at level: FeatureLevel) -> Int {
-    level >= .five ? undividedBytesMax : .max
+    level.allowsLargeValues ? undividedBytesMax : .max
   }
 
   /// ``replyBytesMax`` by the rules of a feature level.
   package func replyBytesMax(at level: FeatureLevel) -> Int {
-    level >= .five ? replyBytesMax : min(replyBytesMax, Self.sharedReplyBytesMax)
+    level.allowsLargeValues ? replyBytesMax : min(replyBytesMax, Self.sharedReplyBytesMax)
   }
 }

@@ -25,7 +25,7 @@ package struct MixedKeySearch: Sendable {
       return
     }
     let keys = machine.shards[shard].keys
-    var looksLeft = keys.level < .four || !machine.isServed(shard) ? 0 : Self.looksMax
+    var looksLeft = !keys.level.allowsCollections || !machine.isServed(shard) ? 0 : Self.looksMax
     var isAtEnd = true
     if looksLeft > 0 {
       keys.map.forEach(after: last) { element in

@@ -28,7 +28,8 @@ package struct ReplyBudget {
   /// requested again. It has at most one value, or a number for each argument.
   func mayRefuse(_ arguments: Int) -> Bool {
     isDivisible && used > 0
-      && left < Limits.valueBytesMax(at: .four) + MachineLimits.replyUpkeepBytes * (arguments + 2)
+      && left < Limits.valueBytesMax(at: .smallValues) + MachineLimits.replyUpkeepBytes
+        * (arguments + 2)
   }
 
   /// Gives the next reply as much room as the first, so that its command never has to be undone.

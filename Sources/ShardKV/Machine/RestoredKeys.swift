@@ -50,7 +50,7 @@ package struct RestoredKeys: Equatable, Sendable {
   /// Reads the rest of an entry. Refuses keys and values that exceed ``Limits``, numbers that have
   /// no successor, and values that are not of their kind.
   init(_ entry: [UInt8], _ reader: inout ByteReader, hasKinds: Bool) throws(ByteError) {
-    level = hasKinds ? max(.four, ShardGroupMachine.rules(of: entry)) : .three
+    level = hasKinds ? max(.collections, ShardGroupMachine.rules(of: entry)) : .restores
     id = try reader.writeID()
     last = try reader.varint("last change")
     let count = try reader.count("number of keys", limit: reader.remaining / Self.itemBytesMin)
@@ -73,7 +73,8 @@ package struct RestoredKeys: Equatable, Sendable {
       let key = try reader.place("key", limit: Limits.keyBytesMax)
       // A part of a collection has at least one element, and an entry of a stream has many values.
       let most =
-        kind == .string || level < .five ? Limits.valueBytesMax(at: level) : Self.partBytesMax
+        kind == .string || !level.allowsLargeValues
+        ? Limits.valueBytesMax(at: level) : Self.partBytesMax
       let value = try reader.place("value", limit: most)
       let isUsable =
         before != nil
@@ -106,7 +107,7 @@ extension RestoredKeys {
     private var kinds: [(start: Int, kind: ValueKind, before: Int?)] = []
     private var itemCount = 0
     /// The feature level that a program needs to read the entry.
-    private var level = FeatureLevel.three
+    private var level = FeatureLevel.restores
     /// The number of keys.
     package private(set) var count = 0
     /// Whether there are elements for collections of earlier entries, which must be applied first.
@@ -131,8 +132,8 @@ extension RestoredKeys {
       writer.blob(key)
       writer.blob(value)
       itemCount += 1
-      if kind != .string { level = max(level, .four) }
-      if value.count > Limits.valueBytesMax(at: .four) { level = .five }
+      if kind != .string { level = max(level, .collections) }
+      if value.count > Limits.valueBytesMax(at: .smallValues) { level = .largeValues }
       if before == nil { count += 1 } else { hasMore = true }
     }
 
@@ -146,7 +147,7 @@ extension RestoredKeys {
     package func entry(
       _ ticket: RestoreTicket, number: UInt64, first: UInt64, isReplacing: Bool
     ) -> [UInt8] {
-      let hasKinds = level >= .four
+      let hasKinds = level.allowsCollections
       var entry = ByteWriter(reserving: writer.count + 64 + (hasKinds ? itemCount : 0))
       entry.raw(ShardGroupMachine.headOfRestore(level))
       entry.writeID(

@@ -298,7 +298,7 @@ extension ShardGroupMachine {
     // undone with a copy, which costs nothing until something changes. From level 5 on, a change
     // has room for any reply instead.
     let isWrite = facts.flags.contains(.write)
-    let earlier = isWrite && rules >= .five ? budget.separate() : 0
+    let earlier = isWrite && rules.allowsLargeValues ? budget.separate() : 0
     defer { budget.rejoin(earlier) }
     let before = isWrite && budget.mayRefuse(arguments.count) ? shards : nil
     swap(&call.shards, &shards)

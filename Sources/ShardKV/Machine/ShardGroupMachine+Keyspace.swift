@@ -124,7 +124,7 @@ extension ShardGroupMachine {
     database: Int? = nil, kind: String? = nil, now: UInt64
   ) -> (keys: [[UInt8]], next: ScanPlace?) {
     var keys: [[UInt8]] = []
-    var room = limits.replyBytesMax(at: .four)
+    var room = limits.replyBytesMax(at: .smallValues)
     var looksLeft = max(1, looks)
     for shard in shards.indices where shard >= place.shard && shard < end {
       guard isServed(shard) else { continue }

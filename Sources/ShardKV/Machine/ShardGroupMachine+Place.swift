@@ -63,7 +63,7 @@ extension ShardGroupMachine {
         home = shard
         continue
       }
-      guard spansShards, ownsAll || rules >= .five else { return .crossing }
+      guard spansShards, ownsAll || rules.allowsCrossGroupTransactions else { return .crossing }
       if !ownsAll, !keys.allSatisfy(owns) {
         return keys.contains(where: owns) ? .shared : .elsewhere
       }

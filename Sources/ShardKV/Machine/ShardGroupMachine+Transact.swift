@@ -83,7 +83,9 @@ extension ShardGroupMachine {
 
   /// The content of the conditions' keys now.
   private func found(_ transaction: Transaction) -> [FoundKey] {
-    found(transaction.conditions.map(\.key), now: clock, bytesMax: limits.replyBytesMax(at: .four))
+    found(
+      transaction.conditions.map(\.key), now: clock,
+      bytesMax: limits.replyBytesMax(at: .smallValues))
   }
 
   /// The values of keys at time `now`, under the conditions of ``answer(_:now:)``; `nil` unless

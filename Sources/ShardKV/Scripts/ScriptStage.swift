@@ -253,7 +253,7 @@ package struct ScriptStage: Sendable {
     case .crossing: return .error(CommandError.crossShard.text)
     case .awaited: return interrupt(.notReady)
     case .shared: return interrupt(.otherGroups)
-    case .elsewhere where machine.rules >= .five: return interrupt(.otherGroups)
+    case .elsewhere where machine.rules.allowsCrossGroupTransactions: return interrupt(.otherGroups)
     case .elsewhere:
       return .error("ERR Script attempted to access a non local key in a cluster node")
     }
@@ -295,7 +295,7 @@ package struct ScriptStage: Sendable {
     let most = Limits.commandBytesMax(at: machine.rules)
     guard writtenBytes > most else { return }
     refusal =
-      machine.rules < .five
+      !machine.rules.allowsLargeValues
       ? .needsHigherLimits
       : CommandError("ERR a script may write at most \(most) bytes. Nothing was changed")
   }

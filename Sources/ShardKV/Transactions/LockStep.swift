@@ -61,7 +61,9 @@ package enum LockStep: Equatable, Sendable {
     }
   }
 
-  package var entry: [UInt8] { ShardGroupMachine.encode(.locks(self), rules: .five) }
+  package var entry: [UInt8] {
+    ShardGroupMachine.encode(.locks(self), rules: .crossGroupTransactions)
+  }
 }
 
 extension ByteWriter {

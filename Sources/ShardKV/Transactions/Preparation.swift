@@ -92,7 +92,7 @@ extension ShardGroupMachine {
       }.found)
     guard trial.holds, !preparation.commands.isEmpty else { return .locked(trial) }
     var copy = self
-    (copy.rules, copy.listsEvents) = (.five, false)
+    (copy.rules, copy.listsEvents) = (.crossGroupTransactions, false)
     var (count, left) = (0, limits.replyBytesMax)
     for command in preparation.writes { _ = copy.perform(command, under: lock, writes: &count) }
     for command in preparation.commands {

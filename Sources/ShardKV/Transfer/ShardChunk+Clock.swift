@@ -73,6 +73,6 @@ extension ShardGroupMachine {
 extension ShardGroupMachine {
   /// Whether a chunk begins a value that is too long for a group of this feature level.
   package static func isTooLong(_ chunk: [UInt8], for level: FeatureLevel) -> Bool {
-    level < .five && ShardChunk.level(of: chunk) >= .five
+    !level.allowsLargeValues && ShardChunk.level(of: chunk).allowsLargeValues
   }
 }

@@ -25,7 +25,7 @@ struct ShardChunk {
       state.keys.loseRuns { $0 >= ElementOrder.groups.number }
     }
     var writer = ByteWriter(reserving: min(sizes.max, state.keys.bytes) + 1_024)
-    if state.keys.level < .four {
+    if !state.keys.level.usesLeveledFormats {
       writer.u8(version)
     } else {
       writer.u8(leveledVersion)
@@ -50,7 +50,8 @@ struct ShardChunk {
     // Groups of lower levels must not get such a value. They cannot pass its first chunk.
     if state.length(around: next) > undividedMax {
       writer.append {
-        $0.replaceSubrange(..<versionBytes, with: [leveledVersion, FeatureLevel.five.rawValue])
+        $0.replaceSubrange(
+          ..<versionBytes, with: [leveledVersion, FeatureLevel.largeValues.rawValue])
       }
     }
     return (writer.bytes, next)

@@ -89,7 +89,7 @@ extension Shard {
       // programs below level 5 take them for a string.
       let isString = isRun || isForHash || element.marks.kind == .string
       if used + element.value.count <= limit
-        || isDivided && !isString && element.value.count <= Limits.valueBytesMax(at: .four)
+        || isDivided && !isString && element.value.count <= Limits.valueBytesMax(at: .smallValues)
       {
         writer.entry(element, isRun: isRun)
         last = (element.key, isRun)

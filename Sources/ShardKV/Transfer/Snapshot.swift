@@ -34,7 +34,7 @@ enum ShardSnapshotFormat {
   private static let leveledVersion: UInt8 = 4
 
   static func write(_ level: FeatureLevel, into writer: inout ByteWriter) {
-    guard level >= .four else { return writer.u8(version) }
+    guard level.usesLeveledFormats else { return writer.u8(version) }
     writer.u8(leveledVersion)
     writer.u8(level.rawValue)
   }

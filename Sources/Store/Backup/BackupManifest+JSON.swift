@@ -13,7 +13,11 @@ extension BackupManifest {
 
   package func encoded() -> [UInt8] {
     var lines: [(name: String, value: JSON)] = [
-      ("format", .count(shards.allSatisfy { $0.level < .four } ? Self.format : Self.leveledFormat)),
+      (
+        "format",
+        .count(
+          shards.allSatisfy { !$0.level.usesLeveledFormats } ? Self.format : Self.leveledFormat)
+      ),
       ("backup", .string("\(backup)")),
     ]
     if let base { lines.append(("base", .string("\(base)"))) }
@@ -119,7 +123,7 @@ extension BackupManifest {
 extension ShardBackup {
   fileprivate var document: JSON {
     guard case .object(var fields) = plainDocument else { return plainDocument }
-    if level >= .four {
+    if level.usesLeveledFormats {
       fields.append(JSON.Field(name: "level", value: .integer(Int(level.rawValue))))
     }
     if isMissing { fields.append(JSON.Field(name: "missing", value: .bool(true))) }

@@ -66,7 +66,7 @@ extension Clerk {
     var hello = Hello(
       versions: 1...1, cluster: cluster, replica: nil, programVersion: settings.programVersion,
       credentials: settings.credentials)
-    if settings.level >= .five {
+    if settings.level.allowsLargeValues {
       (hello.level, hello.takesParts) = (settings.level, settings.takesParts)
     }
     effects.links.append(.send(connection, FrameCodec.encode(.hello(hello))))
@@ -83,7 +83,7 @@ extension Clerk {
       passOver(endpoints[index].address, of: party)
       return waitAfterMismatch(id, problem, index)
     }
-    if endpoints[index].welcome?.level ?? .zero < .five, work.needsLevelFive {
+    if endpoints[index].welcome?.level.allowsLargeValues != true, work.needsLargeValues {
       return refuseBeforeUpgrade(id, Limits.beforeUpgrade)
     }
     let patience = LargeTraffic.patience(forBytes: work.byteCount)

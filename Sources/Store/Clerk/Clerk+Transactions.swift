@@ -16,9 +16,9 @@ extension Clerk {
       return refuseBeforeUpgrade(id, reason.text)
     default: return fail(id, .invalid, reason)
     }
-    if program < .four || isTransaction && reason.code == .upgradeNeeded {
+    if !program.allowsNativeTransactions || isTransaction && reason.code == .upgradeNeeded {
       return refuseBeforeUpgrade(
-        id, pending.work.needsLevelFive ? Limits.beforeUpgrade : Self.needsUpgrade)
+        id, pending.work.needsLargeValues ? Limits.beforeUpgrade : Self.needsUpgrade)
     }
     let isUnreadable = isTransaction && reason.code == .unreadable
     fail(id, .invalid, isUnreadable ? Self.unknownCommand : reason)

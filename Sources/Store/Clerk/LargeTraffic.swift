@@ -60,11 +60,11 @@ extension Pending.Work {
   }
 
   /// Whether programs below feature level 5 refuse the request, or cannot even receive it.
-  var needsLevelFive: Bool {
+  var needsLargeValues: Bool {
     switch self {
-    case .user(.write(_, let operation)): RequestSize(operation).needsLevelFive
-    case .user(.transact(_, let request)): request.size.needsLevelFive
-    default: byteCount > FrameLimits.contentBytesMax(at: .four)
+    case .user(.write(_, let operation)): RequestSize(operation).needsLargeValues
+    case .user(.transact(_, let request)): request.size.needsLargeValues
+    default: byteCount > FrameLimits.contentBytesMax(at: .smallValues)
     }
   }
 }

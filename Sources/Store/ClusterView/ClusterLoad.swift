@@ -42,7 +42,7 @@ package struct ClusterLoad: Sendable {
         }
         continue
       }
-      guard leader.knownLevel >= .two else {
+      guard leader.knownLevel.allowsLoadBalancing else {
         gaps.append("The load of group \(party.group) is unknown: it runs an older version.")
         continue
       }

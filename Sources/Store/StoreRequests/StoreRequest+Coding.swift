@@ -33,7 +33,7 @@ extension StoreRequest {
       writer.u8(1)
       // Every released program reads this form, unless it must refuse the request for its size.
       // The receiver chooses the form of its log.
-      let entry = entry(needsHigherLimits ? .five : .zero)
+      let entry = entry(needsHigherLimits ? .largeValues : .zero)
       writer.reserve(entry.count + 10)
       writer.blob(entry)
     case .versions(let keys):

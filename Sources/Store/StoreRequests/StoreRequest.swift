@@ -78,7 +78,7 @@ package enum StoreRequest: Equatable, Sendable {
     case .keyspace(let question): question.topic.level
     case .versions, .values, .backup: .zero
     case .restore(let keys): keys.level
-    case .transact: .four
+    case .transact: .nativeTransactions
     }
   }
 
@@ -86,9 +86,9 @@ package enum StoreRequest: Equatable, Sendable {
   package var needsHigherLimits: Bool {
     switch self {
     case .commands(let commands): commands.needsHigherLimits
-    case .transaction(let transaction): transaction.size.needsLevelFive
-    case .transact(let request): request.transaction.size.needsLevelFive
-    case .restore(let keys): keys.level >= .five
+    case .transaction(let transaction): transaction.size.needsLargeValues
+    case .transact(let request): request.transaction.size.needsLargeValues
+    case .restore(let keys): keys.level.allowsLargeValues
     case .versions, .values, .keyspace, .backup: false
     }
   }
@@ -106,7 +106,7 @@ package enum StoreRequest: Equatable, Sendable {
   /// The entry of the log that carries out the request in a group of this feature level. A request
   /// that only reads has none.
   package func entry(_ level: FeatureLevel) -> [UInt8] {
-    let spansShards = level >= .four
+    let spansShards = level.allowsMultiShardCommands
     let command: ShardGroupMachine.Command
     switch self {
     case .commands(let commands): command = .commands(commands, spansShards: spansShards)
@@ -177,9 +177,13 @@ package struct KeyspaceQuestion: Equatable, Sendable {
     fileprivate var level: FeatureLevel {
       switch self {
       // It copies streams without entries.
-      case .database(_, .swap): .five
-      case .raiseRevisions, .scripts, .notify, .database, .supply: .four
-      case .restoreTicket: .three
+      case .database(_, .swap): .correctedCommands
+      case .raiseRevisions: .uniqueRevisions
+      case .scripts: .scripts
+      case .notify: .keyspaceEvents
+      case .database: .databases
+      case .supply: .collections
+      case .restoreTicket: .restores
       default: .zero
       }
     }

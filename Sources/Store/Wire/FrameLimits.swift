@@ -21,7 +21,7 @@ package struct FrameLimits: Hashable, Sendable {
   /// The most bytes of keys and values in a message to a program of this feature level. Programs
   /// below level 5 close the connection at a tail above 16 MiB.
   package static func contentBytesMax(at level: FeatureLevel) -> Int {
-    level >= .five ? conversation.tailBytesMax : 16 << 20
+    level.allowsLargeValues ? conversation.tailBytesMax : 16 << 20
   }
 }
 

@@ -161,7 +161,7 @@ struct ClusterDirectory: Sendable {
     var status: NodeStatus?
     if case .reply(.status(let answer)) = outcome { status = answer }
     if let status, status.role == .leader {
-      if status.level < .five {
+      if !status.level.allowsCrossGroupTransactions {
         olderGroups.insert(status.group)
       } else {
         olderGroups.remove(status.group)

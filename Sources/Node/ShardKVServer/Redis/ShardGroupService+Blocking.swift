@@ -39,7 +39,7 @@ extension ShardGroupService {
       !command.awaitedKeys.contains(where: { machine.supply(of: $0, for: command) > 0 })
     else { return false }
     return Self.areEmpty(
-      machine.answer(commands, now: machine.clock, spansShards: level >= .four))
+      machine.answer(commands, now: machine.clock, spansShards: level.allowsMultiShardCommands))
   }
 
   /// Whether these are the results of a blocking command that has changed nothing.

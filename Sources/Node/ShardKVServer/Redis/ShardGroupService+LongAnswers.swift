@@ -18,7 +18,7 @@ extension ShardGroupService {
     case .result(let result):
       // A shard has moved since the read was admitted. A client that reads several keys would
       // conclude from `elsewhere` that this group is not upgraded.
-      if case .values = request, case .elsewhere = result, level >= .five {
+      if case .values = request, case .elsewhere = result, level.allowsCrossGroupTransactions {
         return .refused(.notReady)
       }
       return .redis(result.encoded())

@@ -11,7 +11,7 @@ extension ShardGroupService {
   /// Admits the request of a Redis client of another node, which considers this group the owner of
   /// `shard`.
   mutating func admit(_ bytes: [UInt8], at shard: ShardID) -> Admission {
-    if level >= .five, TransactionMessage.begins(bytes) { return .taken }
+    if level.allowsCrossGroupTransactions, TransactionMessage.begins(bytes) { return .taken }
     guard let request = decode(bytes) else { return .reply(Self.unreadable) }
     guard machine.canServe(shard) else {
       return .reply(machine.awaitsData(shard) ? .refused(.notReady) : wrongGroup(shard))
@@ -23,7 +23,7 @@ extension ShardGroupService {
       if case .answer(.refused) = outcome, spansGroups(request) { return .taken }
       return .reply(reply(outcome, at: shard))
     }
-    if level < .five,
+    if !level.allowsLargeValues,
       request.needsHigherLimits || bytes.count > FrameLimits.contentBytesMax(at: level) - (1 << 20)
     {
       return .reply(.refused(Self.needsHigherLimits))
@@ -126,7 +126,7 @@ extension ShardGroupService {
   ) -> [UInt8]? {
     var counts = KeyCounts()
     // Before the call, because the machine would be copied for the time in which they are found.
-    let (room, spansShards) = (orders.answerRoom, level >= .four)
+    let (room, spansShards) = (orders.answerRoom, level.allowsMultiShardCommands)
     let bytesMax =
       commands.count == 1 ? LongAnswers.shortBytesMax : MachineLimits.sharedReplyBytesMax
     let answers = machine.write(
@@ -147,7 +147,8 @@ extension ShardGroupService {
     case .commands(let commands):
       var counts = KeyCounts()
       var outcomes = machine.answer(
-        commands, now: now, spansShards: level >= .four, bytesMax: bytesMax, &counts)
+        commands, now: now, spansShards: level.allowsMultiShardCommands, bytesMax: bytesMax, &counts
+      )
       // A blocking command that finds something after all has taken it from a copy of the state.
       if commands.isWrite, !Self.areEmpty(outcomes) {
         outcomes = outcomes.map { _ in .later }
@@ -159,7 +160,8 @@ extension ShardGroupService {
     case .transaction(let transaction):
       var counts = KeyCounts()
       let outcome = machine.answer(
-        transaction, now: now, spansShards: level >= .four, bytesMax: bytesMax, &counts)
+        transaction, now: now, spansShards: level.allowsMultiShardCommands, bytesMax: bytesMax,
+        &counts)
       noteUse(of: transaction.commands)
       redis.count(counts)
       return .transaction(outcome)

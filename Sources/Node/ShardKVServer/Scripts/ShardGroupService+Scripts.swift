@@ -38,7 +38,8 @@ extension ShardGroupService {
     default: return false
     }
     let (layout, level) = (identity.layout, level)
-    return level == .four && commands.contains { $0.mayMixCollections(in: layout, at: level) }
+    return level.mayMixCollections
+      && commands.contains { $0.mayMixCollections(in: layout, at: level) }
   }
 
   mutating func addScripts(_ request: StoreRequest, of requester: Requester) {

@@ -42,7 +42,7 @@ extension ShardGroupService {
   /// Whether this group must coordinate the request, because it has only some of the keys. It
   /// changes nothing, but without `mutating` each call would copy the whole service.
   mutating func spansGroups(_ request: StoreRequest) -> Bool {
-    guard !machine.ownsAll, level >= .five else { return false }
+    guard !machine.ownsAll, level.allowsCrossGroupTransactions else { return false }
     guard case .commands(let commands) = request else { return machine.isShared(request.keys) }
     return commands.facts.contains { $0.keyPlaces.count > 1 }
       && commands.contains { $0.keys.count > 1 && machine.isShared(Array($0.keys)) }

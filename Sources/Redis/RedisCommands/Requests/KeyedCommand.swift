@@ -69,7 +69,7 @@ package struct KeyedCommand: Sendable {
   package var level: FeatureLevel {
     // MOVE is carried out as a COPY.
     description.namesDatabase && arguments.last == CommandDescription.moveOption
-      ? .four : description.level
+      ? .databases : description.level
   }
 
   /// The size of its arguments.

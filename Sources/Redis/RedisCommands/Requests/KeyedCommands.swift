@@ -83,7 +83,8 @@ package struct KeyedCommands: Sendable {
   }
   /// Whether one of the commands is too large for groups below feature level 5.
   package var needsHigherLimits: Bool {
-    arguments.bytes.count > Limits.valueBytesMax(at: .four) && contains { $0.size.needsLevelFive }
+    arguments.bytes.count > Limits.valueBytesMax(at: .smallValues)
+      && contains { $0.size.needsLargeValues }
   }
   /// The highest feature level that one of the commands needs.
   package var level: FeatureLevel { map(\.level).max() ?? .zero }

@@ -1,0 +1,81 @@
+/// The capabilities of each feature level. A constant is the level that introduces the capability,
+/// and the property after it says whether a level has it.
+extension FeatureLevel {
+  /// Replicas that move to other addresses. The same level has BITOP, BITPOS and BITFIELD.
+  package static let relocation = one
+  package var allowsRelocation: Bool { self >= .relocation }
+
+  /// Shards that are lent and copied before they move, and planned moves at the controllers.
+  package static let shardCopies = two
+  package var allowsShardCopies: Bool { self >= .shardCopies }
+
+  /// Placement of shards by their load, and a limit for the rate of moves.
+  package static let loadBalancing = two
+  package var allowsLoadBalancing: Bool { self >= .loadBalancing }
+
+  /// The keys of restored backups in the log.
+  package static let restores = three
+
+  /// A note in the membership that the group continued from copies of its folders.
+  package static let resumedGroups = three
+  package var marksResumedGroups: Bool { self >= .resumedGroups }
+
+  /// Entries, chunks, snapshots and backups that name the level that they need.
+  package static let leveledFormats = four
+  package var usesLeveledFormats: Bool { self >= .leveledFormats }
+
+  /// Commands and transactions on keys of several shards of one group.
+  package static let multiShardCommands = four
+  package var allowsMultiShardCommands: Bool { self >= .multiShardCommands }
+
+  /// Transactions of native clients.
+  package static let nativeTransactions = four
+  package var allowsNativeTransactions: Bool { self >= .nativeTransactions }
+
+  /// Lists, hashes, sets, sorted sets and streams, and clients that wait for their elements.
+  package static let collections = four
+  package var allowsCollections: Bool { self >= .collections }
+
+  /// Databases other than 0.
+  package static let databases = four
+  package var allowsDatabases: Bool { self >= .databases }
+
+  /// Scripts and functions.
+  package static let scripts = four
+
+  /// Keyspace notifications.
+  package static let keyspaceEvents = four
+
+  /// Revisions that never repeat.
+  package static let uniqueRevisions = four
+  package var hasUniqueRevisions: Bool { self >= .uniqueRevisions }
+
+  /// Corrected results: lists whose only element is moved within them, copies of streams without
+  /// entries, `LIMIT` of XADD and XTRIM, ranges of sorted sets, values that Valkey 9 has dumped.
+  package static let correctedCommands = five
+  package var correctsCommands: Bool { self >= .correctedCommands }
+  /// Whether the level has collections, but not these corrections.
+  package var mayMixCollections: Bool { allowsCollections && !correctsCommands }
+
+  /// Groups whose data was given up, in the logs of groups and controllers.
+  package static let givingUpData = five
+  package var allowsGivingUpData: Bool { self >= .givingUpData }
+
+  /// The controllers record which groups have served shards.
+  package static let servedGroups = five
+  package var tracksServedGroups: Bool { self >= .servedGroups }
+
+  /// Eviction of keys when memory is short.
+  package static let eviction = five
+  package var allowsEviction: Bool { self >= .eviction }
+
+  /// Higher limits for values, commands and answers, which travel in parts.
+  package static let largeValues = five
+  package var allowsLargeValues: Bool { self >= .largeValues }
+  /// The last level with the lower limits.
+  package static let smallValues = four
+
+  /// Transactions, scripts and commands on keys of several groups.
+  package static let crossGroupTransactions = five
+  package var allowsCrossGroupTransactions: Bool { self >= .crossGroupTransactions }
+}
