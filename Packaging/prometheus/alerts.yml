@@ -503,9 +503,9 @@ groups:
         annotations:
           summary: "Keys of group {{ $labels.group }} have been locked for {{ $value | humanizeDuration }}."
           description: >-
-            A transaction over several groups has locked them, and the group that coordinates it does
-            not answer. Clients of these keys get errors.
-          action: "'shardkv-cli status' names a key and that group. Bring the group back."
+            A transaction over several groups has locked them and does not end, usually because the
+            group that coordinates it does not answer. Clients of these keys get errors.
+          action: "'shardkv-cli status' names a key, that group and the reason."
 
       - alert: ShardkvRedisClientsNearlyAll
         expr: shardkv_redis_clients > 0.8 * shardkv_redis_clients_max

@@ -15,7 +15,8 @@ struct Bench {
   private(set) var run: ScriptRun
   private let stage: ScriptStage
 
-  init(bytesMax: Int = 64 << 20) throws {
+  /// - Parameter shards: how many of the four shards the group owns.
+  init(bytesMax: Int = 64 << 20, shards: Int = 4) throws {
     guard let engine = LuaEngine(stop: stop, bytesMax: bytesMax, version: "7.0.15"),
       let layout = ShardLayout(mapping: .slots, shardCount: 4)
     else { throw CommandError(LuaEngine.problem ?? "no layout") }
@@ -25,7 +26,7 @@ struct Bench {
     var configuration = Configuration(layout: layout)
     configuration.number = configuration.number.next
     configuration.groups[group] = GroupRecord(identity: identity, membershipIndex: 1, replicas: [])
-    for shard in 0..<4 {
+    for shard in 0..<shards {
       configuration.shards[shard].owner = group
       configuration.shards[shard].since = configuration.number
     }

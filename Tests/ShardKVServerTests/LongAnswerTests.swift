@@ -28,6 +28,7 @@ struct LongAnswerTests {
     for (request, answer) in [
       ("LRANGE l 0 -1", list),
       ("PING\r\nLLEN l\r\nLRANGE l 0 -1\r\nLLEN l\r\nPING", "+PONG;:30;\(list):30;+PONG;"),
+      ("SET a 1\r\nLRANGE l 0 -1\r\nRPUSH l y\r\nRPOP l", "+OK;\(list):31;$1;y;"),
       ("CLIENT REPLY OFF\r\nLRANGE l 0 -1\r\nCLIENT REPLY ON", "+OK;"),
     ] {
       var found = try leader.ask(request, client)
@@ -38,9 +39,11 @@ struct LongAnswerTests {
       #expect(found == answer, "\(request)")
     }
     // What is one answer with others has a limit.
-    let refused = try leader.ask("MULTI\r\nLRANGE l 0 -1\r\nEXEC\r\nPING", client)
-    #expect(refused.contains("-ERR the answer would be longer than"))
-    #expect(refused.hasSuffix("+PONG;"))
+    for other in ["LLEN l", "DEL l"] {
+      let refused = try leader.ask("MULTI\r\nLRANGE l 0 -1\r\n\(other)\r\nEXEC\r\nLLEN l", client)
+      #expect(refused.contains("-ERR the answer would be longer than"))
+      #expect(refused.hasSuffix("Nothing was changed;:30;"))
+    }
   }
 
   @Test func allKeysAreListed() throws {

@@ -82,6 +82,54 @@ struct LockTests {
     group.machine.checkAgreement()
   }
 
+  @Test(arguments: [FeatureLevel.five, .newest])
+  mutating func otherKeysOfTheShardExpire(level: FeatureLevel) throws {
+    group.level = level
+    _ = group.run("SET 0a 1 PXAT 10", "SET 0b 1 PXAT 20", "SET 0c 1 PXAT 40", at: 1)
+    lock(Self.owner(5), "0a", at: 2)
+    group.machine.advanceClock(to: 30)
+    #expect(group.machine.keyCount() == (level == .five ? 3 : 2))
+    try group.restart()
+    #expect(group.machine.nextDeadline == (level == .five ? .max : 40))
+    group.machine.advanceClock(to: 50)
+    #expect(group.machine.keyCount() == (level == .five ? 3 : 1))
+    #expect(tryOut(Self.owner(5), "GET 0a") == ["$1 1"])
+  }
+
+  @Test mutating func commandsRunAtTheTimeOfTheCoordinator() throws {
+    group.level = .newest
+    _ = group.run("SET 0a 1 PXAT 15", "SET 0b 1 PXAT 30", at: 1)
+    let owner = Self.owner(5)
+    group.apply(.locks(.lock(owner, keys: Self.keys(["0a", "0b"]), time: 20)), stamp: 10)
+    group.apply(.locks(.lock(owner, keys: Self.keys(["0c"]), time: 20)), stamp: 25)
+    let hash = group.machine.stateHash()
+    try group.restart()
+    #expect(group.machine.stateHash() == hash)
+    #expect(tryOut(owner, "EXISTS 0a", "PTTL 0b") == [":0", ":10"])
+    var preparation = Preparation(owner: owner)
+    preparation.terms = Preparation.Terms(time: 20)
+    guard case .locked(let trial) = group.machine.tryOut(preparation) else {
+      Issue.record("the keys are not locked")
+      return
+    }
+    #expect(trial.validity == Prepared.Validity(from: 25, until: 30))
+    resolve(owner, serial: 1, "SET 0c 1 PX 100", at: 26)
+    #expect(group.run("PEXPIRETIME 0c") == [":120"])
+  }
+
+  /// The script runs at time 10, and its entry has the stamp 30.
+  @Test(arguments: [FeatureLevel.five, .newest])
+  mutating func keysThatExpireMeanwhileDoNotRepeatAScript(level: FeatureLevel) throws {
+    group.level = level
+    _ = group.run("SET 0other 1 PXAT 20", at: 1)
+    var stage = ScriptStage(
+      group.machine, level: level, time: 10, refusesGrowth: false, random: SeededGenerator(seed: 1))
+    _ = stage.call(Self.keys(["INCR", "0a"]))
+    let output = group.apply(.scripted(try #require(stage.writes)), stamp: 30)
+    #expect(output == .scripted(isApplied: level == .newest))
+    #expect(group.machine.clock == 30 && group.machine.keyCount() == (level == .five ? 0 : 1))
+  }
+
   @Test mutating func lateCopiesOfRequestsChangeNothing() {
     let owner = Self.owner(5)
     lock(owner, "0a")

@@ -78,4 +78,21 @@ extension FeatureLevel {
   /// Transactions, scripts and commands on keys of several groups.
   package static let crossGroupTransactions = five
   package var allowsCrossGroupTransactions: Bool { self >= .crossGroupTransactions }
+
+  /// A command or transaction whose reply is too long changes nothing, and no later command of a
+  /// pipeline overtakes a read whose reply must come in parts.
+  package static let undoOfLongReplies = six
+  package var undoesLongReplies: Bool { self >= .undoOfLongReplies }
+
+  /// All groups run the commands of a transaction at the time that its coordinator has chosen.
+  package static let transactionTime = six
+  package var hasTransactionTime: Bool { self >= .transactionTime }
+
+  /// A lock keeps only its own keys from expiring, not their whole shards.
+  package static let expiryBesideLocks = six
+  package var expiresBesideLocks: Bool { self >= .expiryBesideLocks }
+
+  /// The writes of scripts are applied before the keys expire whose time ran out meanwhile.
+  package static let scriptsBeforeExpiry = six
+  package var appliesScriptsBeforeExpiry: Bool { self >= .scriptsBeforeExpiry }
 }

@@ -175,6 +175,15 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
   /// All bugs of transactions over several groups.
   package static var inTransactions: Self { Self(rawValue: 0xFFFF << 64) }
 
+  /// A coordinator carries out the blocking command of a client that has left.
+  package static var withdrawalsIgnored: Self { Self(rawValue: 1 << 96) }
+  /// A node without a log takes its feature level for that of its group.
+  package static var levelAssumed: Self { Self(rawValue: 1 << 97) }
+  /// Locks and decisions wait for a group that has left in good order.
+  package static var departuresUnnoticed: Self { Self(rawValue: 1 << 98) }
+  /// The bugs in what surrounds transactions over several groups.
+  package static var aroundTransactions: Self { Self(rawValue: 0b111 << 96) }
+
   /// All planted bugs with their names for `shardkv-sim --bug`.
   package static let named: [(name: String, bug: PlantedBugs)] = [
     ("reply-before-disk", .replyBeforeDisk),
@@ -243,6 +252,9 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
     ("reads-as-old-leader", .readsAsOldLeader),
     ("refusals-forgotten", .refusalsForgotten),
     ("snapshot-without-locks", .snapshotWithoutLocks),
+    ("withdrawals-ignored", .withdrawalsIgnored),
+    ("level-assumed", .levelAssumed),
+    ("departures-unnoticed", .departuresUnnoticed),
   ]
 
   /// Bugs that only specific tests look for, because a random search hardly ever triggers them.

@@ -138,9 +138,9 @@ package enum Limits {
 
   /// Why a group below feature level 5 refuses a request that later ones accept.
   package static let beforeUpgrade =
-    "a value can have at most \(valueBytesMax(at: .smallValues)) bytes, and a command or transaction "
-    + "\(commandBytesMax(at: .smallValues)), until the upgrade of the servers with these keys is "
-    + "confirmed. 'shardkv-cli upgrade' shows what to do. Nothing was changed"
+    "a value can have at most \(valueBytesMax(at: .smallValues)) bytes, and a command or "
+    + "transaction \(commandBytesMax(at: .smallValues)), until the upgrade of the servers with "
+    + "these keys is confirmed. 'shardkv-cli upgrade' shows what to do. Nothing was changed"
 }
 
 /// A group's state for one shard.

@@ -30,6 +30,7 @@ package struct LargeRequests: Sendable {
   private var total = 0
   /// The most bytes of all, by the last measurement of the memory.
   private var room = Int.max
+  private var readsOldest = false
   /// Whether a request has ended since the last ``takeChanges(now:)``, and when one did before.
   private var progress = (isNew: false, at: UInt64(0))
 
@@ -41,7 +42,11 @@ package struct LargeRequests: Sendable {
   package var lackingBytes: Int { requests.first.map { $0.heldSince == nil ? 0 : $0.bytes } ?? 0 }
 
   /// Takes the memory that the process can still use, in bytes. A complete request is copied once.
-  package mutating func measured(spare: Int) { room = max(0, spare / 2 + total / 2) }
+  /// - Parameter readsOldest: whether the oldest request is read even without memory for it.
+  package mutating func measured(spare: Int, readsOldest: Bool = false) {
+    room = max(0, spare / 2 + total / 2)
+    self.readsOldest = readsOldest
+  }
 
   /// Notes the present size of a client's request; 0 if it has none.
   /// - Returns: whether it is large.
@@ -65,7 +70,7 @@ package struct LargeRequests: Sendable {
   }
 
   private func mayRead(_ place: Int) -> Bool {
-    if place == 0 { return total < room || requests[0].bytes <= Self.certainBytes }
+    if place == 0 { return total < room || readsOldest || requests[0].bytes <= Self.certainBytes }
     return place < Self.countMax && total < room && total - requests[0].bytes < Self.sharedBytesMax
   }
 

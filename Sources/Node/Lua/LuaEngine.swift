@@ -171,9 +171,11 @@ package final class LuaEngine: ScriptEngine {
         { [unowned self] function, state in
           functions.run(function, self.state, state, on: stage)
         },
-        mustStop: { [stop, batch] in stop.isFor(batch) })
+        mustStop: { [stop, batch] in stop.isFor(batch) || stage.pointee.isInterrupted })
     }
-    let end = self.end(status, call)
+    // The stage knows what the answer of an interrupted script is.
+    let isInterrupted = stage.isInterrupted && !(state.isStopped && stop.isFor(batch))
+    let end = isInterrupted ? .finished(.null) : self.end(status, call)
     lua.setTop(main, 0)
     if state.bytes > bytesMax / 4 {
       state.collect()

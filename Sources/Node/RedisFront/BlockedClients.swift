@@ -1,5 +1,6 @@
 import Basics
 import Fronts
+import Links
 import RedisCommands
 
 /// Clients that wait in a blocking command, in the order in which they began to wait.
@@ -56,6 +57,9 @@ package struct BlockedClients: Sendable {
   private var nextOrder: UInt64 = 1
   /// Has a timer for each wait that is due at some time, and some that no longer matter.
   private var timers = TimerHeap<UInt64>()
+
+  /// Clients that have left while an attempt of theirs was under way.
+  var withdrawn: [ConnectionID] = []
 
   package init() {}
 

@@ -22,6 +22,10 @@ struct KeyspaceSweep: Sendable {
   var cursor: UInt64?
   /// The answers of the groups to a command about scripts.
   var replies: [RESPReply] = []
+  /// Whether a group may have changed something for the command.
+  private(set) var hasWritten = false
+  /// The groups that have answered a command which concerns groups, and not their shards.
+  var answered: Set<GroupID> = []
   /// How the leader is asked. Those of released versions know neither databases nor, before that,
   /// cursors of other nodes.
   enum Form: Sendable {
@@ -36,6 +40,13 @@ struct KeyspaceSweep: Sendable {
     self.database = database
     next = if case .scan(let options) = command { ScanCursors.shard(of: options.cursor) } else { 0 }
     end = layout.shardCount
+  }
+
+  /// Notes a result of a command that writes. A group that serves only some of the shards has
+  /// flushed those.
+  mutating func noteWrite(_ result: StoreResult) {
+    if case .scripts(.error) = result { return }
+    hasWritten = true
   }
 
   /// Adds keys to the answer of KEYS.
@@ -67,9 +78,10 @@ struct KeyspaceSweep: Sendable {
     case .scan: .array([.bulk("0"), .array([])])
     case .matching, .anyKey, .countInSlot, .inSlot, .statistics: .null
     case .scripts(.load), .scripts(.text), .scripts(.all), .scripts(.loadLibrary),
-      .scripts(.deleteLibrary), .scripts(.libraries), .scripts(.dumpLibraries),
+      .scripts(.libraries), .scripts(.dumpLibraries),
       .scripts(.restoreLibraries):
       replies.first ?? .null
+    case .scripts(.deleteLibrary): replies.contains(.ok) ? .ok : replies.first ?? .null
     case .functionCounts: Self.functionCounts(replies.first)
     case .scripts(.exists(let digests)): .array(digests.indices.map(isKnown))
     case .scripts(.flush): .ok
@@ -124,7 +136,8 @@ extension RedisFront {
     if settings.routing == .proxy || command.needsWholeShards {
       func owner(_ shard: Int) -> GroupID { configuration.owner(of: ShardID(shard)) }
       func isConcerned(_ shard: Int) -> Bool {
-        settings.routing == .proxy ? owner(shard) != .none : owner(shard) == ownGroup
+        guard settings.routing == .proxy else { return owner(shard) == ownGroup }
+        return owner(shard) != .none && !sweep.answered.contains(owner(shard))
       }
       while sweep.next < sweep.end, !isConcerned(sweep.next) { sweep.next += 1 }
       end = sweep.next
@@ -230,8 +243,11 @@ extension RedisFront {
       return scanned(keys, next.map { cursor(behind: $0) }, sweep, command)
     case .cursorLost: return .error("ERR \(ScanCursors.lost)")
     case .scripts(let reply):
-      if reply.isError { return reply }
+      // Only some groups may have the library, for example after a deletion that has failed.
+      if reply.isError, reply != .error(CommandError.noSuchLibrary.text) { return reply }
       sweep.replies.append(reply)
+      // FUNCTION LOAD would fail at a group that is asked again for its later shards.
+      sweep.answered.insert(configuration.owner(of: ShardID(asked.shards.lowerBound)))
     case .commands, .transaction, .transact, .versions, .values, .shardsChanged, .elsewhere,
       .backup, .restore, .longAnswer, .prepared, .outcome:
       break

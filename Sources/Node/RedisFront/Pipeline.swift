@@ -24,6 +24,9 @@ struct Pipeline: Sendable {
     case replicas(ReplicaCount)
     case messages(MessageCommand, ReplyStyle)
     case describe(Undescribed)
+    /// A command on keys of several shards that waits until the feature level is known, which
+    /// decides whether it is divided.
+    case undivided(KeyedCommand, ReplyStyle)
   }
 
   /// What the session gets again once the server's details are known.
@@ -96,6 +99,10 @@ struct Pipeline: Sendable {
   var blocked: Wait? { didSet { if blocked != nil { hasWaited = true } } }
   /// Whether a blocking command has waited.
   private(set) var hasWaited = false
+  /// Whether a blocking command was under way after the client had closed its side.
+  var hasTriedAfterClose = false
+  /// The position of a read that must be carried out alone, so that its answer can come in parts.
+  var longRead: Int?
 
   /// Begins the next group of requests, after ``clear()``.
   mutating func begin(_ number: UInt64) {
@@ -123,7 +130,7 @@ struct Pipeline: Sendable {
     phase = .new
     waitsSince = nil
     if blocked != nil { blocked = nil }
-    hasWaited = false
+    (hasWaited, hasTriedAfterClose, longRead) = (false, false, nil)
   }
 
   /// Capacity that is kept for the next group of requests; it costs an idle client a few hundred
@@ -179,6 +186,7 @@ struct Pipeline: Sendable {
     upTo isLast: ((KeyedCommand) -> Bool)?, _ belongs: (KeyedCommand) -> Bool = { _ in true }
   ) {
     run.removeAll(keepingCapacity: true)
+    if let longRead, replies[longRead] == nil { return run.append(longRead) }
     if isLast == nil, !commands.isBlocking, openCount == commands.count {
       return run.append(contentsOf: 0..<commands.count)
     }
@@ -188,6 +196,12 @@ struct Pipeline: Sendable {
       run.append(place)
       if commands[place].isBlocking || isLast?(commands[place]) ?? false { return }
     }
+  }
+
+  /// Whether the run is a blocking command that takes what it gets.
+  var takesElements: Bool {
+    stage == .commands && commands.isBlocking
+      && run.contains { replies[$0] == nil && commands[$0].isBlocking && commands[$0].isWrite }
   }
 
   var firstOpen: KeyedCommand? {
@@ -310,7 +324,7 @@ struct Pipeline: Sendable {
       guard parts.count == places.count else { return false }
       for place in places { replies[place] = .null }
       repliesWritten = places.upperBound
-      let reply = spread.join(parts)
+      let reply = PartialFailure.reply(to: spread, parts)
       if case .error(let text) = reply { counts.add(text) }
       if !style.isMuted {
         writer.version = style.version
@@ -329,6 +343,7 @@ struct Pipeline: Sendable {
     case (.tail, .watch(let keys)): keys
     case (.tail, .commit(let transaction)): transaction.keys
     case (.tail, .keyspace), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
+      (.tail, .undivided),
       (.tail, nil), (.idle, _):
       []
     }
@@ -343,7 +358,8 @@ struct Pipeline: Sendable {
         && (run.count == commands.count || run.contains { commands.facts[$0].isWrite })
     case (.tail, .commit(let transaction)): transaction.isWrite
     case (.tail, .keyspace(let command, _)): command.isWrite
-    case (.tail, .watch), (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, nil),
+    case (.tail, .watch), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
+      (.tail, .undivided), (.tail, nil),
       (.idle, _):
       false
     }
@@ -372,7 +388,9 @@ struct Pipeline: Sendable {
     case (.tail, .watch(let keys)): .versions(keys)
     case (.tail, .commit(let transaction)): .transaction(transaction)
     case (.tail, .keyspace): sweep?.question.map { .keyspace($0) }
-    case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, nil), (.idle, _): nil
+    case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, .undivided),
+      (.tail, nil), (.idle, _):
+      nil
     }
   }
 }

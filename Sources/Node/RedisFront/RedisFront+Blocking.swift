@@ -70,8 +70,36 @@ extension RedisFront {
     guard let client = clients.take(connection) else { return }
     switch (client.pipeline.phase, client.pipeline.tail) {
     case (.blocked, _), (.stalled, .replicas): close(client, nil)
-    default: clients.putBack(client)
+    default:
+      withdrawAttempt(of: client)
+      clients.putBack(client)
     }
+  }
+
+  /// A client has left. If a blocking command of it is under way, that must take nothing.
+  mutating func withdrawAttempt(of client: RedisClient) {
+    guard case .underWay = client.pipeline.phase, client.pipeline.takesElements else { return }
+    client.pipeline.hasTriedAfterClose = true
+    blocked.withdrawn.append(client.connection)
+  }
+
+  /// Decides about the blocking command of a client that has closed its side. It may only have
+  /// finished sending, so it gets what this replica can give it at once. A later attempt could take
+  /// what has arrived since.
+  func mayTryAfterClose(_ client: RedisClient) -> Bool {
+    defer { client.pipeline.hasTriedAfterClose = true }
+    return !client.pipeline.hasTriedAfterClose && client.pipeline.waitsSince == nil
+      && client.pipeline.blocked == nil
+      && (settings.routing == .redirect
+        || server.replica.isLeader && client.pipeline.runCommands.allSatisfy(sees))
+  }
+
+  package var hasWithdrawn: Bool { !blocked.withdrawn.isEmpty }
+
+  /// The clients that have left while a blocking command of theirs was under way.
+  package mutating func takeWithdrawn() -> [ConnectionID] {
+    defer { blocked.withdrawn = [] }
+    return blocked.withdrawn
   }
 
   /// Lets a client wait on whose new attempt was certainly not carried out.

@@ -124,7 +124,8 @@ extension RedisFront {
       client.pipeline.tail = .replicas(ReplicaCount(wait, style, now: now.monotonic))
     case .messages(let command, let style):
       if !server.replica.level.allowsLargeValues, Self.size(of: request).needsLargeValues {
-        client.pipeline.add(style.bytes(.error(CommandError.needsHigherLimits.text)))
+        let error = server.knowsLevel ? CommandError.needsHigherLimits : Self.loading
+        client.pipeline.add(style.bytes(.error(error.text)))
       } else {
         client.pipeline.bytes += cost
         client.pipeline.tail = .messages(command, style)
@@ -132,8 +133,6 @@ extension RedisFront {
     case .watch(let keys):
       if keys.contains(where: { $0.count > Limits.keyBytesMax }) {
         client.pipeline.add(client.session.finishWatch(.failure(.keyTooLong)))
-      } else if settings.routing == .proxy, !spansShards, layout.shard(ofAll: keys) == nil {
-        client.pipeline.add(client.session.finishWatch(.failure(.crossShard)))
       } else {
         client.pipeline.tail = .watch(keys)
       }
@@ -203,7 +202,7 @@ extension RedisFront {
 
   /// For clients without cluster support, commands on keys of several shards are divided, unless
   /// they are carried out in one step.
-  private func add(
+  func add(
     _ command: KeyedCommand, _ style: ReplyStyle, _ mayBeStale: Bool, to pipeline: inout Pipeline
   ) {
     // Its number of keys is wrong, and the error does not depend on any key.
@@ -217,6 +216,8 @@ extension RedisFront {
     }
     if command.keys.isUneven, !command.description.hasMovableKeys {
       pipeline.add(style.bytes(.error(CommandError.arity(command.description.name).text)))
+    } else if !server.knowsLevel, !settings.bugs.contains(.levelAssumed) {
+      pipeline.tail = .undivided(command, style)
     } else if !isAtomic(command), let spread = SpreadCommand(command, layout: layout) {
       pipeline.add(spread, style)
     } else if spansShards {
@@ -227,7 +228,7 @@ extension RedisFront {
   }
 
   /// Whether a command can have keys of any shards.
-  private var spansShards: Bool { hasOneOwner || server.replica.level.allowsCrossGroupTransactions }
+  var spansShards: Bool { hasOneOwner || server.replica.level.allowsCrossGroupTransactions }
 
   /// MSET is a transaction, unless the cluster is being upgraded. For the other commands that can
   /// be divided, clients prefer speed.

@@ -222,6 +222,7 @@ extension RedisFront {
     case (.tail, .commit, .transaction), (.tail, .watch, .elsewhere):
       if settings.routing == .proxy { stall(client) } else { redirect(client) }
     case (.tail, .keyspace(let command, _), let result):
+      if command.isWrite { client.pipeline.sweep?.noteWrite(result) }
       // Without a proxy the command concerns only this node's own shards.
       if result == .elsewhere, settings.routing == .proxy || command.needsWholeShards {
         client.pipeline.sweep?.question = nil
@@ -250,7 +251,9 @@ extension RedisFront {
           if block(client, after: reply) { return }
         }
         client.pipeline.waitsSince = nil
-        if case .null = reply, client.pipeline.commands.facts[place].isBlocking {
+        if case .error = reply, needsParts(reply, at: place, client.pipeline, outcomes) {
+          client.pipeline.longRead = place
+        } else if case .null = reply, client.pipeline.commands.facts[place].isBlocking {
           client.pipeline.setReply(Pipeline.Wait.reply, at: place)
         } else {
           client.pipeline.setReply(reply, at: place)
@@ -269,6 +272,15 @@ extension RedisFront {
       }
     }
     if isOpen { stall(client) }
+  }
+
+  /// Whether a read has found no room among other commands, none of which has overtaken it.
+  private func needsParts(
+    _ reply: RESPReply, at place: Int, _ pipeline: Pipeline, _ outcomes: ArraySlice<CommandOutcome>
+  ) -> Bool {
+    pipeline.run.count > 1 && ReplyBudget.isExcess(reply)
+      && LongAnswer.isPossible(for: pipeline.commands[place])
+      && zip(pipeline.run, outcomes).allSatisfy { $0 == place || $1.isReply == ($0 < place) }
   }
 
   /// Writes the known answers of the first stage, and ends a pipeline without a second one.
@@ -319,7 +331,10 @@ extension RedisFront {
 
   mutating func finishTail(_ reply: RESPReply, of client: RedisClient) {
     switch client.pipeline.tail {
-    case .keyspace(_, let style)?: finishTail(style.bytes(reply), of: client)
+    case .keyspace(_, let style)?:
+      let isBegun = client.pipeline.sweep?.hasWritten ?? false
+      finishTail(style.bytes(isBegun ? PartialFailure.partial(reply) : reply), of: client)
+    case .undivided(_, let style)?: finishTail(style.bytes(reply), of: client)
     case .replicas(let count)?: finishTail(count.style.bytes(reply), of: client)
     case .messages(_, let style)?: finishTail(style.bytes(reply), of: client)
     case .watch?, .commit?, .describe?, nil: break

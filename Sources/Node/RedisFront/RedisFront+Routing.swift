@@ -19,7 +19,13 @@ extension RedisFront {
       return .order(.report(requester))
     }
     choose(&client.pipeline)
-    if server.lacksMap { return stall(client) }
+    if server.lacksMap || !server.knowsLevel && dependsOnLevel(client.pipeline) {
+      return stall(client)
+    }
+    if client.state.isFinished, client.pipeline.takesElements, !mayTryAfterClose(client) {
+      fail(client, Self.closed)
+      return .answered
+    }
     if client.pipeline.stage == .tail {
       switch client.pipeline.tail {
       case .keyspace(let command, _)?
@@ -29,6 +35,16 @@ extension RedisFront {
           client.pipeline.sweep
           ?? KeyspaceSweep(command, database: client.pipeline.database, layout)
         finishSweep(sweep, of: command, for: client)
+        return .answered
+      case .undivided(let command, let style)?:
+        client.pipeline.clear()
+        client.pipeline.begin(makePipelineNumber())
+        add(command, style, false, to: &client.pipeline)
+        client.pipeline.stage = .commands
+        return .answered
+      case .watch(let keys)?
+      where settings.routing == .proxy && !spansShards && layout.shard(ofAll: keys) == nil:
+        fail(client, .crossShard)
         return .answered
       case .replicas(let count)?: return submit(count, of: client, requester)
       default: break
@@ -62,6 +78,14 @@ extension RedisFront {
   }
 
   private var replica: ReplicaState { server.replica }
+
+  /// Whether a feature level that is too low would change how the next request is carried out.
+  private func dependsOnLevel(_ pipeline: Pipeline) -> Bool {
+    switch (pipeline.stage, pipeline.tail) {
+    case (.tail, .undivided), (.tail, .watch), (.tail, .keyspace): true
+    default: pipeline.request.map { $0.level > replica.level || $0.needsHigherLimits } ?? false
+    }
+  }
 
   /// An order for this replica, which is the leader.
   private mutating func order(_ client: RedisClient, _ requester: Requester) -> Submission {
@@ -157,7 +181,8 @@ extension RedisFront {
     case (.commands, _): return pipeline.mayBeStale
     case (.tail, .commit(let transaction)): return session.isReadOnly && !transaction.isWrite
     case (.tail, .keyspace(let command, _)): return !command.isWrite
-    case (.tail, .watch), (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, nil),
+    case (.tail, .watch), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
+      (.tail, .undivided), (.tail, nil),
       (.idle, _):
       return false
     }
@@ -207,7 +232,9 @@ extension RedisFront {
       fail(client, refusal(of: keys, or: Self.noLeader))
     case (.tail, .keyspace(let command, _)):
       fail(client, command.isWrite ? Self.readOnly : Self.loading)
-    case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, nil), (.idle, _): break
+    case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, .undivided),
+      (.tail, nil), (.idle, _):
+      break
     }
   }
 

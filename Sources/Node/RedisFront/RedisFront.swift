@@ -153,6 +153,7 @@ package struct RedisFront: Sendable {
         close(client, "its keys can no longer be tracked, because another group has some of them")
       }
     }
+    server.hasConfiguration = configuration.number > .zero
     server.hasUnownedShards = configuration.shards.contains { $0.owner == .none }
     if isNew, !blocked.isEmpty { retryAfterMoves() }
   }
@@ -344,6 +345,7 @@ package struct RedisFront: Sendable {
 
   private mutating func forget(_ client: RedisClient) {
     endSubscriptions(of: client)
+    withdrawAttempt(of: client)
     if let wait = client.pipeline.blocked { blocked.remove(wait.order) }
     if client.session.tracking != nil { server.tracking.remove(client.connection) }
   }

@@ -19,6 +19,7 @@ package struct RedisSettings: Sendable {
   /// The users and passwords. If no login is required, only clients on this machine are served.
   package var accounts = Accounts()
   package var allowsDebug = false
+  package var bugs: PlantedBugs = []
   /// Whether clients may run scripts. All nodes of a group need the same.
   package var runsScripts = true
   /// What subscribers can hear about keys. All nodes need the same.

@@ -25,6 +25,9 @@ extension RedisFront {
   static var overloaded: CommandError {
     CommandError("TRYAGAIN this server has too many waiting requests; nothing was changed")
   }
+  static var closed: CommandError {
+    CommandError("ERR the client has closed its side of the connection, so nothing was taken")
+  }
   static var tooLong: CommandError {
     CommandError(
       "ERR the keys and arguments are too long together: split the request. Nothing was changed")
@@ -50,7 +53,7 @@ extension RedisFront {
       client.pipeline.phase = .new
     case (.tail, .watch): finishTail(client.session.finishWatch(.failure(error)), of: client)
     case (.tail, .commit): finish(.failed(error), of: client)
-    case (.tail, .keyspace), (.tail, .replicas), (.tail, .messages):
+    case (.tail, .keyspace), (.tail, .replicas), (.tail, .messages), (.tail, .undivided):
       finishTail(.error(error.text), of: client)
     case (.tail, .describe), (.tail, nil), (.idle, _): break
     }
@@ -121,7 +124,7 @@ extension RedisFront {
       finish(.failed(error.discardingTransaction), of: client)
       return true
     case (.tail, .keyspace), (.tail, .watch), (.tail, .replicas), (.tail, .messages),
-      (.tail, .describe), (.tail, nil), (.idle, _):
+      (.tail, .describe), (.tail, .undivided), (.tail, nil), (.idle, _):
       return false
     }
   }

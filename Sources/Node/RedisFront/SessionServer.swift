@@ -14,6 +14,7 @@ struct SessionServer: ServerFacts, Sendable {
   var master: ClusterMap.Node?
   /// Whether some shards have no owner in the newest configuration that the replica has applied.
   var hasUnownedShards = true
+  var hasConfiguration = false
   var details: ServerDetails?
   var topics = Topics()
   var tracking = KeyTracking()
@@ -26,6 +27,12 @@ struct SessionServer: ServerFacts, Sendable {
   /// Whether the replica has just started and does not know the owners of all keys yet. A shard
   /// without an owner may then only be old information.
   var lacksMap: Bool { hasUnownedShards && !replica.isCaughtUp }
+
+  /// Whether the replica's feature level gives the same decisions as its group's. It is too low
+  /// until the log has arrived, and in a new group until that has its first configuration.
+  var knowsLevel: Bool {
+    replica.level.allowsCrossGroupTransactions || replica.isCaughtUp && hasConfiguration
+  }
 
   var wallMicroseconds: Int64 { Int64(clamping: replica.now.wall).multipliedClamped(by: 1_000) }
   var slowRequests: [SlowRequest] { slowLog.requests }

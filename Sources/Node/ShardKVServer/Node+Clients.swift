@@ -67,6 +67,7 @@ extension Node {
     case .countReplicas(let requester, let index):
       service.counted(
         requester, replicas: raft.progress.count { !$0.isInDoubt && $0.match >= index })
+    case .readClock: service.noteClock(raft.nextStamp())
     case .runScripts:
       let order = service.beginScripts(
         after: raft.entries(after: applied), time: raft.nextStamp(),

@@ -36,10 +36,12 @@ extension Node {
     case .received(let connection, let bytes): receive(bytes, on: connection)
     case .finished(let connection):
       callers.ended(connection, now: now.monotonic)
+      service.withdraw(nil, on: connection)
       closeIfAnswered(connection)
     case .closed(let connection, _, _):
       outbox.drop(connection)
       callers.remove(connection)
+      service.withdraw(nil, on: connection)
     case .congested(let connection, let isCongested):
       callers.noteCongestion(isCongested, of: connection)
     case .connected, .name: break

@@ -87,7 +87,8 @@ extension Node {
     // The log, the joined parts and the state each have the bytes, but by then the leader has
     // freed one copy, and followers never had it.
     let count = command.payload.count
-    let lacking = count > LargeRequests.certainBytes ? 2 * count - room.memory.spareBytes : 0
+    let isChecked = count > LargeRequests.certainBytes && !LockStep.isResolution(command.payload)
+    let lacking = isChecked ? 2 * count - room.memory.spareBytes : 0
     if lane == .clients { waiters.long.lackingBytes = max(0, lacking) }
     // All writes would wait together with scripts.
     return lacking > 0 && (lane == .scripts || hasWaitedTooLong(command)) ? .noRoom : nil

@@ -53,6 +53,10 @@ extension Node {
     if case .status = request.body { return reply(requester, .status(statusWithHistory())) }
     if case .membership(let command) = request.body { return handle(command, requester) }
     if case .reach(let group, let record) = request.body { return reach(group, record, requester) }
+    if case .redis(_, let bytes) = request.body, let withdrawal = Withdrawal(encoded: bytes) {
+      service.withdraw(withdrawal.request, on: connection)
+      return reply(requester, .redis(StoreResult.shardsChanged.encoded()))
+    }
     if case .query(nil) = request.body { counters.configurationFetches += 1 }
     if comesTooEarly(request.body) { return reply(requester, .refused(.notReady)) }
     if case .staleGet(let key) = request.body, identity.group != .none {

@@ -55,7 +55,7 @@ extension Node {
     let before = room.memory.level
     room.memory.measured(space, evicts: service.evicts, now: now.monotonic)
     let spare = room.memory.spareBytes
-    callers.large.measured(spare: spare)
+    callers.large.measured(spare: spare, readsOldest: service.awaitsCommittedWrites)
     http.large.measured(spare: spare)
     // A cache deletes keys for a large request, too.
     service.measured(

@@ -121,6 +121,7 @@ package struct NodeSettings: Sendable {
     didSet {
       raft.bugs = bugs
       journal.bugs = bugs
+      redis.bugs = bugs
     }
   }
 

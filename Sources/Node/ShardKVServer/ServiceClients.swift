@@ -24,6 +24,8 @@ package enum ServiceOrder: Sendable {
   /// Report how many replicas have everything up to this index, with
   /// ``ServiceClients/counted(_:replicas:)``.
   case countReplicas(Requester, upTo: LogIndex)
+  /// Report the group's clock with ``ServiceClients/noteClock(_:)``.
+  case readClock
   /// Run scripts on the present state, with ``ServiceClients/beginScripts(after:time:)``.
   case runScripts
   /// End the script that runs now, if it belongs to this batch.
@@ -70,6 +72,10 @@ package protocol ServiceClients: Sendable {
   mutating func answered(_ question: OperationID, _ outcome: ClerkOutcome)
   mutating func informed(_ requester: Requester?, _ report: ServerReport, _ replica: ReplicaState)
   mutating func counted(_ requester: Requester, replicas: Int)
+  /// Takes the group's clock, in milliseconds since 1970.
+  mutating func noteClock(_ time: UInt64)
+  /// The client of another node's request has left; with `nil`, that node's connection has ended.
+  mutating func withdraw(_ request: UInt64?, on connection: ConnectionID)
   /// Takes a request of another node that was admitted as ``Admission/taken``. The answer follows
   /// as ``ServiceOrder/reply(_:_:)``.
   mutating func take(_ body: Request.Body, of requester: Requester)
@@ -96,6 +102,8 @@ package protocol ServiceClients: Sendable {
 
   /// Whether transactions over several groups have locked keys.
   var hasLocks: Bool { get }
+  /// Whether keys stay locked until a committed transaction's writes have arrived.
+  var awaitsCommittedWrites: Bool { get }
   /// What a confirmed read must wait for; `nil`: nothing.
   mutating func lockWait(of requester: Requester, _ body: Request.Body?) -> LockWait?
   func isLocked(_ wait: LockWait) -> Bool
@@ -140,7 +148,10 @@ extension ServiceClients {
   ) -> ScriptOrder? { nil }
   package mutating func finished(_ scripts: ScriptResults) -> ServiceOrder? { nil }
   package mutating func noteScriptWrites(areInParts: Bool) {}
+  package mutating func noteClock(_ time: UInt64) {}
+  package mutating func withdraw(_ request: UInt64?, on connection: ConnectionID) {}
   package var hasLocks: Bool { false }
+  package var awaitsCommittedWrites: Bool { false }
   package mutating func lockWait(of requester: Requester, _ body: Request.Body?) -> LockWait? {
     nil
   }

@@ -45,6 +45,7 @@ extension ShardGroupService {
 
   package mutating func measured(_ space: MemorySpace, spare: Int) {
     redis.large.measured(spare: spare)
+    orders.transactions.spareBytes = spare
     redis.learn(memoryMax: space.limit)
     guard !machine.evictionPolicies.isEmpty, traffic != nil else { return }
     traffic?.dataLimit.measured(space, data: machine.memoryBytes)

@@ -46,6 +46,7 @@ package struct CommandError: Error, Hashable, Sendable {
   package static let noSuchKey = CommandError("ERR no such key")
   package static let tooLong = CommandError(
     "ERR string exceeds maximum allowed size (proto-max-bulk-len)")
+  package static let noSuchLibrary = CommandError("ERR Library not found")
   package static let crossSlot = CommandError(
     "CROSSSLOT Keys in request don't hash to the same slot")
   /// Clients recognize the first words.

@@ -10,7 +10,8 @@ extension CommandFunction {
       for key in call.keys where try call.elementCount(key, .list) > 0 {
         let isLeft = call.description.name == "blpop"
         let elements = try call.pop(1, from: key, isLeft ? .left : .right)
-        return .array([.bulk(call.name(key))] + elements.parts)
+        let reply = RESPReply.array([.bulk(call.name(key))] + elements.parts)
+        return elements.isExcessive ? call.refuseElement(instead: reply) : reply
       }
       return .nullArray
     },
@@ -28,7 +29,8 @@ extension CommandFunction {
       for key in call.keys where try call.elementCount(key, .sortedSet) > 0 {
         let isHighest = call.description.name == "bzpopmax"
         let members = try call.pop(1, from: key, isHighest: isHighest)
-        return .array([.bulk(call.name(key))] + members.parts)
+        let reply = RESPReply.array([.bulk(call.name(key))] + members.parts)
+        return members.isExcessive ? call.refuseElement(instead: reply) : reply
       }
       return .nullArray
     },

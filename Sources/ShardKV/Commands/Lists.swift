@@ -185,7 +185,9 @@ extension CommandCall {
     guard try elementCount(1, .list) > 0 else { return .null }
     _ = try elementCount(2, .list)
     if self[1].elementsEqual(self[2]) { return try rotate(from, to) }
-    guard case .bulk(let element)? = try pop(1, from: 1, from).parts.first else { return .null }
+    guard case .bulk(let element)? = try pop(1, from: 1, from).parts.first else {
+      return refuseElement(instead: .null)
+    }
     try change(2, .list) { list in element.withUnsafeBytes { list.push($0, at: to) } }
     note(.list, to == .left ? "lpush" : "rpush", 2)
     return .bulk(element)

@@ -37,11 +37,37 @@ struct LongReply {
 }
 
 extension CommandCall {
+  /// An element was not taken, because the earlier replies of a transaction leave no room for it.
+  /// - Parameter reply: what lower feature levels answer.
+  mutating func refuseElement(instead reply: RESPReply) -> RESPReply {
+    rules.undoesLongReplies ? refuseReply() : reply
+  }
+
   /// The reply, unless it is too long.
   /// - Parameter form: how the parts become one reply.
   mutating func finish(
     _ reply: LongReply, as form: ([RESPReply]) -> RESPReply = { .array($0) }
   ) -> RESPReply {
     reply.isExcessive ? refuseReply() : form(reply.parts)
+  }
+}
+
+/// The bytes that are left for entries of streams in a reply.
+struct EntryRoom {
+  private var left: Int
+
+  init(_ bytes: Int) { left = bytes }
+
+  var isExceeded: Bool { left < 0 }
+
+  /// Adds an entry, even if it does not fit. Returns whether there is room for more.
+  @discardableResult
+  mutating func add(
+    _ id: StreamID, _ fields: ArraySlice<UInt8>, to replies: inout [RESPReply]
+  ) -> Bool {
+    let entry = CommandFunction.entry(id, fields)
+    left -= ReplyBudget.bytes(of: entry)
+    replies.append(entry)
+    return !isExceeded
   }
 }

@@ -231,12 +231,13 @@ extension CommandCall {
     var group = group
     if claim.last > group.last { group.last = claim.last }
     let found = group
+    var room = deliveryRoom
     let isNew = try collection(1, .stream)?.seen(name, of: group) == nil
     defer { if isNew { noteConsumer(name, of: found, 1) } }
     return try change(1, .stream) { stream in
       stream.set(found)
       var replies: [RESPReply] = []
-      for id in claim.ids {
+      for id in claim.ids where !room.isExceeded {
         var delivery = stream.delivery(id, of: found)
         guard let fields = stream.fields(of: id) else {
           if delivery != nil { _ = stream.removeDelivery(id, of: found) }
@@ -256,7 +257,11 @@ extension CommandCall {
           delivery.count += 1
         }
         stream.set(delivery, of: found)
-        replies.append(claim.onlyIDs ? id.reply : CommandFunction.entry(id, fields[...]))
+        if claim.onlyIDs {
+          replies.append(id.reply)
+        } else {
+          room.add(id, fields[...], to: &replies)
+        }
       }
       return .array(replies)
     }
@@ -284,6 +289,7 @@ extension CommandCall {
       throw missing(1, 2)
     }
     let (now, name, limit, withoutFields) = (now, Array(self[3]), most, onlyIDs)
+    var room = deliveryRoom
     let isNew = try collection(1, .stream)?.seen(name, of: group) == nil
     defer { if isNew { noteConsumer(name, of: group, 1) } }
     return try change(1, .stream) { stream in
@@ -297,6 +303,7 @@ extension CommandCall {
       var (replies, deleted, looked) = ([RESPReply](), [RESPReply](), 0)
       for delivery in deliveries where replies.count + deleted.count < limit && looked < limit * 10
       {
+        if room.isExceeded { break }
         looked += 1
         guard let fields = stream.fields(of: delivery.id) else {
           _ = stream.removeDelivery(delivery.id, of: group)
@@ -310,8 +317,11 @@ extension CommandCall {
         delivery.time = now
         if !withoutFields { delivery.count += 1 }
         stream.set(delivery, of: group)
-        replies.append(
-          withoutFields ? delivery.id.reply : CommandFunction.entry(delivery.id, fields[...]))
+        if withoutFields {
+          replies.append(delivery.id.reply)
+        } else {
+          room.add(delivery.id, fields[...], to: &replies)
+        }
       }
       let next = looked < deliveries.count ? deliveries[looked].id : .zero
       return .array([next.reply, .array(replies), .array(deleted)])

@@ -7,7 +7,7 @@ extension CommandCall {
   }
 
   /// XREAD.
-  func read(_ question: StreamReadOptions) throws(CommandError) -> RESPReply {
+  mutating func read(_ question: StreamReadOptions) throws(CommandError) -> RESPReply {
     var starts: [StreamID] = []
     for key in question.keys {
       let stream = try collection(key, .stream)
@@ -20,7 +20,7 @@ extension CommandCall {
       default: starts.append(try StreamID(text: self[question.id(key)]))
       }
     }
-    var found: [RESPReply.Pair] = []
+    var (found, room) = ([RESPReply.Pair](), EntryRoom(replyBytesMax))
     for (key, start) in zip(question.keys, starts) {
       guard let stream = try collection(key, .stream), let next = start.next else { continue }
       var range = stream.entries(next, .most)
@@ -28,21 +28,19 @@ extension CommandCall {
       if question.most > 0 {
         range = range.lowerBound..<range.lowerBound + min(question.most, range.count)
       }
-      found.append(.init(.bulk(name(key)), .array(entries(range, of: stream))))
+      var replies: [RESPReply] = []
+      stream.forEachEntry(range) { id, fields in room.add(id, fields, to: &replies) }
+      if room.isExceeded { return refuseReply() }
+      found.append(.init(.bulk(name(key)), .array(replies)))
     }
     if !found.isEmpty { return .table(found) }
     // Who waits after "$" must not miss what comes before the next attempt.
     return mayWait && question.timeout != nil ? .push(starts.map(\.reply)) : .nullArray
   }
 
-  fileprivate func entries(_ range: Range<Int>, of stream: CollectionValue) -> [RESPReply] {
-    var replies: [RESPReply] = []
-    stream.forEachEntry(range) { id, fields in
-      replies.append(CommandFunction.entry(id, fields))
-      return true
-    }
-    return replies
-  }
+  /// The room for entries that a command delivers. If it stops early, its reply is too long and its
+  /// changes are undone. Lower levels keep the changes, so there it must not stop.
+  var deliveryRoom: EntryRoom { EntryRoom(rules.undoesLongReplies ? replyBytesMax : .max) }
 
   /// XREADGROUP.
   mutating func readForGroup(_ question: StreamReadOptions) throws(CommandError) -> RESPReply {
@@ -64,9 +62,9 @@ extension CommandCall {
       default: starts.append(try StreamID(text: self[question.id(key)]))
       }
     }
-    var found: [RESPReply.Pair] = []
-    for (key, start) in zip(question.keys, starts) {
-      let entries = try read(key, question, reader, from: start)
+    var (found, room) = ([RESPReply.Pair](), deliveryRoom)
+    for (key, start) in zip(question.keys, starts) where !room.isExceeded {
+      let entries = try read(key, question, reader, from: start, &room)
       if let entries { found.append(.init(.bulk(name(key)), .array(entries))) }
     }
     return found.isEmpty ? .nullArray : .table(found)
@@ -76,7 +74,7 @@ extension CommandCall {
   /// `nil`: there are no new ones.
   private mutating func read(
     _ key: Int, _ question: StreamReadOptions, _ reader: (name: [UInt8], consumer: [UInt8]),
-    from start: StreamID?
+    from start: StreamID?, _ room: inout EntryRoom
   ) throws(CommandError) -> [RESPReply]? {
     let now = now
     let most = question.most == 0 ? Int.max : question.most
@@ -93,7 +91,8 @@ extension CommandCall {
       stream.see(reader.consumer, of: group, at: now)
       var replies: [RESPReply] = []
       if let start {
-        return stream.deliverAgain(to: reader.consumer, of: group, after: start, most, now: now)
+        return stream.deliverAgain(
+          to: reader.consumer, of: group, after: start, most, now: now, &room)
       }
       guard let next = group.last.next else { return nil }
       var range = stream.entries(next, .most)
@@ -101,8 +100,7 @@ extension CommandCall {
       var ids: [StreamID] = []
       stream.forEachEntry(range) { id, fields in
         ids.append(id)
-        replies.append(CommandFunction.entry(id, fields))
-        return true
+        return room.add(id, fields, to: &replies)
       }
       for id in ids {
         group.read = stream.read(after: group, id)
@@ -122,19 +120,20 @@ extension CollectionValue {
   /// The entries after `start` that a consumer has not acknowledged. Reading them again counts as
   /// a delivery.
   fileprivate mutating func deliverAgain(
-    to consumer: [UInt8], of group: Group, after start: StreamID, _ most: Int, now: UInt64
+    to consumer: [UInt8], of group: Group, after start: StreamID, _ most: Int, now: UInt64,
+    _ room: inout EntryRoom
   ) -> [RESPReply] {
     guard let next = start.next else { return [] }
     var (replies, again) = ([RESPReply](), [Delivery]())
     forEachDelivery(of: group, from: next) { delivery in
       guard delivery.consumer == consumer else { return true }
       if let fields = fields(of: delivery.id) {
-        replies.append(CommandFunction.entry(delivery.id, fields[...]))
+        room.add(delivery.id, fields[...], to: &replies)
         again.append(delivery)
       } else {
         replies.append(.array([delivery.id.reply, .nullArray]))
       }
-      return replies.count < most
+      return replies.count < most && !room.isExceeded
     }
     for var delivery in again {
       delivery.time = now

@@ -56,7 +56,7 @@ extension ShardGroupMachine {
     case .transaction(let transaction, _): noteUse(of: transaction.commands)
     case .transact(let request): noteUse(of: request.transaction.commands)
     case .scripted(let writes): noteUse(of: writes.commands)
-    case .locks(.lock(_, let keys)): _ = noteUse(of: keys)
+    case .locks(.lock(_, let keys, _)): _ = noteUse(of: keys)
     default: break
     }
   }

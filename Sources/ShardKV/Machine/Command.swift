@@ -104,6 +104,7 @@ extension ShardGroupMachine {
     case part = 31
     case finishParts = 32
     case dropParts = 33
+    case lockAtTime = 34
 
     /// The feature level that a program needs to read the command, unless the entry names it.
     var level: FeatureLevel {
@@ -119,6 +120,7 @@ extension ShardGroupMachine {
       case .follow, .evict: .eviction
       case .part, .finishParts, .dropParts: .largeValues
       case .lock, .commit, .resolve, .forget: .crossGroupTransactions
+      case .lockAtTime: .transactionTime
       default: .zero
       }
     }
@@ -293,7 +295,8 @@ extension ShardGroupMachine {
     case .follow: command = .follow(try reader.evictionPolicies())
     case .evict: command = .evict(try reader.evictedKeys())
     case .part, .finishParts, .dropParts: command = .parts(try reader.step(tag))
-    case .lock, .commit, .resolve, .forget: command = .locks(try reader.lockStep(tag, level))
+    case .lock, .lockAtTime, .commit, .resolve, .forget:
+      command = .locks(try reader.lockStep(tag, level))
     }
     try reader.finish("command")
     return command

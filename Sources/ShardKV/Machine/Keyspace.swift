@@ -41,7 +41,7 @@ struct Keyspace: Sendable {
 
   private static let entryBytes = 64
 
-  /// When ``removeExpired(now:max:)`` has something to do; `UInt64.max`: it has nothing.
+  /// When ``removeExpired(now:max:except:)`` has something to do; `UInt64.max`: it has nothing.
   var firstDuty: UInt64 { hasWaste ? 0 : firstDeadline }
 
   // Reading.
@@ -175,13 +175,16 @@ struct Keyspace: Sendable {
 
   /// Removes up to `max` expired keys, in the order of their deadlines and then of the keys, and
   /// returns them.
-  mutating func removeExpired(now: UInt64, max: Int) -> [[UInt8]] {
+  mutating func removeExpired(
+    now: UInt64, max: Int, except isKept: ([UInt8]) -> Bool = { _ in false }
+  ) -> [[UInt8]] {
     if hasWaste { removeWaste(max: max) }
     guard firstDeadline < now, max > 0 else { return [] }
     var keys: [[UInt8]] = []
     index.forEach { element in
       guard Self.deadline(ofPlace: element.key) < now else { return false }
-      keys.append(Array(element.key.dropFirst(Self.deadlineBytes)))
+      let key = Array(element.key.dropFirst(Self.deadlineBytes))
+      if !isKept(key) { keys.append(key) }
       return keys.count < max
     }
     for key in keys { remove(key) }
@@ -265,7 +268,7 @@ struct Keyspace: Sendable {
       invariant(isIndexed, "the index has no key with the deadline \(old)")
     }
     if old == firstDeadline {
-      firstDeadline = leastDeadline()
+      firstDeadline = firstDeadline(now: 0) { _ in false }
     } else if new != 0 {
       firstDeadline = min(firstDeadline, new)
     }
@@ -353,10 +356,13 @@ struct Keyspace: Sendable {
     take(&store)
   }
 
-  private func leastDeadline() -> UInt64 {
+  /// The earliest deadline, without those before `now` whose keys are kept.
+  func firstDeadline(now: UInt64, except isKept: ([UInt8]) -> Bool) -> UInt64 {
     var least = UInt64.max
     index.forEach { element in
-      least = Self.deadline(ofPlace: element.key)
+      let deadline = Self.deadline(ofPlace: element.key)
+      if deadline < now, isKept(Array(element.key.dropFirst(Self.deadlineBytes))) { return true }
+      least = deadline
       return false
     }
     return least

@@ -11,6 +11,8 @@ package struct ReplyBudget {
   /// The most bytes of all replies, unless one alone has more.
   private let shared: Int
   private var used = 0
+  /// Whether a reply was too long for any request.
+  private(set) var hasRefused = false
 
   init(_ max: Int, isDivisible: Bool) {
     self.max = max
@@ -43,11 +45,32 @@ package struct ReplyBudget {
   mutating func rejoin(_ earlier: Int) { used += earlier }
 
   /// Returns the reply, or a replacement if it does not fit.
-  mutating func admit(_ reply: RESPReply) -> RESPReply? {
+  mutating func admit(_ reply: RESPReply) -> RESPReply? { take(reply) ? reply : excess() }
+
+  /// Counts a reply; `false`: it does not fit.
+  mutating func take(_ reply: RESPReply) -> Bool {
     let bytes = Self.bytes(of: reply)
-    guard bytes <= left else { return excess() }
+    guard bytes <= left else { return false }
     used += bytes
-    return reply
+    return true
+  }
+
+  /// Counts a reply even if it does not fit.
+  mutating func force(_ reply: RESPReply) { used += Self.bytes(of: reply) }
+
+  /// Like ``excess(_:)``, and notes an error in ``hasRefused``.
+  mutating func refuse(_ command: CommandDescription?) -> RESPReply? {
+    let error = excess(command)
+    if error != nil { hasRefused = true }
+    return error
+  }
+
+  /// The error of a transaction whose replies do not fit.
+  var transactionExcess: CommandError { Self.transactionExcess(max) }
+
+  /// The error of a transaction whose replies have more than `max` bytes.
+  package static func transactionExcess(_ max: Int) -> CommandError {
+    CommandError("\(excessText) \(max) bytes: request less at a time. Nothing was changed")
   }
 
   /// The replacement for a reply that does not fit: `nil` if it may fit in another request,
@@ -73,7 +96,7 @@ package struct ReplyBudget {
 
   /// The bytes of all texts in a reply, plus ``MachineLimits/replyUpkeepBytes`` for the reply and
   /// each one in it.
-  static func bytes(of reply: RESPReply) -> Int {
+  package static func bytes(of reply: RESPReply) -> Int {
     let content =
       switch reply {
       case .simple(let text), .error(let text), .bulk(let text), .bigNumber(let text),

@@ -143,10 +143,14 @@ extension ShardGroupMachine {
     guard holds(transaction.conditions, now: now) else { return .result(.changed) }
     var budget = ReplyBudget(min(bytesMax, limits.replyBytesMax), isDivisible: false)
     var call = makeReadingCall(now: now)
-    let replies = transaction.commands.compactMap { command in
+    var replies: [RESPReply] = []
+    for command in transaction.commands {
       call.place += 1
       let reply = call.carryOut(command, in: home, replyBytesMax: budget.left)
-      return call.isExcessive ? budget.excess(command.description) : budget.admit(reply)
+      guard !call.isExcessive, budget.take(reply) else {
+        return .result(.failed(budget.transactionExcess))
+      }
+      replies.append(reply)
     }
     counts += call.counts
     return .result(.applied(replies))
@@ -200,13 +204,15 @@ extension ShardGroupMachine {
       call.place = places[facts.positions.lowerBound].range.lowerBound
       guard let reply = carryOut(facts, arguments, in: home, &call, &budget) else { break }
       outcomes.append(.reply(reply))
+      // The client's node asks for such a read again, in parts. Later writes must wait for that.
+      if budget.hasRefused, rules.undoesLongReplies { break }
     }
     while outcomes.count < commands.count { outcomes.append(.later) }
     keyCounts += call.counts
     return outcomes
   }
 
-  /// EXEC is never undone, so its commands are carried out one by one, whatever the others answer.
+  /// The commands of EXEC are carried out one by one, even if some of them fail.
   mutating func applyTransaction(
     _ transaction: Transaction, spansShards: Bool
   ) -> TransactionOutcome {
@@ -214,21 +220,30 @@ extension ShardGroupMachine {
     guard case .served(let home) = place else { return place.transactionOutcome }
     if locksOut(transaction.keys) { return .notReady }
     guard holds(transaction.conditions, now: clock) else { return .result(.changed) }
-    return .result(.applied(carryOut(transaction.commands, in: home)))
+    return .result(carryOut(transaction.commands, in: home))
   }
 
-  /// The replies to all commands.
-  mutating func carryOut(_ commands: KeyedCommands, in home: Int?) -> [RESPReply] {
+  /// Carries out all commands, or none if their replies are too long together.
+  mutating func carryOut(_ commands: KeyedCommands, in home: Int?) -> Transaction.Result {
     var budget = ReplyBudget(replyBytesMax, isDivisible: false)
     var call = makeCall(now: clock)
     var replies: [RESPReply] = []
+    let undoes = rules.undoesLongReplies
+    let savepoint = undoes && commands.mayOutgrowReply ? savepoint(of: commands) : nil
+    var hasWritten = false
     for command in commands {
       let reply = command.withArguments { carryOut($0, $1, in: home, &call, &budget) }
+      if let savepoint, budget.hasRefused || budget.left < 0 {
+        rollBack(to: savepoint)
+        return .failed(budget.transactionExcess)
+      }
+      if undoes, budget.hasRefused, !hasWritten { return .failed(budget.transactionExcess) }
+      hasWritten = hasWritten || command.isWrite
       if let reply { replies.append(reply) }
       call.place += command.arguments.argumentBytes
     }
     keyCounts += call.counts
-    return replies
+    return .applied(replies)
   }
 
   /// Carries out a command of a script at a time that is not after ``clock``, or would be the next
@@ -295,26 +310,41 @@ extension ShardGroupMachine {
   ) -> RESPReply? {
     if budget.isSpent { return nil }
     // Keys are changed in place. So a change whose reply turns out to be too long can only be
-    // undone with a copy, which costs nothing until something changes. From level 5 on, a change
-    // has room for any reply instead.
+    // undone with a copy, which costs nothing until something changes. With large values, a change
+    // has the room of a whole reply instead.
     let isWrite = facts.flags.contains(.write)
     let earlier = isWrite && rules.allowsLargeValues ? budget.separate() : 0
     defer { budget.rejoin(earlier) }
     let before = isWrite && budget.mayRefuse(arguments.count) ? shards : nil
+    let isGuarded = isWrite && rules.undoesLongReplies
+    let savepoint = isGuarded && facts.changesBeforeReplying ? savepoint(facts, arguments) : nil
     swap(&call.shards, &shards)
     let reply = call.carryOut(facts, arguments, in: home, replyBytesMax: budget.left)
     swap(&call.shards, &shards)
-    guard let admitted = call.isExcessive ? budget.excess(facts.description) : budget.admit(reply)
-    else {
-      if let before { shards = before }
-      if call.events != nil { call.events = [] }
-      return nil
+    if isGuarded, !call.isExcessive, savepoint == nil {
+      // The command has checked the size before its change, except for a few bytes.
+      budget.force(reply)
+    } else if call.isExcessive || !budget.take(reply) {
+      let error = budget.refuse(call.isExcessive ? facts.description : nil)
+      if let savepoint { rollBack(to: savepoint) }
+      if error == nil, let before { shards = before }
+      if error == nil || isGuarded {
+        if call.events != nil { call.events = [] }
+        return error
+      }
+      noteChanges(&call)
+      return error
     }
+    noteChanges(&call)
+    return reply
+  }
+
+  @inline(__always)
+  private mutating func noteChanges(_ call: inout CommandCall) {
     if let noted = call.events, !noted.isEmpty {
       events += noted
       call.events = []
     }
     if let changed = call.changed { for shard in changed { noteDeadline(shard) } }
-    return admitted
   }
 }

@@ -56,16 +56,15 @@ extension ShardGroupMachine {
     let transaction = request.transaction
     guard holds(transaction.conditions, now: clock) else { return .refused(found(transaction)) }
     // A command that fails has changed nothing itself.
-    let before = transaction.commands.count > 1 ? shards : nil
-    let eventCount = events.count
-    let replies = carryOut(transaction.commands, in: shard)
-    for case .error(let text) in replies {
-      if let before {
-        shards = before
-        events.removeLast(events.count - eventCount)
-        findDeadlines()
+    let savepoint = transaction.commands.count > 1 ? savepoint(of: transaction.commands) : nil
+    switch carryOut(transaction.commands, in: shard) {
+    case .failed(let error): return .failed(error.text)
+    case .applied(let replies):
+      for case .error(let text) in replies {
+        if let savepoint { rollBack(to: savepoint) }
+        return .failed(text)
       }
-      return .failed(text)
+    case .changed: break
     }
     return applied(
       to: transaction.commands.first?.keys.first, home: request.home,

@@ -37,7 +37,8 @@ package struct ShardGroupMachine: Sendable {
   /// steps.
   var arriving: [ShardID] = []
   /// For each shard the earliest deadline of its keys, and the earliest of these. `UInt64.max`:
-  /// there is none, or keys are not removed now, because the shard is not served here or has locks.
+  /// there is none, or keys are not removed now, because the shard is not served here or its locks
+  /// pause that.
   private var deadlines: (first: [UInt64], next: UInt64)
   /// When the next key must be removed; `UInt64.max`: never. The key still exists while ``clock``
   /// is not past its deadline.
@@ -93,7 +94,12 @@ package struct ShardGroupMachine: Sendable {
     } catch {
       return .unreadable("\(error)")
     }
-    advanceClock(to: stamp)
+    if case .scripted(let writes) = command, rules.appliesScriptsBeforeExpiry {
+      // As on the copy. Otherwise a script could never finish in a shard whose keys keep expiring.
+      advanceClock(to: min(stamp, writes.time))
+    } else {
+      advanceClock(to: stamp)
+    }
     defer { if eviction.recordsUse { noteUse(of: command) } }
     if !locks.isEmpty, sweepsLockedKeys(command) { return .locked(isSweep: true) }
     switch command {
@@ -124,7 +130,9 @@ package struct ShardGroupMachine: Sendable {
     case .stage(let shard, let source, let ticket): stage(shard, from: source, ticket: ticket)
     case .unstage(let shard, let ticket): unstage(shard, ticket: ticket)
     case .restore(let keys): return .restored(restore(keys))
-    case .scripted(let writes): return .scripted(isApplied: apply(writes))
+    case .scripted(let writes):
+      defer { if clock < stamp { advanceClock(to: stamp) } }
+      return .scripted(isApplied: apply(writes))
     case .notify(let letters):
       notifications = letters
       return .shardsChanged(isWhole: true)
@@ -133,7 +141,7 @@ package struct ShardGroupMachine: Sendable {
     case .swapDatabases(let one, let other): return .answered(swapDatabases(one, other))
     case .deleteLibrary(let name):
       let isThere = scripts.removeLibrary(name) || name == nil
-      return .answered(isThere ? .ok : .error("ERR Library not found"))
+      return .answered(isThere ? .ok : .error(CommandError.noSuchLibrary.text))
     case .forgetScripts:
       scripts.removeAll()
       return .shardsChanged(isWhole: true)
@@ -162,11 +170,13 @@ package struct ShardGroupMachine: Sendable {
     guard nextDeadline < clock else { return }
     var room = limits.expiredPerEntryMax
     for index in shards.indices where room > 0 && deadlines.first[index] < clock {
-      let expired = shards[index].keys.removeExpired(now: clock, max: room)
+      let expired = shards[index].keys.removeExpired(now: clock, max: room) { [locks] in
+        !locks.isEmpty && locks.isLocked($0)
+      }
       room -= expired.count
       keyCounts.expired += Int64(expired.count)
       if listsEvents { events += expired.map { KeyEvent(.expired, "expired", $0) } }
-      deadlines.first[index] = shards[index].keys.firstDuty
+      deadlines.first[index] = firstDuty(index)
     }
     deadlines.next = deadlines.first.min() ?? .max
   }
@@ -188,7 +198,13 @@ package struct ShardGroupMachine: Sendable {
 
   @inline(__always)
   private func firstDuty(_ shard: Int) -> UInt64 {
-    isServed(shard) && !locks.hasLocks(in: shard) ? shards[shard].keys.firstDuty : .max
+    guard isServed(shard) else { return .max }
+    return locks.hasLocks(in: shard) ? firstDuty(besideLocks: shard) : shards[shard].keys.firstDuty
+  }
+
+  private func firstDuty(besideLocks shard: Int) -> UInt64 {
+    if locks.pausesExpiry(in: shard) { return .max }
+    return shards[shard].keys.hasWaste ? 0 : firstUnlockedDeadline(in: shard)
   }
 
   /// Returns what has happened to keys since the last call.

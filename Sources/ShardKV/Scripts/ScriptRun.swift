@@ -93,6 +93,8 @@ package struct ScriptRun: Sendable {
     let mark = stage.mark
     let outcome = command.runsScript ? runScript(command, &engine) : stage.carryOut(command)
     guard case .reply(let reply) = outcome else { return outcome }
+    // The client's node asks for such a read again, in parts, and a transaction fails.
+    if !command.runsScript, ReplyBudget.isExcess(reply) { isOver = true }
     let bytes = ReplyBudget.bytes(of: reply)
     if bytes <= room {
       room -= bytes
@@ -155,6 +157,7 @@ package struct ScriptRun: Sendable {
       arguments: Array(arguments[end...])[...])
     call.part = part
     let result = engine.run(call, on: &stage)
+    if case .ended = result { stage.forgetObstacle() }
     if let obstacle = stage.obstacle {
       isOver = true
       stage.cut(to: mark)

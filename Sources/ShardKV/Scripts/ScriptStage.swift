@@ -113,6 +113,13 @@ package struct ScriptStage: Sendable {
     obstacle = nil
   }
 
+  /// Whether the present script must end now, because nothing more that it does will count. An
+  /// error is not enough for that, since the script can catch it.
+  package var isInterrupted: Bool { refusal != nil }
+
+  /// The present script was ended for good, and must not run again.
+  mutating func forgetObstacle() { obstacle = nil }
+
   /// The entry of the log with everything that the scripts have changed; `nil`: nothing.
   package var entry: [UInt8]? {
     writes.map { ShardGroupMachine.encode(.scripted($0), rules: machine.rules) }

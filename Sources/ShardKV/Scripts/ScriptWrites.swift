@@ -39,9 +39,10 @@ extension ShardGroupMachine {
   private func isUnchanged(_ used: ScriptWrites.Used, since time: UInt64) -> Bool {
     guard canServe(used.shard) else { return false }
     let keys = shards[used.shard.index].keys
+    guard keys.changes == used.changes, keys.map.count == used.keys else { return false }
     // A key that expired in the meantime may not be removed yet.
-    return keys.changes == used.changes && keys.map.count == used.keys
-      && (time == clock || keys.firstDeadline >= clock)
+    return time == clock || keys.firstDeadline >= clock
+      || rules.expiresBesideLocks && firstUnlockedDeadline(in: used.shard.index) >= clock
   }
 
   func use(of shard: Int) -> ScriptWrites.Used {

@@ -5,8 +5,9 @@ import ShardMap
 
 /// An entry of the log for a transaction over several groups.
 package enum LockStep: Equatable, Sendable {
-  /// Locks all of these keys, or none.
-  case lock(LockOwner, keys: [[UInt8]])
+  /// Locks all of these keys, or none. `time`: when the commands run, in milliseconds since 1970;
+  /// `nil`: at the time of the first lock.
+  case lock(LockOwner, keys: [[UInt8]], time: UInt64? = nil)
   /// At the coordinator: carries out this group's writes, stores those of the others, and unlocks.
   case commit(TransactionID, [GroupWrites], SessionNote?)
   /// Unlocks. Before that it carries out the commands, if the lock has this serial number.
@@ -61,8 +62,15 @@ package enum LockStep: Equatable, Sendable {
     }
   }
 
-  package var entry: [UInt8] {
-    ShardGroupMachine.encode(.locks(self), rules: .crossGroupTransactions)
+  /// The entry for a group of this feature level.
+  package func entry(_ level: FeatureLevel) -> [UInt8] {
+    ShardGroupMachine.encode(.locks(self), rules: level)
+  }
+
+  /// Whether this entry resolves a transaction. Its group has agreed to it, and must not refuse it.
+  package static func isResolution(_ entry: [UInt8]) -> Bool {
+    entry.count > 2 && entry[0] == ShardGroupMachine.leveledVersion
+      && entry[2] == ShardGroupMachine.Tag.resolve.rawValue
   }
 }
 
@@ -70,10 +78,11 @@ extension ByteWriter {
   mutating func lockStep(_ step: LockStep) {
     typealias Tag = ShardGroupMachine.Tag
     switch step {
-    case .lock(let owner, let keys):
-      u8(Tag.lock.rawValue)
+    case .lock(let owner, let keys, let time):
+      u8((time == nil ? Tag.lock : .lockAtTime).rawValue)
       lockOwner(owner)
       arguments(keys)
+      if let time { varint(time) }
     case .commit(let id, let writes, let note):
       u8(Tag.commit.rawValue)
       transactionID(id)
@@ -133,6 +142,8 @@ extension ByteReader {
   ) throws(ByteError) -> LockStep {
     switch tag {
     case .lock: return .lock(try lockOwner(), keys: try arguments())
+    case .lockAtTime:
+      return .lock(try lockOwner(), keys: try arguments(), time: try lowerHalf("time"))
     case .commit:
       let (id, writes) = (try transactionID(), try groupWrites(level))
       return .commit(id, writes, try u8("session") == 1 ? try LockStep.SessionNote(&self) : nil)

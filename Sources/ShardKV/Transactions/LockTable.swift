@@ -63,8 +63,14 @@ package struct LockTable: Sendable {
     package let owner: LockOwner
     /// Higher for each later lock of this group.
     package let serial: UInt64
-    /// When the first keys were locked, by the replicated clock. The commands run at this time.
+    /// The time at which the commands run. All times are milliseconds of the replicated clock.
     package let time: UInt64
+    /// When the first keys were locked.
+    package fileprivate(set) var lockedAt: UInt64
+    /// Keys that had expired by this time were removed before they were locked.
+    fileprivate(set) var checkedAt: UInt64
+    /// The rules that the commands follow, also if the group is upgraded before they are resolved.
+    fileprivate(set) var rules: FeatureLevel
     package fileprivate(set) var keys: [[UInt8]] = []
   }
 
@@ -79,6 +85,8 @@ package struct LockTable: Sendable {
   private var holders: [[UInt8]: TransactionID] = [:]
   /// How many keys of a shard are locked; no entry: none.
   private var counts: [Int: Int] = [:]
+  /// The same for locks of levels at which no key of such a shard expires.
+  private var pausingCounts: [Int: Int] = [:]
 
   package var keyCount: Int { holders.count }
 
@@ -90,24 +98,44 @@ package struct LockTable: Sendable {
   func hasLocks(in shard: Int) -> Bool { !isEmpty && counts[shard] != nil }
   func hasLocks(in shards: Range<Int>) -> Bool { counts.keys.contains { shards.contains($0) } }
 
-  /// Locks a key that the owner may have already, and no other transaction has.
-  mutating func add(_ key: [UInt8], in shard: Int, for owner: LockOwner, time: UInt64) {
-    guard holders.updateValue(owner.id, forKey: key) != owner.id else { return }
-    if locks[owner.id] == nil {
-      serial += 1
-      locks[owner.id] = Lock(owner: owner, serial: serial, time: time)
+  func pausesExpiry(in shard: Int) -> Bool { pausingCounts[shard] != nil }
+
+  /// Locks keys that the owner may have already, and no other transaction has.
+  /// - Parameters:
+  ///   - time: the time of the commands, unless the owner has a lock already.
+  ///   - clock: the replicated clock.
+  mutating func add(
+    _ keys: [[UInt8]], for owner: LockOwner, time: UInt64, clock: UInt64, rules: FeatureLevel,
+    _ layout: ShardLayout
+  ) {
+    if locks[owner.id] == nil { serial += 1 }
+    var lock =
+      locks.removeValue(forKey: owner.id)
+      ?? Lock(
+        owner: owner, serial: serial, time: time, lockedAt: clock, checkedAt: time, rules: rules)
+    if lock.rules.hasTransactionTime { lock.checkedAt = max(clock, lock.time) }
+    add(keys, to: &lock, layout)
+  }
+
+  private mutating func add(_ keys: [[UInt8]], to lock: inout Lock, _ layout: ShardLayout) {
+    for key in keys where holders.updateValue(lock.owner.id, forKey: key) != lock.owner.id {
+      let shard = layout.shard(of: key).index
+      lock.keys.append(key)
+      counts[shard, default: 0] += 1
+      if !lock.rules.expiresBesideLocks { pausingCounts[shard, default: 0] += 1 }
     }
-    locks[owner.id]?.keys.append(key)
-    counts[shard, default: 0] += 1
+    locks[lock.owner.id] = lock
     isEmpty = false
   }
 
   mutating func remove(_ id: TransactionID, _ layout: ShardLayout) -> Lock? {
     guard let lock = locks.removeValue(forKey: id) else { return nil }
+    func lowered(_ count: Int?) -> Int? { count.flatMap { $0 > 1 ? $0 - 1 : nil } }
     for key in lock.keys {
       holders[key] = nil
       let shard = layout.shard(of: key).index
-      counts[shard] = counts[shard].flatMap { $0 > 1 ? $0 - 1 : nil }
+      counts[shard] = lowered(counts[shard])
+      if !lock.rules.expiresBesideLocks { pausingCounts[shard] = lowered(pausingCounts[shard]) }
     }
     isEmpty = locks.isEmpty
     return lock
@@ -126,8 +154,9 @@ package struct LockTable: Sendable {
 extension LockTable {
   func encoded() -> [UInt8] {
     var writer = ByteWriter()
-    writer.varint(locks.count)
-    for lock in locks.values.sorted(by: { $0.serial < $1.serial }) {
+    let sorted = locks.values.sorted { $0.serial < $1.serial }
+    writer.varint(sorted.count)
+    for lock in sorted {
       writer.lockOwner(lock.owner)
       writer.varint(lock.serial)
       writer.varint(lock.time)
@@ -139,22 +168,41 @@ extension LockTable {
       writer.transactionID(id)
       writer.groupWrites(writes)
     }
+    // Programs of lower levels read nothing here, and must get the same digest.
+    for lock in sorted.contains(where: \.rules.hasTransactionTime) ? sorted : [] {
+      writer.u8(lock.rules.rawValue)
+      writer.varint(lock.lockedAt)
+      writer.varint(lock.checkedAt)
+    }
     return writer.bytes
   }
 
   init(encoded bytes: [UInt8], _ layout: ShardLayout) throws(ByteError) {
     var reader = ByteReader(bytes)
+    var found: [(lock: Lock, keys: [[UInt8]])] = []
     for _ in 0..<(try reader.count("number of locks", limit: reader.remaining)) {
-      let owner = try reader.lockOwner()
-      serial = max(1, try reader.lowerHalf("serial number")) - 1
+      let (owner, serial) = (try reader.lockOwner(), max(1, try reader.lowerHalf("serial number")))
       let time = try reader.lowerHalf("time of a lock")
-      for key in try reader.arguments() {
-        add(key, in: layout.shard(of: key).index, for: owner, time: time)
-      }
+      let lock = Lock(
+        owner: owner, serial: serial, time: time, lockedAt: time, checkedAt: time,
+        rules: .crossGroupTransactions)
+      found.append((lock, try reader.arguments()))
     }
     serial = try reader.lowerHalf("serial number")
     for _ in 0..<(try reader.count("number of decisions", limit: reader.remaining)) {
       decide(try reader.transactionID(), try reader.groupWrites(.newest))
+    }
+    let hasDetails = reader.remaining > 0
+    for (var lock, keys) in found {
+      if hasDetails {
+        lock.rules = FeatureLevel(rawValue: try reader.u8("rules of a lock"))
+        lock.lockedAt = try reader.lowerHalf("time of a lock")
+        lock.checkedAt = try reader.lowerHalf("time of a lock")
+      }
+      guard locks[lock.owner.id] == nil, !keys.contains(where: isLocked) else {
+        throw .malformed(field: "lock", offset: reader.offset)
+      }
+      if !keys.isEmpty { add(keys, to: &lock, layout) }
     }
     try reader.finish("locks")
   }

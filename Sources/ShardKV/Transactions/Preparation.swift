@@ -17,8 +17,28 @@ package struct Preparation: Equatable, Sendable {
   package var shown: [[UInt8]] = []
   /// Whether it also shows their values.
   package var showsValues = false
+  /// `nil`: for programs that do not know these terms.
+  package var terms: Terms?
+
+  package struct Terms: Equatable, Sendable {
+    /// When the commands run, in milliseconds since 1970.
+    package var time: UInt64
+    /// The size of the commands that a later request will bring. The group agrees only if it has
+    /// the memory for them.
+    package var announcedBytes: Int
+
+    package init(time: UInt64, announcedBytes: Int = 0) {
+      self.time = time
+      self.announcedBytes = announcedBytes
+    }
+  }
 
   package init(owner: LockOwner) { self.owner = owner }
+
+  /// The size of all commands, or the announced one.
+  package var bytes: Int {
+    max(terms?.announcedBytes ?? 0, writes.argumentBytes + commands.argumentBytes)
+  }
 }
 
 /// The answer to a ``Preparation``.
@@ -37,12 +57,34 @@ package enum Prepared: Hashable, Sendable {
     package var holds: Bool
     package var replies: [RESPReply]
     package var shown: [FoundKey]
+    /// `nil`: the group has not taken over the time of the ``Preparation/terms``.
+    package var validity: Validity?
 
     package init(serial: UInt64, holds: Bool, replies: [RESPReply], shown: [FoundKey]) {
       self.serial = serial
       self.holds = holds
       self.replies = replies
       self.shown = shown
+    }
+  }
+
+  /// The times at which exactly those of the locked keys exist that a trial has found, in
+  /// milliseconds since 1970.
+  package struct Validity: Hashable, Sendable {
+    /// Keys with earlier deadlines are removed.
+    package var from: UInt64
+    /// The earliest deadline of the others.
+    package var until: UInt64
+
+    package init(from: UInt64 = 0, until: UInt64 = .max) {
+      self.from = from
+      self.until = until
+    }
+
+    package var isEmpty: Bool { until < from }
+
+    package mutating func formIntersection(_ other: Validity) {
+      (from, until) = (max(from, other.from), min(until, other.until))
     }
   }
 }
@@ -90,9 +132,12 @@ extension ShardGroupMachine {
       shown: preparation.shown.reduce(into: (found: [FoundKey](), room: room)) {
         $0.found.append(found($1, now: lock.time, room: &$0.room))
       }.found)
+    if lock.rules.hasTransactionTime, lock.time == preparation.terms?.time {
+      trial.validity = Prepared.Validity(from: lock.checkedAt, until: firstDeadline(of: lock))
+    }
     guard trial.holds, !preparation.commands.isEmpty else { return .locked(trial) }
     var copy = self
-    (copy.rules, copy.listsEvents) = (.crossGroupTransactions, false)
+    copy.listsEvents = false
     var (count, left) = (0, limits.replyBytesMax)
     for command in preparation.writes { _ = copy.perform(command, under: lock, writes: &count) }
     for command in preparation.commands {
@@ -102,6 +147,13 @@ extension ShardGroupMachine {
       trial.replies.append(reply)
     }
     return .locked(trial)
+  }
+
+  private func firstDeadline(of lock: LockTable.Lock) -> UInt64 {
+    lock.keys.reduce(.max) { first, key in
+      let deadline = shards[layout.shard(of: key).index].keys.marks(of: key, now: 0)?.deadline ?? 0
+      return deadline == 0 ? first : min(first, deadline)
+    }
   }
 
   private func areLocked(_ commands: KeyedCommands, by lock: LockTable.Lock) -> Bool {

@@ -23,6 +23,10 @@ extension Rehearsal {
     if command.keys.isUneven, !command.description.hasMovableKeys {
       return .reply(.error(CommandError.arity(name).text))
     }
+    // Each part would notice only its own arguments. Scripts can make ones that no client could.
+    if command.size.longest > Limits.valueBytesMax {
+      return .reply(.error(CommandError.tooLong.text))
+    }
     if let spread = SpreadCommand(command, layout: configuration.layout) {
       let replies = spread.parts.map { ask($0) }.compactMap(\.self)
       return replies.count == spread.parts.count ? .reply(spread.join(replies)) : .asked

@@ -15,6 +15,10 @@ package struct Rehearsal: Sendable {
     var reply: RESPReply?
     /// Whether its command has failed as a whole, so that it must not be written.
     var isUndone = false
+    /// Whether its command has gone on without the reply, which therefore must not be an error.
+    var mustSucceed = false
+
+    var isMissing: Bool { reply == nil && !isUndone }
   }
 
   /// How far a command has got.
@@ -34,6 +38,9 @@ package struct Rehearsal: Sendable {
   private var settled = 0
   /// The replies of the finished commands.
   package private(set) var replies: [RESPReply] = []
+  /// Why the whole transaction must fail: a write has failed on which a reply relies, or the reply
+  /// to a command is too long.
+  package private(set) var error: CommandError?
   /// Whether the present command is called by a script, which may call others when it runs again.
   var isInScript = false
 
@@ -44,9 +51,7 @@ package struct Rehearsal: Sendable {
   }
 
   /// The steps without a reply, by group.
-  package var missing: [GroupID: KeyedCommands] {
-    commands(steps[settled...].filter { $0.reply == nil })
-  }
+  package var missing: [GroupID: KeyedCommands] { commands(steps.filter(\.isMissing)) }
 
   /// The steps with a reply that may change keys, by group.
   package var writes: [GroupID: KeyedCommands] {
@@ -59,10 +64,13 @@ package struct Rehearsal: Sendable {
 
   /// Takes a group's replies to its ``missing`` steps; `false`: their number is wrong.
   package mutating func learn(_ replies: [RESPReply], from group: GroupID) -> Bool {
-    let places = (settled..<steps.count).filter {
-      steps[$0].group == group && steps[$0].reply == nil
+    let places = steps.indices.filter { steps[$0].group == group && steps[$0].isMissing }
+    for (place, reply) in zip(places, replies) {
+      steps[place].reply = reply
+      if steps[place].mustSucceed, case .error(let text) = reply {
+        error = CommandError(text: text)
+      }
     }
-    for (place, reply) in zip(places, replies) { steps[place].reply = reply }
     return places.count == replies.count
   }
 
@@ -74,6 +82,9 @@ package struct Rehearsal: Sendable {
     for command in commands.dropFirst(replies.count) {
       if command.runsScript { return }
       switch carryOut(command, mayWait: mayWait) {
+      case .reply(.error(let text)) where ReplyBudget.isExcess(.error(text)):
+        error = CommandError(text: text)
+        return
       case .reply(let reply): if isWhole { finish(with: reply) }
       case .asked: isWhole = false
       case .waits: return
@@ -96,23 +107,28 @@ package struct Rehearsal: Sendable {
   }
 
   /// The reply to a command with keys of one group; `nil`: it is missing.
-  mutating func ask(_ command: KeyedCommand) -> RESPReply? { step(command, reply: nil) }
+  mutating func ask(_ command: KeyedCommand) -> RESPReply? { step(command, mustSucceed: false) }
 
   mutating func ask(_ name: String, _ arguments: [UInt8]...) -> RESPReply? {
     KeyedCommand([Array(name.utf8)] + arguments).flatMap { ask($0) }
   }
 
-  /// Adds a write that cannot fail, on a key that an earlier step has locked.
+  /// Adds a write whose reply is not needed. Its group tries it before the commit like any other
+  /// step, and so agrees to it.
   mutating func tell(_ name: String, _ arguments: [UInt8]...) {
-    if let command = KeyedCommand([Array(name.utf8)] + arguments) { _ = step(command, reply: .ok) }
+    if let command = KeyedCommand([Array(name.utf8)] + arguments) {
+      _ = step(command, mustSucceed: true)
+    }
   }
 
-  private mutating func step(_ command: KeyedCommand, reply: RESPReply?) -> RESPReply? {
+  private mutating func step(_ command: KeyedCommand, mustSucceed: Bool) -> RESPReply? {
     if isInScript, cursor < steps.count, steps[cursor].command != command {
       steps.removeLast(steps.count - cursor)
     }
     if cursor == steps.count {
-      steps.append(Step(group: owner(of: command.keys.first ?? []), command: command, reply: reply))
+      steps.append(
+        Step(group: owner(of: command.keys.first ?? []), command: command, mustSucceed: mustSucceed)
+      )
     }
     cursor += 1
     return steps[cursor - 1].reply

@@ -43,11 +43,17 @@ extension ShardGroupMachine {
       || !locks.decisions.isEmpty && !ownsAny
   }
 
+  /// Whether this group is still in this configuration, or has had some shard ever since.
+  package func hasOwnedShard(since number: ConfigNumber) -> Bool {
+    configuration.number == number
+      || shards.indices.contains { owns(ShardID($0)) && configuration.shards[$0].since <= number }
+  }
+
   private var ownsAny: Bool { shards.indices.contains { owns(ShardID($0)) } }
 
   mutating func apply(_ step: LockStep) -> Output {
     switch step {
-    case .lock(let owner, let keys): lock(keys, for: owner)
+    case .lock(let owner, let keys, let time): lock(keys, for: owner, time: time ?? clock)
     case .commit(let id, let writes, let note): return commit(id, writes, note)
     case .resolve(let id, let serial, let commands):
       return .resolved(unlocked: resolve(id, serial: serial, commands))
@@ -57,22 +63,31 @@ extension ShardGroupMachine {
     return .resolved(unlocked: [])
   }
 
-  private mutating func lock(_ keys: [[UInt8]], for owner: LockOwner) {
-    guard standing(of: keys, for: owner) == .free || bugs.contains(.locksUncheckedWhenApplied)
+  private mutating func lock(_ keys: [[UInt8]], for owner: LockOwner, time: UInt64) {
+    guard standing(of: keys, for: owner) == .free || bugs.contains(.locksUncheckedWhenApplied),
+      !keys.isEmpty
     else { return }
-    for key in keys {
+    let time = locks.locks[owner.id]?.time ?? time
+    for key in keys where !locks.isLocked(key) {
       let shard = layout.shard(of: key).index
-      // The commands run at the time of the first lock, at which such a key may have existed.
-      if !locks.isLocked(key),
-        shards[shard].keys.marks(of: key, now: 0)?.isAlive(at: clock) == false
-      {
-        shards[shard].keys.remove(key)
-        keyCounts.expired += 1
-        if listsEvents { events.append(KeyEvent(.expired, "expired", key)) }
-      }
-      locks.add(key, in: shard, for: owner, time: clock)
-      noteDeadline(shard)
+      // A key that is missing for this group or for the transaction must stay so for both.
+      guard shards[shard].keys.marks(of: key, now: 0)?.isAlive(at: max(clock, time)) == false
+      else { continue }
+      shards[shard].keys.remove(key)
+      keyCounts.expired += 1
+      if listsEvents { events.append(KeyEvent(.expired, "expired", key)) }
     }
+    locks.add(keys, for: owner, time: time, clock: clock, rules: rules, layout)
+    noteDeadlines(ofShardsWith: keys)
+  }
+
+  private mutating func noteDeadlines(ofShardsWith keys: [[UInt8]]) {
+    for shard in Set(keys.map { layout.shard(of: $0).index }).sorted() { noteDeadline(shard) }
+  }
+
+  /// The earliest deadline in a shard, without those of locked keys that are past.
+  func firstUnlockedDeadline(in shard: Int) -> UInt64 {
+    shards[shard].keys.firstDeadline(now: clock, except: locks.isLocked)
   }
 
   private mutating func commit(
@@ -128,7 +143,7 @@ extension ShardGroupMachine {
         _ = perform(command, under: lock, writes: &count)
       }
     }
-    for key in lock.keys { noteDeadline(layout.shard(of: key).index) }
+    noteDeadlines(ofShardsWith: lock.keys)
     return lock.keys
   }
 
@@ -143,7 +158,9 @@ extension ShardGroupMachine {
   mutating func perform(
     _ command: KeyedCommand, under lock: LockTable.Lock, writes count: inout Int
   ) -> RESPReply {
-    defer { if command.isWrite { count += 1 } }
+    let entryRules = rules
+    rules = lock.rules
+    defer { (rules, count) = (entryRules, count + (command.isWrite ? 1 : 0)) }
     return perform(command, at: lock.time, seed: lock.owner.id.number &+ UInt64(count))
   }
 }

@@ -8,6 +8,9 @@ extension Clerk {
   mutating func advance(_ id: OperationID) {
     guard operations[id]?.state == .ready, let work = operations[id]?.work else { return }
     if userCount == 0, !work.isUser { return forget(id) }
+    if case .user(.redis) = work, operations[id]?.isWithdrawn == true {
+      return fail(id, .unavailable, "its client has left")
+    }
     guard let destination = destination(of: work, id) else { return }
     if let key = operations[id]?.sessionKey, operations[id]?.write == nil {
       guard takeNumber(id, in: key) else { return }

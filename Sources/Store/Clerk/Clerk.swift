@@ -133,6 +133,20 @@ package struct Clerk: Sendable {
     if operations[id]?.work.isUser == true { forget(id) }
   }
 
+  /// Sends the operation of a Redis client no more. It fails as `unavailable`, unless a request for
+  /// it is open: then the reply to that one still counts.
+  /// - Returns: that request; `nil`: there is none.
+  package mutating func withdraw(_ id: OperationID) -> (address: String, request: UInt64)? {
+    guard let pending = operations[id], pending.work.isUser else { return nil }
+    operations[id]?.isWithdrawn = true
+    guard case .inFlight(let request) = pending.state, let attempt = attempts[request] else {
+      enter(.ready, id)
+      nextDeadline = now.monotonic
+      return nil
+    }
+    return (endpoints[attempt.endpoint].address, request)
+  }
+
   /// Processes events and does everything that is possible now.
   package mutating func turn(_ now: Moment, _ inputs: [LinkInput]) -> ClerkEffects {
     self.now = Moment(

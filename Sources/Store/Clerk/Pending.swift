@@ -54,6 +54,8 @@ struct Pending {
   var attempts = 0
   /// An attempt ended without confirmation that it was not applied.
   var mayHaveBeenApplied = false
+  /// Whether it must not be sent again.
+  var isWithdrawn = false
   /// Consecutive hints without a pause.
   var hops = 0
   var pauses = 0

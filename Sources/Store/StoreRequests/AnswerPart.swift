@@ -11,7 +11,7 @@ package struct AnswerPartRequest: Hashable, Sendable {
   /// The version of the protocol that the client uses.
   package let version: RESPVersion
 
-  /// The dialect, and the kind of work. 8 to 10 are for transactions over several groups.
+  /// The dialect, and the kind of work. 8 to 10, 12 and 13 are for transactions.
   private static let head: [UInt8] = [1, 11]
 
   package init(ticket: UInt64, number: UInt64, version: RESPVersion) {

@@ -32,8 +32,7 @@ package enum StoreResult: Hashable, Sendable {
   /// ``AnswerPartRequest``. The other commands must be requested again.
   case longAnswer(ticket: UInt64, address: String)
   case prepared(Prepared)
-  /// Whether the coordinator has nothing more to send for a transaction.
-  case outcome(mayUnlock: Bool)
+  case outcome(TransactionState)
 
   private static let backupKind: UInt8 = 12
 
@@ -100,9 +99,9 @@ extension StoreResult {
     case .prepared(let answer):
       writer.u8(17)
       writer.prepared(answer)
-    case .outcome(let mayUnlock):
+    case .outcome(let state):
       writer.u8(18)
-      writer.u8(mayUnlock ? 1 : 0)
+      writer.u8(state.rawValue)
     case .longAnswer(let ticket, let address):
       writer.u8(19)
       writer.u64(ticket)
@@ -158,7 +157,7 @@ extension StoreResult {
     case ResultKind.values: self = .values(try reader.foundKeys())
     case 16: self = .scripts(try reader.reply())
     case 17: self = .prepared(try reader.prepared())
-    case 18: self = .outcome(mayUnlock: try reader.u8("outcome") == 1)
+    case 18: self = .outcome(TransactionState(rawValue: try reader.u8("outcome")) ?? .notOver)
     case 19:
       self = .longAnswer(ticket: try reader.u64("ticket"), address: try reader.text("address"))
     default: throw .malformed(field: "kind of result", offset: reader.offset)

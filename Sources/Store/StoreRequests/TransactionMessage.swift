@@ -11,7 +11,7 @@ package enum TransactionMessage: Equatable, Sendable {
   /// result is ``StoreResult/shardsChanged``.
   case resolve(TransactionID, serial: UInt64, KeyedCommands)
   /// To the coordinator, from a group whose lock is overdue. The result is
-  /// ``StoreResult/outcome(mayUnlock:)``.
+  /// ``StoreResult/outcome(_:)``.
   case outcome(TransactionID, for: GroupID)
 
   private static let dialect: UInt8 = 1
@@ -19,6 +19,8 @@ package enum TransactionMessage: Equatable, Sendable {
     case prepare = 8
     case resolve = 9
     case outcome = 10
+    /// Released programs answer that they cannot read it.
+    case prepareWithTerms = 12
   }
 
   /// Whether these bytes are such a request; they may still be invalid.
@@ -31,7 +33,7 @@ package enum TransactionMessage: Equatable, Sendable {
     writer.u8(Self.dialect)
     switch self {
     case .prepare(let preparation):
-      writer.u8(Kind.prepare.rawValue)
+      writer.u8((preparation.terms == nil ? Kind.prepare : .prepareWithTerms).rawValue)
       writer.lockOwner(preparation.owner)
       writer.blobs(preparation.keys)
       writer.conditions(preparation.conditions)
@@ -39,6 +41,9 @@ package enum TransactionMessage: Equatable, Sendable {
       writer.u8(preparation.showsValues ? 1 : 0)
       writer.commandList(preparation.writes)
       writer.commandList(preparation.commands)
+      guard let terms = preparation.terms else { break }
+      writer.varint(terms.time)
+      writer.varint(terms.announcedBytes)
     case .resolve(let id, let serial, let commands):
       writer.u8(Kind.resolve.rawValue)
       writer.transactionID(id)
@@ -58,7 +63,7 @@ package enum TransactionMessage: Equatable, Sendable {
       let kind = Kind(rawValue: try reader.u8("kind of work"))
     else { throw .malformed(field: "kind of work", offset: reader.offset) }
     switch kind {
-    case .prepare:
+    case .prepare, .prepareWithTerms:
       var preparation = Preparation(owner: try reader.lockOwner())
       preparation.keys = try reader.blobs("keys")
       preparation.conditions = try reader.conditions()
@@ -66,6 +71,11 @@ package enum TransactionMessage: Equatable, Sendable {
       preparation.showsValues = try reader.u8("values") == 1
       preparation.writes = try reader.commandList()
       preparation.commands = try reader.commandList()
+      if kind == .prepareWithTerms {
+        preparation.terms = Preparation.Terms(
+          time: try reader.varint("time"),
+          announcedBytes: try reader.count("announced bytes", limit: Limits.commandBytesMax))
+      }
       self = .prepare(preparation)
     case .resolve:
       self = .resolve(
@@ -77,17 +87,33 @@ package enum TransactionMessage: Equatable, Sendable {
   }
 }
 
+/// What a coordinator says about a transaction to a group that has a lock of it.
+package enum TransactionState: UInt8, Hashable, Sendable {
+  /// It is open or committed. Released programs do not say which.
+  case notOver = 0
+  /// The coordinator has nothing more to send, so the group may unlock.
+  case over = 1
+  /// It is committed, and the group has not confirmed its writes.
+  case committed = 2
+  /// The coordinator still works on it.
+  case open = 3
+}
+
 extension ByteWriter {
   mutating func prepared(_ answer: Prepared) {
     switch answer {
     case .refused: u8(0)
     case .tooLong: u8(1)
     case .locked(let trial):
-      u8(trial.holds ? 2 : 3)
+      // Only a request with terms gets a validity.
+      u8((trial.holds ? 2 : 3) + (trial.validity == nil ? 0 : 2))
       varint(trial.serial)
       foundKeys(trial.shown)
       varint(trial.replies.count)
       for next in trial.replies { reply(next) }
+      guard let validity = trial.validity else { return }
+      u64(validity.from)
+      u64(validity.until)
     }
   }
 }
@@ -96,11 +122,15 @@ extension ByteReader {
   mutating func prepared() throws(ByteError) -> Prepared {
     let kind = try u8("answer")
     if kind < 2 { return kind == 0 ? .refused : .tooLong }
-    guard kind < 4 else { throw .malformed(field: "answer", offset: offset - 1) }
+    guard kind < 6 else { throw .malformed(field: "answer", offset: offset - 1) }
     var trial = Prepared.Trial(
-      serial: try varint("serial number"), holds: kind == 2, replies: [], shown: try foundKeys())
+      serial: try varint("serial number"), holds: kind % 2 == 0, replies: [], shown: try foundKeys()
+    )
     for _ in 0..<(try count("number of answers", limit: remaining)) {
       trial.replies.append(try reply())
+    }
+    if kind >= 4 {
+      trial.validity = Prepared.Validity(from: try u64("time"), until: try u64("deadline"))
     }
     return .locked(trial)
   }

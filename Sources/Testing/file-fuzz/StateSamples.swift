@@ -151,10 +151,11 @@ struct StateSamples {
     let writes = GroupWrites(group: GroupID(2), record: record, serial: 1, commands: commands)
     let lock = LockStep.lock(Self.lockOwner, keys: [Array("0locked".utf8)])
     let lockSteps: [LockStep] = [
-      lock, .resolve(id, serial: 0, commands), .commit(id, [writes], nil),
+      lock, .lock(lockOwner, keys: [Array("1t".utf8)], time: 9), .resolve(id, serial: 0, commands),
+      .commit(id, [writes], nil),
       .forget([LockStep.Confirmation(id, GroupID(3))]),
     ]
-    for step in lockSteps { apply(step.entry, to: 0) }
+    for step in lockSteps { apply(step.entry(.newest), to: 0) }
   }
 
   static let lockOwner = LockOwner(

@@ -83,6 +83,20 @@ extension ShardGroupService {
     }
   }
 
+  /// Keeps the attempts of clients that have left from taking elements, here or at another node.
+  mutating func withdrawAttempts(_ clerk: inout Clerk) {
+    let clients = redis.takeWithdrawn()
+    for client in clients { withdraw(nil, on: client) }
+    let gone = Set(clients)
+    for operation in orders.asked.filter({ gone.contains($0.value.connection) }).keys.sorted() {
+      guard let (address, request) = clerk.withdraw(operation) else { continue }
+      // The answer to the attempt tells what has come of it.
+      _ = clerk.submit(
+        .redisAt(address: address, ShardID(0), work: Withdrawal(request: request).encoded()),
+        deadline: now.monotonic + 2 * SupplyQuestions.patience, now: now)
+    }
+  }
+
   /// Lets clients try again whose keys have got elements before the node listed the changes.
   mutating func checkAwaited() {
     machine.listsEvents = true

@@ -61,6 +61,7 @@ extension ShardGroupService {
     while let order = redis.next(replica) {
       if let order = carryOut(order, replica, &clerk), !waitsForScripts(order) { return order }
     }
+    if redis.hasWithdrawn { withdrawAttempts(&clerk) }
     if orders.relay.isWaiting {
       let nodes = directory.otherNodes(machine.configuration)
       answer(orders.relay.send(to: nodes, &clerk, replica.now))
@@ -361,7 +362,9 @@ extension ShardGroupService {
       || orders.transactions.isActive && hasTransactionOrders
   }
   package var wantsTicks: Bool { redis.hasStalled || !orders.fetched.isEmpty }
-  package var lackingBytes: Int { redis.large.lackingBytes }
+  package var lackingBytes: Int {
+    redis.large.lackingBytes + orders.transactions.participant.lackingBytes
+  }
   package var awaitsClock: Bool { !orders.clockReaders.isEmpty }
   package var clientDeadline: UInt64 {
     let held = min(reading.held.deadline, orders.supply.held.deadline)

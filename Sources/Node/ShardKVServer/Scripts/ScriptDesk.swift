@@ -13,6 +13,8 @@ struct ScriptDesk: Sendable {
   struct Job: Sendable {
     let requester: Requester
     let request: StoreRequest
+    /// When its writes were first refused, in monotonic nanoseconds.
+    var refusedAt: UInt64?
   }
 
   /// A batch that the thread has.
@@ -45,6 +47,8 @@ struct ScriptDesk: Sendable {
   static let batchMax = 256
   /// After this time clients learn that a script keeps the group busy, as from Redis.
   static let busyAfter = 5_000 * nanosecondsPerMillisecond
+  /// For this time a script runs again whose writes are refused.
+  static let repeatFor = 2_000 * nanosecondsPerMillisecond
   /// After this time a script is ended.
   static let stopAfter = 60_000 * nanosecondsPerMillisecond
   /// How long the thread may then take.
@@ -216,9 +220,16 @@ struct ScriptDesk: Sendable {
   }
 
   /// A shard has changed, so the scripts must run again, before all others.
-  mutating func repeatJobs(_ batch: Ran) {
-    let places = batch.results.results.indices.filter { batch.results.results[$0] != nil }
-    waiting.insert(contentsOf: places.map { batch.jobs[$0] }, at: 0)
+  /// - Returns: the requests that have been repeated for long enough.
+  mutating func repeatJobs(_ batch: Ran, now: UInt64) -> [Job] {
+    var (again, expired) = ([Job](), [Job]())
+    for var job in batch.answered {
+      let since = job.refusedAt ?? now
+      job.refusedAt = since
+      if now < since + Self.repeatFor { again.append(job) } else { expired.append(job) }
+    }
+    waiting.insert(contentsOf: again, at: 0)
+    return expired
   }
 
   /// This replica no longer leads: returns everything that was certainly not carried out.

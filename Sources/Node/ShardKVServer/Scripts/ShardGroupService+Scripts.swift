@@ -19,6 +19,9 @@ extension ShardGroupService {
       return take(message, of: requester)
     }
     guard let request = decode(body) else { return answer(requester, Self.unreadable) }
+    // If the caller cannot take the answer, it must not be told that nothing was changed.
+    var requester = requester
+    if request.isWrite { requester.begunAt = now.monotonic }
     if spansGroups(request) {
       coordinate(request, of: requester)
     } else if case .keyspace(let question) = request, case .supply(let command) = question.topic {
@@ -207,7 +210,12 @@ extension ShardGroupService {
   /// The results of a batch count now, or must be found again because a shard has changed.
   mutating func finishScripts(_ batch: Requester, isApplied: Bool) {
     guard let ran = orders.scripts.take(batch) else { return }
-    guard isApplied else { return orders.scripts.repeatJobs(ran) }
+    guard isApplied else {
+      for job in orders.scripts.repeatJobs(ran, now: now.monotonic) {
+        finish(job.requester, Self.refusal(of: job.request, Self.disturbed))
+      }
+      return
+    }
     refreshMap()
     for (job, result) in zip(ran.jobs, ran.results.results) {
       if let result { finish(job.requester, result) }
@@ -270,6 +278,9 @@ extension ShardGroupService {
 
   private static let switchedOff = CommandError(
     "ERR scripts are switched off on this server (redis-scripts)")
+  private static let disturbed = CommandError(
+    "TRYAGAIN the script was run several times, but each time its shards had changed before its "
+      + "writes could be applied; nothing was changed")
   private static let lost = CommandError(
     "ERR the engine for scripts does not answer, because a script does not end. Nothing was "
       + "changed; restart the server if this lasts")

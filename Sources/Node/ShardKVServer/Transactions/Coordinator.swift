@@ -16,26 +16,22 @@ struct Coordinator: Sendable {
     case prepare(TransactionID, GroupID)
     case script(TransactionID, ScriptContinuation)
     case commit(TransactionID)
-    case resolve(LockStep.Confirmation, hasWrites: Bool)
+    /// `isAwaited`: whether its attempt waits for the answer.
+    case resolve(LockStep.Confirmation, hasWrites: Bool, isAwaited: Bool)
     /// Confirms the state for a participant's question.
     case outcome(LockStep.Confirmation, Requester)
     case forget([LockStep.Confirmation])
+    /// Finds out whether a silent group is back.
+    case probe(GroupID)
   }
-
-  private static let attemptsMax = 32
-  /// The time between two looks at the decisions, in nanoseconds.
-  private static let pause = 50 * nanosecondsPerMillisecond
-  /// How many decisions are sent again in one look.
-  private static let repeatsMax = 64
 
   private var queue = TransactionQueue()
   private var attempts: [TransactionID: TransactionAttempt] = [:]
   private var calls = OpenCalls<Call>(connection)
   private var answers = Queue<(Call, TransactionAnswer)>()
-  /// Writes that are on their way to their groups, or whose confirmation is on its way to the log.
-  private var underWay: Set<LockStep.Confirmation> = []
-  private var confirmed: [LockStep.Confirmation] = []
-  private var nextLook: UInt64 = 0
+  private var health = ParticipantHealth()
+  var delivery = DecisionDelivery()
+  var withdrawals = Withdrawals()
   /// Numbers the attempts. Each leadership needs another seed, because locks outlive it.
   var random = SeededGenerator(seed: 0)
   var orders = Queue<TransactionOrder>()
@@ -45,9 +41,9 @@ struct Coordinator: Sendable {
   var isBusy: Bool { queue.count > 0 || !calls.isEmpty || !answers.isEmpty || !orders.isEmpty }
   var waitingCount: Int { queue.count }
 
-  /// When ``advance(_:_:_:)`` has something to do, in monotonic nanoseconds.
+  /// When ``advance(_:_:)`` has something to do, in monotonic nanoseconds.
   func deadline(_ locks: borrowing LockTable) -> UInt64 {
-    answers.isEmpty ? min(queue.deadline, locks.decisions.isEmpty ? .max : nextLook) : 0
+    answers.isEmpty ? min(queue.deadline, locks.decisions.isEmpty ? .max : delivery.nextLook) : 0
   }
 
   mutating func add(_ job: TransactionJob) { queue.add(job) }
@@ -77,14 +73,18 @@ struct Coordinator: Sendable {
   mutating func advance(_ machine: ShardGroupMachine, _ context: TransactionContext) {
     while let (call, answer) = answers.popFirst() { take(answer, to: call, machine, context) }
     let now = context.now.monotonic
-    if now >= nextLook, !machine.locks.decisions.isEmpty { deliverDecisions(machine, context) }
+    if now >= delivery.nextLook, !machine.locks.decisions.isEmpty {
+      deliverDecisions(machine, context)
+    }
     guard now >= queue.deadline else { return }
     let record = machine.configuration.groups[machine.group]
-    let (batches, expired) = queue.take(
-      most: context.holdsRequests ? 0 : Self.attemptsMax - attempts.count, machine.configuration,
-      now: now)
-    for job in expired { fail(job, .conflict) }
-    for jobs in batches {
+    let underWay = attempts.values.reduce(into: [:]) { $0[$1.groups, default: 0] += 1 }
+    let taken = queue.take(
+      underWay: context.holdsRequests ? nil : underWay, silent: health.silent, withdrawals,
+      machine.configuration, now: now)
+    for (job, failure) in taken.failed { fail(job, failure) }
+    for group in taken.awaited.sorted() { probe(group, machine) }
+    for jobs in taken.batches {
       guard let record, record.identity == machine.identity else {
         // The group has left, and the clients must ask the new owners.
         for job in jobs { orders.append(.answer(job.requester, .refused(.notReady))) }
@@ -93,11 +93,28 @@ struct Coordinator: Sendable {
       }
       let id = TransactionID(coordinator: machine.group, number: random.next())
       let owner = LockOwner(id: id, record: record, began: jobs[0].arrival.wall)
-      proceed(
-        TransactionAttempt(
-          jobs, owner: owner, machine.configuration, time: max(context.now.wall, machine.clock),
-          bugs: context.bugs), context)
+      let time = jobs.reduce(max(context.clock, machine.clock)) { max($0, $1.earliestTime) }
+      let withoutTerms =
+        context.level.hasTransactionTime ? health.groupsWithoutTerms(now: now) : nil
+      let attempt = TransactionAttempt(
+        jobs, owner: owner, machine.configuration, time: time, groupsWithoutTerms: withoutTerms,
+        bugs: context.bugs)
+      proceed(attempt, machine, context)
     }
+  }
+
+  /// Asks about a transaction that does not exist, which needs a leader and no entry of the log.
+  private mutating func probe(_ group: GroupID, _ machine: ShardGroupMachine) {
+    guard let record = machine.configuration.groups[group], health.beginProbe(of: group) else {
+      return
+    }
+    let question = TransactionMessage.outcome(
+      TransactionID(coordinator: group, number: 0), for: machine.group)
+    orders.append(.send(calls.add(.probe(group)), group, record, question))
+  }
+
+  private mutating func note(_ answer: TransactionAnswer, from group: GroupID) {
+    if health.note(answer, from: group) { queue.retry() }
   }
 
   private mutating func take(
@@ -105,35 +122,52 @@ struct Coordinator: Sendable {
     _ context: TransactionContext
   ) {
     switch call {
-    case .prepare(let id, let group): continueAttempt(id, context) { $0.take(answer, from: group) }
-    case .script(let id, _): continueAttempt(id, context) { $0.take(answer) }
+    case .prepare(let id, let group):
+      note(answer, from: group)
+      if case .refused(let refusal) = answer, refusal.isAnswerOfOlderProgram,
+        attempts[id]?.takesTerms(group) == true
+      {
+        health.noteRefusalOfTerms(by: group, now: context.now.monotonic)
+      }
+      continueAttempt(id, machine, context) { $0.take(answer, from: group) }
+    case .script(let id, _): continueAttempt(id, machine, context) { $0.take(answer) }
+    case .probe(let group):
+      health.endProbe(of: group)
+      note(answer, from: group)
     case .commit(let id):
       guard var attempt = attempts.removeValue(forKey: id) else { return }
       conclude(&attempt, answer, decision: machine.locks.decisions[id] ?? [], context)
       keep(attempt)
-    case .resolve(let part, let hasWrites):
-      if hasWrites, case .result = answer { confirmed.append(part) } else { underWay.remove(part) }
-      if attempts[part.id] != nil { continueAttempt(part.id, context) { _ in } }
+    case .resolve(let part, let hasWrites, let isAwaited):
+      note(answer, from: part.group)
+      if hasWrites { delivery.take(answer, for: part) }
+      if isAwaited { continueAttempt(part.id, machine, context) { _ in } }
     case .outcome(let part, let asker):
       guard case .result = answer else { return orders.append(.answer(asker, .refused(.notReady))) }
       let isForgotten = context.bugs.contains(.forgetsAtProposal)
       let isOpen = attempts[part.id].map { !isForgotten || !$0.isProposed } ?? false
       let hasWrites = machine.locks.decisions[part.id]?.contains { $0.group == part.group } ?? false
-      orders.append(.answer(asker, .result(.outcome(mayUnlock: !isOpen && !hasWrites))))
-    case .forget(let parts): underWay.subtract(parts)
+      let state: TransactionState = hasWrites ? .committed : isOpen ? .open : .over
+      orders.append(.answer(asker, .result(.outcome(state))))
+    case .forget(let parts): delivery.end(parts)
     }
   }
 
   // Attempts.
 
   private mutating func continueAttempt(
-    _ id: TransactionID, _ context: TransactionContext, _ take: (inout TransactionAttempt) -> Void
+    _ id: TransactionID, _ machine: ShardGroupMachine, _ context: TransactionContext,
+    _ take: (inout TransactionAttempt) -> Void
   ) {
     guard var attempt = attempts.removeValue(forKey: id) else { return }
     take(&attempt)
     attempt.awaited -= 1
     // An abort must not overtake a request for locks.
-    if attempt.awaited > 0 || attempt.isOver { keep(attempt) } else { proceed(attempt, context) }
+    if attempt.awaited > 0 || attempt.isOver {
+      keep(attempt)
+    } else {
+      proceed(attempt, machine, context)
+    }
   }
 
   private mutating func keep(_ attempt: TransactionAttempt) {
@@ -145,10 +179,18 @@ struct Coordinator: Sendable {
   }
 
   private mutating func proceed(
-    _ attempt: consuming TransactionAttempt, _ context: TransactionContext
+    _ attempt: consuming TransactionAttempt, _ machine: ShardGroupMachine,
+    _ context: TransactionContext
   ) {
     let id = attempt.owner.id
-    switch attempt.next() {
+    if withdrawals.contains(attempt.jobs[0]) { attempt.fail(.withdrawn) }
+    // While this group had no shards, the participants may have concluded that it has left.
+    if !machine.hasOwnedShard(since: attempt.configuration.number) { attempt.fail(.conflict) }
+    var step = attempt.next()
+    if case .prepare(let parts) = step, parts.contains(where: { health.silent.contains($0.0) }) {
+      step = .abort(.conflict)
+    }
+    switch step {
     case .prepare(let parts):
       for (group, part) in parts { send(.prepare(part), .prepare(id, group), to: group, &attempt) }
     case .run(let script):
@@ -197,7 +239,7 @@ struct Coordinator: Sendable {
       for job in attempt.jobs { orders.append(.answer(job.requester, .refused(refusal))) }
       // Then the participants ask the next leader.
       if refusal != .outcomeUnknown { unlock(&attempt) }
-    case .result, .resumed: invariant(false, "a commit has the result \(result)")
+    case .result, .unanswered, .resumed: invariant(false, "a commit has the result \(result)")
     }
   }
 
@@ -208,7 +250,7 @@ struct Coordinator: Sendable {
   }
 
   /// Tells the groups their writes, or that there are none. The next attempt for the same keys
-  /// waits for their answers.
+  /// waits for the answers of those that are not silent.
   private mutating func unlock(
     _ attempt: inout TransactionAttempt, except own: GroupID? = nil, _ decision: [GroupWrites] = [],
     _ bugs: PlantedBugs = []
@@ -217,11 +259,14 @@ struct Coordinator: Sendable {
     let id = attempt.owner.id
     for group in attempt.serials.keys.sorted() where group != own {
       let (part, writes) = (LockStep.Confirmation(id, group), decision.first { $0.group == group })
-      if writes != nil { underWay.insert(part) }
-      if writes != nil, bugs.contains(.decisionForgottenEarly) { confirmed.append(part) }
+      if writes != nil { delivery.begin(part) }
+      if writes != nil, bugs.contains(.decisionForgottenEarly) { delivery.confirm(part) }
+      let isAwaited = !health.silent.contains(group)
+      let awaited = attempt.awaited
       send(
         .resolve(id, serial: writes?.serial ?? 0, writes?.commands ?? []),
-        .resolve(part, hasWrites: writes != nil), to: group, &attempt)
+        .resolve(part, hasWrites: writes != nil, isAwaited: isAwaited), to: group, &attempt)
+      if !isAwaited { attempt.awaited = awaited }
     }
   }
 
@@ -241,44 +286,34 @@ struct Coordinator: Sendable {
       if failure != .conflict, culprit == nil { job.isAlone = true }
       job.notBefore = now + (job.attempts == 0 ? 0 : 250_000 << min(job.attempts, 7))
       job.attempts += 1
+      if attempt.validity.isEmpty { job.earliestTime = attempt.validity.from }
+      if job.transaction.commands.runsScript { job.foundGroups = attempt.groups }
       again.append(job)
     }
     queue.putBack(again)
   }
 
   private mutating func fail(_ job: TransactionJob, _ failure: TransactionFailure) {
-    counts.failed += 1
+    if failure != .withdrawn { counts.failed += 1 }
     orders.append(.answer(job.requester, job.answer(failure)))
   }
 
   // Decisions.
 
-  /// Sends the writes that nobody is sending, such as those of an earlier leader, and removes the
-  /// confirmed ones from the state.
   private mutating func deliverDecisions(
     _ machine: ShardGroupMachine, _ context: TransactionContext
   ) {
-    nextLook = context.now.monotonic + Self.pause
-    var room = Self.repeatsMax
-    for (id, list) in machine.locks.decisions.sorted(by: { $0.key < $1.key })
-    where attempts[id] == nil {
-      for writes in list {
-        let part = LockStep.Confirmation(id, writes.group)
-        guard room > 0, underWay.insert(part).inserted else { continue }
-        room -= 1
-        guard !context.givenUp.contains(writes.record.identity) else {
-          confirmed.append(part)
-          continue
-        }
-        orders.append(
-          .send(
-            calls.add(.resolve(part, hasWrites: true)), writes.group, writes.record,
-            .resolve(id, serial: writes.serial, writes.commands)))
-      }
+    let due = delivery.takeDue(machine.locks, context) { [attempts] in attempts[$0] != nil }
+    for (id, writes) in due.writes {
+      let call = Call.resolve(
+        LockStep.Confirmation(id, writes.group), hasWrites: true, isAwaited: false)
+      orders.append(
+        .send(
+          calls.add(call), writes.group, writes.record,
+          .resolve(id, serial: writes.serial, writes.commands)))
     }
-    guard !confirmed.isEmpty else { return }
-    orders.append(.propose(calls.add(.forget(confirmed)), .forget(confirmed)))
-    confirmed = []
+    guard !due.confirmed.isEmpty else { return }
+    orders.append(.propose(calls.add(.forget(due.confirmed)), .forget(due.confirmed)))
   }
 
   /// This replica no longer leads. It aborts only what it has not proposed to commit.
@@ -295,6 +330,6 @@ struct Coordinator: Sendable {
       if !attempt.isProposed || bugs.contains(.abortedAfterProposal) { unlock(&attempt) }
     }
     _ = calls.removeAll()
-    (attempts, underWay, confirmed) = ([:], [], [])
+    (attempts, delivery, health) = ([:], DecisionDelivery(), ParticipantHealth())
   }
 }

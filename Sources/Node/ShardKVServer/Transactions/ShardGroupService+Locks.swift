@@ -72,7 +72,7 @@ extension ShardGroupService {
 
   /// In milliseconds.
   private func age(of lock: LockTable.Lock) -> UInt64 {
-    max(now.wall, machine.clock, lock.time) - lock.time
+    max(now.wall, machine.clock, lock.lockedAt) - lock.lockedAt
   }
 
   /// The oldest lock, and its age in milliseconds.
@@ -85,12 +85,30 @@ extension ShardGroupService {
     // Only a leader measures its traffic; the age at others may differ by a moment.
     guard traffic != nil, let (lock, age) = oldestLock, age >= 2_000, let key = lock.keys.first
     else { return nil }
-    let group = lock.owner.id.coordinator
     let others = lock.keys.count > 1 ? " and \(lock.keys.count - 1) more" : ""
     return "A transaction has locked the key \(shown(key))\(others) for "
-      + "\(age / 1_000) s, and their clients wait. Only its coordinator, group \(group), can "
-      + "end it: bring that group back, or give it up if its data is lost."
+      + "\(age / 1_000) s, and their clients wait. \(reason(for: lock))"
   }
+
+  private func reason(for lock: LockTable.Lock) -> String {
+    let coordinator = "Its coordinator, group \(lock.owner.id.coordinator),"
+    let undelivered =
+      "this group has not received or stored its writes: check the connections from that group to "
+      + "this one, and the disks here."
+    return switch orders.transactions.participant.delays[lock.owner.id] {
+    case .coordinatorIsSilent?:
+      "\(coordinator) does not answer, and no other group can end it: bring that group back, or "
+        + "give it up if its data is lost."
+    case .coordinatorSays(.open)?:
+      "\(coordinator) still works on it: it runs a long script, or waits for another group."
+    case .coordinatorSays(.committed)?: "\(coordinator) has committed it, but \(undelivered)"
+    case .coordinatorSays(.notOver)?:
+      "\(coordinator) answers. It still works on it, or \(undelivered)"
+    case .coordinatorSays(.over)?, nil: "\(coordinator) is being asked about it."
+    }
+  }
+
+  package var awaitsCommittedWrites: Bool { orders.transactions.participant.awaitsWrites }
 
   var transactionReading: TransactionReading {
     var reading = TransactionReading()

@@ -1,6 +1,7 @@
 import Basics
 import Clerk
 import Fronts
+import Links
 import RedisCommands
 import RedisFront
 import ShardKV
@@ -12,6 +13,11 @@ import Wire
 struct Transactions: Sendable {
   var coordinator = Coordinator()
   var participant = Participant()
+  var departures = DepartureCheck()
+  /// The group's clock in milliseconds since 1970, and the turn in which it was read.
+  var clock = (time: UInt64(0), readAt: UInt64.max)
+  /// See ``Participant/Capacity/spareBytes``.
+  var spareBytes = Int.max / 2
   /// Requests to other groups, with who waits for them.
   var asked: [OperationID: Requester] = [:]
   /// Whether one of the two may have something to do. Every turn checks this.
@@ -23,6 +29,9 @@ struct Transactions: Sendable {
     requester.connection.number >= Participant.connection.number
       && requester.connection.door == .redis
   }
+
+  /// Whether a lock or a decision waits for a group that does not answer.
+  var hasLeftovers: Bool { participant.hasSilentCoordinator || coordinator.delivery.hasUnanswered }
 
   mutating func take(_ answer: TransactionAnswer, for requester: Requester) {
     isActive = true
@@ -77,13 +86,16 @@ extension ShardGroupService {
   /// The next step of transactions; `nil`: none now.
   mutating func nextTransactionOrder(_ replica: ReplicaState, _ clerk: inout Clerk) -> ServiceOrder?
   {
-    repeat {
+    while true {
       while let order = orders.transactions.coordinator.orders.popFirst()
         ?? orders.transactions.participant.orders.popFirst()
       {
         if let order = carryOut(order, replica, &clerk) { return order }
       }
-    } while replica.isLeader && advanceTransactions(replica)
+      guard replica.isLeader, transactionDeadline <= now.monotonic else { break }
+      guard orders.transactions.clock.readAt == now.monotonic else { return .readClock }
+      advanceTransactions(replica, &clerk)
+    }
     orders.transactions.isActive =
       orders.transactions.coordinator.isBusy || orders.transactions.participant.isBusy
       || replica.isLeader && !(machine.locks.isEmpty && machine.locks.decisions.isEmpty)
@@ -102,27 +114,52 @@ extension ShardGroupService {
     guard orders.transactions.isActive, traffic != nil else { return .max }
     return min(
       orders.transactions.coordinator.deadline(machine.locks),
-      orders.transactions.participant.deadline(machine.locks, now: now.monotonic))
+      orders.transactions.participant.deadline(machine.locks, now: now.monotonic),
+      departureDeadline)
   }
 
-  /// - Returns: whether anything was due.
-  private mutating func advanceTransactions(_ replica: ReplicaState) -> Bool {
-    guard transactionDeadline <= now.monotonic else { return false }
+  private var departureDeadline: UInt64 {
+    orders.transactions.departures.deadline(
+      hasLeftovers: orders.transactions.hasLeftovers
+        && !settings.bugs.contains(.departuresUnnoticed))
+  }
+
+  package mutating func noteClock(_ time: UInt64) {
+    orders.transactions.clock = (time, now.monotonic)
+  }
+
+  private mutating func advanceTransactions(_ replica: ReplicaState, _ clerk: inout Clerk) {
     let context = TransactionContext(
-      now: now, holdsRequests: replica.holdsRequests || replica.isDraining,
+      now: now, clock: orders.transactions.clock.time, level: level,
+      holdsRequests: replica.holdsRequests || replica.isDraining,
       givenUp: aftermath.orphans.givenUp, bugs: settings.bugs)
     orders.transactions.coordinator.advance(machine, context)
-    // Scripts run on a copy of the state, which must show all locks.
-    let areScriptsRunning = orders.scripts.isRunning
-    orders.transactions.participant.advance(machine, context) { grows in
-      switch replica.room {
-      case .noWrites: .none
-      case .noGrowth where grows: .none
-      case .sought where grows: .soon
-      default: areScriptsRunning ? .soon : .enough
+    let capacity = Participant.Capacity(
+      room: replica.room, spareBytes: orders.transactions.spareBytes,
+      areScriptsRunning: orders.scripts.isRunning)
+    orders.transactions.participant.advance(machine, context, capacity)
+    if departureDeadline <= now.monotonic { checkDepartures(&clerk) }
+  }
+
+  private mutating func checkDepartures(_ clerk: inout Clerk) {
+    let present =
+      orders.transactions.participant.leftovers(in: machine.locks)
+      + orders.transactions.coordinator.delivery.leftovers(in: machine.locks)
+    for leftover in orders.transactions.departures.advance(&clerk, now: now, leftovers: present) {
+      switch leftover.kind {
+      case .lock(let id): orders.transactions.participant.unlock(id)
+      case .decision(let part): orders.transactions.coordinator.delivery.confirm(part)
       }
     }
-    return true
+  }
+
+  /// The client of a request has left, or with `nil` that of all requests on the connection.
+  package mutating func withdraw(_ request: UInt64?, on connection: ConnectionID) {
+    // Only a leader measures its traffic.
+    guard traffic != nil, !machine.ownsAll, !settings.bugs.contains(.withdrawalsIgnored) else {
+      return
+    }
+    orders.transactions.coordinator.withdrawals.add(request, on: connection, now: now.monotonic)
   }
 
   private mutating func carryOut(
@@ -139,14 +176,14 @@ extension ShardGroupService {
       let operation = clerk.submit(
         .toGroup(group, record, .redis(ShardID(0), work: bytes)), deadline: deadline, now: now)
       orders.transactions.asked[operation] = requester
-    case .propose(let requester, let step): return .propose(requester, step.entry)
+    case .propose(let requester, let step): return .propose(requester, step.entry(level))
     case .confirm(let requester): return .read(requester)
     case .run(let requester, let command): addScripts(.commands([command]), of: requester)
     case .answer(let requester, .result(let result)):
       refreshMap()
       finish(requester, result)
     case .answer(let requester, .refused(let refusal)): refuse(requester, .refused(refusal))
-    case .answer(_, .resumed): break
+    case .answer(_, .resumed), .answer(_, .unanswered): break
     case .publish(let messages): redis.publish(messages)
     }
     return nil
@@ -155,7 +192,9 @@ extension ShardGroupService {
   /// Takes the result of a request to the clerk; `false`: it is not about a transaction.
   mutating func answeredTransaction(_ question: OperationID, _ outcome: ClerkOutcome) -> Bool {
     guard let requester = orders.transactions.asked.removeValue(forKey: question) else {
-      return false
+      guard orders.transactions.departures.answered(question, outcome) else { return false }
+      orders.transactions.isActive = true
+      return true
     }
     let answer: TransactionAnswer =
       switch outcome {
@@ -164,7 +203,8 @@ extension ShardGroupService {
       case .reply(.refused(let refusal)): .refused(refusal)
       case .failed(let error) where error.code == .noRoom: .refused(.noRoom)
       case .failed(let error) where error.needsUpgrade: .refused(.invalid(Reason(error.message)))
-      case .reply, .failed: .refused(.notReady)
+      case .reply: .refused(.notReady)
+      case .failed: .unanswered
       }
     orders.transactions.take(answer, for: requester)
     return true
@@ -196,6 +236,7 @@ extension ShardGroupService {
     withoutEntries(&orders.transactions.participant.orders)
     orders.transactions.coordinator.abandon(settings.bugs)
     orders.transactions.participant.abandon()
+    orders.transactions.departures = DepartureCheck()
     orders.transactions.isActive = true
   }
 }

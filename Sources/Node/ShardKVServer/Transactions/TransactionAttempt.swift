@@ -1,4 +1,5 @@
 import Basics
+import Fronts
 import RESP
 import RedisCommands
 import ShardKV
@@ -25,8 +26,16 @@ struct TransactionAttempt: Sendable {
   let jobs: [TransactionJob]
   let configuration: Configuration
   private let commands: KeyedCommands
-  /// When it began, in milliseconds since 1970.
+  /// When it began, in milliseconds since 1970. All groups run its commands at this time.
   private let time: UInt64
+  /// The groups that get no ``Preparation/terms``; `nil`: none gets them.
+  private let groupsWithoutTerms: Set<GroupID>?
+  /// When the locked keys exist as the groups have found them.
+  private(set) var validity = Prepared.Validity()
+  /// How many bytes of commands each group has agreed to, and whether it is being asked for that.
+  private var announced = (bytes: [GroupID: Int](), isOpen: false)
+  /// The groups that it has needed so far.
+  private(set) var groups: Set<GroupID>
   private let bugs: PlantedBugs
   private var rehearsal: Rehearsal
   private var rounds = 0
@@ -44,13 +53,15 @@ struct TransactionAttempt: Sendable {
 
   init(
     _ jobs: [TransactionJob], owner: LockOwner, _ configuration: Configuration, time: UInt64,
-    bugs: PlantedBugs
+    groupsWithoutTerms: Set<GroupID>?, bugs: PlantedBugs
   ) {
     self.jobs = jobs
     self.owner = owner
     self.configuration = configuration
     self.time = time
+    self.groupsWithoutTerms = groupsWithoutTerms
     self.bugs = bugs
+    groups = jobs[0].groups(in: configuration)
     commands =
       jobs.count == 1
       ? jobs[0].transaction.commands : KeyedCommands(jobs.flatMap(\.transaction.commands))
@@ -60,6 +71,10 @@ struct TransactionAttempt: Sendable {
   /// What to do when all answers are there.
   mutating func next() -> Step {
     if let failure { return .abort(failure) }
+    announced.isOpen = false
+    // One group may have removed a key whose deadline another one has not reached. The next attempt
+    // has a later time.
+    if validity.isEmpty { return .abort(.conflict) }
     let job = jobs[0]
     guard holds else {
       guard let native = job.numbered else { return .finish(.transaction(.result(.changed))) }
@@ -68,6 +83,7 @@ struct TransactionAttempt: Sendable {
     }
     let mayWait = if case .commands = job.request { true } else { false }
     rehearsal.advance(commands, mayWait: mayWait)
+    if let error = rehearsal.error { return .abort(.error(error)) }
     let (missing, done) = (rehearsal.missing, rehearsal.replies.count)
     if missing.isEmpty, done < commands.count {
       let seed = owner.id.number &+ UInt64(done)
@@ -100,7 +116,6 @@ struct TransactionAttempt: Sendable {
       }
       for key in job.shown { parts[rehearsal.owner(of: key), default: blank].shown.append(key) }
     }
-    rounds += 1
     let showsValues = if case .versions = jobs[0].request { false } else { true }
     var list = parts.sorted { $0.key < $1.key }
     for (place, (group, part)) in list.enumerated() {
@@ -111,15 +126,43 @@ struct TransactionAttempt: Sendable {
       let keys = part.keys + (isLax ? [] : part.conditions.map(\.key) + part.shown)
       list[place].value.keys = keys.filter { seen.insert($0).inserted }
       list[place].value.showsValues = showsValues
+      if takesTerms(group) { list[place].value.terms = Preparation.Terms(time: time) }
       if keys.contains(where: { $0.count > Limits.keyBytesMax }) {
         return .abort(.error(.keyTooLong))
       }
     }
-    for (group, _) in list where serials[group] == nil { serials[group] = 0 }
-    return list.isEmpty ? commit() : .prepare(list.map { ($0.key, $0.value) })
+    let announcements = list.compactMap { announcement(of: $0.value, to: $0.key) }
+    announced.isOpen = !announcements.isEmpty
+    if !announced.isOpen { rounds += 1 }
+    let requests = announced.isOpen ? announcements : list.map { ($0.key, $0.value) }
+    for (group, _) in requests where serials[group] == nil {
+      serials[group] = 0
+      groups.insert(group)
+    }
+    return requests.isEmpty ? commit() : .prepare(requests)
+  }
+
+  func takesTerms(_ group: GroupID) -> Bool { groupsWithoutTerms?.contains(group) == false }
+
+  /// The request that must come before a large one. A group without the memory for that would not
+  /// read it, so it could not even refuse.
+  private mutating func announcement(
+    of part: Preparation, to group: GroupID
+  ) -> (GroupID, Preparation)? {
+    guard part.terms != nil,
+      part.bytes > max(LargeRequests.certainBytes, announced.bytes[group] ?? 0)
+    else { return nil }
+    announced.bytes[group] = part.bytes
+    var announcement = Preparation(owner: owner)
+    announcement.keys = part.keys
+    announcement.terms = Preparation.Terms(time: time, announcedBytes: part.bytes)
+    return (group, announcement)
   }
 
   private func commit() -> Step {
+    guard repliesFit else {
+      return .abort(.error(ReplyBudget.transactionExcess(Limits.commandBytesMax)))
+    }
     var note: LockStep.SessionNote?
     if let native = jobs[0].numbered {
       // None of its commands may fail.
@@ -136,6 +179,12 @@ struct TransactionAttempt: Sendable {
     let bytes = writes.reduce(0) { $0 + $1.commands.argumentBytes }
     guard bytes <= Limits.commandBytesMax else { return .abort(.error(Self.tooLong)) }
     return .commit(.commit(owner.id, writes, note))
+  }
+
+  /// Each group has checked only its own replies.
+  private var repliesFit: Bool {
+    jobs[0].numbered != nil
+      || rehearsal.replies.reduce(0) { $0 + ReplyBudget.bytes(of: $1) } <= Limits.commandBytesMax
   }
 
   private static func fit(_ one: KeyedCommands, _ other: KeyedCommands) -> Bool {
@@ -159,17 +208,18 @@ struct TransactionAttempt: Sendable {
       serials[group] = trial.serial
       holds = holds && trial.holds
       for key in trial.shown { shown[key.key] = key }
-      if !isSame || trial.holds && !rehearsal.learn(trial.replies, from: group) { fail(.conflict) }
+      if let found = trial.validity { validity.formIntersection(found) }
+      let hasReplies = trial.holds && !announced.isOpen
+      if !isSame || hasReplies && !rehearsal.learn(trial.replies, from: group) { fail(.conflict) }
     case .result(.prepared(.tooLong)): fail(.error(Self.tooLong))
     case .result(.prepared(.refused)):
       if serials[group] == 0 { serials[group] = nil }
       fail(.conflict)
     case .refused(.noRoom): fail(.noRoom)
-    // Released programs and groups below level 5 answer in this way.
-    case .refused(.invalid), .refused(.wrongGroup):
+    case .refused(let refusal) where refusal.isAnswerOfOlderProgram:
       serials[group] = nil
-      fail(.needsUpgrade)
-    case .result, .refused, .resumed: fail(.conflict)
+      fail(takesTerms(group) ? .conflict : .needsUpgrade)
+    case .result, .refused, .unanswered, .resumed: fail(.conflict)
     }
   }
 
@@ -184,11 +234,11 @@ struct TransactionAttempt: Sendable {
     case .result(let result):
       guard case .error(let text)? = result.replies.first else { return fail(.conflict) }
       fail(.error(CommandError(text: text), command: place))
-    case .refused: fail(.conflict)
+    case .refused, .unanswered: fail(.conflict)
     }
   }
 
-  private mutating func fail(_ failure: TransactionFailure) {
+  mutating func fail(_ failure: TransactionFailure) {
     if self.failure == nil || self.failure == .conflict { self.failure = failure }
   }
 
@@ -225,6 +275,16 @@ struct TransactionAttempt: Sendable {
     case .applied: [.transact(answer)]
     case .refused: [.transact(.refused(found))]
     case .failed(let text): [.transact(.failed(error ?? text))]
+    }
+  }
+}
+
+extension Refusal {
+  /// Whether a participant answers like a program, or a group, that does not know the request.
+  var isAnswerOfOlderProgram: Bool {
+    switch self {
+    case .invalid, .wrongGroup: true
+    default: false
     }
   }
 }

@@ -26,6 +26,10 @@ struct TransactionJob: Sendable {
   /// When the next attempt may begin, in monotonic nanoseconds.
   var notBefore: UInt64 = 0
   var attempts = 0
+  /// The next attempt must not have an earlier time, in milliseconds since 1970.
+  var earliestTime: UInt64 = 0
+  /// The groups that earlier attempts needed, besides those with its ``keys``.
+  var foundGroups: Set<GroupID> = []
 
   init(_ request: StoreRequest, of requester: Requester, now: Moment) {
     self.requester = requester
@@ -44,6 +48,17 @@ struct TransactionJob: Sendable {
     claims = keys.isEmpty ? Set(transaction.commands.map { $0.arguments[1] }) : keys
     isAlone = !shown.isEmpty || !transaction.conditions.isEmpty || transaction.commands.isBlocking
     if case .transact = request { isAlone = true }
+  }
+
+  /// The groups that it is known to need.
+  func groups(in configuration: Configuration) -> Set<GroupID> {
+    foundGroups.filter { configuration.groups[$0] != nil }
+      .union(keys.lazy.map { configuration.owner(of: configuration.layout.shard(of: $0)) })
+  }
+
+  /// Whether it is the attempt of a client that waits for elements.
+  var mayWait: Bool {
+    if case .commands(let commands) = request { commands.isBlocking } else { false }
   }
 
   /// The request of a native client that its session must record.
@@ -68,6 +83,7 @@ struct TransactionJob: Sendable {
     let error: CommandError
     switch failure {
     case .noRoom: return .refused(.noRoom)
+    case .withdrawn: return .result(result([], []))
     case .conflict: error = Self.unavailable
     case .needsUpgrade: error = Self.needsUpgrade
     case .error(let given, _): error = given
@@ -99,6 +115,8 @@ enum TransactionFailure: Equatable, Sendable {
   case conflict
   case noRoom
   case needsUpgrade
+  /// The client of a blocking command has left.
+  case withdrawn
   /// `command`: the position of the command that is to blame, if that is known.
   case error(CommandError, command: Int? = nil)
 }

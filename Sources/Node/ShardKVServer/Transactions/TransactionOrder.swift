@@ -23,12 +23,17 @@ enum TransactionOrder: Sendable {
 enum TransactionAnswer: Sendable {
   case result(StoreResult)
   case refused(Refusal)
+  /// The leader of another group was not reached in time.
+  case unanswered
   case resumed(ScriptContinuation)
 }
 
 /// The facts of one turn of a leader.
 struct TransactionContext {
   let now: Moment
+  /// The group's clock, in milliseconds since 1970.
+  let clock: UInt64
+  let level: FeatureLevel
   /// Whether it accepts no new work for the moment, because it hands its leadership over.
   let holdsRequests: Bool
   /// The groups that will never answer again.

@@ -8,6 +8,9 @@ struct TransactionQueue: Sendable {
   static let patience = 2_000 * nanosecondsPerMillisecond
   /// After this time later jobs no longer overtake one that waits for the same keys.
   private static let fairAfter = 50 * nanosecondsPerMillisecond
+  /// The most attempts that are under way for the same groups. With one limit for all, a slow group
+  /// would keep transactions between the others waiting.
+  private static let attemptsMax = 32
   private static let batchBytesMax = 256 << 10
   private static let batchMax = 128
   /// The calls of scripts need rounds of their own, during which all keys stay locked.
@@ -51,44 +54,63 @@ struct TransactionQueue: Sendable {
     if !jobs.isEmpty { deadline = 0 }
   }
 
-  /// Removes the jobs that can begin, as at most `most` batches, and those that have no time left.
+  /// A group that jobs may wait for answers again.
+  mutating func retry() { if !jobs.isEmpty { deadline = 0 } }
+
+  /// What ``take(underWay:silent:_:_:now:)`` has found.
+  struct Taken {
+    var batches: [[TransactionJob]] = []
+    var failed: [(TransactionJob, TransactionFailure)] = []
+    /// The silent groups that jobs wait for.
+    var awaited: Set<GroupID> = []
+  }
+
+  /// Removes the jobs that can begin, and those that have no time left or were withdrawn.
+  /// - Parameter underWay: the number of attempts for each set of groups; `nil`: none may begin.
   mutating func take(
-    most: Int, _ configuration: Configuration, now: UInt64
-  ) -> (batches: [[TransactionJob]], expired: [TransactionJob]) {
-    var (batches, expired, rest): ([Batch], [TransactionJob], [TransactionJob]) = ([], [], [])
+    underWay: [Set<GroupID>: Int]?, silent: Set<GroupID>, _ withdrawals: Withdrawals,
+    _ configuration: Configuration, now: UInt64
+  ) -> Taken {
+    var (taken, batches, rest) = (Taken(), [Batch](), [TransactionJob]())
+    var counts = underWay ?? [:]
     var places: [[UInt8]: Int] = [:]
     var reserved: Set<[UInt8]> = []
     deadline = .max
     for job in jobs {
-      let end = job.arrival.monotonic + Self.patience
-      guard now < end else {
-        expired.append(job)
+      let (end, isWithdrawn) = (job.arrival.monotonic + Self.patience, withdrawals.contains(job))
+      guard now < end, !isWithdrawn else {
+        taken.failed.append((job, isWithdrawn ? .withdrawn : .conflict))
         continue
       }
-      if now >= job.notBefore, job.claims.isDisjoint(with: claimed),
-        job.claims.isDisjoint(with: reserved),
-        let place = Self.add(job, to: &batches, most: most, places, configuration)
+      let missing = silent.isEmpty ? [] : silent.intersection(job.groups(in: configuration))
+      if underWay != nil, missing.isEmpty, now >= job.notBefore,
+        job.claims.isDisjoint(with: claimed), job.claims.isDisjoint(with: reserved),
+        let place = Self.add(job, to: &batches, &counts, places, configuration)
       {
         for claim in job.claims { places[claim] = place }
         continue
       }
       rest.append(job)
-      if now >= job.arrival.monotonic + Self.fairAfter { reserved.formUnion(job.claims) }
+      taken.awaited.formUnion(missing)
+      if missing.isEmpty, now >= job.arrival.monotonic + Self.fairAfter {
+        reserved.formUnion(job.claims)
+      }
       deadline = min(deadline, job.notBefore > now ? job.notBefore : now + Self.fairAfter, end)
     }
     jobs = rest
     claimed.formUnion(places.keys)
-    return (batches.map(\.jobs), expired)
+    taken.batches = batches.map(\.jobs)
+    return taken
   }
 
   /// - Parameter places: the batch that has each claim.
   /// - Returns: the position of the job's batch; `nil`: it must wait.
   private static func add(
-    _ job: TransactionJob, to batches: inout [Batch], most: Int, _ places: [[UInt8]: Int],
-    _ configuration: Configuration
+    _ job: TransactionJob, to batches: inout [Batch], _ counts: inout [Set<GroupID>: Int],
+    _ places: [[UInt8]: Int], _ configuration: Configuration
   ) -> Int? {
     let rivals = Set(job.claims.compactMap { places[$0] })
-    let groups = Set(job.keys.map { configuration.owner(of: configuration.layout.shard(of: $0)) })
+    let groups = job.groups(in: configuration)
     let size = job.transaction.commands.argumentBytes
     for place in batches.indices
     where rivals.allSatisfy({ $0 == place }) && batches[place].accepts(job, groups, size) {
@@ -96,7 +118,8 @@ struct TransactionQueue: Sendable {
       batches[place].bytes += size
       return place
     }
-    guard rivals.isEmpty, batches.count < most else { return nil }
+    guard rivals.isEmpty, counts[groups, default: 0] < attemptsMax else { return nil }
+    counts[groups, default: 0] += 1
     batches.append(Batch(jobs: [job], groups: groups, bytes: size))
     return batches.count - 1
   }

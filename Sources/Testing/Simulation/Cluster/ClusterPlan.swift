@@ -19,6 +19,8 @@ package struct ClusterPlan: Sendable {
   /// Whether data folders have ids, as `init` makes them, so that a folder that was created again
   /// is recognized.
   package var bindsFolders = false
+  /// Whether the replicas of shard groups have a port for Redis clients.
+  private let servesRedis: Bool
   /// The number of addresses for later controllers, which all nodes know from the beginning.
   package var spareControllers = 0
 
@@ -29,14 +31,11 @@ package struct ClusterPlan: Sendable {
     servesRedis: Bool = false
   ) {
     self.layout = layout
+    self.servesRedis = servesRedis
     let all = [(id: GroupID.none, replicas: controllers)] + groups
     self.groups = all.map { group in
       let identity = GroupIdentity(rawValue: 0xA000 + UInt64(group.id.rawValue))
-      let members = (1...group.replicas).map { number in
-        var member = Self.member(group.id, number)
-        if servesRedis, group.id != .none { member.redis = Self.name(group.id, number) + ":2" }
-        return member
-      }
+      let members = (1...group.replicas).map { Self.member(group.id, $0, servesRedis: servesRedis) }
       return Group(id: group.id, identity: identity, members: members)
     }
   }
@@ -56,10 +55,19 @@ package struct ClusterPlan: Sendable {
   }
 
   /// The replica with this number in the group, counted from 1.
-  package static func member(_ group: GroupID, _ number: Int) -> ReplicaAddress {
+  package static func member(_ group: GroupID, _ number: Int, servesRedis: Bool = false)
+    -> ReplicaAddress
+  {
     ReplicaAddress(
       id: ReplicaID(rawValue: UInt64(group.rawValue) << 16 | UInt64(number)),
-      peer: address(group, number))
+      peer: address(group, number),
+      redis: servesRedis && group != .none ? name(group, number) + ":2" : "")
+  }
+
+  /// The replica with this number in a group of this plan, also if it joins later.
+  func member(of group: Group, _ number: Int) -> ReplicaAddress {
+    group.members.indices.contains(number - 1)
+      ? group.members[number - 1] : Self.member(group.id, number, servesRedis: servesRedis)
   }
 
   /// The identity that `init` writes into a data folder.

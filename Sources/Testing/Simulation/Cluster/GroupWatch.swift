@@ -337,7 +337,7 @@ package final class GroupWatch {
     if case .installChunk = command, !chunks.insert(applied.payload).inserted {
       repeatedChunks += 1
     }
-    if case .locks(.lock(let owner, _)) = command, owner.id.coordinator == group { didLock?() }
+    if case .locks(.lock(let owner, _, _)) = command, owner.id.coordinator == group { didLock?() }
     if case .stage = command { copies.begun += 1 }
     if case .unstage = command { copies.givenUp += 1 }
     switch command {

@@ -102,8 +102,7 @@ package final class SimulatedCluster {
 
   private func addReplica(_ position: Int, _ number: Int) {
     let group = plan.groups[position]
-    let planned = group.members.indices.contains(number - 1) ? group.members[number - 1] : nil
-    let member = planned ?? ClusterPlan.member(group.id, number)
+    let member = plan.member(of: group, number)
     let isController = group.id == .none
     let host = simulator.addHost(
       name: ClusterPlan.name(group.id, number), address: member.peer

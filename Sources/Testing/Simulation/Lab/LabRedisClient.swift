@@ -1,5 +1,4 @@
 import Basics
-import Links
 import RESP
 import ShardKVServer
 import Wire
@@ -75,6 +74,12 @@ package final class LabRedisClient {
     lab.simulator.wake(host)
   }
 
+  /// Closes all connections, without waiting for answers.
+  package func leave() {
+    process.leave()
+    lab.simulator.wake(host)
+  }
+
   /// Sends several requests together without waiting. All answers are passed to `then`.
   package func begin(_ lines: [String], then: @escaping ([Answer]) -> Void) {
     var answers: [Answer] = []
@@ -83,85 +88,6 @@ package final class LabRedisClient {
         answers.append(answer)
         if answers.count == lines.count { then(answers) }
       }
-    }
-  }
-}
-
-/// A Redis client on a simulated host, with one connection to each address.
-final class RedisProcess: SimulatedProcess {
-  private struct Link {
-    var address: String
-    var parser = ReplyParser()
-    var waiting: [(LabRedisClient.Answer) -> Void] = []
-  }
-
-  private struct Request {
-    var arguments: [[UInt8]]
-    var address: String
-    var completion: (LabRedisClient.Answer) -> Void
-  }
-
-  private(set) var messages: [RESPReply] = []
-  private var requests: [Request] = []
-  private var links: [ConnectionID: Link] = [:]
-  private var nextConnection: UInt64 = 1
-
-  var nextDeadline: UInt64? { nil }
-
-  func submit(
-    _ arguments: [[UInt8]], to address: String,
-    completion: @escaping (LabRedisClient.Answer) -> Void
-  ) {
-    requests.append(Request(arguments: arguments, address: address, completion: completion))
-  }
-
-  func turn(_ now: Moment, _ inputs: [NodeInput]) -> NodeEffects {
-    var effects = NodeEffects()
-    for case .link(let link) in inputs {
-      switch link {
-      case .accepted, .connected, .finished, .congested, .name: break
-      case .received(let connection, let bytes): receive(bytes, on: connection)
-      case .closed(let connection, _, _):
-        for completion in links.removeValue(forKey: connection)?.waiting ?? [] {
-          completion(.lost)
-        }
-      }
-    }
-    let new = requests
-    requests = []
-    for request in new { send(request, &effects) }
-    return effects
-  }
-
-  private func receive(_ bytes: [UInt8], on connection: ConnectionID) {
-    links[connection]?.parser.append(bytes)
-    while let reply = try? links[connection]?.parser.next() {
-      if links[connection]?.waiting.isEmpty ?? true {
-        messages.append(reply)
-      } else {
-        links[connection]?.waiting.removeFirst()(.reply(reply))
-      }
-    }
-  }
-
-  private func send(_ request: Request, _ effects: inout NodeEffects) {
-    let known = links.filter { $0.value.address == request.address }.keys.min()
-    let connection = known ?? ConnectionID(.redis, nextConnection)
-    if known == nil {
-      nextConnection += 1
-      links[connection] = Link(address: request.address)
-      effects.links.append(.connect(connection, request.address))
-    }
-    links[connection]?.waiting.append(request.completion)
-    var bytes = Array("*\(request.arguments.count)\r\n".utf8)
-    for argument in request.arguments {
-      bytes += Array("$\(argument.count)\r\n".utf8) + argument + [0x0D, 0x0A]
-    }
-    // Requests that are sent together arrive together, as with a real socket.
-    if case .send(connection, let earlier)? = effects.links.last {
-      effects.links[effects.links.count - 1] = .send(connection, earlier + bytes)
-    } else {
-      effects.links.append(.send(connection, bytes))
     }
   }
 }

@@ -1,0 +1,37 @@
+import Basics
+import Fronts
+import Links
+
+/// The clients that have left lately, and the requests that other nodes have withdrawn for theirs.
+/// A blocking command of these must take nothing, wherever it has waited in the meantime.
+struct Withdrawals: Sendable {
+  private struct Key: Hashable, Sendable {
+    let connection: ConnectionID
+    /// `nil`: all requests of the connection.
+    let request: UInt64?
+  }
+
+  /// Longer than a request can wait at a leader, in nanoseconds.
+  private static let lifetime = 10_000 * nanosecondsPerMillisecond
+  private static let countMax = 65_536
+
+  private var keys: Set<Key> = []
+  private var oldestFirst = Queue<(key: Key, until: UInt64)>()
+
+  /// - Parameter request: `nil`: all requests of the connection.
+  mutating func add(_ request: UInt64?, on connection: ConnectionID, now: UInt64) {
+    while let first = oldestFirst.first, first.until <= now || keys.count >= Self.countMax {
+      keys.remove(first.key)
+      _ = oldestFirst.popFirst()
+    }
+    let key = Key(connection: connection, request: request)
+    if keys.insert(key).inserted { oldestFirst.append((key, now + Self.lifetime)) }
+  }
+
+  func contains(_ job: TransactionJob) -> Bool {
+    guard job.mayWait, !keys.isEmpty else { return false }
+    return [nil, job.requester.request].contains {
+      keys.contains(Key(connection: job.requester.connection, request: $0))
+    }
+  }
+}
