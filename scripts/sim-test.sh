@@ -18,6 +18,8 @@ expect 0 "failures=0" "$sim" run --minutes 0.01 --seconds 8
 expect 3 "bug canary: found by seed 1" "$sim" run --seeds 1 --bug canary
 scripts/planted-bugs.sh --seeds 200 vote-not-durable match-from-sent read-before-own-term changes-unfenced \
   removed-leader-goes-on swaps-deadlock versions-reset || fail "some bugs are no longer found at once"
+scripts/planted-bugs.sh --seeds 200 --seconds 8 withdrawals-ignored level-assumed departures-unnoticed ||
+  fail "some bugs around transactions are no longer found at once"
 expect 1 "1 not found" scripts/planted-bugs.sh --seeds 1 old-votes-counted
 expect 4 "killed after 0.001 s" "$sim" run --seeds 1 --seed-timeout 1ms
 expect 0 "seed 5: fine" "$sim" replay 5 --seconds 8

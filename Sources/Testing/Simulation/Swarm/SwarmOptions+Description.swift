@@ -38,7 +38,7 @@ extension SwarmOptions: CustomStringConvertible {
       \(every("upgrade", upgradePause)) transactions=\(transactionShare) parts=\(partBytes)B \
       transactors=\(transactors)x\(transactionPause)ms transactionKeys=\(transactionKeys) \
       repetition=\(network.repetition)\(every("transactionStrike", transactionStrikePause)) \
-      freezes=\(freezesCoordinators)
+      freezes=\(freezesCoordinators) redis=\(servesRedis)
       """
   }
 

@@ -7,7 +7,8 @@ extension SwarmOptions {
 
     /// The focus with which to search for a planted bug; `nil`: it needs none.
     package init?(toFind bug: PlantedBugs) {
-      guard bug == .snapshotWithoutParts || PlantedBugs.inTransactions.contains(bug) else {
+      let needsTransactions = PlantedBugs.inTransactions.union(.aroundTransactions).contains(bug)
+      guard bug == .snapshotWithoutParts || needsTransactions else {
         return nil
       }
       self = bug == .snapshotWithoutParts ? .parts : .transactions
@@ -35,7 +36,10 @@ extension SwarmOptions {
     (strikeChance, candidateStrikeChance, memberStrikeChance) = (strikeChance / 2, 0, 0)
     (conditions.loss, conditions.holding) = (conditions.loss / 10, conditions.holding / 10)
     (conditions.breaking, conditions.corruption) = (conditions.breaking / 10, 0)
-    guard generator.chance(0.2) else { return }
+    guard generator.chance(0.2) else {
+      servesRedis = upgradePause == 0
+      return
+    }
     (freezesCoordinators, transactionStrikePause) = (true, 3_500)
     (groups, transactionKeys, conditions.loss) = ([3, 3], 4, 0)
   }

@@ -167,6 +167,8 @@ package struct SwarmOptions: Sendable {
   /// Whether these faults mostly freeze leaders. Then some clients only read and wait long for a
   /// silent leader, while the others give up soon and continue with its successor.
   package var freezesCoordinators = false
+  /// Whether the run ends with Redis clients: see ``SwarmRun/useRedisPorts()``.
+  package var servesRedis = false
 
   package init(seed: UInt64, seconds: Int = 60, bugs: PlantedBugs = [], focus: Focus? = nil) {
     self.seed = seed

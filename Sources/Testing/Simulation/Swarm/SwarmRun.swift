@@ -84,7 +84,8 @@ package final class SwarmRun {
     }
     var plan = ClusterPlan(
       layout: layout, controllers: options.controllers,
-      groups: options.groups.enumerated().map { (GroupID(UInt32($0 + 1)), $1) })
+      groups: options.groups.enumerated().map { (GroupID(UInt32($0 + 1)), $1) },
+      servesRedis: options.servesRedis)
     plan.bindsFolders = options.changesMembers
     plan.spareControllers = options.changesMembers ? SwarmOperator.replicasMax : 0
     return plan
@@ -117,6 +118,7 @@ package final class SwarmRun {
     settings.scrubBytesPerSecond = options.scrubPause > 0 ? 4 << 20 : 0
     settings.scrubMilliseconds = UInt64(options.scrubPause)
     if options.keepsTwoSnapshots { settings.folderFactor = .infinity }
+    settings.redis.routing = .proxy
     settings.bugs = options.bugs
     return settings
   }
@@ -171,6 +173,7 @@ package final class SwarmRun {
     if simulator.failure == nil { checkTransactions() }
     if simulator.failure == nil, options.changesMembers { finishChanges() }
     if simulator.failure == nil, options.losesGroup { loseGroup() }
+    if simulator.failure == nil, options.servesRedis { useRedisPorts() }
   }
 
   /// Stops the operators, and waits until their last requests have arrived or cannot arrive any

@@ -32,6 +32,9 @@ package enum SwarmCount: Int, CaseIterable, Sendable {
   case checkedTransactions
   /// Faults that were aimed at such transactions, and requests about them that arrived twice.
   case struckTransactions, repeatedRequests
+  /// Redis clients that left while they waited for elements, nodes that were asked before they had
+  /// a log, and groups that left and were stopped while another one was down.
+  case workersLeft, emptyNodesAsked, groupsRetired
   /// Data folders whose ids became known to their groups.
   case boundFolders
   case learnersAdded, learnersPromoted, jointMemberships, replicasRemoved, leadersRemoved
