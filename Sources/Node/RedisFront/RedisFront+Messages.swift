@@ -39,7 +39,9 @@ extension RedisFront {
   /// Carries out the request of another node, or this node's part of a client's request.
   package mutating func carryOut(_ request: MessageRequest) -> MessageAnswer {
     switch request {
-    case .publish(let messages): return .counts(messages.map { deliver($0, from: nil) })
+    case .publish(let messages):
+      // Nodes of version 0.2 let their clients publish to any channel.
+      return .counts(messages.map { $0.channel.isSentinelChannel ? 0 : deliver($0, from: nil) })
     case .names(let kind, let pattern):
       return .names(
         server.topics.names(

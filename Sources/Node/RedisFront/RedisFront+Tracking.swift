@@ -96,7 +96,11 @@ extension RedisFront {
     }
     var message: (ConnectionID, [UInt8])?
     clients.forEach { other in
-      if other.session.id == target { message = (other.connection, Self.message(names, other)) }
+      guard other.session.id == target else { return }
+      // Libraries take any message on their connection to a sentinel for one of its events, so the
+      // name of a key could announce a master.
+      let isOfSentinel = other.subscriptions?.names.hasSentinelChannel ?? false
+      message = (other.connection, isOfSentinel ? [] : Self.message(names, other))
     }
     if let message { return push(message.1, to: message.0) }
     var writer = ReplyWriter(version: client.session.version)

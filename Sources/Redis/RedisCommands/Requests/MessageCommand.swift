@@ -13,10 +13,17 @@ package enum MessageCommand: Hashable, Sendable {
   /// The number of different patterns.
   case patternCount
 
-  /// PUBLISH and SPUBLISH.
-  static func publish(_ arguments: RESPRequest, _ kind: Subscription.Kind) -> Self {
-    .publish(
-      ChannelMessage(channel: Subscription(kind: kind, name: arguments[1]), text: arguments[2]))
+  /// PUBLISH and SPUBLISH, also in transactions and scripts. Throws for a channel of Sentinel.
+  static func publish(
+    _ arguments: RESPRequest, _ kind: Subscription.Kind
+  ) throws(CommandError) -> Self {
+    let channel = Subscription(kind: kind, name: arguments[1])
+    guard !channel.isSentinelChannel else {
+      throw CommandError(
+        "NOPERM only the server itself can publish to '", bytes: channel.name,
+        "', a channel of Redis Sentinel")
+    }
+    return .publish(ChannelMessage(channel: channel, text: arguments[2]))
   }
 
   /// PUBSUB CHANNELS and PUBSUB SHARDCHANNELS.

@@ -80,8 +80,10 @@ extension CommandTable {
     case "punsubscribe": return { .messages(.unsubscribe(.pattern, $0.rest(1))) }
     case "ssubscribe": return { .messages(.subscribe(.shardChannel, $0.rest(1))) }
     case "sunsubscribe": return { .messages(.unsubscribe(.shardChannel, $0.rest(1))) }
-    case "publish": return { .messages(.publish($0, .channel)) }
-    case "spublish": return { .messages(.publish($0, .shardChannel)) }
+    case "publish":
+      return { request throws(CommandError) in .messages(try .publish(request, .channel)) }
+    case "spublish":
+      return { request throws(CommandError) in .messages(try .publish(request, .shardChannel)) }
     case "pubsub|channels":
       return { request throws(CommandError) in .messages(try .names(request, .channel)) }
     case "pubsub|numpat": return { _ in .messages(.patternCount) }
