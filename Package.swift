@@ -127,7 +127,11 @@ let package = Package(
         target(
           "Wire", ["Access", "Basics", "Checksums", "ShardMap", "Sessions", "Raft"], .inlined),
         target(
-          "Clerk", ["Access", "Basics", "Links", "ShardMap", "Sessions", "Balancing", "Wire"]),
+          "Clerk",
+          [
+            "Access", "Basics", "Links", "ShardMap", "Sessions", "Balancing", "Wire",
+            "RedisCommands",
+          ]),
         target("ClusterView", ["Basics", "ShardMap", "Wire", "Clerk"], .none),
         target("Backup", ["Basics", "Checksums", "ShardKV", "ShardMap", "Wire"]),
         target(

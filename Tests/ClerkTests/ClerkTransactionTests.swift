@@ -41,6 +41,24 @@ struct ClerkTransactionTests {
     #expect(works.allSatisfy { $0.starts(with: TransactRequest.head) })
   }
 
+  @Test(arguments: [
+    "XGROUP CREATE b g 0 MKSTREAM", "LMPOP 1 b LEFT", "ZMPOP 1 b MIN", "BLMPOP 1 1 b LEFT",
+    "BITOP AND b b", "SET b 1", "NEWER b 1",
+  ])
+  func aTransactionGoesToTheGroupOfItsFirstKey(line: String) throws {
+    let cluster = try FakeCluster()
+    let request = TransactRequest(commands: [line.split(separator: " ").map { Array($0.utf8) }])
+    #expect(cluster.answer(to: .transact(nil, request)) != nil)
+    #expect(try cluster.node("g1:1").works.count == 1 && cluster.node("g2:1").works.isEmpty)
+  }
+
+  @Test func everyKeyOfATransactionHasALimit() {
+    let (short, long) = ([UInt8(1)], [UInt8](repeating: 1, count: Limits.keyBytesMax + 1))
+    let name = Array("MSET".utf8)
+    #expect(TransactRequest(commands: [[name, short, long, short, long]]).problem == nil)
+    #expect(TransactRequest(commands: [[name, short, short, long, short]]).problem != nil)
+  }
+
   /// The nodes with words alone are released ones.
   @Test(
     "groups that were not upgraded are told from other refusals",

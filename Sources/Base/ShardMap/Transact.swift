@@ -48,37 +48,11 @@ package struct TransactRequest: Hashable, Sendable {
     self.answersVersion = answersVersion
   }
 
-  /// The shard whose session numbers the request: that of the first key.
-  package func home(in layout: ShardLayout) -> ShardID {
-    let key = commands.first.flatMap { Self.key(of: $0) } ?? conditions.first?.key
-    return key.map { layout.shard(of: $0) } ?? ShardID(0)
-  }
-
-  /// Which limit the request exceeds; `nil`: none.
-  package var problem: String? {
-    if commands.count > Self.commandsMax {
-      return "a transaction of \(commands.count) commands: the limit is \(Self.commandsMax)"
-    }
-    if conditions.count > Self.conditionsMax {
-      return "a transaction with \(conditions.count) conditions: the limit is \(Self.conditionsMax)"
-    }
-    let keys = commands.compactMap { Self.key(of: $0)?.count } + conditions.map(\.key.count)
-    return Limits.problem(keyBytes: keys.max() ?? 0) ?? size.problem(SizeLimits())
-  }
-
   /// The size of its arguments and conditions.
   package var size: RequestSize {
     var size = RequestSize(conditions)
     for command in commands { for argument in command { size.add(value: argument.count) } }
     return size
-  }
-
-  /// The first key of a command; `nil`: it has none. Only BITOP has another argument before its
-  /// keys.
-  private static func key(of command: [[UInt8]]) -> [UInt8]? {
-    let isBitop = command.first?.map { $0 | 0x20 } == Array("bitop".utf8)
-    let place = isBitop ? 2 : 1
-    return command.count > place ? command[place] : nil
   }
 }
 
