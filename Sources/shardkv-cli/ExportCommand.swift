@@ -16,6 +16,9 @@ let exportCommand = Command(
     written as {"b64":"…"}. A key that expires has "expiresAtMs", in milliseconds since 1970.
     Collections have a "type" and a list of their elements: those of a hash are names and values in
     turn, and those of a sorted set members and scores. Streams are in the form of Redis' DUMP.
+    A key of another database than 0 has its stored name there, such as "\\u0000db3\\u0000name".
+    The format resp has SELECT before such keys, and ends with the libraries of functions, which
+    jsonl leaves out.
     FILE appears when it is complete, and only its owner can read it. Clients may keep writing: each
     key has a value that it had at some time during the export.
     Examples: shardkv-cli export backup.jsonl
@@ -31,20 +34,30 @@ extension App {
       clients.catchSignals([SIGINT, SIGTERM])
       file = try WholeFile(path)
     }
-    var (count, leftOut) = (0, 0)
+    var (count, leftOut, librariesLeftOut) = (0, 0, 0)
+    var databases: Set<Int> = []
     var line = ProgressLine(isWanted: file != nil || !Console.isTerminal)
+    func write(_ bytes: [UInt8]) throws(Failure) {
+      if let file { try file.write(bytes) } else { Console.data(bytes) }
+    }
     do {
       try walk(detail: .lifetimes) { found, share throws(Failure) in
         let whole = found.filter { !$0.isTooLarge }
         count += whole.count
         leftOut += found.count - whole.count
-        let bytes = whole.isEmpty ? [] : format.bytes(whole)
-        if let file { try file.write(bytes) } else { Console.data(bytes) }
+        if format == .resp { databases.formUnion(whole.map(\.database)) }
+        try write(format.bytes(whole))
         line.show(clients.now.monotonic) {
           "\(grouped(count)) keys, \(fixed(share * 100, 0)) % of the shards"
         }
         if clients.takeSignals().isEmpty { return true }
         throw Failure(.interrupted, "interrupted")
+      }
+      let libraries = try libraries()
+      if let bytes = format.bytes(libraries: libraries) {
+        try write(bytes)
+      } else {
+        librariesLeftOut = libraries.count
       }
       try file?.finish()
     } catch {
@@ -57,6 +70,16 @@ extension App {
     }
     line.clear()
     if file != nil { Console.message("\(counted(count)) exported to \(path)") }
+    if let last = databases.max(), last > 0 {
+      Console.message(
+        "The commands select databases up to \(last). A server without them, such as a Redis "
+          + "Cluster, would put their keys into database 0.")
+    }
+    if librariesLeftOut > 0 {
+      Console.message(
+        "Libraries of functions were not exported (\(librariesLeftOut)): '--format resp' and "
+          + "'backup' save them")
+    }
     guard leftOut > 0 else { return .done }
     Console.message(
       "\(counted(leftOut)) with collections over 64 MiB were not exported: 'backup' saves them")

@@ -15,11 +15,11 @@ let importCommand = Command(
   ],
   details: """
     Reads the output of 'export' and 'scan --json', and Redis commands as other tools write them:
-    SELECT, SET, SETEX, PSETEX, RESTORE, DEL, UNLINK, PERSIST, EXPIRE with its variants, and those
-    that build collections, such as RPUSH, HSET, SADD, ZADD and XADD. A line can say when its key
-    expires: "ttl" (seconds), "pttl" or "ttlMs" (milliseconds), or "expiresAtMs" (milliseconds since
-    1970); -1 means never. "db" is the number of its database. Expired keys are skipped. Other
-    fields are ignored, and listed at the end.
+    SELECT, SET, SETEX, PSETEX, RESTORE, DEL, UNLINK, PERSIST, EXPIRE with its variants, FUNCTION
+    LOAD, and those that build collections, such as RPUSH, HSET, SADD, ZADD and XADD. A line can say
+    when its key expires: "ttl" (seconds), "pttl" or "ttlMs" (milliseconds), or "expiresAtMs"
+    (milliseconds since 1970); -1 means never. "db" is the number of its database. Expired keys are
+    skipped. Other fields are ignored, and listed at the end.
     Keys that exist get the values of the file; other keys stay as they are. So you can run an
     interrupted import again. A mistake in the file stops the import with exit code 65; everything
     before it is stored.
@@ -56,7 +56,9 @@ extension App {
           + "import the file again: that does no harm to keys that are already stored.")
     }
     line.clear()
-    return try report(run, start)
+    let areLoaded = load(libraries: run.parser.libraries, configuration)
+    let code = try report(run, start)
+    return code == .done && !areLoaded ? .no : code
   }
 
   /// The difference between the clock for expiry times and this machine's, in milliseconds; 0: no

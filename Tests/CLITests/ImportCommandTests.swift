@@ -54,6 +54,26 @@ struct ImportCommandTests {
     #expect(items.map { Array($0.command.arguments) } == entries.map(DumpFormat.command))
   }
 
+  @Test func exportedCommandsSelectTheDatabaseOfEachKey() {
+    let names = ["\0db3\0a", "\0db3\0b", "c", "\0db03\0d", "\0db12\0e"]
+    let entries = names.map { StoredKey(key: Array($0.utf8), value: [0x76]) }
+    let words = String(decoding: DumpFormat.resp.bytes(entries), as: UTF8.self)
+      .split(separator: "\r\n").filter { !$0.hasPrefix("*") && !$0.hasPrefix("$") }
+    #expect(
+      words.joined(separator: " ")
+        == "SELECT 3 SET a v SET b v SELECT 0 SET c v SET \0db03\0d v SELECT 12 SET e v SELECT 0")
+  }
+
+  @Test func exportedLibrariesAreImported() throws {
+    let libraries = ["#!lua name=a\nreturn", "#!lua name=b\r\nreturn"].map { Array($0.utf8) }
+    var parser = ImportParser(format: nil, now: ImportTests.now)
+    let file = try #require(DumpFormat.resp.bytes(libraries: libraries))
+    #expect(try ImportTests().items(file, &parser).isEmpty)
+    #expect(parser.libraries == libraries)
+    #expect(DumpFormat.jsonl.bytes(libraries: libraries) == nil)
+    #expect(ImportTests().mistake("FUNCTION LOAD\r\n", format: .resp).contains("needs the code"))
+  }
+
   private static let file = [
     "RPUSH l a b", "SADD over x", "HSET h f 1", "RPUSH l c", "ZADD z 2 m", "XADD x 1-1 f v",
     "XGROUP CREATE x g 0", "PEXPIREAT l \(soon)", "EXPIREAT over 1", "HMSET h g 2",

@@ -1,6 +1,7 @@
 import Basics
 import RDB
 import RESP
+import RedisCommands
 
 /// The file formats of `export` and `import`.
 package enum DumpFormat: String, CaseIterable {
@@ -9,6 +10,8 @@ package enum DumpFormat: String, CaseIterable {
   /// Redis commands for `redis-cli --pipe`.
   case resp
 
+  /// The part of a file with these keys. Commands begin and end in database 0, so that parts can
+  /// follow each other; lines have the stored names of the keys.
   package func bytes(_ entries: [StoredKey]) -> [UInt8] {
     switch self {
     case .jsonl:
@@ -16,15 +19,30 @@ package enum DumpFormat: String, CaseIterable {
       for entry in entries { text += entry.document.text + "\n" }
       return Array(text.utf8)
     case .resp:
-      // Requests have the format of an array reply.
       var writer = ReplyWriter()
-      for entry in entries {
-        let arguments = Self.command(entry)
-        writer.array(count: arguments.count)
-        for argument in arguments { writer.bulk(argument) }
+      var selected = 0
+      func select(_ database: Int) {
+        if database != selected { writer.request(["SELECT", "\(database)"]) }
+        selected = database
       }
+      for var entry in entries {
+        let database = entry.database
+        select(database)
+        entry.key.removeFirst(DatabaseNames.prefix(database).count)
+        writer.request([], Self.command(entry))
+      }
+      select(0)
       return writer.bytes
     }
+  }
+
+  /// The part of a file with the code of these libraries of functions; `nil`: the format has only
+  /// keys.
+  package func bytes(libraries: [[UInt8]]) -> [UInt8]? {
+    guard self == .resp else { return nil }
+    var writer = ReplyWriter()
+    for code in libraries { writer.request(["FUNCTION", "LOAD", "REPLACE"], [code]) }
+    return writer.bytes
   }
 
   /// - Parameter expiresAt: in milliseconds since 1970; 0: never.
@@ -42,5 +60,14 @@ package enum DumpFormat: String, CaseIterable {
     }
     let end = entry.expiresAt.map { ["PXAT", "\($0)"].map { Array($0.utf8) } } ?? []
     return [Array("SET".utf8), entry.key, entry.value ?? []] + end
+  }
+}
+
+extension ReplyWriter {
+  /// Requests have the format of an array reply.
+  fileprivate mutating func request(_ words: [String], _ arguments: [[UInt8]] = []) {
+    array(count: words.count + arguments.count)
+    for word in words { bulk(Array(word.utf8)) }
+    for argument in arguments { bulk(argument) }
   }
 }

@@ -59,17 +59,23 @@ extension ImportParser {
   private static let replacing = ["set", "setex", "psetex", "restore", "del", "unlink"]
   private static let expiring = ["expire", "pexpire", "expireat", "pexpireat", "persist"]
 
-  /// `nil`: the command selected a database, or belongs to an unfinished collection.
+  /// `nil`: the command selected a database, has a library, or belongs to an unfinished collection.
   private mutating func item(_ arguments: [[UInt8]]) throws(ValueError) -> ImportItem? {
     let first = option(arguments.first ?? [])
     if first == "select", arguments.count == 2 {
       database = try use(database: Int64(String(decoding: arguments[1], as: UTF8.self)) ?? -1)
       return nil
     }
-    let name = first == "xgroup" && arguments.count > 1 ? "xgroup \(option(arguments[1]))" : first
+    let isContainer = ["xgroup", "function"].contains(first) && arguments.count > 1
+    let name = isContainer ? "\(first) \(option(arguments[1]))" : first
+    if name == "function load" {
+      try addLibrary(arguments.dropFirst(2))
+      return nil
+    }
     let builds = BuiltCollections.names.contains(name)
     guard builds || Self.replacing.contains(name) || Self.expiring.contains(name) else {
-      let names = Self.replacing + Self.expiring + BuiltCollections.names + ["select"]
+      let names =
+        Self.replacing + Self.expiring + BuiltCollections.names + ["select", "function load"]
       throw ValueError(
         "\(shown(Array(name.utf8))) is not supported: only \(names.joined(separator: ", "))")
     }
@@ -93,6 +99,19 @@ extension ImportParser {
     }
     let isOver = try Self.checked(arguments, now: now).isOver
     return ImportItem(place: commands, command: command, isOver: isOver)
+  }
+
+  /// The most bytes of all libraries in a file, which is more than a group can store.
+  private static let libraryBytesMax = 16 << 20
+
+  /// - Parameter arguments: those of FUNCTION LOAD. Like keys, libraries are always replaced.
+  private mutating func addLibrary(_ arguments: ArraySlice<[UInt8]>) throws(ValueError) {
+    guard let code = arguments.last, arguments.dropLast().allSatisfy({ option($0) == "replace" })
+    else { throw ValueError("FUNCTION LOAD needs the code of a library, perhaps after REPLACE") }
+    guard libraries.reduce(code.count, { $0 + $1.count }) <= Self.libraryBytesMax else {
+      throw ValueError("the libraries have more than \(Self.libraryBytesMax) bytes together")
+    }
+    libraries.append(code)
   }
 
   /// The command with the prefix of its database.

@@ -59,6 +59,8 @@ package struct ImportParser {
   package private(set) var ignored: [String] = []
 
   package private(set) var otherDatabases: Set<Int> = []
+  /// The code of the libraries that the file loads with FUNCTION LOAD, in its order.
+  package internal(set) var libraries: [[UInt8]] = []
 
   /// The maximum number of reported names.
   package static let ignoredMax = 20

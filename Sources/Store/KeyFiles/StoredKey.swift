@@ -1,5 +1,6 @@
 import Basics
 import RDB
+import RedisCommands
 import Wire
 
 /// A key with the requested details.
@@ -15,6 +16,13 @@ package struct StoredKey: Hashable {
 }
 
 extension StoredKey {
+  /// The database in which Redis clients find the key.
+  package var database: Int {
+    let number = DatabaseNames.split(key).database
+    // A native client may have stored a name that only resembles a prefix, such as `\0db03\0`.
+    return key.starts(with: DatabaseNames.prefix(number)) ? number : 0
+  }
+
   /// The line that `export` writes and `import` reads.
   package var document: JSON {
     var fields = [JSON.Field(name: "key", value: .bytes(key))]

@@ -26,9 +26,11 @@ extension App {
     return found
   }
 
-  /// Loads scripts or libraries of functions into all groups.
-  func restore(_ scripts: [ScriptCommand], _ configuration: Configuration) {
-    if scripts.isEmpty { return }
+  /// Loads scripts or libraries of functions into all groups, and says how that went.
+  /// - Returns: whether all groups have all of them.
+  @discardableResult
+  func restore(_ scripts: [ScriptCommand], _ configuration: Configuration) -> Bool {
+    if scripts.isEmpty { return true }
     let shards = configuration.shardOfEachGroup
     let orders = scripts.flatMap { command in
       shards.map { ClerkOperation.keyspace(.scripts(command), of: $0) }
@@ -47,6 +49,7 @@ extension App {
     Console.message(
       problem.map { "Not all \(scripts.count) scripts were restored: \($0)" }
         ?? "Restored \(scripts.count) \(scripts.count == 1 ? "script" : "scripts").")
+    return problem == nil
   }
 }
 

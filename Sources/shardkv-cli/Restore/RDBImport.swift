@@ -3,7 +3,6 @@ import Backup
 import Basics
 import KeyFiles
 import RDB
-import RedisCommands
 import ShardKV
 import ShardMap
 
@@ -22,9 +21,9 @@ extension App {
     let progress = try RestoreProgress(name, in: nil)
     let states = try begin(name, progress, configuration.layout)
     let run = try store(open(), states, name, progress, configuration.layout)
-    let libraries = checked.libraries.map { ScriptCommand.loadLibrary($0, isReplacing: true) }
-    restore(libraries, configuration)
-    return report(run, progress)
+    let areLoaded = load(libraries: checked.libraries, configuration)
+    let code = report(run, progress)
+    return code == .done && !areLoaded ? .no : code
   }
 
   /// Reports keys of other databases. Throws if keys cannot be stored.
