@@ -31,15 +31,17 @@ final class Clients {
   ) {
     var settings = ClerkSettings()
     settings.credentials = credentials
+    settings.awaitsLongReads = true
     host = ClerkLoop(
       endpoints: controllers, clients: count, settings: settings, certificates: certificates)
     self.waitsForHosts = waitsForHosts
     now = Loop.now()
   }
 
-  /// Queues an operation for a clerk. The next ``turn(until:)`` sends it.
+  /// Queues an operation for a clerk. The next ``turn(until:)`` sends it. Its time counts from this
+  /// call, because the caller may have worked for long since the last turn.
   func submit(_ operation: ClerkOperation, client: Int = 0, timeout: UInt64) -> OperationID {
-    let (deadline, overflow) = now.monotonic.addingReportingOverflow(timeout)
+    let (deadline, overflow) = Loop.now().monotonic.addingReportingOverflow(timeout)
     return host.submit(operation, client: client, deadline: overflow ? .max : deadline) {
       [unowned self] in
       finished.append(Finished(client: client, operation: $0, outcome: $1))

@@ -32,6 +32,8 @@ final class FakeNode {
   enum Decision {
     case ordinary, silence
     case reply(Reply.Body)
+    /// The reply comes after so many nanoseconds, if the connection is still open then.
+    case late(Reply.Body, by: UInt64)
     case bytes([UInt8])
   }
 
@@ -237,8 +239,8 @@ final class FakeCluster {
     }
   }
 
-  private func schedule(_ kind: Event.Kind) {
-    let at = now + Self.latency
+  private func schedule(_ kind: Event.Kind, after delay: UInt64 = latency) {
+    let at = now + delay
     var low = 0
     var high = events.count
     while low < high {
@@ -293,6 +295,9 @@ final class FakeCluster {
     switch node.script?(request) ?? .ordinary {
     case .silence: return
     case .reply(let scripted): body = scripted
+    case .late(let scripted, let delay):
+      let bytes = FrameCodec.encode(.reply(Reply(id: request.id, body: scripted)))
+      return schedule(.toClerk(.received(connection, bytes)), after: delay)
     case .bytes(let bytes): return answer(connection, bytes)
     case .ordinary: body = ordinary(request.body, node)
     }

@@ -86,6 +86,11 @@ extension Clerk {
     if endpoints[index].welcome?.level.allowsLargeValues != true, work.needsLargeValues {
       return refuseBeforeUpgrade(id, Limits.beforeUpgrade)
     }
+    if awaitsAnswer(to: id, on: index) {
+      operations[id]?.lastProblem = "\(endpoints[index].address): no reply yet"
+      passOver(endpoints[index].address, of: party)
+      return pause(id)
+    }
     let patience = LargeTraffic.patience(forBytes: work.byteCount)
     if patience > 0, sendsLargeRequest(on: index) {
       return endpoints[index].large.queue.append((ticket, party))

@@ -173,14 +173,16 @@ extension Clerk {
 
   /// The request timed out. If the node has sent nothing since the request, its connection is
   /// closed with all waiting requests, so that they do not time out one after the other. Requests
-  /// that must not be repeated keep it open.
+  /// that must not be repeated keep it open, and so do long reads.
   mutating func timeOut(_ request: UInt64) {
     guard let attempt = attempts[request], !attempt.isLate else { return }
     let index = attempt.endpoint
     if isSlowedDown(index) {
       return timeouts.append((request, now.monotonic + settings.attemptTimeout))
     }
-    if endpoints[index].lastReceived <= attempt.sentAt, !hasRequestForOnce(index) {
+    if endpoints[index].lastReceived <= attempt.sentAt, !hasRequestForOnce(index),
+      !hasLongRead(index)
+    {
       return failLink(index, "no reply in time", isClosed: false, isSilent: true)
     }
     let id = attempt.operation

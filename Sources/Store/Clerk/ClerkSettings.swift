@@ -5,6 +5,10 @@ import Basics
 package struct ClerkSettings: Sendable {
   /// After this time without a reply, another replica is asked.
   package var attemptTimeout = 1_000 * nanosecondsPerMillisecond
+  /// Whether a read with Redis commands may take all of its time at one node, as DUMP of a large
+  /// collection does. After ``attemptTimeout`` the other replicas are still asked for a new leader,
+  /// but the connection stays open, and the node is not asked again: it would begin anew.
+  package var awaitsLongReads = false
   /// The random pause after a temporary refusal. Repeated refusals extend it up to eight times.
   package var pause = 10 * nanosecondsPerMillisecond...40 * nanosecondsPerMillisecond
   /// The pause before reconnecting. Repeated failures extend it up to eight times.
