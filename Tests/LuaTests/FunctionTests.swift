@@ -50,4 +50,15 @@ struct FunctionTests {
     #expect(bench.loadLibrary(other) == .error("ERR Function add already exists"))
     #expect(bench.eval("redis.register_function('f', function() end)").contains("FUNCTION LOAD"))
   }
+
+  @Test(arguments: [
+    "while true do end", "while true do pcall(function() while true do end end) end",
+  ])
+  func aLibraryThatDoesNotEndIsRefused(loop: String) throws {
+    var bench = try Bench()
+    #expect(
+      bench.loadLibrary("#!lua name=endless\n" + loop)
+        == .error("ERR Error registering functions: ERR FUNCTION LOAD timeout"))
+    #expect(bench.loadLibrary(Self.code) == .bulk("counters"))
+  }
 }

@@ -42,6 +42,26 @@ struct SessionTests {
     #expect(scene.server.store.keys([0x2A]) == [[0x61]])
   }
 
+  /// EXEC cannot carry out what concerns all shards, and must never find such a command queued.
+  @Test func everyCommandOnAllShardsIsRefusedInATransaction() {
+    var count = 0
+    for command in CommandTable.standard.all {
+      for extra in 0...3 {
+        let words =
+          command.name.split(separator: "|").map(String.init)
+          + repeatElement("1", count: extra)
+        let request = RESPRequest(words.map { Array($0.utf8) })
+        guard command.accepts(argumentCount: request.count),
+          case .keyspace? = try? RedisRequest(command, command.keys(in: request))
+        else { continue }
+        count += 1
+        let answers = play(["MULTI", words.joined(separator: " ")])
+        #expect(answers.last?.contains("not allowed in a transaction") == true, "\(words)")
+      }
+    }
+    #expect(count > 20)
+  }
+
   @Test func aTransactionIsCarriedOutAtOnce() {
     let story = ["MULTI", "SET a 1", "INCR a", "2:GET a", "EXEC", "2:GET a", "EXEC"]
     #expect(

@@ -65,6 +65,16 @@ struct ScriptTests {
     #expect(try leader.ask("SET n 7", second) == "+OK;")
   }
 
+  @Test func functionKillEndsWhatRuns() throws {
+    var leader = try UpgradedLeader.make()
+    let (first, second) = (leader.seat.table.redis(1), leader.seat.table.redis(2))
+    #expect(try leader.ask("FUNCTION KILL", second).hasPrefix("-NOTBUSY"))
+    leader.seat.table.holdsScripts = true
+    #expect(try leader.ask("FUNCTION LOAD code", first).isEmpty)
+    #expect(try leader.ask("FUNCTION KILL", second) == "+OK;")
+    #expect(leader.seat.table.scripts.contains { if case .stop = $0 { true } else { false } })
+  }
+
   /// A thread that never answers costs the scripts, not the other clients.
   @Test func aScriptThatDoesNotEndIsGivenUp() throws {
     var leader = try UpgradedLeader.make()

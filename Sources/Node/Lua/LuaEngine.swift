@@ -1,4 +1,5 @@
 import Basics
+import Glibc
 import RESP
 import RedisCommands
 import ShardKV
@@ -26,6 +27,9 @@ package final class LuaEngine: ScriptEngine {
 
   /// The most compiled scripts; after that all are forgotten.
   private static let compiledMax = 1_024
+  /// How long a library may take to register its functions, as in Redis. It is processor time, so
+  /// that a busy machine refuses no library that other groups have accepted.
+  private static let loadNanoseconds = 500 * nanosecondsPerMillisecond
 
   private let stop: ScriptStop
   private let bytesMax: Int
@@ -165,13 +169,17 @@ package final class LuaEngine: ScriptEngine {
       _ = lua.setEnvironment(main, -2)
     }
     functions = ScriptFunctions(seed: stage.nextRandom())
+    let limit = call.part == .functions ? Self.processorTime + Self.loadNanoseconds : nil
     let status = withUnsafeMutablePointer(to: &stage) { stage in
       state.call(
         handler: 1,
         { [unowned self] function, state in
           functions.run(function, self.state, state, on: stage)
         },
-        mustStop: { [stop, batch] in stop.isFor(batch) || stage.pointee.isInterrupted })
+        mustStop: { [stop, batch] in
+          stop.isFor(batch) || stage.pointee.isInterrupted
+            || limit.map { Self.processorTime > $0 } ?? false
+        })
     }
     // The stage knows what the answer of an interrupted script is.
     let isInterrupted = stage.isInterrupted && !(state.isStopped && stop.isFor(batch))
@@ -182,6 +190,13 @@ package final class LuaEngine: ScriptEngine {
       if state.bytes > bytesMax / 2 { startAgain() }
     }
     return end
+  }
+
+  /// The nanoseconds for which this thread has run.
+  private static var processorTime: UInt64 {
+    var time = timespec()
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
+    return UInt64(time.tv_sec) * 1_000 * nanosecondsPerMillisecond + UInt64(time.tv_nsec)
   }
 
   /// Tells the prelude which function of a library to call.
@@ -198,6 +213,9 @@ package final class LuaEngine: ScriptEngine {
   }
 
   private func end(_ status: Int32?, _ call: ScriptCall) -> ScriptEnd {
+    if state.isStopped, !stop.isFor(batch) {
+      return .ended(CommandError("ERR Error registering functions: ERR FUNCTION LOAD timeout"))
+    }
     if state.isStopped {
       return .ended(
         CommandError(

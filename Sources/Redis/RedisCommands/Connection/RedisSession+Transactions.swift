@@ -61,7 +61,7 @@ extension RedisSession {
       "cluster|countkeysinslot",
       "cluster|getkeysinslot", "cluster|slot-stats", "script|load", "script|exists",
       "script|flush", "script|kill", "function|load", "function|delete", "function|flush",
-      "function|list", "function|dump", "function|restore":
+      "function|list", "function|dump", "function|restore", "function|kill", "function|stats":
       true
     default: false
     }

@@ -190,10 +190,7 @@ extension CommandTable {
     case "function|dump": return { _ in .scripts(.dumpLibraries) }
     case "function|flush":
       return { request throws(CommandError) in .scripts(try .deleteLibraries(request)) }
-    case "function|kill":
-      return { _ throws(CommandError) in
-        throw CommandError("NOTBUSY No scripts in execution right now.")
-      }
+    case "function|kill": return { _ in .scripts(.kill) }
     case "function|list":
       return { request throws(CommandError) in .scripts(try .libraries(request)) }
     case "function|load":
