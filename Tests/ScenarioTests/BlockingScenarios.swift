@@ -80,6 +80,28 @@ struct BlockingScenarios {
     #expect(answers.jobs.count == commands.count)
   }
 
+  @Test func aSnapshotWakesTheClientsOfAFollower() throws {
+    let group = GroupID(1)
+    let lab = try LabCluster.with { ($0.redis, $0.maxLogBytes) = (.proxy, 1_000) }
+    try lab.awaitShards(of: [group])
+    try lab.run(milliseconds: 2_000)
+    let leader = try lab.leader(of: group)
+    let follower = (leader + 1) % 3
+    let (producer, worker, answers) = (lab.makeRedisClient(), lab.makeRedisClient(), Answers())
+    producer.address = lab.servers(of: group)[leader].member.redis
+    worker.address = lab.servers(of: group)[follower].member.redis
+    worker.begin("BLPOP l 0") { answers.jobs.append("\($0)") }
+    try lab.run(milliseconds: 500)
+    lab.partition(group, [[leader, (leader + 2) % 3], [follower]])
+    _ = try producer.ask("RPUSH l job")
+    for number in 0..<200 { _ = try producer.ask("SET key\(number) 1") }
+    try lab.run(milliseconds: 5_000)
+    #expect(answers.jobs.isEmpty)
+    lab.heal(group)
+    try lab.require("the worker to get the job", within: 20) { !answers.jobs.isEmpty }
+    #expect(try producer.ask("LLEN l") == .integer(0))
+  }
+
   /// Answers and errors do not depend on the node that a client has chosen.
   @Test func everyNodeGivesTheSameAnswers() throws {
     let lab = try Self.lab()

@@ -225,4 +225,78 @@ struct BlockingTests {
       try leader.ask("LRANGE {k}ring 0 -1\r\nLRANGE {k}jobs 0 -1", clients[0])
         == "*1;$6;worker;*1;$1;a;")
   }
+
+  @Test(arguments: ["FLUSHALL", "FLUSHDB", "SWAPDB 0 1"])
+  func deletingAllKeysEndsTheWaitForAGroup(command: String) throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let clients = clients(3, of: &leader)
+    #expect(try leader.ask("XGROUP CREATE s g $ MKSTREAM", clients[2]) == "+OK;")
+    #expect(try leader.ask("XREADGROUP GROUP g c BLOCK 0 STREAMS s >", clients[0]) == "")
+    #expect(try leader.ask("XREAD BLOCK 0 STREAMS s $", clients[1]) == "")
+    #expect(try leader.ask(command, clients[2]) == "+OK;")
+    #expect(leader.text(clients[0]).hasPrefix("-NOGROUP"))
+    #expect(leader.text(clients[1]) == "")
+  }
+
+  /// A script does not serve those who wait in its own entry, so they try again as at a follower.
+  @Test(arguments: ["RPUSH {k}a x", "EVAL rpush,k1,x 1 {k}a"])
+  func aDestinationOfAnotherTypeEndsOnlyItsOwnWait(push: String) throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let clients = clients(3, of: &leader)
+    #expect(try leader.ask("SET {k}text v", clients[2]) == "+OK;")
+    #expect(try leader.ask("BRPOPLPUSH {k}a {k}text 0", clients[0]) == "")
+    #expect(try leader.ask("BRPOPLPUSH {k}a {k}b 0", clients[1]) == "")
+    // A source of another type ends no wait.
+    #expect(try leader.ask("SET {k}a v\r\nDEL {k}a", clients[2]) == "+OK;:1;")
+    #expect(leader.text(clients[0]) == "")
+    #expect(try leader.ask(push, clients[2]) == ":1;")
+    try leader.pass(milliseconds: 400)
+    #expect(leader.text(clients[0]).hasPrefix("-WRONGTYPE"))
+    #expect(leader.text(clients[1]) == "$1;x;")
+  }
+
+  @Test func clientsThatAreWokenTogetherKeepTheirOrder() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let clients = clients(4, of: &leader)
+    #expect(try leader.ask("BLMOVE {k}a {k}b LEFT LEFT 0", clients[0]) == "")
+    for client in clients[1...2] { #expect(try leader.ask("BLPOP {k}a 0", client) == "") }
+    #expect(try leader.ask("EVAL rpush,k1,x,y 1 {k}a", clients[3]) == ":2;")
+    #expect(leader.text(clients[0]) == "$1;x;")
+    #expect(leader.text(clients[1]) == "*2;$4;{k}a;$1;y;")
+    #expect(leader.text(clients[2]) == "")
+  }
+
+  @Test func aMoveThatServesOthersDoesNotOvertake() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let clients = clients(4, of: &leader)
+    let waits = ["BLPOP {k}a 0", "BLMOVE {k}a {k}b LEFT LEFT 0", "BLPOP {k}b 0"]
+    for (client, line) in zip(clients, waits) { #expect(try leader.ask(line, client) == "") }
+    #expect(try leader.ask("EVAL rpush,k1,x,y 1 {k}a", clients[3]) == ":2;")
+    #expect(leader.text(clients[0]) == "*2;$4;{k}a;$1;x;")
+    #expect(leader.text(clients[2]) == "*2;$4;{k}b;$1;y;")
+  }
+
+  @Test func whatTheFirstReaderOfAGroupLeavesGoesToTheNext() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let clients = clients(3, of: &leader)
+    _ = try leader.ask("XADD s 1-1 f v\r\nXADD s 2-1 f v", clients[2])
+    _ = try leader.ask("XGROUP CREATE s g $\r\nXGROUP CREATECONSUMER s g c", clients[2])
+    #expect(try leader.ask("XREADGROUP GROUP g c COUNT 1 BLOCK 0 STREAMS s >", clients[0]) == "")
+    #expect(try leader.ask("XREADGROUP GROUP g c BLOCK 0 STREAMS s >", clients[1]) == "")
+    #expect(try leader.ask("XGROUP SETID s g 0", clients[2]) == "+OK;")
+    try leader.pass(milliseconds: 400)
+    #expect(leader.text(clients[0]).contains("1-1"))
+    #expect(leader.text(clients[1]).contains("2-1"))
+  }
+
+  /// The command could never get what its second key has, and would be repeated without end.
+  @Test func anotherTypeBeforeAKeyWithElementsEndsTheWait() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let clients = clients(2, of: &leader)
+    #expect(try leader.ask("BLPOP l m 0", clients[0]) == "")
+    #expect(try leader.ask("SET l v", clients[1]) == "+OK;")
+    #expect(leader.text(clients[0]) == "")
+    #expect(try leader.ask("RPUSH m x", clients[1]) == ":1;")
+    #expect(leader.text(clients[0]).hasPrefix("-WRONGTYPE"))
+  }
 }

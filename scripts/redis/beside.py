@@ -3,7 +3,8 @@
 Compares the answers to COMMANDS random commands with those of a real redis-server: a quarter of
 them each with one and with two groups, and with the routings redirect and proxy. All nodes are
 asked, leaders and followers. With redirect, the redis-server is a cluster by itself. With proxy,
-scripts/redis-scripts.py compares a twentieth as many Lua scripts.
+scripts/redis-scripts.py compares a twentieth as many Lua scripts, and scripts/redis-waiting.py
+clients that wait, with a twentieth as many commands.
 
 With one group it also runs scripts/redis-clients.sh and scripts/redis-bad-input.py, both with
 --light, and with the routing proxy scripts/redis-messages.py. --short leaves these out. ROUTINGS
@@ -58,6 +59,8 @@ def work(store: Store, options: argparse.Namespace) -> int:
       if routing == "proxy":
         script("redis-scripts.py", "--scripts", options.commands // 20, "--seed", options.seed,
                store.redis(groups)[-1], beside=())
+        script("redis-waiting.py", "--commands", options.commands // 20, "--seed", options.seed,
+               *(["--apart"] if len(groups) > 1 else []), *store.redis(groups), beside=())
       if len(groups) == 1 and not options.short:
         try_clients(store, routing, options)
   return 0
@@ -70,5 +73,5 @@ if __name__ == "__main__":
   trial = Trial("redis-trial.sh", __doc__, 18300, "redis-server", "redis-cli")
   trial.add_number("commands", 1_000_000, "random commands")
   trial.add_number("seed", 1, "of the commands")
-  trial.add_short("40000 commands and 2000 scripts, and nothing else", commands=40_000)
+  trial.add_short("40000 commands, and no real clients or bad bytes", commands=40_000)
   trial.run(work)

@@ -128,6 +128,9 @@ package struct BlockedClients: Sendable {
 
   package func isAwaited(_ key: [UInt8]) -> Bool { lines[key] != nil }
 
+  /// The keys for which clients wait, sorted.
+  package var keys: [[UInt8]] { lines.keys.sorted { $0.lexicographicallyPrecedes($1) } }
+
   /// Whether a client waits to take elements of this key.
   func hasTakers(of key: [UInt8]) -> Bool { lines[key].map { $0.takers > 0 } ?? false }
 

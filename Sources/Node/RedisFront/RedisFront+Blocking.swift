@@ -25,10 +25,10 @@ extension RedisFront {
       reply = .nullArray
     }
     // A key that has got something else does not end the wait. But if the command could get
-    // something, the error concerns the key to which a BLMOVE moves it, or a lost stream.
+    // something, the error concerns another of its keys, or a lost stream.
     if let before = client.pipeline.blocked, reply == .error(CommandError.wrongType.text),
       let command = client.pipeline.runCommands.first,
-      !before.isSupplied || !command.growsData && command.description.group != .stream
+      !before.isSupplied || command.keys.count == 1 && command.description.group != .stream
     {
       reply = Pipeline.Wait.reply
     }
@@ -46,7 +46,7 @@ extension RedisFront {
     client.pipeline.blocked = wait
     if sees(command) {
       add(client, command, wait)
-      newlyAwaited += command.awaitedKeys
+      keyChecks.addAtOnce(command.awaitedKeys)
     } else {
       add(client, command, wait, retryAfter: Self.foreignNanoseconds)
       foreignWaits.append((wait.order, command))
@@ -119,6 +119,7 @@ extension RedisFront {
     retryAfter span: UInt64? = nil
   ) {
     client.pipeline.phase = .blocked
+    client.pipeline.blocked?.isSupplied = false
     blocked.add(
       BlockedClients.Wait(
         Requester(connection: client.connection, request: client.pipeline.number), command,
@@ -133,18 +134,20 @@ extension RedisFront {
   package var blockedCount: Int { blocked.count }
   package func isAwaited(_ key: [UInt8]) -> Bool { blocked.isAwaited(key) }
 
-  package var hasNewlyAwaited: Bool { !newlyAwaited.isEmpty }
+  /// The keys for which clients wait, sorted.
+  package var awaitedKeys: [[UInt8]] { blocked.keys }
 
-  /// The keys that clients have begun to wait for. They may have got elements in the meantime.
-  package mutating func takeNewlyAwaited() -> [[UInt8]] {
-    defer { newlyAwaited = [] }
-    return newlyAwaited
-  }
+  package var hasKeysToCheck: Bool { keyChecks.isDue(now: now.monotonic) }
+
+  /// The keys that may have something for clients that wait, although no change will say so.
+  package mutating func takeKeysToCheck() -> [[UInt8]] { keyChecks.takeDue(now: now.monotonic) }
 
   /// Lets the first clients try again that wait for a key. `supply` says how many clients with a
   /// command could get something now.
   package mutating func wake(_ key: [UInt8], _ supply: (KeyedCommand) -> Int) {
-    for wait in blocked.take(waitingFor: key, { supply($0.command) }) {
+    let woken = blocked.take(waitingFor: key) { supply($0.command) }
+    if !woken.isEmpty, blocked.isAwaited(key) { keyChecks.addLater(key, now: now.monotonic) }
+    for wait in woken {
       guard let client = clients.take(wait.client.connection) else { continue }
       client.pipeline.phase = .new
       client.pipeline.blocked?.isSupplied = true
@@ -177,14 +180,22 @@ extension RedisFront {
 
   /// Whether the command may bring elements for which clients wait.
   package func mayServe(_ command: KeyedCommand) -> Bool {
-    !blocked.isEmpty && command.growsData && command.keys.contains { blocked.hasTakers(of: $0) }
+    !blocked.isEmpty && command.growsData
+      && Self.targets(of: command).contains(where: blocked.hasTakers)
+  }
+
+  /// The keys that may get elements. The source of a BLMOVE does not, and the clients that still
+  /// wait for it must not overtake those who were woken together with this one.
+  private static func targets(of command: KeyedCommand) -> [[UInt8]] {
+    let source = command.isBlocking ? command.keys.first : nil
+    return command.keys.filter { $0 != source }
   }
 
   /// Lets the first clients try again that wait for elements which these commands may bring. Carry
   /// out their commands right behind these, in this order.
   package mutating func takeBlocked(
     behind commands: KeyedCommands
-  ) -> [(client: Requester, command: KeyedCommand)] {
+  ) -> [(client: Requester, commands: KeyedCommands)] {
     var served: [(client: Requester, command: KeyedCommand)] = []
     for command in commands { takeBlocked(behind: command, &served) }
     // A BLMOVE may itself bring something for others.
@@ -193,7 +204,26 @@ extension RedisFront {
       takeBlocked(behind: served[next].command, &served)
       next += 1
     }
-    return served
+    return served.map { ($0.client, Self.withProbe($0.command)) }
+  }
+
+  /// WRONGTYPE from a BLMOVE does not say which key is meant, and only the destination ends the
+  /// wait. So a probe of the source comes first, in the same entry.
+  private static func withProbe(_ command: KeyedCommand) -> KeyedCommands {
+    guard command.growsData, let source = command.keys.first,
+      let probe = KeyedCommand("LLEN", source)
+    else { return [command] }
+    return [probe, command]
+  }
+
+  /// Takes the outcome of a probe (``withProbe(_:)``), if there is one, and returns the others.
+  func takeProbe(
+    from outcomes: ArraySlice<CommandOutcome>, for client: RedisClient
+  ) -> ArraySlice<CommandOutcome> {
+    // A blocking command is alone in its run.
+    guard outcomes.count == 2, client.pipeline.blocked != nil else { return outcomes }
+    if case .reply(.integer(1...))? = outcomes.first { client.pipeline.blocked?.isSupplied = true }
+    return outcomes.dropFirst()
   }
 
   private mutating func takeBlocked(
@@ -202,7 +232,7 @@ extension RedisFront {
     guard mayServe(command) else { return }
     // Few commands bring more elements than they have arguments. Then the others are woken later.
     let most = min(command.arguments.count, Self.servedMax)
-    for key in command.keys {
+    for key in Self.targets(of: command) {
       let waits = blocked.take(waitingFor: key) { wait in
         !wait.takesElements ? 0 : wait.group == nil ? most : 1
       }

@@ -99,7 +99,7 @@ extension RedisFront {
   ) {
     guard let client = takeWaiting(requester) else { return }
     client.pipeline.phase = .new
-    take(outcomes, for: client)
+    take(takeProbe(from: outcomes, for: client), for: client)
     leave(consume client)
   }
 

@@ -93,7 +93,7 @@ package struct RedisFront: Sendable {
   var clients: ClientTable<RedisClient>
   private var clientIDs: ClientIDs
   var blocked = BlockedClients()
-  var newlyAwaited: [[UInt8]] = []
+  var keyChecks = KeyChecks()
   var foreignWaits: [(place: UInt64, command: KeyedCommand)] = []
   /// Clients that wait for a leader, a shard or the end of a pause.
   var stalled: [ConnectionID] = []
@@ -258,7 +258,9 @@ package struct RedisFront: Sendable {
   /// Whether the next tick may allow something to continue.
   package var hasStalled: Bool { !stalled.isEmpty }
   /// When the clients must be checked again, in monotonic nanoseconds.
-  package var deadline: UInt64 { min(clients.deadline, blocked.deadline) }
+  package var deadline: UInt64 {
+    min(clients.deadline, min(blocked.deadline, keyChecks.deadline))
+  }
 
   mutating func makePipelineNumber() -> UInt64 {
     defer { nextPipeline += 1 }

@@ -257,6 +257,7 @@ extension Node {
       return
     }
     swap(&service.machine, &machine)
+    service.noteSnapshotInstalled()
     effects.background.append(.discard(machine))
     comparison.forgetOwn()
     applied = metadata.last.index

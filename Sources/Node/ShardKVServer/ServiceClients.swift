@@ -99,6 +99,8 @@ package protocol ServiceClients: Sendable {
   /// The entry for an admitted write of another node that may bring elements for which clients of
   /// this node wait; `nil`: there are none, or they are served by the next entry.
   mutating func serveBlocked(by body: Request.Body, of requester: Requester) -> ServiceOrder?
+  /// A snapshot has replaced the state, so any key may have changed.
+  mutating func noteSnapshotInstalled()
 
   /// Whether transactions over several groups have locked keys.
   var hasLocks: Bool { get }
@@ -150,6 +152,7 @@ extension ServiceClients {
   package mutating func noteScriptWrites(areInParts: Bool) {}
   package mutating func noteClock(_ time: UInt64) {}
   package mutating func withdraw(_ request: UInt64?, on connection: ConnectionID) {}
+  package mutating func noteSnapshotInstalled() {}
   package var hasLocks: Bool { false }
   package var awaitsCommittedWrites: Bool { false }
   package mutating func lockWait(of requester: Requester, _ body: Request.Body?) -> LockWait? {

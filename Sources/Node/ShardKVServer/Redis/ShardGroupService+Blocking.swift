@@ -65,9 +65,11 @@ extension ShardGroupService {
     switch request {
     case .commands(let commands) where commands.contains { redis.mayServe($0) }:
       var batch = WriteBatch()
+      // A BLMOVE must not overtake the clients that were woken before it.
+      if commands.isBlocking, requester.connection.door == .redis { swap(&batch, &orders.takes) }
       batch.append(commands, of: requester)
-      for (client, command) in redis.takeBlocked(behind: commands) {
-        batch.append([command], of: client)
+      for (client, attempt) in redis.takeBlocked(behind: commands) {
+        batch.append(attempt, of: client)
       }
       return batch.take(level)
     case .transaction(let transaction): serveNext(behind: transaction.commands)
@@ -78,8 +80,8 @@ extension ShardGroupService {
   }
 
   private mutating func serveNext(behind commands: KeyedCommands) {
-    for (client, command) in redis.takeBlocked(behind: commands) {
-      orders.served.append([command], of: client)
+    for (client, attempt) in redis.takeBlocked(behind: commands) {
+      orders.served.append(attempt, of: client)
     }
   }
 
@@ -97,10 +99,17 @@ extension ShardGroupService {
     }
   }
 
-  /// Lets clients try again whose keys have got elements before the node listed the changes.
+  /// Lets clients try again whose keys have something although the node has seen no change.
   mutating func checkAwaited() {
     machine.listsEvents = true
-    for key in redis.takeNewlyAwaited() { wakeClients(waitingFor: key) }
+    for key in redis.takeKeysToCheck() { wakeClients(waitingFor: key) }
+  }
+
+  /// Checks all keys for which clients wait, here or at other nodes, after a change that does not
+  /// name its keys.
+  mutating func checkAllAwaited() {
+    for key in redis.awaitedKeys { wakeClients(waitingFor: key) }
+    answerSupply(of: orders.supply.held.keys)
   }
 
   mutating func wakeClients(waitingFor key: [UInt8]) {

@@ -43,7 +43,7 @@ extension ShardGroupService {
     sendEvents(&clerk, replica)
     if orders.uses.areWaiting { sendUses(&clerk, replica.now) }
     if !orders.fetched.isEmpty { orders.fetched.ask(redis, &clerk, replica.now) }
-    if redis.hasNewlyAwaited { checkAwaited() }
+    if redis.hasKeysToCheck { checkAwaited() }
     if redis.hasForeignWaits { askForSupply(&clerk, replica) }
     if now.monotonic >= orders.supply.held.deadline { endSupplyQuestions() }
     if redis.tracksKeys { machine.listsEvents = true }

@@ -22,19 +22,16 @@ extension ShardGroupService {
       orders.notifications.inForce = set ?? settings.redis.notifications
       redis.learn(orders.notifications.inForce)
     }
-    defer {
-      machine.listsEvents =
-        orders.notifications.inForce.areSent || redis.hasBlocked || redis.tracksKeys
-        || !orders.supply.held.isEmpty
-    }
+    defer { machine.listsEvents = needsEvents }
     guard machine.listsEvents else {
-      // A snapshot has replaced the keys.
+      // Clients have begun to track keys since the last entry.
       if redis.tracksKeys { redis.invalidateAll() }
       return
     }
     let notifications = orders.notifications.inForce
     let events = machine.takeEvents()
     if redis.tracksKeys { redis.invalidate(events) }
+    if events.contains(where: { $0.kind == .flushed }) { checkAllAwaited() }
     if redis.hasBlocked { for event in events { wakeClients(waitingFor: event.key) } }
     if !orders.supply.held.isEmpty { answerSupply(of: events.map(\.key)) }
     guard notifications.areSent else { return }
@@ -46,6 +43,17 @@ extension ShardGroupService {
       machine.configuration.groupIDs.count > 1
     else { return }
     orders.events.add(.publish(messages), .counts(messages.map { _ in 0 }), for: nil)
+  }
+
+  private var needsEvents: Bool {
+    orders.notifications.inForce.areSent || redis.hasBlocked || redis.tracksKeys
+      || !orders.supply.held.isEmpty
+  }
+
+  package mutating func noteSnapshotInstalled() {
+    machine.listsEvents = needsEvents
+    if redis.tracksKeys { redis.invalidateAll() }
+    checkAllAwaited()
   }
 
   /// Sends what others must hear.
