@@ -62,9 +62,15 @@ while read -r library; do
 done < <(ldd "$root"/usr/bin/* "${opened[@]}" | grep -o '/[^ ]*\.so[^ ]*' | grep -v ':$' | sort -u &&
   printf '%s\n' "${opened[@]}")
 
+# This machine's own bundle also has the private authorities that were added to it. So the image's bundle
+# is made from the files that belong to the package.
 certificates=/etc/ssl/certs/ca-certificates.crt
-[[ -e $certificates ]] || missing "$certificates" ca-certificates
-cp "$certificates" "$root$certificates"
+mozilla=/usr/share/ca-certificates/mozilla
+while read -r authority; do
+  # An administrator may have deleted some. Others lack their last line end.
+  if [[ $authority == "$mozilla"/*.crt && -e $authority ]]; then awk 1 "$authority"; fi
+done < <(dpkg-query --listfiles ca-certificates | LC_ALL=C sort) >"$root$certificates"
+[[ -s $root$certificates ]] || missing "$mozilla" ca-certificates
 echo 'shardkv:x:65532:65532::/data:/sbin/nologin' >"$root/etc/passwd"
 echo 'shardkv:x:65532:' >"$root/etc/group"
 echo 'hosts: files dns' >"$root/etc/nsswitch.conf"
