@@ -123,6 +123,7 @@ while read -r command; do
   on_host 1 "${command/NEW/$new}"
   group=$((group + 1))
 done < <(block 'Replace a machine' 2)
+((group > 0)) || fail "the page has no commands that replace the replicas"
 
 echo "--- an upgrade"
 for host in 1 2 4; do

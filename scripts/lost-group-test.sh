@@ -143,5 +143,7 @@ touch "$STATE/enough"
 keys=$(cli export 2>/dev/null | grep -cE '^\{"key":"k([0-9]+)","value":"v\1"\}$')
 [[ $keys == 5000 ]] || fail "only $keys of 5000 keys are there after the moves"
 if [[ -s $STATE/failures ]]; then fail "group 1 was not served all the time: $(cat "$STATE/failures")"; fi
-step "a new group has joined, and group 1 served all of $(cat "$STATE/written") writes"
+written=$(<"$STATE/written")
+((written > 0)) || fail "nothing was written to group 1 meanwhile"
+step "a new group has joined, and group 1 served all of $written writes"
 echo "All commands for a lost group work as described."

@@ -22,7 +22,11 @@ while (($# > 0)); do
   esac
   shift
 done
-if ((${#names[@]} == 0)); then mapfile -t names < <("$sim" bugs); fi
+if ((${#names[@]} == 0)); then
+  # Assigned first: without a list, the script must not pass for having missed nothing.
+  all=$("$sim" bugs)
+  mapfile -t names <<<"$all"
+fi
 output=$(mktemp)
 trap 'rm -f "$output"' EXIT
 

@@ -24,9 +24,11 @@ load() {
 
 # measure NAME PORT
 measure() {
-  local status=0
-  step "$1, pipelines: $(load "$2" raw)" || status=1
-  step "$1, Django: $(load "$2" django --scale 10)" || status=1
+  local status=0 result
+  result=$(load "$2" raw) || status=1
+  step "$1, pipelines: $result"
+  result=$(load "$2" django --scale 10) || status=1
+  step "$1, Django: $result"
   return "$status"
 }
 

@@ -39,7 +39,10 @@ struct RestoreQueueTests {
     var sent: [String: [UInt8]] = [:]
     while let entry = queue.next() {
       let request = try queue.request(entry)
-      guard case .restore(let keys) = request else { continue }
+      guard case .restore(let keys) = request else {
+        Issue.record("another request: \(request)")
+        continue
+      }
       #expect(keys.shard(in: try #require(layout)) == entry.shard)
       #expect(keys.id.sequence == entry.number)
       sent["\(entry.shard) \(entry.number)"] = request.entry(.three)

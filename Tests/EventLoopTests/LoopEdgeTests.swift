@@ -21,14 +21,26 @@ struct LoopEdgeTests {
     #expect(pair.clientInputs.reasons.contains { $0.contains("is not an address") })
   }
 
-  @Test func namesAndVersionSixWork() throws {
+  @Test func namesWork() throws {
     var pair = try LoopPair()
     pair.client.perform([.connect(first, "localhost:\(pair.port)")])
     pair.run { $0.serverInputs.accepted.count == 1 && $0.clientInputs.connected == [first] }
+  }
+
+  /// The kernel lists no address there on a machine without IPv6.
+  private static var hasVersionSix: Bool {
+    let file = open("/proc/net/if_inet6", O_RDONLY)
+    defer { close(file) }
+    var byte: UInt8 = 0
+    return read(file, &byte, 1) == 1
+  }
+
+  @Test(.enabled(if: hasVersionSix)) func versionSixWorks() throws {
+    var pair = try LoopPair()
     let six = Loop()
-    guard let port = try? six.listen(on: "[::1]:0", for: LoopPair.entrance) else { return }
-    pair.client.perform([.connect(ConnectionID(Door(rawValue: 0), 2), "[::1]:\(port)")])
-    pair.run { $0.clientInputs.connected.count == 2 }
+    let port = try six.listen(on: "[::1]:0", for: LoopPair.entrance)
+    pair.client.perform([.connect(first, "[::1]:\(port)")])
+    pair.run { $0.clientInputs.connected == [first] }
     var inputs: [LinkInput] = []
     six.poll(until: nil, into: &inputs)
     guard case .accepted(_, let from) = inputs.first else {

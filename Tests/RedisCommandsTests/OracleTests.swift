@@ -184,7 +184,10 @@ extension AgainstRedis {
         let answer = try server.ask([[Array("KEYS".utf8), pattern]])
         var parser = ReplyParser()
         parser.append(answer[0])
-        guard case .array(let found) = try parser.next() else { continue }
+        guard case .array(let found) = try parser.next() else {
+          Issue.record("KEYS \(text(pattern)): no list")
+          continue
+        }
         var keys: [[UInt8]] = []
         for case .bulk(let key) in found { keys.append(key) }
         keys.sort { $0.lexicographicallyPrecedes($1) }

@@ -55,7 +55,10 @@ extension AgainstRedis {
         var clients: [Client] = []
         for _ in 0..<3 {
           let oracle = try RedisOracle(isCluster: isCluster)
-          guard case .integer(let id) = try oracle.reply("CLIENT ID") else { continue }
+          guard case .integer(let id) = try oracle.reply("CLIENT ID") else {
+            Issue.record("no ID")
+            continue
+          }
           clients.append(
             Client(oracle: oracle, session: RedisSession(id: id, settings: RedisServerSettings())))
         }

@@ -169,7 +169,10 @@ extension AgainstRedis {
       _ = try server.reply("HELLO 3")
       let request = "COMMAND \(line)".split(separator: " ").map { Array($0.utf8) }
       if line == "DOCS" {
-        guard case .map(let pairs) = try here(request, .three) else { return }
+        guard case .map(let pairs) = try here(request, .three) else {
+          Issue.record("no map")
+          return
+        }
         #expect(pairs.count == CommandTable.standard.commands.count)
         return
       }
@@ -196,10 +199,15 @@ extension AgainstRedis {
     @Test func whatIsNotServedIsKnownToBeRedis() throws {
       let server = try RedisOracle()
       defer { server.close() }
-      guard case .array(let names) = try server.reply("COMMAND LIST") else { return }
+      guard case .array(let names) = try server.reply("COMMAND LIST") else {
+        Issue.record("no list")
+        return
+      }
       let served = Set(CommandTable.standard.all.map(\.name))
       let unserved = Set(CommandTable.unserved.flatMap(\.names))
-      for case .bulk(let bytes) in names {
+      let known = names.compactMap { if case .bulk(let bytes) = $0 { bytes } else { nil } }
+      #expect(known.count == names.count && known.count > 300)
+      for bytes in known {
         let name = String(decoding: bytes, as: UTF8.self)
         #expect(served.contains(name) != unserved.contains(name[...]), "\(name)")
       }
@@ -209,10 +217,13 @@ extension AgainstRedis {
       let server = try RedisOracle()
       defer { server.close() }
       for command in CommandTable.standard.commands where !command.subcommands.isEmpty {
-        guard !Self.containers.contains(command.name),
-          case .array(let found) = try server.reply("COMMAND INFO \(command.name)"),
+        if Self.containers.contains(command.name) || command.name == Self.sentinel { continue }
+        guard case .array(let found) = try server.reply("COMMAND INFO \(command.name)"),
           case .array(let fields)? = found.first, case .array(let subcommands)? = fields.last
-        else { continue }
+        else {
+          Issue.record("Redis does not describe \(command.name)")
+          continue
+        }
         #expect(subcommands.count == command.subcommands.count, "\(command.name)")
       }
     }

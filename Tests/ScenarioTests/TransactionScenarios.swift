@@ -86,7 +86,13 @@ struct TransactionScenarios {
   }
 
   /// The coordinator's whole group stops at another moment each time.
-  @Test(arguments: 0..<12) func keysStayLockedUntilTheCoordinatorIsBack(step: Int) throws {
+  @Test func keysStayLockedUntilTheCoordinatorIsBack() throws {
+    let locked = try (0..<12).filter(stopCoordinator)
+    #expect(!locked.isEmpty, "no stop has met a lock")
+  }
+
+  /// - Returns: whether the stop has left a key locked.
+  private func stopCoordinator(at step: Int) throws -> Bool {
     let lab = try Self.lab()
     let keys = try Self.keys(lab)
     let leaders = try Self.groups.map { lab.servers(of: $0)[try lab.leader(of: $0)] }
@@ -98,11 +104,13 @@ struct TransactionScenarios {
     while leaders[1].node?.hasTransactions != true, lab.seconds < 100 {
       lab.simulator.run(until: lab.simulator.now + 100_000)
     }
+    try #require(leaders[1].node?.hasTransactions == true, "the transaction has locked nothing")
     lab.simulator.run(until: lab.simulator.now + UInt64(step) * 700_000)
     lab.stop(Self.groups[0])
     try lab.run(milliseconds: 1_000)
     #expect(try other.ask("SET \(keys[1][1]) free") == .ok)
-    if leaders[1].node?.hasTransactions == true {
+    let isLocked = leaders[1].node?.hasTransactions == true
+    if isLocked {
       let answers = Answers()
       answers.add(try other.send("GET \(keys[1][0])"))
       #expect(Self.text(answers.replies.first).hasPrefix("TRYAGAIN"))
@@ -116,6 +124,7 @@ struct TransactionScenarios {
     try lab.require("no locks or decisions") {
       Self.groups.flatMap(lab.servers).allSatisfy { $0.node?.hasTransactions == false }
     }
+    return isLocked
   }
 
   @Test func aGroupThatIsDownFailsOnlyItsTransactions() throws {

@@ -210,7 +210,7 @@ struct LevelTests {
     settings.redis.routing = .proxy
     var seat = try Seat(settings: settings)
     try seat.follow()
-    guard case .adopt(let configuration) = try Seat.adopt(1) else { return }
+    let configuration = try Seat.configuration(1)
     let client = seat.table.redis(1)
     #expect(seat.ask("SET a 1", "BITOP NOT {a}b a", "GET a", on: client) == "")
     var works: [[String]] = []

@@ -94,17 +94,20 @@ struct Seat: ~Copyable {
   }
 
   /// All shards are this group's, or another's.
-  static func adopt(_ number: UInt64, owner: GroupID = group) throws -> ShardGroupMachine.Command {
+  static func configuration(_ number: UInt64, owner: GroupID = group) throws -> Configuration {
     let layout = try #require(ShardLayout(mapping: .slots, shardCount: 4))
     let record = GroupRecord(
       identity: GroupIdentity(rawValue: 2), membershipIndex: 1,
       replicas: [LoneNode<ShardGroupService>.address(3)])
     var shard = ShardAssignment(owner: group, since: ConfigNumber(1))
     if owner != group { shard = shard.handedOver(to: owner, in: ConfigNumber(number)) }
-    return .adopt(
-      Configuration(
-        number: ConfigNumber(number), layout: layout, shards: Array(repeating: shard, count: 4),
-        groups: [group: record, GroupID(6): record], departed: [:]))
+    return Configuration(
+      number: ConfigNumber(number), layout: layout, shards: Array(repeating: shard, count: 4),
+      groups: [group: record, GroupID(6): record], departed: [:])
+  }
+
+  static func adopt(_ number: UInt64, owner: GroupID = group) throws -> ShardGroupMachine.Command {
+    .adopt(try configuration(number, owner: owner))
   }
 
   static func put(_ value: UInt8, sequence: UInt64) -> ShardGroupMachine.Command {

@@ -283,7 +283,10 @@ struct ByteMapTests {
     }
     var counts: [[UInt8]: Int] = [:]
     for _ in 0..<80_000 {
-      guard let key = map.withAnyElement(&random, { Array($0.key) }) else { return }
+      guard let key = map.withAnyElement(&random, { Array($0.key) }) else {
+        Issue.record("no entry")
+        return
+      }
       counts[key, default: 0] += 1
     }
     // 100 expected of each, with a deviation of 10.

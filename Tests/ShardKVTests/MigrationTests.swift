@@ -36,7 +36,7 @@ struct MigrationTests: TwoGroups {
     return bytes
   }
 
-  @Test mutating func onlyTheNextConfigurationIsAdopted() {
+  @Test mutating func onlyTheNextConfigurationIsAdopted() throws {
     let one = controller.move([0: Self.one])
     let two = controller.move([1: Self.one])
     #expect(!first.machine.canAdopt(two))
@@ -49,7 +49,7 @@ struct MigrationTests: TwoGroups {
     first.apply(.adopt(two))
     #expect(first.machine.configuration == two)
     #expect(first.status(0) == .settled && first.machine.canServe(ShardID(0)))
-    guard let other = ShardLayout(mapping: .slots, shardCount: 4) else { return }
+    let other = try #require(ShardLayout(mapping: .slots, shardCount: 4))
     var strange = Configuration(layout: other)
     strange.number = ConfigNumber(3)
     #expect(!first.machine.canAdopt(strange))

@@ -222,7 +222,10 @@ struct PlainStoreTests {
       let shard = layoutOfFour.shard(of: key).index
       guard let row = model.alive(key),
         let entry = machine.shards[shard].keys.value(of: key, now: model.clock)
-      else { return }
+      else {
+        Issue.record("key \(key) is listed, but has no value")
+        return
+      }
       #expect(entry.value == row.value)
       #expect(entry.marks.version == row.version && entry.marks.deadline == row.deadline)
       let before = modified.updateValue(row, forKey: [UInt64(shard), entry.marks.modified])

@@ -229,7 +229,7 @@ struct SnapshotTests {
       }
     }
     var generator = SeededGenerator(seed: 9)
-    guard let last = sections.last else { return }
+    let last = try #require(sections.last)
     for _ in 0..<200 {
       var bytes = last
       bytes[generator.next(in: 0..<bytes.count)] = UInt8(truncatingIfNeeded: generator.next())
@@ -238,9 +238,9 @@ struct SnapshotTests {
     }
   }
 
-  @Test func anIdentityOfAnotherLayoutIsRefused() {
+  @Test func anIdentityOfAnotherLayoutIsRefused() throws {
     let sections = TestMachine.sections(Self.busyGroup().machine)
-    guard let layout = ShardLayout(mapping: .slots, shardCount: 4) else { return }
+    let layout = try #require(ShardLayout(mapping: .slots, shardCount: 4))
     let other = TestMachine(1, layout: layout).machine
     #expect(throws: ByteError.self) { try TestMachine.restore(other, sections) }
   }

@@ -62,12 +62,13 @@ struct CopyTests {
     #expect(try !begin(scratch.data))
   }
 
-  @Test(arguments: [
-    "rm -r data; cp -a copy data", "cp -a copy/. data/", "rm -r data; mv copy data",
-    "rm -r data; mkdir data; tar -C copy -c . | tar -C data -x",
-  ])
+  @Test(
+    .enabled(if: isTold),
+    arguments: [
+      "rm -r data; cp -a copy data", "cp -a copy/. data/", "rm -r data; mv copy data",
+      "rm -r data; mkdir data; tar -C copy -c . | tar -C data -x",
+    ])
   func aCopyIsNoticedOnce(command: String) throws {
-    guard Self.isTold else { return }
     let scratch = try Scratch()
     #expect(try !begin(scratch.data))
     defer { try? run("rm -rf '\(scratch.path)/copy'") }

@@ -97,6 +97,23 @@ enum Rules {
     return result
   }
 
+  /// Tests that end without a word when a value is missing or of another kind, and so pass.
+  static func silentExits(_ file: SourceFile) -> [String] {
+    var result: [String] = []
+    var margin: Substring?
+    for (index, line) in file.code.enumerated() {
+      if line.contains("@Test") { margin = line.prefix { $0 == " " } }
+      guard let open = margin else { continue }
+      if line == open + "}" { margin = nil }
+      let isPattern =
+        line.hasPrefix(open + "  guard let ") || line.hasPrefix(open + "  guard case ")
+      if isPattern, line.hasSuffix("else { return }") {
+        result.append("\(file.path):\(index + 1): use #require or Issue.record")
+      }
+    }
+    return result
+  }
+
   /// Types with more stored properties than a reader can keep in mind. Lists of settings, of
   /// measures and of what is told are no more than lists; to have settings adds nothing, nor does
   /// what only holds a value at its place.

@@ -57,6 +57,12 @@ struct RulesTests {
     #expect(Rules.forbiddenWords(file("/* a */ Task {}")).count == 1)
   }
 
+  @Test func aTestThatEndsWithoutAWordIsFound() {
+    let exit = "    guard case .array(let names) = reply else { return }"
+    #expect(Rules.silentExits(file("  @Test func a() {", exit, "  }")).count == 1)
+    #expect(Rules.silentExits(file("  @Test func a() {", "  }", "  func b() {", exit, "  }")) == [])
+  }
+
   @Test func storedPropertiesAreCounted() {
     let source = file(
       "package struct Node: Sendable {", "  let a: Int", "  package private(set) var b = [1]",

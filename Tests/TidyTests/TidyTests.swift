@@ -96,6 +96,10 @@ struct TidyTests {
     }
   }
 
+  @Test func noTestPassesOnAnUnexpectedValue() {
+    expectNone(Repository.tests.flatMap(Rules.silentExits))
+  }
+
   /// Whoever follows docs/PATHS.md finds each step by its name.
   @Test func everyStepOfAPathIsAFunction() throws {
     var types: Set<Substring> = []
