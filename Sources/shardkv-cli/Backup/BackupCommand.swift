@@ -32,8 +32,9 @@ let backupCommand = Command(
         + "slowly while clients write."),
   ],
   details: """
-    Each shard is saved as it was at one moment, with versions and deadlines, and never with half a
-    transaction. DIR contains a backup once manifest.json exists. Only the owner of DIR can read it.
+    Each shard is saved as it was at one moment, with versions and deadlines. The moments differ, so
+    a backup can contain a part of a transaction on keys of several shards.
+    DIR contains a backup once manifest.json exists. Only the owner of DIR can read it.
     '-' writes the same files to standard output as a tar archive. 'backup verify' reads every byte
     and names damaged files.
     Examples: shardkv-cli backup /backups/monday
