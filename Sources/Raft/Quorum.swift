@@ -25,6 +25,12 @@ package enum Quorum {
     reached(membership) { agrees($0) ? 1 : 0 } == 1
   }
 
+  /// Whether every majority of the voters, and every majority of the outgoing ones, contains a
+  /// replica for which `isOne` is true. Of an even number of voters, half are enough for that.
+  package static func alwaysContains(_ membership: Membership, isOne: (ReplicaID) -> Bool) -> Bool {
+    [membership.voters, membership.outgoing].allSatisfy { 2 * $0.count(where: isOne) >= $0.count }
+  }
+
   /// The result of an election with these answers. Answers of replicas that are not voters are
   /// ignored, and so are repeated ones.
   package static func tally(

@@ -142,11 +142,11 @@ extension RaftNode {
     return isRefused ? .lost : .pending
   }
 
-  /// Whether all voters granted the election, and a quorum of them is not known to lack
-  /// acknowledged data.
+  /// Whether all voters granted the election, and those that are known to lack acknowledged data
+  /// cannot have committed anything alone.
   private var isGrantedByAll: Bool {
     !membership.voters.isEmpty && otherVoters.allSatisfy(ballot.isGranted)
-      && Quorum.holds(membership) { $0 == id ? mayStand : ballot.isWhole($0) }
+      && Quorum.alwaysContains(membership) { $0 == id ? mayStand : ballot.isWhole($0) }
   }
 
   /// Whether this replica may be a candidate. One that lacks acknowledged data may not even know

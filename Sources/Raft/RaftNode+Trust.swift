@@ -23,9 +23,9 @@ import Basics
 //
 // If the voters without doubts are not a quorum, every voter must grant the election. A voter with
 // a longer log refuses, and so does X from above, which is in term U. Voters that know that they
-// lack acknowledged data grant the election, but do not become candidates. The others must be a
-// quorum, so that one of them has all committed entries. When all voters are in term T and have
-// forgotten nothing since, the answers of voters in doubt count at once.
+// lack acknowledged data grant the election, but do not become candidates. Every majority must
+// contain one of the others, so that one of them has each committed entry. When all voters are in
+// term T and have forgotten nothing since, the answers of voters in doubt count at once.
 
 extension RaftNode {
   /// Whether this replica may have lost something that it promised or acknowledged. It does not

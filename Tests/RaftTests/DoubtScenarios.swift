@@ -55,6 +55,24 @@ struct DoubtScenarios {
     #expect(cluster.values == [1, 2, 3, 4, 5, 6])
   }
 
+  /// The leader removes itself, and one of the two that remain loses its data before the change is
+  /// committed.
+  @Test(arguments: UInt64(1)...5) func aVoterIsDamagedWhileTheGroupShrinks(seed: UInt64) throws {
+    let cluster = Cluster(3, seed: seed)
+    for value: UInt64 in 1...5 { try cluster.one(value, 3) }
+    let leader = try cluster.checkOneLeader()
+    let (damaged, other) = (cluster.after(leader, 1), cluster.after(leader, 2))
+    crash(cluster, damaged, forgetting: nil)
+    _ = cluster.propose(MembershipChange(removing: [cluster.id(leader)]), at: leader)
+    cluster.run(milliseconds: 2_000)
+    #expect(cluster.membership(other)?.outgoing.count == 3)
+    comeUp(cluster, damaged)
+    try cluster.one(6, 2)
+    cluster.run(milliseconds: 2_000)
+    #expect(cluster.values == Array(1...6) && !isInDoubt(cluster, damaged))
+    #expect(cluster.membership(other)?.everyone == [damaged, other].sorted().map(cluster.id))
+  }
+
   /// Nothing is left of it: it does not vote, lead or count before it has everything again.
   @Test(arguments: [nil, 5]) func aDamagedReplicaIsBroughtBack(snapshotEvery: Int?) throws {
     let cluster = Cluster(3, seed: 4, snapshotEvery: snapshotEvery)

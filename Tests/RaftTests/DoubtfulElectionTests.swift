@@ -96,6 +96,34 @@ struct DoubtfulElectionTests {
     #expect(bench.node.role == (bothDamaged ? .preCandidate : .leader))
   }
 
+  /// Every majority of two or four contains one of the half that has its data.
+  @Test(arguments: [(2, 1, true), (4, 2, true), (4, 3, false)])
+  func halfOfAnEvenGroupMayBeDamaged(voters: Int, damaged: Int, isElected: Bool) {
+    var bench = campaigning(voters: voters)
+    for _ in 0..<2 {
+      for voter in 2...voters {
+        let isDamaged = voter > voters - damaged
+        grant(&bench, by: voter, isDamaged ? Self.doubt : .sound, isDamaged: isDamaged)
+      }
+    }
+    #expect(bench.node.role == (isElected ? .leader : .preCandidate))
+  }
+
+  /// If replica 3 is the only new voter, it may have continued alone.
+  @Test(arguments: [([0, 2], true), ([2], false)])
+  func damagedVotersMustBeNoMajorityOfEitherSide(remaining: [Int], isElected: Bool) {
+    let joint = Membership(
+      voters: remaining.map { Bench.ids[$0] }, outgoing: Array(Bench.ids[..<3]))
+    let entry = Entry(id: Bench.id(2, 1), kind: .membership, stamp: 0, payload: joint.encoded())
+    var bench = Bench(entries: Bench.entries([1]) + [entry], term: 1)
+    while bench.node.role == .follower { bench.tick(1) }
+    for _ in 0..<2 {
+      grant(&bench, by: 2)
+      grant(&bench, by: 3, Self.doubt, isDamaged: true)
+    }
+    #expect(bench.node.role == (isElected ? .leader : .preCandidate))
+  }
+
   @Test func aQuorumOfOthersIsEnough() {
     var bench = campaigning(voters: 5)
     for _ in 0..<2 {
