@@ -51,6 +51,9 @@ struct Progress: Sendable {
   /// When it last reported enough free space.
   var roomTick: UInt64 = 0
   var sending: SnapshotSending?
+  /// Set from the beginning of a snapshot until the follower has nearly all of the log after it:
+  /// the tick at which it counts as stuck, unless it makes progress before.
+  var catchUpEnd: UInt64?
 
   struct Suspicion: Sendable {
     /// An answer to this round or a later one was sent after the suspicious message.

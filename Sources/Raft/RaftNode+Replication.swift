@@ -233,6 +233,7 @@ extension RaftNode {
     }
     leadership.isDue = true
     if grew {
+      if leadership.peers[position].catchUpEnd != nil { advanceCatchUp(of: position) }
       advanceCommit()
       continueTransfer()
     }

@@ -23,6 +23,7 @@ extension RaftNode {
     leadership.peers[position].become(.snapshot, next: leadership.peers[position].next)
     leadership.peers[position].sending = SnapshotSending(
       metadata: own, askedTick: ticks, retryTicks: retryTicksMin)
+    beginCatchUp(of: position)
     leadership.isDue = true
   }
 
@@ -34,9 +35,10 @@ extension RaftNode {
     guard var sending = leadership.peers[position].sending, !sending.isDue,
       ticks - sending.askedTick >= sending.retryTicks, let own = snapshots.own
     else { return }
-    if sending.wasGiven || sending.isComplete {
-      // The message was lost; or, if the follower has all sections, its answer shows whether it is
-      // still restoring or has lost data.
+    let mayBeSlow = sending.metadata.last == own.last && sending.retryTicks < retryTicksMax
+    if sending.wasGiven || sending.isComplete || mayBeSlow {
+      // The message was lost, or the shell is still reading the section; or, if the follower has
+      // all sections, its answer shows whether it is still restoring or has lost data.
       sending.want(
         section: sending.section, tick: ticks,
         retryTicks: min(sending.retryTicks * 2, retryTicksMax))
@@ -94,7 +96,10 @@ extension RaftNode {
     if let count = sending.sectionCount, reply.nextSection >= count {
       sending.isComplete = true
       sending.isDue = false
+      // Restoring shows no progress, however long it takes.
+      extendCatchUp(of: position)
     } else if reply.nextSection != sending.section {
+      if reply.nextSection > sending.section { extendCatchUp(of: position) }
       sending.want(section: reply.nextSection, tick: ticks, retryTicks: retryTicksMin)
     }
     leadership.peers[position].sending = sending
@@ -199,6 +204,9 @@ extension RaftNode {
       log.contains(metadata.last)
     else { return EntryList() }
     snapshots.own = metadata
+    for position in leadership.peers.indices where leadership.peers[position].phase == .snapshot {
+      beginCatchUp(of: position)
+    }
     durable = max(durable, metadata.last.index)
     var cut = log.cut(
       behind: metadata.last.index, entriesMax: settings.retainedEntries,

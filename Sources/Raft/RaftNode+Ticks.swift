@@ -55,6 +55,9 @@ extension RaftNode {
       // After this time more silence makes no difference.
       let silent = leadership.peers[position].heardTick + patience + 1
       if silent > ticks { first = min(first, silent - ticks) }
+      if let end = leadership.peers[position].catchUpEnd, end > ticks {
+        first = min(first, end - ticks)
+      }
       if leadership.peers[position].phase == .snapshot,
         let sending = leadership.peers[position].sending
       {

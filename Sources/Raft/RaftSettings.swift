@@ -21,6 +21,8 @@ package struct RaftSettings: Sendable {
   /// How many entries before a snapshot stay in memory for slow followers.
   package var retainedEntries = 4_096
   package var retainedBytesMax = 4 << 20
+  /// After this many ticks without progress, a follower no longer counts as catching up: 10 s.
+  package var catchUpPatienceTicks = 1_000
   /// The most entries that a learner may lack to be promoted. They must also be in memory, have no
   /// more than ``bytesInFlightMax`` bytes, and not contain the newest membership.
   package var promotionLagMax: UInt64 = 4_096

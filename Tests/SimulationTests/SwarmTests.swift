@@ -45,6 +45,17 @@ struct SwarmTests {
     #expect(found)
   }
 
+  @Test(arguments: [false, true]) func aSlowFollowerMustCatchUp(isPlanted: Bool) {
+    var options = Self.options(seed: 5, bugs: isPlanted ? .snapshotsOutrunFollower : [])
+    (options.seconds, options.crashPause, options.conditions) = (4, 0, NetworkConditions())
+    (options.changesMembers, options.operators, options.putsBackCopies) = (false, 0, false)
+    (options.pieceBytes, options.sectionBytes, options.snapshotBytes) = (512, 2 << 10, 4 << 10)
+    options.slowsFollower = true
+    let result = SwarmRun(options).run()
+    #expect(result.failure?.kind == (isPlanted ? .noProgress : nil))
+    #expect(result.totals[.slowFollowers] == (isPlanted ? 0 : 1))
+  }
+
   /// Without other faults than copies that are put back.
   private func copies(seed: UInt64, bugs: PlantedBugs = []) -> SwarmResult {
     var options = Self.options(seed: seed, bugs: bugs)

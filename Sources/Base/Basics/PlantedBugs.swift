@@ -139,6 +139,8 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
 
   /// A snapshot lacks the parts of a long command that is not complete.
   package static var snapshotWithoutParts: Self { Self(rawValue: 1 << 62) }
+  /// A leader writes new snapshots while a follower is catching up with an older one.
+  package static var snapshotsOutrunFollower: Self { Self(rawValue: 1 << 63) }
 
   /// A read does not wait for the lock on its key.
   package static var readsIgnoreLocks: Self { Self(rawValue: 1 << 64) }
@@ -212,6 +214,7 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
     ("snapshot-without-sessions", .snapshotWithoutSessions),
     ("sections-mixed", .sectionsMixed),
     ("log-trimmed-under-receiver", .logTrimmedUnderReceiver),
+    ("snapshots-outrun-follower", .snapshotsOutrunFollower),
     ("repeats-only-when-proposing", .repeatsOnlyWhenProposing),
     ("expired-sessions-write", .expiredSessionsWrite),
     ("redirects-unbounded", .redirectsUnbounded),

@@ -37,6 +37,14 @@ struct DiskRoom: Sendable {
     settings.diskReserveBytes ?? min(Self.usualReserveMax, (space?.total ?? 0) / 20)
   }
 
+  /// Whether twice the fixed reserve is free beside the space for the next snapshot, so that the
+  /// log may grow for longer than usual.
+  func isAmple(_ settings: NodeSettings) -> Bool {
+    guard let free = space?.free else { return true }
+    let margin = max(fixedReserve(settings), UInt64(settings.journal.segmentBytes))
+    return (free - min(free, snapshotReserve)) / 2 >= margin
+  }
+
   private static let usualReserveMax: UInt64 = 256 << 20
 
   /// Takes a measurement. `journalBytes` can still be appended without using any free space.

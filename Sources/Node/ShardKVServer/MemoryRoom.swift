@@ -40,6 +40,9 @@ struct MemoryRoom: Sendable {
   /// copied here, because they would use what is left for clients.
   var isTight: Bool { space.map { $0.free < reserve / 4 * 5 } ?? false }
 
+  /// Whether twice the reserve is free, so that the log may grow for longer than usual.
+  var isAmple: Bool { space.map { $0.free / 2 >= reserve } ?? true }
+
   /// The free bytes below which writes are refused.
   private var needed: UInt64 { evicts ? reserve / 2 : reserve }
 

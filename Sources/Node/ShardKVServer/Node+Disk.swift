@@ -108,9 +108,23 @@ extension Node {
 
   private var wantsSnapshot: Bool {
     now.monotonic >= disk.retryAt
-      && (isSnapshotWorthIt() || now.monotonic >= quietDeadline
+      && ((isSnapshotWorthIt() || now.monotonic >= quietDeadline) && !waitsForFollower
         || (lacksMemory || lackingBytes > 0) && isLittleWorthIt
         || makesRoom)
+  }
+
+  /// Whether the next snapshot is put off for a follower that is catching up. It would have to
+  /// start again, and so never finish while clients write. The log grows in the meantime, so the
+  /// wait ends well before that could cost clients anything.
+  private var waitsForFollower: Bool {
+    guard raft.hasFollowerCatchingUp, !settings.bugs.contains(.snapshotsOutrunFollower) else {
+      return false
+    }
+    let bytesMax = max(
+      settings.snapshotBytes.multipliedClamped(by: settings.catchUpBytesFactor),
+      disk.journal.newestSnapshotBytes.multipliedClamped(by: settings.catchUpFactor))
+    return disk.journal.bytesSinceSnapshot < bytesMax && room.memory.isAmple
+      && room.disk.isAmple(settings)
   }
 
   /// Whether a snapshot is worth its cost while there is little to do: it releases the log from
@@ -275,6 +289,9 @@ extension Node {
 /// Sections for followers.
 extension Node {
   mutating func orderSection(_ wanted: WantedSection) {
+    // A transfer that begins now would be in vain. Raft asks again, and for the new snapshot once
+    // that is there.
+    if wanted.section == 0, disk.isWritingOwn { return }
     guard !room.disk.isLost,
       let read = disk.journal.readSection(wanted.section, of: wanted.snapshot)
     else {

@@ -39,6 +39,11 @@ package struct NodeSettings: Sendable {
   /// If almost nothing was written for so long, a sixteenth of these bytes and a tenth of that
   /// factor are enough. This releases the log from memory, and the next start has little to apply.
   package var quietMilliseconds: UInt64 = 10_000
+  /// A leader puts a snapshot off for a follower that is catching up, until the journal since the
+  /// last one has this many times the size of that…
+  package var catchUpFactor: UInt64 = 4
+  /// …and this many times ``snapshotBytes``.
+  package var catchUpBytesFactor: UInt64 = 16
   /// The older of two snapshots, and the log that only it needs, are deleted when the folder would
   /// become larger than this many times the newest snapshot…
   package var folderFactor = 2.25

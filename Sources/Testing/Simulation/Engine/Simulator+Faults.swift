@@ -41,6 +41,12 @@ extension Simulator {
     after(100 * nanosecondsPerMillisecond) { [unowned self] in wake(host) }
   }
 
+  /// Tells a process how many bytes of memory it uses, and may use.
+  package func reportMemory(used: UInt64, limit: UInt64, to host: SimulatedHost) {
+    host.inbox.append(.memorySpace(MemorySpace(used: used, limit: limit)))
+    wake(host)
+  }
+
   /// Tells a process that its data folder was deleted.
   package func loseFolder(of host: SimulatedHost) {
     trace("\(host.name) has lost its folder")

@@ -29,6 +29,7 @@ extension SwarmOptions: CustomStringConvertible {
       section=\(sectionBytes)B \
       piece=\(pieceBytes)B retained=\(retainedEntries) sessions=\(sessionsMax) \
       idle=\(sessionIdleMilliseconds)ms oneShard=\(movesOneShard) losesGroup=\(losesGroup) \
+      slowFollower=\(slowsFollower) \
       candidateStrike=\(candidateStrikeChance) patient=\(patientClients) \
       slowLeaders=\(slowsLeaders) doubles=\(doublesBlunders)\(every("rival", rivalPause)) \
       sync=\(syncsInThread ? "thread" : "loop") background=\(background)ns \

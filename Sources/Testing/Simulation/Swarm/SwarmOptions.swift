@@ -97,6 +97,8 @@ package struct SwarmOptions: Sendable {
   package var movesOneShard = false
   /// Whether a whole group is down at the end while the others continue.
   package var losesGroup = false
+  /// Whether at the end a slow follower must catch up by a snapshot while a client writes.
+  package var slowsFollower = false
 
   /// The probability that a candidate is crashed or cut off within milliseconds.
   package var candidateStrikeChance = 0.0
@@ -200,6 +202,7 @@ package struct SwarmOptions: Sendable {
       (transactors, transactionKeys) = (generator.next(in: 2...5), generator.next(in: 3...12))
       transactionPause = generator.next(in: 10...150)
     }
+    slowsFollower = Self.drawSlowFollower(seed: seed) && hasSlowSnapshots && !putsBackCopies
   }
 
   private mutating func drawThreads(_ generator: inout SeededGenerator) {

@@ -174,6 +174,7 @@ package final class SwarmRun {
     if simulator.failure == nil, options.changesMembers { finishChanges() }
     if simulator.failure == nil, options.losesGroup { loseGroup() }
     if simulator.failure == nil, options.servesRedis { useRedisPorts() }
+    if simulator.failure == nil, options.slowsFollower { slowFollower() }
   }
 
   /// Stops the operators, and waits until their last requests have arrived or cannot arrive any

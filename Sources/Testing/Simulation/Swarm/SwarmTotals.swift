@@ -21,6 +21,8 @@ package enum SwarmCount: Int, CaseIterable, Sendable {
   case flippedBits, cutOffFiles, damagedDisks, refusedDisks
   /// Runs in which a core healed first.
   case healedCores
+  /// Slow followers that caught up by a snapshot while a client wrote.
+  case slowFollowers
   /// Chunks of moving shards that were in the log more than once.
   case repeatedChunks
   /// Shards that were copied while another group served them, and copies that were given up.
