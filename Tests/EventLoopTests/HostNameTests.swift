@@ -1,4 +1,5 @@
 import Basics
+import Glibc
 import Links
 import Synchronization
 import Testing
@@ -62,6 +63,32 @@ struct HostNameTests {
     #expect(told(pair.clientInputs).dropFirst() == ["somewhere: resolves"])
   }
 
+  @Test func aConnectionLeavesASilentAddressThatTheNameNoLongerHas() throws {
+    let answer = Mutex(["127.0.0.2"])
+    var limits = LoopLimits()
+    limits.connectTimeout = 5_000 * nanosecondsPerMillisecond
+    var pair = try LoopPair(client: limits) { _ in answer.withLock { $0 } }
+    let old = try listenForOne(onSecondAddressAt: pair.port)
+    defer { close(old) }
+    pair.client.perform([.connect(first, "somewhere:\(pair.port)")])
+    pair.run { $0.clientInputs.connected == [first] }
+
+    answer.withLock { $0 = ["127.0.0.1"] }
+    let second = ConnectionID(Door(rawValue: 0), 2)
+    pair.client.perform([.connect(second, "somewhere:\(pair.port)"), .send(second, [7])])
+    pair.run { $0.serverInputs.bytes == [7] || !$0.clientInputs.closed.isEmpty }
+    #expect(pair.serverInputs.bytes == [7] && pair.clientInputs.reasons == [])
+  }
+
+  /// A socket at 127.0.0.2 that has room for one connection, and is silent to all others.
+  private func listenForOne(onSecondAddressAt port: Int) throws -> Int32 {
+    let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+    let address = try #require(SocketAddress("127.0.0.2", port: UInt16(port)))
+    try #require(address.withPointer { bind(descriptor, $0, $1) } == 0)
+    try #require(listen(descriptor, 0) == 0)
+    return descriptor
+  }
+
   @Test func aNameWithoutAnyAddressClosesWithTheReason() throws {
     var pair = try LoopPair { name throws(LoopError) in throw LoopError("no \(name) here") }
     pair.client.perform([.connect(first, "nowhere:1")])
@@ -73,8 +100,10 @@ struct HostNameTests {
   @Test func anAddressThatWasTriedIsTheLastOfTheNextConnection() throws {
     var names = HostNames { _ in ["::1", "127.0.0.1"] }
     func ask() throws -> [String] {
-      try names.addresses(
-        of: "somewhere", for: Connection(opening: first))
+      let connection = Connection(opening: first)
+      let addresses = try names.addresses(of: "somewhere", for: connection)
+      connection.address = addresses.first
+      return addresses
     }
     func takeAnswer() throws -> Int {
       names.answers.wakeup.wait()

@@ -4,7 +4,8 @@ import Links
 ///
 /// A name server that does not answer can block a lookup for many seconds, so each lookup has its
 /// own thread, which ends with the answer. In the meantime, and if a lookup finds no address, the
-/// last known addresses stay in use.
+/// last known addresses stay in use. A connection that is still being opened when the answer comes
+/// continues with the new addresses, because an address that is gone may stay silent for long.
 struct HostNames {
   struct Answer: Sendable {
     var name: String
@@ -14,7 +15,7 @@ struct HostNames {
   private struct Host {
     /// IP addresses in the order in which they are to be tried.
     var addresses: [String] = []
-    /// Connections that wait for the first address.
+    /// Connections that were begun since the last answer.
     var waiting: [Connection] = []
     /// The connection for which the last lookup was started.
     var requester: ConnectionID?
@@ -23,6 +24,12 @@ struct HostNames {
     var isTaught = false
     /// Whether the latest lookup found no address.
     var isLost = false
+
+    /// Returns those of ``waiting`` that are trying none of ``addresses``, and forgets all.
+    mutating func takeWaiting() -> [Connection] {
+      defer { waiting = [] }
+      return waiting.filter { $0.address.map { !addresses.contains($0) } ?? true }
+    }
   }
 
   /// The most names that are remembered; above that, unused ones are forgotten.
@@ -57,18 +64,20 @@ struct HostNames {
       host.requester = connection.id
       if host.isAsked { questions += 1 }
     }
-    if host.addresses.isEmpty {
-      guard host.isAsked else { throw LoopError("too many names are being looked up") }
+    if host.isAsked {
       host.waiting.removeAll { $0.phase != .connecting }
       host.waiting.append(connection)
+    } else if host.addresses.isEmpty {
+      throw LoopError("too many names are being looked up")
     }
     hosts[name] = host
     return host.addresses
   }
 
   /// Takes the result of a lookup.
-  /// - Returns: the connections that waited for it; and the connection for which it is news that
-  ///   the name no longer resolves, or resolves again.
+  /// - Returns: the connections that waited for it, or are trying an address that the name no
+  ///   longer has; and the connection for which it is news that the name no longer resolves, or
+  ///   resolves again.
   mutating func take(_ answer: Answer) -> (waiting: [Connection], news: ConnectionID?) {
     questions -= 1
     guard var host = hosts[answer.name], !host.isTaught else { return ([], nil) }
@@ -81,8 +90,7 @@ struct HostNames {
       if Set(addresses) != Set(host.addresses) { host.addresses = addresses }
     case .failure: host.isLost = true
     }
-    let waiting = host.waiting
-    host.waiting = []
+    let waiting = host.takeWaiting()
     host.isAsked = false
     hosts[answer.name] = host
     return (waiting, host.isLost == wasLost ? nil : host.requester)
@@ -92,10 +100,9 @@ struct HostNames {
   /// - Returns: the connections that waited for them.
   mutating func learn(_ addresses: [String], of name: String) -> [Connection] {
     var host = hosts[name] ?? Host()
-    let waiting = host.waiting
-    host = Host(addresses: addresses, isTaught: true)
-    hosts[name] = host
-    return waiting
+    host.addresses = addresses
+    hosts[name] = Host(addresses: addresses, isTaught: true)
+    return host.takeWaiting()
   }
 
   /// Moves an address to the beginning, because it answers, or to the end, because it is being
