@@ -267,6 +267,15 @@ final class FakeCluster {
     }
   }
 
+  func isConnected(to address: String) -> Bool { links.values.contains { $0.address == address } }
+
+  /// Sends a message on every connection of a node.
+  func send(_ message: WireMessage, from address: String) {
+    for connection in links.keys.sorted() where links[connection]?.address == address {
+      answer(connection, FrameCodec.encode(message))
+    }
+  }
+
   private func deliver(_ bytes: [UInt8], _ connection: ConnectionID) {
     guard let address = links[connection]?.address, let node = nodes[address] else { return }
     if node.mode == .closing { return disconnect(address) }

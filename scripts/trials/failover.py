@@ -18,18 +18,18 @@ DOWN_SECONDS = 1.5
 LAG_MAX = 1000
 
 
-def fresh_leader(store: Store) -> str | None:
+def fresh_leader(store: Store, group: int) -> str | None:
   """The node that leads, if all three replicas are up to date."""
-  fresh = [one for one in store.replicas(1) if one["role"] == "leader" or (
+  fresh = [one for one in store.replicas(group) if one["role"] == "leader" or (
     one["role"] == "follower" and one["lag"] < LAG_MAX)]
-  return store.leader(1) if len(fresh) == 3 else None
+  return store.leader(group) if len(fresh) == 3 else None
 
 
 def kill_leaders(store: Store, bench: Bench, count: int) -> list[int]:
   """The moments of so many kills."""
   kills = []
   for number in range(1, count + 1):
-    while (node := fresh_leader(store)) is None:
+    while (node := fresh_leader(store, 1)) is None:
       if not bench.is_alive:
         raise Wrong(f"the bench ended before kill {number}")
       time.sleep(0.2)

@@ -3,6 +3,7 @@
   scripts/trial.sh [kills] [SECONDS]    also scripts/trial.sh SECONDS
   scripts/trial.sh failover [KILLS]     also scripts/failover.sh
   scripts/trial.sh restarts [SECONDS]   also scripts/restart-test.sh
+  scripts/trial.sh handovers [RESTARTS]
   scripts/trial.sh pauses [SECONDS]     also scripts/pause-test.sh
 
 kills      kills leaders, adds a group and removes it again while CLIENTS (32) clients append for
@@ -15,6 +16,9 @@ failover   kills the leader of a group KILLS (100) times while clients make RATE
 restarts   restarts every node in turn for SECONDS (60) and replaces some, while clients append. The
            exit code is that of the bench, or 1 if an operation failed or there was no time for
            every node
+handovers  restarts the leaders of two groups in turn, RESTARTS (100) times, while Redis clients of
+           all other nodes send commands, transactions and scripts over both groups, and wait for
+           lists. Exit code 1 if a client got an error, or a write was lost or applied twice
 pauses     pauses leaders with SIGSTOP, for PAUSE (10) s and for about the time of an election,
            while clients make RATE (2000) requests a second for SECONDS (60); the history must be
            linearizable. Runs once for each of WAYS (index lease any) to read: ReadIndex,
@@ -30,16 +34,18 @@ import os
 import sys
 
 import failover
+import handovers
 import kills
 import pauses
 import restarts
 from store import Store, Unavailable
 from trial import Trial
 
-# What each does, its seconds or kills unless told otherwise, and its first port.
+# What each does, its seconds, kills or restarts unless told otherwise, and its first port.
 STORIES = {
   "kills": (kills.work, 60, 19100), "failover": (failover.work, 100, 20100),
   "restarts": (restarts.work, 60, 21100), "pauses": (pauses.work, 60, 22100),
+  "handovers": (handovers.work, 100, 22600),
 }
 
 
@@ -56,7 +62,7 @@ def main() -> None:
 
   programs = ("shardkv-server", "shardkv-cli", *(["shardkv-sim"] if story == "pauses" else []))
   trial = Trial("trial.sh", __doc__, port, programs=programs)
-  trial.add_number("count", count, "SECONDS or KILLS")
+  trial.add_number("count", count, "SECONDS, KILLS or RESTARTS")
   trial.run(tell)
 
 

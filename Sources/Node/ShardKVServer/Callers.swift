@@ -38,6 +38,9 @@ struct AcceptedLink: Sendable {
   var from: String
   var login = Login.everybody
   var answers = AnswerForm.released
+  /// Whether it is the clerk of another node, which closes the connection after
+  /// ``WireMessage/stopping``.
+  var heedsStopping = false
   /// Whether a large frame is arriving, which ``Callers/large`` counts.
   var isLarge = false
   /// Requests on this connection that are not answered yet.
@@ -94,6 +97,9 @@ struct Callers: Sendable {
     }
   }
 
+  /// The connections of other nodes that must be told before this one stops, in no order.
+  var forwarders: [ConnectionID] { links.filter(\.value.heedsStopping).map(\.key) }
+
   func hasPeer(_ replica: ReplicaID) -> Bool { links.values.contains { $0.peer == replica } }
 
   mutating func accept(_ connection: ConnectionID, from: String, now: UInt64) {
@@ -107,8 +113,9 @@ struct Callers: Sendable {
 
   mutating func greeted(
     _ connection: ConnectionID, as standing: AcceptedLink.Standing, _ login: Login,
-    _ answers: AnswerForm
+    _ answers: AnswerForm, heedsStopping: Bool
   ) {
+    links[connection]?.heedsStopping = heedsStopping
     links[connection]?.answers = answers
     links[connection]?.login = login
     links[connection]?.decoder.limits = .conversation

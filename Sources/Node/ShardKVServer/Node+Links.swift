@@ -81,6 +81,9 @@ extension Node {
     }
     guard let link = callers[connection] else { return }
     switch (link.standing, message) {
+    // Without a welcome the other node sends no request, as if the port were closed already.
+    case (.stranger, .hello(let hello)) where hello.takesParts && succession.hasAnnouncedStop:
+      close(connection, nil)
     case (.stranger, .hello(let hello)):
       if let reason = hello.replica.flatMap({ farewell(to: $0) }) {
         outbox.send(.dismissal(reason: reason), on: connection)
@@ -109,7 +112,8 @@ extension Node {
         noteStranger(caller)
       }
       callers.greeted(
-        connection, as: hello.replica.map { .peer($0) } ?? .client, login, AnswerForm(hello))
+        connection, as: hello.replica.map { .peer($0) } ?? .client, login, AnswerForm(hello),
+        heedsStopping: hello.takesParts && min(hello.level, settings.level).announcesStops)
       outbox.send(
         .welcome(
           Welcome(

@@ -58,7 +58,9 @@ extension Node {
     if current.hasBegun {
       guard raft.transferTarget == nil else { return }
       fail(current, "the other replica did not take over in time. This one still leads: try again.")
-    } else if waiters.count == 0 || now.monotonic >= current.quietDeadline {
+    } else if waiters.count == 0
+      || current.isOverdue(hasProposals: !waiters.proposals.isEmpty, now: now.monotonic)
+    {
       if let refusal = raft.transferLeadership(to: current.target) {
         return fail(current, "\(refusal)")
       }
@@ -87,19 +89,39 @@ extension Node {
       until: now.monotonic + settings.drainMilliseconds * nanosecondsPerMillisecond)
   }
 
-  /// Ends a node that was asked to stop, once no client waits for it.
+  /// Ends a node that was asked to stop, once no client waits for it and other nodes have left.
   mutating func drain() {
     guard let deadline = succession.drainDeadline else { return }
-    let isIdle =
-      waiters.proposals.isEmpty && waiters.long.count == 0 && !waiters.reads.hasRounds
+    let isLate = now.monotonic >= deadline
+    if isLate {
+      for request in succession.release() {
+        reply(request.requester, .refused(.wrongLeader(hint: leaderAddress)))
+      }
+    }
+    let hasHandedOver = raft.role != .leader || isAlone
+    if !succession.hasAnnouncedStop,
+      isLate || hasHandedOver && waiters.count == 0 && !service.offersAnswers
+    {
+      announceStop()
+    }
+    guard let noticeDeadline = succession.noticeDeadline,
+      callers.forwarders.isEmpty || now.monotonic >= noticeDeadline,
+      isLate || hasHandedOver && isIdle
+    else { return }
+    effects.stop = effects.stop ?? .drained
+  }
+
+  /// Asks other nodes to close their connections. If this node closed them, a write that was just
+  /// on its way would have an unknown outcome: its sender cannot know that it never arrived.
+  private mutating func announceStop() {
+    succession.announceStop(now: now.monotonic)
+    for connection in callers.forwarders.sorted() { outbox.send(.stopping, on: connection) }
+  }
+
+  private var isIdle: Bool {
+    waiters.proposals.isEmpty && waiters.long.count == 0 && !waiters.reads.hasRounds
       && waiters.backlog.isEmpty && succession.held.isEmpty
       && !service.isBusy && !http.isBusy
       && disk.flight == nil && effects.sync == nil
-    let mayGo = isIdle && (raft.role != .leader || isAlone)
-    guard mayGo || now.monotonic >= deadline else { return }
-    for request in succession.release() {
-      reply(request.requester, .refused(.wrongLeader(hint: leaderAddress)))
-    }
-    effects.stop = effects.stop ?? .drained
   }
 }

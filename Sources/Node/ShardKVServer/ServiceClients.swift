@@ -116,6 +116,8 @@ package protocol ServiceClients: Sendable {
   var lackingBytes: Int { get }
   /// Whether a client waits for an answer.
   var isBusy: Bool { get }
+  /// Whether other nodes are still fetching long answers that only this node has.
+  var offersAnswers: Bool { get }
   /// Whether something can continue at once.
   var wantsTurn: Bool { get }
   /// Whether a tick may allow something to continue.
@@ -164,6 +166,7 @@ extension ServiceClients {
   package var isRunningScripts: Bool { false }
   package func busyAnswer(to body: Request.Body) -> Reply.Body { .refused(.overloaded) }
   package var isBusy: Bool { false }
+  package var offersAnswers: Bool { false }
   package var wantsTurn: Bool { false }
   package var wantsTicks: Bool { false }
   package var awaitsClock: Bool { false }

@@ -13,9 +13,15 @@ struct Succession: Sendable {
     var target: ReplicaID?
     /// The operator who requested the transfer.
     var requester: Requester?
-    /// How long to wait for earlier proposals.
-    var quietDeadline: UInt64
+    /// When it was requested.
+    var since: UInt64
     var hasBegun = false
+
+    /// Whether to begin although requests are active. Reads can be repeated at the next leader, but
+    /// the outcome of writes in the log would be unknown, so these get more time.
+    func isOverdue(hasProposals: Bool, now: UInt64) -> Bool {
+      now >= since + (hasProposals ? proposalPause : quietPause)
+    }
   }
 
   /// A request that arrived during a transfer of leadership.
@@ -26,6 +32,9 @@ struct Succession: Sendable {
 
   /// How long active requests may take before leadership is transferred anyway.
   private static let quietPause = 500 * nanosecondsPerMillisecond
+  private static let proposalPause = 1_000 * nanosecondsPerMillisecond
+  /// The least time that other nodes get to close their connections before this one stops.
+  private static let noticePause = 250 * nanosecondsPerMillisecond
   /// How long a request waits until the next leader is known.
   private static let holdPause = 1_000 * nanosecondsPerMillisecond
 
@@ -34,8 +43,12 @@ struct Succession: Sendable {
   private var holdDeadline: UInt64 = 0
   /// The replica to which leadership was last transferred.
   private var successor: ReplicaID?
-  /// Set when this node was asked to stop: the latest time at which it stops.
+  /// Set when this node was asked to stop: until when it waits for active requests.
   private(set) var drainDeadline: UInt64?
+  /// Set when other nodes were told of the stop: until when it waits for them to leave.
+  private(set) var noticeDeadline: UInt64?
+
+  var hasAnnouncedStop: Bool { noticeDeadline != nil }
 
   /// Whether this node was asked to stop.
   var isDraining: Bool { drainDeadline != nil }
@@ -44,7 +57,7 @@ struct Succession: Sendable {
   var isWanted: Bool { transfer != nil || isDraining }
 
   mutating func begin(to target: ReplicaID?, for requester: Requester?, now: UInt64) {
-    transfer = Transfer(target: target, requester: requester, quietDeadline: now + Self.quietPause)
+    transfer = Transfer(target: target, requester: requester, since: now)
   }
 
   /// Raft has begun the transfer.
@@ -53,6 +66,10 @@ struct Succession: Sendable {
   mutating func end() { transfer = nil }
 
   mutating func drain(until deadline: UInt64) { drainDeadline = drainDeadline ?? deadline }
+
+  mutating func announceStop(now: UInt64) {
+    noticeDeadline = max(drainDeadline ?? now, now + Self.noticePause)
+  }
 
   /// This leader transfers leadership to another replica.
   mutating func noteTransferring(now: UInt64) { holdDeadline = now + Self.holdPause }

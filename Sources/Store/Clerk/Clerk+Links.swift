@@ -48,7 +48,7 @@ extension Clerk {
   mutating func post(_ id: OperationID, _ party: Party, at index: Int) {
     let ticket = enter(.queued, id)
     if endpoints[index].connection == nil { connect(index) }
-    if endpoints[index].welcome != nil, endpoints[index].queue.isEmpty,
+    if isOpen(index), endpoints[index].queue.isEmpty,
       endpoints[index].inFlight < settings.requestsPerLinkMax
     {
       return send(ticket, party, on: index)
@@ -81,6 +81,7 @@ extension Clerk {
     else { return }
     if let problem = mismatch(party, index) {
       passOver(endpoints[index].address, of: party)
+      if isStray(index, for: party) { retire(index, Reason("leads to another node")) }
       return waitAfterMismatch(id, problem, index)
     }
     if endpoints[index].welcome?.level.allowsLargeValues != true, work.needsLargeValues {
@@ -139,6 +140,17 @@ extension Clerk {
     }
   }
 
+  /// Whether a connection has reached a node that is not known under its address. The host name may
+  /// have had an old IP address, so that a new connection reaches the right node.
+  private func isStray(_ index: Int, for party: Party) -> Bool {
+    guard let configuration, let group = endpoints[index].welcome?.group else { return false }
+    let address = endpoints[index].address
+    // Any node may be given in place of a controller.
+    if party == .controllers, !refreshing.named.contains(address) { return false }
+    let known = group == .none ? controllers : configuration.record(of: group)?.peerAddresses
+    return known?.contains(address) != true
+  }
+
   private mutating func waitAfterMismatch(_ id: OperationID, _ problem: String, _ index: Int) {
     operations[id]?.lastEndpoint = endpoints[index].address
     // Every node knows the controllers' addresses.
@@ -148,7 +160,16 @@ extension Clerk {
     if operations[id]?.state == .waiting { pause(id) }
   }
 
-  func isOpen(_ index: Int) -> Bool { endpoints[index].welcome != nil }
+  /// Whether requests can be sent on the connection.
+  func isOpen(_ index: Int) -> Bool {
+    endpoints[index].welcome != nil && endpoints[index].retirement == nil
+  }
+
+  /// Sends nothing more on a connection, and closes it as soon as that leaves no outcome unknown.
+  mutating func retire(_ index: Int, _ reason: Reason) {
+    endpoints[index].retirement = reason
+    touch(index)
+  }
 
   mutating func touch(_ index: Int) {
     if endpoints[index].isTouched { return }
@@ -156,7 +177,8 @@ extension Clerk {
     touched.append(index)
   }
 
-  /// Sends waiting requests on open connections, as far as there is room.
+  /// Sends waiting requests on open connections, as far as there is room, and closes retired
+  /// ones whose open requests can all be sent elsewhere.
   mutating func sendQueued() {
     var position = 0
     // Sending may add endpoints to the list.
@@ -172,6 +194,9 @@ extension Clerk {
         let (ticket, party) = endpoints[index].large.queue.popFirst()
       {
         send(ticket, party, on: index)
+      }
+      if let reason = endpoints[index].retirement, !hasRequestForOnce(index) {
+        failLink(index, reason, isClosed: false)
       }
     }
   }
@@ -229,6 +254,7 @@ extension Clerk {
       touch(index)
     case .reply(let reply) where endpoints[index].welcome != nil:
       handle(reply, connection, index)
+    case .stopping where endpoints[index].welcome != nil: retire(index, "is stopping")
     case .goodbye(let reason):
       let isStranger = endpoints[index].welcome == nil
       if isStranger { turnedAway = reason.at(endpoints[index].address) }

@@ -54,7 +54,11 @@ extension Clerk {
     endpoints[index].inFlight -= 1
     parties[party]?.pool.ended(
       endpoints[index].backend, outcome, now: now.monotonic, took: took)
-    if !endpoints[index].queue.isEmpty || !endpoints[index].large.queue.isEmpty { touch(index) }
+    if !endpoints[index].queue.isEmpty || !endpoints[index].large.queue.isEmpty
+      || endpoints[index].retirement != nil
+    {
+      touch(index)
+    }
   }
 
   private mutating func complete(_ id: OperationID, _ work: Pending.Work, _ body: Reply.Body) {
@@ -91,6 +95,8 @@ extension Clerk {
     case .wrongLeader(let hint):
       operations[id]?.lastProblem = "\(address) does not lead"
       if pending.work.isForAnyReplica { return askAnother(id, attempt) }
+      // A node never names itself, so the host name had the old IP address of another replica.
+      if hint == address { retire(attempt.endpoint, "leads to another replica") }
       // Several requests learn the same leader; only the first redirects the others.
       let isNews = (parties[attempt.party]?.preferred ?? address) == address
       if isNews { passOver(address, of: attempt.party, hint: hint == address ? nil : hint) }
@@ -201,7 +207,8 @@ extension Clerk {
     attemptEnded(id, "\(address): no reply in time", address, mayHaveBeenApplied: true)
   }
 
-  private func hasRequestForOnce(_ index: Int) -> Bool {
+  /// Whether a request is open on the connection that must not be repeated.
+  func hasRequestForOnce(_ index: Int) -> Bool {
     !attempts.keys { attempt in
       attempt.endpoint == index && !attempt.isLate
         && operations[attempt.operation]?.work.isForOnce == true

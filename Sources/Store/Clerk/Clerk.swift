@@ -46,7 +46,7 @@ package struct Clerk: Sendable {
   /// The last refusal of a node to communicate with this clerk, unless another has accepted it
   /// since.
   package internal(set) var turnedAway: Reason?
-  /// Endpoints with data to send.
+  /// Endpoints with data to send, or with a connection that may have to be closed.
   var touched: [Int] = []
   var parties: [Party: PartyState] = [:]
   var sessions = ClerkSessions()

@@ -143,6 +143,8 @@ struct ServerLink {
   var connection: ConnectionID?
   /// The node's greeting; `nil`: not complete.
   var welcome: Welcome?
+  /// Why the connection takes no more requests, and is about to be closed; `nil`: it stays.
+  var retirement: Reason?
   var decoder = FrameDecoder(limits: .greeting)
   var output: [UInt8] = []
   var queue = Queue<(ticket: Ticket, party: Party)>()

@@ -19,6 +19,7 @@ package enum FrameCodec {
     case .welcome(let welcome): welcome.write(to: &bytes)
     case .goodbye(let reason): part("goodbye", reason, &bytes)
     case .dismissal(let reason): part("dismissal", Reason(reason), &bytes)
+    case .stopping: part("stopping", "this node is stopping", &bytes)
     }
   }
 
@@ -43,6 +44,7 @@ package enum FrameCodec {
       switch try object.word("type") {
       case "goodbye": return .goodbye(reason: reason)
       case "dismissal": return .dismissal(reason: reason.text)
+      case "stopping": return .stopping
       case let word: throw .unknownType(word.description)
       }
     case .raft:

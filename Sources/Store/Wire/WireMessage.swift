@@ -15,6 +15,9 @@ package enum WireMessage: Hashable, Sendable {
   /// The reason for closing the connection to a replica whose folder is not the one that its group
   /// knows. That replica must stop.
   case dismissal(reason: String)
+  /// From a node that is about to stop to the clerk of another node: send no more requests here,
+  /// and close the connection when those are answered that must not be repeated.
+  case stopping
   /// A message between two replicas of a group.
   case raft(Message)
   /// A replica's report to the other replicas about its state at an index.

@@ -39,6 +39,7 @@ struct LongAnswers: Sendable {
   private var offered: [UInt64: Offered] = [:]
 
   var isEmpty: Bool { sent.isEmpty && offered.isEmpty }
+  var hasOffers: Bool { !offered.isEmpty }
   var hasRoom: Bool { sent.count + offered.count < Self.countMax }
 
   // Clients of this node.

@@ -30,6 +30,8 @@ extension ShardGroupService {
     }
   }
 
+  package var offersAnswers: Bool { orders.longAnswers.hasOffers }
+
   /// Answers an encoded ``AnswerPartRequest``.
   mutating func answerPart(_ bytes: [UInt8]) -> Reply.Body {
     guard let request = try? AnswerPartRequest(encoded: bytes) else { return Self.unreadable }
