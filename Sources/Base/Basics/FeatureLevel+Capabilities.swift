@@ -75,11 +75,6 @@ extension FeatureLevel {
   /// The last level with the lower limits.
   package static let smallValues = four
 
-  /// A node that stops asks other nodes to close their connections first. This depends on the
-  /// programs at both ends of a connection, not on the level of a group.
-  package static let stopAnnouncements = six
-  package var announcesStops: Bool { self >= .stopAnnouncements }
-
   /// Transactions, scripts and commands on keys of several groups.
   package static let crossGroupTransactions = five
   package var allowsCrossGroupTransactions: Bool { self >= .crossGroupTransactions }
@@ -100,4 +95,9 @@ extension FeatureLevel {
   /// The writes of scripts are applied before the keys expire whose time ran out meanwhile.
   package static let scriptsBeforeExpiry = six
   package var appliesScriptsBeforeExpiry: Bool { self >= .scriptsBeforeExpiry }
+
+  /// A node that stops asks other nodes to close their connections first. This depends on the
+  /// programs at both ends of a connection, not on the level of a group.
+  package static let stopAnnouncements = six
+  package var announcesStops: Bool { self >= .stopAnnouncements }
 }
