@@ -7,8 +7,9 @@
 #              for 60 seconds. Meanwhile a third group joins, and leaders are killed. The sum must be right at
 #              every moment. When all nodes are back, the locks from before must end within 2 s
 #   steps      the same checks for single transfers, which are held at each of their steps while leaders are killed
-#   upgrade    released nodes are upgraded group by group. Clients must be told to upgrade until all groups are
-#              confirmed, and no transaction may be applied in part. FOLDER is as for upgrade-test.sh
+#   upgrade    released nodes are upgraded group by group. If they lack transactions, clients must be told to
+#              upgrade until all groups are confirmed. No transaction may be applied in part. FOLDER is as for
+#              upgrade-test.sh
 #   rates      requests a second and their latencies, with the keys in two groups and in one, and those of etcd
 #              if it is installed as for bench.sh
 #

@@ -88,6 +88,7 @@ if python3 -c 'import redis' 2>/dev/null; then
   elif [[ -f $released/types.py ]]; then
     python3 - check 26211 "$salt" <"$released/types.py"
   fi
+  if [[ -f $released/level5.py ]]; then python3 - check 26211 "$salt" <"$released/level5.py"; fi
 else
   echo "SKIPPED: check.py needs redis-py; to install it: apt-get install python3-redis"
 fi

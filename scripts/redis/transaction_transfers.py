@@ -97,6 +97,14 @@ class Load:
       thread.join()
 
 
+def check_libraries() -> None:
+  """After the join a group has several runs of shards, and must still be asked only once."""
+  store = client(NODES[0])
+  store.function_load("#!lua name=one\nredis.register_function('one', function() return 1 end)")
+  store.function_delete("one")
+  check(not store.function_list(), "a deleted library is still there")
+
+
 def main(seconds: float) -> None:
   store, draw = client(NODES[0]), random.Random(1)
   store.mset(dict.fromkeys(ACCOUNTS, BALANCE))
@@ -134,6 +142,7 @@ def main(seconds: float) -> None:
     "locks or decisions are left",
   )
   print("the sum is right, and no lock or decision is left")
+  check_libraries()
 
 
 if __name__ == "__main__":

@@ -70,14 +70,19 @@ def confirm() -> bool:
 
 def main() -> None:
   # A released node gives the advice only if it has asked an upgraded group.
-  load, advice, refusal = Load(), {"told to upgrade"}, {"told to upgrade", "CROSSSLOT"}
+  advice, refusal = {"told to upgrade"}, {"told to upgrade", "CROSSSLOT"}
+  has_transactions = add_one(NODES[0], (f"{ONE}:released", f"{TWO}:released")) == "done"
+  if has_transactions:
+    advice = refusal = {"done"}
+  load = Load()
   cluster("restart", "c1", "g1n1", "g1n2", "g1n3")
   expect("group 1 is upgraded", {1: advice, 2: refusal})
   check(not confirm(), "the upgrade counts as complete with released nodes")
   expect("and confirmed", {1: advice, 2: refusal})
   cluster("restart", "g2n1", "g2n2", "g2n3")
   expect("group 2 is upgraded", {1: advice, 2: advice})
-  check(not any(counts["done"] for counts in load.counts.values()), "EXEC has succeeded too early")
+  has_succeeded = any(counts["done"] for counts in load.counts.values())
+  check(has_succeeded == has_transactions, "EXEC does not work as in the released version")
   wait_until(confirm, 10, "the upgrade cannot be confirmed")
   expect("and confirmed", {1: {"done"}, 2: {"done"}})
   wait_until(lambda: all(c["done"] >= 50 for c in load.counts.values()), 60, "EXEC does not work")
