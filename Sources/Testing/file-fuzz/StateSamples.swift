@@ -151,7 +151,8 @@ struct StateSamples {
     let writes = GroupWrites(group: GroupID(2), record: record, serial: 1, commands: commands)
     let lock = LockStep.lock(Self.lockOwner, keys: [Array("0locked".utf8)])
     let lockSteps: [LockStep] = [
-      lock, .lock(lockOwner, keys: [Array("1t".utf8)], time: 9), .resolve(id, serial: 0, commands),
+      lock, .lock(Self.lockOwner, keys: [Array("1t".utf8)], time: 9),
+      .resolve(id, serial: 0, commands),
       .commit(id, [writes], nil),
       .forget([LockStep.Confirmation(id, GroupID(3))]),
     ]
