@@ -59,6 +59,27 @@ struct TransactionEdgeScenarios {
     }
   }
 
+  @Test func aScriptForAGroupThatIsDownFailsAsSoonAsACommand() throws {
+    let two = try TransactionLab(groups: 2)
+    let (key, client) = (try two.keys(of: 2)[0], try two.client(at: 1))
+    two.stop(2)
+    try two.lab.run(milliseconds: 100)
+    let start = two.lab.seconds
+    #expect(try client.error(of: "EVAL incr,k1 1 \(key)").hasPrefix("TRYAGAIN"))
+    #expect(two.lab.seconds - start < 8)
+  }
+
+  @Test func aKillThatHasEndedAScriptDoesNotDenyIt() throws {
+    let two = try TransactionLab(groups: 2)
+    let first = try two.shards(of: 1).contains(ShardID(0)) ? 1 : 2
+    let (key, client) = (try two.keys(of: first)[0], try two.client(at: first))
+    two.stop(3 - first)
+    two.lab.simulator.timing.background = 4_000_000_000...4_000_000_000
+    try two.client(at: first).begin("EVAL incr,k1 1 \(key)") { _ in }
+    try two.lab.run(milliseconds: 100)
+    #expect(try client.error(of: "SCRIPT KILL").hasPrefix("ERR partly carried out"))
+  }
+
   @Test func aGroupWithoutMemoryTakesNoKeys() throws {
     let two = try TransactionLab(groups: 2)
     let (own, far, client) = (try two.keys(of: 1), try two.keys(of: 2), try two.client(at: 1))

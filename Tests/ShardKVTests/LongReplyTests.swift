@@ -77,6 +77,22 @@ struct LongReplyTests {
     group.machine.checkAgreement()
   }
 
+  @Test func aScriptThatFailsForALongReplyChangesNothing() {
+    struct Engine: ScriptEngine {
+      func check(_ text: [UInt8]) -> CommandError? { nil }
+      func run(_ call: ScriptCall, on stage: inout ScriptStage) -> ScriptEnd {
+        _ = stage.call(Array(keyed("DEL 0k").arguments))
+        return .finished(stage.call(Array(keyed("LRANGE 0l 0 -1").arguments)))
+      }
+    }
+    let stage = ScriptStage(
+      Self.group(limit: 300).machine, time: 0, refusesGrowth: false,
+      random: SeededGenerator(seed: 1))
+    var (run, engine) = (ScriptRun(stage), Engine())
+    #expect(Self.isExcess(run.run([keyed("EVAL any 0")], &engine).first.map(shown)))
+    #expect(run.stage.entry == nil)
+  }
+
   @Test func nothingOvertakesAReadThatMustComeInParts() {
     var group = Self.group(limit: 300)
     let replies = group.run("LRANGE 0l 0 -1", "DEL 0l")

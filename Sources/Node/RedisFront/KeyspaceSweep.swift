@@ -23,7 +23,7 @@ struct KeyspaceSweep: Sendable {
   /// The answers of the groups to a command about scripts.
   var replies: [RESPReply] = []
   /// Whether a group may have changed something for the command.
-  private(set) var hasWritten = false
+  private(set) var hasEffect = false
   /// The groups that have answered a command which concerns groups, and not their shards.
   var answered: Set<GroupID> = []
   /// How the leader is asked. Those of released versions know neither databases nor, before that,
@@ -42,11 +42,12 @@ struct KeyspaceSweep: Sendable {
     end = layout.shardCount
   }
 
-  /// Notes a result of a command that writes. A group that serves only some of the shards has
-  /// flushed those.
-  mutating func noteWrite(_ result: StoreResult) {
+  /// Notes whether a group has done something. One that serves only some of the shards has flushed
+  /// those.
+  mutating func noteEffect(of command: KeyspaceCommand, _ result: StoreResult) {
     if case .scripts(.error) = result { return }
-    hasWritten = true
+    let hasKilled = command == .scripts(.kill) && result == .scripts(.integer(1))
+    if command.isWrite || hasKilled { hasEffect = true }
   }
 
   /// Adds keys to the answer of KEYS.

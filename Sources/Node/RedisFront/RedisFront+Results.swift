@@ -222,7 +222,7 @@ extension RedisFront {
     case (.tail, .commit, .transaction), (.tail, .watch, .elsewhere):
       if settings.routing == .proxy { stall(client) } else { redirect(client) }
     case (.tail, .keyspace(let command, _), let result):
-      if command.isWrite { client.pipeline.sweep?.noteWrite(result) }
+      client.pipeline.sweep?.noteEffect(of: command, result)
       // Without a proxy the command concerns only this node's own shards.
       if result == .elsewhere, settings.routing == .proxy || command.needsWholeShards {
         client.pipeline.sweep?.question = nil
@@ -332,7 +332,7 @@ extension RedisFront {
   mutating func finishTail(_ reply: RESPReply, of client: RedisClient) {
     switch client.pipeline.tail {
     case .keyspace(_, let style)?:
-      let isBegun = client.pipeline.sweep?.hasWritten ?? false
+      let isBegun = client.pipeline.sweep?.hasEffect ?? false
       finishTail(style.bytes(isBegun ? PartialFailure.partial(reply) : reply), of: client)
     case .undivided(_, let style)?: finishTail(style.bytes(reply), of: client)
     case .replicas(let count)?: finishTail(count.style.bytes(reply), of: client)

@@ -82,7 +82,10 @@ extension RedisFront {
   /// Whether a feature level that is too low would change how the next request is carried out.
   private func dependsOnLevel(_ pipeline: Pipeline) -> Bool {
     switch (pipeline.stage, pipeline.tail) {
-    case (.tail, .undivided), (.tail, .watch), (.tail, .keyspace): true
+    case (.tail, .undivided): true
+    case (.tail, .watch) where settings.routing == .proxy,
+      (.tail, .keyspace) where settings.routing == .proxy:
+      true
     default: pipeline.request.map { $0.level > replica.level || $0.needsHigherLimits } ?? false
     }
   }

@@ -165,7 +165,8 @@ package struct ScriptRun: Sendable {
     }
     switch result {
     case .invalid(let error): return .reply(.error(error.text))
-    case .finished(let reply) where stage.refusal == nil:
+    // A call whose reply is too long ends the script with an error that says nothing was changed.
+    case .finished(let reply) where stage.refusal == nil && !ReplyBudget.isExcess(reply):
       counts.finished += 1
       if !isKnown { stage.add(text) }
       return .reply(reply)

@@ -8,8 +8,8 @@ extension Clerk {
   mutating func advance(_ id: OperationID) {
     guard operations[id]?.state == .ready, let work = operations[id]?.work else { return }
     if userCount == 0, !work.isUser { return forget(id) }
-    if case .user(.redis) = work, operations[id]?.isWithdrawn == true {
-      return fail(id, .unavailable, "its client has left")
+    if case .user(.redis) = work, now.monotonic >= operations[id]?.sendBy ?? .max {
+      return expire(id)
     }
     guard let destination = destination(of: work, id) else { return }
     if let key = operations[id]?.sessionKey, operations[id]?.write == nil {

@@ -133,12 +133,16 @@ package struct Clerk: Sendable {
     if operations[id]?.work.isUser == true { forget(id) }
   }
 
+  /// Lets the operation of a Redis client fail as `unavailable` if no leader has taken it by this
+  /// time, in monotonic nanoseconds. Its deadline then only limits the wait for the answer.
+  package mutating func send(_ id: OperationID, by time: UInt64) { operations[id]?.sendBy = time }
+
   /// Sends the operation of a Redis client no more. It fails as `unavailable`, unless a request for
   /// it is open: then the reply to that one still counts.
   /// - Returns: that request; `nil`: there is none.
   package mutating func withdraw(_ id: OperationID) -> (address: String, request: UInt64)? {
     guard let pending = operations[id], pending.work.isUser else { return nil }
-    operations[id]?.isWithdrawn = true
+    operations[id]?.sendBy = 0
     guard case .inFlight(let request) = pending.state, let attempt = attempts[request] else {
       enter(.ready, id)
       nextDeadline = now.monotonic

@@ -54,8 +54,8 @@ struct Pending {
   var attempts = 0
   /// An attempt ended without confirmation that it was not applied.
   var mayHaveBeenApplied = false
-  /// Whether it must not be sent again.
-  var isWithdrawn = false
+  /// From this time on, in monotonic nanoseconds, the work of a Redis client is not sent any more.
+  var sendBy = UInt64.max
   /// Consecutive hints without a pause.
   var hops = 0
   var pauses = 0

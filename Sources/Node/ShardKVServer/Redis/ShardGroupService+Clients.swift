@@ -124,14 +124,15 @@ extension ShardGroupService {
     case .readApplied(let requester):
       if let reader = redis.takeReader(requester) { answer(reader, now: machine.clock) }
     case .ask(let requester, let shard, let request, let isWrite, let isLong):
-      let patience =
-        isLong
-        ? ScriptDesk.longestNanoseconds
-        : settings.redis.remoteMilliseconds * nanosecondsPerMillisecond
-          + clerk.patience(forBytes: request.count)
+      let usual =
+        replica.now.monotonic + settings.redis.remoteMilliseconds * nanosecondsPerMillisecond
+        + clerk.patience(forBytes: request.count)
       let operation = clerk.submit(
         .redis(shard, work: request, isWrite: isWrite),
-        deadline: replica.now.monotonic + patience, now: replica.now)
+        deadline: isLong ? replica.now.monotonic + ScriptDesk.longestNanoseconds : usual,
+        now: replica.now)
+      // A script may run for long, but a group that is down must not keep its client as long.
+      if isLong { clerk.send(operation, by: usual) }
       orders.asked[operation] = requester
     case .tellNodes(let requester, let request, let own):
       orders.relay.add(request, own, for: requester)
