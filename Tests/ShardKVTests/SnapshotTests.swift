@@ -43,6 +43,24 @@ struct SnapshotTests {
     #expect(restored.read(key: [0, 0]) == .noKey)
   }
 
+  @Test func aSessionThatFitsIntoNoSectionIsWritten() throws {
+    var limits = MachineLimits()
+    (limits.pieceBytesMin, limits.sectionBytesMax) = (512, 1_100)
+    var controller = TestController(layout: layoutOfFour, groups: [Self.one])
+    var group = TestMachine(1, layout: layoutOfFour, limits: limits)
+    group.apply(.adopt(controller.move([0: Self.one])), stamp: 1000)
+    for sequence: UInt64 in 1...100 {
+      let id = WriteID(
+        session: SessionID(issued: 1, nonce: 4), sequence: sequence, firstUnanswered: 1)
+      group.apply(.write(id, key: [0, 0], .put(value: [1])), stamp: 2000)
+    }
+    var capture = group.machine.capture()
+    let sections = (0..<10).compactMap { _ in capture.nextSection() }
+    try #require(sections.count < 10)
+    #expect(
+      try TestMachine.restore(group.machine, sections).stateHash() == group.machine.stateHash())
+  }
+
   @Test func aCaptureStaysAsItWas() {
     var group = Self.busyGroup()
     let capture = group.machine.capture()

@@ -62,7 +62,7 @@ extension Shard {
     }
     if case .sessions(let id) = position {
       position = encodeSessions(
-        after: id, into: &writer, limit: limit, withSessions: withSessions)
+        after: id, into: &writer, limit: limit, sizes.min, withSessions: withSessions)
     }
     writer.u8(PieceTag.close.rawValue)
     return position
@@ -160,12 +160,14 @@ extension Shard {
   }
 
   private func encodeSessions(
-    after id: SessionID?, into writer: inout ByteWriter, limit: Int, withSessions: Bool
+    after id: SessionID?, into writer: inout ByteWriter, limit: Int, _ pieceMin: Int,
+    withSessions: Bool
   ) -> ShardPosition {
     var last = id
     for index in sessions.index(after: id)..<sessions.count where withSessions {
-      // A tag and the session.
-      let size = 1 + sessions.encodedBytesMax(at: index)
+      // A tag and the session. One that fits into no piece makes its piece longer; otherwise empty
+      // pieces would follow each other for ever.
+      let size = min(1 + sessions.encodedBytesMax(at: index), pieceMin)
       guard writer.count + size <= limit else { return .sessions(after: last) }
       writer.u8(PieceTag.session.rawValue)
       sessions.encodeSession(at: index, into: &writer)
