@@ -47,6 +47,14 @@ extension SimulatedCluster {
     }
   }
 
+  /// Whether the replica of a running host counts itself as a member, although a later membership
+  /// without it is committed.
+  func missedItsRemoval(_ host: SimulatedHost) -> Bool {
+    guard let replica = replicas.first(where: { $0.host.index == host.index }) else { return false }
+    return replica.node?.membership.includes(replica.member.id) == true
+      && !watches[replica.group].memberships.current.includes(replica.member.id)
+  }
+
   /// Notes that a replica's folder was restored from a copy. The replica may have led a term that
   /// is known only to replicas that were restored, too. Then another one may lead the same term.
   func notePutBack(of replica: Replica) {

@@ -90,6 +90,7 @@ package final class SimulatedCluster {
       for number in group.members.indices { addReplica(position, number + 1) }
     }
     simulator.didTurn = { [unowned self] host, effects in observe(host, effects) }
+    simulator.missedItsRemoval = { [unowned self] in missedItsRemoval($0) }
   }
 
   func makeWatch(_ group: ClusterPlan.Group) -> GroupWatch {

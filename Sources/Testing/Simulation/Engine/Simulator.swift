@@ -53,6 +53,8 @@ package final class Simulator {
   package var splitsMailAfterPauses = false
   /// Called when a process has ended because it was asked to.
   package var didDrain: ((SimulatedHost) -> Void)?
+  /// Whether a committed change has removed the replica of a host, which does not know that yet.
+  var missedItsRemoval: (SimulatedHost) -> Bool = { _ in false }
   /// Receives a line for each event.
   @exclusivity(unchecked) package var tracer: ((String) -> Void)?
 
@@ -227,6 +229,8 @@ package final class Simulator {
       if host.folder > 0 || host.isAbandoned || host.wasPutBack || host.hasSuccessor {
         counters[.wipedRefused] += 1
         trace("\(host.name) is dismissed")
+      } else if missedItsRemoval(host) {
+        trace("\(host.name) learns that it was removed")
       } else {
         fail(.wrongResult, "\(host.name) was dismissed although it kept its folder: \(reason)")
       }

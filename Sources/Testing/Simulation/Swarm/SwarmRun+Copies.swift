@@ -57,7 +57,7 @@ extension SwarmRun {
     simulator.run(until: simulator.now + UInt64(generator.next(in: 0...1_500)) * 1_000_000)
     for place in chosen { simulator.start(replicas[place].host) }
 
-    write("again", to: [keys[keys.count - 1]])
+    writeAgain(to: keys[keys.count - 1])
     check(written, of: group, toldBefore: told)
     wait("rest after copies were restored", nil, patience: 2 * Self.recoveryTime) { [self] in
       cluster.disagreement(among: cluster.plan.groups.dropFirst().map(\.id)) == nil
@@ -110,6 +110,24 @@ extension SwarmRun {
       let value = Array("\(word) \(simulator.now)".utf8)
       run(.write(key: key, .put(value: value)), by: client, "a write \(word) copies were restored")
       return Written(key: key, value: value)
+    }
+  }
+
+  /// The first write after the restore. The leader of the lost history may still issue its session,
+  /// which the group's older clock refuses as one from the future. The outcome is then unknown, and
+  /// the next write must succeed.
+  private func writeAgain(to key: [UInt8]) {
+    guard simulator.failure == nil else { return }
+    let client = cluster.addClient()
+    let what = "a write after copies were restored"
+    let write = ClerkOperation.write(key: key, .put(value: Array("again \(simulator.now)".utf8)))
+    var found: ClerkOutcome?
+    cluster.submit(write, by: client, timeout: Self.recoveryTime) { found = $0 }
+    wait(what, nil, patience: 2 * Self.recoveryTime) { found != nil }
+    if case .failed(let error)? = found, error.message.hasPrefix("its session expired") {
+      run(write, by: client, what)
+    } else if let found {
+      require(found, what, "a group with copies")
     }
   }
 
