@@ -143,4 +143,33 @@ struct GivenUpScenarios {
     }
     try lab.check()
   }
+
+  /// Its successor may have received the shards that it does not know of.
+  @Test func aLeaderThatCannotCommitDoesNotEndItsGroup() throws {
+    let stage = try ShardedLab.with2025(groups: 2)
+    let lab = stage.lab
+    try stage.join(1)
+    _ = try lab.settledConfiguration()
+    try lab.run(milliseconds: 200)
+    let group = stage.groups[1]
+    lab.stop(group)
+    lab.cluster.remake(group)
+    for controller in lab.servers(of: .none) {
+      lab.simulator.changeNetwork { $0.setExtraLatency(10_000_000, of: controller.host.index) }
+    }
+    lab.start(group)
+    let servers = lab.servers(of: group)
+    for _ in 0..<10_000 where servers.allSatisfy({ $0.node?.observation.commitIndex == .zero }) {
+      try lab.run(milliseconds: 1)
+    }
+    let leader = try #require(servers.first { $0.node?.observation.commitIndex != .zero })
+    let others = servers.filter { $0.host.index != leader.host.index }
+    for server in others { lab.stop(server) }
+    try lab.run(milliseconds: 2_000)
+    #expect(leader.host.dismissal == nil)
+    for server in others { lab.start(server) }
+    try lab.require("the end of the new replicas", within: 20) {
+      servers.allSatisfy { $0.host.dismissal != nil }
+    }
+  }
 }

@@ -13,6 +13,9 @@ package enum GroupFinding: Hashable, Sendable {
   case superseded(String)
   /// No replica of the group can continue, for this reason.
   case dissolved(String)
+  /// Like `dissolved`, because the group had shards and this leader knows of none. That holds only
+  /// if no other replica has led the group in the meantime.
+  case createdAgain(String)
 }
 
 /// What a group does not know that was recovered from one replica or continues from copies of its
@@ -189,7 +192,8 @@ extension ShardGroupService {
         return []
       }
       if let reason = rejection(in: configuration) {
-        aftermath.findings.append(.dissolved(reason))
+        let isEmpty = machine.configuration.number == .zero
+        aftermath.findings.append(isEmpty ? .createdAgain(reason) : .dissolved(reason))
         return []
       }
       registerAgain(ifUnknownIn: configuration)

@@ -27,6 +27,7 @@ extension Node {
       case .warning(let text): effects.events.append(LogEvent(.warning, text))
       case .superseded(let reason): leave(because: reason)
       case .dissolved(let reason): dissolve(because: reason)
+      case .createdAgain(let reason): if provesLeadership() { dissolve(because: reason) }
       }
     }
     endResumption()
@@ -41,6 +42,16 @@ extension Node {
         .info,
         "\(identity.group == .none ? "the controllers" : "group \(identity.group)") can now "
           + "continue after entry \(survivor.last), and new replicas can join"))
+  }
+
+  /// Whether this leader has committed an entry since the first call in its term. A leader that was
+  /// replaced without knowing it cannot, and its empty state says nothing about the group.
+  private mutating func provesLeadership() -> Bool {
+    if let proof = roster.leadershipProof, proof.term == raft.term {
+      return raft.commitIndex >= proof.index
+    }
+    roster.leadershipProof = raft.propose([], kind: .clock)
+    return false
   }
 
   /// Tells the other replicas to stop. This one stops when the controllers have repeated their

@@ -29,6 +29,9 @@ struct Roster: Sendable {
   var search = GroupSearch()
   /// Whether the controllers have said that no replica of the group can continue.
   var isDissolved = false
+  /// The entry that this leader proposed when the controllers first said that the group was created
+  /// again.
+  var leadershipProof: EntryID?
   /// Replicas with new addresses that the membership does not contain yet.
   var claims: [ReplicaID: Claim] = [:]
 
