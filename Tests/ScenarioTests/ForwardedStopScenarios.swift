@@ -61,6 +61,23 @@ struct ForwardedStopScenarios {
     try lab.require("\(server.host.name) to stop", within: 2) { !server.host.isUp }
   }
 
+  /// No read shows the forwarding node that the leader is gone.
+  @Test(arguments: [1, 6])
+  func writesGoOnAfterALeaderHangs(writers: Int) throws {
+    let lab = try Self.lab()
+    let (key, load) = (try Self.tags(lab)[0], Load())
+    let address = lab.servers(of: Self.groups[1])[0].member.redis
+    for writer in 0..<writers { load.repeat(["INCR \(key)"], as: "\(writer)", at: address, lab) }
+    try lab.run(milliseconds: 200)
+    lab.simulator.pause(lab.servers(of: Self.groups[0])[try lab.leader(of: Self.groups[0])].host)
+    try lab.run(milliseconds: 12_000)
+    #expect(load.problems.count == writers, "\(load.problems)")
+    let before = load.rounds
+    try lab.run(milliseconds: 200)
+    #expect(load.rounds.allSatisfy { $0.value > before[$0.key] ?? 0 })
+    load.isOver = true
+  }
+
   /// The write is sent at another moment of the stop each time, by a node that has not asked since
   /// the stop began.
   @Test func aWriteOnItsWayIsNotLost() throws {

@@ -111,11 +111,7 @@ extension Clerk {
     operations[id]?.attempts += 1
     operations[id]?.lastEndpoint = endpoints[index].address
     enter(.inFlight(request), id)
-    // What must not be repeated has no use for an early timeout: the node may be busy with a long
-    // command. If its machine is gone, the system closes the connection.
-    if !work.isForOnce {
-      timeouts.append((request, now.monotonic + settings.attemptTimeout))
-    }
+    timeouts.append((request, now.monotonic + settings.attemptTimeout))
     endpoints[index].inFlight += 1
     parties[party]?.pool.began(endpoints[index].backend)
     FrameCodec.encode(

@@ -186,9 +186,13 @@ extension Clerk {
     if isSlowedDown(index) {
       return timeouts.append((request, now.monotonic + settings.attemptTimeout))
     }
-    if endpoints[index].lastReceived <= attempt.sentAt, !hasRequestForOnce(index),
-      !hasLongRead(index)
-    {
+    if operations[attempt.operation]?.work.isForOnce == true {
+      // It cannot be sent elsewhere, and the node may be busy with a long command, so it waits on.
+      // Later requests first ask whether there is another leader.
+      if isUnanswered(attempt) { passOver(endpoints[index].address, of: attempt.party) }
+      return
+    }
+    if isUnanswered(attempt), !hasRequestForOnce(index), !hasLongRead(index) {
       return failLink(index, "no reply in time", isClosed: false, isSilent: true)
     }
     let id = attempt.operation
@@ -205,6 +209,22 @@ extension Clerk {
     let address = endpoints[index].address
     passOver(address, of: attempt.party)
     attemptEnded(id, "\(address): no reply in time", address, mayHaveBeenApplied: true)
+  }
+
+  /// Whether the node has sent nothing since this request.
+  private func isUnanswered(_ attempt: Attempt) -> Bool {
+    endpoints[attempt.endpoint].lastReceived <= attempt.sentAt
+  }
+
+  /// Closes the connection to a node that has been silent for the whole time of a request that
+  /// could not be repeated. Otherwise each later one would wait there for its whole time, too.
+  private mutating func closeIfSilent(after attempt: Attempt) {
+    let index = attempt.endpoint
+    guard now.monotonic >= attempt.sentAt + settings.attemptTimeout, isUnanswered(attempt),
+      !hasRequestForOnce(index), !hasLongRead(index), !isSlowedDown(index)
+    else { return }
+    passOver(endpoints[index].address, of: attempt.party)
+    failLink(index, "no reply in time", isClosed: false, isSilent: true)
   }
 
   /// Whether a request is open on the connection that must not be repeated.
@@ -230,6 +250,11 @@ extension Clerk {
 
   mutating func expire(_ id: OperationID) {
     guard let pending = operations[id] else { return }
+    var unrepeatable: Attempt?
+    if case .inFlight(let request) = pending.state, pending.work.isForOnce {
+      unrepeatable = attempts[request]
+    }
+    defer { if let unrepeatable { closeIfSilent(after: unrepeatable) } }
     var mayHaveBeenApplied = pending.mayHaveBeenApplied
     if case .inFlight = pending.state, pending.work.isMutation { mayHaveBeenApplied = true }
     operations[id]?.mayHaveBeenApplied = mayHaveBeenApplied
