@@ -115,6 +115,22 @@ struct ScriptStageTests {
     #expect(stage.call(Self.words("del 0a")) == .integer(1))
   }
 
+  /// A client that retries after OOM would lose one job each time.
+  @Test func aScriptThatLacksMemoryAfterAWriteChangesNothing() {
+    struct Engine: ScriptEngine {
+      func check(_ text: [UInt8]) -> CommandError? { nil }
+      func run(_ call: ScriptCall, on stage: inout ScriptStage) -> ScriptEnd {
+        _ = stage.call(Array(keyed("LPOP 0todo").arguments))
+        return .finished(stage.call(Array(keyed("RPUSH 0doing job").arguments)))
+      }
+    }
+    var group = TestMachine.alone()
+    _ = group.run("RPUSH 0todo job")
+    var (run, engine) = (ScriptRun(Self.stage(group, refusesGrowth: true)), Engine())
+    #expect(run.run([keyed("EVAL any 0")], &engine).first.map(shown)?.hasPrefix("-OOM") == true)
+    #expect(run.stage.entry == nil)
+  }
+
   // The state.
 
   @Test func scriptsAndNotificationsSurviveASnapshot() throws {

@@ -29,6 +29,8 @@ package struct ScriptStage: Sendable {
   package var isReadOnly = false
   /// The database that the present script has selected.
   private var database = 0
+  /// Whether the present script has called a command that writes.
+  private var hasWritten = false
   /// Why the present script must end, although the engine would continue.
   private(set) var refusal: CommandError?
   /// Why the present script must run again later; `nil`: it need not.
@@ -109,6 +111,7 @@ package struct ScriptStage: Sendable {
   mutating func begin(isReadOnly: Bool, database: Int) {
     self.isReadOnly = isReadOnly
     self.database = database
+    hasWritten = false
     refusal = nil
     obstacle = nil
   }
@@ -183,6 +186,12 @@ package struct ScriptStage: Sendable {
     if let refusal = refusal(of: description, argumentCount: arguments.count) {
       return .error(refusal)
     }
+    if refusesGrowth, description.flags.contains(.denyOOM) {
+      // Clients retry after this error, so the earlier writes, such as a pop, must not stay.
+      if hasWritten { refusal = CommandError("\(Self.outOfMemory) Nothing was changed") }
+      return .error(Self.outOfMemory)
+    }
+    if description.flags.contains(.write) { hasWritten = true }
     do throws(CommandError) {
       let (stored, arguments) = try description.stored(arguments, in: database)
       if let command = KeyedCommand(stored, stored.keys(in: arguments)) {
@@ -221,6 +230,7 @@ package struct ScriptStage: Sendable {
   }
 
   private static let notAllowed = "ERR This Redis command is not allowed from script"
+  private static let outOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
 
   private func refusal(of description: CommandDescription, argumentCount: Int) -> String? {
     if !description.subcommands.isEmpty { return "ERR Unknown Redis command called from script" }
@@ -236,9 +246,6 @@ package struct ScriptStage: Sendable {
     if isReadOnly, writes {
       return "ERR Write commands are not allowed from read-only scripts."
     }
-    if refusesGrowth, description.flags.contains(.denyOOM) {
-      return "OOM command not allowed when used memory > 'maxmemory'."
-    }
     return nil
   }
 
@@ -246,9 +253,7 @@ package struct ScriptStage: Sendable {
   mutating func carryOut(_ command: KeyedCommand) -> CommandOutcome {
     let place = place(of: Array(command.keys))
     guard case .served = place else { return place.outcome }
-    if refusesGrowth, command.growsData {
-      return .reply(.error("OOM command not allowed when used memory > 'maxmemory'."))
-    }
+    if refusesGrowth, command.growsData { return .reply(.error(Self.outOfMemory)) }
     return .reply(carryOut(command, placeOf: place))
   }
 
