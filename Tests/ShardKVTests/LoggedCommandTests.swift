@@ -237,6 +237,18 @@ struct LoggedCommandTests {
         == "-ERR the answer would be longer than 68157440 bytes: request less at a time")
   }
 
+  @Test func aScanThatIsTooLongIsNotToldToScan() {
+    func advice(_ name: String) -> String {
+      let command = CommandTable.standard.command(named: Array(name.utf8))
+      guard case .error(let text)? = ReplyBudget(1, isDivisible: false).excess(command) else {
+        return "none"
+      }
+      return String(decoding: text, as: UTF8.self)
+    }
+    #expect(advice("hgetall").hasSuffix("use HSCAN"))
+    for name in ["hscan", "sscan", "zscan"] { #expect(advice(name).hasSuffix("a smaller COUNT")) }
+  }
+
   @Test func bytesOfRepliesAreCounted() {
     #expect(ReplyBudget.bytes(of: .null) == 16)
     #expect(ReplyBudget.bytes(of: .bulk("abc")) == 19)

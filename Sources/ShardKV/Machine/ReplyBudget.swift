@@ -79,6 +79,7 @@ package struct ReplyBudget {
     if isDivisible, used > 0 { return nil }
     let way =
       switch command?.group {
+      case _ where command?.name.hasSuffix("scan") == true: "use a smaller COUNT"
       case .hash: "use HSCAN"
       case .set: "use SSCAN"
       case .sortedSet: "use ZSCAN, or a smaller range"
