@@ -50,7 +50,8 @@ func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
     name: name, dependencies: dependencies, swiftSettings: settings + Optimization.none.settings)
 }
 
-// What each target may import is a decision, kept in docs/ARCHITECTURE.md and checked by TidyTests.
+// A target imports only the dependencies named here. TidyTests checks that, because the compiler
+// accepts transitive imports.
 let package = Package(
   name: "shardkv",
   products: [
@@ -223,7 +224,7 @@ let package = Package(
         target(
           "Daemon", ["Arguments", "Basics", "Fronts", "Settings", "TLS"], embedded: [],
           .none),
-        target("LocalCluster", ["Arguments", "Basics", "Daemon"], .none),
+        target("LocalCluster", ["Arguments", "Basics", "Daemon", "Settings"], .none),
       ]),
     // Simulated clusters and fuzzers.
     folder(
@@ -337,6 +338,12 @@ let package = Package(
       tests(
         "RedisProxyTests",
         ["Access", "Balancing", "Basics", "Links", "Proxy", "RESP", "RedisCommands", "RedisProxy"]),
+      tests(
+        "ReferenceTests",
+        [
+          "shardkv-cli", "shardkv-proxy", "shardkv-server", "Arguments", "LocalCluster",
+          "ProxyOptions", "RedisCommands", "Settings",
+        ]),
       tests("LocalClusterTests", ["LocalCluster", "Arguments", "Basics", "Daemon"]),
       tests(
         "CLITests",

@@ -10,13 +10,17 @@ usage() {
 Examples
   scripts/cluster.sh                       build, start 3 controllers and 2 groups of 3, run until Ctrl-C
   scripts/cluster.sh up --detach           start them in the background
+  scripts/cluster.sh up --routing proxy    for Redis clients without cluster support
   scripts/cluster.sh cli put greeting hello
   scripts/cluster.sh kill g1n1             kill -9 a node; `start g1n1` brings it back
 
 Commands
-  up [--detach] [--groups N] [--replicas N] [--controllers N] [--shards N] [--tls] [--fresh]
+  up [--detach] [--routing redirect|proxy] [--groups N] [--replicas N] [--controllers N] [--shards N]
+     [--tls] [--fresh]
                      start the cluster in .cluster/, or create one; --fresh deletes an existing one first.
-                     With --tls (SHARDKV_CLUSTER_TLS=1) nodes and clients use TLS and show certificates
+                     With --tls (SHARDKV_CLUSTER_TLS=1) nodes and clients use TLS and show certificates.
+                     With --routing proxy each node looks like a single Redis server; the cluster
+                     remembers this option. SHARDKV_… variables set the nodes' settings until the next `up`
   down               stop all nodes; the data stays
   status             show the nodes' processes, then shardkv-cli status
   cli ...            run shardkv-cli with the addresses of this cluster
@@ -68,9 +72,13 @@ case $verb in
     usage
     exit
     ;;
-  add-group) if [[ " $* " == *" --dry-run "* ]]; then set -- "$verb" --dry-run; else set -- "$verb"; fi ;;
-  # What follows these was never looked at.
-  down | status | clean | env) set -- "$verb" ;;
+  # Released versions ignore unknown arguments of these commands.
+  down | status | env | add-group)
+    if (($# > 1)) && [[ ! " ${*:2} " =~ \ (-h|--help|--dir|--dry-run)[\ =] ]]; then
+      say "cluster.sh: '$verb' ignores ${*:2}"
+      set -- "$verb"
+    fi
+    ;;
 esac
 
 built=$ROOT/.build/release
@@ -83,7 +91,7 @@ programs=${SHARDKV_LOCAL_BIN:-${SHARDKV_BIN:-$built}}
 if ! has_local "$programs"; then programs=$built; fi
 if ! has_local "$programs"; then
   # No building only to say that there is nothing.
-  if [[ -z $starts && ! -f $SHARDKV_CLUSTER_DIR/cluster ]]; then
+  if [[ -z $starts && " $* " != *" --dir"* && ! -f $SHARDKV_CLUSTER_DIR/cluster ]]; then
     if [[ $verb == clean ]]; then exit; fi
     say "cluster.sh: there is no cluster in $SHARDKV_CLUSTER_DIR yet: start one with 'cluster.sh up'"
     exit 64

@@ -92,9 +92,10 @@ struct CommandTests {
   @Test func whatIsServedIsShown() throws {
     let cluster = RecordTests.cluster()
     let (controller, node) = (NodeName(group: 0, number: 1), NodeName(group: 1, number: 1))
-    func text(_ serving: [NodeName: String]) -> String {
+    func text(_ serving: [NodeName: String], redirects: Bool = true) -> String {
       cluster.introduction(
-        caller: Caller(script: "cluster"), serving: serving, milliseconds: 2_456)
+        caller: Caller(script: "cluster"), serving: serving, redirects: redirects,
+        milliseconds: 2_456)
     }
     let all = text([
       controller: "ready 127.0.0.1:7101 http 127.0.0.1:7201",
@@ -106,6 +107,8 @@ struct CommandTests {
     ] {
       #expect(all.contains(part), "\(all)")
     }
+    let plain = text([node: "ready 127.0.0.1:7111 redis 127.0.0.1:7311"], redirects: false)
+    #expect(plain.contains("redis-cli -p 7311"))
     let few = text([:])
     #expect(!few.contains("http://") && !few.contains("redis-cli"))
   }

@@ -90,11 +90,14 @@ struct RecordTests {
     cluster = Cluster(in: path, cluster.record, groups: cluster.groups, successors: [])
     try folder.save(cluster)
     #expect(try folder.load(caller) == cluster)
-    #expect(folder.routing == nil)
-    try folder.saveRouting("proxy")
-    #expect(folder.routing == "proxy")
-    try folder.saveRouting(nil)
-    #expect(folder.routing == nil)
+    #expect(folder.variables == NodeVariables())
+    var variables = NodeVariables("SHARDKV_SYNC=loop\nSHARDKV_REDIS_ROUTING=proxy")
+    try folder.save(variables)
+    #expect(folder.variables == variables)
+    // As `up` of version 0.2 leaves it.
+    try Files.write("", to: folder.file("routing"))
+    variables.routing = nil
+    #expect(folder.variables == variables)
     #expect(
       Files.text(folder.file("env"))
         == "export SHARDKV_ENDPOINTS=127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103\n")

@@ -16,8 +16,9 @@ package enum LocalCommands {
       flags: [folderFlag, portFlag], commands: commands,
       footer: """
         Nodes are named c1 c2 c3, g1n1 g1n2 g1n3, g2n1 …. Node i of group g (0: the controllers)
-        uses port 71gi, 72gi for HTTP, and 73gi for Redis clients. Nodes inherit the variables of
-        the process that starts them, so you can set SHARDKV_… for them.
+        uses port 71gi, 72gi for HTTP, and 73gi for Redis clients. To change their settings, set
+        SHARDKV_… variables for 'up'. Nodes that start later get the same ones, until the next
+        'up'.
         """)
   }
 
@@ -36,6 +37,10 @@ package enum LocalCommands {
       "up", summary: "Start the cluster, or create one.",
       flags: [
         flag("detach", short: "d", help: "Run in the background."),
+        flag(
+          "routing", value: "redirect|proxy",
+          help: "proxy: each node looks like a single Redis server. redirect, the default: like a "
+            + "node of a Redis Cluster. The cluster remembers this option."),
         flag("groups", value: "N", help: "New cluster: number of data groups; 2 by default."),
         flag("replicas", value: "N", help: "New cluster: nodes per group; 3 by default."),
         flag("controllers", value: "N", help: "New cluster: number of controllers; 3 by default."),

@@ -1,7 +1,11 @@
 extension Cluster {
   /// The text after the start of a cluster.
-  /// - Parameter serving: what each node serves, from its line `ready`.
-  func introduction(caller: Caller, serving: [NodeName: String], milliseconds: Int) -> String {
+  /// - Parameters:
+  ///   - serving: what each node serves, from its line `ready`.
+  ///   - redirects: whether Redis clients need cluster support.
+  func introduction(
+    caller: Caller, serving: [NodeName: String], redirects: Bool, milliseconds: Int
+  ) -> String {
     var lines = groups.map { group in
       let name = group.number == 0 ? "controllers" : "group \(group.number)"
       return column(name, 12) + " " + column(members(group), 22) + " " + addresses(of: group)
@@ -16,7 +20,7 @@ extension Cluster {
       let port = ports.redis(node)
     {
       let trust = authority.map { " --tls --cacert \(Caller.quoted("\($0.folder)/ca.pem"))" } ?? ""
-      rows.append(("", "redis-cli -c -p \(port)\(trust) incr visits"))
+      rows.append(("", "redis-cli \(redirects ? "-c " : "")-p \(port)\(trust) incr visits"))
     }
     if let node = dataGroups.first?.nodes.first {
       rows.append(("break", "\(caller.command) kill \(node)        (and: start \(node))"))
@@ -28,7 +32,9 @@ extension Cluster {
     }
     lines += rows.map { "  " + column($0, 6) + " " + $1 }
     let seconds = "\(milliseconds / 1_000).\(milliseconds % 1_000 / 100)"
-    lines += ["", "Every group has committed a write. Ready in \(seconds) s. Data: \(folder)"]
+    let kind = redirects ? "redirect: they need cluster support" : "proxy: any node has all keys"
+    lines += ["", "Redis clients get routing \(kind)."]
+    lines += ["Every group has committed a write. Ready in \(seconds) s. Data: \(folder)"]
     return lines.joined(separator: "\n")
   }
 

@@ -6,6 +6,7 @@ extension LocalCommand {
   /// Starts the cluster, or creates one, and runs until it is stopped.
   func up() throws {
     let shape = try Shape(command)
+    let routing = try command.choice("routing", of: NodeVariables.routings)
     let begin = Patience.now()
     let programs = try findPrograms()
     _ = try programs.needClient()
@@ -17,8 +18,8 @@ extension LocalCommand {
     patience.heed([SIGINT, SIGTERM, SIGHUP])
     do throws(Failure) {
       let isMade = folder.isMade
-      let cluster = try isMade ? load() : make(shape)
-      try folder.saveRouting(environment[StateFolder.routing])
+      var cluster = try isMade ? load() : make(shape)
+      let variables = try remember(routing, in: &cluster)
       if isMade, let difference = shape.difference(from: cluster) {
         say(
           "The cluster in \(folder.path) already exists, so these options have no effect: "
@@ -29,7 +30,7 @@ extension LocalCommand {
       let ready = cluster.groups.flatMap(\.nodes).map { ($0, folder.readyLine($0) ?? "") }
       let text = cluster.introduction(
         caller: caller, serving: Dictionary(uniqueKeysWithValues: ready),
-        milliseconds: Patience.now() - begin)
+        redirects: variables.effectiveRouting != "proxy", milliseconds: Patience.now() - begin)
       EventLog.put(text + "\n", on: STDOUT_FILENO)
       if command.isOn("detach") {
         say("The cluster runs in the background: '\(caller.command) down' stops it.")
@@ -40,6 +41,37 @@ extension LocalCommand {
       guard error.code == .interrupted else { throw error }
       try interrupted()
     }
+  }
+
+  /// Saves the node settings for later commands. While nodes run, the saved ones stay, so that all
+  /// nodes have the same.
+  /// - Parameter routing: the value of `--routing`, which also applies to later runs of `up`.
+  private func remember(
+    _ routing: String?, in cluster: inout Cluster
+  ) throws(Failure) -> NodeVariables {
+    let earlier: NodeVariables = folder.variables
+    let isRunning: Bool = folder.observe().processes.values.contains { $0 != .ending }
+    let advice: String = "run '\(caller.command) down', then this command again"
+    if let routing {
+      guard !isRunning || routing == earlier.effectiveRouting else {
+        throw Failure(.usage, "the nodes run with routing \(earlier.effectiveRouting): \(advice)")
+      }
+      cluster.record.routing = routing
+      try folder.save(cluster.record)
+      setenv(NodeVariables.routingName, routing, 1)
+    }
+    var variables = NodeVariables(environment: environment, absolute: Files.absolute)
+    if isRunning {
+      if routing != nil { variables.routing = nil }
+      let names: String = variables.changes(from: earlier).joined(separator: ", ")
+      if !names.isEmpty { say("The nodes that run do not get the new \(names): \(advice)") }
+      return earlier
+    }
+    variables.routing = routing ?? variables.routing ?? cluster.record.routing
+    let dropped: String = earlier.names(missingIn: variables).joined(separator: ", ")
+    if !dropped.isEmpty { say("The nodes start without \(dropped), which the last 'up' had.") }
+    try folder.save(variables)
+    return variables
   }
 
   private func make(_ shape: Shape) throws(Failure) -> Cluster {

@@ -90,10 +90,10 @@ struct LocalCommand {
   }
 
   /// Sets the variables of nodes and clients that start later: for TLS if the cluster uses it, and
-  /// for the same Redis routing on all nodes.
+  /// those that `up` had, unless this command has others.
   private func setVariables(of cluster: Cluster) {
     for (name, value) in cluster.authority?.variables ?? [] { setenv(name, value, 1) }
-    if let routing = folder.routing { setenv(StateFolder.routing, routing, 0) }
+    for (name, value) in folder.variables.values { setenv(name, value, 0) }
   }
 
   private func status() throws(Failure) {

@@ -1,6 +1,6 @@
 import Basics
 
-/// The fixed properties of a cluster: the file `cluster`, in a format that shells can read.
+/// The lasting properties of a cluster: the file `cluster`, in a format that shells can read.
 struct ClusterRecord: Equatable, Sendable {
   var id: ClusterID
   var controllers: Int
@@ -9,6 +9,8 @@ struct ClusterRecord: Equatable, Sendable {
   var ports: Ports
   /// All connections use TLS with certificates on both sides.
   var isEncrypted = false
+  /// The value of the last `up --routing`; `nil`: the option was never given.
+  var routing: String?
 }
 
 extension ClusterRecord {
@@ -26,7 +28,7 @@ extension ClusterRecord {
     self.init(
       id: id, controllers: controllers, replicas: replicas,
       shards: values["SHARDS"].flatMap { Int($0) } ?? 64, ports: Ports(base: base),
-      isEncrypted: values["TLS"] == "1")
+      isEncrypted: values["TLS"] == "1", routing: values["ROUTING"])
   }
 
   var text: String {
@@ -37,7 +39,7 @@ extension ClusterRecord {
     SHARDS=\(shards)
     PORT_BASE=\(ports.base)
 
-    """ + (isEncrypted ? "TLS=1\n" : "")
+    """ + (isEncrypted ? "TLS=1\n" : "") + (routing.map { "ROUTING=\($0)\n" } ?? "")
   }
 }
 

@@ -43,7 +43,7 @@ struct StateFolder {
     try Files.makeFolder(file("groups"))
     for group in cluster.groups { try save(group) }
     // Written last, because this file makes the folder a cluster.
-    try Files.write(cluster.record.text, to: file("cluster"))
+    try save(cluster.record)
     try saveEndpoints(cluster.controllers, of: cluster)
   }
 
@@ -55,14 +55,22 @@ struct StateFolder {
     try Files.write(cluster.exports(addresses), to: file("env"))
   }
 
-  /// The routing of Redis keys must be the same on all nodes, so it is saved for those that start
-  /// later.
-  static let routing = "SHARDKV_REDIS_ROUTING"
+  /// The node settings of the last `up`. The routing also has a file of its own, which is the only
+  /// one that version 0.2 reads and writes.
+  var variables: NodeVariables {
+    var variables = NodeVariables(Files.text(file("variables")) ?? "")
+    variables.routing = Files.text(file("routing")).flatMap { $0.isEmpty ? nil : $0 }
+    return variables
+  }
 
-  var routing: String? { Files.text(file("routing")).flatMap { $0.isEmpty ? nil : $0 } }
+  func save(_ variables: NodeVariables) throws(Failure) {
+    // The list of users can contain hashes of passwords.
+    try Files.write(variables.text, to: file("variables"), mode: 0o600)
+    try Files.write(variables.routing ?? "", to: file("routing"))
+  }
 
-  func saveRouting(_ value: String?) throws(Failure) {
-    try Files.write(value ?? "", to: file("routing"))
+  func save(_ record: ClusterRecord) throws(Failure) {
+    try Files.write(record.text, to: file("cluster"))
   }
 
   /// The highest number that a group ever had; 0: unknown.
@@ -129,5 +137,7 @@ struct StateFolder {
   }
 
   /// Created after the file `cluster`, and deleted before it.
-  private static let names = ["env", "health", "highest", "attached", "tls", "routing"]
+  private static let names = [
+    "env", "health", "highest", "attached", "tls", "routing", "variables",
+  ]
 }
