@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the commands of docs/DEPLOYING.md, as they stand there, on hosts of its own: network namespaces
+# Runs the commands of docs/guides/deploying.md, as they stand there, on hosts of its own: network namespaces
 # with root folders above this machine's, where a short script plays systemctl. A machine is replaced, too.
 #
 # Usage: scripts/deploy-test.sh [PACKAGE.deb]
@@ -26,7 +26,7 @@ if [[ -z ${DEPLOY_PACKAGE:-} ]]; then
   exit
 fi
 
-PAGE=docs/DEPLOYING.md
+PAGE=docs/guides/deploying.md
 NET=shardkv-deploy-$$
 STATE=$(mktemp -d)
 

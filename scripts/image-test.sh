@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the image, and starts it with the commands for Docker in docs/CONTAINERS.md, but as a pod is run: with a
+# Makes the image, and starts it with the commands for Docker in docs/guides/containers.md, but as a pod is run: with a
 # read-only root folder and without capabilities. A second container must find the data of the first one. The
 # image may trust only Mozilla's certificate authorities.
 #

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# One of two groups loses all its replicas, and the commands of docs/DISASTERS.md, as they stand there, bring the
+# One of two groups loses all its replicas, and the commands of docs/guides/disaster-recovery.md, as they stand there, bring the
 # whole cluster back. Each machine is a network namespace of its own, so that the group can also only be cut off.
 #
 # Usage: scripts/lost-group-test.sh
@@ -18,7 +18,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib/hosts.sh
 need_hosts script
 need_programs
-PAGE=$PWD/docs/DISASTERS.md
+PAGE=$PWD/docs/guides/disaster-recovery.md
 NET=shardkv-lost-$$
 STATE=$(mktemp -d "${TMPDIR:-/var/tmp}/shardkv-lost-group.XXXXXX")
 for name in $(env | grep -o '^SHARDKV_[A-Z_]*'); do [[ $name == SHARDKV_BIN ]] || unset "$name"; done

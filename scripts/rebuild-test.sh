@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # All controllers of a real cluster are lost for good while clients write. New ones that are made like the first
-# ones are refused; those of docs/DISASTERS.md learn from the groups, every key is there, and shards move again.
+# ones are refused; those of docs/guides/disaster-recovery.md learn from the groups, every key is there, and shards move again.
 # The cluster has two groups of three replicas and KEYS keys (default 100000), on ports from SHARDKV_PORT_BASE
 # (22800) on, and is deleted afterwards. Exit code 1: something was not so.
 set -euo pipefail

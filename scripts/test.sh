@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 SHORT=(format shell build tests sim smoke)
-LONG=(python alerts seeds redis proxy cost cluster torture)
+LONG=(python alerts docs seeds redis proxy cost cluster torture)
 PARTS=(lint unit scenarios)
 
 usage() {
@@ -27,6 +27,7 @@ Without a pass it runs these, which take 10 to 15 minutes on two processors with
 
   python     ruff and mypy over the scripts
   alerts     promtool over the alerts, their tests, the metrics and the dashboard; skipped without promtool
+  docs       the commands of the README and the examples of two guides, with what they print
   seeds      40 more random clusters, 60 with transactions over several groups, planted bugs that a few
              seeds must find, the exit codes of shardkv-sim
   redis      random commands to real redis-servers and to ours: replies must be equal, byte by byte; the
@@ -110,6 +111,11 @@ pass_seeds() {
 pass_smoke() {
   need_build
   scripts/cluster-test.sh
+}
+
+pass_docs() {
+  need_build
+  scripts/docs-test.sh
 }
 
 pass_cost() {

@@ -1,4 +1,4 @@
-# Three controllers and the three replicas of group 1. docs/CONTAINERS.md has the commands.
+# Three controllers and the three replicas of group 1. docs/guides/containers.md has the commands.
 name: shardkv
 
 secrets:

@@ -15,7 +15,7 @@ metadata:
   name: shardkv-g1
 spec:
   serviceName: shardkv
-  replicas: 3 # Never change it here: see "What not to do" in docs/CONTAINERS.md.
+  replicas: 3 # Never change it here: see "What not to do" in docs/guides/containers.md.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: shardkv, group: g1 }

@@ -1,4 +1,4 @@
-# The controllers, and what all nodes and clients share. docs/CONTAINERS.md has the commands.
+# The controllers, and what all nodes and clients share. docs/guides/containers.md has the commands.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -54,7 +54,7 @@ metadata:
   name: shardkv-c
 spec:
   serviceName: shardkv
-  replicas: 3 # Never change it here: see "What not to do" in docs/CONTAINERS.md.
+  replicas: 3 # Never change it here: see "What not to do" in docs/guides/containers.md.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: shardkv, group: c }

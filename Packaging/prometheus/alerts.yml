@@ -20,7 +20,7 @@ groups:
             served.
           action: >-
             Check whether clients are served. If not, start all nodes again: their data is on their
-            disks. If disks are lost, too, follow docs/DISASTERS.md.
+            disks. If disks are lost, too, follow docs/guides/disaster-recovery.md.
 
       - alert: ShardkvGroupDown
         expr: |-
@@ -40,7 +40,7 @@ groups:
             group as long as Prometheus looks for its nodes.
           action: >-
             Start the nodes of the group again: nothing else brings the data back. If their disks
-            are lost, follow docs/DISASTERS.md.
+            are lost, follow docs/guides/disaster-recovery.md.
 
       - alert: ShardkvGroupHasNoLeader
         expr: max by (cluster, group) (shardkv_raft_has_leader) == 0
@@ -102,7 +102,7 @@ groups:
           description: The process or its machine is down, or Prometheus cannot reach it.
           action: >-
             Start the node again; it catches up without help. If it exits at once, its log shows the
-            cause, and docs/HANDBOOK.md the exit codes after which to start it again. If its machine
+            cause, and docs/guides/operating.md the exit codes after which to start it again. If its machine
             or folder is lost for good, 'shardkv-cli status' prints the commands that replace it.
 
       - alert: ShardkvRequestsFail
@@ -310,7 +310,7 @@ groups:
             No 'shardkv-cli backup', full or incremental, has read these shards completely. Only the
             exit code of the backup tells whether it could also write them.
           action: >-
-            Find out why the last backup failed, and run it again; docs/BACKUP.md has a crontab.
+            Find out why the last backup failed, and run it again; docs/guides/backups.md has a crontab.
             Delete this alert if you can lose the data.
 
   - name: shardkv-files
@@ -440,7 +440,7 @@ groups:
             It was deleted or unmounted while the node runs. The node has its data only in memory.
           action: >-
             Do not stop the node before its data is safe: see 'A data folder was deleted' in
-            docs/DISASTERS.md.
+            docs/guides/disaster-recovery.md.
 
       - alert: ShardkvDiskNearlyFull
         expr: |-

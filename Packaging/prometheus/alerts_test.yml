@@ -111,7 +111,7 @@ tests:
                 served.
               action: >-
                 Check whether clients are served. If not, start all nodes again: their data is on
-                their disks. If disks are lost, too, follow docs/DISASTERS.md.
+                their disks. If disks are lost, too, follow docs/guides/disaster-recovery.md.
     promql_expr_test:
       - expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})'
         eval_time: 30m

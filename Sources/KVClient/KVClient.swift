@@ -130,8 +130,8 @@ public final class KVClient: Sendable {
     }
   }
 
-  /// The value of a key from any replica, with its maximum age. Such reads also work while the
-  /// group has no leader.
+  /// The value of a key from any replica, with its maximum age. Followers also answer while the
+  /// group has no leader; a replica that has never followed one since its start refuses.
   ///
   /// - Returns: the value, or `nil` if the key did not exist, and its age: all writes that were
   ///   acknowledged earlier are included.

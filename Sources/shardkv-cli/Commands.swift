@@ -46,7 +46,7 @@ let commandTable = CommandLineTable(
      65  invalid or damaged input file     75  outcome unknown: it may have been applied
      69  unavailable: nothing applied      78  cannot use the certificates or OpenSSL
                                           130  interrupted
-    More: README.md and docs/HANDBOOK.md
+    More: docs/guides/operating.md and docs/guides/troubleshooting.md
     """)
 
 private let readFlags = [

@@ -144,7 +144,7 @@ struct CheckCommand {
       }
     }
     if let problem {
-      throw UsageError("\(name), \(problem); docs/TESTING.md says what is expected")
+      throw UsageError("\(name), \(problem); docs/internals/testing.md says what is expected")
     }
     bytes.removeFirst(first)
   }

@@ -36,7 +36,7 @@ struct AvailabilityTests {
         "Shards 0-1 are unavailable: group 2 waits for their data from group 1, which has lost its "
           + "majority (h:7111, h:7112, h:7113 do not answer). Start the nodes of group 1 again. "
           + "If all folders are lost for good, 'shardkv-cli leave 1 --give-up-data' lets its shards "
-          + "start empty: see docs/DISASTERS.md.",
+          + "start empty: see docs/guides/disaster-recovery.md.",
         "The controllers survive 1 failure.", "Group 2 survives 1 failure.",
       ])
     #expect(!view.isHealthy && !view.isAvailable && view.verdict == .unavailable)

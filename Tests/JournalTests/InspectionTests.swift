@@ -91,7 +91,7 @@ struct InspectionTests {
     #expect(try again.next()?.type == "commit")
   }
 
-  /// Each kind of damage that docs/STORAGE.md names is found at its place.
+  /// Each kind of damage that docs/internals/storage-format.md names is found at its place.
   @Test func eachDamageIsFoundAtItsPlace() throws {
     let (disk, ends, last) = try life()
     let snapshot = try #require(disk.fileNames.first { $0.hasPrefix("snap-") })

@@ -41,7 +41,9 @@ struct MetricsTableTests {
     let files =
       try Repository.files(under: "Packaging", endings: ["yml", "json"])
       + Repository.files(under: "docs", endings: ["md"])
-    #expect(files.contains("Packaging/grafana/shardkv.json") && files.contains("docs/METRICS.md"))
+    #expect(
+      files.contains("Packaging/grafana/shardkv.json")
+        && files.contains("docs/reference/metrics.md"))
     let known = names(metrics).union(names(proxy))
     for file in files {
       let names = try Repository.text(file).matches(of: #/\b(?:shardkv|process)_[a-z_]+\b/#)
@@ -64,13 +66,13 @@ struct MetricsTableTests {
   private static let otherNames: Set = ["shardkv_version", "process_id"]
 
   @Test func thePageOfTheDocsHasTheTables() throws {
-    let page = try Repository.text("docs/METRICS.md")
+    let page = try Repository.text("docs/reference/metrics.md")
     let heading = "## All metrics of nodes\n"
     let start = try #require(page.range(of: heading))
     let wanted =
       page[..<start.upperBound] + documentation(MetricsTable.sections)
       + "\n## All metrics of the proxy\n" + documentation(ProxyMetrics.sections)
-    #expect(try Repository.agrees("docs/METRICS.md", with: String(wanted)))
+    #expect(try Repository.agrees("docs/reference/metrics.md", with: String(wanted)))
   }
 
   private func documentation<Reading>(_ sections: [MetricsSection<Reading>]) -> String {

@@ -8,7 +8,7 @@ import Testing
 extension AgainstRedis {
   /// Random stories of three connections for a real redis-server and for `RedisSession`: the bytes
   /// of all answers must be equal. What is known to differ is left out by the generator or by
-  /// ``isKnownToDiffer(_:_:isCluster:)``, and listed in docs/parts/redis.md.
+  /// ``isKnownToDiffer(_:_:isCluster:)``, and listed in docs/reference/redis.md.
   struct SessionOracleTests {
     private struct Client {
       let oracle: RedisOracle

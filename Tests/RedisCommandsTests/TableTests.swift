@@ -31,7 +31,7 @@ struct TableTests {
     (
       "PFDebug f 0",
       "ERR unknown command 'PFDebug', with args beginning with: 'f' '0' (shardkv does not support "
-        + "this Redis command: see docs/parts/redis.md)"
+        + "this Redis command: see docs/reference/redis.md)"
     ),
   ])
   func requestsThatTheTableDoesNotKnowAreRefused(line: String, error: String) {

@@ -192,21 +192,6 @@ enum Rules {
     }
   }
 
-  /// Links to files of the repository that are not there.
-  static func brokenLinks(_ file: SourceFile, exists: (String) -> Bool) -> [String] {
-    let folder = file.path.split(separator: "/").dropLast()
-    return file.text.matches(of: #/\]\(([^)#\s]+)(?:#[^)]*)?\)/#).compactMap { match in
-      let link = String(match.1)
-      guard !link.contains("://"), !link.hasPrefix("mailto:") else { return nil }
-      var parts = link.hasPrefix("/") ? [] : folder.map(String.init)
-      for part in link.split(separator: "/") {
-        if part == ".." { _ = parts.popLast() } else if part != "." { parts.append(String(part)) }
-      }
-      let path = parts.joined(separator: "/")
-      return exists(path) ? nil : "\(file.path): \(link) leads nowhere"
-    }
-  }
-
   /// What the manifest declares: each target and its dependencies.
   static func declaredTargets(_ manifest: SourceFile) -> [(name: String, uses: [String])] {
     manifest.text

@@ -4,13 +4,13 @@ import Testing
 struct RulesTests {
   private let walls = Walls(
     table: """
-      | Target | Kind | Imports | What it is |
-      | --- | --- | --- | --- |
-      | `Basics` | pure | – | Bytes |
-      | `Raft` | pure | Basics, Checksums | Consensus |
-      | `EventLoop` | acts | Basics | Sockets |
-      | `CLinux` | headers | – | epoll |
-      """)
+      | Target | Kind | What it is |
+      | --- | --- | --- |
+      | `Basics` | pure | Bytes |
+      | `Raft` | pure | Consensus |
+      | `EventLoop` | acts | Sockets |
+      | `CLinux` | headers | epoll |
+      """, imports: ["Raft": ["Basics", "Checksums"], "EventLoop": ["Basics"]])
 
   private func file(_ lines: String..., path: String = "Sources/Raft/Log.swift") -> SourceFile {
     SourceFile(path: path, text: lines.joined(separator: "\n"))
@@ -147,8 +147,16 @@ struct RulesTests {
   @Test func brokenLinksAreFound() {
     let page = SourceFile(
       path: "docs/A.md",
-      text: "[b](B.md#part) [r](../README.md) [w](https://a.b/c) [x](../X.md) [s](#here)")
-    let found = Rules.brokenLinks(page) { ["docs/B.md", "README.md"].contains($0) }
-    #expect(found == ["docs/A.md: ../X.md leads nowhere"])
+      text: """
+        # Here, `now`
+        [b](B.md#part) [r](../README.md) [w](https://a.b/c#d) [x](../X.md) [s](#here-now)
+        [c](B.md#comment) [t](#there)
+        """)
+    let files = ["docs/B.md": "## Part\n```\n# Comment\n```\n", "README.md": ""]
+    #expect(
+      Pages.brokenLinks(page) { files[$0] } == [
+        "docs/A.md: ../X.md leads nowhere", "docs/A.md: B.md has no section #comment",
+        "docs/A.md:  has no section #there",
+      ])
   }
 }

@@ -6,7 +6,10 @@ struct TidyTests {
   private let pureSources: [SourceFile]
 
   init() throws {
-    let walls = Walls(table: try Repository.file("docs/ARCHITECTURE.md").text)
+    let declared = Rules.declaredTargets(try Repository.file("Package.swift"))
+    let walls = Walls(
+      table: try Repository.file("docs/internals/architecture.md").text,
+      imports: Dictionary(uniqueKeysWithValues: declared.map { ($0.name, Set($0.uses)) }))
     self.walls = walls
     pureSources = Repository.sources.filter { walls.isPure($0.target) }
   }
@@ -21,13 +24,14 @@ struct TidyTests {
     expectNone(Repository.sources.flatMap { Rules.imports($0, walls: walls) })
   }
 
-  @Test func theManifestDeclaresNoMoreThanTheWallsAllow() throws {
+  @Test func theManifestDeclaresOnlyWhatIsImported() throws {
     let declared = Rules.declaredTargets(try Repository.file("Package.swift"))
     #expect(declared.count > 10)
     for target in declared {
-      let allowed = try #require(walls.allowed(target.name), "\(target.name) has no wall")
-      let more = Set(target.uses).subtracting(allowed).sorted()
-      #expect(more.isEmpty, "\(target.name) must not depend on \(more)")
+      #expect(walls.allowed(target.name) != nil, "\(target.name) is not in the architecture")
+      // Otherwise its effects could reach the system through the other target.
+      let acting = target.uses.filter { walls.isPure(target.name) && walls.acting[$0] != nil }
+      #expect(acting.isEmpty, "\(target.name) is pure, and must not depend on \(acting)")
       let imported = Repository.sources.filter { $0.target == target.name }
         .flatMap { $0.code.compactMap(Rules.importedModule) }
       let unused = Set(target.uses).subtracting(imported).sorted()
@@ -98,30 +102,6 @@ struct TidyTests {
 
   @Test func noTestPassesOnAnUnexpectedValue() {
     expectNone(Repository.tests.flatMap(Rules.silentExits))
-  }
-
-  /// Whoever follows docs/PATHS.md finds each step by its name.
-  @Test func everyStepOfAPathIsAFunction() throws {
-    var types: Set<Substring> = []
-    var members: Set<Substring> = []
-    for line in Repository.sources.flatMap(\.code) {
-      let words = line.split { !$0.isLetter && !$0.isNumber }
-      for (keyword, name) in zip(words, words.dropFirst()) {
-        if ["struct", "class", "enum"].contains(keyword) { types.insert(name) }
-        if ["func", "var"].contains(keyword) { members.insert(name) }
-      }
-    }
-    let names = try Repository.file("docs/PATHS.md").text
-      .matches(of: #/`([A-Z]\w+)\.(\w+)`/#)
-    #expect(names.count > 40)
-    for name in names {
-      #expect(types.contains(name.1) && members.contains(name.2), "\(name.0)")
-    }
-  }
-
-  @Test func linksLeadToFiles() throws {
-    let pages = try Repository.texts.filter { $0.path.hasSuffix(".md") }
-    expectNone(pages.flatMap { Rules.brokenLinks($0, exists: Repository.exists) })
   }
 
   private func expectNone(_ findings: [String], at location: SourceLocation = #_sourceLocation) {

@@ -1,5 +1,5 @@
-/// What each target may import: the table of targets in docs/ARCHITECTURE.md. A wall is moved
-/// there, on purpose and with its reason; the package manifest may declare no more.
+/// What each target may import. The manifest names its dependencies, and the tables in
+/// docs/internals/architecture.md say whether it is pure, and on which floor its folder is.
 struct Walls: Sendable {
   /// Values that turn inputs into effects: no clock, thread, file, socket or global randomness.
   private(set) var pure: [String: Set<String>] = [:]
@@ -11,18 +11,17 @@ struct Walls: Sendable {
   /// What only acting targets may import besides.
   static let system: Set<String> = ["Glibc", "Synchronization"]
 
-  /// Reads the rows of two tables: floor, folders, meaning; and target, kind, imports, meaning.
-  init(table: String) {
+  /// Reads the rows of two tables: floor, folders, meaning; and target, kind, meaning.
+  init(table: String, imports: [String: Set<String>]) {
     for line in table.split(separator: "\n") {
       let cells = line.split(separator: "|").map { $0.filter { $0 != " " && $0 != "`" } }
-      if let floor = cells.first.flatMap({ Int($0) }), cells.count == 3 {
+      guard cells.count == 3 else { continue }
+      if let floor = Int(cells[0]) {
         for folder in cells[1].split(separator: ",") { floors[String(folder)] = floor }
       }
-      guard line.hasPrefix("| `"), cells.count >= 4 else { continue }
-      let imports = Set(cells[2].split(separator: ",").map(String.init)).subtracting(["–"])
       switch cells[1] {
-      case "pure": pure[cells[0]] = imports
-      case "acts", "program": acting[cells[0]] = imports
+      case "pure": pure[cells[0]] = imports[cells[0]] ?? []
+      case "acts", "program": acting[cells[0]] = imports[cells[0]] ?? []
       // What is C imports nothing.
       default: break
       }

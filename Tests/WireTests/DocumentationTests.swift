@@ -2,12 +2,12 @@ import Foundation
 import Testing
 import Wire
 
-/// Holds `docs/WIRE.md` against the codec.
+/// Holds `docs/internals/wire-protocol.md` against the codec.
 struct DocumentationTests {
   /// The fenced blocks of the page: what stands behind the fence, and the lines.
   private func blocks() throws -> [(info: String, lines: [String])] {
     let page = URL(filePath: #filePath).deletingLastPathComponent()
-      .appending(path: "../../docs/WIRE.md").standardizedFileURL
+      .appending(path: "../../docs/internals/wire-protocol.md").standardizedFileURL
     var blocks: [(info: String, lines: [String])] = []
     var isInside = false
     for line in try String(contentsOf: page, encoding: .utf8).components(separatedBy: "\n") {

@@ -1,5 +1,5 @@
-"""Reads the files of backups as docs/BACKUP.md describes them: a judge for the store's own reader.
-It looks at no checksum."""
+"""Reads the files of backups as docs/internals/storage-format.md describes them: a judge for
+the store's own reader. It looks at no checksum."""
 
 import json
 import os

@@ -90,7 +90,7 @@ def add_options(trial: Trial) -> None:
     "1,16,64,256 clients, values of 16,256,4096,65536 bytes, or 100000,1000000 keys; 10000000 keys "
     "need about 12 GB of memory")
   trial.add_file("--json", "the values of every round")
-  trial.add_file("--markdown", "the table for docs/BENCHMARKS.md, with command, machine and date,")
+  trial.add_file("--markdown", "a table in Markdown, with command, machine and date,")
   trial.add_file("--plot", "the rates as SVG")
   trial.add_argument("--peer-port", metavar="N", type=positive,
                      help="first port of the peers (SHARDKV_PORT_BASE + 300)")

@@ -13,7 +13,7 @@ import socket
 import sys
 
 HOST = "127.0.0.1"
-# The types of requests for a shard's data, as docs/WIRE.md has them.
+# The types of requests for a shard's data, as docs/internals/wire-protocol.md has them.
 MARKS = (b'"type":"shardData"', b'"type":"copyShard"', b'"type":"deleteShard"')
 PIECE_BYTES = 1 << 18
 # Held back at most, so that a sender that is quicker than its reader notices.

@@ -26,7 +26,7 @@ class Contest(Parser):
     seconds: int,
   ) -> None:
     super().__init__(script, text, (
-      f"Prints a table for docs/BENCHMARKS.md. Needs {', '.join(tools)}; uses ports from\n"
+      f"Prints a table in Markdown. Needs {', '.join(tools)}; uses ports from\n"
       f"SHARDKV_PORT_BASE ({port}) on. Environment: SHARDKV_BIN (folder of built programs)."))
     self.port, self.tools = port, tools
     self.add_argument("--only", metavar="NAMES", type=names_of(*kinds), default=list(kinds),

@@ -21,7 +21,7 @@ ENTRY = re.compile(r"b'\d+-\d+'")
 
 
 class Judge:
-  """Allows what docs/parts/redis.md says need not be equal, and what differs as time passes."""
+  """Allows what docs/reference/redis.md says need not be equal, and what differs as time passes."""
 
   def __init__(self, tolerance_ms: int, is_split: bool = False, redirects: bool = False) -> None:
     """`is_split`: several groups have data; `redirects`: clients know where keys are."""

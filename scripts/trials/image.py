@@ -59,16 +59,16 @@ def prepare(folder: str) -> None:
 
 def commands() -> str:
   """Those for one container, as they stand on the page."""
-  with open(f"{ROOT}/docs/CONTAINERS.md", encoding="utf-8") as file:
+  with open(f"{ROOT}/docs/guides/containers.md", encoding="utf-8") as file:
     found = re.search(r"## Docker: one container\n+```bash\n(.*?)```", file.read(), re.DOTALL)
   if not found:
-    raise Wrong("docs/CONTAINERS.md has no commands for one container")
+    raise Wrong("docs/guides/containers.md has no commands for one container")
   return found[1]
 
 
 def check_versions(image: str) -> None:
   """Page and manifests have to name this image."""
-  files = [f"{ROOT}/docs/CONTAINERS.md", *glob.glob(f"{ROOT}/Packaging/[ck]*/*.yaml")]
+  files = [f"{ROOT}/docs/guides/containers.md", *glob.glob(f"{ROOT}/Packaging/[ck]*/*.yaml")]
   for path in files:
     with open(path, encoding="utf-8") as file:
       if strangers := set(re.findall(r"\bshardkv:\d+\.[\d.]+\b", file.read())) - {image}:

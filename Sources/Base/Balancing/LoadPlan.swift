@@ -41,8 +41,8 @@ package enum LoadPlan {
   private static let gainMin = 0.02
 
   /// The cost of a shard for its group, in small reads per second. By the measurements in
-  /// `docs/BENCHMARKS.md` a small write takes about as long as two reads. 16 KiB are estimated to
-  /// take as long as one.
+  /// `docs/reference/benchmarks.md` a small write takes about as long as two reads. 16 KiB are
+  /// estimated to take as long as one.
   package static func cost(reads: UInt64, writes: UInt64, bytes: UInt64) -> Double {
     Double(reads) + 2 * Double(writes) + Double(bytes) / 16_384
   }

@@ -2,7 +2,7 @@ import Basics
 import Checksums
 
 extension ShardLayout {
-  /// The shard of a key.
+  /// The shard of a key; `key2shard` in the classic design.
   package func shard(of key: [UInt8]) -> ShardID { shard(of: key, in: 0..<key.count) }
 
   /// The shard of the key in this part of `bytes`.

@@ -3,8 +3,8 @@ import Admin
 /// One metric of a node.
 package typealias NodeMetric = Admin.Metric<NodeReading>
 
-/// All metrics of a node. `/metrics` and docs/METRICS.md are made from this table, and alerts and
-/// dashboards may only name metrics that it contains.
+/// All metrics of a node. `/metrics` and docs/reference/metrics.md are made from this table, and
+/// alerts and dashboards may only name metrics that it contains.
 package enum MetricsTable {
   package static let sections = [
     MetricsSection(title: "Node", metrics: node),

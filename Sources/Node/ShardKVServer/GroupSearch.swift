@@ -97,7 +97,7 @@ struct GroupSearch: Sendable {
     let party = group == .none ? "the controllers have" : "group \(group) has"
     return exists || hasFoundData
       ? "\(party) no leader. If most of the replicas have lost their data folders, nothing is "
-        + "created in their place: see DISASTERS.md"
+        + "created in their place: see docs/guides/disaster-recovery.md"
       : "\(party) no leader: a group begins when all its first replicas run"
   }
 }

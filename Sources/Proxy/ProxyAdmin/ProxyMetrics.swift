@@ -2,7 +2,7 @@ import Admin
 import Balancing
 import Proxy
 
-/// All metrics of the proxy. `/metrics` and docs/METRICS.md are made from this table.
+/// All metrics of the proxy. `/metrics` and docs/reference/metrics.md are made from this table.
 package enum ProxyMetrics {
   package static let sections = [
     MetricsSection(title: "Proxy", metrics: proxy),

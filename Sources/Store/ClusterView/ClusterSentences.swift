@@ -170,7 +170,7 @@ extension ClusterView {
       return
         "The data folder of \(name) was deleted or replaced while the replica runs. Its data is "
         + "only in memory. Do not stop it before its data is safe: see 'A data folder was deleted' "
-        + "in docs/DISASTERS.md."
+        + "in docs/guides/disaster-recovery.md."
     }
     let served = disk.room == .low ? "only reads and deletes" : "only reads"
     return
@@ -254,7 +254,7 @@ extension ClusterView {
       view.group == .none
       ? "create new controllers with 'shardkv-server init --rebuild'"
       : "'shardkv-cli leave \(view.group) --give-up-data' lets its shards start empty"
-    return " If all folders are lost for good, \(rescue): see docs/DISASTERS.md."
+    return " If all folders are lost for good, \(rescue): see docs/guides/disaster-recovery.md."
   }
 
   /// A group that was recovered from one replica and still consists of it.

@@ -7,8 +7,8 @@ import ShardMap
 ///
 /// The journal turns appends into ``FileEffect``s. It needs no reads while the replica runs.
 /// Perform the effects in order, and the syncs of one ``flush()`` before the writes of the next:
-/// the existence of a batch proves that the batch before it was durable. docs/STORAGE.md describes
-/// the formats.
+/// the existence of a batch proves that the batch before it was durable.
+/// docs/internals/storage-format.md describes the formats.
 package struct Journal: Sendable {
   struct Segment: Hashable, Sendable {
     let id: UInt64

@@ -23,7 +23,7 @@ enum RecordType: UInt8 {
   case trust = 8
 }
 
-/// The 48 bytes before the body of a record. docs/STORAGE.md describes the format.
+/// The 48 bytes before the body of a record. docs/internals/storage-format.md describes the format.
 struct RecordHeader: Hashable {
   static let size = 48
   static let magic: UInt32 = 0x52_56_4B_53

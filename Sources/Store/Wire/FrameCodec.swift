@@ -1,6 +1,6 @@
 import Raft
 
-/// Converts messages to frames. `docs/WIRE.md` shows all of them.
+/// Converts messages to frames. `docs/internals/wire-protocol.md` shows all of them.
 package enum FrameCodec {
   package static func encode(_ message: WireMessage) -> [UInt8] {
     var bytes: [UInt8] = []

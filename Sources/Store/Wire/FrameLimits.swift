@@ -26,7 +26,7 @@ package struct FrameLimits: Hashable, Sendable {
 }
 
 /// The layout of the 16 bytes at the beginning of each frame, in little-endian order;
-/// `docs/WIRE.md` shows it.
+/// `docs/internals/wire-protocol.md` shows it.
 package enum FrameHeader {
   static let byteCount = 16
   /// The version of the frame's layout. The JSON content has its own version, see

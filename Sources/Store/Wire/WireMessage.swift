@@ -221,13 +221,15 @@ package struct Reply: Hashable, Sendable {
 /// Why a request was refused. Unless a case says otherwise, it was certainly not applied.
 package enum Refusal: Hashable, Sendable {
   /// Ask the leader, at this address if it is known.
+  /// `ErrWrongLeader` in the classic design.
   case wrongLeader(hint: String?)
   /// For `getAnywhere`: no leader has told this replica the index at which the read is
   /// linearizable, because there is none, it was lost, or it did not answer in time. Ask another
   /// replica.
   case noLeader
   /// This group does not serve the key's shard. The values are the number of the group's
-  /// configuration, and the owner of the shard in it (`nil`: none).
+  /// configuration, and the owner of the shard in it (`nil`: none). `ErrWrongGroup` in the classic
+  /// design.
   case wrongGroup(ConfigNumber, owner: ShardOwner? = nil)
   /// The shard or the configuration has not arrived yet. Try again a little later.
   case notReady

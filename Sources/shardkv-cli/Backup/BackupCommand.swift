@@ -41,7 +41,7 @@ let backupCommand = Command(
               shardkv-cli backup /backups/monday --incremental
               shardkv-cli backup - | ssh store 'cat > monday.tar'
               shardkv-cli backup verify /backups/monday
-    More: docs/BACKUP.md
+    More: docs/guides/backups.md
     """)
 
 extension App {

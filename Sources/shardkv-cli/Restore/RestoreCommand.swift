@@ -42,7 +42,7 @@ let restoreCommand = Command(
     If the restore is interrupted, run the same command again: it continues where it stopped.
     Examples: shardkv-cli restore /backups/monday
               shardkv-cli restore monday.tar --prefix user: --overwrite --rate 20MiB
-    More: docs/BACKUP.md
+    More: docs/guides/backups.md
     """)
 
 extension App {

@@ -33,5 +33,5 @@ extension CommandTable {
 
   /// Follows Redis' own error text, by which clients recognize that a command does not exist.
   package static let unservedNote =
-    "(shardkv does not support this Redis command: see docs/parts/redis.md)"
+    "(shardkv does not support this Redis command: see docs/reference/redis.md)"
 }

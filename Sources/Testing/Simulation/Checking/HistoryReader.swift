@@ -1,7 +1,7 @@
 import Wire
 
 /// Reads a recorded history with one operation in each line, as JSON. `shardkv-cli bench --history`
-/// writes such files; `docs/TESTING.md` describes the fields.
+/// writes such files; `docs/internals/testing.md` describes the fields.
 package struct HistoryReader {
   /// The number of a faulty line, and its fault.
   package struct Problem: Error, CustomStringConvertible {

@@ -1,0 +1,61 @@
+import ProxyOptions
+import Testing
+
+@testable import Settings
+
+struct SettingsPageTests {
+  @Test func thePageHasAllSettings() throws {
+    var page = GeneratedPage(
+      "Settings", source: "the programs' tables of settings",
+      """
+      The settings of [nodes](#shardkv-server) and of the proxy for [HTTP](#shardkv-proxy-http),
+      [Redis](#shardkv-proxy-redis) and [MongoDB](#shardkv-proxy-mongodb). A flag overrides a
+      variable, and a variable overrides the TOML file. *Reloads* means that a change of the file
+      takes effect without a restart. `shardkv-server settings` and `shardkv-proxy settings MODE`
+      print a file to begin with.
+      """)
+    for (title, table) in [
+      ("shardkv-server", ServerSettings.table), ("shardkv-proxy http", HTTPTable.table),
+      ("shardkv-proxy redis", RedisTable.table), ("shardkv-proxy mongodb", MongoTable.table),
+    ] {
+      page.heading(2, title)
+      describe(table, in: &page)
+    }
+    try page.expect(at: "docs/reference/settings.md")
+  }
+
+  private func describe(_ table: SettingsTable, in page: inout GeneratedPage) {
+    let head = ["Setting", "Default", "Meaning"]
+    var listed = 0
+    for section in table.sections {
+      let plain = table.settings(in: section).filter { $0.tables == nil }
+      if plain.isEmpty { continue }
+      page.paragraph("`[\(section.name)]`: \(section.summary)")
+      page.table(head, plain.map { row($0, isInTable: false) })
+      listed += plain.count
+    }
+    for setting in table.settings {
+      guard let tables = setting.tables else { continue }
+      page.paragraph("`[[\(setting.key)]]`: \(meaning(setting, isInTable: false))")
+      page.table(head, tables.settings.map { row($0, isInTable: true) })
+      listed += 1
+    }
+    #expect(listed == table.settings.count)
+  }
+
+  private func row(_ setting: Setting, isInTable: Bool) -> [String] {
+    let hasDefault = setting.fallback != nil || setting.kind == .toggle
+    return [
+      "`\(setting.key)`", hasDefault ? "`\(setting.exampleText)`" : "",
+      meaning(setting, isInTable: isInTable),
+    ]
+  }
+
+  private func meaning(_ setting: Setting, isInTable: Bool) -> String {
+    var text = "\(setting.help) Allowed: \(setting.kind.allowed)."
+    if isInTable { return text }
+    if setting.isReloadable { text += " Reloads." }
+    if setting.hasFlag { text += " `--\(setting.name)`, `\(setting.flag.environmentName)`" }
+    return text
+  }
+}

@@ -1,0 +1,73 @@
+import Foundation
+import Testing
+
+/// What the pages name must exist.
+struct PageTests {
+  private let pages: [SourceFile]
+
+  init() throws { pages = try Repository.texts.filter { $0.path.hasSuffix(".md") } }
+
+  @Test func linksLeadToFilesAndSections() {
+    let broken = pages.flatMap { page in
+      Pages.brokenLinks(page) { path in
+        pages.first { $0.path == path }?.text ?? (Repository.exists(path) ? "" : nil)
+      }
+    }
+    #expect(broken.isEmpty, "\(broken.joined(separator: "\n"))")
+  }
+
+  @Test func theIndexNamesEveryPage() throws {
+    let index = try Repository.file("docs/README.md").text
+    let missing = pages.map(\.path).filter {
+      $0.hasPrefix("docs/") && $0 != "docs/README.md" && !index.contains("(\($0.dropFirst(5)))")
+    }
+    #expect(missing == [])
+  }
+
+  /// Messages, help texts, alerts and comments send people to pages.
+  @Test func pagesThatOtherFilesNameExist() throws {
+    let files =
+      try Repository.sources + Repository.texts
+      + Repository.files(under: "Sources", endings: ["html"])
+      + Repository.files(under: "Packaging", endings: ["yml", "yaml"])
+    let named = files.flatMap { $0.text.components(separatedBy: "\n") }
+      .filter { $0.contains("docs/") }
+      .flatMap { $0.matches(of: #/(?:^|[^/\w])(docs/[\w/-]+\.md)/#).map { String($0.1) } }
+    #expect(named.count > 30)
+    #expect(Set(named).filter { !Repository.exists($0) } == [])
+  }
+
+  @Test func scriptsThatPagesNameExist() {
+    let named = pages.flatMap { $0.text.matches(of: #/scripts/[\w/-]+\.\w+/#) }
+    #expect(named.count > 30)
+    #expect(Set(named.map { String($0.0) }).filter { !Repository.exists($0) } == [])
+  }
+
+  /// Readers search the source for these names: steps of a path, and tests of a guarantee.
+  @Test(arguments: [
+    ("docs/internals/code-paths.md", 40), ("docs/internals/architecture.md", 5),
+    ("docs/reference/guarantees.md", 20),
+  ])
+  func namedDeclarationsExist(page: String, least: Int) throws {
+    var types: Set<Substring> = []
+    var members: Set<Substring> = []
+    for line in (Repository.sources + Repository.tests).flatMap(\.code) {
+      let words = line.split { !$0.isLetter && !$0.isNumber }
+      for (keyword, name) in zip(words, words.dropFirst()) {
+        if ["struct", "class", "enum"].contains(keyword) { types.insert(name) }
+        if ["func", "var", "case"].contains(keyword) { members.insert(name) }
+      }
+    }
+    let names = try Repository.file(page).text.matches(of: #/`([A-Z]\w+)\.(\w+)`/#)
+      .filter { $0.2 != "swift" }
+    #expect(names.count > least)
+    for name in names {
+      #expect(types.contains(name.1) && members.contains(name.2), "\(name.0)")
+    }
+  }
+
+  @Test(arguments: ["key2shard", "ErrWrongGroup", "ErrWrongLeader", "canServe"])
+  func theNamesOfTheClassicDesignAreInTheSource(name: String) {
+    #expect(Repository.sources.contains { $0.text.contains(name) })
+  }
+}
