@@ -77,9 +77,9 @@ pass_scenarios() { run_tests --filter '^ScenarioTests\.'; }
 
 pass_redis() {
   need_build
-  scripts/redis-oracle.sh --built 5000
-  scripts/redis-trial.sh --short
-  if command -v redis-server >/dev/null; then scripts/redis-proxy.py --short; fi
+  Tests/System/redis/redis-oracle.sh --built 5000
+  Tests/System/run redis/beside --short
+  if command -v redis-server >/dev/null; then Tests/System/run redis/redis-proxy --short; fi
 }
 
 pass_proxy() {
@@ -93,7 +93,7 @@ pass_proxy() {
       echo "SKIPPED: the comparison with $peer, which is not installed"
     fi
   done
-  scripts/proxy-cases.py "${beside[@]}"
+  Tests/System/run proxy/proxy-cases "${beside[@]}"
 }
 
 pass_sim() {
@@ -103,74 +103,75 @@ pass_sim() {
 
 pass_seeds() {
   need_build
-  scripts/sim-test.sh
+  Tests/System/simulator/sim-test.sh
   "$SHARDKV_BIN/shardkv-sim" run --first 21 --seeds 40
   "$SHARDKV_BIN/shardkv-sim" run --seeds 60 --seconds 20 --focus transactions
 }
 
 pass_smoke() {
   need_build
-  scripts/cluster-test.sh
+  Tests/System/cluster/cluster-test.sh
 }
 
 pass_docs() {
   need_build
-  scripts/docs-test.sh
+  Tests/System/packaging/docs-test.sh
 }
 
 pass_cost() {
   need_build
-  scripts/cost-test.sh
+  bench/run cost
 }
 
 pass_cluster() {
   need_build
   # Each has ports of its own, and waits for most of its time.
   local name words status=0
-  local scripts=(move-test.sh copy-test.sh recover-test.sh lost-group-test.sh rebuild-test.sh
-    backup-test.sh restore-test.sh upgrade-test.sh mixed-test.sh package-test.sh image-test.sh pods-test.sh
-    proxy-test.py tls-test.py store-tls-test.py access-test.py redis-sentinel.sh
-    "redis-jobs.sh 300 1" "transactions.sh transfers 10")
+  local programs=(cluster/{move,copy,recover,lost-group,rebuild}-test backup/{backup,restore}_test
+    upgrade/{upgrade,mixed}-test packaging/{package,image,pods}-test proxy/proxy-test
+    security/{tls,store-tls,access}-test redis/redis-sentinel "redis/jobs 300 1" "redis/transactions transfers 10")
   declare -A running=()
-  for name in "${scripts[@]}"; do
+  for name in "${programs[@]}"; do
     read -ra words <<<"$name"
-    KEYS=10000 "scripts/${words[0]}" "${words[@]:1}" >".build/${name%% *}.log" 2>&1 &
+    KEYS=10000 Tests/System/run "${words[@]}" >".build/${words[0]##*/}.log" 2>&1 &
     running[$name]=$!
   done
-  for name in "${scripts[@]}"; do
+  for name in "${programs[@]}"; do
+    read -ra words <<<"$name"
     wait "${running[$name]}" || status=$?
-    echo "--- scripts/$name"
-    cat ".build/${name%% *}.log"
+    echo "--- $name"
+    cat ".build/${words[0]##*/}.log"
   done
   return "$status"
 }
 
 pass_torture() {
   need_build
-  scripts/torture.sh short
+  Tests/System/run disk/torture short
 }
 
-pass_alerts() { scripts/metrics-test.sh; }
+pass_alerts() { Tests/System/http/metrics-test.sh; }
 
 pass_shell() {
   if ! command -v shellcheck >/dev/null; then
     echo "SKIPPED: shellcheck is not installed; to install it: apt-get install shellcheck"
     return
   fi
-  git ls-files -z '*.sh' .ci/run | xargs -0 shellcheck --severity=style
+  git ls-files -z '*.sh' .ci/run Tests/System/run bench/run | xargs -0 shellcheck --severity=style
 }
 
 pass_python() {
   local tools=.build/lint-venv/bin
   if ! "$tools/ruff" --version >/dev/null 2>&1 || ! "$tools/mypy" --version >/dev/null 2>&1; then
     echo "SKIPPED: ruff and mypy are not installed; to install them:" \
-      "python3 -m venv .build/lint-venv && $tools/pip install -r scripts/lint-requirements.txt"
+      "python3 -m venv .build/lint-venv && $tools/pip install -r Tests/System/requirements.txt"
     return
   fi
-  "$tools/ruff" check --no-cache scripts
+  local check=("$tools/ruff" check --no-cache --config Tests/System/pyproject.toml Tests/System bench)
+  "${check[@]}"
   # Only ruff is told which files are left out.
-  "$tools/ruff" check --no-cache --show-files scripts | grep '\.py$' |
-    xargs "$tools/mypy" --config-file scripts/pyproject.toml --cache-dir .build/mypy-cache
+  "${check[@]}" --show-files | grep '\.py$' |
+    xargs "$tools/mypy" --config-file Tests/System/pyproject.toml --cache-dir .build/mypy-cache
 }
 
 # The checked-out commit, if the working tree has no other changes.

@@ -118,6 +118,7 @@ struct TypedInputTests {
     for folder in [
       "Sources/shardkv-cli", "Sources/shardkv-server", "Sources/shardkv-proxy",
       "Sources/Tools/LocalCluster", "Sources/Tools/Settings", "scripts", "bench", ".ci",
+      "Tests/System",
     ] {
       let start = root.appending(path: folder)
       for path in try FileManager.default.subpathsOfDirectory(atPath: start.path) {

@@ -5,8 +5,9 @@ import Testing
 @testable import RedisCommands
 
 extension AgainstRedis {
-  /// The same commands for a real redis-server and for the values here: `scripts/redis-oracle.sh`
-  /// starts the server; without it these tests are skipped.
+  /// The same commands for a real redis-server and for the values here:
+  /// `Tests/System/redis/redis-oracle.sh` starts the server; without it these tests are
+  /// skipped.
   struct OracleTests {
     private func text(_ bytes: [UInt8]) -> String {
       bytes.prefix(300).reduce(into: "") { text, byte in

@@ -38,9 +38,14 @@ struct PageTests {
   }
 
   @Test func scriptsThatPagesNameExist() {
-    let named = pages.flatMap { $0.text.matches(of: #/scripts/[\w/-]+\.\w+/#) }
-    #expect(named.count > 30)
-    #expect(Set(named.map { String($0.0) }).filter { !Repository.exists($0) } == [])
+    let files = pages.flatMap { $0.text.matches(of: #/(?:scripts|Tests/System)/[\w/-]+\.\w+/#) }
+    #expect(files.count > 30)
+    #expect(Set(files.map { String($0.0) }).filter { !Repository.exists($0) } == [])
+    let programs = pages.flatMap { $0.text.matches(of: #/Tests/System/run (\w+/[\w-]+)/#) }
+    #expect(programs.count > 10)
+    for name in Set(programs.map(\.1)) {
+      #expect(["py", "sh"].contains { Repository.exists("Tests/System/\(name).\($0)") }, "\(name)")
+    }
   }
 
   /// Readers search the source for these names: steps of a path, and tests of a guarantee.

@@ -124,7 +124,9 @@ enum Repository {
       let top = try FileManager.default.contentsOfDirectory(atPath: root.path).sorted()
         .filter { $0.hasSuffix(".md") || $0 == "Package.swift" }.map { try file($0) }
       return try top + files(under: "docs", endings: ["md"])
-        + files(under: "scripts", endings: ["sh", "py"])
+        + ["scripts", "bench", "Tests/System"].flatMap {
+          try files(under: $0, endings: ["sh", "py"])
+        }
         + files(under: "Sources", endings: ["h", "modulemap"])
     }
   }

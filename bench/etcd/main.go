@@ -1,4 +1,4 @@
-// Drives a running etcd with its own official client, so that scripts/bench.sh can set its figures
+// Drives a running etcd with its own official client, so that bench/run peers can set its figures
 // beside those of others: independent clients, each with its own connection, over the same keys and
 // value sizes. In a closed loop each keeps its requests in flight all the time; with a rate, requests
 // are due at their times whether a client is free or not, and their latency counts from then. Prints

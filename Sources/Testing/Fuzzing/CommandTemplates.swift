@@ -1,8 +1,8 @@
 import Basics
 import Glibc
 
-/// Random commands of Redis clients, after the templates in `scripts/redis/commands.txt`. The first
-/// lines of that file explain the notation.
+/// Random commands of Redis clients, after the templates in `Tests/System/redis/commands.txt`. The
+/// first lines of that file explain the notation.
 package struct CommandTemplates: Sendable {
   /// What a name stands for: a choice between sequences.
   private typealias Choice = [[Part]]
@@ -31,7 +31,7 @@ package struct CommandTemplates: Sendable {
   /// The templates of this checkout.
   package static let standard: CommandTemplates = {
     let root = #filePath.split(separator: "/").dropLast(4).joined(separator: "/")
-    let path = "/\(root)/scripts/redis/commands.txt"
+    let path = "/\(root)/Tests/System/redis/commands.txt"
     guard let file = fopen(path, "r") else { fatalError("\(path) cannot be read") }
     defer { fclose(file) }
     var bytes: [UInt8] = []

@@ -2,6 +2,6 @@ import Fuzzing
 import Glibc
 
 // Gives damaged and random bytes to the code that reads data folders. Build and run it with
-// scripts/fuzz.sh.
+// Tests/System/simulator/fuzz.sh.
 
 exit(FuzzProgram<FileFuzzer>.main())

@@ -1,6 +1,7 @@
 import Fuzzing
 import Glibc
 
-// Gives random bytes to the parsers of the Redis protocol. Build and run it with scripts/fuzz.sh.
+// Gives random bytes to the parsers of the Redis protocol. Build and run it with
+// Tests/System/simulator/fuzz.sh.
 
 exit(FuzzProgram<Fuzzer>.main())

@@ -1,0 +1,188 @@
+"""Counts what the replicas of a simulated group execute and allocate for an operation, and the HTTP
+proxy for a request, whatever else the machine does, and compares it with bench/cost.json: more than
+5 % above that fails.
+
+callgrind counts, in the programs as they ship. Each LOAD runs with two numbers of operations, so
+that only the cost of an operation remains.
+
+  http-proxy    a request through shardkv-proxy with an answer of 100 bytes, from one client that
+                keeps its connection; all that the worker's thread does counts
+  other LOADs   'shardkv-sim cost --help' lists them; the turns of the leader and both followers
+                count together, and nothing that the simulator does
+"""
+
+import concurrent.futures
+import json
+import os
+import re
+import socket
+import socketserver
+import tempfile
+import threading
+import typing
+
+from processes import PATIENCE, Program, Wrong, end_with, run
+from store import ROOT
+from trial import Parser, need, need_programs
+
+SIMULATED = (
+  "get", "put", "redis-get", "redis-set", "redis-gets", "redis-sets", "redis-setbits",
+  "redis-incrs", "redis-hsets", "redis-lpushes", "redis-sadds", "redis-zadds")
+PROXY = "http-proxy"
+LOADS = (*SIMULATED, PROXY)
+# With fewer the rest of a run shows: elections, heartbeats, snapshots.
+COUNTS = (160, 640)
+BASELINE = os.path.join(ROOT, "bench", "cost.json")
+GROWTH_MAX = 0.05
+ALLOCATORS = ("malloc", "calloc", "realloc", "posix_memalign", "aligned_alloc")
+# The functions that are counted, callees included: the turn of a group's replica, and the loop of a
+# worker thread.
+REPLICA = r"\S*ShardKVServer4NodeV4turn\S*GroupService\S*"
+WORKER = r"\S*9WorkerRun\S*12untilDrained\S*8HTTPMode\S*"
+
+# What wrk sends, and what nginx answers.
+REQUEST = b"GET /100 HTTP/1.1\r\nHost: 127.0.0.1:8080\r\n\r\n"
+BODY = b"a" * 100
+ANSWER = (
+  b"HTTP/1.1 200 OK\r\nServer: nginx/1.22.1\r\nDate: Sun, 06 Nov 1994 08:49:37 GMT\r\n"
+  b"Content-Type: application/octet-stream\r\nContent-Length: 100\r\n"
+  b"Last-Modified: Sun, 06 Nov 1994 08:49:37 GMT\r\nConnection: keep-alive\r\n"
+  b'ETag: "5e0d1f2a-64"\r\nAccept-Ranges: bytes\r\n\r\n' + BODY)
+
+
+class Cost(typing.NamedTuple):
+  """Of one operation."""
+
+  instructions: float
+  allocations: float
+
+
+def counted_function(program: str, pattern: str) -> str:
+  symbols = re.findall(pattern, run("nm", program))
+  if len(symbols) != 1:
+    raise Wrong(f"{program} has {len(symbols)} functions like {pattern}: {symbols}")
+  return typing.cast(str, symbols[0])
+
+
+def count(program: str, pattern: str, load: str, operations: int) -> Cost:
+  """The costs of a whole run."""
+  with tempfile.TemporaryDirectory() as folder:
+    output = os.path.join(folder, "out")
+    command = [
+      "env", "SWIFT_DETERMINISTIC_HASHING=1", "valgrind", "--tool=callgrind", "--dump-instr=yes",
+      "--dump-line=no", "--compress-pos=no", f"--callgrind-out-file={output}",
+      f"--toggle-collect={counted_function(program, pattern)}", "--", program]
+    if load == PROXY:
+      ask_proxy(folder, command, operations)
+    else:
+      run(*command, "cost", load, str(operations))
+    return read_profile(output)
+
+
+def read_profile(path: str) -> Cost:
+  """The sums of callgrind's file, in which a function has its name only where it first stands.
+
+  Its numbers of calls include those from outside the counted function. But an instruction counts
+  only inside, and the first one of an allocator is carried out once for each call."""
+  instructions = 0
+  names: dict[str, str] = {}
+  place = ["", ""]
+  first: dict[tuple[str, ...], tuple[int, int]] = {}
+  with open(path, encoding="utf-8", errors="replace") as file:
+    for line in file:
+      if found := re.match(r"(ob|fn|cob|cfn)=(\(\d+\))(?: (.*))?", line):
+        kind, number, name = found.groups()
+        key = kind[-2:] + number
+        if name:
+          names[key] = name
+        if kind in ("ob", "fn"):
+          place[kind == "fn"] = names[key]
+      elif line.startswith("calls="):
+        next(file)  # The costs of the callees.
+      elif line.startswith("0x") and place[1] in ALLOCATORS:
+        address, executions = line.split()
+        entry = int(address, 16), int(executions)
+        first[tuple(place)] = min(entry, first.get(tuple(place), entry))
+      elif line.startswith("totals:"):
+        instructions = int(line.split()[1])
+  return Cost(instructions, sum(executions for _, executions in first.values()))
+
+
+class Backend(socketserver.StreamRequestHandler):
+  """Answers all requests on one connection of the proxy."""
+
+  def handle(self) -> None:
+    while line := self.rfile.readline():
+      if line == b"\r\n":
+        self.wfile.write(ANSWER)
+
+
+class Backends(socketserver.ThreadingTCPServer):
+  allow_reuse_address = True
+  daemon_threads = True
+
+
+def ask_proxy(folder: str, command: list[str], requests: int) -> None:
+  """Sends requests through a proxy, each after the answer to the one before, on one connection."""
+  port = int(os.environ.get("SHARDKV_PORT_BASE", "23000"))
+  with Backends(("127.0.0.1", port + 1), Backend) as backends:
+    threading.Thread(target=backends.serve_forever, daemon=True).start()
+    proxy = (*command, "http", "--listen", f"127.0.0.1:{port}", "--worker-threads", "1",
+             "--admin-listen", "off", "--health-interval", "0s", f"127.0.0.1:{port + 1}")
+    with (Program(os.path.join(folder, "log"), *proxy),
+          socket.create_connection(("127.0.0.1", port), PATIENCE) as client):
+      answers = client.makefile("rb")
+      for _ in range(requests):
+        client.sendall(REQUEST)
+        if not (status := answers.readline()).startswith(b"HTTP/1.1 200 "):
+          raise Wrong(f"the proxy answers {status!r}")
+        while answers.readline() not in (b"\r\n", b""):
+          pass
+        if answers.read(len(BODY)) != BODY:
+          raise Wrong("the proxy changes the body")
+    backends.shutdown()
+
+
+def measure(load: str) -> Cost:
+  name, pattern = ("shardkv-proxy", WORKER) if load == PROXY else ("shardkv-sim", REPLICA)
+  program = os.path.join(os.environ["SHARDKV_BIN"], name)
+  less, more = (count(program, pattern, load, operations) for operations in COUNTS)
+  added = COUNTS[1] - COUNTS[0]
+  return Cost(*(round((b - a) / added, 2) for a, b in zip(less, more, strict=True)))
+
+
+def main() -> int:
+  parser = Parser("bench/run cost", __doc__, (
+    "Needs valgrind and python3. Environment: SHARDKV_BIN (folder of built programs),\n"
+    "SHARDKV_PORT_BASE (23000; http-proxy uses two ports)."))
+  parser.add_argument("loads", metavar="LOAD", nargs="*", help=f"some of {', '.join(LOADS)}")
+  parser.add_argument("--update", action="store_true", help="save the results as the new baseline; "
+                      "if they are higher, explain that in the commit")
+  options = parser.read()
+  if strangers := set(options.loads) - set(LOADS):
+    parser.error(f"there is no {min(strangers)}; there are: {', '.join(LOADS)}")
+  need("valgrind")
+  need_programs("shardkv-sim", "shardkv-proxy")
+  loads = options.loads or LOADS
+  with open(BASELINE, encoding="utf-8") as file:
+    baseline = json.load(file)
+  with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+    costs = dict(zip(loads, pool.map(measure, loads), strict=True))
+  failed = False
+  print(f"{'':14}{'instructions':>14}{'baseline':>10}{'allocations':>14}{'baseline':>10}")
+  for load, cost in costs.items():
+    known = Cost(**baseline.get(load, {"instructions": 0, "allocations": 0}))
+    grown = any(mine > its * (1 + GROWTH_MAX) for mine, its in zip(cost, known, strict=True))
+    failed |= grown
+    print(f"{load:14}{cost.instructions:14,.0f}{known.instructions:10,.0f}"
+          f"{cost.allocations:14.1f}{known.allocations:10.1f}{'  more than 5 % above' * grown}")
+  if options.update:
+    with open(BASELINE, "w", encoding="utf-8") as file:
+      json.dump(baseline | {load: cost._asdict() for load, cost in costs.items()}, file, indent=2)
+      file.write("\n")
+    return 0
+  return 1 if failed else 0
+
+
+if __name__ == "__main__":
+  end_with(main)
