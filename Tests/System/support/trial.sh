@@ -3,7 +3,7 @@
 
 # Prints the comment at the head of the script.
 usage() { awk 'NR > 1 && !/^#/ { exit } NR > 1 { sub(/^# ?/, ""); print }' Tests/System/*/"${0##*/}"; }
-if [[ ${1:-} == @(-h|--help|help) ]]; then
+if [[ ${1:-} == help || " $* " == *\ @(-h|--help)\ * ]]; then
   usage
   exit
 fi
