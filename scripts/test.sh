@@ -11,7 +11,7 @@ usage() {
   cat <<'HELP'
 Usage: scripts/test.sh [all | PASS...]
 
-Without a pass it runs these, which take 15 to 20 minutes on two processors with nothing built:
+Without a pass it runs these, which take 10 to 20 minutes on two processors with nothing built:
 
   format     swift format finds nothing to change
   shell      shellcheck over the scripts
