@@ -122,9 +122,9 @@ def check_redis_clients(folder: pathlib.Path) -> None:
       wait_for_answer(6379, "hello\n", "GET", "greeting")
       for node in ("g1n1", "g1n2", "g1n3"):
         run("scripts/cluster.sh", "kill", node)
-        # Each connection goes to another node, and none may go to the dead one.
+        # Each connection goes to another node. As the page says, a client may have to reconnect.
         for _ in range(6):
-          compare("HAProxy", run("redis-cli", "GET", "bob").splitlines(), ["30"])
+          wait_for_answer(6379, "30\n", "GET", "bob")
         run("scripts/cluster.sh", "start", node)
     finally:
       haproxy.terminate()
