@@ -88,7 +88,7 @@ def check_remembered_settings() -> None:
       environment={**os.environ, "SHARDKV_MEMORY_MAX": "333MiB"})
   run("scripts/cluster.sh", "kill", "g1n2")
   run("scripts/cluster.sh", "start", "g1n2")
-  if "333" not in run("curl", "-s", "http://127.0.0.1:7212/config"):
+  if '"value":"333MiB"' not in run("curl", "-s", "http://127.0.0.1:7212/config"):
     raise Wrong("g1n2 has started without SHARDKV_MEMORY_MAX")
   run("scripts/cluster.sh", "clean", "--help")
   refusal = run("scripts/cluster.sh", "up", "--detach", "--routing", "redirect", check=False,
