@@ -36,9 +36,8 @@ struct ScriptDesk: Sendable {
     var results: ScriptResults
   }
 
-  /// Requests that wait for the text of a script.
+  /// The question for the text of a script.
   private struct Search: Sendable {
-    var jobs: [Job] = []
     /// How many groups have not answered yet; `nil`: none was asked.
     var awaited: Int?
   }
@@ -66,6 +65,8 @@ struct ScriptDesk: Sendable {
   private var nextNumber: UInt64 = 1
   /// Scripts that other groups may know, by their SHA-1.
   private var searches: [[UInt8]: Search] = [:]
+  /// Requests that wait for searches, each with the scripts that are still sought.
+  private var lacking: [(job: Job, digests: Set<[UInt8]>)] = []
   /// Questions to other groups.
   private var questions: [OperationID: [UInt8]] = [:]
   /// Writes of other clients that wait for the end of the batch.
@@ -121,9 +122,10 @@ struct ScriptDesk: Sendable {
     waiting.append(Job(requester: requester, request: request))
   }
 
-  /// Lets a request wait until other groups were asked for a script.
-  mutating func search(_ digest: [UInt8], for request: StoreRequest, of requester: Requester) {
-    searches[digest, default: Search()].jobs.append(Job(requester: requester, request: request))
+  /// Lets a request wait until other groups were asked for all of these scripts.
+  mutating func search(_ digests: [[UInt8]], for request: StoreRequest, of requester: Requester) {
+    lacking.append((Job(requester: requester, request: request), Set(digests)))
+    for digest in digests where searches[digest] == nil { searches[digest] = Search() }
   }
 
   /// The next script to ask for.
@@ -141,12 +143,16 @@ struct ScriptDesk: Sendable {
     questions.removeValue(forKey: operation)
   }
 
-  /// Returns the requests that can go on, since the text is known or no group has it.
-  mutating func endSearch(_ digest: [UInt8], isFound: Bool) -> [Job] {
-    guard let awaited = searches[digest]?.awaited else { return [] }
+  /// Counts an answer. If the text is known now, or no group has it, returns the requests that have
+  /// waited for nothing else; otherwise `nil`.
+  mutating func endSearch(_ digest: [UInt8], isFound: Bool) -> [Job]? {
+    guard let awaited = searches[digest]?.awaited else { return nil }
     searches[digest]?.awaited = awaited - 1
-    guard isFound || awaited <= 1 else { return [] }
-    return searches.removeValue(forKey: digest)?.jobs ?? []
+    guard isFound || awaited <= 1 else { return nil }
+    searches[digest] = nil
+    for place in lacking.indices { lacking[place].digests.remove(digest) }
+    defer { lacking.removeAll { $0.digests.isEmpty } }
+    return lacking.filter(\.digests.isEmpty).map(\.job)
   }
 
   mutating func hold(_ order: ServiceOrder) { held.append(order) }
@@ -238,10 +244,8 @@ struct ScriptDesk: Sendable {
     for batch in ran { jobs += batch.answered }
     ran = []
     if let running { jobs += running.jobs }
-    for digest in searches.keys.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
-      jobs += searches[digest]?.jobs ?? []
-    }
-    searches = [:]
+    jobs += lacking.map(\.job)
+    (searches, lacking) = ([:], [])
     running = nil
     return (jobs, orders)
   }

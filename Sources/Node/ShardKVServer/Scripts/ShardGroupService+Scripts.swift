@@ -52,27 +52,29 @@ extension ShardGroupService {
       finish(requester, Self.refusal(of: request, Self.switchedOff))
     } else if orders.scripts.refusesWrites(now.monotonic) {
       finish(requester, Self.refusal(of: request, RedisFront.busy))
-    } else if machine.configuration.groupIDs.count > 1, let digest = unknownScript(in: request) {
-      orders.scripts.search(digest, for: request, of: requester)
+    } else if machine.configuration.groupIDs.count > 1, let digests = unknownScripts(in: request) {
+      orders.scripts.search(digests, for: request, of: requester)
     } else {
       machine.noteUse(of: Array(request.keys))
       orders.scripts.add(request, of: requester)
     }
   }
 
-  /// The SHA-1 of a script, or the name of a function, that the request runs and this group lacks.
-  private func unknownScript(in request: StoreRequest) -> [UInt8]? {
+  /// The SHA-1 of each script, and the name of each function, that the request runs and this group
+  /// lacks; `nil`: it lacks none.
+  private func unknownScripts(in request: StoreRequest) -> [[UInt8]]? {
     let commands: KeyedCommands
     switch request {
     case .commands(let list): commands = list
     case .transaction(let transaction): commands = transaction.commands
     default: return nil
     }
-    return commands.first { command in
-      let (name, wanted) = (command.description.name, command.arguments[1])
-      return name.hasPrefix("evalsha") && !machine.knowsScript(wanted)
-        || name.hasPrefix("fcall") && !machine.knowsFunction(wanted)
-    }?.arguments[1]
+    let unknown = commands.filter { command in
+      let name = command.description.name
+      return name.hasPrefix("evalsha") && !machine.knowsScript(command.arguments[1])
+        || name.hasPrefix("fcall") && !machine.knowsFunction(command.arguments[1])
+    }
+    return unknown.isEmpty ? nil : unknown.map { $0.arguments[1] }
   }
 
   /// Asks the other groups for scripts that clients have loaded there: a shard may have moved here.
@@ -103,8 +105,7 @@ extension ShardGroupService {
     {
       text = found
     }
-    let jobs = orders.scripts.endSearch(digest, isFound: text != nil)
-    guard !jobs.isEmpty else { return }
+    guard let jobs = orders.scripts.endSearch(digest, isFound: text != nil) else { return }
     if let text {
       let load = KeyspaceQuestion(topic: .scripts(.load(text)), shards: 0..<0)
       // Nobody waits for the answer.
