@@ -33,9 +33,7 @@ struct SystemTests {
          0: 0100007F:1BBD 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 77
          1: 0100007F:1BBE 0100007F:1BBD 01 00000000:00000000 00:00000000 00000000     0        0 78
       """
-    #expect(PortOwner.listener(on: 7_101, in: table) == "socket:[77]")
-    #expect(PortOwner.listener(on: 7_102, in: table) == nil)
-    #expect(PortOwner.listener(on: 80, in: table) == nil)
+    #expect(PortOwner(tables: [table]).sockets == [7_101: "socket:[77]"])
   }
 
   @Test func aMemberHasCaughtUpWhenItLacksNextToNothing() {

@@ -52,10 +52,10 @@ struct Runner {
   }
 
   private func needPorts(_ nodes: [NodeName]) throws(Failure) {
-    let ports = cluster.ports
+    let (ports, owners) = (cluster.ports, PortOwner())
     for node in nodes {
       for port in [ports.peer(node), ports.redis(node)].compactMap({ $0 }) {
-        guard let owner = PortOwner.find(port) else { continue }
+        guard let owner = owners.find(port) else { continue }
         throw Failure(
           .unavailable,
           "port \(port) for node \(node) is in use by \(owner). Stop it, or create the cluster "
@@ -91,7 +91,7 @@ struct Runner {
     if folder.process(of: node) != nil { return }
     let port = cluster.ports.http(node)
     // The node can serve its group without this port.
-    if let owner = PortOwner.find(port) {
+    if let owner = PortOwner().find(port) {
       say("port \(port) is in use by \(owner), so \(node) does not serve HTTP")
     }
     // Older programs do not have this flag, and ignore the variable.
