@@ -64,7 +64,7 @@ def stretch(records: Records, begin: int, end: int) -> dict:
 
 
 def measure(store: Store, options: argparse.Namespace) -> dict:
-  store.begin("--groups", "2", "--shards", str(SHARDS))
+  store.start(shards=SHARDS)
   store.wait_settled(30)
   tags = [tag_in(shard, SHARDS) for shard in range(SHARDS)]
   keys = max(SHARDS, options.size // options.value_size)
@@ -121,6 +121,6 @@ def work(store: Store, options: argparse.Namespace) -> int:
 
 
 if __name__ == "__main__":
-  trial = Trial("bench/run backup", __doc__, 28400, "cc")
+  trial = Trial("bench/run backup", __doc__, "cc")
   add_options(trial, 5000.0, "writes a second", 20.0, "the backup")
   trial.run(work)

@@ -174,7 +174,7 @@ def table(options: argparse.Namespace, port: int) -> Rows:
 
 
 if __name__ == "__main__":
-  contest = Contest("bench/run http-proxy", __doc__, 23000, (NGINX, HAPROXY, "wrk"), KINDS, 3)
+  contest = Contest("bench/run http-proxy", __doc__, (NGINX, HAPROXY, "wrk"), KINDS, 3)
   contest.add_argument("--workers", metavar="N", type=int, nargs="+", default=[1, 2],
                        help="threads or processes of each proxy (1 2)")
   contest.add_argument("--sizes", metavar="N", type=int, nargs="+", choices=list(RATES),

@@ -181,7 +181,7 @@ def table(options: argparse.Namespace, port: int) -> Rows:
 
 if __name__ == "__main__":
   contest = Contest(
-    "bench/run redis-proxy", __doc__, 23500,
+    "bench/run redis-proxy", __doc__,
     ("cc", "redis-server", "redis-cli", "redis-benchmark", NUTCRACKER), KINDS, 2)
   contest.add_number("--clients", 10_000, "clients connected at the same time")
   contest.add_number("--keys", 100_000, "number of keys")

@@ -11,7 +11,7 @@ import os
 import statistics
 
 from processes import run
-from real_cluster import Server
+from redis_servers import Server
 from store import Store
 from trial import Trial
 
@@ -40,12 +40,12 @@ def compare(options: argparse.Namespace, ports: tuple[str, str]) -> None:
 
 
 def work(store: Store, options: argparse.Namespace) -> int:
-  store.begin("--groups", "1")
-  number = int(store.wait_leader(1)[-1])
-  server = Server("redis-server", os.path.dirname(store.folder), store.base, "--appendonly", "yes",
+  store.start(groups=1)
+  port = store.redis_address(store.wait_leader(1))[1]
+  server = Server(os.path.dirname(store.folder), store.base, "--appendonly", "yes",
                   "--appendfsync", "always")
   try:
-    compare(options, (str(store.base + 210 + number), str(server.port)))
+    compare(options, (str(port), str(server.port)))
   finally:
     server.kill()
   return 0
@@ -53,7 +53,7 @@ def work(store: Store, options: argparse.Namespace) -> int:
 
 if __name__ == "__main__":
   trial = Trial(
-    "bench/run redis-benchmark", __doc__, 18700, "redis-server", "redis-cli", "redis-benchmark")
+    "bench/run redis-benchmark", __doc__, "redis-server", "redis-cli", "redis-benchmark")
   trial.add_number("rounds", 3, "number of rounds")
   trial.add_number("requests", 20_000, "requests of each test")
   trial.run(work)

@@ -4,12 +4,12 @@ import argparse
 import collections.abc
 import datetime
 import glob
-import os
 import shlex
 import statistics
 import sys
 import typing
 
+from ports import Ports
 from processes import end_with
 from proxies import OURS
 from report import machine, short
@@ -19,16 +19,16 @@ Rows = list[list[str]]
 
 
 class Contest(Parser):
-  """Needs some tools, and ports from one on."""
+  """Needs some tools."""
 
   def __init__(
-    self, script: str, text: str | None, port: int, tools: tuple[str, ...], kinds: tuple[str, ...],
+    self, script: str, text: str | None, tools: tuple[str, ...], kinds: tuple[str, ...],
     seconds: int,
   ) -> None:
     super().__init__(script, text, (
-      f"Prints a table in Markdown. Needs {', '.join(tools)}; uses ports from\n"
-      f"SHARDKV_PORT_BASE ({port}) on. Environment: SHARDKV_BIN (folder of built programs)."))
-    self.port, self.tools = port, tools
+      f"Prints a table in Markdown. Needs {', '.join(tools)}.\n"
+      "Environment: SHARDKV_BIN (folder of built programs)."))
+    self.tools = tools
     self.add_argument("--only", metavar="NAMES", type=names_of(*kinds), default=list(kinds),
                       help=f"some of {','.join(kinds)}")
     self.add_argument("--program", metavar="FILE", help="another shardkv-proxy")
@@ -43,8 +43,8 @@ class Contest(Parser):
     need(*self.tools)
     if OURS in options.only and not options.program:
       need_programs(OURS)
-    end_with(lambda: self.print(
-      measure(options, int(os.environ.get("SHARDKV_PORT_BASE") or self.port))))
+    with Ports() as ports:
+      end_with(lambda: self.print(measure(options, ports.block())))
 
   def print(self, rows: Rows) -> None:
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]

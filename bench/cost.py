@@ -21,8 +21,8 @@ import tempfile
 import threading
 import typing
 
-from processes import PATIENCE, Program, Wrong, end_with, run
-from store import ROOT
+from ports import Ports
+from processes import PATIENCE, ROOT, Program, Wrong, end_with, run
 from trial import Parser, need, need_programs
 
 SIMULATED = (
@@ -124,8 +124,7 @@ class Backends(socketserver.ThreadingTCPServer):
 
 def ask_proxy(folder: str, command: list[str], requests: int) -> None:
   """Sends requests through a proxy, each after the answer to the one before, on one connection."""
-  port = int(os.environ.get("SHARDKV_PORT_BASE", "23000"))
-  with Backends(("127.0.0.1", port + 1), Backend) as backends:
+  with Ports() as ports, Backends(("127.0.0.1", (port := ports.block()) + 1), Backend) as backends:
     threading.Thread(target=backends.serve_forever, daemon=True).start()
     proxy = (*command, "http", "--listen", f"127.0.0.1:{port}", "--worker-threads", "1",
              "--admin-listen", "off", "--health-interval", "0s", f"127.0.0.1:{port + 1}")
@@ -152,9 +151,7 @@ def measure(load: str) -> Cost:
 
 
 def main() -> int:
-  parser = Parser("bench/run cost", __doc__, (
-    "Needs valgrind and python3. Environment: SHARDKV_BIN (folder of built programs),\n"
-    "SHARDKV_PORT_BASE (23000; http-proxy uses two ports)."))
+  parser = Parser("bench/run cost", __doc__, "Needs valgrind. Environment: SHARDKV_BIN.")
   parser.add_argument("loads", metavar="LOAD", nargs="*", help=f"some of {', '.join(LOADS)}")
   parser.add_argument("--update", action="store_true", help="save the results as the new baseline; "
                       "if they are higher, explain that in the commit")

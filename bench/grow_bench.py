@@ -82,7 +82,7 @@ def show(results: list[dict]) -> None:
 
 
 def work(store: Store, options: argparse.Namespace) -> int:
-  store.begin("--groups", "2", "--shards", str(SHARDS))
+  store.start(shards=SHARDS)
   tags = [tag_in(shard, SHARDS) for shard in range(SHARDS)]
   keys = max(SHARDS, options.size // options.value_size)
   fill(store, tags, keys, options.value_size)
@@ -109,6 +109,6 @@ def work(store: Store, options: argparse.Namespace) -> int:
 
 
 if __name__ == "__main__":
-  trial = Trial("bench/run grow", __doc__, 27700, "cc")
+  trial = Trial("bench/run grow", __doc__, "cc")
   add_options(trial, 2000.0, "reads and writes a second, half of them native", 10.0, "the changes")
   trial.run(work)

@@ -125,7 +125,7 @@ class Loads:
 
 def measure(store: Store, options: argparse.Namespace, size: int) -> dict:
   """One size, in a cluster of its own."""
-  store.begin("--groups", "2", "--shards", str(SHARDS))
+  store.start(shards=SHARDS)
   tag = tag_in(SHARD, SHARDS)
   keys = max(1, size // options.value_size)
   fill(store, [tag], keys, options.value_size)
@@ -218,7 +218,7 @@ def work(store: Store, options: argparse.Namespace) -> int:
 
 
 if __name__ == "__main__":
-  trial = Trial("bench/run move", __doc__, 27100, "cc")
+  trial = Trial("bench/run move", __doc__, "cc")
   trial.add_argument("sizes", metavar="SIZE", nargs="*", type=size_in_bytes,
                      default=[64 << 20, 256 << 20, 1 << 30], help="(64M 256M 1G)")
   trial.add_number("--moves", 20, "moves for each size")

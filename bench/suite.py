@@ -93,7 +93,7 @@ def add_options(trial: Trial) -> None:
   trial.add_file("--markdown", "a table in Markdown, with command, machine and date,")
   trial.add_file("--plot", "the rates as SVG")
   trial.add_argument("--peer-port", metavar="N", type=positive,
-                     help="first port of the peers (SHARDKV_PORT_BASE + 300)")
+                     help="first port of the peers (by default a free one)")
 
 
 def command() -> str:
@@ -198,7 +198,7 @@ def work(store: Store, options: argparse.Namespace) -> int:
 
 
 def main() -> None:
-  trial = Trial("bench/run peers", __doc__, 28500)
+  trial = Trial("bench/run peers", __doc__)
   add_options(trial)
   folder = os.environ.setdefault("TMPDIR", "/var/tmp")
   if run("stat", "-f", "-c", "%T", folder).strip() == "tmpfs":

@@ -105,7 +105,7 @@ class Cluster:
 
   def start(self) -> None:
     if not self.runs:
-      self.store.begin("--groups", "1")
+      self.store.start(groups=1)
       self.runs = True
 
   def stop(self) -> None:

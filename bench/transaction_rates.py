@@ -1,7 +1,8 @@
-"""The part `rates` of Tests/System/redis/transactions.sh."""
+"""Transactions with their keys in one group and in two: requests a second and latencies, and those
+of etcd if it is installed as for 'bench/run peers'."""
 
+import argparse
 import json
-import os
 import random
 import selectors
 import socket
@@ -9,10 +10,11 @@ import statistics
 import time
 from collections.abc import Callable
 
-from local_cluster import BASE, check, cluster, leader, port, shard, shards_of
-from processes import run
+from processes import Wrong, run
 from servers import lacks
+from store import Store, shard_of
 from systems import Etcd, Span, Work
+from trial import Trial
 
 SECONDS = 3
 CLIENTS = 64
@@ -50,7 +52,8 @@ def measure(request: Callable[[], Request], clients: int, address: int) -> tuple
   while waits:
     for key, _ in selector.select():
       answer = key.data.recv(1 << 16)
-      check(bool(answer) and b"-" not in answer, f"the answer {answer!r}")
+      if not answer or b"-" in answer:
+        raise Wrong(f"the answer is {answer!r}")
       since, lines = waits.pop(key.data)
       if lines > answer.count(b"\n"):
         waits[key.data] = (since, lines - answer.count(b"\n"))
@@ -87,29 +90,31 @@ def show(name: str, latency: float, plain: float, rate: float) -> None:
   print(f"{name:50} {latency:6.2f} ms {latency / plain:6.1f} {rate:9,.0f} /s", flush=True)
 
 
-def measure_etcd() -> None:
+def measure_etcd(store: Store) -> None:
   if missing := lacks(Etcd.needs):
     print(f"SKIPPED: etcd, because {missing}")
     return
-  etcd, plain = Etcd(os.environ["SHARDKV_CLUSTER_DIR"], BASE + 50), 0.0
+  etcd, plain = Etcd(store.folder, store.base + 50), 0.0
   try:
     etcd.start()
     for name, (operation, puts, keys) in ETCD_ROWS.items():
       works = (Work("SET", clients, 1, 1, keys) for clients in (1, CLIENTS))
       commands = (etcd.client(operation, work, Span(SECONDS, 0.5)) for work in works)
       one, many = (json.loads(run(*command, "-puts", str(puts))) for command in commands)
-      check(one["errors"] + many["errors"] == 0, f"etcd has failed with {name}")
+      if one["errors"] + many["errors"]:
+        raise Wrong(f"etcd has failed with {name}")
       plain = plain or one["latencyMs"]["p50"]
       show(f"etcd: {name}", one["latencyMs"]["p50"], plain, many["operationsPerSecond"])
   finally:
     etcd.stop()
 
 
-def main() -> None:
-  first, address = shards_of(1), port(leader(1))
+def work(store: Store, _options: argparse.Namespace) -> int:
+  owners = store.start(routing="proxy", controllers=1).owners()
+  address = store.redis_address(store.wait_leader(1))[1]
   keys = [f"key:{number}" for number in range(KEYS)]
-  own = [key for key in keys if shard(key) in first]
-  other = [key for key in keys if shard(key) not in first]
+  own, other = ([key for key in keys if owners[shard_of(key, len(owners))] == group]
+                for group in (1, 2))
   rows: dict[str, Callable[[], Request]] = {"SET": lambda: (f"SET {random.choice(own)} 1", 1)}
   together = requests(own, own)
   for name, apart in requests(own, other).items():
@@ -120,9 +125,10 @@ def main() -> None:
     (_, latency), (rate, _) = measure(request, 1, address), measure(request, CLIENTS, address)
     plain = plain or latency
     show(name, latency, plain, rate)
-  cluster("down")
-  measure_etcd()
+  store.control("down")
+  measure_etcd(store)
+  return 0
 
 
 if __name__ == "__main__":
-  main()
+  Trial("bench/run transactions", __doc__).run(work)

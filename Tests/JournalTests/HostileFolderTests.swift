@@ -128,7 +128,7 @@ struct HostileFolderTests {
     }
   }
 
-  /// A short run of what `Tests/System/simulator/fuzz.sh files` does with millions of inputs.
+  /// A short run of what `file-fuzz` does with millions of inputs.
   @Test func damagedFilesAndStatesAreBorne() {
     var fuzzer = FileFuzzer(seed: 1)
     for number in 1...16_000 {

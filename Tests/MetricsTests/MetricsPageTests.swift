@@ -13,7 +13,7 @@ struct MetricsPageTests {
     MetricsPage(reading, format).text.split(separator: "\n").map(String.init)
   }
 
-  /// `Tests/System/http/metrics-test.sh` has Prometheus' own tool read that file.
+  /// `Tests/System/http/test_metrics.py` has Prometheus' own tool read that file.
   @Test func theWholePageIsAsItWas() throws {
     let page = MetricsPage(SampleNode.leader(), .prometheus).text
     #expect(try Repository.agrees("Tests/Transcripts/Metrics/leader.txt", with: page))

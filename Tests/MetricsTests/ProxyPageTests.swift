@@ -47,7 +47,7 @@ struct ProxyPageTests {
     return report
   }
 
-  /// `Tests/System/http/metrics-test.sh` has Prometheus' own tool read that file.
+  /// `Tests/System/http/test_metrics.py` has Prometheus' own tool read that file.
   @Test func theWholePageIsAsItWas() throws {
     let page = MetricsPage(status, ProxyMetrics.all, .prometheus).text
     #expect(try Repository.agrees("Tests/Transcripts/Metrics/proxy.txt", with: page))

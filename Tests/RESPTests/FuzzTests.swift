@@ -2,7 +2,7 @@ import Testing
 
 @testable import resp_fuzz
 
-/// A short run of what `Tests/System/simulator/fuzz.sh redis` does with millions of inputs.
+/// A short run of what `resp-fuzz` does with millions of inputs.
 struct FuzzTests {
   @Test func theParsersBearRandomBytes() {
     var fuzzer = Fuzzer(seed: 1)

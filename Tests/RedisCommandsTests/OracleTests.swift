@@ -6,7 +6,7 @@ import Testing
 
 extension AgainstRedis {
   /// The same commands for a real redis-server and for the values here:
-  /// `Tests/System/redis/redis-oracle.sh` starts the server; without it these tests are
+  /// `Tests/System/redis/test_oracle.py` starts the server; without it these tests are
   /// skipped.
   struct OracleTests {
     private func text(_ bytes: [UInt8]) -> String {

@@ -4,8 +4,8 @@ import RESP
 import Testing
 
 /// All that is held against real servers, one after the other, since they share them: one that
-/// stands alone and one that is a whole cluster, which `Tests/System/redis/redis-oracle.sh` starts.
-@Suite(.serialized, .enabled(if: RedisOracle.isThere, "needs Tests/System/redis/redis-oracle.sh"))
+/// stands alone and one that is a whole cluster, which `Tests/System/redis/test_oracle.py` starts.
+@Suite(.serialized, .enabled(if: RedisOracle.isThere, "needs Tests/System/redis/test_oracle.py"))
 enum AgainstRedis {}
 
 /// A connection to a real redis-server, whose wall clock is a file.

@@ -41,11 +41,9 @@ struct PageTests {
     let files = pages.flatMap { $0.text.matches(of: #/(?:scripts|Tests/System)/[\w/-]+\.\w+/#) }
     #expect(files.count > 30)
     #expect(Set(files.map { String($0.0) }).filter { !Repository.exists($0) } == [])
-    let programs = pages.flatMap { $0.text.matches(of: #/Tests/System/run (\w+/[\w-]+)/#) }
-    #expect(programs.count > 10)
-    for name in Set(programs.map(\.1)) {
-      #expect(["py", "sh"].contains { Repository.exists("Tests/System/\(name).\($0)") }, "\(name)")
-    }
+    let tests = pages.flatMap { $0.text.matches(of: #/Tests/System/run [^`#\n]*?(\w+/\w+\.py)/#) }
+    #expect(!tests.isEmpty)
+    #expect(tests.map(\.1).filter { !Repository.exists("Tests/System/\($0)") } == [])
   }
 
   /// Readers search the source for these names: steps of a path, and tests of a guarantee.

@@ -2,6 +2,6 @@ import Fuzzing
 import Glibc
 
 // Gives damaged and random bytes to the code that reads data folders. Build and run it with
-// Tests/System/simulator/fuzz.sh.
+// Tests/System/simulator/test_fuzz.py.
 
 exit(FuzzProgram<FileFuzzer>.main())

@@ -2,6 +2,6 @@ import Fuzzing
 import Glibc
 
 // Gives random bytes to the parsers of the Redis protocol. Build and run it with
-// Tests/System/simulator/fuzz.sh.
+// Tests/System/simulator/test_fuzz.py.
 
 exit(FuzzProgram<Fuzzer>.main())

@@ -15,7 +15,7 @@
                (10) times. Needs the right to write its memory: root, or ptrace
   size         COUNT (1,000,000) keys of 256 bytes: prints a table of memory, disk space, start time
                and latency
-  short        all parts except size, briefly, as scripts/test.sh torture runs them
+  short        all parts except size, briefly, as test_torture.py runs them
 
 After each fault, every acknowledged write must exist once, and no refused write may exist. The last
 line of a part begins with PASS, FAIL (exit code 1) or SKIPPED. After FAIL, the folders and logs are
@@ -58,7 +58,7 @@ def short():
 
 
 def main():
-  parser = Parser("Tests/System/run disk/torture", __doc__, (
+  parser = Parser("bench/run disk", __doc__, (
     "Environment: SHARDKV_BIN (folder of built programs), SHARDKV_PORT_BASE (23000), TMPDIR\n"
     "(/var/tmp), JOBS (2: processes of kill-calls), PATIENCE (1; 10 for short): factor for all time\n"
     "limits, for slow or busy machines."))

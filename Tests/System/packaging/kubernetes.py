@@ -17,7 +17,7 @@ import typing
 import yaml
 
 from names import NameServer
-from processes import PATIENCE, Wrong, step, wait_for
+from processes import PATIENCE, Wrong, wait_for
 
 # This machine's own address in the network of the pods.
 GATEWAY = "10.244.0.1"
@@ -58,7 +58,7 @@ class Kubernetes:
       file.write(f"nameserver {GATEWAY}\nsearch {DOMAIN} svc.cluster.local cluster.local\n"
                  "options ndots:5\n")
     for command in ("link add pods type bridge", f"address add {GATEWAY}/16 dev pods",
-                    "link set pods up", "link set lo up"):
+                    "link set pods up"):
       subprocess.run(["ip", *command.split()], check=True)
     self.names = NameServer(GATEWAY)
     self.names.start()
@@ -197,7 +197,7 @@ class Pod:
       code = self.process.wait()
       if self.ends.is_set():
         return
-      step(f"{self.name} has ended with {code} and starts again")
+      print(f"{self.name} has ended with {code} and starts again")
       if self.ends.wait(RESTART_SECONDS):
         return
       self.process = self.serve()
@@ -238,7 +238,7 @@ class Pod:
       except Wrong as problem:
         if time.monotonic() > end:
           raise
-        step(str(problem))
+        print(str(problem))
         time.sleep(RESTART_SECONDS)
 
   def succeeds(self, name: str) -> bool:
@@ -261,10 +261,8 @@ class Pod:
 
   def wait_ready(self, seconds: float = PATIENCE) -> None:
     """It has to be alive before, or it would be restarted."""
-    begin = time.monotonic()
     self.wait_for_probe("livenessProbe", PATIENCE)
     self.wait_for_probe("readinessProbe", seconds)
-    step(f"{self.name} is ready after {time.monotonic() - begin:.1f} s")
 
   def said(self) -> str:
     with open(self.log, encoding="utf-8") as file:

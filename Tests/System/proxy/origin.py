@@ -1,12 +1,10 @@
-#!/usr/bin/env python3
 """A backend with one habit: `origin.py PORT HABIT`. Well ones answer a GET with its target, but end
 the connection for one below /crash, and send one below /download without end. Slow ones do so after
-a tenth of a second."""
+a tenth of a second. The other habits are silent, closes and garbage."""
 
 import asyncio
 import sys
 
-HABITS = ("well", "slow", "silent", "closes", "garbage")
 SLOW_SECONDS = 0.1
 PIECE = b"a" * 65536
 
@@ -70,6 +68,4 @@ async def serve(port: int, habit: str) -> None:
 
 
 if __name__ == "__main__":
-  if len(sys.argv) != 3 or sys.argv[2] not in HABITS:
-    sys.exit(f"usage: origin.py PORT {'|'.join(HABITS)}")
   asyncio.run(serve(int(sys.argv[1]), sys.argv[2]))

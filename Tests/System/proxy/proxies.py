@@ -12,7 +12,7 @@ import subprocess
 import tempfile
 import time
 
-from processes import Wrong, is_listening, wait_for
+from processes import BIN, Wrong, is_listening, wait_for
 
 START_SECONDS = 30.0
 NGINX, HAPROXY, OURS = "nginx", "haproxy", "shardkv-proxy"
@@ -145,7 +145,7 @@ class Proxy:
 
 def find(kind: str, program: str | None = None) -> str:
   """The path of a proxy's program."""
-  own = os.path.join(os.environ.get("SHARDKV_BIN", ""), OURS)
+  own = os.path.join(BIN, OURS)
   path = program or (own if kind == OURS else shutil.which(kind) or f"/usr/sbin/{kind}")
   if not os.access(path, os.X_OK):
     raise Wrong(f"there is no program {path}")

@@ -1,89 +1,94 @@
-"""Where a case plays: a proxy of its own, and one thread that is client and backends in turn."""
+"""Cases of the HTTP proxy, by raw bytes. A case has a proxy of its own, and plays the client and
+the backends in turn, so events happen in the order of its lines."""
 
-import collections.abc
-import dataclasses
+import contextlib
+import functools
 import select
 import socket
 import time
 
-from proxies import HAPROXY, NGINX, Proxy, Settings
-from wires import OK, PATIENCE_SECONDS, Failed, Message, Wire
+import pytest
 
-# Ports of one stage: the proxy's, then those of its backends.
-PORTS = 6
+from ports import Ports
+from proxies import HAPROXY, NGINX, OURS, Proxy, Settings
+from wires import OK, PATIENCE_SECONDS, RESET, Failed, Message, Wire, request, response
 
-
-@dataclasses.dataclass(frozen=True)
-class Case:
-  """`row` begins the row of the rules that it stands for."""
-
-  name: str
-  row: str
-  play: collections.abc.Callable[["Stage"], None]
-  settings: Settings
-  # How many backends there are, and which of them refuse connections.
-  backends: int
-  refusing: tuple[int, ...]
-  # Whether nginx keeps the rule, too.
-  nginx: bool
-  # Whether it is played once more with all bytes in small pieces.
-  in_pieces: bool
-  # Whether it is played with HAProxy, too.
-  haproxy: bool
-
-  def fits(self, kind: str) -> bool:
-    """Whether it is played with this proxy."""
-    return {NGINX: self.nginx, HAPROXY: self.haproxy}.get(kind, True)
+# nginx may refuse a request before it has read all pieces. Its answer is lost if the reset of the
+# connection overtakes it. The case is then played again, so many times at most.
+RESETS_MAX = 5
+# What proxies add or leave out as they like, besides what cases look at.
+OWN_FIELDS = frozenset((
+  "connection", "date", "forwarded", "host", "proxy-status", "server", "via", "x-forwarded-for",
+  "x-forwarded-host", "x-forwarded-proto"))
 
 
-CASES: list[Case] = []
-Play = collections.abc.Callable[["Stage"], None]
+def case(settings=None, *, backends=1, refusing=(), nginx=True, haproxy=False, in_pieces=True):
+  """Makes a test of a function that takes a `Stage`. `refusing` are the backends that do not
+  listen. With `in_pieces` it runs again with all bytes in small pieces. With `nginx` or `haproxy`
+  it also runs with that proxy, which must send clients and backends the same."""
+
+  def decorate(function):
+    def play(kind, pieces, arguments, resets=RESETS_MAX):
+      try:
+        with Ports() as ports, contextlib.closing(
+          Stage(kind, settings or Settings(), ports, backends, refusing, pieces)
+        ) as stage:
+          function(stage, **arguments)
+          assert stage.proxy.is_running()
+          return [plain(*one) for one in stage.seen]
+      except Failed as error:
+        if kind == NGINX and str(error) == RESET and resets:
+          return play(kind, pieces, arguments, resets - 1)
+        raise
+
+    @functools.wraps(function)
+    def test(stage, **arguments):
+      kind, pieces = stage
+      ours = play(OURS, pieces, arguments)
+      assert kind == OURS or ours == play(kind, pieces, arguments)
+
+    return pytest.mark.parametrize("stage", [
+      pytest.param((kind, pieces), id=f"{kind}-{'pieces' if pieces else 'whole'}",
+                   marks=() if kind == OURS else pytest.mark.needs(kind))
+      for kind in [OURS, *[NGINX] * nginx, *[HAPROXY] * haproxy]
+      for pieces in [False, *[True] * in_pieces]])(test)
+
+  return decorate
 
 
-def case(
-  row: str, name: str, settings: Settings | None = None, *, backends: int = 1,
-  refusing: tuple[int, ...] = (), nginx: bool = True, in_pieces: bool = True, haproxy: bool = False
-) -> collections.abc.Callable[[Play], Play]:
-  """Makes a function a case."""
-
-  def add(play: Play) -> Play:
-    CASES.append(
-      Case(name, row, play, settings or Settings(), backends, refusing, nginx, in_pieces, haproxy))
-    return play
-
-  return add
+def plain(to, message):
+  """What of a message does not depend on who forwards it. Refusals have texts of their own."""
+  if to == "client":
+    return (to, message.status, message.body if message.status < 300 else b"")
+  fields = sorted(
+    (name.lower(), value) for name, value in message.fields if name.lower() not in OWN_FIELDS)
+  return (to, message.line, fields, message.body)
 
 
 class Stage:
   """`seen` has what the proxy told backends and clients, in that order of events."""
 
-  def __init__(
-    self, this: Case, kind: str, port: int, in_pieces: bool, program: str | None = None
-  ) -> None:
+  def __init__(self, kind, settings, ports, backends, refusing, in_pieces):
     self.in_pieces = in_pieces
     self.seen: list[tuple[str, Message]] = []
     self.wires: list[Wire] = []
-    self.doors: list[socket.socket] = []
-    self.port = port
-    self.ports = list(range(port + 1, port + 1 + this.backends))
-    try:
-      for number, one in enumerate(self.ports):
-        door = socket.socket()
-        self.doors.append(door)
-        door.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        door.bind(("127.0.0.1", one))
-        if number not in this.refusing:
-          door.listen(64)
-      self.proxy = Proxy(kind, this.settings, port, self.ports, program)
-    except BaseException:
-      self.close()
-      raise
+    self.port, self.ports = next(ports), [next(ports) for _ in range(backends)]
+    self.doors = [socket.socket() for _ in self.ports]
+    for number, door in enumerate(self.doors):
+      door.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+      door.bind(("127.0.0.1", self.ports[number]))
+      if number not in refusing:
+        door.listen(64)
+    self.proxy = Proxy(kind, settings, self.port, self.ports)
 
   def close(self) -> None:
     for wire in self.wires:
       wire.close()
     for door in self.doors:
       door.close()
+    # Last, since the proxy waits for those who are connected.
+    print(self.proxy.output())
+    self.proxy.stop()
 
   def client(self) -> Wire:
     address = ("127.0.0.1", self.port)
@@ -112,7 +117,14 @@ class Stage:
   def finish(self, client: Wire, backend: Wire) -> None:
     """The backend answers, and the client gets that."""
     backend.send(OK)
-    equal(self.response(client).status, 200, "status")
+    assert self.response(client).status == 200
+
+  def keep(self, *fields: str) -> Wire:
+    """A connection to a backend that has answered once."""
+    client, wire = self.ask(request())
+    wire.send(response("Content-Length: 0", *fields))
+    assert self.response(client).status == 200
+    return wire
 
   def next_backend(self, seconds: float = PATIENCE_SECONDS) -> Wire | None:
     """The connection to a backend, new or kept, by which the next bytes come; None without any."""
@@ -181,9 +193,8 @@ class Stage:
         break
       self.expect_no_request(0)
     got = self.response(client)
-    if got.status not in statuses:
-      raise Failed(f"{got.status} instead of {' or '.join(map(str, statuses))}")
-    equal((got.value("Connection") or "").lower(), "close", "Connection of the refusal")
+    assert got.status in statuses
+    assert (got.value("Connection") or "").lower() == "close"
     client.expect_end()
     self.expect_no_request(0)
     return got
@@ -191,13 +202,3 @@ class Stage:
 
 def is_open(door: socket.socket) -> bool:
   return door.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN) == 1
-
-
-def equal(seen: object, expected: object, what: str) -> None:
-  if seen != expected:
-    raise Failed(f"{what}: {short(seen)} instead of {short(expected)}")
-
-
-def short(value: object) -> str:
-  text = repr(value)
-  return text if len(text) <= 200 else f"{text[:120]}… ({len(text)} characters)"

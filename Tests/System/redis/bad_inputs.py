@@ -46,15 +46,10 @@ def argument(announced: str) -> bytes:
   return b"*3\r\n$3\r\nSET\r\n$1\r\nx\r\n%s\r\n" % announced.encode()
 
 
-def cases(tag: bytes, password: str | None, is_light: bool = False) -> list[Case]:
-  """All of them; keys begin with the tag, so that they are on one server."""
-  result = empty_requests() + counts_and_lengths() + lines() + unfinished() + other_protocols()
-  result += keys_and_values(tag) + numbers(tag) + transactions(tag) + greetings()
-  if not is_light:
-    result += much(tag)
-  if password is not None:
-    result += strangers(tag, password)
-  return result
+def cases(tag: bytes) -> list[Case]:
+  """All but `much` and `strangers`; keys begin with the tag, so that they are on one server."""
+  return [*empty_requests(), *counts_and_lengths(), *lines(), *unfinished(), *other_protocols(),
+          *keys_and_values(tag), *numbers(tag), *transactions(tag), *greetings()]
 
 
 def empty_requests() -> list[Case]:
@@ -135,7 +130,7 @@ def other_protocols() -> list[Case]:
     Case("POST", b"POST / HTTP/1.1\r\nHost: a\r\n\r\n", b""),
     Case("HTTP", b"GET / HTTP/1.1\r\nHost: a\r\n\r\n", (b"", arity)),
     Case("POST as an array", request("POST", "/"), b""),
-    Case("TLS hello", hello, b""),
+    Case("TLS hello", hello, b"", redis=False),
   ]
 
 

@@ -18,12 +18,11 @@ class Bystanders:
     self.process = multiprocessing.Process(target=self.run, args=(ports,), daemon=True)
     self.process.start()
 
-  def take_longest(self) -> float:
+  def take_longest(self, pause: float = 0.3) -> float:
     """The longest wait since the last call, in milliseconds."""
     # Requests that are still open belong to what has just ended.
-    time.sleep(0.3)
-    if self.failures.value or not self.process.is_alive():
-      raise SystemExit("FAIL: a request of another client has failed")
+    time.sleep(pause)
+    assert not self.failures.value and self.process.is_alive(), "a request of another client failed"
     longest, self.longest.value = float(self.longest.value), 0.0
     return longest * 1000
 

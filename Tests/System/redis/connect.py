@@ -1,20 +1,13 @@
-"""How the scripts here open redis-py clients, of whatever version is installed."""
+"""How programs open redis-py clients, of whatever version is installed."""
 
 import argparse
 import logging
-import os
-import sys
 import typing
 
 import redis
-from redis.backoff import NoBackoff
 from redis.cluster import ClusterNode, RedisCluster
-from redis.retry import Retry
 
-# For all that import this module first, since each of them can be run by itself.
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
-
-from resp import address  # noqa: E402
+from resp import address
 
 # Debian's version logs each error that it raises, too.
 logging.getLogger("redis").setLevel(logging.CRITICAL + 1)
@@ -38,12 +31,8 @@ def speaks(protocol: int) -> bool:
   return protocol == 2 or VERSION >= (5, 0)
 
 
-def connect(options: argparse.Namespace, number: int = 0, repeats: bool = True) -> typing.Any:
-  """A client; one of a single server takes the address of that number.
-
-  Without repeats it sends each request once: whether one that was not answered has been carried
-  out is then known to nobody but the server, and the caller must count it as unknown.
-  """
+def connect(options: argparse.Namespace, number: int = 0) -> typing.Any:
+  """A client; one of a single server takes the address of that number."""
   settings = {
     "password": options.password,
     "socket_timeout": options.timeout,
@@ -51,8 +40,6 @@ def connect(options: argparse.Namespace, number: int = 0, repeats: bool = True) 
   }
   if VERSION >= (5, 0):
     settings["protocol"] = options.protocol
-  if not repeats and VERSION >= (6, 0):
-    settings["retry"] = Retry(NoBackoff(), 0)
   if options.cluster:
     nodes = [ClusterNode(host, port) for host, port in options.addresses]
     return RedisCluster(startup_nodes=nodes, **settings)

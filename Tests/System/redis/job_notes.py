@@ -1,4 +1,4 @@
-"""What is known of the jobs of a queue of jobs.py, and what is wrong with that."""
+"""What is known of the jobs of a queue of test_jobs.py, and what is wrong with that."""
 
 import collections
 import math

@@ -1,4 +1,4 @@
-"""A worker of jobs.py: takes jobs and does them until it gets "stop" with its round's number.
+"""A worker of test_jobs.py: takes jobs and does them until it gets "stop" with its round's number.
 Each thing that it does is a line of its output, with the moment.
 
     job_worker.py KIND TAG NAME ROUND CLAIM HOST:PORT...

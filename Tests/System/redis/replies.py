@@ -26,7 +26,6 @@ class Judge:
   def __init__(self, tolerance_ms: int, is_split: bool = False, redirects: bool = False) -> None:
     """`is_split`: several groups have data; `redirects`: clients know where keys are."""
     self.tolerance_ms, self.is_split, self.redirects = tolerance_ms, is_split, redirects
-    self.worst_ms = 0
 
   def same(self, request: Request, ours: Reply, theirs: Reply) -> bool:
     words = [part.lower() for part in request]
@@ -69,10 +68,7 @@ class Judge:
   def near(self, ours: Reply, theirs: Reply, unit_ms: int) -> bool:
     if not are_numbers(ours, theirs) or min(ours.content, theirs.content) < 0:
       return False
-    difference = abs(ours.content - theirs.content) * unit_ms
-    if unit_ms == 1:
-      self.worst_ms = max(self.worst_ms, difference)
-    return bool(difference <= max(self.tolerance_ms, unit_ms))
+    return abs(ours.content - theirs.content) * unit_ms <= max(self.tolerance_ms, unit_ms)
 
   def of_time(self, _: list[bytes], ours: Reply, theirs: Reply) -> bool:
     return ours.kind == theirs.kind and len(ours.content) == len(theirs.content) == 2
@@ -181,7 +177,7 @@ class Judge:
     return ours.kind == theirs.kind
 
   def of_command(self, words: list[bytes], ours: Reply, theirs: Reply) -> bool:
-    """The whole table; redis-oracle.sh compares each row."""
+    """The whole table; test_oracle.py compares each row."""
     return ours.kind == theirs.kind == "*" and words in ([b"command"], [b"command", b"info"])
 
   def of_memory(self, _: list[bytes], ours: Reply, theirs: Reply) -> bool:

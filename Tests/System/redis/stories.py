@@ -1,6 +1,5 @@
 """What the connections of a comparison ask in a round."""
 
-import re
 import time
 import typing
 
@@ -35,11 +34,10 @@ class Stories:
   """A round of requests, drawn from its seed. With `one_slot`, the keys of a transaction have one
   tag. With `is_split`, no request needs one group with all keys."""
 
-  def __init__(self, seed: str, epoch: int, one_slot: bool,
-               without: re.Pattern[bytes] | None = None, is_split: bool = False) -> None:
+  def __init__(self, seed: str, epoch: int, one_slot: bool, is_split: bool = False) -> None:
     self.commands = Commands(seed, epoch)
     self.random = self.commands.random
-    self.one_slot, self.without = one_slot, without
+    self.one_slot = one_slot
     self.is_split = one_slot or is_split
 
   def batch(self, link: Link) -> list[Request]:
@@ -83,7 +81,7 @@ class Stories:
     else:
       requests = [commands.request("databases") for _ in range(5)]
     asked: list[Request] = []
-    for request in self.kept(requests):
+    for request in requests:
       if not link.is_open or request[0].upper() not in OF_ALL_KEYS:
         link.note(request)
         asked.append(request)
@@ -96,11 +94,6 @@ class Stories:
 
   def ending(self, link: Link) -> list[Request]:
     return [[b"DISCARD"]] if link.is_open else []
-
-  def kept(self, requests: list[Request]) -> list[Request]:
-    """What is not to be left out."""
-    return [request for request in requests
-            if self.without is None or not self.without.search(b" ".join(request))]
 
   def keyed(self, link: Link, *names: str) -> Request:
     """Where that is possible, each request has other tags."""

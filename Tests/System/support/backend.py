@@ -24,6 +24,10 @@ class Backend(http.server.ThreadingHTTPServer):
       self.context.load_cert_chain(f"{certificate}.pem", f"{certificate}.key")
     threading.Thread(target=self.serve_forever, daemon=True).start()
 
+  def __exit__(self, *_: object) -> None:
+    self.shutdown()
+    self.server_close()
+
   def finish_request(self, request: object, client_address: object) -> None:
     if self.context:
       try:

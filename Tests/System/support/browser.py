@@ -12,7 +12,6 @@ import tempfile
 import time
 import typing
 
-NAMES = ("chromium", "chromium-browser", "google-chrome")
 # Neither the network nor a keyring, and the same pixels everywhere.
 FLAGS = (
   "--headless=new", "--remote-debugging-pipe", "--disable-gpu", "--disable-dev-shm-usage",
@@ -23,15 +22,10 @@ FLAGS = (
 ANSWER_SECONDS = 30.0
 
 
-def find() -> str | None:
-  """The program, if there is one."""
-  return next((path for name in NAMES if (path := shutil.which(name))), None)
-
-
 class Browser:
   """Ends with the `with` block. `problems` has what the page's console called an error."""
 
-  def __init__(self, program: str) -> None:
+  def __init__(self) -> None:
     self.problems: list[str] = []
     self._folder = tempfile.mkdtemp(prefix="shardkv-browser-")
     to_read, self._out = os.pipe()
@@ -43,7 +37,7 @@ class Browser:
       os.dup2(high[0], 3)
       os.dup2(high[1], 4)
 
-    arguments = [program, *FLAGS, f"--user-data-dir={self._folder}"]
+    arguments = ["chromium", *FLAGS, f"--user-data-dir={self._folder}"]
     if os.getuid() == 0:
       arguments.append("--no-sandbox")
     self._process = subprocess.Popen(

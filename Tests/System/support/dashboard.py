@@ -1,21 +1,17 @@
-"""Opens pages of dashboards in a headless Chromium as people do, with documents made by the test.
-Takes pictures of them, light and dark, at three widths, and notes as failures if the console has an
-error, text is hard to read or too wide, or the first paint is late."""
+"""Opens a dashboard in a headless Chromium, with documents that the test makes. Its pictures are in
+the test's folder; `-o tmp_path_retention_policy=all` keeps them."""
 
-import argparse
 import contextlib
 import http.server
 import json
 import os
-import sys
-import tempfile
 import threading
-import time
 import typing
 
 import browser
+from processes import ROOT
 
-SOURCES = os.path.join(os.path.dirname(__file__), "../../../Sources")
+SOURCES = os.path.join(ROOT, "Sources")
 PAGE_BYTES_MAX = 60_000
 # As servers send it (Sources/HTTP/Admin/Response.swift).
 POLICY = ("default-src 'self'; script-src 'self' 'unsafe-inline'; style-src 'self' "
@@ -72,11 +68,13 @@ class Answer(http.server.BaseHTTPRequestHandler):
     self.send_header("Content-Type", kind)
     self.send_header("Content-Length", str(len(body)))
     self.send_header("Content-Security-Policy", POLICY)
-    self.end_headers()
-    self.wfile.write(body)
+    # The page may be left before all of it has come.
+    with contextlib.suppress(ConnectionError):
+      self.end_headers()
+      self.wfile.write(body)
 
   def do_GET(self) -> None:
-    _, state, name = [*self.path.split("/"), "", ""][:3]
+    _, state, name = [*self.path.partition("?")[0].split("/"), "", ""][:3]
     if state == BARE:
       return self.answer("text/html", b"<!doctype html><title>bare</title>bare")
     if state not in self.server.documents or name not in ("", self.server.name):
@@ -135,36 +133,33 @@ FAINT_TEXTS = """(() => {
 })()"""
 
 
-class Test:
-  """What one page is put to. `ready` is true in the page once it shows its document."""
+class Dashboard(browser.Browser):
+  """`ready` is an expression that is true in the page once it shows its document."""
 
-  ready = ""
+  def __init__(self, site: Site, ready: str) -> None:
+    assert len(site.page) <= PAGE_BYTES_MAX
+    super().__init__()
+    self.site, self.ready = site, ready
+    threading.Thread(target=site.serve_forever, daemon=True).start()
+    self.dress(1280, 800, "light")
 
-  def __init__(self, page: browser.Browser, site: Site, states: States, folder: str) -> None:
-    self.page, self.site, self.states, self.folder = page, site, states, folder
-    self.failures: list[str] = []
-
-  def expect(self, condition: object, what: str) -> None:
-    if not condition:
-      self.failures.append(what)
-      print(f"FAIL  {what}", flush=True)
+  def __exit__(self, *_: object) -> None:
+    super().__exit__()
+    self.site.shutdown()
+    self.site.server_close()
+    assert self.problems == [], "the console has errors"
 
   def text(self, selector: str) -> str:
-    return str(self.page.run(f"document.querySelector({json.dumps(selector)})?.innerText ?? ''"))
+    return str(self.run(f"document.querySelector({json.dumps(selector)})?.innerText ?? ''"))
 
-  def open(self, state: str) -> None:
-    self.page.open(self.site.url(state))
-    self.expect(self.page.wait(self.ready), f"{state}: the document is shown")
-
-  def console(self, where: str) -> None:
-    for problem in self.page.problems:
-      self.expect(False, f"{where}: the console says: {problem}")
-    self.page.problems.clear()
+  def show(self, state: str) -> None:
+    self.open(self.site.url(state))
+    assert self.wait(self.ready), f"{state}: the document is not shown"
 
   def paint(self) -> float:
     """Milliseconds from the start of the page that is open to its first paint."""
-    self.page.wait(PAINT)
-    return float(self.page.run(PAINT))
+    self.wait(PAINT)
+    return float(self.run(PAINT))
 
   def is_prompt(self, state: str) -> bool:
     """Others may have the machine: when it is late, a page of one word is measured, too, and only
@@ -172,74 +167,36 @@ class Test:
     if self.paint() <= PAINT_MILLISECONDS_MAX:
       return True
     for _ in range(4):
-      self.page.open(self.site.url(BARE))
+      self.open(self.site.url(BARE))
       bare = self.paint()
-      self.open(state)
+      self.show(state)
       if self.paint() - bare <= PAINT_MILLISECONDS_MAX:
         return True
     return False
 
-  def look(self, state: str, width: int, scheme: str) -> None:
-    """One picture, and what can be measured of it."""
-    where = f"{state}, {width} pixels, {scheme}"
-    self.page.dress(width, WIDTHS[width], scheme)
-    self.open(state)
-    self.expect(self.is_prompt(state), f"{where}: the first paint is late")
-    self.expect(self.states[state][1] in self.text("#banner h1"), f"{where}: the banner")
-    self.expect(self.page.run(TOO_WIDE) <= 0, f"{where}: nothing is wider than the window")
-    for text in self.page.run(FAINT_TEXTS)[:5]:
-      self.expect(False, f"{where}: hard to read: {text[:80]!r}")
-    self.page.picture(os.path.join(self.folder, f"{state}-{width}-{scheme}.png"))
-    self.console(where)
-
-  def uses(self) -> None:
-    """All but pictures."""
-    raise NotImplementedError
+  def look(self, state: str, banner: str, all_ways: bool) -> None:
+    """Takes pictures, and checks what can be measured of them: in each width and scheme, or only in
+    the narrowest light and the usual dark one."""
+    ways = [(width, scheme) for width in WIDTHS for scheme in SCHEMES]
+    for width, scheme in ways if all_ways else [(360, "light"), (1280, "dark")]:
+      self.dress(width, WIDTHS[width], scheme)
+      self.show(state)
+      assert self.is_prompt(state), "the first paint is late"
+      self.picture(f"{state}-{width}-{scheme}.png")
+      assert banner in self.text("#banner h1")
+      assert self.run(TOO_WIDE) <= 0, f"something is wider than {width} pixels"
+      assert self.run(FAINT_TEXTS) == [], f"hard to read if {scheme}"
 
   def silence(self, last: Document, *events: str) -> None:
-    """The state `story` is open. Its server is silent for a while, and then tells of events."""
+    """The state `story` is shown. Its server is silent for a while, and then tells of events."""
+    assert self.problems == []
     self.site.documents["story"] = None
-    self.expect(self.page.wait("document.querySelector('#silence h1')"), "silence is said")
-    self.expect("the time of the last answer" in self.text("#silence"), "since when it is silent")
-    self.page.picture(os.path.join(self.folder, "story-silent.png"))
-    # The browser itself notes that there was no answer.
-    self.page.problems.clear()
+    assert self.wait("document.querySelector('#silence h1')")
+    assert "the time of the last answer" in self.text("#silence")
+    self.picture("story-silent.png")
     self.site.documents["story"] = last
-    self.expect(self.page.wait("!document.querySelector('#silence h1')"), "it answers again")
-    text = self.text("#events")
+    assert self.wait("!document.querySelector('#silence h1')")
+    # The browser itself notes that there was no answer.
+    self.problems[:] = [one for one in self.problems if "ERR_EMPTY_RESPONSE" not in one]
     for words in events:
-      self.expect(words in text, f"among the events is: {words}")
-    self.page.picture(os.path.join(self.folder, "story-end.png"))
-    self.console("story")
-
-
-def run(words: str | None, states: States, site: Site, kind: type[Test]) -> None:
-  """Reads the command line, does it all, and ends the program."""
-  program = os.path.basename(sys.argv[0])
-  parser = argparse.ArgumentParser(description=words)
-  parser.add_argument("--pictures", metavar="DIR", help="keep the pictures there")
-  parser.add_argument("--state", choices=states, action="append", help="only this one's pictures")
-  options = parser.parse_args()
-  if len(site.page) > PAGE_BYTES_MAX:
-    sys.exit(f"{program}: the page has {len(site.page)} bytes, more than {PAGE_BYTES_MAX}")
-  chromium = browser.find()
-  if chromium is None:
-    print("SKIPPED: chromium is not here; Debian's package is called so, too")
-    return
-  begin = time.monotonic()
-  with contextlib.ExitStack() as stack:
-    folder = options.pictures or stack.enter_context(tempfile.TemporaryDirectory())
-    os.makedirs(folder, exist_ok=True)
-    stack.enter_context(site)
-    threading.Thread(target=site.serve_forever, daemon=True).start()
-    stack.callback(site.shutdown)
-    test = kind(stack.enter_context(browser.Browser(chromium)), site, states, folder)
-    for state in options.state or states:
-      for width in WIDTHS:
-        for scheme in SCHEMES:
-          test.look(state, width, scheme)
-    if not options.state:
-      test.uses()
-  print(f"{len(test.failures)} failures in {time.monotonic() - begin:.0f} s")
-  if test.failures:
-    sys.exit(1)
+      assert words in self.text("#events")

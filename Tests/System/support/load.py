@@ -5,7 +5,7 @@ import threading
 import time
 import typing
 
-from processes import Wrong
+from processes import PATIENCE, Wrong, until
 
 
 class Load:
@@ -29,8 +29,13 @@ class Load:
         with self.lock:
           self.longest = max(self.longest, time.monotonic() - begin)
           self.count += 1
-    except (Wrong, OSError, ValueError) as error:
+    except Exception as error:  # The test's own thread has to hear of it.
       self.failures.append(error)
+
+  def goes_on(self, steps: int = 2) -> bool:
+    """Whether it takes so many more steps within 15 s."""
+    goal = self.count + steps
+    return bool(until(lambda: self.failures or self.count >= goal, 15, 0.005)) and not self.failures
 
   def __enter__(self) -> typing.Self:
     for thread in self.threads:
@@ -40,6 +45,6 @@ class Load:
   def __exit__(self, *_: object) -> None:
     self.ends.set()
     for thread in self.threads:
-      thread.join(20)
+      thread.join(PATIENCE)
     if self.failures:
-      raise Wrong(f"a client failed: {self.failures[0]}")
+      raise Wrong(f"a client failed: {self.failures[0]!r}") from self.failures[0]

@@ -1,7 +1,8 @@
-"""Programs that scripts run, what scripts wait for, and how they themselves end."""
+"""Running programs, and waiting for what they do."""
 
 import collections.abc
 import contextlib
+import glob
 import os
 import re
 import signal
@@ -15,7 +16,10 @@ import typing
 Found = typing.TypeVar("Found")
 # Only a program that has failed takes so long to answer or to end.
 PATIENCE = 120.0
-BEGIN = time.monotonic()
+ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
+# The folder of the programs that are tested.
+BIN = os.path.join(ROOT, os.environ.get("SHARDKV_BIN") or ".build/release")
+LUA = "liblua5.1.so.0"
 
 
 class Wrong(Exception):
@@ -30,11 +34,6 @@ def end_on_signals() -> None:
 
   for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGINT):
     signal.signal(number, end)
-
-
-def step(text: str) -> None:
-  """Prints what begins now, and when, in seconds since the script began."""
-  print(f"{time.monotonic() - BEGIN:5.1f} s  {text}", flush=True)
 
 
 def end_with(main: collections.abc.Callable[[], int | None]) -> typing.NoReturn:
@@ -84,6 +83,76 @@ def wait_for(
   return found
 
 
+class Command:
+  """The first words of a command line. Methods add more; keyword arguments are variables."""
+
+  def __init__(
+    self, *words: object, environment: collections.abc.Mapping[str, str] = os.environ
+  ) -> None:
+    self.words, self.environment = [str(word) for word in words], environment
+
+  def plus(self, *words: object) -> "Command":
+    return Command(*self.words, *words, environment=self.environment)
+
+  def __call__(self, *words: object, check: bool = True, **variables: str) -> str:
+    """Its standard output. With `check` it has to exit with 0."""
+    return run(*self.plus(*words).words, check=check, environment={**self.environment, **variables})
+
+  def attempt(self, *words: object, given: str = "", **variables: str) -> tuple[int, str]:
+    """Its exit code, and what it prints on both streams. `given` is its input."""
+    done = subprocess.run(
+      self.plus(*words).words, input=given, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+      text=True, errors="replace", env={**self.environment, **variables})
+    return done.returncode, done.stdout
+
+  def expect(self, code: int, text: str, *words: object, **more: str) -> str:
+    """It has to exit with this code and print this text. Returns all that it prints."""
+    status, said = self.attempt(*words, **more)
+    if status != code or text not in said:
+      raise Wrong(f"{self.plus(*words).words} exited with {status}; expected {code} and '{text}'. "
+                  f"It printed:\n{said[-6000:]}")
+    return said
+
+  def wait_for(self, text: str, *words: object, succeeds: bool = True, **more: str) -> str:
+    """Repeats it until it prints this text and succeeds, or fails. Returns all that it prints."""
+    end = time.monotonic() + PATIENCE
+    while True:
+      status, said = self.attempt(*words, **more)
+      assert succeeds or status != 0, f"{words} is not refused: {said}"
+      if text in said and (status == 0) == succeeds:
+        return said
+      assert time.monotonic() < end, f"{words} exits with {status}, or lacks '{text}': {said}"
+      time.sleep(0.2)
+
+  def start(self, *words: object, log: str | None = None) -> subprocess.Popen[str]:
+    """Starts it in the background. Both streams go to the end of a file, or to one pipe."""
+    with open(log, "ab") if log else contextlib.nullcontext(subprocess.PIPE) as output:
+      return subprocess.Popen(
+        self.plus(*words).words, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT,
+        text=True, env=self.environment)
+
+
+SERVER, CLIENT, PROXY, SIM = (
+  Command(f"{BIN}/shardkv-{name}") for name in ("server", "cli", "proxy", "sim"))
+
+
+def kill_all_in(folder: os.PathLike[str]) -> None:
+  """Kills every other process that works in this folder or below it, and waits until none is left.
+  Unlike a list of children, this finds daemons and the successors of proxies, too."""
+
+  def kill() -> bool:
+    found = False
+    for link in glob.glob("/proc/[0-9]*/cwd"):
+      process = int(link.split("/")[2])
+      with contextlib.suppress(OSError):
+        if process != os.getpid() and f"{os.readlink(link)}/".startswith(f"{folder}/"):
+          os.kill(process, signal.SIGKILL)
+          found = True
+    return found
+
+  wait_for(lambda: not kill(), PATIENCE, f"processes in {folder} do not end")
+
+
 def is_listening(port: int) -> bool:
   with socket.socket() as one:
     return one.connect_ex(("127.0.0.1", port)) == 0
@@ -99,15 +168,14 @@ class Program:
   """A process of one of this project's programs, which serves until the `with` block ends. Its log
   is a file, also for the processes that take over from it."""
 
-  def __init__(self, log: str, *command: str) -> None:
-    self.log = log
+  def __init__(self, log: str, *words: object) -> None:
+    self.log, command = log, [str(word) for word in words]
     with open(log, "ab") as file:
       # What is said from now on.
       self.start = file.tell()
       self.process = subprocess.Popen(
         command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=file, text=True)
-    assert self.process.stdout is not None
-    if not self.process.stdout.readline().startswith("ready "):
+    if not (self.process.stdout and self.process.stdout.readline().startswith("ready ")):
       raise Wrong(f"'{' '.join(command[:2])}' did not start: {self.said()}")
 
   def __enter__(self) -> typing.Self:

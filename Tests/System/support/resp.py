@@ -135,3 +135,13 @@ class Connection:
         raise ConnectionResetError("the server hung up")
       raise TimeoutError(f"no answer for {self.seconds} s")
     return found[0]
+
+  def ask_all(self, requests: list[tuple[object, ...]]) -> list[Reply]:
+    """The replies to a pipeline, none of which may be an error."""
+    self.send(b"".join(request(*one) for one in requests))
+    replies = []
+    for one in requests:
+      found = self.receive(time.monotonic() + self.seconds)
+      assert found and found[0].kind != "-", f"{one[:2]} is answered with {found}"
+      replies.append(found[0])
+    return replies

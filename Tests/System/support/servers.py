@@ -5,8 +5,7 @@ import shutil
 import subprocess
 import typing
 
-from processes import Wrong, run
-from store import ROOT
+from processes import ROOT, Wrong, run
 
 # Programs that are built here stay for the next run.
 BUILT = os.path.join(ROOT, ".build", "bench")

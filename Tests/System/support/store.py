@@ -1,4 +1,4 @@
-"""The cluster that a script has started with cluster.sh: asking it, and moving its shards."""
+"""A cluster of scripts/cluster.sh: starting it, asking it, and moving its shards."""
 
 import binascii
 import collections.abc
@@ -6,14 +6,17 @@ import dataclasses
 import itertools
 import json
 import os
+import pathlib
+import re
 import shlex
 import signal
-import subprocess
 import time
+import typing
+import urllib.request
 
-from processes import Wrong, run, wait_for
+from processes import BIN, PATIENCE, ROOT, Command, wait_for
+from resp import Address, Connection
 
-ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
 SLOTS = 16384
 # How often a move under way is looked at: each look is a process, and has its share of the machine.
 LOOK_SECONDS = 0.05
@@ -47,10 +50,6 @@ def tag_in(shard: int, shards: int, number: int = 0) -> str:
   return next(itertools.islice(tags, number, None))
 
 
-class Unavailable(Wrong):
-  """The cluster does not start."""
-
-
 @dataclasses.dataclass
 class Move:
   """A move that is over; the moments are those of `clock`."""
@@ -66,52 +65,95 @@ class Move:
 
 
 class Store:
-  """The cluster that these variables describe: SHARDKV_CLUSTER_DIR, its folder, and others."""
+  """The cluster that these variables describe: SHARDKV_CLUSTER_DIR, its folder, and others. Its
+  nodes are named c1, c2, g1n1 and so on."""
 
-  def __init__(
-    self, environment: collections.abc.MutableMapping[str, str] = os.environ
-  ) -> None:
+  def __init__(self, environment: collections.abc.MutableMapping[str, str]) -> None:
     self.environment = environment
     self.base = int(environment["SHARDKV_PORT_BASE"])
     self.bin = environment["SHARDKV_BIN"]
     self.folder = environment["SHARDKV_CLUSTER_DIR"]
     self.client = os.path.join(self.bin, "shardkv-cli")
+    self.control = Command(f"{ROOT}/scripts/cluster.sh", environment=environment)
+    self.cli = Command(self.client, environment=environment)
+    # For requests that have to succeed: only a cluster that has failed takes so long.
+    self.patient = self.cli.plus("--timeout", f"{PATIENCE:.0f}s")
 
-  def control(self, *arguments: str, check: bool = True) -> str:
-    """Runs cluster.sh."""
-    script = os.path.join(ROOT, "scripts", "cluster.sh")
-    return run(script, *arguments, check=check, environment=self.environment)
+  @classmethod
+  def at(cls, folder: os.PathLike[str], base: int) -> typing.Self:
+    return cls(dict(
+      os.environ, SHARDKV_CLUSTER_DIR=str(folder), SHARDKV_PORT_BASE=str(base),
+      # Released programs cannot start a cluster by themselves.
+      SHARDKV_LOCAL_BIN=BIN,
+      # Where a restore records its progress.
+      XDG_STATE_HOME=f"{folder}-state"))
 
-  def begin(self, *arguments: str) -> None:
-    """Starts a new cluster in the place of the one before."""
-    try:
-      self.control("up", "--detach", "--fresh", *arguments)
-    except Wrong as problem:
-      raise Unavailable(str(problem)) from None
-    # Where the controllers are, and by which certificates they are spoken to.
+  def start(
+    self, groups: int = 2, routing: str | None = None, controllers: int = 3, replicas: int = 3,
+    shards: int = 64, programs: str | None = None, **settings: str,
+  ) -> typing.Self:
+    """Starts a new cluster in the place of the one before. The routing is `redirect` by
+    default, `programs` is the folder of other programs, and `memory_max="1GiB"` stands for
+    SHARDKV_MEMORY_MAX."""
+    for name, value in (settings | ({"redis_routing": routing} if routing else {})).items():
+      self.environment[f"SHARDKV_{name.upper()}"] = value
+    self.control(
+      "up", "--detach", "--fresh", "--groups", groups, "--controllers", controllers, "--replicas",
+      replicas, "--shards", shards, SHARDKV_BIN=programs or self.environment["SHARDKV_BIN"])
+    return self.find()
+
+  def find(self) -> typing.Self:
+    """Learns where the controllers are, and which certificates clients need."""
     for line in self.control("env").splitlines():
       name, _, value = shlex.split(line)[1].partition("=")
       self.environment[name] = value
+    return self
 
-  def peer(self, group: int, number: int) -> str:
-    return f"127.0.0.1:{self.base + 10 * group + number}"
-
-  def redis(self, groups: tuple[int, ...] = (1, 2)) -> list[str]:
-    """Where clients of Redis are served."""
-    return [f"127.0.0.1:{self.base + 200 + 10 * group + number}"
+  @staticmethod
+  def nodes(*groups: int) -> list[str]:
+    """The names in these groups of three, with the first node of each group first."""
+    return [f"g{group}n{number}" if group else f"c{number}"
             for number in (1, 2, 3) for group in groups]
 
-  def cli(self, *arguments: str, check: bool = True) -> str:
-    return run(self.client, *arguments, check=check, environment=self.environment)
+  def port(self, node: str) -> int:
+    """That for other nodes and native clients."""
+    return self.base + int(node[-1]) + (10 * int(node[1]) if node[0] == "g" else 0)
 
-  def refusal(self, code: int, *arguments: str) -> str:
-    """All that shardkv-cli says when it ends with this code, as it has to."""
-    done = subprocess.run(
-      [self.client, *arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-      stderr=subprocess.STDOUT, text=True, check=False, env=self.environment)
-    if done.returncode != code:
-      raise Wrong(f"{arguments} ended with {done.returncode} instead of {code}: {done.stdout}")
-    return done.stdout
+  def peer(self, node: str) -> str:
+    return f"127.0.0.1:{self.port(node)}"
+
+  def http_address(self, node: str) -> Address:
+    return "127.0.0.1", self.port(node) + 100
+
+  def redis_address(self, node: str) -> Address:
+    return "127.0.0.1", self.port(node) + 200
+
+  def redis(self, groups: tuple[int, ...] = (1, 2)) -> list[str]:
+    """The Redis ports of these groups, as HOST:PORT."""
+    return [f"127.0.0.1:{self.redis_address(node)[1]}" for node in self.nodes(*groups)]
+
+  def connect(self, node: str = "g1n1") -> Connection:
+    return Connection(self.redis_address(node), PATIENCE)
+
+  def http(self, node: str, path: str, body: bytes | None = None) -> bytes:
+    """GET, or PUT with a body."""
+    url = f"http://127.0.0.1:{self.http_address(node)[1]}{path}"
+    request = urllib.request.Request(url, body, method="GET" if body is None else "PUT")
+    with urllib.request.urlopen(request, timeout=PATIENCE) as response:
+      return bytes(response.read())
+
+  def node_status(self, node: str) -> dict:
+    return json.loads(self.http(node, "/status"))
+
+  def metric(self, node: str, pattern: str) -> float:
+    """The value of the first metric that matches."""
+    return float(re.findall(rf"(?m)^{pattern}\S* (\S+)$", self.http(node, "/metrics").decode())[0])
+
+  def data(self, node: str) -> str:
+    return os.path.join(self.folder, node, "data")
+
+  def logs(self) -> str:
+    return "".join(log.read_text() for log in pathlib.Path(self.folder).glob("*/log*"))
 
   def process(self, node: str) -> int:
     with open(os.path.join(self.folder, node, "pid"), encoding="ascii") as file:
@@ -136,6 +178,11 @@ class Store:
   def owner(self, shard: int) -> int:
     return self.owners()[shard]
 
+  def tag_of(self, group: int) -> str:
+    """A hash tag, with its braces, of keys that this group has."""
+    owners = self.owners()
+    return f"{{{tag_in(owners.index(group), len(owners))}}}"
+
   def replicas(self, group: int) -> list[dict]:
     """What `status --json` says of the replicas of a group; 0 are the controllers."""
     found = [one for one in self.status().get("groups", []) if one["group"] == group]
@@ -154,6 +201,22 @@ class Store:
   def wait_leader(self, group: int, seconds: float = 60) -> str:
     return wait_for(lambda: self.leader(group), seconds,
                     f"nobody leads group {group} for {seconds:.0f} s", LOOK_SECONDS)
+
+  def wait_fresh_leader(self, group: int) -> str:
+    """The leader, when all three replicas lack so little that each could lead at once."""
+
+    def find() -> str | None:
+      fresh = [one for one in self.replicas(group) if one.get("role") == "leader" or (
+        one.get("role") == "follower" and one["lag"] < 1000)]
+      return self.leader(group) if len(fresh) == 3 else None
+
+    return wait_for(find, PATIENCE, f"group {group} lacks a replica", LOOK_SECONDS)
+
+  def bounce(self, *nodes: str, seconds: float = 1) -> None:
+    """Kills nodes, and starts them again after so long."""
+    self.kill(*nodes)
+    time.sleep(seconds)
+    self.control("start", *nodes)
 
   def processes(self) -> dict[str, int]:
     """The process of each node that runs."""
@@ -182,17 +245,9 @@ class Store:
              lambda: f"shards still move after {seconds:.0f} s: {self.status().get('moves')}",
              LOOK_SECONDS)
 
-  def ask_move(self, shard: int, to: int, seconds: float = 30) -> None:
+  def ask_move(self, shard: int, to: int) -> None:
     """Gives the command; one that cannot be answered now is given again."""
-    end = time.monotonic() + seconds
-    while True:
-      try:
-        self.cli("move", str(shard), str(to))
-        return
-      except Wrong:
-        if time.monotonic() > end:
-          raise
-        time.sleep(LOOK_SECONDS)
+    self.cli.wait_for("", "move", shard, to)
 
   def wait_moved(self, shard: int, to: int, seconds: float) -> None:
     self.wait_settled(seconds, lambda: self.owner(shard) == to)

@@ -1,4 +1,4 @@
-"""The command lines of scripts, and what those have in common that try a store of their own."""
+"""The command lines of benchmarks, and what those have in common that use a store of their own."""
 
 import argparse
 import collections.abc
@@ -10,8 +10,9 @@ import sys
 import tempfile
 import typing
 
-from processes import Wrong, end_on_signals
-from store import ROOT, Store
+from ports import Ports
+from processes import BIN, ROOT, Wrong, end_on_signals
+from store import Store
 
 # Where programs are whose packages have other names.
 PACKAGES = {"cc": "gcc libc6-dev", "redis-benchmark": "redis-tools", "redis-cli": "redis-tools"}
@@ -53,25 +54,21 @@ def names_of(*known: str) -> collections.abc.Callable[[str], list[str]]:
 
 
 def need(*tools: str) -> None:
-  """Ends the script if one of these programs is not here."""
+  """Fails if one of these programs is not here."""
   # Where Debian has some of them.
   os.environ["PATH"] += ":/usr/sbin"
   for tool in tools:
     if shutil.which(tool) is None:
-      print(f"SKIPPED: {tool} is not installed; to install it: apt-get install "
-            f"{PACKAGES.get(tool, tool)}")
-      sys.exit()
+      sys.exit(f"{tool} is missing; to install it: apt-get install {PACKAGES.get(tool, tool)}")
 
 
 def need_programs(*programs: str) -> None:
   """Builds some of the project's programs, unless SHARDKV_BIN names their folder."""
-  folder = os.environ.get("SHARDKV_BIN")
-  if not folder:
-    folder = os.path.join(ROOT, ".build", "release")
+  if not os.environ.get("SHARDKV_BIN"):
     command = [os.path.join(ROOT, "scripts", "build.sh"), *programs]
     if (code := subprocess.run(command, stdout=sys.stderr).returncode) != 0:
       sys.exit(code)
-  os.environ["SHARDKV_BIN"] = os.path.abspath(folder)
+  os.environ["SHARDKV_BIN"] = BIN
 
 
 class Parser(argparse.ArgumentParser):
@@ -109,27 +106,14 @@ class Parser(argparse.ArgumentParser):
     return self.parse_args(["--help"] if sys.argv[1:2] == ["help"] else None)
 
 
-def read_port(text: str | None, port: int) -> int:
-  """Of a script whose only argument is its first port, and whose text says so."""
-  if {"-h", "--help", "help"} & set(sys.argv[1:]):
-    print(text)
-    sys.exit()
-  return int(sys.argv[1]) if len(sys.argv) > 1 else port
-
-
 class Trial(Parser):
   """A script with a store of its own, which ends with it."""
 
-  def __init__(
-    self, script: str, text: str | None, port: int, *tools: str,
-    programs: tuple[str, ...] = ("shardkv-server", "shardkv-cli"), keeps: bool = False,
-  ) -> None:
-    """`keeps`: after a failure the folders and logs stay."""
+  def __init__(self, script: str, text: str | None, *tools: str) -> None:
     super().__init__(script, text, (
-      f"Needs {', '.join(('python3', *tools))}. Starts its own cluster on ports from {port} on, "
-      f"and deletes it afterwards{', but not after a failure' if keeps else ''}.\n"
-      "Environment: SHARDKV_BIN (folder of built programs), SHARDKV_PORT_BASE, TMPDIR (/var/tmp)."))
-    self.port, self.tools, self.programs, self.keeps = port, tools, programs, keeps
+      f"Needs {', '.join(('python3', *tools))}. Starts a cluster, and deletes it afterwards.\n"
+      "Environment: SHARDKV_BIN (folder of built programs), TMPDIR (/var/tmp)."))
+    self.tools = tools
 
   def run(
     self, work: collections.abc.Callable[[Store, argparse.Namespace], int]
@@ -137,26 +121,19 @@ class Trial(Parser):
     """Ends with what the work gives, or with 1 if something was wrong."""
     options = self.read()
     need(*self.tools)
-    need_programs(*self.programs)
+    need_programs("shardkv-server", "shardkv-cli")
     end_on_signals()
     name = os.path.basename(self.prog.split()[-1])
     folder = tempfile.mkdtemp(
       prefix=f"shardkv-{name}.", dir=os.environ.get("TMPDIR") or "/var/tmp")
-    os.environ["SHARDKV_PORT_BASE"] = os.environ.get("SHARDKV_PORT_BASE") or str(self.port)
     os.environ["SHARDKV_CLUSTER_DIR"] = os.path.join(folder, "cluster")
-    store = Store()
-    code: typing.Any = 1
-    try:
-      code = work(store, options)
-    except Wrong as problem:
-      print(f"FAIL: {problem}", flush=True)
-    except SystemExit as end:
-      code = end.code
-    finally:
-      if code == 1 and self.keeps:
-        store.control("down", check=False)
-        print(f"  the folders and logs are in {folder}")
-      else:
+    with Ports() as ports:
+      os.environ["SHARDKV_PORT_BASE"] = str(ports.block())
+      store = Store(os.environ)
+      try:
+        sys.exit(work(store, options))
+      except Wrong as problem:
+        sys.exit(f"FAIL: {problem}")
+      finally:
         store.control("clean", check=False)
         shutil.rmtree(folder, ignore_errors=True)
-    sys.exit(code)

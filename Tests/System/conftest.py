@@ -1,0 +1,154 @@
+"""Options, markers and fixtures of all tests. docs/internals/testing.md explains their use."""
+
+import contextlib
+import ctypes
+import itertools
+import os
+import resource
+import shutil
+import signal
+import sys
+
+import pytest
+
+pytest.register_assert_rewrite("bench", "by_hand", "dashboard", "redis_clients", "stage")
+
+from ports import Ports  # noqa: E402
+from processes import BIN, ROOT, kill_all_in, run  # noqa: E402
+from redis_servers import Server, make_cluster  # noqa: E402
+from store import Store  # noqa: E402
+
+pytest_plugins = ["artifacts", "hosts", "redis_backends", "released", "shapes", "tls"]
+
+LOG_LINES = 10
+# The user's own settings must not reach the programs.
+KEPT_VARIABLES = ("SHARDKV_BIN", "SHARDKV_RELEASED")
+
+
+def pytest_addoption(parser):
+  group = parser.getgroup("shardkv")
+  group.addoption("--long", action="store_true", help="run the long form of each test")
+  group.addoption("--seed", type=int, default=1, help="for all that is random (default 1)")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_configure(config):
+  for name in [name for name in os.environ if name.startswith("SHARDKV_")]:
+    if name not in KEPT_VARIABLES:
+      del os.environ[name]
+  os.environ["SHARDKV_BIN"] = BIN
+  # For the programs that tests start: our Python and its modules, and Debian's servers.
+  os.environ["PYTHONPATH"] = ":".join(map(str, config.getini("pythonpath")))
+  os.environ["PATH"] = f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}:/usr/sbin"
+  files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+  resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+  # As after Ctrl-C, the fixtures clean up.
+  for number in (signal.SIGTERM, signal.SIGHUP):
+    signal.signal(number, signal.default_int_handler)
+  if config.option.long:
+    config.option.timeout = 0
+
+
+def is_installed(name):
+  if ".so" not in name:
+    return shutil.which(name) is not None
+  with contextlib.suppress(OSError):
+    return bool(ctypes.CDLL(name))
+  return False
+
+
+def need(*programs):
+  if missing := [name for name in programs if not is_installed(name)]:
+    pytest.skip(f"needs {', '.join(missing)}; see Tests/System/debian-packages.txt")
+
+
+def pytest_runtest_setup(item):
+  if item.get_closest_marker("root") and os.geteuid() != 0:
+    pytest.skip("needs root")
+  need(*(name for marker in item.iter_markers("needs") for name in marker.args))
+
+
+def pytest_collection_modifyitems(config, items):
+  """Workers begin with the slow tests, so that none of them is left for the end."""
+  if hasattr(config, "workerinput"):
+    items.sort(key=lambda item: item.get_closest_marker("slow") is None)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item):
+  """Adds the ends of the logs to the report of a failed test."""
+  report = yield
+  if report.failed:
+    fixtures = getattr(item, "funcargs", {})
+    folders = [fixtures["tmp_path"]] if "tmp_path" in fixtures else []
+    folders += [fixtures["shape"].folder] if "shape" in fixtures else []
+    for folder in folders:
+      patterns = ("*.log", "*/*.log", "*/log", "*/*/log")
+      for log in sorted(log for pattern in patterns for log in folder.glob(pattern)):
+        # The segments of a journal end in .log, too.
+        if log.is_file() and not log.name.startswith("wal-"):
+          lines = log.read_text(errors="replace").splitlines()[-LOG_LINES:]
+          report.sections.append((f"end of {log}", "\n".join(line[:240] for line in lines)))
+  return report
+
+
+@pytest.fixture
+def size(request):
+  """size(SHORT, LONG) is the second with --long, and otherwise the first."""
+  return lambda short, long: long if request.config.option.long else short
+
+
+@pytest.fixture
+def seed(request):
+  """The value of --seed."""
+  return request.config.option.seed
+
+
+@pytest.fixture
+def ports():
+  """`next(ports)` is a free port, and `ports.block()` the first of 400."""
+  with Ports() as free:
+    yield free
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch, ports):
+  """The test's working folder, which stays if the test fails. Processes that still run there at the
+  end are killed, before their ports are free again."""
+  monkeypatch.chdir(tmp_path)
+  yield tmp_path
+  kill_all_in(tmp_path)
+
+
+@pytest.fixture
+def start_store(folder, ports):
+  """Starts a cluster of the test's own; the arguments are those of `Store.start`."""
+  numbers = itertools.count(1)
+
+  def start(**shape):
+    return Store.at(folder / f"cluster{next(numbers)}", ports.block()).start(**shape)
+
+  return start
+
+
+@pytest.fixture
+def start_redis(folder, ports):
+  """Starts a redis-server with these options; with `cluster=True` it is a whole Redis Cluster."""
+  need("redis-server", "redis-cli")
+
+  def start(*options, cluster=False, **variables):
+    server = Server(folder, next(ports), "--proto-max-bulk-len", "16mb", *options,
+                    cluster_port=next(ports) if cluster else None, **variables)
+    if cluster:
+      make_cluster([server])
+    return server
+
+  return start
+
+
+@pytest.fixture(scope="session")
+def test_programs():
+  """The folder with the Swift tests and the fuzzers, which only few tests need to have built."""
+  if f"{ROOT}/.build/release" == BIN:
+    run(f"{ROOT}/scripts/build.sh", "--tests")
+  return BIN

@@ -1,0 +1,77 @@
+"""Runs the commands of docs/guides/deploying.md as they are written, on hosts with root folders
+above this machine's. A machine is replaced, too."""
+
+import os
+import pathlib
+import re
+import shutil
+
+import pytest
+
+import artifacts
+from hosts import Hosts, isolated
+from pages import blocks
+from processes import Command
+
+SYSTEMCTL = pathlib.Path(__file__).with_name("systemctl.sh")
+HEALTHY = "Every group survives 1 failure."
+
+
+def commands(heading):
+  return blocks("docs/guides/deploying.md", heading=heading)
+
+
+def make_machine(host, package):
+  """Returns a shell of its root, who has the package and no Swift."""
+  Command("bash", "-euc")(f"""mount -t tmpfs tmpfs {host.folder}; cd {host.folder}
+    mkdir above merged root
+    mount -t overlay overlay root -o lowerdir=/,upperdir=above,workdir=merged
+    for name in proc dev; do mount --rbind /$name root/$name; done
+    for name in run tmp; do mount -t tmpfs tmpfs root/$name; done""")
+  root = host.folder / "root"
+  name = re.search(r"shardkv_\S*\.deb", commands("Install and start")[0])[0]
+  shutil.copy(package, root / "tmp" / name)
+  shutil.copy(SYSTEMCTL, root / "usr/local/bin/systemctl")
+  return host.command.plus(
+    shutil.which("chroot"), root, "env", "-iC", "/tmp", "HOME=/", "DEBIAN_FRONTEND=noninteractive",
+    "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "bash", "-euc")
+
+
+def deploy(package):
+  # The names of the hosts end with this process, even if it is killed.
+  os.makedirs("/run/netns", exist_ok=True)
+  Command("mount")("-t", "tmpfs", "tmpfs", "/run/netns")
+  with Hosts() as hosts:
+    shells = {number: make_machine(hosts[number], package) for number in (1, 2, 3, 4)}
+    install, join = commands("Install and start")[:2]
+    for number in (1, 2, 3):
+      shells[number](install)
+      shells[number](commands("Ports")[0])
+    shells[2](join)
+    shells[1].expect(0, HEALTHY, "shardkv-cli status")
+    shells[3].expect(0, "<html", 'curl -sSu any:"a password of your own" http://10.0.0.1:7201/')
+    shells[3].expect(0, "ok", "curl -sS http://10.0.0.2:7211/readyz")
+    shells[3].expect(0, "written to", "shardkv-cli backup backup")
+
+    old = [re.search(r"(\S+) .*10\.0\.0\.3", shells[1](f"shardkv-cli group members {group}"))[1]
+           for group in (0, 1)]
+    hosts[3].kill()
+    shells[4](install.partition("\nrunuser")[0])
+    create, replace = commands("Replace a machine")[:2]
+    new = re.findall("replica ([0-9a-f]{16})", shells[4].expect(0, "", create))
+    for group, command in zip((0, 1), replace.splitlines(), strict=True):
+      shells[1](command.replace("OLD", old[group]).replace("NEW", new[group]))
+
+    for number in (1, 2, 4):
+      shells[number](commands("Upgrade")[0])
+      shells[number].wait_for("", "shardkv-cli status --check")
+    shells[4].expect(0, HEALTHY, "shardkv-cli status")
+    shells[4].expect(0, "hello", "shardkv-cli get greeting")
+
+
+@artifacts.shared
+@pytest.mark.root
+@pytest.mark.slow
+@pytest.mark.needs("ip", "nft", "curl", "unshare", "apt-get", "runuser")
+def test_the_guide_for_deploying(package):
+  isolated(deploy, package)

@@ -1,0 +1,102 @@
+"""Starts the image with the commands for Docker in docs/guides/containers.md, but as a pod is run:
+with a read-only root folder and without capabilities."""
+
+import os
+import pathlib
+import re
+
+import pytest
+
+import artifacts
+from hosts import isolated
+from pages import blocks
+from processes import ROOT, Command
+
+pytestmark = artifacts.shared
+
+PAGE = "docs/guides/containers.md"
+PASSWORD = "a password of your own"
+# What podman ends with if it is not the image's fault.
+CANNOT_START = (125, 126)
+# Podman is told to leave the rest of the machine alone, and to need neither systemd nor a bridge.
+ENGINE = """[containers]
+netns = "host"
+cgroupns = "host"
+default_ulimits = ["nofile=10000:10000", "nproc=4000:4000"]
+[engine]
+cgroup_manager = "cgroupfs"
+events_logger = "file"
+runtime = "runc"
+static_dir = "{folder}/static"
+tmp_dir = "{folder}/tmp"
+volume_path = "{folder}/volumes"
+"""
+STORAGE = """[storage]
+driver = "vfs"
+graphroot = "{folder}/store"
+# Podman allows only 50 characters here.
+runroot = "/run/containers"
+"""
+PROGRAMS = {
+  "docker": """#!/bin/sh
+if [ "$1" = run ]; then
+  shift
+  set -- run --read-only --cap-drop=all --security-opt=no-new-privileges "$@"
+fi
+exec podman "$@"
+""",
+  "sudo": '#!/bin/sh\nexec "$@"\n',
+}
+
+
+def prepare(folder):
+  """Has commands for Docker carried out by Podman, with everything in one folder."""
+  Command("mount")("-t", "tmpfs", "tmpfs", "/run")
+  os.mkdir("bin")
+  for name, text in PROGRAMS.items():
+    pathlib.Path("bin", name).touch(0o755)
+    pathlib.Path("bin", name).write_text(text)
+  for variable, text in (("CONTAINERS_CONF", ENGINE), ("CONTAINERS_STORAGE_CONF", STORAGE)):
+    os.environ[variable] = f"{folder}/{variable}"
+    pathlib.Path(variable).write_text(text.format(folder=folder))
+  os.environ["PATH"] = f"{folder}/bin:{os.environ['PATH']}"
+
+
+def follow_guide(image):
+  prepare(os.getcwd())
+  docker, redis = Command("docker"), Command("redis-cli", "--no-auth-warning", "-a", PASSWORD)
+  start = Command("bash", "-euc", blocks(PAGE, heading="Docker: one container")[0])
+  os.symlink(image, "shardkv-0-image-amd64.tar")
+  tag = min(re.findall(r"shardkv:\S+", docker("load", "--quiet", "--input", image)), key=len)
+  for path in [pathlib.Path(ROOT, PAGE), *pathlib.Path(ROOT).glob("Packaging/[ck]*/*.yaml")]:
+    named = set(re.findall(r"\bshardkv:\d+\.[\d.]+\b", path.read_text()))
+    assert named <= {tag}, f"{path} names {named}, but this is {tag}"
+  code, said = docker.attempt("run", "--rm", tag, "--version")
+  if code in CANNOT_START:
+    pytest.skip(f"podman can start no containers here: {said.strip()}")
+
+  start()
+  redis.wait_for("OK\n", "set", "greeting", "hello")
+  assert Command("redis-cli")("get", "greeting") == "NOAUTH Authentication required.\n\n"
+  redis.wait_for("hello\n", "eval", "return redis.call('get', KEYS[1])", 1, "greeting")
+  docker("restart", "shardkv")
+  redis.wait_for("hello\n", "get", "greeting")
+  docker("rm", "--force", "--time=0", "shardkv")
+  start()
+  redis.wait_for("hello\n", "get", "greeting")
+  docker("stop", "shardkv")
+
+
+@pytest.mark.root
+@pytest.mark.needs("unshare", "ip", "podman", "runc", "redis-cli")
+def test_a_second_container_finds_the_data_of_the_first(image):
+  isolated(follow_guide, image)
+
+
+def test_the_image_trusts_only_the_authorities_of_mozilla(image):
+  def certificates(script):
+    return set(re.findall("(?s)-BEGIN.*?-END", Command("bash", "-euc")(script).replace("\r", "")))
+
+  trusted = certificates(
+    f"tar -xOf {image} layer.tar | tar -xO ./etc/ssl/certs/ca-certificates.crt")
+  assert trusted and not trusted - certificates("cat /usr/share/ca-certificates/mozilla/*.crt")

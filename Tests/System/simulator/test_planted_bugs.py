@@ -1,0 +1,25 @@
+"""The simulator must find the bugs that are planted in the store. --long looks for all of them."""
+
+import re
+
+from processes import SIM, Command
+
+# Bugs that a few seeds find, with the virtual seconds of each seed.
+QUICK = {
+  "vote-not-durable": 60, "match-from-sent": 60, "read-before-own-term": 60, "changes-unfenced": 60,
+  "removed-leader-goes-on": 60, "swaps-deadlock": 60, "versions-reset": 60,
+  "withdrawals-ignored": 8, "level-assumed": 8, "departures-unnoticed": 8,
+}
+
+
+def pytest_generate_tests(metafunc):
+  metafunc.parametrize("bug", SIM("bugs").split() if metafunc.config.option.long else QUICK)
+
+
+def test_the_bug_is_found(bug, size):
+  code, said = Command("nice", *SIM.words).attempt(
+    "run", "--bug", bug, "--verify-replays", 0, "--seeds", size(200, 2000), "--seconds",
+    size(QUICK.get(bug), 60))
+  assert code in (3, 4, 5), said
+  seed = re.search(r"found by seed (\d+)", said)[1]
+  print(bug, *re.findall(rf"(?m)^seed {seed}: .{{0,120}}", said)[:1])

@@ -1,0 +1,104 @@
+"""The fixture `shape`: a test of behaviour runs with one and with two groups, with both routings,
+and at each kind of node."""
+
+import contextlib
+import itertools
+
+import pytest
+
+from ports import Ports
+from processes import kill_all_in
+from store import Store
+
+CHOICES = {
+  "groups": (1, 2), "routing": ("redirect", "proxy"), "asked": ("leader", "follower", "other"),
+  # Whether the node answers MOVED instead of serving the keys; it follows from the others.
+  "redirects": (False, True),
+}
+
+
+class Shape:
+  """An empty cluster, and the node to ask about keys that begin with `tag`. That node is the leader
+  of their group, a follower, or a node of the other group."""
+
+  def __init__(self, store, folder, groups, routing, asked, redirects):
+    self.store, self.folder = store, folder
+    self.groups, self.routing, self.asked, self.redirects = groups, routing, asked, redirects
+    self.tag = store.tag_of(1)
+    self.leader = store.wait_leader(1)
+    follower = next(node for node in store.nodes(1) if node != self.leader)
+    self.node = {"leader": self.leader, "follower": follower, "other": "g2n1"}[asked]
+    self.address = store.redis_address(self.node)
+    self.addresses = [store.redis_address(node) for node in store.nodes(*range(1, groups + 1))]
+
+  def connect(self):
+    return self.store.connect(self.node)
+
+
+class Shared:
+  """The cluster that tests of one file share, one after the other."""
+
+  def __init__(self, factory):
+    self.factory, self.key, self.undo = factory, None, contextlib.ExitStack()
+
+  def get(self, groups, routing):
+    if self.key != (groups, routing):
+      self.close()
+      self.folder = self.factory.mktemp("shared")
+      base = self.undo.enter_context(Ports()).block()
+      self.undo.callback(kill_all_in, self.folder)
+      with contextlib.chdir(self.folder):
+        # A busy machine must not change the leaders.
+        self.store = Store.at(self.folder / "cluster", base).start(
+          groups, routing, controllers=1, election_timeout="2s")
+      self.key = groups, routing
+    for group in range(1, groups + 1):
+      leader = self.store.connect(self.store.wait_leader(group))
+      assert leader.ask("FLUSHALL").content == b"OK"
+      leader.close()
+    return self.store, self.folder
+
+  def close(self):
+    self.key = None
+    self.undo.close()
+
+
+def pytest_generate_tests(metafunc):
+  if "shape" not in metafunc.fixturenames:
+    return
+  choices = dict(CHOICES)
+  for marker in reversed(list(metafunc.definition.iter_markers("shapes"))):
+    for name, wanted in marker.kwargs.items():
+      wanted = wanted if isinstance(wanted, tuple) else (wanted,)
+      assert set(wanted) <= set(CHOICES.get(name, ())), f"shapes() takes {CHOICES}"
+      choices[name] = wanted
+  metafunc.parametrize("shape", indirect=True, argvalues=[
+    pytest.param((groups, routing, asked, redirects), id=f"{groups}g-{routing}-{asked}",
+                 marks=pytest.mark.xdist_group(f"{metafunc.module.__name__}-{groups}{routing[0]}"))
+    for groups, routing, asked, redirects in itertools.product(*choices.values())
+    if (groups > 1 or asked != "other")
+    and redirects == (routing != "proxy" and asked != "leader")])
+
+
+def pytest_collection_modifyitems(items):
+  """Within a file, tests with the same cluster follow each other."""
+  files = {path: place for place, path in enumerate(dict.fromkeys(item.path for item in items))}
+  items.sort(key=lambda item: (
+    files[item.path], item.callspec.params["shape"][:2] if "shape" in item.fixturenames else ()))
+
+
+@pytest.fixture(scope="module")
+def shared_cluster(tmp_path_factory):
+  with contextlib.closing(Shared(tmp_path_factory)) as shared:
+    yield shared
+
+
+@pytest.fixture
+def shape(request, shared_cluster):
+  """A `Shape`. The test runs once for each of ten, or for those that the marker `shapes` names. It
+  must leave the nodes running and their settings as they are."""
+  failures = request.session.testsfailed
+  yield Shape(*shared_cluster.get(*request.param[:2]), *request.param)
+  if request.session.testsfailed > failures:
+    # Its logs end with the failure, and the next test gets a sound cluster.
+    shared_cluster.close()

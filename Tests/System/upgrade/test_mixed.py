@@ -1,0 +1,80 @@
+"""Released and new nodes in one group carry out random commands: their states must agree."""
+
+import re
+import time
+
+import pytest
+
+from commands import KEYED
+from processes import PATIENCE, wait_for
+from resp import Connection
+from resp import request as encoded
+from stories import TAGS, Link, Stories
+
+TURNS = 30
+# Also those whose results nobody can compare: all replicas must draw the same.
+NAMES = (*KEYED * 3, "times", "rough", "pops", "draws", "lookups", "blocking", "databases")
+
+
+class Sender:
+  """One connection, which continues at the next address when its server closes it."""
+
+  def __init__(self, stories, addresses, place):
+    self.stories, self.addresses, self.place, self.answered = stories, addresses, place, 0
+    self.connect()
+
+  def connect(self):
+    self.place = (self.place + 1) % len(self.addresses)
+    self.wire, self.link = Connection(self.addresses[self.place]), Link(TAGS)
+
+  def send(self):
+    stories = self.stories
+    stories.commands.tag = stories.random.choice(TAGS)
+    draw = stories.random.random()
+    if draw < 0.3:
+      requests = stories.transaction(self.link)
+    else:
+      names = ("great",) if draw < 0.31 else NAMES
+      requests = [stories.commands.request(*names) for _ in range(6 if draw < 0.31 else 200)]
+    for request in requests:
+      self.link.note(request)
+    self.wire.send(b"".join(encoded(*request) for request in requests))
+    for request in requests:
+      reply = self.wire.receive(time.monotonic() + 20)
+      if reply is None:
+        self.wire.close()
+        self.connect()
+        return
+      if request[0].upper() == b"DUMP" and reply[0].kind == "$":
+        stories.commands.note(request, reply[0].content)
+      self.answered += 1
+
+
+def send_commands(store, count, seed):
+  stories = Stories(seed, epoch=2_000_000_000, one_slot=False)
+  addresses = [store.redis_address(node) for node in store.nodes(1)]
+  senders = [Sender(stories, addresses, place) for place in range(3)]
+  while sum(sender.answered for sender in senders) < count:
+    stories.random.choice(senders).send()
+
+
+def expect_agreement(store):
+  """Replicas compare their states every 20 s. The second comparison begins after all commands."""
+
+  def comparisons():
+    return store.metric("g1n1", 'shardkv_raft_state_comparisons_total.*"equal"')
+
+  before = comparisons()
+  wait_for(lambda: comparisons() > before + 1, PATIENCE, "the replicas do not agree", 0.2)
+  assert not re.findall(".*(?:differ|rebuil).*", store.logs())
+
+
+@pytest.mark.slow
+def test_released_and_new_replicas_have_the_same_state(start_store, old_programs, size, seed):
+  store = start_store(groups=1, routing="proxy", programs=old_programs)
+  for upgraded in ("g1n1", "g1n2"):
+    store.control("restart", upgraded)
+    for turn in range(TURNS // 2):
+      store.cli.wait_for("", "group", "transfer", 1, store.peer(f"g1n{turn % 3 + 1}"))
+      send_commands(store, size(100_000, 1_000_000) // TURNS, f"{seed} {upgraded} {turn}")
+    expect_agreement(store)
