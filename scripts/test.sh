@@ -100,15 +100,14 @@ run_pass() {
   status=${PIPESTATUS[0]}
   set -e
   if ((status != 0)); then result=FAILED is_failed=1; fi
-  summary+=$(printf '\n%-10s %s in %s s' "$1" "$result" "$((SECONDS - begin))"
-    sed -nE 's/^(. (Test run with .*)|=+ ([0-9]+ (passed|failed|skipped).*) =+|(seeds=.*))$/\n             \2\3\5/p' \
-      "$LOGS/$1" | sed '/^$/d; 1s/^/\n/')
+  summary+=$(printf '\n%-10s %s in %s s\n' "$1" "$result" "$((SECONDS - begin))"
+    sed -nE 's/^(\S+ (Test run with .*)|=+ ([0-9]+ [a-z]+.* in .*) =+|(seeds=.*))$/             \2\3\4/p' "$LOGS/$1")
 }
 
 print_summary() {
   local skips unlisted
   printf '\n=== Summary, after %s s%s\n' "$SECONDS" "$summary"
-  printed '^(FAILED|ERROR)\b|^✘ Test .* failed after' | cut -c 1-200
+  printed '^(FAILED|ERROR)\b|^✘ Test .* failed after' | sed '/Test run with/d' | cut -c 1-200
   skips=$(printed '^SKIPPED|^➜ (Test|Suite) .* skipped')
   printf 'Skipped:\n%s\n' "${skips:-nothing}"
   unlisted=$(grep -vFf <(grep -v '^#\|^$' .ci/allowed-skips) <<<"$skips" || true)

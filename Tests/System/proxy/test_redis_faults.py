@@ -102,11 +102,15 @@ def test_no_element_is_popped_for_a_client_that_has_gone(connect_to_proxy):
 def test_subscribers_get_messages_after_a_master_is_killed(backend, connect_to_proxy, version):
   writer, subscriber = connect_to_proxy(), connect_to_proxy()
 
-  def hear():
-    writer.ask_all(
-      [("PUBLISH", "a", 1), ("PUBLISH", "p5", 2), ("SPUBLISH", "s1", 3), ("SPUBLISH", "s2", 4)])
-    assert sorted(" ".join(texts(subscriber)) for _ in range(4)) == [
-      "message a 1", "pmessage p* p5 2", "smessage s1 3", "smessage s2 4"]
+  def hears_each_once():
+    text = time.monotonic()
+    writer.ask_all([("PUBLISH", "a", text), ("PUBLISH", "p5", text), ("SPUBLISH", "s1", text),
+                    ("SPUBLISH", "s2", text)])
+    found = []
+    while answer := subscriber.receive(time.monotonic() + 0.5):
+      found.append(b" ".join(one.content for one in answer[0].content).decode())
+    return sorted(found) == [
+      f"{start} {text}" for start in ("message a", "pmessage p* p5", "smessage s1", "smessage s2")]
 
   subscriber.ask("HELLO", version)
   subscriber.send(encoded("SUBSCRIBE", "a", "b") + encoded("PSUBSCRIBE", "p*")
@@ -114,7 +118,7 @@ def test_subscribers_get_messages_after_a_master_is_killed(backend, connect_to_p
   # Those of different slots are confirmed by different nodes, in any order.
   _, names, counts = map(sorted, zip(*(texts(subscriber) for _ in range(5)), strict=True))
   assert (names, counts) == (["a", "b", "p*", "s1", "s2"], [1, 1, 2, 2, 3])
-  hear()
+  assert hears_each_once()
 
   # The node of a channel is killed while another one publishes there.
   victim, other = backend.masters()[:2]
@@ -132,8 +136,8 @@ def test_subscribers_get_messages_after_a_master_is_killed(backend, connect_to_p
 
   time.sleep(NODE_TIMEOUT_MS / 1_000)
   backend.settle()
-  time.sleep(1)
-  hear()
+  # While the new master takes over a channel, a message may be missed or arrive twice.
+  wait_for(hears_each_once, BACK_SECONDS, "messages are missed or come twice")
   subscriber.send(encoded("UNSUBSCRIBE") + encoded("PUNSUBSCRIBE") + encoded("SUNSUBSCRIBE"))
   assert sorted(texts(subscriber)[0] for _ in range(5)) == [
     "punsubscribe", *["sunsubscribe"] * 2, *["unsubscribe"] * 2]

@@ -123,9 +123,9 @@ struct ScriptDesk: Sendable {
   }
 
   /// Lets a request wait until other groups were asked for all of these scripts.
-  mutating func search(_ digests: [[UInt8]], for request: StoreRequest, of requester: Requester) {
-    lacking.append((Job(requester: requester, request: request), Set(digests)))
-    for digest in digests where searches[digest] == nil { searches[digest] = Search() }
+  mutating func search(_ scripts: [[UInt8]], for request: StoreRequest, of requester: Requester) {
+    lacking.append((Job(requester: requester, request: request), Set(scripts)))
+    for digest in scripts where searches[digest] == nil { searches[digest] = Search() }
   }
 
   /// The next script to ask for.
