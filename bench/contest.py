@@ -50,7 +50,7 @@ class Contest(Parser):
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     lines = ["| " + " | ".join(map(str.ljust, row, widths)) + " |" for row in rows]
     lines.insert(1, "| " + " | ".join("-" * width for width in widths) + " |")
-    command = shlex.join([self.prog, *sys.argv[1:]])
+    command = shlex.join([*self.prog.split(), *sys.argv[1:]])
     print(f"`{command}` on {machine()}, {datetime.date.today()}.\n", *lines, sep="\n")
 
 

@@ -16,7 +16,6 @@ from store import Store, shard_of
 from systems import Etcd, Span, Work
 from trial import Trial
 
-SECONDS = 3
 CLIENTS = 64
 KEYS = 20_000
 # etcd has no INCR and no scripts, so its transactions only put keys: how many, and of how many.
@@ -32,7 +31,9 @@ LOCK = "redis.call('SET', KEYS[1], ARGV[1], 'PX', 60000) return redis.call('INCR
 Request = tuple[str, int]
 
 
-def measure(request: Callable[[], Request], clients: int, address: int) -> tuple[float, float]:
+def measure(
+  request: Callable[[], Request], clients: int, address: int, seconds: float
+) -> tuple[float, float]:
   """Returns the requests a second, and their median latency in milliseconds."""
   selector = selectors.DefaultSelector()
   waits: dict[socket.socket, tuple[float, int]] = {}
@@ -59,7 +60,7 @@ def measure(request: Callable[[], Request], clients: int, address: int) -> tuple
         waits[key.data] = (since, lines - answer.count(b"\n"))
         continue
       latencies.append(time.monotonic() - since)
-      if time.monotonic() < begin + SECONDS:
+      if time.monotonic() < begin + seconds:
         send(key.data)
   for connection in connections:
     connection.close()
@@ -90,7 +91,7 @@ def show(name: str, latency: float, plain: float, rate: float) -> None:
   print(f"{name:50} {latency:6.2f} ms {latency / plain:6.1f} {rate:9,.0f} /s", flush=True)
 
 
-def measure_etcd(store: Store) -> None:
+def measure_etcd(store: Store, seconds: float) -> None:
   if missing := lacks(Etcd.needs):
     print(f"SKIPPED: etcd, because {missing}")
     return
@@ -99,7 +100,7 @@ def measure_etcd(store: Store) -> None:
     etcd.start()
     for name, (operation, puts, keys) in ETCD_ROWS.items():
       works = (Work("SET", clients, 1, 1, keys) for clients in (1, CLIENTS))
-      commands = (etcd.client(operation, work, Span(SECONDS, 0.5)) for work in works)
+      commands = (etcd.client(operation, work, Span(seconds, 0.5)) for work in works)
       one, many = (json.loads(run(*command, "-puts", str(puts))) for command in commands)
       if one["errors"] + many["errors"]:
         raise Wrong(f"etcd has failed with {name}")
@@ -109,7 +110,7 @@ def measure_etcd(store: Store) -> None:
     etcd.stop()
 
 
-def work(store: Store, _options: argparse.Namespace) -> int:
+def work(store: Store, options: argparse.Namespace) -> int:
   owners = store.start(routing="proxy", controllers=1).owners()
   address = store.redis_address(store.wait_leader(1))[1]
   keys = [f"key:{number}" for number in range(KEYS)]
@@ -122,13 +123,16 @@ def work(store: Store, _options: argparse.Namespace) -> int:
   print(f"{'':50} {'1 client':>9} {'× SET':>6} {'64 clients':>12}")
   plain = 0.0
   for name, request in rows.items():
-    (_, latency), (rate, _) = measure(request, 1, address), measure(request, CLIENTS, address)
+    (_, latency), (rate, _) = (
+      measure(request, clients, address, options.seconds) for clients in (1, CLIENTS))
     plain = plain or latency
     show(name, latency, plain, rate)
   store.control("down")
-  measure_etcd(store)
+  measure_etcd(store, options.seconds)
   return 0
 
 
 if __name__ == "__main__":
-  Trial("bench/run transactions", __doc__).run(work)
+  trial = Trial("bench/run transactions", __doc__)
+  trial.add_number("--seconds", 3.0, "length of each load")
+  trial.run(work)

@@ -2,11 +2,12 @@
 
 import contextlib
 import ctypes
-import itertools
 import os
+import re
 import resource
 import shutil
 import signal
+import subprocess
 import sys
 
 import pytest
@@ -21,6 +22,7 @@ from store import Store  # noqa: E402
 pytest_plugins = ["artifacts", "hosts", "redis_backends", "released", "shapes", "tls"]
 
 LOG_LINES = 10
+HAS_FAILED = pytest.StashKey[bool]()
 # The user's own settings must not reach the programs.
 KEPT_VARIABLES = ("SHARDKV_BIN", "SHARDKV_RELEASED")
 
@@ -74,22 +76,36 @@ def pytest_collection_modifyitems(config, items):
     items.sort(key=lambda item: item.get_closest_marker("slow") is None)
 
 
+def ends_of_logs(folder):
+  for log in sorted(log for way in ("*.log", "*/log", "*/*/log") for log in folder.glob(way)):
+    lines = [line[:240] for line in log.read_text(errors="replace").splitlines()
+             if not re.search(" (settings|by default): ", line)]
+    yield f"end of {log}", "\n".join(lines[-LOG_LINES:])
+
+
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(item):
-  """Adds the ends of the logs to the report of a failed test."""
+def pytest_runtest_makereport(item, call):
+  """Adds the ends of the logs to the report of a failed test, and deletes the folders of others."""
+  if call.when == "setup":
+    fixtures = item.funcargs or {}
+    item.folders = [getattr(fixtures.get("shape"), "folder", None), fixtures.get("folder")]
   report = yield
   if report.failed:
-    fixtures = getattr(item, "funcargs", {})
-    folders = [fixtures["tmp_path"]] if "tmp_path" in fixtures else []
-    folders += [fixtures["shape"].folder] if "shape" in fixtures else []
-    for folder in folders:
-      patterns = ("*.log", "*/*.log", "*/log", "*/*/log")
-      for log in sorted(log for pattern in patterns for log in folder.glob(pattern)):
-        # The segments of a journal end in .log, too.
-        if log.is_file() and not log.name.startswith("wal-"):
-          lines = log.read_text(errors="replace").splitlines()[-LOG_LINES:]
-          report.sections.append((f"end of {log}", "\n".join(line[:240] for line in lines)))
+    item.stash[HAS_FAILED] = True
+    report.sections += [end for one in item.folders if one for end in ends_of_logs(one)]
+  keeps = HAS_FAILED in item.stash or item.config.getini("tmp_path_retention_policy") == "all"
+  if call.when == "teardown" and item.folders[-1] and not keeps:
+    shutil.rmtree(item.folders[-1], ignore_errors=True)
   return report
+
+
+@pytest.fixture(scope="session", autouse=True)
+def reaper(tmp_path_factory):
+  """Cleans up if pytest is killed before its fixtures can."""
+  return subprocess.Popen(
+    [sys.executable, "-m", "reaper", str(os.getpid()), tmp_path_factory.getbasetemp()], cwd="/",
+    stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+    start_new_session=True)
 
 
 @pytest.fixture
@@ -112,23 +128,27 @@ def ports():
 
 
 @pytest.fixture(autouse=True)
-def folder(tmp_path, monkeypatch, ports):
+def folder(request, tmp_path_factory, monkeypatch, ports):
   """The test's working folder, which stays if the test fails. Processes that still run there at the
   end are killed, before their ports are free again."""
-  monkeypatch.chdir(tmp_path)
-  yield tmp_path
-  kill_all_in(tmp_path)
+  path = tmp_path_factory.mktemp(re.sub(r"\W", "_", request.node.name)[:40])
+  monkeypatch.chdir(path)
+  yield path
+  kill_all_in(path)
 
 
 @pytest.fixture
 def start_store(folder, ports):
-  """Starts a cluster of the test's own; the arguments are those of `Store.start`."""
-  numbers = itertools.count(1)
+  """Starts a cluster of the test's own; the arguments are those of `Store.start`. The test fails if
+  one of its nodes crashes."""
+  stores = []
 
   def start(**shape):
-    return Store.at(folder / f"cluster{next(numbers)}", ports.block()).start(**shape)
+    stores.append(Store.at(folder / f"cluster{len(stores) + 1}", ports.block()))
+    return stores[-1].start(**shape)
 
-  return start
+  yield start
+  assert not [line for store in stores for line in store.crashes()]
 
 
 @pytest.fixture

@@ -19,6 +19,8 @@ from resp import OK
 # Money moves between two accounts of a tag, so their sum never changes.
 ACCOUNTS = [(f"{{{tag}}}a", f"{{{tag}}}b") for tag in range(50)]
 BALANCE = 1000
+SCRIPT = b"return 1"
+DIGEST = hashlib.sha1(SCRIPT).hexdigest()
 # So that a restore lasts long enough for something to happen meanwhile.
 RESTORE_SECONDS = 3
 # Keys whose time is over before the restore.
@@ -101,10 +103,12 @@ def restore_in_trouble(store, chance):
 
 
 @pytest.mark.slow
+@pytest.mark.needs(LUA)
 def test_every_key_version_and_deadline_is_restored(start_store, size, seed):
   chance = random.Random(seed)
   source = start_store(routing="proxy")
   keys = fill(source, size(1000, 4000), chance)
+  source.connect().ask_all([("SCRIPT", "LOAD", SCRIPT)])
   with transfers(source):
     back_up_with_passing_keys(source)
   wait_expired(source)
@@ -116,6 +120,7 @@ def test_every_key_version_and_deadline_is_restored(start_store, size, seed):
     restore_in_trouble(target, chance)
     wait_expired(target)
     assert find(target, keys) == expected
+    assert target.connect().ask("EVALSHA", DIGEST, 0).content == 1
     for reply in target.connect().ask_all([("MGET", *pair) for pair in ACCOUNTS]):
       assert sum(int(one.content) for one in reply.content) == BALANCE
 
@@ -141,9 +146,9 @@ def test_damaged_cut_and_mixed_backups_are_refused(start_store, seed):
 def test_a_restore_by_prefix_says_that_it_leaves_out_scripts(start_store):
   store = start_store(routing="proxy")
   link = store.connect()
-  link.ask_all([("SET", "key", "value"), ("SCRIPT", "LOAD", "return 1")])
+  link.ask_all([("SET", "key", "value"), ("SCRIPT", "LOAD", SCRIPT)])
   store.patient("backup", "backup")
   link.ask_all([("FLUSHALL",), ("SCRIPT", "FLUSH")])
   store.patient.expect(
     0, "1 script or library of functions was not restored", "restore", "backup", "--prefix", "key")
-  assert link.ask("SCRIPT", "EXISTS", hashlib.sha1(b"return 1").hexdigest()).content[0].content == 0
+  assert link.ask("SCRIPT", "EXISTS", DIGEST).content[0].content == 0

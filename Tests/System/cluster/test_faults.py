@@ -81,7 +81,7 @@ def test_failover(start_store, size, seed):
 
 @pytest.mark.parametrize("reads", ["index", "lease", "any"])
 def test_no_read_is_stale_while_leaders_are_paused(start_store, size, seed, reads):
-  store = start_store(groups=1, read_lease="true" if reads == "lease" else "false")
+  store = start_store(groups=1, **{"read_lease": "true"} if reads == "lease" else {})
   processes, chance = store.processes(), random.Random(seed)
   clients = bench.Bench(
     store.cli, "--clients", 16, "--rate", size(500, 2000), "--mix", "get=70,put=30", "--data-size",

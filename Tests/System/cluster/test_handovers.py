@@ -55,12 +55,13 @@ def test_clients_of_other_nodes_get_no_error(start_store, size):
     others = [client for client in clients if client.node != leader]
     for client in others:
       client.connection = store.connect(client.node)
+    before = [client.rounds for client in others]
     with Load(*(client.step for client in others)):
       time.sleep(MARGIN_SECONDS)
       store.control("restart", leader)
       time.sleep(MARGIN_SECONDS)
+    assert all(client.rounds > rounds for client, rounds in zip(others, before, strict=True))
   print(sum(client.rounds for client in clients), "rounds of requests")
-  assert sum(client.rounds for client in clients) > 0
   for client in clients:
     connection = store.connect(client.node)
     counts = [int(connection.ask("GET", key).content or 0) for key in client.keys]

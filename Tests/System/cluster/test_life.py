@@ -19,8 +19,15 @@ def read_all(store):
   return {store.patient("get", key) for key in KEYS}
 
 
-def test_data_survives_kills_pauses_and_changes_of_groups(start_store):
+def start_with_snapshots(start_store):
   store = start_store(snapshot_bytes="65536")
+  for key in (store.tag_of(1), store.tag_of(2)) * 2:
+    store.patient("put", key, "0" * 80_000)
+  return store
+
+
+def test_data_survives_kills_pauses_and_changes_of_groups(start_store):
+  store = start_with_snapshots(start_store)
   write_all(store, "a")
   store.cli.wait_for(
     "Every group survives 1 failure.", "status", "--check", "--endpoints", store.peer("c1"))
@@ -66,17 +73,16 @@ def test_leases_that_are_too_short_are_refused():
 
 
 def test_folders_and_snapshots_can_be_inspected_while_nodes_run(start_store):
-  store = start_store(snapshot_bytes="65536")
+  store = start_with_snapshots(start_store)
   folders = [pathlib.Path(store.data(node)) for node in ("c1", "g1n1", "g1n2", "g2n1")]
-  for number in range(4):
-    store.patient("put", f"large{number}", "0" * 80_000)
 
   # A node writes a snapshot in the background, and deletes the one before it.
   def has_readable_snapshot():
-    return any(
-      "its state can be restored" in SERVER("snapshot", "verify", path, check=False)
-      and "configuration" in SERVER("snapshot", "inspect", path, check=False)
-      for folder in folders for path in folder.glob("snap-*[0-9a-f]"))
+    for path in (path for folder in folders for path in folder.glob("snap-*[0-9a-f]")):
+      verified, shown = (SERVER.attempt("snapshot", verb, path) for verb in ("verify", "inspect"))
+      if verified[0] == shown[0] == 0:
+        return "its state can be restored" in verified[1] and "configuration" in shown[1]
+    return False
 
   wait_for(has_readable_snapshot, PATIENCE, "no node has a readable snapshot")
   for folder in folders:

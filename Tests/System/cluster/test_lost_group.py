@@ -8,7 +8,7 @@ import pytest
 
 from load import Load
 from pages import blocks
-from processes import PATIENCE, wait_for
+from processes import wait_for
 
 LINES = {f'{{"key":"k{n}","value":"v{n}"}}' for n in range(5000)}
 GROUP_2 = (4, 5, 6)
@@ -82,7 +82,7 @@ def test_the_guide_for_a_lost_group(hosts, folder, monkeypatch):
 
     # Automation may repeat the first commands: the empty group must not pass for the old one.
     for process in [create_node(host, 2) for host in lost]:
-      process.wait(PATIENCE)
+      process.wait(20)
     assert "group 2 was created again" in "".join(host.shell("cat log") for host in lost)
     assert cli.attempt("status", "--check", "--timeout", "2s")[0] != 0
 

@@ -61,13 +61,14 @@ def test_writes_succeed_soon_after_the_repair(hosts, cli, size, way):
   assert seconds <= REPAIR_SECONDS_MAX
 
 
-def test_a_silent_name_server_does_not_hold_up_writes(hosts, cli):
-  # The client must have resolved the name of the leader, so that one is not killed.
-  cli.wait_for("", "group", "transfer", 1, "one:7111")
+@pytest.mark.parametrize("leader", ["one", "three"])
+def test_a_silent_name_server_does_not_hold_up_writes(hosts, cli, leader):
+  """Replica three is killed. If it has led, the client needs the name of the next leader."""
+  cli.wait_for("", "group", "transfer", 1, f"{leader}:7111")
   clients = Bench(cli, "--clients", 1, "--rate", 50, "--mix", "put=100")
   time.sleep(5)
-  for host in hosts.values():
-    host.write_etc("hosts", "")
+  for number in NAMES if leader == "three" else hosts:
+    hosts[number].write_etc("hosts", "")
   hosts[3].kill()
   time.sleep(15)
   assert clients.finish(may_fail=True)["operations"] >= 850

@@ -31,19 +31,16 @@ def replace_lost(store, group):
     store.patient("group", "add", group, f"{new}={store.peer(node)}")
 
 
-def test_a_healthy_group_and_a_wrong_folder_are_refused(start_store):
-  store = start_store(groups=1)
-  recover(store, "g1n1", 78, "in use by another process", "--yes")
-  store.control("kill", "g1n1")
-  recover(store, "g1n1", 78, "a majority of group 1 still exists", "--yes")
-  recover(store, "nowhere", 78, "contains no replica", "--yes")
-
-
 def test_a_group_and_then_the_controllers_recover(start_store):
   store = start_store(groups=1)
   values = {f"key{number}": f"value{number}" for number in range(5)}
   for pair in values.items():
     store.patient("put", *pair)
+  recover(store, "g1n1", 78, "in use by another process", "--yes")
+  store.control("kill", "g1n1")
+  recover(store, "g1n1", 78, "a majority of group 1 still exists", "--yes")
+  recover(store, "nowhere", 78, "contains no replica", "--yes")
+  store.control("start", "g1n1")
 
   lose_majority(store, 1)
   store.control("start", "g1n1")

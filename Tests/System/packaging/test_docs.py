@@ -86,7 +86,7 @@ def restart_with_settings():
   control("clean", "--help")
   control.wait_for(
     "the nodes run with routing proxy", "up", "--detach", "--routing", "redirect", succeeds=False)
-  redis.wait_for("70\n30\n", 7312, "MGET", "alice", "bob")
+  assert redis.wait_for("70\n30\n", 7312, "MGET", "alice", "bob") == "70\n30\n"
 
 
 def follow_redis_guide():
@@ -97,12 +97,12 @@ def follow_redis_guide():
     compare(code, run(sys.executable, "-c", code), promised(code, "#"))
   pathlib.Path("haproxy.cfg").write_text(blocks(page, "haproxy")[0])
   Command("haproxy").start("-f", "haproxy.cfg", log="haproxy.log")
-  redis.wait_for("hello\n", 6379, "GET", "greeting")
+  assert redis.wait_for("hello\n", 6379, "GET", "greeting") == "hello\n"
   for node in ("g1n1", "g1n2", "g1n3"):
     control("kill", node)
     # Each connection goes to another node. As the page says, a client may have to reconnect.
     for _ in range(6):
-      redis.wait_for("30\n", 6379, "GET", "bob")
+      assert redis.wait_for("30\n", 6379, "GET", "bob") == "30\n"
     control("start", node)
 
 

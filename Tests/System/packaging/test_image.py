@@ -75,15 +75,18 @@ def follow_guide(image):
   if code in CANNOT_START:
     pytest.skip(f"podman can start no containers here: {said.strip()}")
 
+  def answers(text, *words):
+    assert redis.wait_for(text, *words) == text
+
   start()
-  redis.wait_for("OK\n", "set", "greeting", "hello")
+  answers("OK\n", "set", "greeting", "hello")
   assert Command("redis-cli")("get", "greeting") == "NOAUTH Authentication required.\n\n"
-  redis.wait_for("hello\n", "eval", "return redis.call('get', KEYS[1])", 1, "greeting")
+  answers("hello\n", "eval", "return redis.call('get', KEYS[1])", 1, "greeting")
   docker("restart", "shardkv")
-  redis.wait_for("hello\n", "get", "greeting")
+  answers("hello\n", "get", "greeting")
   docker("rm", "--force", "--time=0", "shardkv")
   start()
-  redis.wait_for("hello\n", "get", "greeting")
+  answers("hello\n", "get", "greeting")
   docker("stop", "shardkv")
 
 

@@ -127,14 +127,18 @@ def test_the_manuals_are_readable():
     assert Command("groff").attempt("-man", "-ww", "-z", "-Tutf8", given=text.decode()) == (0, "")
 
 
-@pytest.mark.needs("zsh", "fish")
 @pytest.mark.parametrize("program", PROGRAMS)
-def test_the_shells_complete(program):
+def test_bash_completes(program):
   # What the second operand of a command can be is in no other list.
   assert bash(f"""set +e; source usr/share/bash-completion/completions/{program}
     COMP_WORDS=({program} completion f) COMP_CWORD=2
     _{program.replace('-', '_')}
     echo "${{COMPREPLY[*]}}" """) == "fish\n"
+
+
+@pytest.mark.needs("zsh", "fish")
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_zsh_and_fish_accept_their_completions(program):
   for shell, path in (("zsh", f"zsh/vendor-completions/_{program}"),
                       ("fish", f"fish/vendor_completions.d/{program}.fish")):
     assert Command(shell).attempt("-n", f"usr/share/{path}") == (0, "")

@@ -25,25 +25,32 @@ FORWARD_SECONDS = 5.0
 GAP_MAX = 40
 
 
-@each_cluster
-@pytest.mark.quiet
-@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "frozen"])
-def test_a_master_fails(request, backend, connect_to_proxy, number):
+def fail_master(backend, connect_to_proxy, number, seconds):
   """Every client has a key there. Nothing is done twice, and reads wait."""
   errors, victim = collections.Counter(), backend.masters()[0]
-  counters = [Counter(connect_to_proxy(), f"{name}{place}", errors)
+  counters = [Counter(connect_to_proxy(), f"{name}{number}.{place}", errors)
               for place, name in enumerate(backend.keys_of(victim, CLIENTS))]
   with Load(*(counter.step for counter in counters), pause=0.005):
     time.sleep(0.5)
     victim.signal(number)
     elected = backend.wait_replaced(victim)
-    seconds = BACK_SECONDS + FORWARD_SECONDS * (request.node.callspec.id == "frozen-proxy")
     wait_for(lambda: min(counter.acknowledged_at for counter in counters) >= elected, seconds,
              f"{seconds} s after the election a client still waits")
     time.sleep(0.5)
   assert all("outcome unknown" in text or (text == "lost" and backend.may_lose) for text in errors)
   # Each client had one write under way.
   assert errors.total() <= 2 * CLIENTS
+  victim.kill()
+  victim.start()
+  backend.settle()
+
+
+@each_cluster
+@pytest.mark.quiet
+def test_a_master_is_killed_and_another_one_frozen(request, backend, connect_to_proxy):
+  forwards = request.node.callspec.params["backend"] == "proxy"
+  fail_master(backend, connect_to_proxy, signal.SIGKILL, BACK_SECONDS)
+  fail_master(backend, connect_to_proxy, signal.SIGSTOP, BACK_SECONDS + FORWARD_SECONDS * forwards)
 
 
 @each_cluster
@@ -97,9 +104,7 @@ def test_no_element_is_popped_for_a_client_that_has_gone(connect_to_proxy):
   assert sorted(int(texts(connection)[1]) for connection in waiting[1::2]) == list(range(CLIENTS))
 
 
-@pytest.mark.quiet
-@pytest.mark.parametrize("version", [2, 3])
-def test_subscribers_get_messages_after_a_master_is_killed(backend, connect_to_proxy, version):
+def subscribe_and_kill_master(backend, connect_to_proxy, version):
   writer, subscriber = connect_to_proxy(), connect_to_proxy()
 
   def hears_each_once():
@@ -138,7 +143,16 @@ def test_subscribers_get_messages_after_a_master_is_killed(backend, connect_to_p
   backend.settle()
   # While the new master takes over a channel, a message may be missed or arrive twice.
   wait_for(hears_each_once, BACK_SECONDS, "messages are missed or come twice")
+  assert hears_each_once()
   subscriber.send(encoded("UNSUBSCRIBE") + encoded("PUNSUBSCRIBE") + encoded("SUNSUBSCRIBE"))
   assert sorted(texts(subscriber)[0] for _ in range(5)) == [
     "punsubscribe", *["sunsubscribe"] * 2, *["unsubscribe"] * 2]
   assert subscriber.ask("PING").content == b"PONG"
+  victim.start()
+  backend.settle()
+
+
+@pytest.mark.quiet
+def test_subscribers_get_messages_after_masters_are_killed(backend, connect_to_proxy):
+  for version in (2, 3):
+    subscribe_and_kill_master(backend, connect_to_proxy, version)

@@ -52,6 +52,7 @@ class Proxy(Program):
     assert status["mode"] == "redis" and states == dict.fromkeys(cluster.endpoints, "up")
     assert "shardkv_proxy_backend_up" in curl(f"{self.admin}/metrics")
     curl.expect(22, "409", "-X", "POST", f"{self.admin}/backends/{self.node}/drain")
+    self.connect().close()
 
 
 def counting(connection, key):

@@ -60,6 +60,15 @@ class Port:
         pytest.fail(f"{case.name}: {found[:200]} ({len(found)} bytes), not {answers[0][:200]}")
     assert self.bystander.goes_on(), case.name
 
+  def hang_up(self):
+    """In the middle of a request, or only one half of the connection after a whole one."""
+    for data in (b"", b"*2\r\n$3\r\nGET\r\n$100", b"*1\r\n$1000000\r\nabc", PING * 1000) * 20:
+      (wire := self.connect()).send(data)
+      reset(wire)
+    (wire := self.connect()).send(PING)
+    wire.socket.shutdown(socket.SHUT_WR)
+    assert wire.exchange(b"") == PONG and wire.is_closed
+
 
 def check_end(case, wire):
   if case.end == CLOSES or (case.end == EITHER and wire.is_closed):
@@ -97,38 +106,26 @@ def test_redis_gives_the_answers_that_the_cases_ascribe_to_it(start_redis):
 
 @pytest.mark.shapes(redirects=False)
 def test_clients_that_hang_up(shape):
-  """In the middle of a request, or only their own half after a whole one."""
   with Port(shape.address, shape.tag) as port:
-    for data in (b"", b"*2\r\n$3\r\nGET\r\n$100", b"*1\r\n$1000000\r\nabc", PING * 1000) * 20:
-      (wire := port.connect()).send(data)
-      reset(wire)
-    (wire := port.connect()).send(PING)
-    wire.socket.shutdown(socket.SHUT_WR)
-    assert wire.exchange(b"") == PONG and wire.is_closed
+    port.hang_up()
 
 
-def test_very_many_and_unread_answers_take_little_memory(start_store):
-  store = start_store(groups=1, replicas=1, controllers=1)
-  process = store.process("g1n1")
-  limit = resident_bytes(process) + 128 * MIB
-  with Port(store.redis_address("g1n1")) as port:
-    for case in much(b"{t}"):
-      port.play(case)
-      assert resident_bytes(process) <= limit, case.name
-    (wire := port.connect()).ask("SET", "unread", b"v" * 1_000_000)
-    wire.socket.sendall(request("GET", "unread") * 300)
-    time.sleep(1)
-    assert resident_bytes(process) <= limit
-    reset(wire)
-
-
-def test_clients_that_have_not_logged_in_or_never_finish(start_store, folder):
+def test_memory_stays_bounded_and_unfinished_requests_are_given_up(start_store, folder):
   (file := pathlib.Path(folder, "password")).touch(0o600)
   file.write_text(PASSWORD)
   store = start_store(groups=1, replicas=1, controllers=1, redis_password_file=str(file))
+  process = store.process("g1n1")
+  limit = resident_bytes(process) + 128 * MIB
   with Port(store.redis_address("g1n1"), password=PASSWORD) as port:
-    for case in strangers(b"{t}", PASSWORD):
+    for case in [*cases(b"{t}"), *much(b"{t}"), *strangers(b"{t}", PASSWORD)]:
       port.play(case)
+      assert resident_bytes(process) <= limit, case.name
+    port.hang_up()
+    (wire := port.connect()).ask("SET", "unread", b"v" * 1_000_000)
+    wire.socket.sendall(request("GET", "unread") * 300)
+    time.sleep(1)
+    assert resident_bytes(process) <= limit, "answers that nobody reads"
+    reset(wire)
     # Half requests, and logins that do not come, are given up after 10 s.
     wires, begin = [port.connect(), port.connect(), port.connect(True)], time.monotonic()
     for wire, data in zip(wires, (b"*1\r\n$4\r\nPI", b"PI", b""), strict=True):

@@ -72,7 +72,7 @@ def hit_rate(library, address, pages, megabytes, seed):
     names = chance.choices(pages.names, cum_weights=pages.weights, k=BATCH)
     found = dict(zip(unique := list(dict.fromkeys(names)), find(unique), strict=True))
     missing = {name: pages.page(name) for name, page in found.items() if page is None}
-    assert not [name for name, page in found.items() if page and page != pages.page(name)]
+    assert not [name for name, page in found.items() if page not in (None, pages.page(name))]
     store(missing)
     stored += sum(map(len, missing.values()))
     hits.append(1 - len(missing) / BATCH)

@@ -3,7 +3,6 @@ answers. With routing proxy, all nodes are asked in turn. With routing redirect,
 a cluster by itself; leaders are asked about their keys, and followers are only asked to read."""
 
 import collections
-import itertools
 import time
 
 import pytest
@@ -18,7 +17,7 @@ from stories import Link, Stories, short_lives, waiting
 
 REQUESTS_OF_ROUND = 2_000
 QUEUED = b"+QUEUED\r\n"
-# A leader was lost, as happens on a busy machine: the next round begins.
+# A leader was lost, as happens on a busy machine: the round begins again.
 UNAVAILABLE = (b"-CLUSTERDOWN", b"-TRYAGAIN", b"-LOADING", b"-ERR outcome unknown")
 ATTEMPTS = 5
 # By how much times to live may differ.
@@ -248,8 +247,8 @@ def test_random_commands_are_answered_as_by_redis(shape, start_redis, size, seed
   # Redis must keep no records that we do not.
   redis = start_redis("--slowlog-log-slower-than", -1, "--latency-tracking", "no",
                       cluster=shape.routing == "redirect")
-  total, attempts = 0, 0
-  for number in itertools.count():
+  total = number = attempts = 0
+  while total < size(10_000, 250_000):
     comparison = Comparison(shape.addresses, redis.address)
     try:
       comparison.play(seed, number)
@@ -262,6 +261,4 @@ def test_random_commands_are_answered_as_by_redis(shape, start_redis, size, seed
       for client, request, answer in list(comparison.history)[:-1]:
         print(f"{client}: {shown(request)}  →  {short(answer, 60)}")
       pytest.fail(f"round {number} of seed {seed}: {difference}")
-    total, attempts = total + comparison.total, 0
-    if total >= size(10_000, 250_000):
-      return
+    total, number, attempts = total + comparison.total, number + 1, 0

@@ -122,7 +122,7 @@ def test_values_and_transactions_at_every_kind_of_node(cluster):
 def test_values_are_moved_backed_up_and_exported(cluster):
   value, cli = random.Random(1).randbytes(16 * MIB), cluster.store.patient
   quarters = {f"{{t}}:{i}": value[i:] + value[:i] for i in range(4)}
-  jobs = [value[i : i + 64 * 1024] for i in range(1023)]
+  jobs = [value[i : i + 64 * 1024] for i in range(1024)]
   own, _, other = map(cluster.client, cluster.places("{t}").values())
 
   def compare_and_delete(deletes=True):
@@ -146,6 +146,8 @@ def test_values_are_moved_backed_up_and_exported(cluster):
   compare_and_delete()
   with cluster.step("restore"):
     cli("restore", "backup", "--prefix", "{t}")
+  compare_and_delete(deletes=False)
+  assert own.lpop("{t}:jobs") == jobs.pop(0)
   with cluster.step("export, with a DUMP of nearly 64 MiB"):
     cli("export", "export.resp", "--format", "resp")
   compare_and_delete()
@@ -225,7 +227,10 @@ def test_collections_move_and_are_saved_and_deleted(cluster, size):
   def status():
     return cluster.store.node_status(cluster.places("{c}")["its leader"])
 
-  count, own = size(50_000, 1_000_000), cluster.client()
+  def is_deleted():
+    return next(one for one in status()["shards"] if one["shard"] == shard)["bytes"] <= MIB
+
+  shard, count, own = shard_of("{c}", 64), size(50_000, 1_000_000), cluster.client()
   for kind, fill in FILL.items():
     leader = cluster.client(cluster.places("{c}")["its leader"])
     with leader.pipeline(transaction=False) as pipeline:
@@ -242,4 +247,4 @@ def test_collections_move_and_are_saved_and_deleted(cluster, size):
           own.set("{c}:filler", bytes(256 * 1024))
     with cluster.step("  is deleted"):
       assert own.delete("{c}", "{c}:filler") == 2
-      wait_for(lambda: cluster.store.shard_bytes(shard_of("{c}", 64)) <= MIB, PATIENCE, "it stays")
+      wait_for(is_deleted, PATIENCE, "its memory is not freed")

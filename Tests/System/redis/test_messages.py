@@ -1,11 +1,13 @@
 """Sends the same random Pub/Sub requests to a shardkv cluster and to a redis-server 7.0, and
 compares what all clients get. Each uses another node, so messages have to reach all of them."""
 
+import contextlib
 import random
 import time
 
 import pytest
 
+from processes import wait_for
 from resp import Connection, request
 
 CLIENTS = 5
@@ -75,6 +77,12 @@ def comparable(data: bytes, asked: list[str]) -> object:
   return sorted(data.split(b"\r\n")) if asked[0] in ("publish", "pubsub") else data
 
 
+def has_subscriptions(address) -> bool:
+  with contextlib.closing(Connection(address)) as connection:
+    questions = [("PUBSUB", word) for word in ("CHANNELS", "SHARDCHANNELS", "NUMPAT")]
+    return any(reply.content for reply in connection.ask_all(questions))
+
+
 @pytest.mark.shapes(routing="proxy", asked="leader")
 def test_all_clients_get_the_same_as_from_redis(shape, start_redis, size, seed):
   source, redis = random.Random(seed), start_redis().address
@@ -92,9 +100,7 @@ def test_all_clients_get_the_same_as_from_redis(shape, start_redis, size, seed):
       for other in sorted(range(CLIENTS), key=lambda each: each != place):
         ours, theirs = clients[other].until(f"mark-{number}-{other}")
         assert comparable(ours, asked) == comparable(theirs, asked), "\n".join(history[-20:])
-    for client in clients:
-      # Their subscriptions must be gone before the next round counts its own.
-      for side in client.sides:
-        side.send(request("RESET"))
-        answers(side, "end")
-        side.close()
+    for side in (side for client in clients for side in client.sides):
+      side.close()
+    wait_for(lambda: not any(map(has_subscriptions, [*shape.addresses, redis])), 5,
+             "subscriptions outlive their connections")

@@ -57,10 +57,10 @@ def test_the_next_master_is_found_and_announced(store):
 
   def writes():
     with contextlib.suppress(redis.RedisError):
-      return client.set("key", "after", get=True)
+      return client.set("other", "after")
 
-  assert wait_for(writes, 60, "no write succeeds", 0.1) in (b"before", b"after")
-  assert client.get("key") == b"after"
+  wait_for(writes, 60, "no write succeeds", 0.1)
+  assert [client.get(key) for key in ("key", "other")] == [b"before", b"after"]
   master = sentinel.discover_master(NAME)
   assert master != first
 

@@ -96,6 +96,8 @@ def test_no_write_is_lost_or_doubled(start_store, size, routing, protocol):
       store.move(shard, 3 - store.owner(shard))
   for writer in writers:
     assert writer.log.acks and not writer.log.judge(writer.read(writer.log.name))
+    count = int(writer.read(writer.counter.name))
+    assert writer.counter.acks and not writer.counter.judge(count, is_read=True)
   for pair in zip(writers[::2], writers[1::2], strict=True):
     acks, unknown = (sum(getattr(one.common, name) for one in pair) for name in ("acks", "unknown"))
     assert acks <= int(pair[0].read(pair[0].common.name) or 0) <= acks + unknown

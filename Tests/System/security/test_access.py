@@ -34,7 +34,7 @@ ALL = ("--password-file", "all.secret")
 
 @pytest.fixture
 def cluster(ports):
-  """The key `a` has the value 1."""
+  """The key `a` has the value 1. No test may get a password into a log."""
   for name, secret in SECRETS.items():
     file = pathlib.Path(f"{name}.secret")
     file.touch(0o600)
@@ -43,6 +43,7 @@ def cluster(ports):
     cluster.join(*ALL)
     cluster.patient("put", "a", 1, **BOB)
     yield cluster
+  assert not [secret for secret in SECRETS.values() if secret in records(cluster)]
 
 
 def fetch(cluster, path, *words):
@@ -63,6 +64,7 @@ def wait_recorded(cluster, *lines):
 def test_each_native_command_needs_its_right(cluster):
   cli, group = cluster.patient, cluster.members(1)
   cli.expect(64, "asks for a log-in", "get", "a")
+  assert cli("get", "a", check=False) == "", "a refusal belongs on standard error"
   cluster.cli.wait_for("needs the right to administer", "join", f"1={group}", succeeds=False, **BOB)
   assert cli("get", "a", *ADA) == "1"
   assert "Every group survives no failure" in cli("status", *ADA)
@@ -106,7 +108,7 @@ def test_changes_and_refusals_are_recorded_without_secrets(cluster):
                 "join of group 1, asked by 127.0.0.1:", "audit: ")
   shown = fetch(cluster, "/config?pretty", "-u", "ada:ada's")
   assert "password-file = ***" in shown
-  assert not [secret for secret in SECRETS.values() if secret in records(cluster) + shown]
+  assert not [secret for secret in SECRETS.values() if secret in shown]
 
 
 @pytest.mark.needs("curl")

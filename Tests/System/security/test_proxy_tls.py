@@ -57,7 +57,7 @@ def test_versions_and_clients_without_tls(ports, backend):
   with Proxy(ports, backend, CERTIFICATE) as proxy:
     for version in ("1.2", "1.3"):
       proxy.serves(f"--tlsv{version}", "--tls-max", version)
-    assert len(tls.curl.wait_for("", "--fail", *TRUST, f"{proxy.url}large")) == 5 << 20
+    assert len(tls.curl("--fail", *TRUST, f"{proxy.url}large")) == 5 << 20
     assert tls.come_with_old_version(proxy.port) != 0
     proxy.wait_for("supports no TLS version from 1.2 on")
     proxy.wait_for("sent HTTP without TLS",

@@ -13,7 +13,7 @@ class Bench:
   """`shardkv-cli bench` in the background, until `finish`."""
 
   def __init__(self, client: Command, *options: object) -> None:
-    command = client.plus("bench", "--json", "--seconds", 10**6, "--timeout", "120s", *options)
+    command = client.plus("bench", "--json", "--seconds", 10**6, "--timeout", "20s", *options)
     self.process = subprocess.Popen(
       command.words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, env=command.environment)
 

@@ -57,7 +57,7 @@ class Hosts(dict):
   """`hosts[3]` is the one with the address 10.0.0.3; it is made when it is first used."""
 
   def __enter__(self):
-    self.network = f"shardkv-{os.urandom(4).hex()}"
+    self.network = f"shardkv-{os.getpid()}-{os.urandom(2).hex()}"
     IP("netns", "add", self.network)
     IP("-n", self.network, "link", "add", "hosts", "up", "type", "bridge")
     return self

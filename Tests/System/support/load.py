@@ -29,7 +29,7 @@ class Load:
         with self.lock:
           self.longest = max(self.longest, time.monotonic() - begin)
           self.count += 1
-    except Exception as error:  # The test's own thread has to hear of it.
+    except BaseException as error:  # The test's own thread has to hear of it.
       self.failures.append(error)
 
   def goes_on(self, steps: int = 2) -> bool:

@@ -30,9 +30,13 @@ def end_on_signals() -> None:
   """Makes what ends the script an exception, so that everything is undone."""
 
   def end(number: int, _frame: types.FrameType | None) -> None:
+    # A second signal must not interrupt the cleanup.
+    for each in signals:
+      signal.signal(each, lambda *_: None)
     sys.exit(128 + number)
 
-  for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGINT):
+  signals = (signal.SIGTERM, signal.SIGHUP, signal.SIGINT)
+  for number in signals:
     signal.signal(number, end)
 
 
@@ -136,7 +140,7 @@ SERVER, CLIENT, PROXY, SIM = (
   Command(f"{BIN}/shardkv-{name}") for name in ("server", "cli", "proxy", "sim"))
 
 
-def kill_all_in(folder: os.PathLike[str]) -> None:
+def kill_all_in(folder: str | os.PathLike[str]) -> None:
   """Kills every other process that works in this folder or below it, and waits until none is left.
   Unlike a list of children, this finds daemons and the successors of proxies, too."""
 

@@ -32,7 +32,10 @@ class Server:
 
   def start(self) -> None:
     self.process = self.command.start(log=f"{self.folder}/log")
-    wait_for(lambda: is_listening(self.port), PATIENCE, f"no redis-server at port {self.port}")
+    wait_for(lambda: is_listening(self.port) or self.process.poll() is not None, PATIENCE,
+             f"no redis-server at port {self.port}")
+    if self.process.poll() is not None:
+      raise Wrong(f"redis-server has exited with {self.process.returncode}; see {self.folder}/log")
 
   @property
   def endpoint(self) -> str:

@@ -64,20 +64,22 @@ class Shared:
 
 
 def pytest_generate_tests(metafunc):
+  name, choices = metafunc.definition.name, dict(CHOICES)
+  for marker in reversed(list(metafunc.definition.iter_markers("shapes"))):
+    assert "shape" in metafunc.fixturenames, f"{name} has the marker shapes, but no fixture shape"
+    assert not marker.args, f"{name}: shapes() takes only keywords: {CHOICES}"
+    for word, wanted in marker.kwargs.items():
+      choices[word] = wanted if isinstance(wanted, tuple | list) else [wanted]
+      assert set(choices[word]) <= set(CHOICES.get(word, ())), f"{name}: shapes() takes {CHOICES}"
   if "shape" not in metafunc.fixturenames:
     return
-  choices = dict(CHOICES)
-  for marker in reversed(list(metafunc.definition.iter_markers("shapes"))):
-    for name, wanted in marker.kwargs.items():
-      wanted = wanted if isinstance(wanted, tuple) else (wanted,)
-      assert set(wanted) <= set(CHOICES.get(name, ())), f"shapes() takes {CHOICES}"
-      choices[name] = wanted
-  metafunc.parametrize("shape", indirect=True, argvalues=[
+  shapes = [
     pytest.param((groups, routing, asked, redirects), id=f"{groups}g-{routing}-{asked}",
                  marks=pytest.mark.xdist_group(f"{metafunc.module.__name__}-{groups}{routing[0]}"))
     for groups, routing, asked, redirects in itertools.product(*choices.values())
-    if (groups > 1 or asked != "other")
-    and redirects == (routing != "proxy" and asked != "leader")])
+    if (groups > 1 or asked != "other") and redirects == (routing != "proxy" and asked != "leader")]
+  assert shapes, f"{name}: there is no shape with {choices}"
+  metafunc.parametrize("shape", shapes, indirect=True)
 
 
 def pytest_collection_modifyitems(items):
@@ -98,7 +100,9 @@ def shape(request, shared_cluster):
   """A `Shape`. The test runs once for each of ten, or for those that the marker `shapes` names. It
   must leave the nodes running and their settings as they are."""
   failures = request.session.testsfailed
-  yield Shape(*shared_cluster.get(*request.param[:2]), *request.param)
-  if request.session.testsfailed > failures:
+  yield (made := Shape(*shared_cluster.get(*request.param[:2]), *request.param))
+  down = set(made.store.nodes(*range(1, made.groups + 1))) - set(made.store.processes())
+  if down or request.session.testsfailed > failures:
     # Its logs end with the failure, and the next test gets a sound cluster.
     shared_cluster.close()
+  assert not down, "nodes of the shared cluster have ended"

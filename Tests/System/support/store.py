@@ -14,7 +14,7 @@ import time
 import typing
 import urllib.request
 
-from processes import BIN, PATIENCE, ROOT, Command, wait_for
+from processes import BIN, PATIENCE, ROOT, Command, Wrong, wait_for
 from resp import Address, Connection
 
 SLOTS = 16384
@@ -97,9 +97,12 @@ class Store:
     SHARDKV_MEMORY_MAX."""
     for name, value in (settings | ({"redis_routing": routing} if routing else {})).items():
       self.environment[f"SHARDKV_{name.upper()}"] = value
-    self.control(
-      "up", "--detach", "--fresh", "--groups", groups, "--controllers", controllers, "--replicas",
-      replicas, "--shards", shards, SHARDKV_BIN=programs or self.environment["SHARDKV_BIN"])
+    said = self.control.expect(
+      0, "", "up", "--detach", "--fresh", "--groups", groups, "--controllers", controllers,
+      "--replicas", replicas, "--shards", shards,
+      SHARDKV_BIN=programs or self.environment["SHARDKV_BIN"])
+    if not programs and (misspelt := re.search(".*unknown variable.*", said + self.logs())):
+      raise Wrong(misspelt[0])
     return self.find()
 
   def find(self) -> typing.Self:
@@ -153,7 +156,12 @@ class Store:
     return os.path.join(self.folder, node, "data")
 
   def logs(self) -> str:
-    return "".join(log.read_text() for log in pathlib.Path(self.folder).glob("*/log*"))
+    logs = pathlib.Path(self.folder).glob("*/log*")
+    return "".join(log.read_text(errors="replace") for log in logs)
+
+  def crashes(self) -> list[str]:
+    """The lines of the logs in which Swift's runtime reports one."""
+    return re.findall(r".*(?:Fatal error|\*\*\* Signal \d+|Program crashed).*", self.logs())
 
   def process(self, node: str) -> int:
     with open(os.path.join(self.folder, node, "pid"), encoding="ascii") as file:

@@ -63,7 +63,7 @@ def test_transactions_while_groups_are_upgraded(start_store, old_programs):
     store.control("restart", *store.nodes(2))
     expect(advice, advice)
     assert any(count["done"] for count in counts.values()) == has_transactions
-    store.cli.wait_for("", "upgrade", "--confirm")
+    wait_for(lambda: store.cli.attempt("upgrade", "--confirm")[0] == 0, 10, "it is not confirmed")
     expect({"done"}, {"done"})
     wait_for(lambda: all(count["done"] >= 50 for count in counts.values()), 60, "EXEC fails")
   client = redis.Redis(*store.redis_address("g1n1"))

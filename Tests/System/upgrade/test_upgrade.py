@@ -20,7 +20,7 @@ RELEASED_PORT_BASE = 26_000
 def test_an_upgrade_is_rolled_back_repeated_and_confirmed(start_store, old_programs, size):
   store = start_store(groups=1, programs=old_programs)
   nodes = [*store.nodes(1), *store.nodes(0)]
-  clients = bench.append(store.cli, rate=size(300, None))
+  clients = bench.append(store.cli, "--timeout", "120s", rate=size(300, None))
   store.control("restart", "g1n1")
   for node in store.nodes(1):
     store.patient("group", "transfer", 1, store.peer(node))
@@ -47,7 +47,7 @@ def test_an_upgrade_is_rolled_back_repeated_and_confirmed(start_store, old_progr
 
 
 @pytest.mark.needs(LUA)
-@pytest.mark.parametrize("release", versions("cluster.tar.xz"))
+@pytest.mark.parametrize("release", versions("programs.tar.xz"))
 @pytest.mark.xdist_group("released-ports")
 def test_a_released_folder_opens_whole(release, folder, ports):
   store = Store.at(unpack(release / "cluster.tar.xz", folder / "cluster"),
@@ -69,6 +69,6 @@ def test_a_released_backup_is_restored(release, start_store):
   unpack(release / "backup.tar.xz", ".")
   cli = start_store(groups=1).patient
   cli("backup", "verify", "backup")
-  cli("restore", "backup")
+  cli("restore", "backup", "--progress", ".")
   exported = pathlib.Path("export.jsonl").read_text()
   assert sorted(cli("export").splitlines()) == sorted(exported.splitlines())
