@@ -113,6 +113,13 @@ def test_replicas_answer_reads_and_masters_step_in(backend, ports):
     return all((now != old) != (server in masters)
                for server, old, now in zip(backend.servers, before, counts(), strict=True))
 
+  # CLUSTER SLOTS leaves out a replica until it has replicated something, and the proxy asks only
+  # once a minute.
+  for master in masters:
+    master.ask("SET", next(backend.keys_of(master, 1)), "first")
+  wait_for(lambda: all(len(row.content) == 4 for server in backend.servers
+                       for row in server.ask("CLUSTER", "SLOTS").content),
+           20, "replicas are missing")
   with Proxy(ports, backend.endpoints[0], 'replica-reads = "always"') as proxy:
     (client := proxy.connect()).ask_all([("SET", key, key) for key in keys])
     client.ask_all([("WAIT", 1, 5_000)])
