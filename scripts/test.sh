@@ -101,7 +101,7 @@ run_pass() {
   set -e
   if ((status != 0)); then result=FAILED is_failed=1; fi
   summary+=$(printf '\n%-10s %s in %s s\n' "$1" "$result" "$((SECONDS - begin))"
-    sed -nE 's/^(\S+ (Test run with .*)|=+ ([0-9]+ [a-z]+.* in .*) =+|(seeds=.*))$/             \2\3\4/p' "$LOGS/$1")
+    sed -nE 's/^(\S+ (Test run with .*)|=+ ([0-9]+ [a-z]+.* in .*) =+|(seeds=\S+ \S+).*)$/             \2\3\4/p' "$LOGS/$1")
 }
 
 print_summary() {

@@ -38,7 +38,9 @@ def test_leaders_are_killed_and_a_group_comes_and_goes(start_store, size):
   assert max(one["longestGapMs"] for one in [report, *report["groups"]]) <= PAUSE_MAX_MS
 
 
+@pytest.mark.quiet
 def test_with_tls_all_nodes_are_killed_at_once_too(start_store, size):
+  """All clients connect again at once, and each gives its handshakes only a second."""
   store = start_store(cluster_tls="1")
   clients = bench.append(store.cli, rate=size(300, None))
   disturb(store, size(1, 8))

@@ -86,7 +86,7 @@ def test_no_write_fails_while_a_cluster_changes_over_to_tls(ports):
   with Cluster(ports, replicas=3) as cluster:
     cluster.join()
     for modes, options in ((("allow", "prefer"), ()), (("require",), MEMBER)):
-      clients = bench.append(cluster.cli, *options)
+      clients = bench.append(cluster.cli, "--clients", 4, *options)
       for mode in modes:
         for node in cluster.nodes:
           node.write(encryption(mode=mode))

@@ -19,7 +19,8 @@ NAMES = (*KEYED * 3, "times", "rough", "pops", "draws", "lookups", "blocking", "
 class Sender:
   """One connection, which continues at the next address when its server closes it."""
 
-  def __init__(self, stories, addresses, place):
+  def __init__(self, stories, addresses, place, flushes):
+    self.flushes = flushes
     self.stories, self.addresses, self.place, self.answered = stories, addresses, place, 0
     self.connect()
 
@@ -27,15 +28,16 @@ class Sender:
     self.place = (self.place + 1) % len(self.addresses)
     self.wire, self.link = Connection(self.addresses[self.place]), Link(TAGS)
 
-  def send(self):
+  def send(self, tag):
     stories = self.stories
-    stories.commands.tag = stories.random.choice(TAGS)
+    stories.commands.tag = tag
     draw = stories.random.random()
     if draw < 0.3:
       requests = stories.transaction(self.link)
     else:
       names = ("great",) if draw < 0.31 else NAMES
       requests = [stories.commands.request(*names) for _ in range(6 if draw < 0.31 else 200)]
+    requests = [one for one in requests if not one[0].upper().startswith(b"FLUSH") or self.flushes]
     for request in requests:
       self.link.note(request)
     self.wire.send(b"".join(encoded(*request) for request in requests))
@@ -50,12 +52,13 @@ class Sender:
       self.answered += 1
 
 
-def send_commands(store, count, seed):
+def send_commands(store, count, seed, flushes):
+  """Only the last state of a key is compared, so each thousand commands have keys of their own."""
   stories = Stories(seed, epoch=2_000_000_000, one_slot=False)
   addresses = [store.redis_address(node) for node in store.nodes(1)]
-  senders = [Sender(stories, addresses, place) for place in range(3)]
-  while sum(sender.answered for sender in senders) < count:
-    stories.random.choice(senders).send()
+  senders = [Sender(stories, addresses, place, flushes) for place in range(3)]
+  while (answered := sum(sender.answered for sender in senders)) < count:
+    stories.random.choice(senders).send(f"{{{seed} {answered // 1000}}}".encode())
 
 
 def expect_agreement(store):
@@ -76,5 +79,7 @@ def test_released_and_new_replicas_have_the_same_state(start_store, old_programs
     store.control("restart", upgraded)
     for turn in range(TURNS // 2):
       store.cli.wait_for("", "group", "transfer", 1, store.peer(f"g1n{turn % 3 + 1}"))
-      send_commands(store, size(100_000, 1_000_000) // TURNS, f"{seed} {upgraded} {turn}")
+      # A later FLUSHALL would remove the differences before they are seen.
+      send_commands(store, size(100_000, 1_000_000) // TURNS, f"{seed} {upgraded} {turn}",
+                    flushes=turn == 0 and upgraded == "g1n1")
     expect_agreement(store)
