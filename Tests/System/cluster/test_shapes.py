@@ -6,7 +6,9 @@ from store import slot
 
 def test_a_node_serves_a_key_or_names_its_leader(shape):
   key, store = f"{shape.tag}key", shape.store
-  assert shape.node.startswith("g2" if shape.asked == "other" else "g1")
+  status = store.node_status(shape.node)
+  assert (status["group"] == 1) == (shape.asked != "other")
+  assert shape.asked in ("other", status["role"])
   host, port = store.redis_address(shape.leader)
   moved = Reply("-", f"MOVED {slot(key.encode())} {host}:{port}".encode())
   reply = shape.connect().ask("SET", key, "value")
