@@ -40,6 +40,16 @@ struct ClerkFaultTests {
     #expect(node.writes.count > 301)
   }
 
+  @Test("handshakes get more time after they have timed out")
+  func slowHandshakes() throws {
+    let cluster = try FakeCluster(holding: "1")
+    for address in ["g2:1", "g2:2", "g2:3"] {
+      try cluster.node(address).greetingDelay = 1_500 * millisecond
+      cluster.disconnect(address)
+    }
+    #expect(cluster.answer(to: .put("a", "2")) == .written(.written(version: 2)))
+  }
+
   @Test("an expired session is replaced when nothing can have been applied")
   func expiredUnused() throws {
     let cluster = try FakeCluster(holding: "1")

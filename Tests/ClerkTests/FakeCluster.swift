@@ -28,6 +28,8 @@ final class FakeNode {
   var requests: [(at: UInt64, request: Request)] = []
   /// Sent in place of a welcome.
   var greeting: [UInt8]?
+  /// How long it takes to answer a hello, in nanoseconds.
+  var greetingDelay = FakeCluster.latency
 
   enum Decision {
     case ordinary, silence
@@ -287,7 +289,8 @@ final class FakeCluster {
         let welcome = Welcome(
           version: 1, cluster: node.cluster, group: node.group, identity: node.identity,
           replica: ReplicaID(rawValue: 1), level: node.level)
-        answer(connection, node.greeting ?? FrameCodec.encode(.welcome(welcome)))
+        let bytes = node.greeting ?? FrameCodec.encode(.welcome(welcome))
+        schedule(.toClerk(.received(connection, bytes)), after: node.greetingDelay)
       case .request(let request): handle(request, node, connection)
       default: Issue.record("a clerk sent \(message)")
       }

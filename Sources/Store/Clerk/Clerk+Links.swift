@@ -70,7 +70,9 @@ extension Clerk {
       (hello.level, hello.takesParts) = (settings.level, settings.takesParts)
     }
     effects.links.append(.send(connection, FrameCodec.encode(.hello(hello))))
-    timers.push(.greeting(connection), at: now.monotonic + settings.attemptTimeout)
+    // TLS handshakes that share a busy processor would otherwise all time out, again and again.
+    let timeout = settings.attemptTimeout << UInt64(min(endpoints[index].failures, 2))
+    timers.push(.greeting(connection), at: now.monotonic + timeout)
   }
 
   /// Adds the request of an operation to the endpoint's buffer.
