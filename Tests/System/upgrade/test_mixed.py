@@ -42,8 +42,9 @@ class Sender:
       self.link.note(request)
     self.wire.send(b"".join(encoded(*request) for request in requests))
     for request in requests:
-      reply = self.wire.receive(time.monotonic() + 20)
+      reply = self.wire.receive(time.monotonic() + PATIENCE)
       if reply is None:
+        assert self.wire.is_closed, f"no answer to {request}"
         self.wire.close()
         self.connect()
         return

@@ -35,6 +35,10 @@ extension ShardGroupService {
     }
     // The other node passes the redirection on to its client, as this node would.
     guard level == .newest || request.level <= level else {
+      // Nodes of level 4 take a refusal of SWAPDB for a missing feature, and ask again forever.
+      if case .keyspace(let question) = request, case .database(_, .swap) = question.topic {
+        return .reply(.redis(StoreResult.scripts(.error(CommandError.needsUpgrade.text)).encoded()))
+      }
       let text = String(decoding: CommandError.needsUpgrade.text, as: UTF8.self)
       return .reply(.refused(.invalid(Reason(text, .upgradeNeeded))))
     }
