@@ -29,7 +29,7 @@ def disturb(store, seconds):
     store.control(*command)
 
 
-@pytest.mark.quiet
+@pytest.mark.alone
 def test_leaders_are_killed_and_a_group_comes_and_goes(start_store, size):
   store = start_store()
   clients = bench.append(store.cli, rate=size(500, None))
@@ -40,7 +40,7 @@ def test_leaders_are_killed_and_a_group_comes_and_goes(start_store, size):
 
 @pytest.mark.quiet
 def test_with_tls_all_nodes_are_killed_at_once_too(start_store, size):
-  """All clients connect again at once, and each gives its handshakes only a second."""
+  """All clients connect again at once, so their handshakes compete for the processors."""
   store = start_store(cluster_tls="1")
   clients = bench.append(store.cli, rate=size(300, None))
   disturb(store, size(1, 8))

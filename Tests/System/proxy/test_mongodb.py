@@ -113,7 +113,7 @@ def test_cursors_and_transactions_stay_at_their_server(ports, servers, options):
   assert counts == [3] * TASKS
 
 
-@pytest.mark.quiet
+@pytest.mark.alone
 def test_clients_of_a_killed_server_go_on_within_a_second(ports, servers):
   def go_on(client):
     while True:

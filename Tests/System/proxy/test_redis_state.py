@@ -8,6 +8,7 @@ import time
 import pytest
 
 from load import Load
+from processes import PATIENCE
 from redis_clients import Counter, texts
 from redis_servers import check
 from resp import OK, request
@@ -66,7 +67,7 @@ def test_wait_counts_the_replicas_that_have_the_writes_of_its_client(backend, co
 
 @pytest.mark.quiet
 def test_large_values_are_no_matter_of_other_clients(backend, connect_to_proxy):
-  errors, took = collections.Counter(), []
+  errors = collections.Counter()
   steps = [Counter(connect_to_proxy(), f"{{large}}{number}", errors).step for number in range(8)]
   configure(backend, "proto-max-bulk-len", MIB)
   with Load(*steps, pause=0.002):
@@ -76,8 +77,7 @@ def test_large_values_are_no_matter_of_other_clients(backend, connect_to_proxy):
   (reader := connect_to_proxy()).ask_all([("SETRANGE", "{large}", 64 * MIB - 1, "x")])
   with Load(*steps, pause=0.002) as load:
     for _ in range(5):
-      begin = time.monotonic()
-      assert len(reader.ask("GET", "{large}").content) == 64 * MIB
-      took.append(time.monotonic() - begin)
-  # On a slow machine all takes long.
-  assert not errors and load.longest <= max(1, min(took))
+      reader.send(request("GET", "{large}"))
+      assert load.goes_on(100), "others wait while a long answer is not read"
+      assert len(reader.receive(time.monotonic() + PATIENCE)[0].content) == 64 * MIB
+  assert not errors

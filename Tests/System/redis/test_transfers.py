@@ -78,7 +78,7 @@ def take_step(client, draw, counts):
     assert TEMPORARY.search(str(error))
 
 
-@pytest.mark.quiet
+@pytest.mark.alone
 @pytest.mark.needs(LUA)
 def test_the_sum_is_right_and_no_lock_stays(start_store, size, seed):
   store, draw = start_store(routing="proxy", controllers=1), random.Random(seed)
