@@ -70,7 +70,8 @@ struct SwarmTests {
 
   @Test func whatCopiesLoseIsTold() {
     var totals = SwarmTotals()
-    for seed: UInt64 in 1...12 {
+    // Only some runs lose a write, and which ones depends on every timeout.
+    for seed: UInt64 in 1...60 where seed <= 12 || totals["writesLostToCopies"] ?? 0 == 0 {
       let result = copies(seed: seed)
       #expect(result.failure == nil, "seed \(seed)")
       totals.add(result.totals)
