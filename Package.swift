@@ -74,10 +74,11 @@ let package = Package(
       program(
         "shardkv-server",
         [
-          "Access", "Admin", "Arguments", "Basics", "Links", "Fronts", "ShardMap", "Raft",
-          "Journal", "Wire", "ClusterView", "RedisCommands", "RedisFront", "HTTPFront", "Settings",
-          "ShardKVServer", "EventLoop", "Storage", "LocalCluster", "Daemon", "TLS", "Clerk",
-          "KVClient", "Lua",
+          "Access", "Admin", "Arguments", "Basics", "Clerk", "ClusterView", "ControllerService",
+          "Daemon", "EventLoop", "Fronts", "HTTPFront", "Journal", "KVClient", "Links",
+          "LocalCluster", "Lua", "NodeParts", "Raft", "RedisCommands", "RedisFront", "Scripts",
+          "Services", "Settings", "ShardKVServer", "ShardMap", "ShardService", "Storage", "TLS",
+          "Wire",
         ]),
       program(
         "shardkv-cli",
@@ -177,16 +178,64 @@ let package = Package(
         target(
           "HTTPFront",
           [
-            "Access", "Admin", "Basics", "Links", "Fronts", "HTTP", "ShardMap", "Wire", "Clerk",
-            "ClusterView", "RedisCommands", "StoreRequests",
+            "Access", "Admin", "Basics", "Clerk", "ClusterView", "Fronts", "HTTP", "Links",
+            "NodeParts", "RedisCommands", "ShardMap", "StoreRequests", "Wire",
           ], embedded: ["Dashboard"]),
         target("Lua", ["Basics", "RESP", "RedisCommands", "ShardKV"]),
         target(
+          "NodeParts",
+          [
+            "Basics", "Clerk", "Fronts", "Raft", "RedisCommands", "ShardKV", "ShardMap",
+            "StoreRequests", "Wire",
+          ], .inlined),
+        target(
+          "Discovery",
+          [
+            "Basics", "Clerk", "Fronts", "Journal", "NodeParts", "Raft", "RedisCommands", "ShardKV",
+            "ShardMap", "Wire",
+          ], .inlined),
+        target(
+          "Migration",
+          ["Basics", "Clerk", "Journal", "NodeParts", "Raft", "ShardKV", "ShardMap", "Wire"], .none),
+        target(
+          "Scripts",
+          [
+            "Basics", "Clerk", "Fronts", "NodeParts", "RESP", "Raft", "RedisCommands", "ShardKV",
+            "ShardMap", "StoreRequests", "Wire",
+          ], .inlined),
+        target(
+          "Transactions",
+          [
+            "Basics", "Clerk", "Fronts", "Links", "Metrics", "NodeParts", "RESP", "RedisCommands",
+            "Scripts", "ShardKV", "ShardMap", "StoreRequests", "Wire",
+          ], .inlined),
+        target(
+          "Services",
+          [
+            "Access", "Basics", "Clerk", "Fronts", "HTTPFront", "Journal", "Links", "Metrics",
+            "NodeParts", "Raft", "RedisFront", "Scripts", "ShardCtrler", "ShardKV", "ShardMap",
+            "StoreRequests", "Wire",
+          ], .inlined),
+        target(
+          "ControllerService",
+          [
+            "Basics", "Clerk", "Fronts", "Journal", "Metrics", "NodeParts", "Raft", "Services",
+            "Sessions", "ShardCtrler", "ShardMap", "Wire",
+          ], .none),
+        target(
+          "ShardService",
+          [
+            "Backup", "Balancing", "Basics", "Clerk", "Discovery", "Fronts", "Journal", "Links",
+            "Metrics", "Migration", "NodeParts", "RESP", "Raft", "RedisCommands", "RedisFront",
+            "Scripts", "Services", "Sessions", "ShardKV", "ShardMap", "StoreRequests",
+            "Transactions", "Wire",
+          ], .inlined),
+        target(
           "ShardKVServer",
           [
-            "Access", "Admin", "Backup", "Basics", "ShardMap", "Sessions", "Raft", "ShardCtrler",
-            "ShardKV", "Journal", "Wire", "Clerk", "RESP", "RedisCommands", "RedisFront",
-            "HTTPFront", "Metrics", "Balancing", "Links", "Fronts", "StoreRequests",
+            "Access", "Admin", "Backup", "Basics", "Clerk", "Fronts", "HTTPFront", "Journal",
+            "Links", "Metrics", "NodeParts", "Raft", "RedisCommands", "Scripts", "Services",
+            "ShardCtrler", "ShardKV", "ShardMap", "StoreRequests", "Transactions", "Wire",
           ], .inlined),
       ]),
     // The load balancer and database proxy.
@@ -233,26 +282,35 @@ let package = Package(
         target(
           "Simulation",
           [
-            "Basics", "Checksums", "ShardMap", "Sessions", "Raft", "ShardKV", "Journal", "Wire",
-            "Links", "Clerk", "RedisCommands", "RedisFront", "ShardKVServer", "RESP",
-            "StoreRequests",
+            "Basics", "Checksums", "Clerk", "ControllerService", "Journal", "Links", "NodeParts",
+            "RESP", "Raft", "RedisCommands", "RedisFront", "Scripts", "Services", "Sessions",
+            "ShardKV", "ShardKVServer", "ShardMap", "ShardService", "StoreRequests", "Wire",
           ]),
         target("Fuzzing", ["Arguments", "Basics"]),
         program("resp-fuzz", ["Basics", "Fuzzing", "RESP"]),
         program(
           "file-fuzz",
           [
-            "Basics", "Checksums", "Fuzzing", "Journal", "RDB", "RESP", "Raft", "RedisCommands",
-            "Sessions", "ShardCtrler", "ShardKV", "ShardKVServer", "ShardMap", "StoreRequests",
+            "Basics", "Checksums", "ControllerService", "Fuzzing", "Journal", "RDB", "RESP", "Raft",
+            "RedisCommands", "Scripts", "Services", "Sessions", "ShardCtrler", "ShardKV",
+            "ShardKVServer", "ShardMap", "ShardService", "StoreRequests", "Transactions",
           ]),
       ]),
     [
       tests(
         "ShardKVServerTests",
         [
-          "ShardKVServer", "Access", "Backup", "Basics", "Fronts", "Journal", "Links", "RESP",
-          "Raft", "RedisCommands", "RedisFront", "Sessions", "ShardKV", "ShardMap", "Simulation",
-          "StoreRequests", "Wire",
+          "Access", "Backup", "Basics", "Clerk", "ControllerService", "Fronts", "Journal", "Links",
+          "NodeParts", "RESP", "Raft", "RedisCommands", "RedisFront", "Scripts", "Services",
+          "Sessions", "ShardKV", "ShardKVServer", "ShardMap", "ShardService", "Simulation",
+          "StoreRequests", "Transactions", "Wire",
+        ]),
+      tests(
+        "ServicePartsTests",
+        [
+          "Access", "Basics", "Clerk", "Fronts", "Journal", "Links", "Migration", "NodeParts",
+          "Raft", "RedisCommands", "Scripts", "Services", "ShardKV", "ShardMap", "ShardService",
+          "Simulation", "StoreRequests", "Transactions", "Wire",
         ]),
       tests("AccessTests", ["Access"]),
       tests("ChecksumsTests", ["Checksums", "Basics"]),
@@ -305,8 +363,8 @@ let package = Package(
       tests(
         "SimulationTests",
         [
-          "Basics", "Clerk", "Journal", "Links", "Raft", "ShardKVServer", "ShardMap", "Simulation",
-          "Wire",
+          "Basics", "Clerk", "ControllerService", "Journal", "Links", "Raft", "Services",
+          "ShardKVServer", "ShardMap", "ShardService", "Simulation", "Wire",
         ]),
       tests(
         "StorageTests",
@@ -314,8 +372,8 @@ let package = Package(
       tests(
         "ScenarioTests",
         [
-          "Balancing", "Basics", "Checksums", "Clerk", "RESP", "Raft", "RedisFront", "Sessions",
-          "ShardKVServer", "ShardMap", "Simulation", "Wire",
+          "Balancing", "Basics", "Checksums", "Clerk", "NodeParts", "RESP", "Raft", "RedisFront",
+          "Sessions", "ShardKVServer", "ShardMap", "Simulation", "Wire",
         ]),
       tests(
         "JournalTests",
@@ -348,9 +406,9 @@ let package = Package(
       tests(
         "CLITests",
         [
-          "shardkv-cli", "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "KeyFiles", "RDB",
-          "RESP", "Raft", "RedisCommands", "Sessions", "ShardKV", "ShardMap", "Simulation",
-          "StoreRequests", "Wire",
+          "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "KeyFiles", "RDB", "RESP",
+          "Raft", "RedisCommands", "RedisFront", "Sessions", "ShardKV", "ShardMap", "Simulation",
+          "StoreRequests", "Wire", "shardkv-cli",
         ]),
     ],
   ].flatMap { $0 }

@@ -151,7 +151,7 @@ package final class ClerkLoop {
     let connects = effects.links.contains { if case .connect = $0 { true } else { false } }
     if connects, certificates?.renew() ?? false { secure() }
     loop.perform(effects.links)
-    for (id, outcome) in effects.finished {
+    for (id, outcome, _) in effects.finished {
       guard let completion = clients[client].completions.removeValue(forKey: id) else { continue }
       pendingCount -= 1
       completion(id, outcome)

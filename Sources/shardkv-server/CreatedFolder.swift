@@ -7,6 +7,7 @@ import Fronts
 import Glibc
 import Journal
 import KVClient
+import Services
 import Settings
 import ShardKVServer
 import ShardMap

@@ -56,7 +56,7 @@ final class HeartbeatThread: @unchecked Sendable {
   }
 
   /// Notes after a turn whom the node leads.
-  func learn<Service: NodeService>(_ node: borrowing Node<Service>, _ now: UInt64) {
+  func learn(_ node: Node, _ now: UInt64) {
     link.commit = node.commitIndex
     guard link.term != node.ledTerm || now >= nextUpdate else { return }
     nextUpdate = now + Self.pause

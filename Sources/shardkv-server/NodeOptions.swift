@@ -2,11 +2,12 @@ import Access
 import Arguments
 import Basics
 import HTTPFront
-import ShardMap
 import Raft
 import RedisFront
+import Services
 import Settings
 import ShardKVServer
+import ShardMap
 
 extension NodeSettings {
   /// Throws if the settings contradict each other.

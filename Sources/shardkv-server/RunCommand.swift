@@ -2,6 +2,7 @@ import Admin
 import Arguments
 import Basics
 import ClusterView
+import ControllerService
 import Daemon
 import EventLoop
 import Fronts
@@ -11,9 +12,11 @@ import Journal
 import Links
 import Raft
 import RedisFront
+import Services
 import Settings
 import ShardKVServer
 import ShardMap
+import ShardService
 import Storage
 import Wire
 
@@ -64,23 +67,14 @@ func serve(_ command: ParsedCommand) throws {
   if let sentence = recovery.survivor?.sentence { log.write(.info, sentence) }
   for sentence in given.sentences { log.write(.info, sentence) }
   for port in settings.openPorts { log.write(.warning, port.sentence) }
-  func start<Service: NodeService>(
-    _ service: Service.Type, _ recovery: consuming Recovery
-  ) throws(Failure) where Service.Machine: Sendable {
-    let node = try node(of: service, recovery, folder, settings)
+  do throws(Failure) {
+    let node = try node(consume recovery, folder, settings)
     let storage = ServerStorage(folder, syncsInThread: given["sync"] != "loop", log)
     let memory = ProcessMemory(limit: given.integer("memory-max").map { UInt64($0) })
     let server = Server(
       node: node, loop: loop, storage: storage, log: log, memory: memory, source: source,
       given: given, encryption: encryption, upkeep: Upkeep(latePort: latePort))
     try run(server, address, log)
-  }
-  do throws(Failure) {
-    if identity.group == .none {
-      try start(ControllerService.self, consume recovery)
-    } else {
-      try start(ShardGroupService.self, consume recovery)
-    }
   } catch {
     log.write(.error, error.message)
     var failure = error
@@ -106,8 +100,8 @@ extension Survivor {
 }
 
 /// Announces the service and runs it.
-private func run<Service: NodeService>(
-  _ server: consuming Server<Service>, _ address: String, _ log: EventLog
+private func run(
+  _ server: consuming Server, _ address: String, _ log: EventLog
 ) throws(Failure) {
   // Recovery needed as much memory as the log, which the allocator still holds.
   giveFreeMemoryBack()
@@ -129,13 +123,14 @@ private func run<Service: NodeService>(
 }
 
 /// Consumes the recovery, so that the log's memory is freed.
-private func node<Service: NodeService>(
-  of service: Service.Type, _ recovery: consuming Recovery, _ folder: Folder,
-  _ settings: NodeSettings
-) throws(Failure) -> Node<Service> where Service.Machine: Sendable {
+private func node(
+  _ recovery: consuming Recovery, _ folder: Folder, _ settings: NodeSettings
+) throws(Failure) -> Node {
+  let kind: any NodeService.Type =
+    recovery.identity.group == .none ? ControllerService.self : ShardGroupService.self
   do throws(NodeRecoveryError) {
-    return try Node<Service>(
-      recovery: recovery, folder: folder.reader, settings: settings,
+    return try Node(
+      recovery: recovery, folder: folder.reader, as: kind, settings: settings,
       seed: .random(in: .min ... .max), now: Loop.now())
   } catch {
     throw Failure(

@@ -1,6 +1,7 @@
 import Basics
 import EventLoop
 import Lua
+import Scripts
 import ShardKVServer
 import Wire
 

@@ -5,17 +5,19 @@ import EventLoop
 import Fronts
 import Glibc
 import Links
+import NodeParts
 import RedisCommands
+import Services
 import Settings
 import ShardKVServer
 import Storage
 
 /// Runs one node: waits for events, passes them to the node, and executes its decisions.
-struct Server<Service: NodeService>: ~Copyable where Service.Machine: Sendable {
+struct Server: ~Copyable {
   /// The time limit for stopping a node, including its last output.
   static var stopNanoseconds: UInt64 { 2_000 * nanosecondsPerMillisecond }
 
-  var node: Node<Service>
+  var node: Node
   let loop: Loop
   let storage: ServerStorage
   private var scripts: ScriptThread
@@ -47,7 +49,7 @@ struct Server<Service: NodeService>: ~Copyable where Service.Machine: Sendable {
   private static var lookAtRoomBytes: Int { 1 << 20 }
 
   init(
-    node: consuming Node<Service>, loop: Loop, storage: ServerStorage, log: EventLog,
+    node: consuming Node, loop: Loop, storage: ServerStorage, log: EventLog,
     memory: ProcessMemory, source: SettingsSource, given: EffectiveSettings,
     encryption: NodeEncryption, upkeep: Upkeep
   ) {

@@ -235,7 +235,7 @@ final class FakeCluster {
         Issue.record("a clerk says and takes all that it can")
       }
     }
-    for (id, outcome) in effects.finished {
+    for (id, outcome, _) in effects.finished {
       #expect(finished[id] == nil, "\(id) is finished twice")
       finished[id] = (outcome, now)
     }

@@ -113,7 +113,7 @@ struct Port {
   mutating func finish(_ outcome: ClerkOutcome) {
     guard let question = front.questions.keys.min() else { return }
     clerk.cancel(question)
-    _ = front.answered(question, outcome, &clerk)
+    front.answered(question, outcome, &clerk)
     turn()
   }
 

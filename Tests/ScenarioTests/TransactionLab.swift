@@ -1,4 +1,5 @@
 import Basics
+import NodeParts
 import RESP
 import ShardKVServer
 import ShardMap

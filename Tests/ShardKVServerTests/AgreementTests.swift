@@ -3,6 +3,7 @@ import Journal
 import Raft
 import ShardKVServer
 import ShardMap
+import ShardService
 import Testing
 import Wire
 

@@ -1,9 +1,12 @@
 import Basics
 import Clerk
+import NodeParts
 import Raft
+import Services
 import ShardKV
 import ShardKVServer
 import ShardMap
+import ShardService
 import Testing
 import Wire
 
@@ -69,7 +72,8 @@ struct BackgroundRequestTests {
         clock: 0)
       for payload in payloads {
         let id = EntryID(index: LogIndex(UInt64(asked.count)), term: Term(1))
-        _ = service.apply(Entry(id: id, kind: .command, stamp: now.wall, payload: payload))
+        _ = service.apply(
+          Entry(id: id, kind: .command, stamp: now.wall, payload: payload), for: nil, [])
       }
     }
     #expect(asked == [1, 2, 3, 2, 3, 2])

@@ -1,5 +1,6 @@
 import Backup
 import Basics
+import NodeParts
 import Raft
 import Sessions
 import ShardKV
@@ -9,6 +10,7 @@ import Testing
 import Wire
 
 @testable import ShardKVServer
+@testable import ShardService
 
 /// A replica that holds a shard for a backup gives it as it was at one moment, or says that it does
 /// not.
@@ -74,7 +76,7 @@ struct HeldShardTests {
     var seat = try Seat()
     let first = try Self.begin(&seat)
     #expect(first.logIndex == 4 && !first.isOfLeader)
-    #expect(seat.table.node.service.measures.backups.isEmpty)
+    #expect(seat.table.service.measures.backups.isEmpty)
     #expect(try Self.records(first).map(\.key) == [Seat.key, Self.keys[0]])
     let change = Seat.entry(5, 1, Self.write(Self.keys[1], 2, 4))
     seat.table.take([
@@ -94,7 +96,7 @@ struct HeldShardTests {
       return
     }
     #expect(entry.key == Self.keys[1] && entry.value.allSatisfy { $0 == 1 })
-    #expect(seat.table.node.service.measures.backups.map(\.shard) == [ShardID(3)])
+    #expect(seat.table.service.measures.backups.map(\.shard) == [ShardID(3)])
     // All was given, and nothing is held any longer.
     #expect(try Self.answer(try seat.table.ask(Self.body(next), on: seat.client)) == .lost)
   }
@@ -119,7 +121,7 @@ struct HeldShardTests {
     var held = HeldShards(pieceBytesMax: 256 << 10)
     var seat = try Seat()
     _ = try Self.begin(&seat)
-    let state = try #require(seat.table.node.service.machine.hold(ShardID(3)))
+    let state = try #require(seat.table.service.machine.hold(ShardID(3)))
     func begin(_ ticket: UInt64) -> BackupAnswer {
       held.begin(
         BackupQuestion(ticket: ticket), state, Seat.group, GroupIdentity(rawValue: 2),
@@ -139,7 +141,7 @@ struct HeldShardTests {
   @Test func onlyChangedKeysComeWhole() throws {
     var seat = try Seat()
     _ = try Self.begin(&seat)
-    let state = try #require(seat.table.node.service.machine.hold(ShardID(3)))
+    let state = try #require(seat.table.service.machine.hold(ShardID(3)))
     var held = HeldShards(pieceBytesMax: 256 << 10)
     let question = BackupQuestion(ticket: 1, since: state.changes - 1)
     guard

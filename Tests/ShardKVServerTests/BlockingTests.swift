@@ -75,7 +75,7 @@ struct BlockingTests {
     #expect(try leader.ask("BLPOP l 0", clients[0]) == "")
     let push = try #require(KeyedCommand(["RPUSH", "l", "a"].map { Array($0.utf8) }))
     let work = StoreRequest.commands([push]).encoded()
-    let layout = leader.seat.table.node.service.machine.configuration.layout
+    let layout = leader.seat.table.service.machine.configuration.layout
     let shard = layout.shard(of: Array("l".utf8))
     let last = leader.seat.table.node.raft.lastIndex
     leader.seat.table.take([leader.seat.mail(.redis(shard, work: work))])

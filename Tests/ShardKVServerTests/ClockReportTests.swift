@@ -1,5 +1,6 @@
-import Fronts
 import Basics
+import Fronts
+import NodeParts
 import Raft
 import ShardKV
 import ShardKVServer

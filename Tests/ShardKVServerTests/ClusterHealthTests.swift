@@ -1,4 +1,5 @@
 import Raft
+import Services
 import ShardKVServer
 import ShardMap
 import Testing

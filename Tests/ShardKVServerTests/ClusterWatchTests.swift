@@ -2,9 +2,11 @@ import Basics
 import Journal
 import Links
 import Raft
+import Services
 import ShardKV
 import ShardKVServer
 import ShardMap
+import ShardService
 import Testing
 import Wire
 

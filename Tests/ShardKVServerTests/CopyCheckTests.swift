@@ -3,6 +3,7 @@ import Clerk
 import Journal
 import Raft
 import ShardMap
+import ShardService
 import Testing
 import Wire
 

@@ -1,4 +1,5 @@
 import Basics
+import NodeParts
 import RedisCommands
 import ShardMap
 import StoreRequests
@@ -7,6 +8,7 @@ import Wire
 
 @testable import ShardKV
 @testable import ShardKVServer
+@testable import ShardService
 
 /// A leader that deletes keys when the memory of its process runs out.
 struct EvictionTests {
@@ -54,13 +56,13 @@ struct EvictionTests {
     var leader = try UpgradedLeader.make(isProxy: true)
     let client = leader.seat.table.redis(1)
     _ = try leader.ask("CONFIG RESETSTAT", client)
-    leader.seat.table.node.service.machine.eviction.policies = [0: .allKeysLRU]
+    leader.seat.table.service.machine.eviction.policies = [0: .allKeysLRU]
     for number in 0..<50 { _ = try leader.ask("SET k\(number) x", client) }
-    let count = leader.seat.table.node.service.machine.keyCount()
+    let count = leader.seat.table.service.machine.keyCount()
     leader.seat.table.take([.memorySpace(space(Self.limit - Self.reserve * 5 / 4 + 1_000))])
     leader.seat.table.pass(milliseconds: 30)
     try leader.settle()
-    let left = leader.seat.table.node.service.machine.keyCount()
+    let left = leader.seat.table.service.machine.keyCount()
     #expect(left < count && left > count / 2)
     let answer = try leader.ask("INFO everything", client)
     #expect(answer.contains("evicted_keys:\(count - left);"))

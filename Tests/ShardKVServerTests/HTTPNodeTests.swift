@@ -1,5 +1,8 @@
+import ControllerService
 import Links
+import Services
 import ShardKVServer
+import ShardService
 import Testing
 
 struct HTTPNodeTests {
@@ -51,7 +54,7 @@ struct HTTPNodeTests {
     #expect(busiest.last?.hasSuffix("host=\"127.0.0.2\"} 10") == true)
   }
 
-  private func check<S: NodeService>(_ table: inout LoneNode<S>) throws where S.Machine: Sendable {
+  private func check<S: NodeService>(_ table: inout LoneNode<S>) throws {
     let connection = ConnectionID(.http, 1)
     table.take([.link(.accepted(connection, from: "127.0.0.1:5"))])
     func request(_ line: String) -> [UInt8] {

@@ -1,5 +1,6 @@
 import Basics
 import Links
+import NodeParts
 import Raft
 import Sessions
 import ShardMap
@@ -33,7 +34,7 @@ struct LargeCommandTests {
     try leader.settle()
     #expect([leader.text(small), leader.text(large)] == ["$-1;", "+OK;"])
     #expect(try leader.ask("STRLEN k", small) == ":\(3 << 20);")
-    #expect(leader.seat.table.node.service.machine.parts.bytes == 0)
+    #expect(leader.seat.table.service.machine.parts.bytes == 0)
   }
 
   @Test func aCommandWaitsForMemoryAndThenFails() throws {

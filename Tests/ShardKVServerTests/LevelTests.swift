@@ -2,10 +2,12 @@ import Basics
 import Links
 import Raft
 import RedisCommands
+import Services
 import Sessions
 import ShardKV
 import ShardKVServer
 import ShardMap
+import ShardService
 import StoreRequests
 import Testing
 import Wire

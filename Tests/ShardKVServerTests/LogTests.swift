@@ -2,6 +2,7 @@ import Basics
 import Fronts
 import Raft
 import RedisFront
+import Services
 import ShardKVServer
 import Testing
 import Wire

@@ -1,17 +1,20 @@
-import Fronts
 import Basics
+import Fronts
 import Journal
 import Links
 import Raft
-import ShardKVServer
+import Scripts
+import Services
 import ShardMap
 import Simulation
 import Wire
 
+@testable import ShardKVServer
+
 /// A group of one replica, or of some more that the test plays, whose disk never fails and whose
 /// network is the test itself.
-struct LoneNode<Service: NodeService>: ~Copyable where Service.Machine: Sendable {
-  var node: Node<Service>
+struct LoneNode<Service: NodeService>: ~Copyable {
+  var node: Node
   private(set) var files: MemoryFolder
   private(set) var now = Moment(monotonic: 1_000_000_000, wall: 1_700_000_000_000)
   /// What the node sent, by connection, as bytes not yet decoded.
@@ -41,6 +44,11 @@ struct LoneNode<Service: NodeService>: ~Copyable where Service.Machine: Sendable
   /// There is no room for what is done beside the journal.
   var isFull = false
 
+  var service: Service {
+    get { node.service as! Service }
+    set { node.service = newValue }
+  }
+
   static func address(_ replica: UInt64) -> ReplicaAddress {
     ReplicaAddress(
       id: ReplicaID(rawValue: replica), peer: "127.0.0.1:\(7108 + replica)",
@@ -69,7 +77,8 @@ struct LoneNode<Service: NodeService>: ~Copyable where Service.Machine: Sendable
   /// Begins from what is on a disk.
   init(_ folder: MemoryFolder, settings: NodeSettings = NodeSettings()) throws {
     files = folder
-    let start = try Node<Service>.recover(folder.reader, settings: settings, seed: 7, now: now)
+    let start = try Node.recover(
+      folder.reader, as: Service.self, settings: settings, seed: 7, now: now)
     files.perform(start.repairs)
     node = start.repaired()
   }

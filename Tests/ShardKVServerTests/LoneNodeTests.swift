@@ -1,8 +1,11 @@
 import Basics
+import ControllerService
 import Journal
+import Services
+import Sessions
 import ShardKVServer
 import ShardMap
-import Sessions
+import ShardService
 import Testing
 import Wire
 

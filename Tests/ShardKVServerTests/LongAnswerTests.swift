@@ -2,6 +2,7 @@ import Links
 import Testing
 
 @testable import ShardKVServer
+@testable import ShardService
 
 /// Answers that are longer than what may be in memory at once, which is 12 MiB here.
 struct LongAnswerTests {
@@ -64,8 +65,8 @@ struct LongAnswerTests {
     leader.seat.table.receive(Array("LRANGE l 0 -1\r\n".utf8), on: client)
     leader.seat.table.take([.link(.closed(client, reason: "left", fault: .other))])
     try leader.settle()
-    let service = leader.seat.table.node.service
-    #expect(!service.orders.longAnswers.goOn(service.redis))
+    let service = leader.seat.table.service
+    #expect(!service.outgoingStreams.goOn(service.redis))
     let other = leader.seat.table.redis(2)
     #expect(try leader.ask("PING", other) == "+PONG;")
   }

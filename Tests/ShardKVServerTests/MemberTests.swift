@@ -1,7 +1,9 @@
 import Basics
+import ControllerService
 import Links
 import Raft
 import ShardMap
+import ShardService
 import Testing
 import Wire
 

@@ -1,4 +1,5 @@
 import Basics
+import NodeParts
 import Raft
 import Sessions
 import ShardKV
@@ -103,8 +104,8 @@ struct MemoryRoomTests {
   }
 
   @Test func reserveIsAnEighthAndEnoughForASmallProcess() {
-    #expect(MemoryRoom.reserve(of: 80 << 20) == 20 << 20)
-    #expect(MemoryRoom.reserve(of: 200 << 20) == 32 << 20)
-    #expect(MemoryRoom.reserve(of: 16 << 30) == 2 << 30)
+    #expect(MemorySpace(used: 0, limit: 80 << 20).reserve == 20 << 20)
+    #expect(MemorySpace(used: 0, limit: 200 << 20).reserve == 32 << 20)
+    #expect(MemorySpace(used: 0, limit: 16 << 30).reserve == 2 << 30)
   }
 }

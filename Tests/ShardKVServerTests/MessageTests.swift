@@ -1,7 +1,9 @@
 import Links
 import RedisCommands
+import Services
 import ShardKVServer
 import ShardMap
+import ShardService
 import StoreRequests
 import Testing
 import Wire

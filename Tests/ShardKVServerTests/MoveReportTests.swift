@@ -1,4 +1,6 @@
 import Basics
+import ControllerService
+import Services
 import Sessions
 import ShardKVServer
 import ShardMap

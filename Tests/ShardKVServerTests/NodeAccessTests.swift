@@ -2,9 +2,11 @@ import Access
 import Basics
 import Fronts
 import Links
+import Services
 import Sessions
 import ShardKVServer
 import ShardMap
+import ShardService
 import Testing
 import Wire
 

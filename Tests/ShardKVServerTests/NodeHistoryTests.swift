@@ -1,4 +1,5 @@
 import Basics
+import ControllerService
 import Raft
 import Sessions
 import ShardMap

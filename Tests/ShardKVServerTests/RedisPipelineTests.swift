@@ -1,4 +1,5 @@
 import RedisFront
+import Services
 import ShardKV
 import ShardMap
 import Testing

@@ -1,5 +1,6 @@
 import Basics
 import Raft
+import Services
 import ShardKV
 import ShardKVServer
 import ShardMap

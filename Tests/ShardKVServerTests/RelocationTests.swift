@@ -1,6 +1,7 @@
 import Basics
 import Raft
 import ShardMap
+import ShardService
 import Testing
 import Wire
 

@@ -1,9 +1,11 @@
 import Basics
 import Journal
 import Raft
+import Services
 import ShardKV
 import ShardKVServer
 import ShardMap
+import ShardService
 import Testing
 import Wire
 

@@ -1,10 +1,12 @@
 import Basics
 import Links
 import Raft
+import Services
 import Sessions
 import ShardKV
 import ShardKVServer
 import ShardMap
+import ShardService
 import Testing
 import Wire
 

@@ -1,11 +1,13 @@
 import Basics
 import RESP
 import RedisCommands
+import Services
 import ShardKV
 import ShardMap
 import Testing
 
 @testable import ShardKVServer
+@testable import ShardService
 
 /// What is counted of commands on several keys, by which shards are balanced.
 struct ShardTrafficTests {

@@ -6,9 +6,10 @@ import ShardKV
 import ShardMap
 import StoreRequests
 import Testing
+import Transactions
 
 @testable import RedisFront
-@testable import ShardKVServer
+@testable import ShardService
 
 /// Work for Redis clients between nodes, as bytes, and commands that are cut for several shards.
 struct RemoteWorkTests {
@@ -79,7 +80,7 @@ struct RemoteWorkTests {
     .transaction(.notReady), .versions([nil, 3]), .count(9), .keys(nil), .keys([[], [1]]),
     .scanned([[5]], next: ShardGroupMachine.ScanPlace(shard: 3, after: [9])),
     .scanned([], next: ShardGroupMachine.ScanPlace(shard: 4, after: nil)),
-    .scanned([], next: nil), .shardsChanged, .elsewhere, .backup(.lost), .backup(.busy),
+    .scanned([], next: nil), .ok, .elsewhere, .backup(.lost), .backup(.busy),
     .backup(.piece(piece)),
   ]
 

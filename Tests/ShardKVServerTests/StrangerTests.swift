@@ -1,7 +1,10 @@
 import Basics
+import ControllerService
 import Raft
+import Services
 import ShardKVServer
 import ShardMap
+import ShardService
 import Testing
 import Wire
 

@@ -1,7 +1,9 @@
 import Basics
 import Journal
 import Raft
+import Services
 import ShardMap
+import ShardService
 import Testing
 import Wire
 

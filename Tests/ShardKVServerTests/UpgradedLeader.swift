@@ -2,6 +2,7 @@ import Basics
 import Links
 import RESP
 import RedisCommands
+import Services
 import ShardKVServer
 import Simulation
 import Testing

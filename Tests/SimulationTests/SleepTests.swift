@@ -1,5 +1,6 @@
 import Basics
 import Clerk
+import Services
 import ShardKVServer
 import ShardMap
 import Simulation

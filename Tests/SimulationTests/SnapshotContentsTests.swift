@@ -1,8 +1,11 @@
 import Basics
+import ControllerService
 import Journal
 import Raft
+import Services
 import ShardKVServer
 import ShardMap
+import ShardService
 import Simulation
 import Testing
 

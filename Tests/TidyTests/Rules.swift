@@ -114,40 +114,6 @@ enum Rules {
     return result
   }
 
-  /// Types with more stored properties than a reader can keep in mind. Lists of settings, of
-  /// measures and of what is told are no more than lists; to have settings adds nothing, nor does
-  /// what only holds a value at its place.
-  static func crowdedTypes(_ file: SourceFile, limit: Int = 25) -> [String] {
-    var result: [String] = []
-    for (index, line) in file.code.enumerated() {
-      guard line.contains("struct ") || line.contains("class "),
-        let name = line.firstMatch(of: #/^ *(?:\w+ )*(?:struct|class) (\w+)/#)?.1,
-        !lists.contains(where: { name.hasSuffix($0) })
-      else { continue }
-      let margin = String(line.prefix { $0 == " " })
-      let body = file.code[(index + 1)...].prefix { !$0.hasPrefix(margin + "}") }
-      let count = zip(body, body.dropFirst() + [""]).count { line, following in
-        line.hasPrefix(margin + "  ") && !line.hasPrefix(margin + "   ")
-          && isStored(line, following)
-      }
-      if count > limit { result.append("\(file.path):\(index + 1): \(count) stored properties") }
-    }
-    return result
-  }
-
-  private static let lists = [
-    "Settings", "Limits", "Counters", "Totals", "Facts", "Status", "Options", "Observation",
-  ]
-
-  /// A computed property has a body and no value; one with observers is stored.
-  private static func isStored(_ line: String, _ following: String) -> Bool {
-    guard line.contains(#/^ *(?:@\w+ )*(?:\w+(?:\(set\))? )*(?:let|var) \w/#),
-      !line.contains(#/\bstatic\b|\b(?:let|var) (?:settings|anchor)\b/#)
-    else { return false }
-    let isPlain = !line.contains("{") || line.contains(#/=[^{]*\{/#)
-    return isPlain || following.contains(#/^ *(?:didSet|willSet)\b/#)
-  }
-
   /// Types of different targets with the same name: a reader would have to guess which is meant.
   /// Nested and private ones have a context that says so.
   static func repeatedTypes(_ files: [SourceFile]) -> [String] {

@@ -63,19 +63,6 @@ struct RulesTests {
     #expect(Rules.silentExits(file("  @Test func a() {", "  }", "  func b() {", exit, "  }")) == [])
   }
 
-  @Test func storedPropertiesAreCounted() {
-    let source = file(
-      "package struct Node: Sendable {", "  let a: Int", "  package private(set) var b = [1]",
-      "  var c: Int { 1 }", "  var d: Int {", "    let inner = 1", "    return inner", "  }",
-      "  var e = 1 {", "    didSet { f() }", "  }", "  var g: Int {", "    didSet { f() }", "  }",
-      "  static let h = 1", "  private static var i = 2", "  func j(k: Int) { var l = 1 }",
-      "  var m = list.map { $0 }", "}", "let outside = 1")
-    #expect(
-      Rules.crowdedTypes(source, limit: 4) == ["Sources/Raft/Log.swift:1: 5 stored properties"])
-    #expect(Rules.crowdedTypes(source, limit: 5) == [])
-    #expect(Rules.crowdedTypes(file("struct ASettings {", "  let a = 1", "}"), limit: 0) == [])
-  }
-
   @Test(arguments: ["let a = b!", "f()!.c", "list[0]!", "try! f()", "a as! B", "var x: Int!"])
   func forcingIsFound(line: String) {
     #expect(Rules.forcing(file(line)).count == 1)

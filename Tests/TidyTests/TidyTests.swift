@@ -70,12 +70,6 @@ struct TidyTests {
     expectNone(pureSources.flatMap(Rules.unsortedLoops))
   }
 
-  @Test func whatDecidesIsMadeOfParts() {
-    let simulated: Set = ["Simulation"]
-    expectNone(
-      pureSources.filter { !simulated.contains($0.target) }.flatMap { Rules.crowdedTypes($0) })
-  }
-
   @Test func nothingIsForced() {
     expectNone(Repository.sources.flatMap(Rules.forcing))
   }

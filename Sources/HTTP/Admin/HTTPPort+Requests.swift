@@ -70,7 +70,7 @@ extension HTTPPort {
       client.state.lastRequestAt = now.monotonic
       client.request?.body = []
       return Request(
-        requester: Requester(connection: client.connection, request: request.number),
+        requester: Requester(.http, client.connection, request: request.number),
         from: client.from, resource: resource, body: request.body)
     }
   }

@@ -179,7 +179,7 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
         case .success(let resource)? = client.request?.resource,
         let answer = resource.lateAnswer(seconds: limits.answerMilliseconds / 1_000)
       else { return }
-      late.append((Requester(connection: client.connection, request: client.requestCount), answer))
+      late.append((Requester(.http, client.connection, request: client.requestCount), answer))
     }
     for (requester, answer) in late { respond(answer, to: requester) }
   }

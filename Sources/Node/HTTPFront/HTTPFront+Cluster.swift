@@ -3,6 +3,7 @@ import Basics
 import Clerk
 import ClusterView
 import Fronts
+import NodeParts
 import ShardMap
 
 /// A survey of the cluster that is in progress. All requests during the survey wait for its result.
@@ -28,7 +29,8 @@ extension HTTPFront {
     guard surveyGoesOn, var current = surveyed else { return }
     let patience = settings.surveyMilliseconds * nanosecondsPerMillisecond
     for question in current.survey.nextQuestions() {
-      let operation = clerk.submit(question, deadline: now.monotonic + patience, now: now)
+      let operation = clerk.submit(
+        question, for: .http, deadline: now.monotonic + patience, now: now)
       current.questions[operation] = question
     }
     surveyed = current.survey.isComplete ? nil : current
@@ -46,10 +48,9 @@ extension HTTPFront {
     }
   }
 
-  /// - Returns: whether the operation was one of the survey.
-  mutating func heard(_ operation: OperationID, _ outcome: ClerkOutcome) -> Bool {
-    guard let question = surveyed?.questions.removeValue(forKey: operation) else { return false }
+  /// Takes an answer for the survey.
+  mutating func heard(_ operation: OperationID, _ outcome: ClerkOutcome) {
+    guard let question = surveyed?.questions.removeValue(forKey: operation) else { return }
     surveyed?.survey.hear(outcome, to: question)
-    return true
   }
 }

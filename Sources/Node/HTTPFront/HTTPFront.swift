@@ -4,6 +4,7 @@ import Clerk
 import Fronts
 import HTTP
 import Links
+import NodeParts
 import ShardMap
 import Wire
 
@@ -179,7 +180,7 @@ package struct HTTPFront: Sendable {
     _ operation: ClerkOperation, _ question: Question, until deadline: UInt64,
     _ clerk: inout Clerk
   ) {
-    let id = clerk.submit(operation, deadline: deadline, now: now)
+    let id = clerk.submit(operation, for: .http, deadline: deadline, now: now)
     questions[id] = question
     port.heldBytes += question.bytes
   }
@@ -261,16 +262,11 @@ extension HTTPFront {
   }
 
   /// Takes the result of an operation of the clerk.
-  ///
-  /// - Returns: whether the operation was one of this port.
   package mutating func answered(
     _ operation: OperationID, _ outcome: ClerkOutcome, _ clerk: inout Clerk
-  ) -> Bool {
+  ) {
     guard let question = takeQuestion(operation) else { return heard(operation, outcome) }
-    if question.write != nil {
-      continueWrite(question, outcome, &clerk)
-      return true
-    }
+    if question.write != nil { return continueWrite(question, outcome, &clerk) }
     port.answer(question.requester) { resource throws(HTTPError) in
       switch resource {
       case .health: .health(problem: Self.problem(outcome))
@@ -279,7 +275,6 @@ extension HTTPFront {
       default: nil
       }
     }
-    return true
   }
 
   private mutating func continueWrite(

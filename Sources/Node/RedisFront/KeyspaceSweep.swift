@@ -249,7 +249,7 @@ extension RedisFront {
       sweep.replies.append(reply)
       // FUNCTION LOAD would fail at a group that is asked again for its later shards.
       sweep.answered.insert(configuration.owner(of: ShardID(asked.shards.lowerBound)))
-    case .commands, .transaction, .transact, .versions, .values, .shardsChanged, .elsewhere,
+    case .commands, .transaction, .transact, .versions, .values, .ok, .elsewhere,
       .backup, .restore, .longAnswer, .prepared, .outcome:
       break
     }

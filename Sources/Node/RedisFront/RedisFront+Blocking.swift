@@ -122,7 +122,7 @@ extension RedisFront {
     client.pipeline.blocked?.isSupplied = false
     blocked.add(
       BlockedClients.Wait(
-        Requester(connection: client.connection, request: client.pipeline.number), command,
+        Requester(.redis, client.connection, request: client.pipeline.number), command,
         order: wait.order, until: wait.until, retryAt: span.map { now.monotonic + $0 } ?? .max,
         isForeign: !sees(command),
         takesElements: command.isWrite && span == nil

@@ -30,7 +30,7 @@ extension RedisFront {
     fileprivate var client: RedisClient
 
     package var requester: Requester {
-      Requester(connection: client.connection, request: client.pipeline.number)
+      Requester(.redis, client.connection, request: client.pipeline.number)
     }
 
     /// The version of the protocol for the next answer; `nil`: the client wants none.
@@ -122,7 +122,7 @@ extension RedisFront {
     switch refusal {
     case .notNow: stall(client)
     case .overloaded: fail(client, Self.overloaded)
-    case .busy: fail(client, Self.busy)
+    case .busy: fail(client, .scriptBusy)
     case .noRoom:
       // The commands of a pipeline that need no space are ordered again.
       let isTold =

@@ -14,7 +14,7 @@ extension RedisFront {
   }
 
   mutating func submit(_ client: RedisClient) -> Submission {
-    let requester = Requester(connection: client.connection, request: client.pipeline.number)
+    let requester = Requester(.redis, client.connection, request: client.pipeline.number)
     if client.pipeline.stage == .tail, case .describe? = client.pipeline.tail {
       return .order(.report(requester))
     }

@@ -12,11 +12,6 @@ extension RedisFront {
   static var readOnly: CommandError {
     CommandError("READONLY You can't write against a read only replica.")
   }
-  /// Redis' answer while a script runs for too long.
-  package static var busy: CommandError {
-    CommandError(
-      "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
-  }
   static var notReady: CommandError {
     CommandError(
       "TRYAGAIN the keys are moving to another group, or a transaction has locked them; nothing "

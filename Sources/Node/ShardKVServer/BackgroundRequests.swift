@@ -1,5 +1,6 @@
 import Basics
 import Clerk
+import NodeParts
 import Raft
 import ShardMap
 
@@ -13,7 +14,7 @@ struct BackgroundRequests: Sendable {
   /// The groups with open requests, and those that did not answer the last one.
   private var groups: [GroupIdentity: AskedGroup] = [:]
   /// The last command that this leader proposed by itself.
-  private var initiative: LogIndex?
+  private var lastProposal: LogIndex?
 
   /// Whether anything except new entries has changed that background requests depend on.
   private var hasNews = true
@@ -70,9 +71,9 @@ struct BackgroundRequests: Sendable {
 
   // Commands that the leader proposes by itself, one after the other.
 
-  func mayTakeInitiative(applied: LogIndex) -> Bool { initiative.map { $0 <= applied } ?? true }
+  func mayPropose(applied: LogIndex) -> Bool { lastProposal.map { $0 <= applied } ?? true }
 
-  mutating func tookInitiative(at index: LogIndex) { initiative = index }
+  mutating func noteProposal(at index: LogIndex) { lastProposal = index }
 
   // Background requests.
 
@@ -93,7 +94,7 @@ struct BackgroundRequests: Sendable {
     if let group = request.askedGroup { groups[group, default: AskedGroup()].open += 1 }
   }
 
-  /// Ends a request, and returns it if it was a background request.
+  /// Ends a request, and returns it unless it was given up.
   mutating func finish(_ operation: OperationID, _ outcome: ClerkOutcome, now: UInt64)
     -> BackgroundRequest?
   {
@@ -117,7 +118,7 @@ struct BackgroundRequests: Sendable {
   /// Leadership has ended, so the next leader makes the background requests.
   /// - Returns: the open requests, in their order.
   mutating func abandon() -> [OperationID] {
-    defer { (asked, busy, groups, initiative) = ([:], [:], [:], nil) }
+    defer { (asked, busy, groups, lastProposal) = ([:], [:], [:], nil) }
     return asked.keys.sorted()
   }
 }

@@ -2,22 +2,9 @@ import Access
 import Basics
 import Fronts
 import Links
+import Services
 import ShardMap
 import Wire
-
-/// How a caller takes long answers.
-package enum AnswerForm: Sendable {
-  /// Its program is below feature level 5, and reads only frames of up to 16 MiB.
-  case released
-  /// In one large frame.
-  case whole
-  /// In parts that it fetches, if the command allows that.
-  case parts
-
-  init(_ hello: Hello) {
-    self = !hello.level.allowsLargeValues ? .released : hello.takesParts ? .parts : .whole
-  }
-}
 
 /// A connection that another process has opened.
 struct AcceptedLink: Sendable {

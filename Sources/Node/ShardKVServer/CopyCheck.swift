@@ -1,6 +1,7 @@
 import Basics
 import Clerk
 import Fronts
+import NodeParts
 import Raft
 import ShardMap
 import Wire
@@ -97,12 +98,12 @@ extension Node {
   private mutating func askControllers(_ question: ClerkOperation) {
     let patience = settings.backgroundTimeoutMilliseconds * nanosecondsPerMillisecond
     roster.copyCheck.question = clerk.submit(
-      question, deadline: now.monotonic + patience, now: now)
+      question, for: .copyCheck, deadline: now.monotonic + patience, now: now)
   }
 
-  /// - Returns: whether this was the answer to that request.
-  mutating func answeredCopyCheck(_ operation: OperationID, _ outcome: ClerkOutcome) -> Bool {
-    guard operation == roster.copyCheck.question else { return false }
+  /// Takes the answer to that request.
+  mutating func answeredCopyCheck(_ operation: OperationID, _ outcome: ClerkOutcome) {
+    guard operation == roster.copyCheck.question else { return }
     let known = roster.copyCheck.obstacle
     let own = status()
     switch roster.copyCheck.judge(outcome, own, identity.groupIdentity) {
@@ -117,6 +118,5 @@ extension Node {
       guard let obstacle = roster.copyCheck.obstacle, obstacle != known else { break }
       effects.events.append(LogEvent(.warning, obstacle))
     }
-    return true
   }
 }

@@ -1,5 +1,6 @@
 import Fronts
 import Journal
+import Services
 import Wire
 
 /// The free space on disk and in memory.

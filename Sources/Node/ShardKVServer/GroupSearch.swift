@@ -1,26 +1,11 @@
 import Basics
 import Clerk
 import Fronts
+import NodeParts
 import Raft
+import Services
 import ShardMap
 import Wire
-
-/// Where a replica finds its group if it is not a member, because its folder is new or old.
-package struct GroupPlaces: Hashable, Sendable {
-  /// The addresses of the group's first replicas.
-  package var members: [String]
-  /// The address of this replica, or of the one that it replaces.
-  package var own: String
-  /// How long the replica at ``own`` must have been silent before this one replaces it, in
-  /// milliseconds. A machine that only restarts is back before that.
-  package var silenceMin: UInt64
-
-  package init(members: [String], own: String, silenceMin: UInt64 = 60_000) {
-    self.members = members
-    self.own = own
-    self.silenceMin = silenceMin
-  }
-}
 
 /// The search for the leader of this replica's group, while no leader has found the replica.
 struct GroupSearch: Sendable {
@@ -62,9 +47,9 @@ struct GroupSearch: Sendable {
 
   mutating func ask(_ operation: OperationID) { open.insert(operation) }
 
-  /// - Returns: whether the operation belongs to this search.
-  mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) -> Bool {
-    guard open.remove(operation) != nil else { return false }
+  /// Takes an answer, unless its search has ended.
+  mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) {
+    guard open.remove(operation) != nil else { return }
     switch outcome {
     case .reply(.status(let status)):
       search?.hear(status)
@@ -72,7 +57,6 @@ struct GroupSearch: Sendable {
     case .reply(.configuration(let configuration, _)): search?.hear(configuration)
     default: break
     }
-    return true
   }
 
   var isRunning: Bool { search != nil }
@@ -140,7 +124,8 @@ extension Node {
 
   private mutating func ask(_ operation: ClerkOperation) {
     roster.search.ask(
-      clerk.submit(operation, deadline: now.monotonic + GroupSearch.pause, now: now))
+      clerk.submit(
+        operation, for: .groupSearch, deadline: now.monotonic + GroupSearch.pause, now: now))
   }
 
   private mutating func finishSearch(_ places: GroupPlaces) {

@@ -1,20 +1,6 @@
 import Fronts
+import NodeParts
 import Wire
-
-/// How much memory a process uses, and how much it may use, in bytes.
-package struct MemorySpace: Hashable, Sendable {
-  /// Memory of the process itself, without cached files that the system can drop.
-  package var used: UInt64
-  /// The system kills the process if it uses more.
-  package var limit: UInt64
-
-  package init(used: UInt64, limit: UInt64) {
-    self.used = used
-    self.limit = limit
-  }
-
-  var free: UInt64 { limit - min(used, limit) }
-}
 
 /// How much more memory a replica may use, by the latest measurement.
 ///
@@ -31,10 +17,7 @@ struct MemoryRoom: Sendable {
   /// The last time at which the level was ``NodeStatus/Room/enough``, in monotonic nanoseconds.
   private(set) var lacksSince: UInt64 = 0
 
-  /// An eighth of the limit, but at least 32 MiB, or a quarter of the limit if that is less.
-  static func reserve(of limit: UInt64) -> UInt64 { min(limit / 4, max(32 << 20, limit / 8)) }
-
-  private var reserve: UInt64 { Self.reserve(of: space?.limit ?? 0) }
+  private var reserve: UInt64 { space?.reserve ?? 0 }
 
   /// Whether less than a quarter above the reserve is free. Then no shards of other groups are
   /// copied here, because they would use what is left for clients.

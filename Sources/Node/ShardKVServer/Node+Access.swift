@@ -2,8 +2,8 @@ import Access
 import Basics
 import Fronts
 import Links
+import Services
 import ShardMap
-import StoreRequests
 import Wire
 
 /// Who may do what at the port for nodes and native clients.
@@ -36,14 +36,14 @@ extension Node {
   }
 
   /// The refusal for a login without the right to this request; `nil`: it may be carried out.
-  func refusal(of body: Request.Body, for login: Login) -> Reply.Body? {
+  func refusal(of request: ServiceRequest, for login: Login) -> Reply.Body? {
     // A login with all rights needs no check.
-    guard login.right < .administer, login.right < body.right else { return nil }
+    guard login.right < .administer, login.right < request.right else { return nil }
     return .refused(
       .invalid(
         Reason(
           "\(login.text) only has the right to \(login.right): this needs the right to "
-            + "\(body.right)", .rightMissing)))
+            + "\(request.right)", .rightMissing)))
   }
 
   /// The hosts of all nodes that this one knows, as in their addresses.
@@ -54,21 +54,5 @@ extension Node {
       settings.controllers + roster.members.map(\.address.peer)
       + groups.flatMap { configuration.record(of: $0)?.replicas.map(\.peer) ?? [] }
     return Set(addresses.compactMap { Endpoint($0)?.host }).sorted()
-  }
-}
-
-extension Request.Body {
-  /// The right that a client needs for this request. Requests that only nodes send need all rights.
-  var right: Right {
-    switch self {
-    case .get, .getAnywhere, .staleGet, .query, .plan, .status: .read
-    case .write, .openSession: .write
-    case .redis(_, let work) where MessageRequest.begins(work) || AnswerPartRequest.begins(work):
-      .administer
-    case .redis(_, let work) where TransactionMessage.begins(work): .administer
-    case .redis(_, let work): (try? StoreRequest(encoded: work))?.right ?? .read
-    case .control, .register, .shardData, .deleteShard, .report, .copyShard, .membership, .reach:
-      .administer
-    }
   }
 }

@@ -1,7 +1,8 @@
-import Fronts
 import Basics
+import Fronts
 import Journal
 import Raft
+import Services
 import ShardMap
 import Wire
 
@@ -17,16 +18,16 @@ extension Node {
 
   // The fixed indexes.
 
-  /// Called after an entry was applied, with the clock before it. Captures the state if the entry's
-  /// stamp passed a multiple of the period, and skips this comparison while the last state is still
-  /// being hashed.
-  mutating func captureForComparison(passing clock: UInt64) {
-    guard compares, service.clock / period > clock / period, comparison.hashing == nil else {
+  /// Called after an entry was applied, with the clock before and after it. Captures the state if
+  /// the entry's stamp passed a multiple of the period, and skips this comparison while the last
+  /// state is still being hashed.
+  mutating func captureForComparison(passing clock: UInt64, to later: UInt64) {
+    guard compares, later / period > clock / period, comparison.hashing == nil else {
       return
     }
     comparison.hashing = applied
-    effects.background.append(
-      .digest(applied, format: Service.piecesFormat, service.pieces()))
+    let (format, pieces) = service.pieces()
+    effects.background.append(.digest(applied, format: format, pieces))
   }
 
   /// On a leader: finds out whether such an entry is due, because without writes no other entry
@@ -122,7 +123,7 @@ extension Node {
   }
 
   private func names(of parts: [Int]) -> String {
-    Self.list(parts.map { Service.name(ofPart: $0) })
+    Self.list(parts.map { service.name(ofPart: $0) })
   }
 
   private func names(of replicas: [ReplicaID]) -> String {

@@ -1,7 +1,9 @@
 import Basics
 import Clerk
 import Links
+import NodeParts
 import Raft
+import Services
 import ShardMap
 
 extension Node {
@@ -14,13 +16,18 @@ extension Node {
     guard !inputs.isEmpty || (clerk.nextDeadline ?? .max) <= now.monotonic else { return }
     let result = clerk.turn(now, inputs)
     effects.links += result.links
-    for (operation, outcome) in result.finished {
-      if let request = backgroundRequests.finish(operation, outcome, now: now.monotonic) {
-        finish(request, outcome)
-      } else if !answeredCopyCheck(operation, outcome), !answeredReach(operation, outcome),
-        !roster.search.answered(operation, outcome), !http.answered(operation, outcome, &clerk)
-      {
-        service.answered(operation, outcome)
+    for (operation, outcome, tag) in result.finished {
+      switch OperationOwner(rawValue: tag) ?? .nobody {
+      case .nobody: break
+      case .backgroundRequests:
+        if let request = backgroundRequests.finish(operation, outcome, now: now.monotonic) {
+          finish(request, outcome)
+        }
+      case .copyCheck: answeredCopyCheck(operation, outcome)
+      case .reachability: answeredReach(operation, outcome)
+      case .groupSearch: roster.search.answered(operation, outcome)
+      case .http: http.answered(operation, outcome, &clerk)
+      case let owner: tell(.answered(owner, operation, outcome))
       }
     }
   }
@@ -40,10 +47,10 @@ extension Node {
     var context = LeaderContext(
       now: now, term: raft.term, record: record, nonce: random.next(), shardRoom: shardRoom)
     context.busyLanes = waiters.long.busyLanes(applied: applied)
-    if backgroundRequests.mayTakeInitiative(applied: applied) {
-      for payload in service.initiatives(context) {
+    if backgroundRequests.mayPropose(applied: applied) {
+      for payload in service.leaderProposals(context) {
         guard let id = raft.propose(payload) else { break }
-        backgroundRequests.tookInitiative(at: id.index)
+        backgroundRequests.noteProposal(at: id.index)
       }
     }
     let deadline =
@@ -53,8 +60,9 @@ extension Node {
       guard backgroundRequests.mayBegin(request, applied: applied, now: now.monotonic) else {
         continue
       }
-      backgroundRequests.begin(
-        request, as: clerk.submit(request.operation, deadline: deadline, now: now))
+      let operation = clerk.submit(
+        request.operation, for: .backgroundRequests, deadline: deadline, now: now)
+      backgroundRequests.begin(request, as: operation)
     }
   }
 

@@ -29,15 +29,14 @@ extension Node {
   var isClockWanted: Bool {
     guard raft.role == .leader, !refusesWrites, clockWatch.entry.map({ $0 <= applied }) ?? true
     else { return false }
-    if comparison.isDue || service.awaitsClock { return true }
-    // A key that expires now would change a shard that a running script uses.
-    return !service.isRunningScripts && service.nextExpiry.map { $0 < raft.clock } ?? false
+    let demand = service.clockDemand
+    return comparison.isDue || demand.isAwaited
+      || demand.nextExpiry.map { $0 < raft.clock } ?? false
   }
 
   /// When the next key will expire if the clocks continue at their speed, in monotonic nanoseconds.
   var expiryDeadline: UInt64 {
-    guard raft.isReadyToServe, !refusesWrites, !service.isRunningScripts,
-      let next = service.nextExpiry
+    guard raft.isReadyToServe, !refusesWrites, let next = service.clockDemand.nextExpiry
     else { return .max }
     let clock = raft.clock
     if clock > next { return now.monotonic }

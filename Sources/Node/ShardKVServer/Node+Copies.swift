@@ -57,7 +57,7 @@ extension Node {
     guard raft.isResuming else { return }
     effects.rarePaths.insert(.askedWhatToServe)
     roster.copyCheck.isCatchingUp = true
-    service.catchUp(isCertain: raft.copied != nil, now: now.monotonic)
+    tell(.mustCatchUp(isCertain: raft.copied != nil))
   }
 
   /// The group serves clients once the service has found out what happened in the meantime. Another

@@ -40,8 +40,8 @@ extension Node {
 
   /// Whether there is more to do without waiting for anything.
   var wantsTurn: Bool {
-    waiters.reads.hasNew || service.wantsTurn || http.wantsTurn
-      || service.awaitsClock && isClockWanted
+    waiters.reads.hasNew || demand.nextWork == 0 || http.wantsTurn
+      || service.clockDemand.isAwaited && isClockWanted
       || raft.hasReady || canServeBacklog
       || !disk.entriesToFree.isEmpty
   }
@@ -138,7 +138,7 @@ extension Node {
     var least = settings.snapshotBytes / bytesPart
     var factor = settings.snapshotFactor / factorPart
     guard bytes >= least else { return false }
-    if bytesPart == 1, service.isCopyingShards {
+    if bytesPart == 1, service.usage.isCopyingShards {
       // The data of a shard that is being copied here is many times what clients write in the
       // meantime, and snapshots at the usual rate would write it several times.
       least *= 4
@@ -259,20 +259,15 @@ extension Node {
   /// snapshot.
   private mutating func install(_ written: WrittenSnapshot, _ restored: any Sendable) {
     let metadata = written.metadata
-    guard var machine = restored as? Service.Machine else {
-      fatalError("invariant broken: the snapshot contains another kind of state")
-    }
     guard raft.lacks(metadata.last) else {
       // The log has caught up in the meantime, so this is an ordinary snapshot file.
       effects.rarePaths.insert(.snapshotOvertaken)
       disk.journal.snapshotIsDurable(written, retainLogFrom: raft.firstIndex)
       raft.snapshotRestored(metadata)
-      effects.background.append(.discard(machine))
+      effects.background.append(.discard(restored))
       return
     }
-    swap(&service.machine, &machine)
-    service.noteSnapshotInstalled()
-    effects.background.append(.discard(machine))
+    effects.background.append(.discard(service.install(restored)))
     comparison.forgetOwn()
     applied = metadata.last.index
     abandonLeadership()

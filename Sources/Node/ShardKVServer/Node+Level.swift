@@ -36,13 +36,3 @@ extension Node {
     return least
   }
 }
-
-extension NodeSettings {
-  /// The limits for a shard group's state machine, which reads everything that the program
-  /// supports.
-  var machineLimits: MachineLimits {
-    var limits = shardGroup
-    limits.level = level
-    return limits
-  }
-}

@@ -1,9 +1,10 @@
-import Fronts
 import Basics
 import Clerk
+import Fronts
 import Journal
 import Links
 import Raft
+import Services
 import ShardMap
 import Wire
 
@@ -14,7 +15,7 @@ extension Node {
   mutating func handle(_ link: LinkInput, _ clerkInputs: inout [LinkInput]) {
     if case .name(_, let name, let problem) = link { return tellOfName(name, problem) }
     switch link.connection.door {
-    case .redis: service.handle(link)
+    case .redis: tell(.link(link))
     case .http: http.handle(link)
     case .clerk: clerkInputs.append(link)
     case .peers: handlePeer(link)
@@ -36,12 +37,12 @@ extension Node {
     case .received(let connection, let bytes): receive(bytes, on: connection)
     case .finished(let connection):
       callers.ended(connection, now: now.monotonic)
-      service.withdraw(nil, on: connection)
+      tell(.withdrawn(request: nil, on: connection))
       closeIfAnswered(connection)
     case .closed(let connection, _, _):
       outbox.drop(connection)
       callers.remove(connection)
-      service.withdraw(nil, on: connection)
+      tell(.withdrawn(request: nil, on: connection))
     case .congested(let connection, let isCongested):
       callers.noteCongestion(isCongested, of: connection)
     case .connected, .name: break

@@ -8,7 +8,7 @@ extension Node {
   /// Applies the membership in force, committed or not: which replicas to connect to, and where.
   mutating func followMembership() {
     guard roster.follow(raft.membership, revision: raft.membershipRevision) else { return }
-    service.level = roster.level
+    tell(.levelChanged(roster.level))
     for member in roster.members where member.address.id != identity.replica {
       if let place = peers.meet(member.address) {
         dropPeer(place, "its address is now \(member.address.peer)")

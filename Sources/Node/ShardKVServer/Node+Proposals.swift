@@ -1,7 +1,10 @@
 import Basics
 import Fronts
+import NodeParts
 import Raft
+import Services
 import ShardKV
+import Transactions
 import Wire
 
 /// How the commands of clients get into the log: as one entry, or in parts with other entries in
@@ -11,11 +14,11 @@ extension Node {
   /// - Returns: `false` if the log cannot take it now.
   @inline(__always)
   mutating func propose(
-    _ payload: [UInt8], for requester: Requester, body: Request.Body? = nil,
+    _ payload: [UInt8], for requester: Requester, request: ServiceRequest? = nil,
     others: [CommandShare] = []
   ) -> Bool {
     let proposal = Proposal(
-      term: raft.term, since: now.monotonic, requester: requester, body: body, others: others)
+      term: raft.term, since: now.monotonic, requester: requester, request: request, others: others)
     if payload.count > settings.entryBytesMax, level.allowsLargeValues, identity.group != .none {
       return proposeInParts(payload, proposal)
     }
@@ -25,7 +28,7 @@ extension Node {
   }
 
   private mutating func proposeInParts(_ payload: [UInt8], _ proposal: Proposal) -> Bool {
-    let lane: CommandParts.Lane = ScriptDesk.isBatch(proposal.requester) ? .scripts : .clients
+    let lane: CommandParts.Lane = proposal.requester.origin == .scripts ? .scripts : .clients
     guard raft.role == .leader, lane == .scripts || waiters.long.hasRoom(for: payload.count) else {
       return false
     }
@@ -40,7 +43,7 @@ extension Node {
   mutating func proposeParts() -> Bool {
     guard waiters.long.count > 0 else { return false }
     while proposeNext(of: .scripts) {}
-    service.noteScriptWrites(areInParts: waiters.long.first(of: .scripts) != nil)
+    tell(.scriptWrites(areInParts: waiters.long.first(of: .scripts) != nil))
     while proposeNext(of: .clients) {}
     return true
   }
@@ -55,7 +58,7 @@ extension Node {
     guard offset > 0 || lane == .scripts || waiters.long.lackingBytes == 0,
       waiters.long.entryCount(of: lane, after: applied) < settings.partsAheadMax,
       // Scripts run on a copy of the state, which must stay right.
-      offset < count || lane == .scripts || !service.isRunningScripts
+      offset < count || lane == .scripts || !service.isBlocked(.scripts)
     else { return false }
     let part = command.payload[offset...].prefix(settings.partBytes)
     let step: CommandParts.Step =
@@ -80,8 +83,10 @@ extension Node {
     _ command: LongProposals.Command, _ lane: CommandParts.Lane
   ) -> Refusal? {
     // A client that has sent its request again elsewhere must not be in the queue twice.
-    let connection = command.proposal.requester.connection
-    if connection.door != .redis, command.proposal.others.isEmpty, !callers.contains(connection) {
+    let requester = command.proposal.requester
+    if requester.origin == .native, command.proposal.others.isEmpty,
+      !callers.contains(requester.connection)
+    {
       return .notReady
     }
     // The log, the joined parts and the state each have the bytes, but by then the leader has
@@ -111,7 +116,7 @@ extension Node {
   mutating func abandonLongProposals() {
     let proposals = waiters.long.abandon()
     if !proposals.isEmpty { effects.rarePaths.insert(.partsAbandoned) }
-    service.noteScriptWrites(areInParts: false)
+    tell(.scriptWrites(areInParts: false))
     for proposal in proposals { reply(proposal, .refused(.wrongLeader(hint: leaderAddress))) }
   }
 }

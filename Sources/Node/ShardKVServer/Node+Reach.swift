@@ -1,6 +1,7 @@
 import Basics
 import Clerk
 import Fronts
+import NodeParts
 import Raft
 import ShardMap
 import Wire
@@ -10,7 +11,7 @@ import Wire
 struct ReachQuestions: Sendable {
   static let countMax = 16
   /// How long the replicas have to answer, in nanoseconds: less than clients wait for a reply.
-  static let patience = 700 * nanosecondsPerMillisecond
+  static let timeout = 700 * nanosecondsPerMillisecond
 
   struct Question: Sendable {
     var requester: Requester
@@ -22,20 +23,18 @@ struct ReachQuestions: Sendable {
 
   var all: [Question] = []
 
-  /// - Returns: the question if this was its last answer; `nil`: it continues, or this is none.
-  mutating func take(_ operation: OperationID, _ outcome: ClerkOutcome) -> (
-    isKnown: Bool, ended: Question?
-  ) {
+  /// - Returns: the question if this was its last answer; `nil`: it continues.
+  mutating func take(_ operation: OperationID, _ outcome: ClerkOutcome) -> Question? {
     guard let place = all.firstIndex(where: { $0.open[operation] != nil }),
       let address = all[place].open.removeValue(forKey: operation)
-    else { return (false, nil) }
+    else { return nil }
     // A replica without entries has lost its folder, too.
     if case .reply(.status(let status)) = outcome, status.group == all[place].group,
       status.lastIndex > .zero
     {
       all[place].answering.append(address)
     }
-    return (true, all[place].open.isEmpty ? all.remove(at: place) : nil)
+    return all[place].open.isEmpty ? all.remove(at: place) : nil
   }
 }
 
@@ -52,16 +51,15 @@ extension Node {
     var question = ReachQuestions.Question(requester: requester, group: group, open: [:])
     for address in Set(addresses).sorted() {
       let operation = clerk.submit(
-        .status(address: address), deadline: now.monotonic + ReachQuestions.patience, now: now)
+        .status(address: address), for: .reachability,
+        deadline: now.monotonic + ReachQuestions.timeout, now: now)
       question.open[operation] = address
     }
     waiters.reaches.all.append(question)
   }
 
-  /// - Returns: whether this was an answer to such a question.
-  mutating func answeredReach(_ operation: OperationID, _ outcome: ClerkOutcome) -> Bool {
-    let (isKnown, ended) = waiters.reaches.take(operation, outcome)
-    if let ended { reply(ended.requester, .reached(ended.answering.sorted())) }
-    return isKnown
+  mutating func answeredReach(_ operation: OperationID, _ outcome: ClerkOutcome) {
+    guard let ended = waiters.reaches.take(operation, outcome) else { return }
+    reply(ended.requester, .reached(ended.answering.sorted()))
   }
 }

@@ -1,6 +1,7 @@
-import Fronts
 import Basics
+import Fronts
 import Raft
+import Services
 import ShardMap
 import Wire
 
@@ -9,13 +10,13 @@ import Wire
 /// here.
 extension Node {
   /// A read that this replica answers even though it does not lead.
-  mutating func readHere(_ requester: Requester, _ body: Request.Body) {
+  mutating func readHere(_ request: ServiceRequest, of requester: Requester) {
     guard !succession.isDraining else { return reply(requester, .refused(.noLeader)) }
     guard waiters.reads.count < settings.requestsMax else {
       effects.rarePaths.insert(.overloaded)
       return reply(requester, .refused(.overloaded))
     }
-    waiters.reads.add(Reader(requester: requester, body: body))
+    waiters.reads.add(Reader(requester: requester, request: request))
   }
 
   /// Asks for one index for all reads of this turn.
@@ -73,14 +74,10 @@ extension Node {
   private mutating func serve(_ reader: Reader) {
     // A few short requests can ask for gigabytes.
     if callers.isBackedUp(reader.requester.connection) { return waiters.backlog.append(reader) }
-    if reader.requester.connection.door == .http {
+    if reader.requester.origin == .http {
       return http.confirmed(reader.requester, replicaState.room, leader: leaderAddress, &clerk)
     }
-    if service.hasLocks, let wait = service.lockWait(of: reader.requester, reader.body) {
-      let until = now.monotonic + LockedRead.patience
-      return waiters.locked.append(LockedRead(reader: reader, wait: wait, until: until))
-    }
-    answer(reader)
+    answer(reader, hasWaited: false)
   }
 
   /// Answers the reads whose keys are no longer locked. Call this after each entry, because the
@@ -89,9 +86,13 @@ extension Node {
     let all = waiters.locked
     waiters.locked = []
     for read in all {
-      if !service.isLocked(read.wait) {
+      if !service.isBlocked(read.wait) {
         let isBackedUp = callers.isBackedUp(read.reader.requester.connection)
-        if isBackedUp { waiters.backlog.append(read.reader) } else { answer(read.reader) }
+        if isBackedUp {
+          waiters.backlog.append(read.reader)
+        } else {
+          answer(read.reader, hasWaited: true)
+        }
       } else if now.monotonic < read.until {
         waiters.locked.append(read)
       } else {
@@ -100,31 +101,26 @@ extension Node {
     }
   }
 
-  private mutating func answer(_ reader: Reader) {
-    switch reader.body {
-    case .redis?, nil:
-      let time = raft.role == .leader ? raft.nextStamp() : 0
-      let form = reader.body == nil ? .parts : callers.answers(on: reader.requester.connection)
-      if let answer = service.confirmed(
-        reader.requester, reader.body, form, at: time, applied: applied)
-      {
-        reply(reader.requester, answer)
-      } else {
-        measure(reader.requester, .ok)
-      }
-    case let body?:
-      let answer = answer(body)
-      service.count(body, answer: answer)
-      reply(reader.requester, answer)
+  private mutating func answer(_ reader: Reader, hasWaited: Bool) {
+    let requester = reader.requester
+    var context = ReadContext(applied: applied)
+    context.hasWaited = hasWaited
+    switch reader.request {
+    case .native?: break
+    case .peer?:
+      context.form = callers.answers(on: requester.connection)
+      fallthrough
+    case nil: if raft.role == .leader { context.time = raft.nextStamp() }
     }
-  }
-
-  /// The machine's answer. An answer with a configuration also names the node to ask for the next
-  /// one.
-  private func answer(_ body: Request.Body) -> Reply.Body {
-    let answer = service.read(body)
-    guard case .configuration(let configuration, _) = answer else { return answer }
-    return .configuration(configuration, controllers: roster.members.map(\.address.peer))
+    switch service.read(reader.request, of: requester, context) {
+    // An answer with a configuration also names the nodes to ask for the next one.
+    case .reply(.configuration(let configuration, _)):
+      let controllers = roster.members.map(\.address.peer)
+      reply(requester, .configuration(configuration, controllers: controllers))
+    case .reply(let body): reply(requester, body)
+    case .taken: measure(requester, .ok)
+    case .wait(let wait): waiters.locked.append(BlockedRequest(reader, wait, now: now.monotonic))
+    }
   }
 
   /// Leadership has ended, so unconfirmed reads must be sent to the next leader.
@@ -136,9 +132,9 @@ extension Node {
 
   private mutating func refuse(_ readers: [Reader]) {
     for reader in readers {
-      if settings.bugs.contains(.readsOutliveLeadership), let body = reader.body {
-        reply(reader.requester, service.read(body))
-      } else if let body = reader.body, service.isForAnyReplica(body) {
+      if settings.bugs.contains(.readsOutliveLeadership), reader.request != nil {
+        answer(reader, hasWaited: true)
+      } else if reader.request?.isForAnyReplica == true {
         reply(reader.requester, .refused(.noLeader))
       } else {
         reply(reader.requester, .refused(.wrongLeader(hint: leaderAddress)))

@@ -1,6 +1,7 @@
 import Basics
 import Fronts
 import Metrics
+import Services
 import ShardMap
 import Wire
 
@@ -14,8 +15,14 @@ struct SlowRequests: Sendable {
 /// Log lines for later investigation: who changed something, and which requests were slow.
 extension Node {
   private func address(of requester: Requester) -> String {
-    callers[requester.connection]?.name ?? service.address(of: requester.connection)
-      ?? "a client that has left"
+    let address: String? =
+      switch requester.origin {
+      case .native, .http: callers[requester.connection]?.name
+      case .redis: service.address(of: requester.connection)
+      case .scripts: "a batch of scripts"
+      case .coordinator, .participant: "a transaction over several groups"
+      }
+    return address ?? "a client that has left"
   }
 
   /// A request was answered that took longer than ``NodeSettings/slowRequestNanoseconds``.
@@ -53,7 +60,7 @@ extension Node {
             + "this node with node-password-file first", audit: .settings))
     }
     settings.change(as: new, now: now.wall)
-    service.change(settings)
+    tell(.settingsChanged(settings))
     http.pages.settings = new.httpPages.settings
     http.change(settings.http)
   }
@@ -67,8 +74,8 @@ extension Node {
   }
 
   /// An entry was applied: the leader logs the configuration that it created, and who requested it.
-  mutating func noteConfiguration(for requester: Requester?) {
-    guard let change = service.takeChange(), raft.role == .leader else { return }
+  mutating func noteConfiguration(_ change: String, for requester: Requester?) {
+    guard raft.role == .leader else { return }
     let origin = requester.map { "asked by \(address(of: $0))" } ?? "automatically"
     effects.events.append(
       LogEvent(.info, "\(change), \(origin)", audit: requester == nil ? nil : .administration))

@@ -3,6 +3,7 @@ import Clerk
 import HTTPFront
 import Journal
 import Raft
+import Services
 import ShardMap
 import Wire
 
@@ -38,7 +39,8 @@ extension Node {
   /// promises and the log. Entries after the snapshot are applied again once a leader reports that
   /// they are committed.
   package static func recover(
-    _ folder: FolderReader, settings: NodeSettings, seed: UInt64, now: Moment
+    _ folder: FolderReader, as kind: any NodeService.Type, settings: NodeSettings, seed: UInt64,
+    now: Moment
   ) throws(NodeRecoveryError) -> Start {
     let recovery: Recovery
     do {
@@ -47,17 +49,19 @@ extension Node {
       throw .journal(error)
     }
     let node = try Node(
-      recovery: recovery, folder: folder, settings: settings, seed: seed, now: now)
+      recovery: recovery, folder: folder, as: kind, settings: settings, seed: seed, now: now)
     return Start(node: node, repairs: recovery.repairs + recovery.syncs, notes: recovery.notes)
   }
 
   /// Creates a node from recovered data; `folder` provides the sections of the snapshot.
   package init(
-    recovery: Recovery, folder: FolderReader, settings: NodeSettings, seed: UInt64, now: Moment
+    recovery: Recovery, folder: FolderReader, as kind: any NodeService.Type, settings: NodeSettings,
+    seed: UInt64, now: Moment
   ) throws(NodeRecoveryError) {
-    var service = Service(identity: recovery.identity, settings: settings)
+    var service = kind.init(identity: recovery.identity, settings: settings)
     if let snapshot = recovery.snapshot {
-      service.machine = try Self.restore(snapshot, of: recovery.journal, from: folder, service)
+      let restorer = service.makeRestorer()
+      _ = service.install(try Self.restore(snapshot, of: recovery.journal, from: folder, restorer))
     }
     self.init(
       recovery: recovery, service: service, settings: settings,
@@ -65,9 +69,9 @@ extension Node {
   }
 
   private static func restore(
-    _ snapshot: StoredSnapshot, of journal: Journal, from folder: FolderReader, _ service: Service
-  ) throws(NodeRecoveryError) -> Service.Machine {
-    var restorer = service.makeRestorer()
+    _ snapshot: StoredSnapshot, of journal: Journal, from folder: FolderReader,
+    _ restorer: consuming any SnapshotRestorer
+  ) throws(NodeRecoveryError) -> any Sendable {
     var bytes: [UInt8] = []
     for section in 0..<snapshot.sectionCount {
       do {
@@ -90,7 +94,7 @@ extension Node {
   }
 
   private init(
-    recovery: Recovery, service: Service, settings: NodeSettings, random: SeededGenerator,
+    recovery: Recovery, service: any NodeService, settings: NodeSettings, random: SeededGenerator,
     now: Moment
   ) {
     identity = recovery.identity
@@ -99,7 +103,6 @@ extension Node {
     schedule = Schedule(now: now.monotonic)
     self.service = service
     self.service.isBehind = recovery.survivor?.stage == .behind
-    self.service.isRebuilt = recovery.isRebuilt
     var random = random
     raft = RaftNode(
       id: recovery.identity.replica, settings: settings.raft,
@@ -132,6 +135,7 @@ extension Node {
     case .contradicted: counters.contradictions = 1
     case nil: break
     }
+    if recovery.isRebuilt { tell(.replacesLostControllers) }
     scheduleScrub()
     followMembership()
   }

@@ -4,7 +4,9 @@ import Basics
 import Fronts
 import Links
 import Metrics
+import NodeParts
 import Raft
+import Services
 import ShardMap
 import StoreRequests
 import Wire
@@ -16,7 +18,7 @@ struct Proposal: Sendable {
   var since: UInt64
   var requester: Requester
   /// The request, if it may have to be decided again; a client of the service keeps its own.
-  var body: Request.Body?
+  var request: ServiceRequest?
   /// The clients whose commands follow the requester's in the entry.
   var others: [CommandShare] = []
 }
@@ -31,8 +33,9 @@ struct Waiters: Sendable {
   /// Confirmed reads of callers that have not taken their earlier answers yet.
   var backlog: [Reader] = []
   /// Confirmed reads of locked keys, the oldest first.
-  var locked: [LockedRead] = []
-  var arrivals = ArrivalQueue()
+  var locked: [BlockedRequest] = []
+  /// Requests that are not admitted yet, the oldest first.
+  var blocked: [BlockedRequest] = []
   var reaches = ReachQuestions()
   var slow = SlowRequests()
   /// The results of the last hour, and what else happened in it.
@@ -44,50 +47,54 @@ struct Waiters: Sendable {
 
 extension Node {
   /// Takes a request of a client or another group.
-  mutating func handle(_ request: Request, on connection: ConnectionID, by login: Login) {
+  mutating func handle(_ message: Request, on connection: ConnectionID, by login: Login) {
     counters.requests += 1
-    var requester = Requester(connection: connection, request: request.id)
-    requester.operation = RequestOperation(request.body).rawValue
+    var requester = Requester(.native, connection, request: message.id)
+    requester.operation = RequestOperation(message.body).rawValue
     requester.since = now.monotonic
-    if let refusal = refusal(of: request.body, for: login) { return reply(requester, refusal) }
-    if case .status = request.body { return reply(requester, .status(statusWithHistory())) }
-    if case .membership(let command) = request.body { return handle(command, requester) }
-    if case .reach(let group, let record) = request.body { return reach(group, record, requester) }
-    if case .redis(_, let bytes) = request.body, let withdrawal = Withdrawal(encoded: bytes) {
-      service.withdraw(withdrawal.request, on: connection)
-      return reply(requester, .redis(StoreResult.shardsChanged.encoded()))
+    guard let request = ServiceRequest(message.body) else {
+      return reply(requester, ServiceRequest.unreadable)
     }
-    if case .query(nil) = request.body { counters.configurationFetches += 1 }
-    if comesTooEarly(request.body) { return reply(requester, .refused(.notReady)) }
-    if case .staleGet(let key) = request.body, identity.group != .none {
-      return reply(requester, staleRead(key))
+    if let refusal = refusal(of: request, for: login) { return reply(requester, refusal) }
+    switch request {
+    case .native(.status): return reply(requester, .status(statusWithHistory()))
+    case .native(.membership(let command)): return handle(command, requester)
+    case .native(.reach(let group, let record)): return reach(group, record, requester)
+    case .peer(.withdrawal(let withdrawal), _, _):
+      tell(.withdrawn(request: withdrawal.request, on: connection))
+      return reply(requester, .redis(StoreResult.ok.encoded()))
+    case .native(.query(nil)): counters.configurationFetches += 1
+    default: break
     }
-    if case .shardData = request.body, waitsForShard(requester, request.body) { return }
-    if let answer = service.answerAnywhere(request.body) { return reply(requester, answer) }
-    if raft.leader == nil,
-      let answer = service.answerWithoutLeader(request.body, applied: applied)
-    {
-      return reply(requester, answer)
+    if comesTooEarly(request) { return reply(requester, .refused(.notReady)) }
+    route(request, of: requester)
+  }
+
+  /// Lets the service answer a request without a leader if it can.
+  mutating func route(_ request: ServiceRequest, of requester: Requester) {
+    var context = LocalContext(applied: applied)
+    (context.age, context.hasLeader, context.mayWait) = (age, raft.leader != nil, mayWait)
+    context.isHeld = holdsRequests && !readsHere(request)
+    guard let admission = service.admitAnywhere(request, context) else {
+      return decide(request, of: requester)
     }
-    decide(requester, request.body)
+    execute(admission, request, of: requester)
   }
 
   /// Decides what happens to a request that only the leader, or a replica that has asked it, may
   /// answer.
-  mutating func decide(_ requester: Requester, _ body: Request.Body) {
-    if raft.role != .leader, service.isForAnyReplica(body) {
-      readHere(requester, body)
-    } else {
-      handleLeading(requester, body)
-    }
+  mutating func decide(_ request: ServiceRequest, of requester: Requester) {
+    if readsHere(request) { readHere(request, of: requester) } else { lead(request, of: requester) }
+  }
+
+  /// Whether this replica answers the request although it does not lead.
+  func readsHere(_ request: ServiceRequest) -> Bool {
+    raft.role != .leader && identity.group != .none && request.isForAnyReplica
   }
 
   /// Decides what happens to a request that only the leader may answer.
-  mutating func handleLeading(_ requester: Requester, _ body: Request.Body) {
-    if holdsRequests {
-      if let answer = movedAway(body) { return reply(requester, answer) }
-      return hold(requester, body)
-    }
+  mutating func lead(_ request: ServiceRequest, of requester: Requester) {
+    if holdsRequests { return hold(request, of: requester) }
     guard raft.role == .leader, !succession.isDraining else {
       return reply(requester, .refused(.wrongLeader(hint: leaderAddress)))
     }
@@ -95,48 +102,39 @@ extension Node {
       effects.rarePaths.insert(.overloaded)
       return reply(requester, .refused(.overloaded))
     }
-    if waitsForShard(requester, body) { return }
-    if case .report = body { backgroundRequests.hurry() }
-    switch service.admit(body, nonce: random.next()) {
+    if case .native(.report) = request { backgroundRequests.hurry() }
+    let admission = service.admit(request, of: requester, admissionContext, &random)
+    execute(admission, request, of: requester)
+  }
+
+  private var admissionContext: AdmissionContext {
+    AdmissionContext(mayWait: mayWait, refusesWrites: refusesWrites, refusesGrowth: refusesGrowth)
+  }
+
+  private mutating func execute(
+    _ admission: Admission, _ request: ServiceRequest, of requester: Requester
+  ) {
+    switch admission {
     case .reply(let answer):
       if case .written = answer { effects.rarePaths.insert(.writeAnsweredAgain) }
       reply(requester, answer)
-    case .read: waiters.reads.add(Reader(requester: requester, body: body))
-    case .taken: service.take(body, of: requester)
+    case .read: waiters.reads.add(Reader(requester: requester, request: request))
+    case .taken: break
+    case .wait(let wait): block(request, of: requester, by: wait)
+    case .share(let write): propose(write)
     case .propose(let payload, let grows):
-      if waitsForScripts(requester, body) { return }
-      if refusesWrites || refusesGrowth && grows {
-        if seeksRoom { return hold(requester, body) }
+      guard admissionContext.acceptsWrite(thatGrows: grows) else {
+        if seeksRoom { return hold(request, of: requester) }
         effects.rarePaths.insert(.refusedForRoom)
         return reply(requester, .refused(.noRoom))
       }
-      if let order = service.serveBlocked(by: body, of: requester) {
-        service.count(body, answer: nil)
-        return carryOut(order, replicaState)
-      }
       var begun = requester
       begun.begunAt = now.monotonic
-      let isPlanned = if case .control = body { true } else { false }
-      guard propose(payload, for: begun, body: isPlanned ? body : nil) else {
-        effects.rarePaths.insert(.overloaded)
-        return reply(requester, .refused(.overloaded))
-      }
-      service.count(body, answer: nil)
+      let isPlanned = if case .native(.control) = request { true } else { false }
+      if propose(payload, for: begun, request: isPlanned ? request : nil) { return }
+      effects.rarePaths.insert(.overloaded)
+      reply(requester, .refused(.overloaded))
     }
-  }
-
-  /// The answer if another group owns the shard, or `nil`. This answer does not need leadership:
-  /// after a group has left and stops, it has no next leader.
-  private mutating func movedAway(_ body: Request.Body) -> Reply.Body? {
-    let answer: Reply.Body
-    if case .get = body {
-      answer = service.read(body)
-    } else if case .reply(let refusal) = service.admit(body, nonce: 0) {
-      answer = refusal
-    } else {
-      return nil
-    }
-    return if case .refused(.wrongGroup) = answer { answer } else { nil }
   }
 
   mutating func measure(_ requester: Requester, _ result: RequestResult) {
@@ -152,10 +150,14 @@ extension Node {
     for share in proposal.others { reply(share.requester, body) }
   }
 
+  /// Ends a request, wherever it came from.
   mutating func reply(_ requester: Requester, _ body: Reply.Body) {
     measure(requester, RequestResult(body))
-    if requester.connection.door == .redis { return service.refused(requester, body) }
-    if requester.connection.door == .http { return http.refused(requester, body) }
+    switch requester.origin {
+    case .native: break
+    case .http: return http.refused(requester, body)
+    case .redis, .scripts, .coordinator, .participant: return tell(.refused(requester, body))
+    }
     guard callers.contains(requester.connection) else { return }
     switch body {
     case .refused(.sessionExpired): effects.rarePaths.insert(.sessionExpired)

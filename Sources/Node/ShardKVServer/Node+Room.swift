@@ -1,7 +1,9 @@
-import Fronts
 import Basics
+import Fronts
 import Journal
+import NodeParts
 import RedisCommands
+import Services
 import Wire
 
 // What a replica accepts when its disk or memory is nearly full. Growth is refused when clients ask
@@ -53,16 +55,17 @@ extension Node {
   /// nothing else frees memory.
   mutating func measured(_ space: MemorySpace) {
     let before = room.memory.level
-    room.memory.measured(space, evicts: service.evicts, now: now.monotonic)
+    let usage = service.usage
+    room.memory.measured(space, evicts: usage.evicts, now: now.monotonic)
     let spare = room.memory.spareBytes
-    callers.large.measured(spare: spare, readsOldest: service.awaitsCommittedWrites)
+    callers.large.measured(spare: spare, readsOldest: usage.awaitsCommittedWrites)
     http.large.measured(spare: spare)
     // A cache deletes keys for a large request, too.
-    service.measured(
-      MemorySpace(used: space.used + UInt64(lackingBytes), limit: space.limit), spare: spare)
+    let wanted = MemorySpace(used: space.used + UInt64(lackingBytes), limit: space.limit)
+    tell(.memoryMeasured(wanted, spare: spare))
     guard room.memory.level != before else { return }
     raft.hasRoom = hasRoom
-    service.memoryChanged(isShort: room.memory.level != .enough)
+    tell(.memoryChanged(isShort: room.memory.level != .enough))
     noteGroupRoom()
     if let event = room.memory.event(after: before) { effects.events.append(event) }
   }
@@ -71,11 +74,11 @@ extension Node {
   /// large as the present one and exist beside it.
   var hasNoMemoryForTwoStates: Bool {
     guard let space = room.memory.space,
-      space.free < space.used + MemoryRoom.reserve(of: space.limit)
+      space.free < space.used + space.reserve
     else { return false }
     // Without much data here, something else uses the memory, and would use it again after a
     // restart.
-    let data = service.shardReports().reduce(0) { $0 + $1.bytes }
+    let data = service.usage.shards.reduce(0) { $0 + $1.bytes }
     return UInt64(data) > space.limit / 8
   }
 
@@ -119,7 +122,7 @@ extension Node {
   /// How many bytes of memory large requests wait for.
   var lackingBytes: Int {
     waiters.long.lackingBytes + callers.large.lackingBytes + http.large.lackingBytes
-      + service.lackingBytes
+      + demand.lackingBytes
   }
 
   /// Whether freed memory must be returned to the system, so that it counts as free.
@@ -163,7 +166,7 @@ extension Node {
       (Int(clamping: space.free) - Int(clamping: room.disk.reserve(settings))) / 3
     }
     let inMemory = room.memory.space.map { space in
-      (Int(clamping: space.free) - Int(clamping: MemoryRoom.reserve(of: space.limit))) / 2
+      (Int(clamping: space.free) - Int(clamping: space.reserve)) / 2
     }
     return [onDisk, inMemory].compactMap { $0 }.min()
   }

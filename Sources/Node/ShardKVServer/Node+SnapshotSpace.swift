@@ -38,7 +38,7 @@ struct SnapshotSpace: Sendable {
 // gets space only by a snapshot that replaces the last one and the log.
 extension Node {
   /// About how many bytes a snapshot of the present state would have.
-  var snapshotBytes: UInt64 { service.snapshotBytes ?? disk.journal.newestSnapshotBytes }
+  var snapshotBytes: UInt64 { service.usage.snapshotBytes ?? disk.journal.newestSnapshotBytes }
 
   /// How many bytes the disk would gain by a snapshot of the present state, which replaces the last
   /// one and the log since then.

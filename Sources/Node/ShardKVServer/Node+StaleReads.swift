@@ -1,6 +1,5 @@
 import Basics
 import Raft
-import ShardMap
 import Wire
 
 /// How fresh the applied state of a follower is.
@@ -50,7 +49,7 @@ extension Node {
   /// The greatest possible age of the applied state, in milliseconds; `nil`: unknown. A leader
   /// counts as up to date while it believes that it leads. It stops believing this when no quorum
   /// answers.
-  private var age: UInt64? {
+  var age: UInt64? {
     // The log may lack acknowledged entries.
     if raft.isInDoubt { return nil }
     if raft.role == .leader { return raft.isReadyToServe ? 0 : nil }
@@ -58,18 +57,5 @@ extension Node {
     let age = now.monotonic - min(since, now.monotonic)
     // Rounded up, so that the age is never too low.
     return (age + nanosecondsPerMillisecond - 1) / nanosecondsPerMillisecond
-  }
-
-  /// The answer of any replica of a shard group, without asking another.
-  func staleRead(_ key: [UInt8]) -> Reply.Body {
-    guard var age else { return .refused(.notReady) }
-    // The transaction that has locked the key may have been acknowledged since then.
-    if service.hasLocks { age = max(age, service.lockAge(of: key)) }
-    switch service.read(.get(key: key)) {
-    case .value(let value, let version, _):
-      return .stale(StaleValue(value: value, version: version, age: age))
-    case .noKey: return .stale(StaleValue(value: nil, version: 0, age: age))
-    case let refusal: return refusal
-    }
   }
 }

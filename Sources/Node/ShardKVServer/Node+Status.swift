@@ -1,11 +1,13 @@
 import Basics
 import Raft
+import Services
 import ShardMap
 import Wire
 
 extension Node {
   /// This node's status.
   package func status() -> NodeStatus {
+    let usage = service.usage
     var status = NodeStatus(
       cluster: identity.cluster, group: identity.group, replica: identity.replica, role: raft.role,
       term: raft.term, leader: raft.leader, firstIndex: raft.firstIndex, lastIndex: raft.lastIndex,
@@ -15,7 +17,7 @@ extension Node {
       voters: raft.membership.voters, outgoing: raft.membership.outgoing,
       learners: raft.membership.learners, membershipIndex: raft.membershipIndex,
       isMembershipSettled: raft.isMembershipSettled, followers: followerReports,
-      shards: service.shardReports(), counters: counterList, disk: diskReport,
+      shards: usage.shards, counters: counterList(usage), disk: diskReport,
       memory: memoryReport, clock: clockReport, agreement: agreementReport, doubt: raft.trust.cause,
       level: level, knownLevel: settings.level)
     status.isOfCopy = raft.trust.report.isOfCopy
@@ -35,7 +37,7 @@ extension Node {
     status.controllers = controllersReport
     if raft.role == .leader {
       status.groupRoom = groupRoom
-      service.complete(&status)
+      service.report(to: &status)
     }
     return status
   }
@@ -81,9 +83,9 @@ extension Node {
     }
   }
 
-  private var counterList: [NodeStatus.Counter] {
+  private func counterList(_ usage: ServiceUsage) -> [NodeStatus.Counter] {
     [
-      NodeStatus.Counter(name: "blockedClients", value: UInt64(service.blockedCount)),
+      NodeStatus.Counter(name: "blockedClients", value: UInt64(usage.blockedClients)),
       NodeStatus.Counter(name: "configurationFetches", value: counters.configurationFetches),
       NodeStatus.Counter(name: "connections", value: UInt64(callers.count)),
       NodeStatus.Counter(name: "contradictions", value: counters.contradictions),

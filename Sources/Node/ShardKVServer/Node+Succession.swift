@@ -1,6 +1,7 @@
-import Fronts
 import Basics
+import Fronts
 import Raft
+import Services
 import ShardMap
 import Wire
 
@@ -25,11 +26,11 @@ extension Node {
       && succession.awaitsLeader(now: now.monotonic)
   }
 
-  mutating func hold(_ requester: Requester, _ body: Request.Body) {
+  mutating func hold(_ request: ServiceRequest, of requester: Requester) {
     guard succession.held.count < settings.requestsMax else {
       return reply(requester, .refused(.overloaded))
     }
-    succession.hold(Succession.HeldRequest(requester: requester, body: body))
+    succession.hold(Succession.HeldRequest(requester: requester, request: request))
   }
 
   /// Continues a transfer, and answers the requests that waited for it.
@@ -76,7 +77,7 @@ extension Node {
 
   private mutating func releaseHeld() {
     guard !succession.held.isEmpty, !holdsRequests || isAlone else { return }
-    for request in succession.release() { decide(request.requester, request.body) }
+    for held in succession.release() { decide(held.request, of: held.requester) }
     settle()
   }
 
@@ -100,7 +101,7 @@ extension Node {
     }
     let hasHandedOver = raft.role != .leader || isAlone
     if !succession.hasAnnouncedStop,
-      isLate || hasHandedOver && waiters.count == 0 && !service.offersAnswers
+      isLate || hasHandedOver && waiters.count == 0 && !service.usage.offersStreams
     {
       announceStop()
     }
@@ -121,7 +122,7 @@ extension Node {
   private var isIdle: Bool {
     waiters.proposals.isEmpty && waiters.long.count == 0 && !waiters.reads.hasRounds
       && waiters.backlog.isEmpty && succession.held.isEmpty
-      && !service.isBusy && !http.isBusy
+      && !service.usage.isBusy && !http.isBusy
       && disk.flight == nil && effects.sync == nil
   }
 }

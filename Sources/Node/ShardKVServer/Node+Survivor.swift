@@ -2,16 +2,18 @@ import Basics
 import Fronts
 import Journal
 import Raft
+import Services
 import ShardMap
 import Wire
 
 /// A replica from which its group was recovered: see ``Survivor``.
 extension Node {
   /// Whether an answer now could contradict what was done after the replica's last entry.
-  func comesTooEarly(_ body: Request.Body) -> Bool {
+  func comesTooEarly(_ request: ServiceRequest) -> Bool {
     guard isBehind else { return false }
+    guard case .native(let body) = request else { return true }
     switch body {
-    case .get, .getAnywhere, .staleGet, .write, .openSession, .copyShard, .redis, .control, .plan:
+    case .get, .getAnywhere, .staleGet, .write, .openSession, .copyShard, .control, .plan:
       return true
     // A group that knows more must learn how little is known here, so that it registers again.
     case .report(let wanted, _):

@@ -50,7 +50,7 @@ extension Node {
   /// Whether the node needs a turn for each tick: during a transfer of leadership and before a stop
   /// many things may become possible with time.
   private var needsEachTick: Bool {
-    isTransferring || !succession.held.isEmpty || service.wantsTicks || waiters.long.count > 0
+    isTransferring || !succession.held.isEmpty || waiters.long.count > 0
       || !callers.large.isEmpty
   }
 
@@ -59,10 +59,10 @@ extension Node {
   private var ownDeadline: UInt64 {
     // In pairs, because `min` of more values makes an array.
     var deadline = min(min(nextBackgroundLook, expiryDeadline), comparisonDeadline)
-    deadline = min(min(deadline, quietDeadline), waiters.arrivals.deadline)
+    deadline = min(min(deadline, quietDeadline), waiters.blocked.first?.until ?? .max)
     deadline = min(min(deadline, groupSearchDeadline), waiters.locked.first?.until ?? .max)
     if let again = disk.receiveAgainAt { deadline = min(deadline, again) }
-    deadline = min(min(deadline, http.deadline), service.clientDeadline)
+    deadline = min(min(deadline, http.deadline), demand.nextWork)
     return min(min(deadline, callers.deadline), peers.deadline)
   }
 

@@ -1,19 +1,22 @@
 import Basics
 import Clerk
+import Fronts
+import HTTPFront
 import Journal
 import Links
 import Metrics
-import Fronts
-import HTTPFront
+import NodeParts
 import Raft
 import RedisCommands
+import Services
 import ShardMap
 import Wire
 
 /// One replica of one group as a value: ``turn(_:_:)`` takes inputs and returns what must be done.
 /// The program around it (a loop with real sockets and files, or a simulator) carries out these
-/// effects without knowing what they mean. A node cannot be copied, because a forgotten copy would
-/// keep the whole state of its moment in memory for as long as the process runs.
+/// effects without knowing what they mean. A forgotten copy of a node would keep the whole state
+/// of its moment in memory, so its owners cannot be copied. The node itself can, because the
+/// compiler would otherwise track each of its hundreds of fields in each of its functions.
 ///
 /// Each turn has these steps, and the order of ``NodeEffects`` continues them outside:
 ///
@@ -27,7 +30,7 @@ import Wire
 ///    answered. Then the first of the service's own clients start their requests, and the node
 ///    takes what Raft has ready for these, too.
 /// 5. The journal's batch is written, and one sync is ordered for everything in it.
-package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Machine: Sendable {
+package struct Node: Sendable {
   package let identity: ReplicaIdentity
   var settings: NodeSettings
   private let anchor = Anchor()
@@ -35,7 +38,10 @@ package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Mac
   var now: Moment
   var schedule: Schedule
   package internal(set) var raft: RaftNode
-  package internal(set) var service: Service
+  /// Not a generic parameter, so that the node is compiled once, and side by side with services.
+  package internal(set) var service: any NodeService
+  /// What the service needed at the end of the last turn.
+  var demand = ServiceDemand()
   var disk: NodeDisk
   var room = Room()
   var random: SeededGenerator
@@ -66,8 +72,6 @@ package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Mac
   var measures = NodeMeasures()
 
   /// Carries out one whole turn.
-  @_specialize(where Service == ShardGroupService)
-  @_specialize(where Service == ControllerService)
   package mutating func turn(_ now: Moment, _ inputs: [NodeInput]) -> NodeEffects {
     self.now = now
     (applying.bytes, applying.commands, applying.newCommands) = (0, 0, 0)
@@ -83,9 +87,7 @@ package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Mac
       case .memorySpace(let space): measured(space)
       case .folderLost: folderIsLost()
       case .background(let result): backgroundDone(result)
-      case .scripts(let results):
-        // Before any other write, which could make the scripts run again.
-        if let order = service.finished(results) { carryOut(order, replicaState) }
+      case .scripts(let results): tell(.scriptsFinished(results))
       case .wasBusy(let duration): raft.wasBusy(ticks: duration / RaftSettings.tickNanoseconds)
       case .measured(let process): counters.process = process
       case .noticed(let notices): counters.notices = notices
@@ -108,7 +110,7 @@ package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Mac
     if proposeParts() { settle() }
     serveBacklog()
     if !waiters.locked.isEmpty { serveLockedReads() }
-    noteArrivals()
+    if !waiters.blocked.isEmpty { resumeBlocked() }
     if serveOwnClients() {
       beginReads()
       settle()
@@ -121,6 +123,7 @@ package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Mac
     discardGivenUp()
     flushJournal()
     drain()
+    demand = service.demand
     schedule.nextTurn = deadline
     outbox.flush(into: &effects.links)
     callers.flush(into: &effects.links, now: now.monotonic)
@@ -171,66 +174,57 @@ package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Mac
   private mutating func apply(_ entry: Entry) {
     invariant(
       entry.index == applied.next, "\(identity.replica) applies \(entry.id) after \(applied)")
-    let proposal =
+    var proposal =
       waiters.proposals.isEmpty ? nil : waiters.proposals.removeValue(forKey: entry.index)
-    var answer: Reply.Body?
     let clock = service.clock
-    defer {
-      raft.raiseClock(to: service.clock)
-      captureForComparison(passing: clock)
-    }
-    switch entry.kind {
-    case .command:
-      let outcome = service.apply(entry)
-      noteConfiguration(for: proposal?.requester)
-      if case .unreadable(let reason) = outcome { return stop(at: entry, reason) }
-      applied = entry.index
-      applying.commands += outcome.commandCount
-      if entry.index > applying.lastAtStart { applying.newCommands += outcome.commandCount }
-      discardGivenUp()
-      if settings.tellsWhatIsApplied {
-        var reply: Reply.Body?
-        if case .reply(let body) = outcome { reply = body }
-        effects.applied.append(
-          AppliedCommand(entry: entry.id, payload: entry.payload, reply: reply))
-      }
-      // The entry of another leader is in the place of the proposal, which is lost for good.
-      if let proposal,
-        proposal.term == entry.term || settings.bugs.contains(.answersByIndexAlone)
-      {
-        switch outcome {
-        case .reply(let body):
-          measures.commits.record(nanoseconds: elapsed(since: proposal.since))
-          answer = body
-          if settings.tellsWhatIsApplied { effects.answered.append((proposal.term, entry.id)) }
-        case .outcome(let outcome, _):
-          if settings.tellsWhatIsApplied { effects.answered.append((proposal.term, entry.id)) }
-          measures.commits.record(nanoseconds: elapsed(since: proposal.since))
-          if let body = service.deliver(outcome, to: proposal.requester, proposal.others) {
-            reply(proposal.requester, body)
-          } else {
-            measure(proposal.requester, .ok)
-            for share in proposal.others { measure(share.requester, .ok) }
-          }
-          return
-        case .again:
-          effects.rarePaths.insert(.proposalDecidedAnew)
-          if let body = proposal.body {
-            handleLeading(proposal.requester, body)
-            return
-          }
-        case .unreadable: break
-        }
-      }
-    case .empty, .membership, .clock:
+    // The entry of another leader may be in the place of the proposal, which is then lost for good.
+    let isOverwritten = proposal.map { $0.term != entry.term } ?? false
+    let isAnswered =
+      entry.kind == .command && (!isOverwritten || settings.bugs.contains(.answersByIndexAlone))
+    if entry.kind == .command {
+      applyCommand(entry, for: isAnswered ? proposal.take() : nil)
+    } else {
       if entry.kind == .membership { noteMembership(entry) }
       service.advanceClock(to: entry.stamp)
       applied = entry.index
     }
     if let proposal {
-      if proposal.term != entry.term { effects.rarePaths.insert(.proposalOverwritten) }
-      reply(proposal, answer ?? .refused(.wrongLeader(hint: leaderAddress)))
+      if isOverwritten { effects.rarePaths.insert(.proposalOverwritten) }
+      reply(proposal, .refused(.wrongLeader(hint: leaderAddress)))
     }
+    let later = service.clock
+    raft.raiseClock(to: later)
+    captureForComparison(passing: clock, to: later)
+  }
+
+  private mutating func applyCommand(_ entry: Entry, for proposal: Proposal?) {
+    let outcome = service.apply(entry, for: proposal?.requester, proposal?.others ?? [])
+    if case .unreadable(let reason) = outcome { return stop(at: entry, reason) }
+    if case .reply(_, let change?) = outcome { noteConfiguration(change, for: proposal?.requester) }
+    applied = entry.index
+    applying.commands += outcome.commandCount
+    if entry.index > applying.lastAtStart { applying.newCommands += outcome.commandCount }
+    discardGivenUp()
+    if settings.tellsWhatIsApplied {
+      var reply: Reply.Body?
+      if case .reply(let body, _) = outcome { reply = body }
+      effects.applied.append(AppliedCommand(entry: entry.id, payload: entry.payload, reply: reply))
+    }
+    guard let proposal else { return }
+    switch outcome {
+    case .reply(let body, _): reply(proposal, body)
+    case .delivered(_, let body):
+      if let body { reply(proposal.requester, body) } else { measure(proposal.requester, .ok) }
+      for share in proposal.others { measure(share.requester, .ok) }
+    case .again, .unreadable:
+      effects.rarePaths.insert(.proposalDecidedAnew)
+      guard let request = proposal.request else {
+        return reply(proposal, .refused(.wrongLeader(hint: leaderAddress)))
+      }
+      return lead(request, of: proposal.requester)
+    }
+    measures.commits.record(nanoseconds: elapsed(since: proposal.since))
+    if settings.tellsWhatIsApplied { effects.answered.append((proposal.term, entry.id)) }
   }
 
   /// A newer program wrote an entry that this one cannot read. If it skipped the entry, its state
@@ -256,7 +250,7 @@ package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Mac
     if raft.role == .leader {
       counters.leaderships += 1
       if identity.group != .none {
-        service.beginLeading(now: now.monotonic, seed: random.next())
+        tell(.beganLeading(seed: random.next()))
         beginResumption()
       }
       effects.events.append(LogEvent(.info, "became leader of term \(raft.term)"))
@@ -267,7 +261,7 @@ package struct Node<Service: NodeService>: ~Copyable, Sendable where Service.Mac
     told = (raft.role, raft.term)
     if led {
       effects.rarePaths.insert(.steppedDown)
-      if raft.role != .leader { service.endLeading() }
+      if raft.role != .leader { tell(.endedLeading) }
       abandonLeadership()
     }
   }

@@ -1,8 +1,11 @@
 import Fronts
 import Journal
 import Links
+import NodeParts
 import Raft
 import RedisCommands
+import Scripts
+import Services
 import Wire
 
 /// An event for a node since its last turn.

@@ -1,23 +1,12 @@
-import Basics
 import Fronts
 import Raft
-import Wire
+import Services
 
 /// A client that waits for a read.
 struct Reader: Sendable {
   var requester: Requester
   /// `nil`: a client of the service, which keeps its own request.
-  var body: Request.Body?
-}
-
-/// A confirmed read that waits until keys are no longer locked.
-struct LockedRead: Sendable {
-  static let patience = 500 * nanosecondsPerMillisecond
-
-  let reader: Reader
-  let wait: LockWait
-  /// When the client is told to try again, in monotonic nanoseconds.
-  let until: UInt64
+  var request: ServiceRequest?
 }
 
 /// Clients that wait for linearizable reads. All reads of one turn share one index, from a round of

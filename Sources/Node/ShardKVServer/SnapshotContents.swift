@@ -1,6 +1,7 @@
 import Basics
 import Journal
 import Raft
+import Services
 import ShardCtrler
 import ShardKV
 import ShardMap

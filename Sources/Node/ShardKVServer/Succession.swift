@@ -1,8 +1,8 @@
-import Fronts
 import Basics
+import Fronts
 import Raft
+import Services
 import ShardMap
-import Wire
 
 /// The change to another leader: a transfer of leadership, a node that is about to stop, and the
 /// requests that wait in the meantime. Times are monotonic nanoseconds.
@@ -27,7 +27,7 @@ struct Succession: Sendable {
   /// A request that arrived during a transfer of leadership.
   struct HeldRequest: Sendable {
     var requester: Requester
-    var body: Request.Body
+    var request: ServiceRequest
   }
 
   /// How long active requests may take before leadership is transferred anyway.

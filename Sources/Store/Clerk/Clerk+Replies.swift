@@ -279,7 +279,9 @@ extension Clerk {
   }
 
   private mutating func finish(_ id: OperationID, _ outcome: ClerkOutcome) {
-    if operations[id]?.work.isUser == true { effects.finished.append((id, outcome)) }
+    if operations[id]?.work.isUser == true {
+      effects.finished.append((id, outcome, operations[id]?.tag ?? 0))
+    }
     forget(id)
   }
 

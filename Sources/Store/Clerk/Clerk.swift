@@ -111,17 +111,18 @@ package struct Clerk: Sendable {
   }
 
   /// Accepts an operation for the next turn. It finishes exactly once, at the latest at `deadline`
-  /// (monotonic nanoseconds).
-  package mutating func submit(_ operation: ClerkOperation, deadline: UInt64, now: Moment)
-    -> OperationID
-  {
+  /// (monotonic nanoseconds). Its outcome comes with `tag`, which means nothing to the clerk.
+  package mutating func submit(
+    _ operation: ClerkOperation, tag: UInt8 = 0, deadline: UInt64, now: Moment
+  ) -> OperationID {
     self.now.monotonic = max(self.now.monotonic, now.monotonic)
     nextDeadline = self.now.monotonic
-    let pending = Pending(.user(operation), deadline: deadline)
+    var pending = Pending(.user(operation), deadline: deadline)
+    pending.tag = tag
     if let error = refusal(of: operation) {
       let key = operations.insert(pending)
       _ = operations.remove(key)
-      effects.finished.append((OperationID(rawValue: key), .failed(error)))
+      effects.finished.append((OperationID(rawValue: key), .failed(error), tag))
       return OperationID(rawValue: key)
     }
     userCount += 1

@@ -123,7 +123,7 @@ package struct ClerkError: Error, Hashable, Sendable, CustomStringConvertible {
 /// The results of a turn, and commands for the network.
 package struct ClerkEffects: Sendable {
   package var links: [LinkEffect] = []
-  package var finished: [(OperationID, ClerkOutcome)] = []
+  package var finished: [(OperationID, ClerkOutcome, tag: UInt8)] = []
 
   package init() {}
 }

@@ -56,6 +56,8 @@ struct Pending {
   var mayHaveBeenApplied = false
   /// From this time on, in monotonic nanoseconds, the work of a Redis client is not sent any more.
   var sendBy = UInt64.max
+  /// The caller's mark, which comes back with the outcome.
+  var tag: UInt8 = 0
   /// Consecutive hints without a pause.
   var hops = 0
   var pauses = 0

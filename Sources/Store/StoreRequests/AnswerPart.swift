@@ -11,21 +11,15 @@ package struct AnswerPartRequest: Hashable, Sendable {
   /// The version of the protocol that the client uses.
   package let version: RESPVersion
 
-  /// The dialect, and the kind of work. 8 to 10, 12 and 13 are for transactions.
-  private static let head: [UInt8] = [1, 11]
-
   package init(ticket: UInt64, number: UInt64, version: RESPVersion) {
     self.ticket = ticket
     self.number = number
     self.version = version
   }
 
-  /// Whether these bytes request a part; they may still be invalid.
-  package static func begins(_ bytes: [UInt8]) -> Bool { bytes.starts(with: head) }
-
   package func encoded() -> [UInt8] {
     var writer = ByteWriter()
-    writer.raw(Self.head)
+    writer.kindOfWork(.answerPart)
     writer.u64(ticket)
     writer.varint(number)
     writer.varint(version.rawValue)
@@ -34,9 +28,7 @@ package struct AnswerPartRequest: Hashable, Sendable {
 
   package init(encoded bytes: [UInt8]) throws(ByteError) {
     var reader = ByteReader(bytes)
-    guard try reader.raw(count: Self.head.count, "head") == Self.head else {
-      throw .malformed(field: "head", offset: 0)
-    }
+    guard try reader.kindOfWork() == .answerPart else { throw reader.wrongKind }
     ticket = try reader.u64("ticket")
     number = try reader.varint("number of a part")
     guard let version = RESPVersion(rawValue: try reader.count("version")) else {

@@ -40,15 +40,9 @@ package enum MessageAnswer: Hashable, Sendable {
 // The form in bytes between nodes. The numbers of kinds never change.
 
 extension MessageRequest {
-  /// The first bytes, by which nodes distinguish this from a ``StoreRequest``.
-  private static let head: [UInt8] = [1, 7]
-
-  /// Whether these bytes are such a request; they may still be invalid.
-  package static func begins(_ bytes: [UInt8]) -> Bool { bytes.starts(with: head) }
-
   package func encoded() -> [UInt8] {
     var writer = ByteWriter()
-    writer.raw(Self.head)
+    writer.kindOfWork(.message)
     switch self {
     case .publish(let messages):
       writer.u8(1)
@@ -75,9 +69,7 @@ extension MessageRequest {
 
   package init(encoded bytes: [UInt8]) throws(ByteError) {
     var reader = ByteReader(bytes)
-    guard try reader.raw(count: Self.head.count, "head") == Self.head else {
-      throw .malformed(field: "head", offset: 0)
-    }
+    guard try reader.kindOfWork() == .message else { throw reader.wrongKind }
     switch try reader.u8("kind of request") {
     case 1:
       var messages: [ChannelMessage] = []

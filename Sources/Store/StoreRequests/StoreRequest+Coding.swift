@@ -8,39 +8,25 @@ import ShardMap
 // nodes are upgraded one by one. A node refuses an unknown kind as invalid.
 
 extension StoreRequest {
-  private static let dialect: UInt8 = 1
-  private static let backupKind: UInt8 = 4
-  private static let transactKind = TransactRequest.head[1]
-  private static let valuesKind = ValuesRequest.head[1]
-
-  /// Whether these bytes request a piece of a backup; they may still be invalid.
-  package static func isOfBackup(_ bytes: [UInt8]) -> Bool {
-    bytes.count > 1 && bytes[1] == backupKind
-  }
-
   package func encoded() -> [UInt8] {
-    if case .values(let keys) = self { return ValuesRequest(keys: keys).encoded() }
     var writer = ByteWriter()
-    if case .transact(let request) = self {
-      writer.raw(TransactRequest.head)
-      writer.numberedTransaction(request)
-      return writer.bytes
-    }
-    writer.u8(Self.dialect)
     switch self {
-    case .transact, .values: break
+    case .values(let keys): return ValuesRequest(keys: keys).encoded()
+    case .transact(let request):
+      writer.kindOfWork(.transact)
+      writer.numberedTransaction(request)
     case .commands, .transaction, .restore:
-      writer.u8(1)
+      writer.kindOfWork(.entry)
       // Every released program reads this form, unless it must refuse the request for its size.
       // The receiver chooses the form of its log.
       let entry = entry(needsHigherLimits ? .largeValues : .zero)
       writer.reserve(entry.count + 10)
       writer.blob(entry)
     case .versions(let keys):
-      writer.u8(2)
+      writer.kindOfWork(.versions)
       writer.blobs(keys)
     case .keyspace(let question):
-      writer.u8(3)
+      writer.kindOfWork(.keyspace)
       writer.varint(question.shards.lowerBound)
       writer.varint(question.shards.upperBound)
       switch question.topic {
@@ -79,7 +65,7 @@ extension StoreRequest {
         writer.blobs(Array(command))
       }
     case .backup(let question):
-      writer.u8(Self.backupKind)
+      writer.kindOfWork(.backup)
       question.write(into: &writer)
     }
     return writer.bytes
@@ -87,27 +73,24 @@ extension StoreRequest {
 
   package init(encoded bytes: [UInt8]) throws(ByteError) {
     var reader = ByteReader(bytes)
-    guard try reader.u8("dialect") == Self.dialect else {
-      throw .malformed(field: "dialect", offset: reader.offset)
-    }
-    switch try reader.u8("kind of work") {
-    case 1:
+    switch try reader.kindOfWork() {
+    case .entry:
       switch try ShardGroupMachine.decode(try reader.blob("commands")) {
       case .commands(let commands, _): self = .commands(commands)
       case .transaction(let transaction, _): self = .transaction(transaction)
       case .restore(let keys): self = .restore(keys)
       default: throw .malformed(field: "commands", offset: reader.offset)
       }
-    case 2: self = .versions(try reader.blobs("keys"))
-    case 3:
+    case .versions: self = .versions(try reader.blobs("keys"))
+    case .keyspace:
       let start = try reader.count("first shard", limit: ShardLayout.shardCountMax)
       let end = try reader.count("last shard", limit: ShardLayout.shardCountMax)
       guard start <= end else { throw .malformed(field: "shards", offset: reader.offset) }
       self = .keyspace(KeyspaceQuestion(topic: try Self.topic(&reader), shards: start..<end))
-    case Self.backupKind: self = .backup(try BackupQuestion(from: &reader))
-    case Self.transactKind: self = .transact(try reader.numberedTransaction())
-    case Self.valuesKind: self = .values(try reader.arguments())
-    default: throw .malformed(field: "kind of work", offset: reader.offset)
+    case .backup: self = .backup(try BackupQuestion(from: &reader))
+    case .transact: self = .transact(try reader.numberedTransaction())
+    case .values: self = .values(try reader.arguments())
+    default: throw reader.wrongKind
     }
     try reader.finish("work")
   }

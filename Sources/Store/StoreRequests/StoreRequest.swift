@@ -93,6 +93,15 @@ package enum StoreRequest: Equatable, Sendable {
     }
   }
 
+  /// The commands of a pipeline, or of MULTI and EXEC; `nil`: it is another request.
+  package var keyedCommands: KeyedCommands? {
+    switch self {
+    case .commands(let commands): commands
+    case .transaction(let transaction): transaction.commands
+    case .transact, .versions, .values, .keyspace, .backup, .restore: nil
+    }
+  }
+
   package var keys: [[UInt8]] {
     switch self {
     case .commands(let commands): commands.flatMap(\.keys)

@@ -21,7 +21,8 @@ package enum StoreResult: Hashable, Sendable {
   case scannedFrom([[UInt8]], next: UInt64?)
   /// It is no longer known where the cursor continues.
   case cursorLost
-  case shardsChanged
+  /// The request was carried out, and has no other result.
+  case ok
   case restore(RestoreAnswer)
   /// The receiver does not serve all of the shards.
   case elsewhere
@@ -39,6 +40,16 @@ package enum StoreResult: Hashable, Sendable {
   /// Whether these bytes are a piece of a backup.
   package static func isOfBackup(_ bytes: [UInt8]) -> Bool { bytes.first == backupKind }
 
+  /// Whether it only says that the answer would be too long.
+  package var isTooLong: Bool {
+    switch self {
+    case .keys(nil): true
+    case .commands(let outcomes):
+      if case .reply(let reply)? = outcomes.first { ReplyBudget.isExcess(reply) } else { false }
+    default: false
+    }
+  }
+
   /// One reply per executed command. The last ones are missing if the shard moves or the replies
   /// get too large.
   package var replies: [RESPReply] {
@@ -47,6 +58,12 @@ package enum StoreResult: Hashable, Sendable {
       if case .reply(let reply) = $0 { reply } else { nil }
     }
   }
+}
+
+extension CommandError {
+  /// Redis' answer while a script runs for too long.
+  package static let scriptBusy = CommandError(
+    "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
 }
 
 // The form in bytes between nodes: kind, then fields, as that of a request.
@@ -75,7 +92,7 @@ extension StoreResult {
       writer.u8(7)
       writer.blobs(keys)
       writer.scanPlace(next)
-    case .shardsChanged: writer.u8(8)
+    case .ok: writer.u8(8)
     case .elsewhere: writer.u8(ResultKind.elsewhere)
     case .scannedFrom(let keys, let next):
       writer.u8(10)
@@ -144,7 +161,7 @@ extension StoreResult {
           after: try reader.optionalBlob("key"))
       }
       self = .scanned(keys, next: next)
-    case 8: self = .shardsChanged
+    case 8: self = .ok
     case ResultKind.elsewhere: self = .elsewhere
     case 10:
       let keys = try reader.blobs("keys")

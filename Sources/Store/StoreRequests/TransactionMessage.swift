@@ -8,32 +8,17 @@ package enum TransactionMessage: Equatable, Sendable {
   /// To a participant; the result is ``StoreResult/prepared(_:)``.
   case prepare(Preparation)
   /// To a participant: see ``LockStep/resolve(_:serial:_:)``. Without commands it only unlocks. The
-  /// result is ``StoreResult/shardsChanged``.
+  /// result is ``StoreResult/ok``.
   case resolve(TransactionID, serial: UInt64, KeyedCommands)
   /// To the coordinator, from a group whose lock is overdue. The result is
   /// ``StoreResult/outcome(_:)``.
   case outcome(TransactionID, for: GroupID)
 
-  private static let dialect: UInt8 = 1
-  private enum Kind: UInt8 {
-    case prepare = 8
-    case resolve = 9
-    case outcome = 10
-    /// Released programs answer that they cannot read it.
-    case prepareWithTerms = 12
-  }
-
-  /// Whether these bytes are such a request; they may still be invalid.
-  package static func begins(_ bytes: [UInt8]) -> Bool {
-    bytes.count > 1 && bytes[0] == dialect && Kind(rawValue: bytes[1]) != nil
-  }
-
   package func encoded() -> [UInt8] {
     var writer = ByteWriter()
-    writer.u8(Self.dialect)
     switch self {
     case .prepare(let preparation):
-      writer.u8((preparation.terms == nil ? Kind.prepare : .prepareWithTerms).rawValue)
+      writer.kindOfWork(preparation.terms == nil ? .prepare : .prepareWithTerms)
       writer.lockOwner(preparation.owner)
       writer.blobs(preparation.keys)
       writer.conditions(preparation.conditions)
@@ -45,12 +30,12 @@ package enum TransactionMessage: Equatable, Sendable {
       writer.varint(terms.time)
       writer.varint(terms.announcedBytes)
     case .resolve(let id, let serial, let commands):
-      writer.u8(Kind.resolve.rawValue)
+      writer.kindOfWork(.resolve)
       writer.transactionID(id)
       writer.varint(serial)
       writer.commandList(commands)
     case .outcome(let id, let group):
-      writer.u8(Kind.outcome.rawValue)
+      writer.kindOfWork(.outcome)
       writer.transactionID(id)
       writer.groupID(group)
     }
@@ -59,9 +44,7 @@ package enum TransactionMessage: Equatable, Sendable {
 
   package init(encoded bytes: [UInt8]) throws(ByteError) {
     var reader = ByteReader(bytes)
-    guard try reader.u8("dialect") == Self.dialect,
-      let kind = Kind(rawValue: try reader.u8("kind of work"))
-    else { throw .malformed(field: "kind of work", offset: reader.offset) }
+    let kind = try reader.kindOfWork()
     switch kind {
     case .prepare, .prepareWithTerms:
       var preparation = Preparation(owner: try reader.lockOwner())
@@ -82,6 +65,7 @@ package enum TransactionMessage: Equatable, Sendable {
         try reader.transactionID(), serial: try reader.varint("serial number"),
         try reader.commandList())
     case .outcome: self = .outcome(try reader.transactionID(), for: try reader.groupID("group"))
+    default: throw reader.wrongKind
     }
     try reader.finish("work")
   }

@@ -6,23 +6,19 @@ package struct Withdrawal: Hashable, Sendable {
   /// The id of the forwarded request, on the same connection.
   package let request: UInt64
 
-  /// The dialect, and the kind of work.
-  private static let head: [UInt8] = [1, 13]
-
   package init(request: UInt64) { self.request = request }
 
   package func encoded() -> [UInt8] {
     var writer = ByteWriter()
-    writer.raw(Self.head)
+    writer.kindOfWork(.withdrawal)
     writer.u64(request)
     return writer.bytes
   }
 
-  /// `nil`: the bytes are something else.
-  package init?(encoded bytes: [UInt8]) {
-    guard bytes.count == Self.head.count + 8, bytes.starts(with: Self.head) else { return nil }
-    var reader = ByteReader(Array(bytes.dropFirst(Self.head.count)))
-    guard let request = try? reader.u64("request") else { return nil }
-    self.request = request
+  package init(encoded bytes: [UInt8]) throws(ByteError) {
+    var reader = ByteReader(bytes)
+    guard try reader.kindOfWork() == .withdrawal else { throw reader.wrongKind }
+    request = try reader.u64("request")
+    try reader.finish("withdrawal")
   }
 }

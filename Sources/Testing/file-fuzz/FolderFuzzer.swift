@@ -1,9 +1,12 @@
 import Basics
+import ControllerService
 import Fuzzing
 import Journal
 import Raft
+import Services
 import ShardKVServer
 import ShardMap
+import ShardService
 
 /// Damages data folders and reads them. The memory for reading must be limited by the size of the
 /// folder, everything that is read must have been written at some time, and it must be the same
@@ -125,15 +128,12 @@ struct FolderFuzzer: InputPlayer {
   private mutating func start(_ found: Recovery, _ folder: FolderBytes) throws(Finding) {
     var now = Moment(monotonic: 1 << 40, wall: 1 << 40)
     do throws(NodeRecoveryError) {
-      if found.identity.group == .none {
-        var node = try Node<ControllerService>(
-          recovery: found, folder: folder.reader, settings: NodeSettings(), seed: seed, now: now)
-        turn(&node, &now)
-      } else {
-        var node = try Node<ShardGroupService>(
-          recovery: found, folder: folder.reader, settings: NodeSettings(), seed: seed, now: now)
-        turn(&node, &now)
-      }
+      let kind: any NodeService.Type =
+        found.identity.group == .none ? ControllerService.self : ShardGroupService.self
+      var node = try Node(
+        recovery: found, folder: folder.reader, as: kind, settings: NodeSettings(), seed: seed,
+        now: now)
+      turn(&node, &now)
       counts[13] += 1
     } catch {
       counts[14] += 1
@@ -144,7 +144,7 @@ struct FolderFuzzer: InputPlayer {
   }
 
   /// Runs the node long enough for an election.
-  private func turn<Service: NodeService>(_ node: inout Node<Service>, _ now: inout Moment) {
+  private func turn(_ node: inout Node, _ now: inout Moment) {
     for _ in 0..<3 {
       now.monotonic += 1_000 * nanosecondsPerMillisecond
       _ = node.turn(now, [])

@@ -115,15 +115,10 @@ struct StateFuzzer: InputPlayer {
     case .chunk: return try chunk(bytes)
     case .groupSections: return try groupSections(parts)
     case .controllerSections: return try controllerSections(parts)
-    case .work where TransactionMessage.begins(bytes):
-      guard let message = try? TransactionMessage(encoded: bytes) else { return nil }
-      let again = message.encoded()
-      try same(again, (try? TransactionMessage(encoded: again))?.encoded())
-      return message
     case .work:
-      guard let work = try? StoreRequest(encoded: bytes) else { return nil }
+      guard let work = try? PeerRequest(encoded: bytes) else { return nil }
       let again = work.encoded()
-      try same(again, (try? StoreRequest(encoded: again))?.encoded())
+      try same(again, (try? PeerRequest(encoded: again))?.encoded())
       return work
     case .result:
       guard let result = try? StoreResult(encoded: bytes) else { return nil }

@@ -2,12 +2,14 @@ import Basics
 import RESP
 import Raft
 import RedisCommands
+import Scripts
 import Sessions
 import ShardCtrler
 import ShardKV
 import ShardKVServer
 import ShardMap
 import StoreRequests
+import Transactions
 
 /// Samples of all data that machines write to logs and snapshots or send to each other, made by a
 /// small cluster.
@@ -272,7 +274,7 @@ struct StateSamples {
       .commands(outcomes), .transaction(.result(.applied(replies))),
       .transaction(.result(.changed)), .transaction(.result(.failed(CommandError("ERR why")))),
       .versions([nil, 3, 1 << 40]), .count(9), .keys(nil), .keys([[], [1]]),
-      .scanned([[5]], next: ShardGroupMachine.ScanPlace(shard: 3, after: [9])), .shardsChanged,
+      .scanned([[5]], next: ShardGroupMachine.ScanPlace(shard: 3, after: [9])), .ok,
       .prepared(.locked(.init(serial: 1, holds: true, replies: replies, shown: []))),
       .elsewhere, .scripts(.bulk("text")), .backup(.lost), .backup(.piece(piece)),
     ].map { (result: StoreResult) in result.encoded() }

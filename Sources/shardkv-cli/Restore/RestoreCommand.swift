@@ -152,7 +152,7 @@ extension App {
     }
     for outcome in clients.runAll(operations, timeout: timeout) {
       switch try outcome.storeResult() {
-      case .success(.shardsChanged): break
+      case .success(.ok): break
       // Groups with an older feature level have no revisions.
       case .failure(let error) where error.code == .invalid: break
       case .failure(let error): throw Self.failure(error, .no)

@@ -60,7 +60,7 @@ package final class ClerkProcess: SimulatedProcess {
     }
     let clerkEffects = clerk.turn(now, links)
     nextDeadline = clerk.nextDeadline
-    for (id, outcome) in clerkEffects.finished {
+    for (id, outcome, _) in clerkEffects.finished {
       completions.removeValue(forKey: id)?(outcome)
     }
     begun.removeAll { completions[$0.id] == nil }

@@ -48,9 +48,7 @@ package final class NodeObservation: Sendable {
   /// The number of messages from other replicas since the node started.
   package let messagesReceived: UInt64
 
-  @_specialize(where Service == ShardGroupService)
-  @_specialize(where Service == ControllerService)
-  init<Service: NodeService>(_ node: borrowing Node<Service>) {
+  init(_ node: Node) {
     replica = node.identity.replica
     role = node.raft.role
     term = node.raft.term

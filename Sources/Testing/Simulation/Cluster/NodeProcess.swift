@@ -1,9 +1,11 @@
 import Basics
 import Journal
 import Raft
+import Services
 import ShardKV
 import ShardKVServer
 import ShardMap
+import ShardService
 import Wire
 
 /// A node of a shard group or of the controllers, as the simulation sees it.
@@ -37,19 +39,19 @@ package protocol SimulatedNode: SimulatedProcess {
 ///
 /// The values that are needed after each turn are stored during the turn, because reading them from
 /// the node later would copy it.
-package final class NodeProcess<Service: NodeService>: SimulatedNode
-where Service.Machine: Sendable {
-  @exclusivity(unchecked) private var node: Node<Service>
+package final class NodeProcess: SimulatedNode {
+  @exclusivity(unchecked) private var node: Node
   @exclusivity(unchecked) package private(set) var nextDeadline: UInt64?
   @exclusivity(unchecked) package private(set) var observation: NodeObservation
 
   /// Starts a node from the host's disk, after the necessary repairs.
   package init(
-    _ host: SimulatedHost, _ settings: NodeSettings, seed: UInt64, now: Moment,
+    _ host: SimulatedHost, as kind: any NodeService.Type, _ settings: NodeSettings, seed: UInt64,
+    now: Moment,
     note: (String) -> Void
   ) throws {
-    let start = try Node<Service>.recover(
-      host.disk.reader, settings: settings, seed: seed, now: now)
+    let start = try Node.recover(
+      host.disk.reader, as: kind, settings: settings, seed: seed, now: now)
     for effect in start.repairs { try host.disk.execute(effect) }
     host.disk.copySeenAt = nil
     for text in start.notes { note(text) }
@@ -64,10 +66,8 @@ where Service.Machine: Sendable {
 
   package var simulatedNode: (any SimulatedNode)? { self }
 
-  @_specialize(where Service == ShardGroupService)
-  @_specialize(where Service == ControllerService)
   private static func turn(
-    _ node: inout Node<Service>, _ now: Moment, _ inputs: [NodeInput],
+    _ node: inout Node, _ now: Moment, _ inputs: [NodeInput],
     _ nextDeadline: inout UInt64?, _ observation: inout NodeObservation
   ) -> NodeEffects {
     let effects = node.turn(now, inputs)
@@ -78,11 +78,11 @@ where Service.Machine: Sendable {
 
   package func stateHash() -> UInt64 { node.service.stateHash() }
 
-  package func shardReports() -> [ShardSummary] { node.service.shardReports() }
+  package func shardReports() -> [ShardSummary] { node.service.usage.shards }
 
-  package var hasParts: Bool { (node.service.machine as? ShardGroupMachine)?.parts.bytes ?? 0 > 0 }
+  package var hasParts: Bool { (node.service as? ShardGroupService)?.machine.parts.bytes ?? 0 > 0 }
   package var hasTransactions: Bool {
-    guard let locks = (node.service.machine as? ShardGroupMachine)?.locks else { return false }
+    guard let locks = (node.service as? ShardGroupService)?.machine.locks else { return false }
     return !locks.isEmpty || !locks.decisions.isEmpty
   }
 

@@ -1,6 +1,7 @@
 import Basics
 import Journal
 import Raft
+import Services
 import ShardKVServer
 
 /// Decides which losses a group can tolerate.

@@ -1,10 +1,13 @@
 import Basics
 import Clerk
+import ControllerService
 import Journal
 import Links
 import Raft
+import Services
 import ShardKVServer
 import ShardMap
+import ShardService
 
 /// A cluster in a ``Simulator``: controllers, groups and clients, with checks of all their rules.
 package final class SimulatedCluster {
@@ -113,11 +116,9 @@ package final class SimulatedCluster {
       settings.level = programLevels[host.index] ?? .newest
       settings.places = places[host.index]
       let note = { (text: String) in simulator.trace("\(host.name) [warning] \(text)") }
-      if isController {
-        return try NodeProcess<ControllerService>(
-          host, settings, seed: seed, now: now, note: note)
-      }
-      return try NodeProcess<ShardGroupService>(host, settings, seed: seed, now: now, note: note)
+      let kind: any NodeService.Type =
+        isController ? ControllerService.self : ShardGroupService.self
+      return try NodeProcess(host, as: kind, settings, seed: seed, now: now, note: note)
     }
     if !member.redis.isEmpty {
       simulator.network.listenForRedis(at: member.redis, on: host.index)

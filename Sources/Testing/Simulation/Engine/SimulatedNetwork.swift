@@ -232,7 +232,8 @@ package struct SimulatedNetwork {
     var decoder = FrameDecoder(limits: .conversation)
     decoder.append(frame)
     guard case .request(let request)? = try? decoder.next(),
-      case .redis(_, let work) = request.body, TransactionMessage.begins(work)
+      case .redis(_, let work) = request.body,
+      case .transaction? = try? PeerRequest(encoded: work)
     else { return nil }
     return FrameCodec.encode(.request(Request(id: request.id | 1 << 40, body: request.body)))
   }

@@ -1,6 +1,7 @@
 import Basics
 import RESP
 import RedisCommands
+import Scripts
 import ShardKV
 import ShardKVServer
 

@@ -1,5 +1,6 @@
 import Basics
 import Journal
+import NodeParts
 import ShardKVServer
 
 /// Faults of processes and disks that come from outside.

@@ -1,7 +1,8 @@
-import RedisFront
 import Basics
 import Clerk
 import Raft
+import RedisFront
+import Services
 import ShardKVServer
 import ShardMap
 import Wire

@@ -1,4 +1,5 @@
 import Basics
+import Services
 import Sessions
 import ShardKV
 import ShardKVServer

@@ -1,6 +1,7 @@
 import Basics
 import Clerk
 import Raft
+import Services
 import ShardKVServer
 import ShardMap
 import Wire

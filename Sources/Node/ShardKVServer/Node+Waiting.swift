@@ -1,0 +1,65 @@
+import Basics
+import Fronts
+import Raft
+import Services
+import Wire
+
+/// A request or a confirmed read that its service cannot serve yet.
+struct BlockedRequest: Sendable {
+  private static let timeout = 500 * nanosecondsPerMillisecond
+
+  let reader: Reader
+  let wait: Wait
+  /// When it is answered in any case, in monotonic nanoseconds.
+  let until: UInt64
+
+  init(_ reader: Reader, _ wait: Wait, now: UInt64) {
+    self.reader = reader
+    self.wait = wait
+    until = now + Self.timeout
+  }
+}
+
+/// Requests that wait for a moment at a leader: for moving shards, locks or scripts.
+extension Node {
+  /// Whether another request may wait.
+  var mayWait: Bool { raft.role == .leader && waiters.blocked.count < settings.requestsMax }
+
+  mutating func block(_ request: ServiceRequest, of requester: Requester, by wait: Wait) {
+    let reader = Reader(requester: requester, request: request)
+    waiters.blocked.append(BlockedRequest(reader, wait, now: now.monotonic))
+  }
+
+  /// Continues the requests that are no longer blocked, and ends those that have waited too long.
+  mutating func resumeBlocked() {
+    let all = waiters.blocked
+    waiters.blocked = []
+    for blocked in all {
+      guard let request = blocked.reader.request else { continue }
+      let requester = blocked.reader.requester
+      if now.monotonic >= blocked.until || raft.role != .leader {
+        giveUp(request, of: requester, blocked.wait)
+      } else if service.isBlocked(blocked.wait) {
+        waiters.blocked.append(blocked)
+      } else {
+        route(request, of: requester)
+      }
+    }
+    if waiters.blocked.count < all.count {
+      beginReads()
+      settle()
+    }
+  }
+
+  private mutating func giveUp(_ request: ServiceRequest, of requester: Requester, _ wait: Wait) {
+    if case .data(_, orScripts: true) = wait, raft.role == .leader {
+      tell(.writeTimedOut(requester, request))
+    } else if case .reply(let answer)? = service.admitAnywhere(
+      request, LocalContext(applied: applied))
+    {
+      reply(requester, answer)
+    } else {
+      reply(requester, .refused(.notReady))
+    }
+  }
+}

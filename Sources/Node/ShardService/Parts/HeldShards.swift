@@ -1,0 +1,200 @@
+import Backup
+import Basics
+import NodeParts
+import Raft
+import ShardKV
+import ShardMap
+import StoreRequests
+
+/// Shards that backups are reading piece by piece, each in the state after one entry of the log.
+/// Only this process has them: when one was dropped, the backup starts that shard again.
+struct HeldShards: Sendable {
+  /// The most shards at a time. Few, because everything that changes in the meantime is in memory
+  /// twice.
+  static let countMax = 4
+  /// A shard is dropped after so long without a request. The time is long, because a backup that
+  /// writes over a slow network asks rarely.
+  static let idleNanoseconds = 60_000 * nanosecondsPerMillisecond
+  /// The most keys that one piece looks at.
+  private static let looksMax = 4_096
+
+  private struct Held: Sendable {
+    let ticket: UInt64
+    let state: HeldShard
+    /// An empty piece with everything that the pieces have in common.
+    let head: BackupPiece
+    var usedAt: UInt64
+  }
+
+  /// The size of a piece: ``NodeSettings/backupPieceBytes``.
+  private let pieceBytesMax: Int
+  private var held: [Held] = []
+  /// Dropped states. They are freed where nothing waits for it.
+  private var discarded: [any Sendable] = []
+  /// Whether memory is low.
+  private var isShort = false
+  /// Whether clients write to the group, judged by the number of applied entries. A backup then
+  /// leaves them their time.
+  private var activity = ClientActivity()
+  private var entryCount: UInt64 = 0
+
+  init(pieceBytesMax: Int) { self.pieceBytesMax = pieceBytesMax }
+
+  mutating func noteEntry() { entryCount &+= 1 }
+
+  /// When the next shard expires, in monotonic nanoseconds.
+  var deadline: UInt64 {
+    held.lazy.map { $0.usedAt + Self.idleNanoseconds }.min() ?? .max
+  }
+
+  /// The next piece of a shard that is held; `nil`: call ``begin`` first.
+  mutating func answer(_ question: BackupQuestion, now: UInt64) -> BackupAnswer? {
+    guard let place = held.firstIndex(where: { $0.ticket == question.ticket }) else {
+      return question.after == nil ? nil : .lost
+    }
+    held[place].usedAt = now
+    var piece = self.piece(of: held[place].state, question, held[place].head)
+    activity.note(entryCount, now: now)
+    piece.isBusy = activity.isBusy
+    if piece.next == nil { giveUp(place) }
+    return .piece(piece)
+  }
+
+  /// Holds the state of a shard after the entry at `index`, and returns its first piece.
+  mutating func begin(
+    _ question: BackupQuestion, _ state: HeldShard, _ group: GroupID, _ identity: GroupIdentity,
+    index: LogIndex, isOlder: Bool = false, now: UInt64
+  ) -> BackupAnswer {
+    guard held.count < Self.countMax, !isShort else { return .busy }
+    var head = BackupPiece(
+      group: group, identity: identity, logIndex: index.rawValue, clock: state.clock,
+      changes: state.changes)
+    head.level = state.level
+    head.isOlder = isOlder
+    held.append(Held(ticket: question.ticket, state: state, head: head, usedAt: now))
+    return answer(question, now: now) ?? .lost
+  }
+
+  /// Drops shards that no backup has asked for lately.
+  mutating func expire(now: UInt64) {
+    while let place = held.firstIndex(where: { $0.usedAt + Self.idleNanoseconds <= now }) {
+      giveUp(place)
+    }
+  }
+
+  /// Drops everything while memory is low.
+  mutating func memoryChanged(isShort: Bool) {
+    self.isShort = isShort
+    while isShort, !held.isEmpty { giveUp(held.count - 1) }
+  }
+
+  var hasDiscarded: Bool { !discarded.isEmpty }
+
+  mutating func takeDiscarded() -> [any Sendable] {
+    defer { discarded = [] }
+    return discarded
+  }
+
+  private mutating func giveUp(_ place: Int) { discarded.append(held.remove(at: place).state) }
+
+  private func piece(
+    of state: HeldShard, _ question: BackupQuestion, _ head: BackupPiece
+  ) -> BackupPiece {
+    var piece = head
+    var writer = ByteWriter(reserving: pieceBytesMax)
+    var last: UnsafeRawBufferPointer?
+    var looksLeft = Self.looksMax
+    let start = question.after.map { BackupCursor($0) }
+    if let start, let element = start.element {
+      let next = state.withElement(of: start.key) {
+        addMore(of: $0, from: element, state, &piece, &writer)
+      }
+      if case .some(.some(let next)) = next {
+        piece.next = BackupCursor(key: start.key, element: next).bytes
+        piece.records = writer.bytes
+        return piece
+      }
+    }
+    state.forEach(after: start?.key) { element in
+      let isChanged = question.since.map { element.marks.modified > $0 } ?? true
+      let size = element.key.count + (isChanged ? element.value.count : 0)
+      guard looksLeft > 0, writer.count == 0 || writer.count + size <= pieceBytesMax else {
+        piece.next = last.map { BackupCursor(key: Array($0), element: nil).bytes }
+        return false
+      }
+      looksLeft -= 1
+      last = element.key
+      if state.isOver(element) { return true }
+      if isChanged {
+        piece.entries += 1
+        let (value, next) = state.value(of: element, from: 0)
+        piece.bytes += element.key.count + value.count
+        piece.note(valueBytes: value.count)
+        writer.entry(Array(element.key), value, element.marks)
+        if let next, let next = addMore(of: element, from: next, state, &piece, &writer) {
+          piece.next = BackupCursor(key: Array(element.key), element: next).bytes
+          return false
+        }
+      } else {
+        BackupRecord.write(
+          kept: element.key, modified: element.marks.modified, deadline: element.marks.deadline,
+          into: &writer)
+      }
+      return true
+    }
+    piece.records = writer.bytes
+    return piece
+  }
+
+  /// Adds elements of a large collection from a number on.
+  /// - Returns: the number of the first one that does not fit; `nil`: there is none.
+  private func addMore(
+    of element: ByteMap.Element, from first: Int, _ state: HeldShard, _ piece: inout BackupPiece,
+    _ writer: inout ByteWriter
+  ) -> Int? {
+    var first = first
+    while writer.count < pieceBytesMax {
+      let (part, next) = state.value(of: element, from: first)
+      piece.bytes += part.count
+      piece.note(valueBytes: part.count)
+      BackupRecord.write(more: part, of: Array(element.key), into: &writer)
+      guard let next else { return nil }
+      first = next
+    }
+    return first
+  }
+}
+
+extension BackupPiece {
+  /// Notes a value, or a part of a collection, that only programs of level 5 may restore.
+  fileprivate mutating func note(valueBytes count: Int) {
+    if count > Limits.valueBytesMax(at: .smallValues) { level = .largeValues }
+  }
+}
+
+/// Where the next piece of a shard begins: after a key, or within a large collection. Only the
+/// process that holds the shard reads it.
+private struct BackupCursor {
+  let key: [UInt8]
+  /// The number of an element of the key; `nil`: after all of it.
+  let element: Int?
+
+  init(key: [UInt8], element: Int?) {
+    self.key = key
+    self.element = element
+  }
+
+  init(_ bytes: [UInt8]) {
+    var reader = ByteReader(bytes)
+    let element = (try? reader.count("element")) ?? 0
+    self.element = element > 0 ? element : nil
+    key = (try? reader.raw(count: reader.remaining, "key")) ?? []
+  }
+
+  var bytes: [UInt8] {
+    var writer = ByteWriter()
+    writer.varint(element ?? 0)
+    writer.raw(key)
+    return writer.bytes
+  }
+}

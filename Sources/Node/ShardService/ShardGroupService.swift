@@ -1,0 +1,248 @@
+import Basics
+import Clerk
+import Discovery
+import Fronts
+import Journal
+import Links
+import Metrics
+import Migration
+import NodeParts
+import RedisFront
+import Scripts
+import Services
+import ShardKV
+import ShardMap
+import StoreRequests
+import Transactions
+import Wire
+
+/// A shard group as a node replicates it: the state machine, and one part for each feature. A part
+/// is a value that knows neither the node nor other parts. This type only connects them:
+/// ``handle(_:)`` passes facts in, ``next(_:_:)`` collects actions, and ``complete(_:_:)`` ends
+/// every request.
+package struct ShardGroupService: NodeService {
+  private let anchor = Anchor()
+  let identity: ReplicaIdentity
+  var settings: NodeSettings
+  var level = FeatureLevel.zero
+  var now = Moment(monotonic: 0, wall: 0)
+  var random: SeededGenerator
+  package var machine: ShardGroupMachine
+  /// `nil`: this replica does not lead.
+  var leadership: LeaderState?
+  /// The counters at the end of this replica's last leadership.
+  var measures: ShardMeasures
+
+  // Redis clients.
+  var redis: RedisFront
+  var directory: ClusterDirectory
+  var writes = WriteBatches()
+  var clockReads = ClockReads()
+  var keyspace = KeyspaceReader()
+  var forwarding = Forwarding()
+  var outgoingStreams = OutgoingStreams()
+  var remoteStreams = RemoteStreams()
+  var remoteWaits = RemoteWaits()
+  var messages = MessageRelay(for: .messages)
+  var notifier: KeyspaceNotifier
+
+  // Other features.
+  var scripts = ScriptScheduler()
+  var transactions: TransactionManager
+  var migration: Migration
+  var backups: HeldShards
+  var keyUses = KeyUses()
+  var mixedKeys = MixedKeys()
+
+  /// Actions that arose outside ``next(_:_:)``.
+  var outbox = Queue<ServiceAction>()
+  var warnings: [String] = []
+  /// Whether the leader's next step must not wait: no group may be serving a moving shard, or keys
+  /// must be evicted.
+  var isHurried = false
+  /// Whether ``next(_:_:)`` was called in this turn.
+  var hasActed = false
+  /// How many shards had not arrived when waiting clients were last continued.
+  var awaitedShards = 0
+  /// The space for the answers to a pipeline that only reads: about that of the longest of the last
+  /// ones, in bytes.
+  var replyCapacity = 256
+
+  package init(identity: ReplicaIdentity, settings: NodeSettings) {
+    self.identity = identity
+    self.settings = settings
+    random = SeededGenerator(seed: identity.replica.rawValue)
+    machine = ShardGroupMachine(
+      group: identity.group, identity: identity.groupIdentity, layout: identity.layout,
+      limits: settings.machineLimits, bugs: settings.bugs)
+    measures = ShardMeasures(shardCount: identity.layout.shardCount)
+    directory = ClusterDirectory(
+      identity, pause: settings.redis.leaderQuestionMilliseconds * nanosecondsPerMillisecond)
+    redis = RedisFront(
+      settings.redis, address: directory.ownAddress, replica: identity.replica,
+      group: identity.group, identity: identity.groupIdentity, layout: identity.layout)
+    notifier = KeyspaceNotifier(settings.redis.notifications)
+    transactions = TransactionManager(requestsMax: settings.requestsMax, bugs: settings.bugs)
+    migration = Migration(identity, Migration.Settings(settings))
+    backups = HeldShards(pieceBytesMax: settings.backupPieceBytes)
+  }
+
+  var isLeading: Bool { if case .some = leadership { true } else { false } }
+
+  package mutating func beginTurn(_ now: Moment) {
+    self.now = now
+    hasActed = false
+    machine.salt &+= now.monotonic
+    machine.rules = level
+    transactions.beginTurn()
+    backups.expire(now: now.monotonic)
+    leadership?.traffic.advance(to: now.monotonic)
+    redis.beginTurn(now)
+    if !outgoingStreams.isEmpty { outgoingStreams.send(&redis, now: now.monotonic) }
+  }
+
+  // Facts.
+
+  package mutating func handle(_ event: ServiceEvent) -> ServiceAction? {
+    switch event {
+    case .link(let link):
+      // The IDs of clients depend on the other nodes.
+      if case .accepted = link { refreshMap() }
+      redis.handle(link)
+    case .levelChanged(let new):
+      // Leaders of released versions may have mixed up more keys until now.
+      if new > level { mixedKeys = MixedKeys() }
+      (level, migration.level) = (new, new)
+    case .settingsChanged(let new):
+      settings = new
+      migration.settings = Migration.Settings(new)
+      redis.change(new.redis)
+    case .beganLeading(let seed): beginLeading(seed: seed)
+    case .endedLeading: endLeading()
+    case .mustCatchUp(let isCertain): migration.catchUp(isCertain: isCertain, now: now.monotonic)
+    case .replacesLostControllers: break
+    case .memoryMeasured(let space, let spare): measured(space, spare: spare)
+    case .memoryChanged(let isShort): backups.memoryChanged(isShort: isShort)
+    case .withdrawn(let request, let connection): withdraw(request, on: connection)
+    case .refused(let requester, let refusal): complete(requester, .reply(refusal))
+    case .answered(let owner, let operation, let outcome): answered(owner, operation, outcome)
+    case .reported(let requester?, let report, let replica):
+      redis.informed(requester, information(report, replica))
+    case .reported(nil, let report, let replica): directory.learn(report, replica)
+    case .replicasCounted(let requester, let count):
+      redis.counted(requester, replicas: count, isFinal: false)
+    case .clockRead(let time): transactions.noteClock(time, now: now.monotonic)
+    case .scriptsMayRun(let proposed, let time, let refusesGrowth):
+      return .scripts(.run(beginScripts(after: proposed, time: time, refusesGrowth: refusesGrowth)))
+    case .scriptsFinished(let results): return finishScripts(results)
+    case .scriptWrites(let areInParts): scripts.isInParts = areInParts
+    case .writeTimedOut(let requester, .peer(.store(let request), _, _)):
+      return .reply(requester, scripts.answer(toDelayed: request, now: now.monotonic).reply)
+    case .writeTimedOut(let requester, _): return .reply(requester, .refused(.notReady))
+    }
+    return nil
+  }
+
+  /// Passes the outcome of an operation of the clerk to the part that has submitted it.
+  private mutating func answered(
+    _ owner: OperationOwner, _ operation: OperationID, _ outcome: ClerkOutcome
+  ) {
+    switch owner {
+    case .forwarding:
+      if let (requester, answer) = forwarding.answered(operation, outcome) {
+        take(answer, for: requester)
+      }
+    case .directory: directory.answered(operation, outcome, now: now.monotonic)
+    case .messages:
+      answer(messages.answered(operation, outcome, bytesMax: settings.redis.keysBytesMax))
+    case .notifications: notifier.answered(operation, outcome)
+    case .remoteStreams: remoteStreams.answered(operation, outcome, &redis, now: now.monotonic)
+    case .remoteWaits:
+      if let (place, isSupplied) = remoteWaits.answered(operation, outcome) {
+        redis.continueForeignWait(at: place, isSupplied: isSupplied)
+      }
+    case .scriptSearch: scripts.answered(operation, outcome)
+    case .transactions: transactions.answered(operation, outcome)
+    case .departures: transactions.answeredDeparture(operation, outcome)
+    case .nobody, .backgroundRequests, .copyCheck, .reachability, .groupSearch, .http:
+      invariant(false, "an answer for \(owner) has reached the service")
+    }
+  }
+
+  /// Ends a request, wherever it came from.
+  mutating func complete(_ requester: Requester, _ completion: Completion) {
+    switch requester.origin {
+    case .redis:
+      switch completion {
+      case .result(let result):
+        refreshMap()
+        redis.finished(requester, result)
+      case .reply(let refusal): redis.refused(requester, OrderRefusal(refusal))
+      }
+    case .native, .http: outbox.append(.reply(requester, completion.reply))
+    case .scripts:
+      scripts.complete(requester, completion, now: now.monotonic)
+      takeScriptEffects()
+    case .coordinator, .participant: transactions.complete(requester, completion)
+    }
+  }
+
+  // What the node must know.
+
+  package var demand: ServiceDemand {
+    var demand = ServiceDemand()
+    demand.lackingBytes = redis.large.lackingBytes + transactions.lackingBytes
+    demand.nextWork = nextWork
+    return demand
+  }
+
+  /// When any part has work: see ``ServiceDemand/nextWork``.
+  private var nextWork: UInt64 {
+    if redis.wantsTurn || !outgoingStreams.isEmpty && outgoingStreams.goOn(redis) { return 0 }
+    var time = UInt64.max
+    if transactions.isActive {
+      if isLeading { time = transactions.deadline(machine.locks, now: now.monotonic) }
+      if time == 0 || transactions.hasActions { return 0 }
+    }
+    // With the next tick.
+    if redis.hasStalled || !remoteStreams.isEmpty { return 1 }
+    time = min(min(time, redis.deadline), min(backups.deadline, remoteWaits.deadline))
+    return max(1, min(time, scripts.deadline))
+  }
+
+  package var clockDemand: ClockDemand {
+    var demand = ClockDemand()
+    demand.isAwaited = !clockReads.isEmpty
+    // A key that expires now would change a shard that a running script uses.
+    if machine.nextDeadline < .max, !scripts.isRunning { demand.nextExpiry = machine.nextDeadline }
+    return demand
+  }
+
+  package mutating func takeFindings() -> [GroupFinding] {
+    if warnings.isEmpty, migration.findings.isEmpty { return [] }
+    defer { (warnings, migration.findings) = ([], []) }
+    return migration.findings + warnings.map { .warning($0) }
+  }
+
+  package mutating func flush(into links: inout [LinkEffect], _ events: inout [LogEvent]) {
+    redis.flush(into: &links, &events)
+  }
+}
+
+extension Completion {
+  /// The form for a native requester.
+  var reply: Reply.Body {
+    switch self {
+    case .result(let result): .redis(result.encoded())
+    case .reply(let body): body
+    }
+  }
+}
+
+extension Migration.Settings {
+  fileprivate init(_ settings: NodeSettings) {
+    self.init(
+      pollMilliseconds: settings.pollMilliseconds, shardChunkBytes: settings.shardChunkBytes,
+      moveRate: settings.moveRate)
+  }
+}

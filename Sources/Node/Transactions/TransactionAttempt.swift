@@ -1,0 +1,291 @@
+import Basics
+import Fronts
+import RESP
+import RedisCommands
+import Scripts
+import ShardKV
+import ShardMap
+import StoreRequests
+import Wire
+
+/// One attempt to commit a batch of jobs: it locks their keys and tries their commands in rounds,
+/// until all replies and writes are known.
+struct TransactionAttempt: Sendable {
+  enum Step {
+    case prepare([(GroupID, Preparation)])
+    case run(ScriptContinuation)
+    case commit(LockStep)
+    /// Answer the only job without an entry of the log, and unlock.
+    case finish(StoreResult)
+    case abort(TransactionFailure)
+  }
+
+  /// A script needs a round for each of its calls.
+  static let roundsMax = 1_000
+
+  let owner: LockOwner
+  let jobs: [TransactionJob]
+  let configuration: Configuration
+  private let commands: KeyedCommands
+  /// When it began, in milliseconds since 1970. All groups run its commands at this time.
+  private let time: UInt64
+  /// The groups that get no ``Preparation/terms``; `nil`: none gets them.
+  private let groupsWithoutTerms: Set<GroupID>?
+  /// When the locked keys exist as the groups have found them.
+  private(set) var validity = Prepared.Validity()
+  /// How many bytes of commands each group has agreed to, and whether it is being asked for that.
+  private var announced = (bytes: [GroupID: Int](), isOpen: false)
+  /// The groups that it has needed so far.
+  private(set) var groups: Set<GroupID>
+  private let bugs: PlantedBugs
+  private var rehearsal: Rehearsal
+  private var rounds = 0
+  /// The groups that may have locks, with their serial numbers; 0: not known.
+  private(set) var serials: [GroupID: UInt64] = [:]
+  private var holds = true
+  private var shown: [[UInt8]: FoundKey] = [:]
+  private(set) var messages: [ChannelMessage] = []
+  var failure: TransactionFailure?
+  /// How many answers it waits for.
+  var awaited = 0
+  /// Whether the commit was proposed, and whether the jobs are answered or waiting again.
+  var isProposed = false
+  var isOver = false
+
+  init(
+    _ jobs: [TransactionJob], owner: LockOwner, _ configuration: Configuration, time: UInt64,
+    groupsWithoutTerms: Set<GroupID>?, bugs: PlantedBugs
+  ) {
+    self.jobs = jobs
+    self.owner = owner
+    self.configuration = configuration
+    self.time = time
+    self.groupsWithoutTerms = groupsWithoutTerms
+    self.bugs = bugs
+    groups = jobs[0].groups(in: configuration)
+    commands =
+      jobs.count == 1
+      ? jobs[0].transaction.commands : KeyedCommands(jobs.flatMap(\.transaction.commands))
+    rehearsal = Rehearsal(configuration)
+  }
+
+  /// What to do when all answers are there.
+  mutating func next() -> Step {
+    if let failure { return .abort(failure) }
+    announced.isOpen = false
+    // One group may have removed a key whose deadline another one has not reached. The next attempt
+    // has a later time.
+    if validity.isEmpty { return .abort(.conflict) }
+    let job = jobs[0]
+    guard holds else {
+      guard let native = job.numbered else { return .finish(.transaction(.result(.changed))) }
+      if bugs.contains(.refusalsForgotten) { return .finish(.transact(.refused(found))) }
+      return .commit(.commit(owner.id, [], LockStep.SessionNote(native, .refused)))
+    }
+    let mayWait = if case .commands = job.request { true } else { false }
+    rehearsal.advance(commands, mayWait: mayWait)
+    if let error = rehearsal.error { return .abort(.error(error)) }
+    let (missing, done) = (rehearsal.missing, rehearsal.replies.count)
+    if missing.isEmpty, done < commands.count {
+      let seed = owner.id.number &+ UInt64(done)
+      return .run(ScriptContinuation(commands[done], rehearsal, time: time, seed: seed))
+    }
+    if rounds == 0 || !missing.isEmpty { return prepare(missing) }
+    if case .versions = job.request { return .finish(results[0]) }
+    if bugs.contains(.readsAsOldLeader), !job.request.isWrite, jobs.count == 1 {
+      return .finish(results[0])
+    }
+    return commit()
+  }
+
+  private mutating func prepare(_ missing: [GroupID: KeyedCommands]) -> Step {
+    guard rounds < Self.roundsMax else { return .abort(.error(Self.tooManyRounds)) }
+    var parts: [GroupID: Preparation] = [:]
+    let (blank, writes) = (Preparation(owner: owner), rehearsal.writes)
+    for (group, commands) in missing.sorted(by: { $0.key < $1.key }) {
+      parts[group, default: blank].commands = commands
+      parts[group]?.writes = writes[group] ?? []
+      parts[group]?.keys = commands.flatMap(\.keys)
+    }
+    if rounds == 0 {
+      let job = jobs[0]
+      for key in jobs.flatMap({ $0.transaction.commands.flatMap(\.keys) }) {
+        parts[rehearsal.owner(of: key), default: blank].keys.append(key)
+      }
+      for condition in job.transaction.conditions {
+        parts[rehearsal.owner(of: condition.key), default: blank].conditions.append(condition)
+      }
+      for key in job.shown { parts[rehearsal.owner(of: key), default: blank].shown.append(key) }
+    }
+    let showsValues = if case .versions = jobs[0].request { false } else { true }
+    var list = parts.sorted { $0.key < $1.key }
+    for (place, (group, part)) in list.enumerated() {
+      guard configuration.groups[group] != nil else { return .abort(.conflict) }
+      guard Self.fit(part.writes, part.commands) else { return .abort(.error(Self.tooLong)) }
+      var seen: Set<[UInt8]> = []
+      let isLax = bugs.contains(.readKeysUnlocked) && !part.keys.isEmpty
+      let keys = part.keys + (isLax ? [] : part.conditions.map(\.key) + part.shown)
+      list[place].value.keys = keys.filter { seen.insert($0).inserted }
+      list[place].value.showsValues = showsValues
+      if takesTerms(group) { list[place].value.terms = Preparation.Terms(time: time) }
+      if keys.contains(where: { $0.count > Limits.keyBytesMax }) {
+        return .abort(.error(.keyTooLong))
+      }
+    }
+    let announcements = list.compactMap { announcement(of: $0.value, to: $0.key) }
+    announced.isOpen = !announcements.isEmpty
+    if !announced.isOpen { rounds += 1 }
+    let requests = announced.isOpen ? announcements : list.map { ($0.key, $0.value) }
+    for (group, _) in requests where serials[group] == nil {
+      serials[group] = 0
+      groups.insert(group)
+    }
+    return requests.isEmpty ? commit() : .prepare(requests)
+  }
+
+  func takesTerms(_ group: GroupID) -> Bool { groupsWithoutTerms?.contains(group) == false }
+
+  /// The request that must come before a large one. A group without the memory for that would not
+  /// read it, so it could not even refuse.
+  private mutating func announcement(
+    of part: Preparation, to group: GroupID
+  ) -> (GroupID, Preparation)? {
+    guard part.terms != nil,
+      part.bytes > max(LargeRequests.certainBytes, announced.bytes[group] ?? 0)
+    else { return nil }
+    announced.bytes[group] = part.bytes
+    var announcement = Preparation(owner: owner)
+    announcement.keys = part.keys
+    announcement.terms = Preparation.Terms(time: time, announcedBytes: part.bytes)
+    return (group, announcement)
+  }
+
+  private func commit() -> Step {
+    guard repliesFit else {
+      return .abort(.error(ReplyBudget.transactionExcess(Limits.commandBytesMax)))
+    }
+    var note: LockStep.SessionNote?
+    if let native = jobs[0].numbered {
+      // None of its commands may fail.
+      if error != nil {
+        return .commit(.commit(owner.id, [], LockStep.SessionNote(native, .failed)))
+      }
+      note = LockStep.SessionNote(native, native.answersVersion ? .version : .revision)
+    }
+    let writes = rehearsal.writes.sorted { $0.key < $1.key }.compactMap { group, commands in
+      configuration.groups[group].map {
+        GroupWrites(group: group, record: $0, serial: serials[group] ?? 0, commands: commands)
+      }
+    }
+    let bytes = writes.reduce(0) { $0 + $1.commands.argumentBytes }
+    guard bytes <= Limits.commandBytesMax else { return .abort(.error(Self.tooLong)) }
+    return .commit(.commit(owner.id, writes, note))
+  }
+
+  /// Each group has checked only its own replies.
+  private var repliesFit: Bool {
+    jobs[0].numbered != nil
+      || rehearsal.replies.reduce(0) { $0 + ReplyBudget.bytes(of: $1) } <= Limits.commandBytesMax
+  }
+
+  private static func fit(_ one: KeyedCommands, _ other: KeyedCommands) -> Bool {
+    one.argumentBytes + other.argumentBytes <= Limits.commandBytesMax
+  }
+
+  private static let tooLong = CommandError(
+    "ERR a transaction over several groups may write \(Limits.commandBytesMax) bytes, and its "
+      + "answers may have as many. Nothing was changed")
+  private static let tooManyRounds = CommandError(
+    "ERR scripts with keys of several groups may call \(roundsMax) commands in one transaction. "
+      + "Give the keys a common tag in braces, such as {user1}:name. Nothing was changed")
+
+  // Answers.
+
+  mutating func take(_ answer: TransactionAnswer, from group: GroupID) {
+    switch answer {
+    case .result(.prepared(.locked(let trial))):
+      // With another number the group has lost the locks of earlier rounds.
+      let isSame = serials[group] == 0 || serials[group] == trial.serial
+      serials[group] = trial.serial
+      holds = holds && trial.holds
+      for key in trial.shown { shown[key.key] = key }
+      if let found = trial.validity { validity.formIntersection(found) }
+      let hasReplies = trial.holds && !announced.isOpen
+      if !isSame || hasReplies && !rehearsal.learn(trial.replies, from: group) { fail(.conflict) }
+    case .result(.prepared(.tooLong)): fail(.error(Self.tooLong))
+    case .result(.prepared(.refused)):
+      if serials[group] == 0 { serials[group] = nil }
+      fail(.conflict)
+    case .refused(.noRoom): fail(.noRoom)
+    case .refused(let refusal) where refusal.isAnswerOfOlderProgram:
+      serials[group] = nil
+      fail(takesTerms(group) ? .conflict : .needsUpgrade)
+    case .result, .refused, .unanswered, .resumed: fail(.conflict)
+    }
+  }
+
+  /// Takes the answer of the thread for scripts.
+  mutating func take(_ answer: TransactionAnswer) {
+    let place = rehearsal.replies.count
+    switch answer {
+    case .resumed(let script):
+      rehearsal = script.rehearsal
+      messages += script.messages
+      if let error = script.error { fail(.error(error, command: place)) }
+    case .result(let result):
+      guard case .error(let text)? = result.replies.first else { return fail(.conflict) }
+      fail(.error(CommandError(text: text), command: place))
+    case .refused, .unanswered: fail(.conflict)
+    }
+  }
+
+  mutating func fail(_ failure: TransactionFailure) {
+    if self.failure == nil || self.failure == .conflict { self.failure = failure }
+  }
+
+  /// The position of the job to which a command belongs.
+  func job(ofCommand place: Int) -> Int? {
+    var end = 0
+    return jobs.firstIndex { job in
+      end += job.transaction.commands.count
+      return place < end
+    }
+  }
+
+  private var found: [FoundKey] { jobs[0].shown.compactMap { shown[$0] } }
+
+  private var error: [UInt8]? {
+    for case .error(let text) in rehearsal.replies { return text }
+    return nil
+  }
+
+  /// The results of the jobs, unless the only one is that of a native client.
+  private var results: [StoreResult] {
+    var rest = rehearsal.replies[...]
+    return jobs.map { job in
+      let count = job.transaction.commands.count
+      defer { rest = rest.dropFirst(count) }
+      return job.result(rest.prefix(count), found)
+    }
+  }
+
+  /// The results of the jobs when the entry with the commit has this answer.
+  func results(after answer: TransactAnswer) -> [StoreResult] {
+    guard jobs[0].numbered != nil else { return results }
+    return switch answer {
+    case .applied: [.transact(answer)]
+    case .refused: [.transact(.refused(found))]
+    case .failed(let text): [.transact(.failed(error ?? text))]
+    }
+  }
+}
+
+extension Refusal {
+  /// Whether a participant answers like a program, or a group, that does not know the request.
+  var isAnswerOfOlderProgram: Bool {
+    switch self {
+    case .invalid, .wrongGroup: true
+    default: false
+    }
+  }
+}

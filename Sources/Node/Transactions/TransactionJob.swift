@@ -1,0 +1,122 @@
+import Basics
+import Fronts
+import RESP
+import RedisCommands
+import ShardKV
+import ShardMap
+import StoreRequests
+import Wire
+
+/// A client's request with keys of several groups, from when it arrives until it is answered.
+struct TransactionJob: Sendable {
+  let requester: Requester
+  let request: StoreRequest
+  /// What is carried out in one step. Of a pipeline, the rest must be sent again.
+  let transaction: Transaction
+  /// The keys whose versions the answer needs.
+  let shown: [[UInt8]]
+  /// The keys that are known in advance.
+  let keys: Set<[UInt8]>
+  /// What no other attempt of the coordinator may have at the same time: the keys, or the name of a
+  /// script without keys, whose runs probably use the same ones.
+  let claims: Set<[UInt8]>
+  let arrival: Moment
+  /// Whether it must not be in a batch with others.
+  var isAlone: Bool
+  /// When the next attempt may begin, in monotonic nanoseconds.
+  var notBefore: UInt64 = 0
+  var attempts = 0
+  /// The next attempt must not have an earlier time, in milliseconds since 1970.
+  var earliestTime: UInt64 = 0
+  /// The groups that earlier attempts needed, besides those with its ``keys``.
+  var foundGroups: Set<GroupID> = []
+
+  init(_ request: StoreRequest, of requester: Requester, now: Moment) {
+    self.requester = requester
+    self.request = request
+    arrival = now
+    switch request {
+    case .commands(let commands):
+      let count = max(1, commands.prefix { $0.repliesBriefly && !$0.runsScript }.count)
+      (transaction, shown) = (Transaction(commands: commands.prefix(count)), [])
+    case .transaction(let whole): (transaction, shown) = (whole, [])
+    case .transact(let native):
+      (transaction, shown) = (native.transaction, native.transaction.conditions.map(\.key))
+    default: (transaction, shown) = (Transaction(commands: []), request.keys)
+    }
+    keys = Set(transaction.keys + shown)
+    claims = keys.isEmpty ? Set(transaction.commands.map { $0.arguments[1] }) : keys
+    isAlone = !shown.isEmpty || !transaction.conditions.isEmpty || transaction.commands.isBlocking
+    if case .transact = request { isAlone = true }
+  }
+
+  /// The groups that it is known to need.
+  func groups(in configuration: Configuration) -> Set<GroupID> {
+    foundGroups.filter { configuration.groups[$0] != nil }
+      .union(keys.lazy.map { configuration.owner(of: configuration.layout.shard(of: $0)) })
+  }
+
+  /// Whether it is the attempt of a client that waits for elements.
+  var mayWait: Bool {
+    if case .commands(let commands) = request { commands.isBlocking } else { false }
+  }
+
+  /// The request of a native client that its session must record.
+  var numbered: NumberedTransaction? {
+    if case .transact(let native) = request { native } else { nil }
+  }
+
+  /// The result of a request that is not ``numbered``.
+  func result(_ replies: ArraySlice<RESPReply>, _ found: [FoundKey]) -> StoreResult {
+    switch request {
+    case .commands(let commands):
+      .commands(
+        replies.map { .reply($0) } + repeatElement(.later, count: commands.count - replies.count))
+    case .versions: .versions(found.map { $0.version == 0 ? nil : $0.revision })
+    case .values: .values(found)
+    default: .transaction(.result(.applied(Array(replies))))
+    }
+  }
+
+  /// The answer if nothing was carried out.
+  func answer(_ failure: TransactionFailure) -> TransactionAnswer {
+    let error: CommandError
+    switch failure {
+    case .noRoom: return .refused(.noRoom)
+    case .withdrawn: return .result(result([], []))
+    case .conflict: error = Self.unavailable
+    case .needsUpgrade: error = Self.needsUpgrade
+    case .error(let given, _): error = given
+    }
+    switch (request, failure) {
+    case (.commands(let commands), _):
+      let replies = transaction.commands.map { _ in RESPReply.error(error.text) }
+      return .result(result(replies.prefix(commands.count), []))
+    case (.transaction, _): return .result(.transaction(.result(.failed(error))))
+    // The clerk of the client or of the other node tries again while it has time.
+    case (_, .conflict): return .refused(.notReady)
+    default:
+      let text = String(decoding: error.text.dropFirst("ERR ".count), as: UTF8.self)
+      return .refused(.invalid(Reason(text, failure == .needsUpgrade ? .upgradeNeeded : nil)))
+    }
+  }
+
+  private static let unavailable = CommandError(
+    "TRYAGAIN a group with some of the keys does not answer, or another transaction keeps them "
+      + "locked; nothing was changed")
+  private static let needsUpgrade = CommandError(
+    "ERR keys of several groups can be used together when all nodes are upgraded and the upgrade "
+      + "is confirmed: 'shardkv-cli upgrade' shows what to do. Nothing was changed")
+}
+
+/// Why an attempt is aborted.
+enum TransactionFailure: Equatable, Sendable {
+  /// Another attempt may succeed.
+  case conflict
+  case noRoom
+  case needsUpgrade
+  /// The client of a blocking command has left.
+  case withdrawn
+  /// `command`: the position of the command that is to blame, if that is known.
+  case error(CommandError, command: Int? = nil)
+}

@@ -1,0 +1,79 @@
+import Access
+import Basics
+
+/// The content of a request `redis` of the wire protocol, which nodes send to each other and
+/// `shardkv-cli` to nodes. Its bytes begin with the dialect and the kind of work.
+package enum PeerRequest: Sendable {
+  case store(StoreRequest)
+  case transaction(TransactionMessage)
+  case message(MessageRequest)
+  case answerPart(AnswerPartRequest)
+  case withdrawal(Withdrawal)
+
+  /// The first byte of every request.
+  static let dialect: UInt8 = 1
+
+  /// The second byte. These numbers never change, because nodes are upgraded one by one.
+  enum Kind: UInt8 {
+    case entry = 1, versions, keyspace, backup, transact, values
+    case message = 7
+    case prepare = 8, resolve, outcome
+    case answerPart = 11
+    /// Programs below level 6 answer that they cannot read these.
+    case prepareWithTerms = 12, withdrawal
+  }
+
+  /// Throws if the kind is unknown, or its fields are invalid.
+  package init(encoded bytes: [UInt8]) throws(ByteError) {
+    var reader = ByteReader(bytes)
+    switch try reader.kindOfWork() {
+    case .entry, .versions, .keyspace, .backup, .transact, .values:
+      self = .store(try StoreRequest(encoded: bytes))
+    case .prepare, .prepareWithTerms, .resolve, .outcome:
+      self = .transaction(try TransactionMessage(encoded: bytes))
+    case .message: self = .message(try MessageRequest(encoded: bytes))
+    case .answerPart: self = .answerPart(try AnswerPartRequest(encoded: bytes))
+    case .withdrawal: self = .withdrawal(try Withdrawal(encoded: bytes))
+    }
+  }
+
+  package func encoded() -> [UInt8] {
+    switch self {
+    case .store(let request): request.encoded()
+    case .transaction(let message): message.encoded()
+    case .message(let request): request.encoded()
+    case .answerPart(let request): request.encoded()
+    case .withdrawal(let withdrawal): withdrawal.encoded()
+    }
+  }
+
+  /// The right that the sender needs. Requests that only nodes send need all rights.
+  package var right: Right {
+    switch self {
+    case .store(let request): request.right
+    case .transaction, .message, .answerPart, .withdrawal: .administer
+    }
+  }
+}
+
+extension ByteWriter {
+  /// Writes the first two bytes of a ``PeerRequest``.
+  mutating func kindOfWork(_ kind: PeerRequest.Kind) {
+    u8(PeerRequest.dialect)
+    u8(kind.rawValue)
+  }
+}
+
+extension ByteReader {
+  /// Reads the first two bytes of a ``PeerRequest``.
+  mutating func kindOfWork() throws(ByteError) -> PeerRequest.Kind {
+    guard try u8("dialect") == PeerRequest.dialect else {
+      throw .malformed(field: "dialect", offset: offset)
+    }
+    guard let kind = PeerRequest.Kind(rawValue: try u8("kind of work")) else { throw wrongKind }
+    return kind
+  }
+
+  /// The error for a request of another kind than expected.
+  var wrongKind: ByteError { .malformed(field: "kind of work", offset: offset) }
+}

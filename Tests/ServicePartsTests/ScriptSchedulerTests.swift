@@ -1,0 +1,99 @@
+import Basics
+import NodeParts
+import Raft
+import RedisCommands
+import ShardKV
+import Simulation
+import StoreRequests
+import Testing
+
+@testable import Scripts
+
+struct ScriptSchedulerTests {
+  private var group: Group
+  private var scripts = ScriptScheduler()
+
+  init() throws { group = try Group(groups: 2) }
+
+  private mutating func add(_ line: String, of number: UInt64, now: UInt64 = 0) throws {
+    scripts.add(try request(line), of: client(number), &group.machine, hasEngine: true, now: now)
+  }
+
+  /// Runs the next batch, and returns its entry.
+  private mutating func runBatch() throws -> ProposedWrite {
+    let (number, jobs) = scripts.begin(seeing: .zero, now: 0)
+    var engine = PlainEngine()
+    let batch = ScriptBatch(
+      number: number, jobs.map { .request($0.request) }, on: group.machine, after: [],
+      level: .newest, time: group.now.wall, refusesGrowth: false, allowsDebug: false,
+      random: SeededGenerator(seed: 1))
+    let step = scripts.finished(batch.run(&engine))
+    return try #require(step.flatMap { if case .propose(let write) = $0 { write } else { nil } })
+  }
+
+  private mutating func effects() -> [String] {
+    scripts.effects.removeAll().map { effect in
+      switch effect {
+      case .complete(let requester, .result(let result)):
+        "\(requester.connection.number) \(result.replies.first?.isError == true ? "error" : "result")"
+      case .complete(let requester, .reply(let body)): "\(requester.connection.number) \(body)"
+      case .busy(let requester): "\(requester.connection.number) busy"
+      case .coordinate(let requester, _): "\(requester.connection.number) coordinate"
+      case .committed: "committed"
+      case .warning: "warning"
+      }
+    }
+  }
+
+  @Test mutating func resultsCountOnlyWhenTheirEntryIsApplied() throws {
+    try add("EVAL set,k1,a1 1 b x", of: 1)
+    let write = try runBatch()
+    let before = effects()
+    scripts.complete(write.requester, .result(.ok), now: 0)
+    let after = effects()
+    #expect(before == [] && after == ["1 result", "committed"] && !scripts.isBusy)
+  }
+
+  @Test mutating func aBatchWhoseShardsHaveChangedRunsAgainForTwoSeconds() throws {
+    try add("EVAL set,k1,a1 1 b x", of: 1)
+    scripts.complete(try runBatch().requester, .result(.elsewhere), now: second)
+    let first = effects()
+    scripts.complete(try runBatch().requester, .result(.elsewhere), now: 3 * second)
+    let last = effects()
+    #expect(first == [] && last == ["1 error"])
+  }
+
+  @Test mutating func aScriptThatDoesNotEndRefusesWritesAndIsGivenUp() throws {
+    try add("EVAL set,k1,a1 1 b x", of: 1)
+    _ = scripts.begin(seeing: .zero, now: 0)
+    scripts.hold(ProposedWrite([], for: client(2)), now: 0)
+    var seen: [String] = []
+    for seconds in [4, 5, 60, 65] as [UInt64] {
+      if case .stop? = scripts.next(isLeader: true, applied: .zero, now: seconds * second) {
+        seen.append("stop")
+      }
+      seen += effects().map { "\(seconds): \($0)" }
+    }
+    #expect(seen == ["5: 2 busy", "stop", "60: warning", "65: warning", "65: 1 error"])
+  }
+
+  @Test mutating func aFormerLeaderRefusesWhatItHasNotProposed() throws {
+    try add("EVAL set,k1,a1 1 b x", of: 1)
+    try add("EVALSHA \(String(repeating: "0", count: 40)) 0", of: 2)
+    _ = scripts.next(isLeader: false, applied: .zero, now: 0)
+    let refusals = effects()
+    #expect(refusals.count == 2 && refusals.allSatisfy { $0.contains("notReady") })
+    #expect(!scripts.isBusy)
+  }
+
+  @Test mutating func anUnknownScriptIsLoadedFromAnotherGroupFirst() throws {
+    try add("EVALSHA \(String(repeating: "0", count: 40)) 0", of: 1)
+    scripts.askForScripts(group.machine, &group.clerk, now: group.now)
+    let operations = group.operations()
+    #expect(!scripts.isReady && operations.map(\.tag) == [OperationOwner.scriptSearch.rawValue])
+    let found = StoreResult.scripts(.bulk("get,k1")).encoded()
+    scripts.answered(try #require(operations.first).id, .reply(.redis(found)))
+    let origins = scripts.begin(seeing: .zero, now: 0).1.map(\.requester.origin)
+    #expect(origins == [.scripts, .redis])
+  }
+}
