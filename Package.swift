@@ -75,8 +75,8 @@ let package = Package(
         "shardkv-server",
         [
           "Access", "Admin", "Arguments", "Basics", "Clerk", "ClusterView", "ControllerService",
-          "Daemon", "EventLoop", "Fronts", "HTTPFront", "Journal", "KVClient", "Links",
-          "LocalCluster", "Lua", "NodeParts", "Raft", "RedisCommands", "RedisFront", "Scripts",
+          "Daemon", "EventLoop", "Ports", "HTTPAPI", "Journal", "KVClient", "Links",
+          "LocalCluster", "Lua", "NodeParts", "Raft", "RedisCommands", "RedisPort", "Scripts",
           "Services", "Settings", "ShardKVServer", "ShardMap", "ShardService", "Storage", "TLS",
           "Wire",
         ]),
@@ -90,7 +90,7 @@ let package = Package(
       program(
         "shardkv-proxy",
         [
-          "Admin", "Arguments", "Balancing", "Basics", "Daemon", "EventLoop", "Fronts", "HTTP",
+          "Admin", "Arguments", "Balancing", "Basics", "Daemon", "EventLoop", "Ports", "HTTP",
           "HTTPProxy", "Links", "MongoProxy", "Proxy", "ProxyAdmin", "ProxyOptions", "RedisProxy",
           "Settings", "TLS",
         ]),
@@ -115,7 +115,7 @@ let package = Package(
       "Network",
       [
         target("Links", [], .inlined),
-        target("Fronts", ["Basics", "Links"], .inlined),
+        target("Ports", ["Basics", "Links"], .inlined),
         .systemLibrary(name: "CLinux"),
         target("TLS", ["Basics"]),
         target("EventLoop", ["Access", "Basics", "CLinux", "Links", "TLS"], .inlined),
@@ -162,7 +162,7 @@ let package = Package(
       [
         target("HTTP", ["Basics"], .inlined),
         target(
-          "Admin", ["Basics", "Fronts", "HTTP", "Links"], embedded: ["Dashboard"], .inlined),
+          "Admin", ["Basics", "Ports", "HTTP", "Links"], embedded: ["Dashboard"], .inlined),
       ]),
     // A node of the store: the server as a value, its ports, scripts and metrics.
     folder(
@@ -170,28 +170,28 @@ let package = Package(
       [
         target("Metrics", ["Admin", "Basics", "Raft", "ShardMap", "Wire"]),
         target(
-          "RedisFront",
+          "RedisPort",
           [
-            "Access", "Basics", "Links", "Fronts", "RESP", "RedisCommands", "ShardMap", "ShardKV",
+            "Access", "Basics", "Links", "Ports", "RESP", "RedisCommands", "ShardMap", "ShardKV",
             "StoreRequests",
           ], .inlined),
         target(
-          "HTTPFront",
+          "HTTPAPI",
           [
-            "Access", "Admin", "Basics", "Clerk", "ClusterView", "Fronts", "HTTP", "Links",
+            "Access", "Admin", "Basics", "Clerk", "ClusterView", "Ports", "HTTP", "Links",
             "NodeParts", "RedisCommands", "ShardMap", "StoreRequests", "Wire",
           ], embedded: ["Dashboard"]),
         target("Lua", ["Basics", "RESP", "RedisCommands", "ShardKV"]),
         target(
           "NodeParts",
           [
-            "Basics", "Clerk", "Fronts", "Raft", "RedisCommands", "ShardKV", "ShardMap",
+            "Basics", "Clerk", "Ports", "Raft", "RedisCommands", "ShardKV", "ShardMap",
             "StoreRequests", "Wire",
           ], .inlined),
         target(
           "Discovery",
           [
-            "Basics", "Clerk", "Fronts", "Journal", "NodeParts", "Raft", "RedisCommands", "ShardKV",
+            "Basics", "Clerk", "Ports", "Journal", "NodeParts", "Raft", "RedisCommands", "ShardKV",
             "ShardMap", "Wire",
           ], .inlined),
         target(
@@ -200,40 +200,40 @@ let package = Package(
         target(
           "Scripts",
           [
-            "Basics", "Clerk", "Fronts", "NodeParts", "RESP", "Raft", "RedisCommands", "ShardKV",
+            "Basics", "Clerk", "Ports", "NodeParts", "RESP", "Raft", "RedisCommands", "ShardKV",
             "ShardMap", "StoreRequests", "Wire",
           ], .inlined),
         target(
           "Transactions",
           [
-            "Basics", "Clerk", "Fronts", "Links", "Metrics", "NodeParts", "RESP", "RedisCommands",
+            "Basics", "Clerk", "Ports", "Links", "Metrics", "NodeParts", "RESP", "RedisCommands",
             "Scripts", "ShardKV", "ShardMap", "StoreRequests", "Wire",
           ], .inlined),
         target(
           "Services",
           [
-            "Access", "Basics", "Clerk", "Fronts", "HTTPFront", "Journal", "Links", "Metrics",
-            "NodeParts", "Raft", "RedisFront", "Scripts", "ShardCtrler", "ShardKV", "ShardMap",
+            "Access", "Basics", "Clerk", "Ports", "HTTPAPI", "Journal", "Links", "Metrics",
+            "NodeParts", "Raft", "RedisPort", "Scripts", "ShardCtrler", "ShardKV", "ShardMap",
             "StoreRequests", "Wire",
           ], .inlined),
         target(
           "ControllerService",
           [
-            "Basics", "Clerk", "Fronts", "Journal", "Metrics", "NodeParts", "Raft", "Services",
+            "Basics", "Clerk", "Ports", "Journal", "Metrics", "NodeParts", "Raft", "Services",
             "Sessions", "ShardCtrler", "ShardMap", "Wire",
           ], .none),
         target(
           "ShardService",
           [
-            "Backup", "Balancing", "Basics", "Clerk", "Discovery", "Fronts", "Journal", "Links",
-            "Metrics", "Migration", "NodeParts", "RESP", "Raft", "RedisCommands", "RedisFront",
+            "Backup", "Balancing", "Basics", "Clerk", "Discovery", "Ports", "Journal", "Links",
+            "Metrics", "Migration", "NodeParts", "RESP", "Raft", "RedisCommands", "RedisPort",
             "Scripts", "Services", "Sessions", "ShardKV", "ShardMap", "StoreRequests",
             "Transactions", "Wire",
           ], .inlined),
         target(
           "ShardKVServer",
           [
-            "Access", "Admin", "Backup", "Basics", "Clerk", "Fronts", "HTTPFront", "Journal",
+            "Access", "Admin", "Backup", "Basics", "Clerk", "Ports", "HTTPAPI", "Journal",
             "Links", "Metrics", "NodeParts", "Raft", "RedisCommands", "Scripts", "Services",
             "ShardCtrler", "ShardKV", "ShardMap", "StoreRequests", "Transactions", "Wire",
           ], .inlined),
@@ -242,20 +242,20 @@ let package = Package(
     folder(
       "Proxy",
       [
-        target("Proxy", ["Admin", "Balancing", "Basics", "Fronts", "Links"], .inlined),
+        target("Proxy", ["Admin", "Balancing", "Basics", "Ports", "Links"], .inlined),
         target(
-          "HTTPProxy", ["Access", "Balancing", "Basics", "Fronts", "HTTP", "Links", "Proxy"],
+          "HTTPProxy", ["Access", "Balancing", "Basics", "Ports", "HTTP", "Links", "Proxy"],
           .inlined),
         target(
           "MongoProxy", ["Access", "Balancing", "Basics", "Checksums", "Links", "Proxy"], .inlined),
         target(
           "RedisProxy",
           [
-            "Access", "Admin", "Balancing", "Basics", "Fronts", "Links", "Proxy", "RESP",
+            "Access", "Admin", "Balancing", "Basics", "Ports", "Links", "Proxy", "RESP",
             "RedisCommands", "ShardMap",
           ], .inlined),
         target(
-          "ProxyAdmin", ["Admin", "Balancing", "Basics", "Fronts", "HTTP", "Links", "Proxy"],
+          "ProxyAdmin", ["Admin", "Balancing", "Basics", "Ports", "HTTP", "Links", "Proxy"],
           embedded: ["Dashboard"], .none),
         target(
           "ProxyOptions",
@@ -271,7 +271,7 @@ let package = Package(
         target("Arguments", [], .none),
         target("Settings", ["Access", "Arguments", "Basics", "ShardMap"], .none),
         target(
-          "Daemon", ["Arguments", "Basics", "Fronts", "Settings", "TLS"], embedded: [],
+          "Daemon", ["Arguments", "Basics", "Ports", "Settings", "TLS"], embedded: [],
           .none),
         target("LocalCluster", ["Arguments", "Basics", "Daemon", "Settings"], .none),
       ]),
@@ -283,7 +283,7 @@ let package = Package(
           "Simulation",
           [
             "Basics", "Checksums", "Clerk", "ControllerService", "Journal", "Links", "NodeParts",
-            "RESP", "Raft", "RedisCommands", "RedisFront", "Scripts", "Services", "Sessions",
+            "RESP", "Raft", "RedisCommands", "RedisPort", "Scripts", "Services", "Sessions",
             "ShardKV", "ShardKVServer", "ShardMap", "ShardService", "StoreRequests", "Wire",
           ]),
         target("Fuzzing", ["Arguments", "Basics"]),
@@ -300,15 +300,15 @@ let package = Package(
       tests(
         "ShardKVServerTests",
         [
-          "Access", "Backup", "Basics", "Clerk", "ControllerService", "Fronts", "Journal", "Links",
-          "NodeParts", "RESP", "Raft", "RedisCommands", "RedisFront", "Scripts", "Services",
+          "Access", "Backup", "Basics", "Clerk", "ControllerService", "Ports", "Journal", "Links",
+          "NodeParts", "RESP", "Raft", "RedisCommands", "RedisPort", "Scripts", "Services",
           "Sessions", "ShardKV", "ShardKVServer", "ShardMap", "ShardService", "Simulation",
           "StoreRequests", "Transactions", "Wire",
         ]),
       tests(
         "ServicePartsTests",
         [
-          "Access", "Basics", "Clerk", "Fronts", "Journal", "Links", "Migration", "NodeParts",
+          "Access", "Basics", "Clerk", "Ports", "Journal", "Links", "Migration", "NodeParts",
           "Raft", "RedisCommands", "Scripts", "Services", "ShardKV", "ShardMap", "ShardService",
           "Simulation", "StoreRequests", "Transactions", "Wire",
         ]),
@@ -320,9 +320,9 @@ let package = Package(
       tests("RDBTests", ["RDB"]),
       tests("HTTPTests", ["HTTP", "Basics"]),
       tests(
-        "HTTPFrontTests",
+        "HTTPAPITests",
         [
-          "HTTPFront", "Access", "Admin", "Basics", "Clerk", "Fronts", "HTTP", "Links", "Raft",
+          "HTTPAPI", "Access", "Admin", "Basics", "Clerk", "Ports", "HTTP", "Links", "Raft",
           "ShardMap", "Wire", "RedisCommands", "ShardKV", "StoreRequests",
         ]),
       tests(
@@ -330,7 +330,7 @@ let package = Package(
         ["Access", "Basics", "Fuzzing", "RESP", "RedisCommands", "ShardKV", "ShardMap"]),
       tests(
         "LuaTests", ["Lua", "Basics", "RESP", "RedisCommands", "ShardKV", "ShardMap"]),
-      tests("FrontsTests", ["Basics", "Fronts", "Links"]),
+      tests("PortsTests", ["Basics", "Ports", "Links"]),
       tests("ClerkTests", ["Basics", "Links", "ShardMap", "Sessions", "Raft", "Wire", "Clerk"]),
       tests(
         "WireTests", ["Access", "Basics", "Checksums", "ShardMap", "Sessions", "Raft", "Wire"]),
@@ -372,7 +372,7 @@ let package = Package(
       tests(
         "ScenarioTests",
         [
-          "Balancing", "Basics", "Checksums", "Clerk", "NodeParts", "RESP", "Raft", "RedisFront",
+          "Balancing", "Basics", "Checksums", "Clerk", "NodeParts", "RESP", "Raft", "RedisPort",
           "Sessions", "ShardKVServer", "ShardMap", "Simulation", "Wire",
         ]),
       tests(
@@ -381,12 +381,12 @@ let package = Package(
       tests(
         "ProxyTests",
         [
-          "Access", "Balancing", "Basics", "Checksums", "Fronts", "HTTP", "HTTPProxy", "Links",
+          "Access", "Balancing", "Basics", "Checksums", "Ports", "HTTP", "HTTPProxy", "Links",
           "MongoProxy", "Proxy",
         ]),
       tests(
         "ProxyAdminTests",
-        ["ProxyAdmin", "Admin", "Balancing", "Basics", "Fronts", "HTTP", "Links", "Proxy"]),
+        ["ProxyAdmin", "Admin", "Balancing", "Basics", "Ports", "HTTP", "Links", "Proxy"]),
       tests(
         "ProxyOptionsTests",
         [
@@ -407,7 +407,7 @@ let package = Package(
         "CLITests",
         [
           "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "KeyFiles", "RDB", "RESP",
-          "Raft", "RedisCommands", "RedisFront", "Sessions", "ShardKV", "ShardMap", "Simulation",
+          "Raft", "RedisCommands", "RedisPort", "Sessions", "ShardKV", "ShardMap", "Simulation",
           "StoreRequests", "Wire", "shardkv-cli",
         ]),
     ],

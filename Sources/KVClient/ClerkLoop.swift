@@ -47,7 +47,7 @@ package final class ClerkLoop {
       Client(
         clerk: Clerk(
           settings: settings, controllers: endpoints, cluster: nil,
-          door: Door(rawValue: UInt32(number)), seed: .random(in: .min ... .max)))
+          portKind: PortKind(rawValue: UInt32(number)), seed: .random(in: .min ... .max)))
     }
     secure()
   }
@@ -56,7 +56,7 @@ package final class ClerkLoop {
   private func secure() {
     guard let certificates else { return }
     for number in clients.indices {
-      loop.secure(Door(rawValue: UInt32(number)), opened: certificates.context)
+      loop.secure(PortKind(rawValue: UInt32(number)), opened: certificates.context)
     }
   }
 
@@ -115,7 +115,7 @@ package final class ClerkLoop {
     let now = Loop.now()
     for link in links {
       contact.note(link)
-      let client = Int(link.connection.door.rawValue)
+      let client = Int(link.connection.portKind.rawValue)
       clients[client].inputs.append(link)
       markDue(client)
     }

@@ -1,7 +1,7 @@
 import Basics
 import Daemon
 import EventLoop
-import Fronts
+import Ports
 import Links
 import Proxy
 import ProxyOptions

@@ -1,5 +1,5 @@
 import EventLoop
-import Fronts
+import Ports
 import Proxy
 import ProxyOptions
 

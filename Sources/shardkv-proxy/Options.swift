@@ -108,7 +108,7 @@ private let testFlag = {
   return flag
 }()
 
-func carryOut(_ command: ParsedCommand) throws -> ExitCode {
+func execute(_ command: ParsedCommand) throws -> ExitCode {
   switch command.command {
   case "settings": EventLog.put(try exampleFile(command), on: STDOUT_FILENO)
   case "completion": EventLog.put(try options.completion(command), on: STDOUT_FILENO)

@@ -14,11 +14,11 @@ struct ProxyContexts: Sendable {
   /// The name that their certificates must contain; `nil`: the host of each backend.
   var backendName: String?
 
-  /// Makes a loop use TLS for the connections that it opens at this door.
-  func secure(_ door: Door, of loop: Loop) {
+  /// Makes a loop use TLS for the connections that it opens at this port.
+  func secure(_ portKind: PortKind, of loop: Loop) {
     // Keep the old context if no backend needs one any more: active requests must never continue
     // without TLS.
-    if let backends { loop.secure(door, opened: backends, serverName: backendName) }
+    if let backends { loop.secure(portKind, opened: backends, serverName: backendName) }
   }
 }
 

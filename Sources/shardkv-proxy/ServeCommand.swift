@@ -2,7 +2,7 @@ import Arguments
 import Basics
 import Daemon
 import EventLoop
-import Fronts
+import Ports
 import Glibc
 import Links
 import Proxy
@@ -32,8 +32,8 @@ func serve<Mode: ProxyMode>(_ mode: Mode.Type, _ command: ParsedCommand) throws(
   var sockets = Sockets()
   let workers = given.process.workers ?? usableProcessors()
   let entrances = try sockets.openForClients(given.process.listen, workers: workers, loop)
-  let door = sockets.openForAdmin(given.process.adminListen, loop, log)
-  if let door { try listen(loop, at: door) }
+  let portKind = sockets.openForAdmin(given.process.adminListen, loop, log)
+  if let portKind { try listen(loop, at: portKind) }
   let process = given.process.fitting(
     log, filesPerClient: Mode.filesPerClient, isAsked: given.effective.isGiven("max-connections"))
 
@@ -56,7 +56,7 @@ func serve<Mode: ProxyMode>(_ mode: Mode.Type, _ command: ParsedCommand) throws(
   let predecessor = sockets.predecessor
   var supervisor = try Supervisor(
     loop, crew, sockets, log, records, source, given, certificates, names)
-  let admin = door.map { " admin \($0.address)" } ?? ""
+  let admin = portKind.map { " admin \($0.address)" } ?? ""
   EventLog.put("ready \(places)\(admin)\n", on: STDOUT_FILENO)
   if let predecessor {
     Successor.report(to: predecessor)
@@ -65,7 +65,7 @@ func serve<Mode: ProxyMode>(_ mode: Mode.Type, _ command: ParsedCommand) throws(
   }
   if command.command == Mode.name, predecessor == nil, let first = entrances.first {
     let isSecure = certificates.contexts.clients != nil
-    EventLog.put(hint(Mode.trial(at: first.address, isSecure: isSecure), door), on: STDERR_FILENO)
+    EventLog.put(hint(Mode.trial(at: first.address, isSecure: isSecure), portKind), on: STDERR_FILENO)
   }
   supervisor.run()
   if supervisor.isReplaced, FirstProcess.isThis { FirstProcess.outliveSuccessors(signals) }
@@ -82,7 +82,7 @@ private func hint(_ trial: String, _ admin: ListeningSocket?) -> String {
 
 private func listen(_ loop: Loop, at socket: ListeningSocket) throws(Failure) {
   // `ProxyAdmin` has a lower limit, and answers clients above it.
-  let limits = DoorLimits(acceptedMax: 200)
+  let limits = PortLimits(acceptedMax: 200)
   do throws(LoopError) {
     try loop.listen(at: socket, for: .http, limits)
   } catch {

@@ -2,7 +2,7 @@ import Admin
 import Basics
 import Daemon
 import EventLoop
-import Fronts
+import Ports
 import Glibc
 import Links
 import Proxy
@@ -87,7 +87,7 @@ struct Supervisor<Mode: ProxyMode>: ~Copyable {
       takeNews(now.monotonic)
       takeNames()
       for link in links {
-        if link.connection.door == .http { admin.handle(link) } else { checks.handle(link) }
+        if link.connection.portKind == .http { admin.handle(link) } else { checks.handle(link) }
       }
       links.removeAll(keepingCapacity: true)
       checks.turn(now: now.monotonic)

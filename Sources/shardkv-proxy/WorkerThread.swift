@@ -1,7 +1,7 @@
 import Basics
 import Daemon
 import EventLoop
-import Fronts
+import Ports
 import Glibc
 import Links
 import Proxy
@@ -44,8 +44,8 @@ struct WorkerThread<Mode: ProxyMode>: Sendable {
   let news: Mailbox<WorkerNews>
 
   /// Where the clients of each socket arrive.
-  var doors: [Door] {
-    sockets.indices.map { Door(rawValue: Door.proxyClients.rawValue + UInt32($0)) }
+  var portKinds: [PortKind] {
+    sockets.indices.map { PortKind(rawValue: PortKind.proxyClients.rawValue + UInt32($0)) }
   }
 
   func start() {
@@ -82,11 +82,11 @@ private struct WorkerRun<Mode: ProxyMode>: ~Copyable {
       thread.settings, thread.number, of: thread.count, seed: thread.seed)
     gate = ClientGate(thread.process, thread.clients, refusal: Mode.refusal(at:))
     recorder = RequestRecorder(thread.process, thread.records)
-    for (socket, door) in zip(thread.sockets, thread.doors) {
+    for (socket, portKind) in zip(thread.sockets, thread.portKinds) {
       // No limit here: the gate counts the clients of all workers.
-      let limits = DoorLimits(acceptedMax: .max, sharesPort: true)
+      let limits = PortLimits(acceptedMax: .max, sharesPort: true)
       do throws(LoopError) {
-        try loop.listen(at: socket, for: door, limits)
+        try loop.listen(at: socket, for: portKind, limits)
       } catch {
         log.write(.error, "a worker thread cannot listen: \(error)")
         _exit(ExitCode.internalError.rawValue)
@@ -124,12 +124,12 @@ private struct WorkerRun<Mode: ProxyMode>: ~Copyable {
   }
 
   private func restrict(_ process: ProcessSettings) {
-    for door in thread.doors { loop.restrict(door, to: process.rules) }
+    for portKind in thread.portKinds { loop.restrict(portKind, to: process.rules) }
   }
 
   private func take(_ contexts: ProxyContexts) {
-    for door in thread.doors { loop.secure(door, accepted: contexts.clients) }
-    for door in [Door.secureProxyBackends, .secureProxyChecks] { contexts.secure(door, of: loop) }
+    for portKind in thread.portKinds { loop.secure(portKind, accepted: contexts.clients) }
+    for portKind in [PortKind.secureProxyBackends, .secureProxyChecks] { contexts.secure(portKind, of: loop) }
   }
 
   private mutating func takeMail() {

@@ -13,4 +13,4 @@ keepFreedMemory()
 signal(SIGPIPE, SIG_IGN)
 signal(SIGXFSZ, SIG_IGN)
 exit(
-  options.execute(givenArguments(of: "shardkv-proxy"), version: version, carryOut).rawValue)
+  options.execute(givenArguments(of: "shardkv-proxy"), version: version, execute).rawValue)

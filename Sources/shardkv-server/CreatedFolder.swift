@@ -3,7 +3,7 @@ import Basics
 import Clerk
 import Daemon
 import EventLoop
-import Fronts
+import Ports
 import Glibc
 import Journal
 import KVClient

@@ -1,7 +1,7 @@
 import Basics
 import Daemon
 import EventLoop
-import Fronts
+import Ports
 import Links
 import Settings
 import ShardKVServer
@@ -46,16 +46,16 @@ struct NodeEncryption {
 
   /// Applies to new connections. Closes incoming ones without TLS if the port now requires it.
   func secure(_ loop: Loop) {
-    let entrances: [(Door, TLSContext?, [UInt8])] = [
+    let entrances: [(PortKind, TLSContext?, [UInt8])] = [
       (.node, nodes, FrameCodec.encode(.goodbye(reason: Reason(Self.advice)))),
       (.redis, redis, Array("-ERR this port accepts only TLS: use 'redis-cli --tls'\r\n".utf8)),
       (.http, http, Self.badRequest),
     ]
-    for (door, context, refusal) in entrances {
-      loop.secure(door, accepted: context, plain: takesPlain ? .served : .refused(refusal))
-      if context != nil, !takesPlain { loop.closePlainConnections(at: door) }
+    for (portKind, context, refusal) in entrances {
+      loop.secure(portKind, accepted: context, plain: takesPlain ? .served : .refused(refusal))
+      if context != nil, !takesPlain { loop.closePlainConnections(at: portKind) }
     }
-    for door in [Door.peers, .clerk] { loop.secure(door, opened: opened) }
+    for portKind in [PortKind.peers, .clerk] { loop.secure(portKind, opened: opened) }
   }
 
   /// Whether a certificate, key or CA file was replaced since the last call.

@@ -1,9 +1,9 @@
 import Access
 import Arguments
 import Basics
-import HTTPFront
+import HTTPAPI
 import Raft
-import RedisFront
+import RedisPort
 import Services
 import Settings
 import ShardKVServer

@@ -4,7 +4,7 @@ import Basics
 import Daemon
 import Glibc
 import RedisCommands
-import RedisFront
+import RedisPort
 import Settings
 import ShardKVServer
 

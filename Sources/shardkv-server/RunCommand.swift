@@ -5,13 +5,13 @@ import ClusterView
 import ControllerService
 import Daemon
 import EventLoop
-import Fronts
+import Ports
 import Glibc
-import HTTPFront
+import HTTPAPI
 import Journal
 import Links
 import Raft
-import RedisFront
+import RedisPort
 import Services
 import Settings
 import ShardKVServer
@@ -204,7 +204,7 @@ private func listen(
   }
   guard let endpoint = given["http-listen"] else { return (text, nil) }
   // A replica can serve its group without the HTTP port, so a failure there does not stop it.
-  let limits = DoorLimits(forHTTP: settings.http)
+  let limits = PortLimits(forHTTP: settings.http)
   do throws(LoopError) {
     let http = try open(loop, endpoint, for: .http, limits)
     text += " http \(http.text)"
@@ -233,7 +233,7 @@ private func listen(
   }
   let reason: Reason =
     "this node has reached its limit of \(settings.connectionsMax) connections"
-  var limits = DoorLimits(
+  var limits = PortLimits(
     acceptedMax: settings.connectionsMax, refusal: FrameCodec.encode(.goodbye(reason: reason)))
   limits.crowdRefusal = FrameCodec.encode(
     .goodbye(reason: "your address has reached the limit of --connections-per-address"))
@@ -263,13 +263,13 @@ private func listenForRedis(
   }
   // The loop accepts some more than the node serves, so that the node can answer them with an
   // error.
-  var limits = DoorLimits(
+  var limits = PortLimits(
     acceptedMax: settings.redis.clients.clientsMax + 16, refusal: RedisSettings.fullHouse)
   limits.crowdRefusal = RedisSettings.crowd
   return try listen(loop, endpoint, for: .redis, limits, flag: "redis-listen")
 }
 
-extension DoorLimits {
+extension PortLimits {
   fileprivate init(forHTTP settings: HTTPSettings) {
     self.init(
       acceptedMax: settings.clients.table.clientsMax + 16, refusal: HTTPClientLimits.fullHouse)
@@ -278,10 +278,10 @@ extension DoorLimits {
 }
 
 private func listen(
-  _ loop: Loop, _ endpoint: String, for door: Door, _ limits: DoorLimits, flag: String
+  _ loop: Loop, _ endpoint: String, for portKind: PortKind, _ limits: PortLimits, flag: String
 ) throws(Failure) -> Entrance {
   do throws(LoopError) {
-    return try open(loop, endpoint, for: door, limits)
+    return try open(loop, endpoint, for: portKind, limits)
   } catch {
     guard error.mayPass else {
       throw Failure(.configuration, "\(error); use --\(flag) to give another address")
@@ -294,10 +294,10 @@ private func listen(
 }
 
 private func open(
-  _ loop: Loop, _ endpoint: String, for door: Door, _ limits: DoorLimits
+  _ loop: Loop, _ endpoint: String, for portKind: PortKind, _ limits: PortLimits
 ) throws(LoopError) -> Entrance {
   let socket = try loop.openSocket(on: endpoint, sharesPort: false)
-  try loop.listen(at: socket, for: door, limits)
+  try loop.listen(at: socket, for: portKind, limits)
   let host = endpoint.lastIndex(of: ":").map { endpoint[..<$0] } ?? ""
   return Entrance(text: "\(host):\(socket.port)", address: socket.address)
 }

@@ -2,7 +2,7 @@ import Access
 import Basics
 import Daemon
 import EventLoop
-import Fronts
+import Ports
 import Glibc
 import Links
 import NodeParts
@@ -77,7 +77,7 @@ struct Server: ~Copyable {
   private mutating func restrictPorts() {
     var rules = AddressRules(
       allowed: given.ranges("allow"), perAddressMax: given.integer("connections-per-address"))
-    for door in [Door.redis, .http] { loop.restrict(door, to: rules) }
+    for portKind in [PortKind.redis, .http] { loop.restrict(portKind, to: rules) }
     if !rules.isForAll {
       let hosts = node.knownHosts
       rules.exempt = hosts.compactMap { AddressRange($0) }

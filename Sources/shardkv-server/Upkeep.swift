@@ -32,7 +32,7 @@ struct Upkeep {
   }
 
   /// The HTTP port after it was opened. Returned once.
-  mutating func takePort() -> (socket: ListeningSocket, limits: DoorLimits)? {
+  mutating func takePort() -> (socket: ListeningSocket, limits: PortLimits)? {
     guard let port = latePort, let socket = port.opened.takeAll().first else { return nil }
     latePort = nil
     return (socket, port.limits)
@@ -59,12 +59,12 @@ struct Upkeep {
 struct LatePort {
   /// The reason, without a full stop.
   let sentence: String
-  let limits: DoorLimits
+  let limits: PortLimits
   /// Receives the socket.
   let opened = Mailbox<ListeningSocket>()
 
   /// - Parameter pause: microseconds between attempts.
-  init(_ endpoint: String, _ limits: DoorLimits, _ error: LoopError, pause: UInt32 = 1_000_000) {
+  init(_ endpoint: String, _ limits: PortLimits, _ error: LoopError, pause: UInt32 = 1_000_000) {
     sentence = "This replica cannot serve HTTP yet and keeps trying: \(error)"
     self.limits = limits
     startThread { [opened] in

@@ -3,7 +3,7 @@ import Basics
 import Clerk
 import RESP
 import RedisCommands
-import RedisFront
+import RedisPort
 import ShardMap
 import Simulation
 import Testing

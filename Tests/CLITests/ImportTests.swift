@@ -1,7 +1,7 @@
 @testable import KeyFiles
 import Basics
 import RedisCommands
-import RedisFront
+import RedisPort
 import ShardMap
 import Testing
 

@@ -38,12 +38,12 @@ struct MemoryStore {
       result = .commands(
         commands.map { command in
           if isFull { return .later }
-          let reply = carryOut(command)
+          let reply = execute(command)
           if case .bulk(let value) = reply { isFull = value.count >= answerBytes }
           return .reply(reply)
         })
     case .transaction(let transaction):
-      result = .transaction(.result(.applied(transaction.commands.map { carryOut($0) })))
+      result = .transaction(.result(.applied(transaction.commands.map { execute($0) })))
     case .keyspace(let question):
       guard case .scan(let after, let looks, let pattern) = question.topic else {
         return .elsewhere
@@ -54,7 +54,7 @@ struct MemoryStore {
     return try StoreResult(encoded: result.encoded())
   }
 
-  private mutating func carryOut(_ command: KeyedCommand) -> RESPReply {
+  private mutating func execute(_ command: KeyedCommand) -> RESPReply {
     let time = UInt64(now)
     var store = ScratchStore()
     for key in command.keys {

@@ -1,6 +1,6 @@
 @testable import KeyFiles
 import Basics
-import RedisFront
+import RedisPort
 import Sessions
 import ShardKV
 import ShardMap

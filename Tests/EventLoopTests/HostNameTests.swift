@@ -8,7 +8,7 @@ import Testing
 
 /// Hosts that are given by name, with name servers that the test plays.
 struct HostNameTests {
-  private let first = ConnectionID(Door(rawValue: 0), 1)
+  private let first = ConnectionID(PortKind(rawValue: 0), 1)
 
   private func told(_ inputs: [LinkInput]) -> [String] {
     inputs.compactMap { input in
@@ -23,7 +23,7 @@ struct HostNameTests {
       answer.wait()
       return ["127.0.0.1"]
     }
-    let named = ConnectionID(Door(rawValue: 0), 7)
+    let named = ConnectionID(PortKind(rawValue: 0), 7)
     pair.client.perform([.connect(named, "somewhere:\(pair.port)"), .send(named, [7])])
     _ = try pair.connect()
     #expect(pair.clientInputs.connected == [first])
@@ -48,7 +48,7 @@ struct HostNameTests {
       while questions.withLock({ $0 }) < end {
         number += 1
         pair.client.perform([
-          .connect(ConnectionID(Door(rawValue: 0), number), "somewhere:\(pair.port)")
+          .connect(ConnectionID(PortKind(rawValue: 0), number), "somewhere:\(pair.port)")
         ])
         pair.run { $0.clientInputs.connected.count == Int(number) }
       }
@@ -74,7 +74,7 @@ struct HostNameTests {
     pair.run { $0.clientInputs.connected == [first] }
 
     answer.withLock { $0 = ["127.0.0.1"] }
-    let second = ConnectionID(Door(rawValue: 0), 2)
+    let second = ConnectionID(PortKind(rawValue: 0), 2)
     pair.client.perform([.connect(second, "somewhere:\(pair.port)"), .send(second, [7])])
     pair.run { $0.serverInputs.bytes == [7] || !$0.clientInputs.closed.isEmpty }
     #expect(pair.serverInputs.bytes == [7] && pair.clientInputs.reasons == [])

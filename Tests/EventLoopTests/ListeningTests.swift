@@ -6,7 +6,7 @@ import Testing
 
 /// Listening sockets that several loops or processes have.
 struct ListeningTests {
-  private let door = LoopPair.entrance
+  private let portKind = LoopPair.entrance
 
   private func accepted(_ loop: Loop) -> Int {
     var inputs: [LinkInput] = []
@@ -16,7 +16,7 @@ struct ListeningTests {
 
   @Test func whoeverWaitsIsAcceptedBeforeListeningEnds() throws {
     let loop = Loop()
-    let port = try loop.listen(on: "127.0.0.1:0", for: door)
+    let port = try loop.listen(on: "127.0.0.1:0", for: portKind)
     // More than are accepted in one turn.
     let raws = (0..<100).map { _ in RawSocket(port: port) }
     loop.stopListening()
@@ -29,8 +29,8 @@ struct ListeningTests {
     let socket = try old.openSocket(on: "127.0.0.1:0", sharesPort: true)
     let copy = try #require(socket.copy())
     #expect(copy.address == socket.address && copy.descriptor != socket.descriptor)
-    try old.listen(at: socket, for: door)
-    try new.listen(at: copy, for: door)
+    try old.listen(at: socket, for: portKind)
+    try new.listen(at: copy, for: portKind)
     #expect(old.acceptedCount == 0)
     old.stopListening()
     let raw = RawSocket(port: socket.port)

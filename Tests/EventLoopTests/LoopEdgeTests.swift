@@ -5,7 +5,7 @@ import Links
 import Testing
 
 struct LoopEdgeTests {
-  let first = ConnectionID(Door(rawValue: 0), 1)
+  let first = ConnectionID(PortKind(rawValue: 0), 1)
 
   @Test func whatCannotBeConnectedIsClosedWithTheReason() throws {
     var pair = try LoopPair()
@@ -14,7 +14,7 @@ struct LoopEdgeTests {
       "127.0.0.1:\(unused)", "nonsense", "127.0.0.1:99999", ":1", "[::1:2", "a\0b:1", "-1:-1",
     ]
     for (number, endpoint) in endpoints.enumerated() {
-      pair.client.perform([.connect(ConnectionID(Door(rawValue: 0), UInt64(number + 1)), endpoint)])
+      pair.client.perform([.connect(ConnectionID(PortKind(rawValue: 0), UInt64(number + 1)), endpoint)])
     }
     pair.run { $0.clientInputs.closed.count == endpoints.count }
     #expect(pair.clientInputs.reasons.contains { $0.contains("refused") })
@@ -61,7 +61,7 @@ struct LoopEdgeTests {
 
   @Test func whoComesAboveTheLimitIsToldAndClosed() throws {
     let full = Array("full".utf8)
-    var pair = try LoopPair(door: DoorLimits(acceptedMax: 2, refusal: full))
+    var pair = try LoopPair(portKind: PortLimits(acceptedMax: 2, refusal: full))
     let raws = (0..<3).map { _ in RawSocket(port: pair.port) }
     pair.run { $0.serverInputs.accepted.count == 2 }
     for _ in 0..<5 { pair.server.poll(until: 0, into: &pair.serverInputs) }
@@ -80,7 +80,7 @@ struct LoopEdgeTests {
     // Every round closes a connection whose events are still coming in, and takes its descriptor
     // for the next.
     for round in 1...200 {
-      let id = ConnectionID(Door(rawValue: 0), UInt64(round))
+      let id = ConnectionID(PortKind(rawValue: 0), UInt64(round))
       let accepted = try pair.connect(id)
       pair.client.perform([.send(id, [UInt8(truncatingIfNeeded: round)])])
       pair.client.flush()
@@ -110,8 +110,8 @@ struct LoopEdgeTests {
   @Test func whatWeClosedIsNotReported() throws {
     var pair = try LoopPair()
     let accepted = try pair.connect()
-    pair.client.perform([.close(first), .connect(ConnectionID(Door(rawValue: 0), 2), "nonsense")])
-    pair.client.perform([.close(ConnectionID(Door(rawValue: 0), 2))])
+    pair.client.perform([.close(first), .connect(ConnectionID(PortKind(rawValue: 0), 2), "nonsense")])
+    pair.client.perform([.close(ConnectionID(PortKind(rawValue: 0), 2))])
     pair.run { $0.serverInputs.finished == [accepted] }
     for _ in 0..<5 { pair.client.poll(until: 0, into: &pair.clientInputs) }
     #expect(pair.clientInputs.closed.isEmpty)
@@ -168,7 +168,7 @@ struct LoopEdgeTests {
     let accepted = try pair.connect()
     pair.server.stopListening()
     pair.client.perform([
-      .connect(ConnectionID(Door(rawValue: 0), 2), pair.endpoint), .send(first, [5]),
+      .connect(ConnectionID(PortKind(rawValue: 0), 2), pair.endpoint), .send(first, [5]),
     ])
     pair.run { $0.clientInputs.closed.count == 1 && $0.serverInputs.byteCount == 1 }
     #expect(pair.serverInputs.bytes(of: accepted) == [5])

@@ -12,16 +12,16 @@ struct LoopPair {
   var serverInputs: [LinkInput] = []
   var clientInputs: [LinkInput] = []
   let port: Int
-  static let entrance = Door(rawValue: 7)
+  static let entrance = PortKind(rawValue: 7)
 
   init(
     _ serverLimits: LoopLimits = LoopLimits(), client: LoopLimits = LoopLimits(),
-    door: DoorLimits = DoorLimits(),
+    portKind: PortLimits = PortLimits(),
     resolve: @escaping @Sendable (String) throws(LoopError) -> [String] = Loop.addresses(of:)
   ) throws {
     server = Loop(limits: serverLimits)
     self.client = Loop(limits: client, resolve: resolve)
-    port = try server.listen(on: "127.0.0.1:0", for: Self.entrance, door)
+    port = try server.listen(on: "127.0.0.1:0", for: Self.entrance, portKind)
   }
 
   var endpoint: String { "127.0.0.1:\(port)" }
@@ -43,7 +43,7 @@ struct LoopPair {
   }
 
   /// Opens connection 1 of the client and gives the server's name for it.
-  mutating func connect(_ id: ConnectionID = ConnectionID(Door(rawValue: 0), 1)) throws
+  mutating func connect(_ id: ConnectionID = ConnectionID(PortKind(rawValue: 0), 1)) throws
     -> ConnectionID
   {
     client.perform([.connect(id, endpoint)])

@@ -4,12 +4,12 @@ import Testing
 
 /// Connections that we open to pass on what comes, and ports that several loops listen at.
 struct LoopRelayTests {
-  private static let door = Door(rawValue: 3)
-  private static let opened = ConnectionID(door, 1)
+  private static let portKind = PortKind(rawValue: 3)
+  private static let opened = ConnectionID(portKind, 1)
 
   private func pair(_ limits: LoopLimits = LoopLimits()) throws -> (LoopPair, ConnectionID) {
     var pair = try LoopPair(client: limits)
-    pair.client.relay(at: Self.door)
+    pair.client.relay(at: Self.portKind)
     let accepted = try pair.connect(Self.opened)
     return (pair, accepted)
   }
@@ -87,11 +87,11 @@ struct LoopRelayTests {
 
   @Test func loopsShareAPortOnlyIfBothWantTo() throws {
     let (first, second, alone) = (Loop(), Loop(), Loop())
-    let shared = DoorLimits(sharesPort: true)
-    let port = try first.listen(on: "127.0.0.1:0", for: Self.door, shared)
-    #expect(try second.listen(on: "127.0.0.1:\(port)", for: Self.door, shared) == port)
+    let shared = PortLimits(sharesPort: true)
+    let port = try first.listen(on: "127.0.0.1:0", for: Self.portKind, shared)
+    #expect(try second.listen(on: "127.0.0.1:\(port)", for: Self.portKind, shared) == port)
     #expect(throws: LoopError.self) {
-      try alone.listen(on: "127.0.0.1:\(port)", for: Self.door)
+      try alone.listen(on: "127.0.0.1:\(port)", for: Self.portKind)
     }
   }
 }

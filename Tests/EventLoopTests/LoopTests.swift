@@ -5,7 +5,7 @@ import Links
 import Testing
 
 struct LoopTests {
-  let first = ConnectionID(Door(rawValue: 0), 1)
+  let first = ConnectionID(PortKind(rawValue: 0), 1)
 
   @Test func bytesGoBothWaysInOrder() throws {
     var pair = try LoopPair()
@@ -144,7 +144,7 @@ struct LoopTests {
     pair.run { $0.serverInputs.finished == [accepted] }
     #expect(pair.serverInputs.bytes == [1, 2])
     pair.server.perform([.send(accepted, pattern(5 << 20)), .close(accepted)])
-    pair.run { $0.clientInputs.closed == [ConnectionID(Door(rawValue: 0), 1)] }
+    pair.run { $0.clientInputs.closed == [ConnectionID(PortKind(rawValue: 0), 1)] }
     #expect(pair.clientInputs.byteCount == 5 << 20)
     #expect(pair.serverInputs.closed.isEmpty)
   }
@@ -153,7 +153,7 @@ struct LoopTests {
     var pair = try LoopPair()
     let accepted = try pair.connect()
     pair.server.perform([.send(accepted, [3]), .finish(accepted)])
-    pair.run { $0.clientInputs.closed == [ConnectionID(Door(rawValue: 0), 1)] }
+    pair.run { $0.clientInputs.closed == [ConnectionID(PortKind(rawValue: 0), 1)] }
     #expect(pair.clientInputs.bytes == [3])
     pair.run { $0.serverInputs.closed == [accepted] }
     #expect(pair.serverInputs.finished.isEmpty)
@@ -215,7 +215,7 @@ struct LoopTests {
     var limits = LoopLimits()
     limits.inputPerTurnMax = 1
     var pair = try LoopPair(limits)
-    let ids = (1...3).map { ConnectionID(Door(rawValue: 0), $0) }
+    let ids = (1...3).map { ConnectionID(PortKind(rawValue: 0), $0) }
     let names = try ids.map { try pair.connect($0) }
     let bytes = [UInt8](repeating: 7, count: 4 << 20)
     pair.client.perform(ids.map { .send($0, bytes) })

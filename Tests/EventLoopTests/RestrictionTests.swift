@@ -4,12 +4,12 @@ import EventLoop
 import Links
 import Testing
 
-/// Who may connect to a door, by address.
+/// Who may connect to a port, by address.
 struct RestrictionTests {
   private func pair(_ rules: AddressRules) throws -> LoopPair {
-    var limits = DoorLimits()
+    var limits = PortLimits()
     limits.crowdRefusal = Array("full".utf8)
-    let pair = try LoopPair(door: limits)
+    let pair = try LoopPair(portKind: limits)
     pair.server.restrict(LoopPair.entrance, to: rules)
     return pair
   }
@@ -34,8 +34,8 @@ struct RestrictionTests {
 
   @Test func anAddressHasSoManyConnections() throws {
     var pair = try pair(AddressRules(perAddressMax: 2))
-    let first = try pair.connect(ConnectionID(Door(rawValue: 0), 1))
-    _ = try pair.connect(ConnectionID(Door(rawValue: 0), 2))
+    let first = try pair.connect(ConnectionID(PortKind(rawValue: 0), 1))
+    _ = try pair.connect(ConnectionID(PortKind(rawValue: 0), 2))
     let third = RawSocket(port: pair.port)
     pair.server.poll(until: Loop.now().monotonic + 1_000_000_000, into: &pair.serverInputs)
     #expect(third.read(9) == Array("full".utf8))
@@ -43,7 +43,7 @@ struct RestrictionTests {
     third.close()
     // One that goes makes room.
     pair.server.perform([.abort(first)])
-    _ = try pair.connect(ConnectionID(Door(rawValue: 0), 4))
+    _ = try pair.connect(ConnectionID(PortKind(rawValue: 0), 4))
     #expect(pair.server.acceptedCount == 2)
   }
 }

@@ -5,7 +5,7 @@ import Testing
 
 /// Names that somebody else resolves for a loop.
 struct TaughtNameTests {
-  private let named = ConnectionID(Door(rawValue: 0), 7)
+  private let named = ConnectionID(PortKind(rawValue: 0), 7)
 
   @Test func aLoopDoesNotAskForWhatItIsTold() throws {
     var pair = try LoopPair { name throws(LoopError) in

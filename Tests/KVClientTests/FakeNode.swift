@@ -32,7 +32,7 @@ final class FakeNode: Sendable {
     startThread {
       let loop = Loop()
       loop.watch(stop.wakeup)
-      let port = try? loop.listen(on: "127.0.0.1:0", for: Door(rawValue: 1))
+      let port = try? loop.listen(on: "127.0.0.1:0", for: PortKind(rawValue: 1))
       ready.send("127.0.0.1:\(port ?? 0)")
       FakeNodeThread(group: group, level: level, loop: loop, handler: makeHandler()).run(
         until: stop)
@@ -173,13 +173,13 @@ private struct FakeStore {
       answers[name] = answer
       return .written(answer)
     case .redis(_, let work) where level >= .four:
-      return (try? carryOut(work)) ?? .refused(.invalid("these bytes are not a valid request"))
+      return (try? execute(work)) ?? .refused(.invalid("these bytes are not a valid request"))
     case .redis: return .refused(.invalid("these bytes are not a valid request"))
     default: return .refused(.invalid("not a request to a group"))
     }
   }
 
-  private mutating func carryOut(_ work: [UInt8]) throws -> Reply.Body {
+  private mutating func execute(_ work: [UInt8]) throws -> Reply.Body {
     var reader = ByteReader(work, in: 2..<work.count)
     if work.starts(with: ValuesRequest.head) {
       var writer = ByteWriter()

@@ -67,7 +67,7 @@ struct KVClientTests {
   }
 
   @Test func withoutAServerNothingIsApplied() async throws {
-    let unused = try Loop().listen(on: "127.0.0.1:0", for: Door(rawValue: 1))
+    let unused = try Loop().listen(on: "127.0.0.1:0", for: PortKind(rawValue: 1))
     let client = KVClient(
       endpoints: ["127.0.0.1:\(unused)", "not an address"],
       configuration: .init(requestTimeout: .milliseconds(200)))
@@ -216,7 +216,7 @@ struct KVClientTests {
 
   @Test func whyNobodyIsReachedIsToldUntilSomebodyIs() {
     var contact = FirstContact(to: ["a:1", "b:2"])
-    let (first, second) = (ConnectionID(Door(rawValue: 0), 1), ConnectionID(Door(rawValue: 0), 2))
+    let (first, second) = (ConnectionID(PortKind(rawValue: 0), 1), ConnectionID(PortKind(rawValue: 0), 2))
     contact.note([.connect(first, "a:1"), .connect(second, "b:2")])
     #expect(contact.problem == nil && !contact.isWithoutHost)
     let unknown = "cannot resolve a:1: Name or service not known"

@@ -80,7 +80,7 @@ struct CommandTests {
     #expect(Caller(script: "scripts/cluster.sh").client == "scripts/cluster.sh cli")
 
     func client(_ caller: Caller, _ base: Int, _ isInPath: Bool) -> String {
-      caller.reaching(Ports(base: base), clientIsInPath: isInPath).client
+      caller.reaching(LocalPorts(base: base), clientIsInPath: isInPath).client
     }
     let plain = Caller(program: "shardkv-server", folder: nil)
     #expect(client(plain, 7_100, true) == "shardkv-cli")

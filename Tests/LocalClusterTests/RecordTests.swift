@@ -12,7 +12,7 @@ struct RecordTests {
       in: "/c",
       ClusterRecord(
         id: ClusterID(rawValue: 0xABC), controllers: 3, replicas: replicas, shards: 64,
-        ports: Ports(base: 7_100)), dataGroups: groups
+        ports: LocalPorts(base: 7_100)), dataGroups: groups
     ) {
       next += 1
       return next
@@ -31,15 +31,15 @@ struct RecordTests {
     }
   }
 
-  @Test func everyDoorHasAPortOfItsOwn() {
-    let ports = Ports(base: 7_100)
+  @Test func everyKindHasAPortOfItsOwn() {
+    let ports = LocalPorts(base: 7_100)
     let nodes = (0...9).flatMap { group in (1...9).map { NodeName(group: group, number: $0) } }
     let all = nodes.flatMap { [ports.peer($0), ports.http($0)] } + nodes.compactMap(ports.redis)
     #expect(Set(all).count == all.count)
     #expect(all.allSatisfy { 7_101...7_399 ~= $0 })
     #expect(ports.ownAddress(NodeName(group: 2, number: 3)) == "127.0.0.1:7123+7323")
     #expect(ports.ownAddress(NodeName(group: 0, number: 1)) == "127.0.0.1:7101")
-    #expect(Ports(base: Ports.bases.upperBound).peer(NodeName(group: 9, number: 9)) + 200 == 65_535)
+    #expect(LocalPorts(base: LocalPorts.bases.upperBound).peer(NodeName(group: 9, number: 9)) + 200 == 65_535)
   }
 
   @Test func encryptionIsRemembered() throws {

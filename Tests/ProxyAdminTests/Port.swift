@@ -1,7 +1,7 @@
 import Admin
 import Balancing
 import Basics
-import Fronts
+import Ports
 import HTTP
 import Links
 import Proxy

@@ -102,7 +102,7 @@ struct RequestParserTests {
     #expect(Parsed(text + "*1\r\n$4\r\nPING\r\n").texts == [["PING"]])
   }
 
-  /// The inputs of Redis' own tests and those that every front door has to survive.
+  /// The inputs of Redis' own tests and those that every front port has to survive.
   @Test(arguments: [
     ("*3000000000\r\n", "invalid multibulk length"),
     ("*1048577\r\n", "invalid multibulk length"),

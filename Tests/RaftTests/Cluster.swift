@@ -187,11 +187,11 @@ final class Cluster {
     input(&raft)
     nodes[number].raft = raft
     while nodes[number].raft?.hasReady == true, let ready = nodes[number].raft?.takeReady() {
-      carryOut(ready, on: number)
+      execute(ready, on: number)
     }
   }
 
-  private func carryOut(_ ready: Ready, on number: Int) {
+  private func execute(_ ready: Ready, on number: Int) {
     var changes: [Disk.Change] = []
     if ready.hardState != nil || !ready.entries.isEmpty || ready.trust != nil {
       changes.append(.append(ready.hardState, ready.entries, ready.trust))
@@ -255,7 +255,7 @@ final class Cluster {
     for message in batch.messages { send(message) }
     nodes[number].disk.beginBatch()
     for change in batch.changes {
-      nodes[number].disk.carryOut(change)
+      nodes[number].disk.execute(change)
       switch change {
       case .append(_, let entries, _):
         if let last = entries.last?.id { turn(number) { $0.persisted(last) } }

@@ -40,7 +40,7 @@ struct Disk {
     if past.count > 3 { past.removeFirst() }
   }
 
-  mutating func carryOut(_ change: Change) {
+  mutating func execute(_ change: Change) {
     switch change {
     case .append(let promises, let added, let settled):
       if let promises { hardState = promises }

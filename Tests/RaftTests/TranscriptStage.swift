@@ -207,7 +207,7 @@ struct TranscriptStage {
     let batch = unsynced[number - 1]
     unsynced[number - 1] = Disk.Batch(changes: [], messages: [])
     if !batch.changes.isEmpty { disks[number - 1].beginBatch() }
-    for change in batch.changes { disks[number - 1].carryOut(change) }
+    for change in batch.changes { disks[number - 1].execute(change) }
     if let last = batch.last {
       nodes[number - 1].persisted(last)
       lines.append("\(number) has synced up to \(last)")

@@ -52,7 +52,7 @@ struct ModelCluster {
   }
 
   private var connections: [ConnectionID] {
-    proxy.addresses.keys.filter { $0.door == .proxyBackends && !proxy.closed.contains($0) }.sorted()
+    proxy.addresses.keys.filter { $0.portKind == .proxyBackends && !proxy.closed.contains($0) }.sorted()
   }
 
   /// A node carries out what came on one of its connections, or some of it.
@@ -68,7 +68,7 @@ struct ModelCluster {
         let request = try? parsers[connection]?.next()
       {
         let words = request.map { String(decoding: $0, as: UTF8.self) }
-        answers[connection, default: []] += Array("\(carryOut(words, node, connection))\r\n".utf8)
+        answers[connection, default: []] += Array("\(execute(words, node, connection))\r\n".utf8)
       }
     }
   }
@@ -107,7 +107,7 @@ struct ModelCluster {
     if slot.target == nil { tellOwners() }
   }
 
-  private mutating func carryOut(
+  private mutating func execute(
     _ words: [String], _ node: Int, _ connection: ConnectionID
   ) -> String {
     if words[0] == "ASKING" {

@@ -57,7 +57,7 @@ struct ProxyHarness {
       switch effect {
       case .connect(let connection, let address):
         addresses[connection] = address
-        if connection.door == .proxyChecks { next.append(.link(.connected(connection))) }
+        if connection.portKind == .proxyChecks { next.append(.link(.connected(connection))) }
       case .send(let connection, let bytes): sent[connection, default: []] += bytes
       case .close(let connection), .finish(let connection), .abort(let connection):
         closed.insert(connection)
@@ -147,7 +147,7 @@ struct ProxyHarness {
   func connection(to node: Int) throws -> ConnectionID {
     let address = "10.0.0.1:\(7_000 + node)"
     let all = addresses.filter {
-      $0.key.door == .proxyBackends && $0.value == address && !closed.contains($0.key)
+      $0.key.portKind == .proxyBackends && $0.value == address && !closed.contains($0.key)
     }
     guard let latest = all.keys.max() else { throw NoConnection() }
     return latest

@@ -125,7 +125,7 @@ struct ReplicaTests {
     #expect(proxy.closed.isSuperset(of: old))
     proxy.ask(client, "SET a 1")
     proxy.pass(milliseconds: 200)
-    let doors = Set(proxy.addresses.keys.filter { !old.contains($0) }.map(\.door))
-    #expect(doors == [.secureProxyBackends, .secureProxyChecks])
+    let portKinds = Set(proxy.addresses.keys.filter { !old.contains($0) }.map(\.portKind))
+    #expect(portKinds == [.secureProxyBackends, .secureProxyChecks])
   }
 }

@@ -192,7 +192,7 @@ struct RequestTests {
     proxy.ask(client, request)
     let text = proxy.text(sent: client)
     #expect(text.hasPrefix(answer))
-    #expect(!proxy.addresses.keys.contains { $0.door == .proxyBackends })
+    #expect(!proxy.addresses.keys.contains { $0.portKind == .proxyBackends })
   }
 
   @Test mutating func mutedRequestsAreCarriedOut() throws {

@@ -1,5 +1,5 @@
 import RESP
-import RedisFront
+import RedisPort
 import ShardMap
 import Simulation
 import Testing

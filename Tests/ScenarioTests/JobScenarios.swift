@@ -1,7 +1,7 @@
 import Basics
 import Glibc
 import RESP
-import RedisFront
+import RedisPort
 import ShardMap
 import Simulation
 import Testing

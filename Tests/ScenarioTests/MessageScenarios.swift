@@ -1,5 +1,5 @@
 import Basics
-import RedisFront
+import RedisPort
 import ShardKVServer
 import ShardMap
 import Simulation

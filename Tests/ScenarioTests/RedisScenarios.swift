@@ -1,4 +1,4 @@
-import RedisFront
+import RedisPort
 import Basics
 import RESP
 import ShardKVServer

@@ -1,6 +1,6 @@
 import Basics
 import RESP
-import RedisFront
+import RedisPort
 import ShardMap
 import Simulation
 import Testing

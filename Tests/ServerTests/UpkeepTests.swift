@@ -44,7 +44,7 @@ struct UpkeepTests {
     let loop = Loop()
     let taken = try loop.openSocket(on: "127.0.0.1:0", sharesPort: false)
     let error = LoopError("cannot listen")
-    let port = LatePort(taken.address, DoorLimits(acceptedMax: 7), error, pause: 1_000)
+    let port = LatePort(taken.address, PortLimits(acceptedMax: 7), error, pause: 1_000)
     var upkeep = Upkeep(latePort: port)
     let early = upkeep.takePort()
     #expect(early == nil)

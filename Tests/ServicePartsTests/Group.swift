@@ -1,6 +1,6 @@
 import Basics
 import Clerk
-import Fronts
+import Ports
 import Journal
 import Links
 import RedisCommands
@@ -22,7 +22,7 @@ func request(_ lines: String...) throws -> StoreRequest {
 }
 
 func client(_ number: UInt64, _ origin: Requester.Origin = .redis) -> Requester {
-  Requester(origin, ConnectionID(Door(rawValue: 2), number), request: 1)
+  Requester(origin, ConnectionID(PortKind(rawValue: 2), number), request: 1)
 }
 
 /// What a part sees of group 1: its state and a clerk, without a node. Keys that begin with a or c
@@ -32,7 +32,7 @@ struct Group {
   let configuration: Configuration
   var machine: ShardGroupMachine
   var clerk = Clerk(
-    settings: ClerkSettings(), controllers: ["c:1"], cluster: nil, door: Door(rawValue: 4), seed: 1)
+    settings: ClerkSettings(), controllers: ["c:1"], cluster: nil, portKind: PortKind(rawValue: 4), seed: 1)
   var now = Moment(monotonic: second, wall: 1_700_000_000_000)
   private var index: UInt64 = 0
 

@@ -1,7 +1,7 @@
 import Basics
-import Fronts
+import Ports
 import Raft
-import RedisFront
+import RedisPort
 import Services
 import ShardKVServer
 import Testing

@@ -1,5 +1,5 @@
 import Basics
-import Fronts
+import Ports
 import Journal
 import Links
 import Raft
@@ -93,7 +93,7 @@ struct LoneNode<Service: NodeService>: ~Copyable {
       mostFreed = max(mostFreed, waiting - node.entriesToFree.count)
       pending = []
       files.perform(effects.files)
-      for link in effects.links { carryOut(link) }
+      for link in effects.links { execute(link) }
       mostSentBytes = max(mostSentBytes, effects.links.reduce(0) { $0 + $1.sentBytes })
       if let sync = effects.sync {
         files.perform(sync.files)
@@ -115,7 +115,7 @@ struct LoneNode<Service: NodeService>: ~Copyable {
   mutating func sendAndStop(_ inputs: [NodeInput]) {
     let effects = node.turn(now, inputs)
     files.perform(effects.files)
-    for link in effects.links { carryOut(link) }
+    for link in effects.links { execute(link) }
     stop = effects.stop
     events += effects.events
   }
@@ -144,7 +144,7 @@ struct LoneNode<Service: NodeService>: ~Copyable {
     return []
   }
 
-  private mutating func carryOut(_ link: LinkEffect) {
+  private mutating func execute(_ link: LinkEffect) {
     switch link {
     case .connect(let connection, let address): opened[address] = connection
     case .send(let connection, let bytes):

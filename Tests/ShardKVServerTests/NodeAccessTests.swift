@@ -1,6 +1,6 @@
 import Access
 import Basics
-import Fronts
+import Ports
 import Links
 import Services
 import Sessions

@@ -1,4 +1,4 @@
-import RedisFront
+import RedisPort
 import Services
 import ShardKV
 import ShardMap

@@ -4,7 +4,7 @@ import ShardMap
 import StoreRequests
 import Testing
 
-@testable import RedisFront
+@testable import RedisPort
 @testable import ShardKVServer
 
 /// SCAN whose calls reach different nodes, and cursors that were long not used.

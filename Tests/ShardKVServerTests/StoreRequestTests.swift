@@ -8,7 +8,7 @@ import StoreRequests
 import Testing
 import Transactions
 
-@testable import RedisFront
+@testable import RedisPort
 @testable import ShardService
 
 /// Work for Redis clients between nodes, as bytes, and commands that are cut for several shards.

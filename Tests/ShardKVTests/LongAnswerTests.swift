@@ -22,7 +22,7 @@ struct LongAnswerTests {
     return group
   }
 
-  private func bytes(_ answer: LongAnswer?, _ version: RESPVersion = .two) throws -> [UInt8] {
+  private func bytes(_ answer: StreamedReply?, _ version: RESPVersion = .two) throws -> [UInt8] {
     var answer = try #require(answer)
     var bytes: [UInt8] = []
     while !answer.isDone {

@@ -17,7 +17,7 @@ struct SimulatedNetworkTests {
     var finished: [ConnectionID] = []
     var closed: [Int: [String]] = [:]
 
-    static let asked = ConnectionID(Door(rawValue: 0), 1)
+    static let asked = ConnectionID(PortKind(rawValue: 0), 1)
 
     init(seed: UInt64 = 1, conditions: NetworkConditions = NetworkConditions()) {
       network = SimulatedNetwork(generator: SeededGenerator(seed: seed))
@@ -221,12 +221,12 @@ struct SimulatedNetworkTests {
     pair.open()
     #expect(pair.closed[0] == ["connection refused"])
     pair.network.crash(1, silently: true, now: pair.now)
-    pair.perform(.connect(ConnectionID(Door(rawValue: 0), 2), "server:1"), from: 0)
+    pair.perform(.connect(ConnectionID(PortKind(rawValue: 0), 2), "server:1"), from: 0)
     pair.run(seconds: 0.4)
     #expect(pair.closed[0]?.count == 1)
     pair.run()
     #expect(pair.closed[0] == ["connection refused", "no answer in time"])
-    pair.perform(.connect(ConnectionID(Door(rawValue: 0), 3), "nobody:1"), from: 0)
+    pair.perform(.connect(ConnectionID(PortKind(rawValue: 0), 3), "nobody:1"), from: 0)
     pair.run()
     #expect(pair.closed[0]?.last == "connection refused")
   }

@@ -7,8 +7,8 @@ import Testing
 /// Two loops that reach each other by TLS.
 @Suite(.enabled(if: TestCertificates.isPossible, "OpenSSL 3 or its program is not here"))
 struct TLSLoopTests {
-  private static let entrance = Door(rawValue: 7)
-  private static let exit = Door(rawValue: 3)
+  private static let entrance = PortKind(rawValue: 7)
+  private static let exit = PortKind(rawValue: 3)
   private static let opened = ConnectionID(exit, 1)
   private let certificates = TestCertificates.all
 
@@ -176,7 +176,7 @@ struct TLSLoopTests {
     pair.run { $0.server.loop.acceptedCount == 0 }
   }
 
-  /// A door that takes TLS, and clients that speak none.
+  /// A port that takes TLS, and clients that speak none.
   private func plainPair(
     _ plain: PlainClients, _ limits: LoopLimits = LoopLimits()
   ) throws -> Pair {
@@ -199,7 +199,7 @@ struct TLSLoopTests {
     pair.run { $0.server.loop.acceptedCount == 0 && $0.server.loop.pendingBytes == 0 }
   }
 
-  @Test func aDoorCanTakeBothWhileClientsChangeOver() throws {
+  @Test func aPortCanTakeBothWhileClientsChangeOver() throws {
     var pair = try plainPair(.served)
     let accepted = try pair.connect(saying: [1, 2, 3])
     pair.server.loop.perform([.send(accepted, [4])])

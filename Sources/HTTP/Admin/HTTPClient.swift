@@ -1,4 +1,4 @@
-import Fronts
+import Ports
 import HTTP
 
 /// One connection of an HTTP client.

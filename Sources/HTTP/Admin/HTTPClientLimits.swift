@@ -1,4 +1,4 @@
-import Fronts
+import Ports
 import HTTP
 
 /// How many clients an HTTP port serves, and how much each may take. Times are in milliseconds of

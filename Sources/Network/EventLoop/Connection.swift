@@ -107,8 +107,8 @@ final class Connection {
 /// A listening socket.
 final class Listener {
   let descriptor: Int32
-  let door: Door
-  let limits: DoorLimits
+  let portKind: PortKind
+  let limits: PortLimits
   var slot = 0
   /// How many connections were accepted here and are not closed yet.
   @exclusivity(unchecked) var accepted = 0
@@ -116,9 +116,9 @@ final class Listener {
   /// The clients that were accepted while addresses had a limit.
   var hosts = ClientCounts()
 
-  init(descriptor: Int32, door: Door, limits: DoorLimits) {
+  init(descriptor: Int32, portKind: PortKind, limits: PortLimits) {
     self.descriptor = descriptor
-    self.door = door
+    self.portKind = portKind
     self.limits = limits
   }
 

@@ -36,8 +36,8 @@ package enum PlainClients: Sendable {
   case served
 }
 
-/// The TLS contexts of a door; `nil`: its connections do not use TLS.
-struct DoorContexts {
+/// The TLS contexts of a port; `nil`: its connections do not use TLS.
+struct PortContexts {
   var accepted: TLSContext?
   var plain: PlainClients
   var opened: TLSContext?
@@ -48,23 +48,23 @@ struct DoorContexts {
 // Connections with TLS. This layer is between the socket and the queues: the deciding side sees
 // unencrypted bytes, and a connection only when its handshake is complete.
 extension Loop {
-  /// From now on connections at this door use TLS: accepted ones with the first context, and opened
+  /// From now on connections at this port use TLS: accepted ones with the first context, and opened
   /// ones with the second, for the host in ``LinkEffect/connect(_:_:)``. Without a context they do
   /// not use TLS. Existing connections do not change.
   ///
   /// - Parameter serverName: replaces the host of opened connections in the TLS handshake.
   package func secure(
-    _ door: Door, accepted: TLSContext? = nil, plain: PlainClients = .refused([]),
+    _ portKind: PortKind, accepted: TLSContext? = nil, plain: PlainClients = .refused([]),
     opened: TLSContext? = nil, serverName: String? = nil
   ) {
-    contexts[door] = DoorContexts(
+    contexts[portKind] = PortContexts(
       accepted: accepted, plain: plain, opened: opened, serverName: serverName)
   }
 
-  /// Closes connections without TLS that were accepted at a door which now requires it.
-  package func closePlainConnections(at door: Door) {
+  /// Closes connections without TLS that were accepted at a port which now requires it.
+  package func closePlainConnections(at portKind: PortKind) {
     let plain = connections.values.filter { connection in
-      connection.id.door == door && connection.isAccepted && connection.encryption == nil
+      connection.id.portKind == portKind && connection.isAccepted && connection.encryption == nil
     }
     for connection in plain { fail(connection, "connections without TLS are no longer accepted") }
   }
@@ -88,21 +88,21 @@ extension Loop {
     return failedHandshakes
   }
 
-  /// The TLS state for an accepted connection; `nil`: its door does not use TLS.
-  func encryption(for door: Door, from origin: String) throws(TLSFailure) -> Encryption? {
+  /// The TLS state for an accepted connection; `nil`: its port does not use TLS.
+  func encryption(for portKind: PortKind, from origin: String) throws(TLSFailure) -> Encryption? {
     // Connections without TLS return here.
-    guard !contexts.isEmpty, let own = contexts[door], let context = own.accepted else {
+    guard !contexts.isEmpty, let own = contexts[portKind], let context = own.accepted else {
       return nil
     }
     return Encryption(try TLSSession(context, with: origin), from: origin, plain: own.plain)
   }
 
-  /// The TLS state for a connection that this side opens; `nil`: its door does not use TLS.
-  func encryption(for door: Door, to endpoint: String, _ host: String) throws(LoopError)
+  /// The TLS state for a connection that this side opens; `nil`: its port does not use TLS.
+  func encryption(for portKind: PortKind, to endpoint: String, _ host: String) throws(LoopError)
     -> Encryption?
   {
-    guard !contexts.isEmpty, let context = contexts[door]?.opened else { return nil }
-    let name = contexts[door]?.serverName ?? host
+    guard !contexts.isEmpty, let context = contexts[portKind]?.opened else { return nil }
+    let name = contexts[portKind]?.serverName ?? host
     do throws(TLSFailure) {
       return Encryption(try TLSSession(context, with: endpoint, name: name), from: "")
     } catch {

@@ -39,7 +39,7 @@ package final class Loop {
   @exclusivity(unchecked) var connections: [ConnectionID: Connection] = [:]
   @exclusivity(unchecked) var listeners: [Listener] = []
   /// See ``relay(at:)``.
-  @exclusivity(unchecked) private(set) var relays: Set<Door> = []
+  @exclusivity(unchecked) private(set) var relays: Set<PortKind> = []
   /// When to accept connections again after the system ran out of a resource.
   @exclusivity(unchecked) var acceptAgainAt: UInt64?
   @exclusivity(unchecked) var dirty: [Connection] = []
@@ -55,10 +55,10 @@ package final class Loop {
   @exclusivity(unchecked) var inputBudget = 0
   /// The first connection whose input had to wait in this turn.
   @exclusivity(unchecked) var firstLate: Connection?
-  /// Rules for the doors that restrict access: see ``restrict(_:to:)``.
-  @exclusivity(unchecked) var rules: [Door: AddressRules] = [:]
-  /// Contexts for the doors with TLS: see ``secure(_:accepted:opened:)``.
-  @exclusivity(unchecked) var contexts: [Door: DoorContexts] = [:]
+  /// Rules for the ports that restrict access: see ``restrict(_:to:)``.
+  @exclusivity(unchecked) var rules: [PortKind: AddressRules] = [:]
+  /// Contexts for the ports with TLS: see ``secure(_:accepted:opened:)``.
+  @exclusivity(unchecked) var contexts: [PortKind: PortContexts] = [:]
   @exclusivity(unchecked) var handshakeCount = 0
   @exclusivity(unchecked) var handshakes = Timeouts()
   @exclusivity(unchecked) var refusals: [String] = []
@@ -188,11 +188,11 @@ package final class Loop {
     }
   }
 
-  /// Connections that this side opens at this door relay the bytes of others, so both directions
+  /// Connections that this side opens at this port relay the bytes of others, so both directions
   /// matter. The end of the input is reported as ``LinkInput/finished(_:)`` and leaves the other
   /// direction open, and ``LinkInput/congested(_:_:)`` reports when the other side does not read.
   /// Call this before opening the first one.
-  package func relay(at door: Door) { relays.insert(door) }
+  package func relay(at portKind: PortKind) { relays.insert(portKind) }
 
   /// Watches a wake-up, whose signals end a wait. It must exist for as long as the loop uses it.
   package func watch(_ wakeup: Wakeup) {

@@ -68,8 +68,8 @@ package struct LoopLimits: Sendable {
   static let eventsMax = 512
 }
 
-/// The limits of a door for accepted connections.
-package struct DoorLimits: Sendable {
+/// The limits of a port for accepted connections.
+package struct PortLimits: Sendable {
   /// The most accepted connections that are not closed yet. Further ones get ``refusal`` and are
   /// closed.
   package var acceptedMax: Int

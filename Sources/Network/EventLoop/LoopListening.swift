@@ -45,22 +45,22 @@ package struct ListeningSocket: Hashable, Sendable {
 }
 
 extension Loop {
-  /// Accepts connections at `host:port`, where port 0 means any free one. The door must not have
+  /// Accepts connections at `host:port`, where port 0 means any free one. The port must not have
   /// another socket.
   ///
   /// - Returns: the port.
   /// - Throws: the error of the first address, with the endpoint.
   package func listen(
-    on endpoint: String, for door: Door, _ doorLimits: DoorLimits = DoorLimits()
+    on endpoint: String, for portKind: PortKind, _ portLimits: PortLimits = PortLimits()
   ) throws(LoopError) -> Int {
-    let socket = try openSocket(on: endpoint, sharesPort: doorLimits.sharesPort)
-    try listen(at: socket, for: door, doorLimits)
+    let socket = try openSocket(on: endpoint, sharesPort: portLimits.sharesPort)
+    try listen(at: socket, for: portKind, portLimits)
     return socket.port
   }
 
   /// Opens a socket that listens at `host:port`, before any loop accepts from it.
   ///
-  /// - Parameter sharesPort: see ``DoorLimits/sharesPort``.
+  /// - Parameter sharesPort: see ``PortLimits/sharesPort``.
   /// - Throws: the error of the first address, with the endpoint.
   package func openSocket(
     on endpoint: String, sharesPort: Bool
@@ -106,14 +106,14 @@ extension Loop {
     return ListeningSocket(descriptor: descriptor, address: bound.description)
   }
 
-  /// Accepts from a socket, which belongs to the loop from now on. The door must not have another
+  /// Accepts from a socket, which belongs to the loop from now on. The port must not have another
   /// socket.
   package func listen(
-    at socket: ListeningSocket, for door: Door, _ doorLimits: DoorLimits = DoorLimits()
+    at socket: ListeningSocket, for portKind: PortKind, _ portLimits: PortLimits = PortLimits()
   ) throws(LoopError) {
     // Accepted connections inherit these options.
     setUp(socket.descriptor, deliveryTimeout: limits.acceptedDeliveryTimeout)
-    let listener = Listener(descriptor: socket.descriptor, door: door, limits: doorLimits)
+    let listener = Listener(descriptor: socket.descriptor, portKind: portKind, limits: portLimits)
     guard register(listener) else {
       close(socket.descriptor)
       throw LoopError("cannot watch \(socket.address)")
@@ -174,15 +174,15 @@ extension Loop {
       return dismiss(descriptor, listener.limits.refusal)
     }
     let from = SocketAddress(of: descriptor, local: false)?.description ?? "unknown"
-    let rules = rules[listener.door]
+    let rules = rules[listener.portKind]
     if let rules, let answer = refusal(of: from, at: listener, by: rules) {
       return dismiss(descriptor, answer)
     }
     let connection = Connection(
-      accepted: ConnectionID(listener.door, listener.nextConnection), descriptor: descriptor,
+      accepted: ConnectionID(listener.portKind, listener.nextConnection), descriptor: descriptor,
       by: listener)
     do throws(TLSFailure) {
-      connection.encryption = try encryption(for: listener.door, from: from)
+      connection.encryption = try encryption(for: listener.portKind, from: from)
     } catch {
       refuse(error.description)
       close(descriptor)
@@ -210,10 +210,10 @@ extension Loop {
     close(descriptor)
   }
 
-  /// From now on this door only accepts connections that the rules allow; existing ones stay.
+  /// From now on this port only accepts connections that the rules allow; existing ones stay.
   /// ``takeRefusals()`` lists those that were refused.
-  package func restrict(_ door: Door, to rules: AddressRules) {
-    self.rules[door] = rules.isForAll ? nil : rules
+  package func restrict(_ portKind: PortKind, to rules: AddressRules) {
+    self.rules[portKind] = rules.isForAll ? nil : rules
   }
 
   /// The answer to a client that may not connect; `nil`: it may.
@@ -229,7 +229,7 @@ extension Loop {
     case .crowd(let count)?:
       refuse("\(origin): its address already has \(count) connections, which is the limit")
       // A TLS client would not understand it.
-      return contexts[listener.door]?.accepted == nil ? listener.limits.crowdRefusal : []
+      return contexts[listener.portKind]?.accepted == nil ? listener.limits.crowdRefusal : []
     }
   }
 

@@ -5,12 +5,12 @@ import Links
 
 extension Loop {
   func open(_ id: ConnectionID, _ endpoint: String) {
-    let connection = Connection(opening: id, isRelay: relays.contains(id.door))
+    let connection = Connection(opening: id, isRelay: relays.contains(id.portKind))
     connections[id] = connection
     do throws(LoopError) {
       let (host, port) = try SocketAddress.split(endpoint)
       connection.port = port
-      connection.encryption = try encryption(for: id.door, to: endpoint, host)
+      connection.encryption = try encryption(for: id.portKind, to: endpoint, host)
       if SocketAddress(host, port: port) != nil {
         connection.otherAddresses = [host]
       } else {

@@ -1,6 +1,6 @@
 /// A port that accepts connections, or a purpose for which connections are opened. The owner of the
-/// doors defines them and the protocol at each.
-package struct Door: RawRepresentable, Hashable, Comparable, Sendable {
+/// ports defines them and the protocol at each.
+package struct PortKind: RawRepresentable, Hashable, Comparable, Sendable {
   package let rawValue: UInt32
   package init(rawValue: UInt32) { self.rawValue = rawValue }
 
@@ -10,19 +10,19 @@ package struct Door: RawRepresentable, Hashable, Comparable, Sendable {
   package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 }
 
-extension Door {
-  /// HTTP clients of a node. The node's other doors have lower numbers.
-  package static let http = Door(rawValue: 5)
+extension PortKind {
+  /// HTTP clients of a node. The node's other ports have lower numbers.
+  package static let http = PortKind(rawValue: 5)
 }
 
 /// Identifies a connection within a process; ids are never reused. The code that opens or accepts
-/// connections at a door numbers them from 1.
+/// connections at a port numbers them from 1.
 package struct ConnectionID: Hashable, Comparable, Sendable {
-  package let door: Door
+  package let portKind: PortKind
   package let number: UInt64
 
-  package init(_ door: Door, _ number: UInt64) {
-    self.door = door
+  package init(_ portKind: PortKind, _ number: UInt64) {
+    self.portKind = portKind
     self.number = number
   }
 
@@ -30,17 +30,17 @@ package struct ConnectionID: Hashable, Comparable, Sendable {
   /// and takes several times as long. Nobody else chooses these numbers.
   package func _rawHashValue(seed: Int) -> Int {
     let mixed =
-      (number ^ UInt64(door.rawValue) &<< 56 ^ UInt64(truncatingIfNeeded: seed))
+      (number ^ UInt64(portKind.rawValue) &<< 56 ^ UInt64(truncatingIfNeeded: seed))
       &* 0x9E37_79B9_7F4A_7C15
     return Int(truncatingIfNeeded: mixed ^ mixed &>> 32)
   }
 
   package static func == (left: Self, right: Self) -> Bool {
-    left.number == right.number && left.door == right.door
+    left.number == right.number && left.portKind == right.portKind
   }
   package static func != (left: Self, right: Self) -> Bool { !(left == right) }
   package static func < (left: Self, right: Self) -> Bool {
-    left.door == right.door ? left.number < right.number : left.door < right.door
+    left.portKind == right.portKind ? left.number < right.number : left.portKind < right.portKind
   }
 }
 

@@ -1,6 +1,6 @@
 import Basics
 import Clerk
-import Fronts
+import Ports
 import Journal
 import Metrics
 import NodeParts

@@ -11,7 +11,7 @@ import Wire
 /// nothing until they have taken these configurations back from the groups.
 struct LostConfigurations: Sendable {
   /// How long to wait for a group that does not answer.
-  private static let patience = 5_000 * nanosecondsPerMillisecond
+  private static let timeout = 5_000 * nanosecondsPerMillisecond
   /// The most attempts, so that a command that changes nothing is not proposed forever.
   private static let triesMax = 2 * Limits.groupsMax
   /// A leader that was replaced without knowing it, and lacks configurations for that reason, has
@@ -145,7 +145,7 @@ struct LostConfigurations: Sendable {
     awaitFirstGroup(now: leader.now.monotonic)
     if !isBehind { look(machine, now: leader.now.monotonic) }
     guard isBehind else { return [] }
-    if until == nil { until = leader.now.monotonic + Self.patience }
+    if until == nil { until = leader.now.monotonic + Self.timeout }
     return silent(machine).map { group, record in
       BackgroundRequest(
         key: .newest(group), operation: .toGroup(group, record, .query(nil)), term: leader.term)

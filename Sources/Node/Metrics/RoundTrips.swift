@@ -6,7 +6,7 @@ import Raft
 /// linear search, because groups are small.
 package struct RoundTrips: Sendable {
   /// A message without an answer for so many nanoseconds counts as lost.
-  private static let patience = LatencyHistogram.bound(LatencyHistogram.boundCount - 1)
+  private static let timeout = LatencyHistogram.bound(LatencyHistogram.boundCount - 1)
 
   private struct Follower: Sendable {
     let replica: ReplicaID
@@ -26,7 +26,7 @@ package struct RoundTrips: Sendable {
   ///   - now: monotonic nanoseconds.
   package mutating func sent(upTo last: LogIndex, to replica: ReplicaID, now: UInt64) {
     let place = place(of: replica)
-    if let message = followers[place].message, now < message.sentAt + Self.patience { return }
+    if let message = followers[place].message, now < message.sentAt + Self.timeout { return }
     followers[place].message = (last, now)
   }
 

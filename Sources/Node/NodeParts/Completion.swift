@@ -1,4 +1,4 @@
-import Fronts
+import Ports
 import StoreRequests
 import Wire
 

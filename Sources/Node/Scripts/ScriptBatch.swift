@@ -1,5 +1,5 @@
 import Basics
-import Fronts
+import Ports
 import RESP
 import Raft
 import RedisCommands
@@ -95,7 +95,7 @@ package struct ScriptBatch: Sendable {
   ) -> StoreResult {
     switch request {
     case .commands(let commands): .commands(run.run(commands, &engine))
-    case .transaction(let transaction): .transaction(run.run(transaction, &engine))
+    case .multiExec(let transaction): .multiExec(run.run(transaction, &engine))
     case .keyspace(let question):
       switch question.topic {
       case .scripts(.load(let text)): .scripts(run.load(text, &engine))
@@ -105,7 +105,7 @@ package struct ScriptBatch: Sendable {
         .scripts(run.restoreLibraries(payload, policy, &engine))
       default: .elsewhere
       }
-    case .transact, .versions, .values, .backup, .restore: .elsewhere
+    case .nativeTransaction, .versions, .values, .backup, .restore: .elsewhere
     }
   }
 }

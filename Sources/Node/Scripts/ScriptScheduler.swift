@@ -1,6 +1,6 @@
 import Basics
 import Clerk
-import Fronts
+import Ports
 import NodeParts
 import RESP
 import Raft
@@ -314,7 +314,7 @@ extension StoreRequest {
   fileprivate func result(refusedBy error: CommandError) -> StoreResult {
     switch self {
     case .commands(let commands): .commands(commands.map { _ in .reply(.error(error.text)) })
-    case .transaction: .transaction(.result(.failed(error)))
+    case .multiExec: .multiExec(.result(.failed(error)))
     default: .scripts(.error(error.text))
     }
   }

@@ -1,6 +1,6 @@
 import Access
 import Basics
-import Fronts
+import Ports
 import Wire
 
 /// Who may connect to a node's ports, and what callers may do at the port for nodes.

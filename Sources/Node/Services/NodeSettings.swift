@@ -1,8 +1,8 @@
 import Basics
-import HTTPFront
+import HTTPAPI
 import Journal
 import Raft
-import RedisFront
+import RedisPort
 import ShardKV
 
 /// The settings of one node. Times are in milliseconds of the monotonic clock.

@@ -1,6 +1,6 @@
 import Access
 import Basics
-import Fronts
+import Ports
 import Links
 import Services
 import ShardMap
@@ -60,9 +60,9 @@ struct Callers: Sendable {
   /// Log lines about failed logins.
   var refusals = RareLine()
   /// How long a connection may stay open without a hello, or after its end.
-  let patience: UInt64
+  let timeout: UInt64
 
-  init(patience: UInt64) { self.patience = patience }
+  init(timeout: UInt64) { self.timeout = timeout }
 
   var count: Int { links.count }
   /// When to look for expired connections.
@@ -90,7 +90,7 @@ struct Callers: Sendable {
   func hasPeer(_ replica: ReplicaID) -> Bool { links.values.contains { $0.peer == replica } }
 
   mutating func accept(_ connection: ConnectionID, from: String, now: UInt64) {
-    links[connection] = AcceptedLink(standing: .stranger(deadline: now + patience), from: from)
+    links[connection] = AcceptedLink(standing: .stranger(deadline: now + timeout), from: from)
   }
 
   mutating func remove(_ connection: ConnectionID) {
@@ -194,7 +194,7 @@ struct Callers: Sendable {
 
   /// The other side has ended its direction of the connection.
   mutating func ended(_ connection: ConnectionID, now: UInt64) {
-    links[connection]?.endsAt = now + patience
+    links[connection]?.endsAt = now + timeout
   }
 
   /// Whether the connection has ended and all its requests are answered.
@@ -207,7 +207,7 @@ struct Callers: Sendable {
   mutating func takeOverdue(now: UInt64) -> [(ConnectionID, Overdue)] {
     let starved = large.isEmpty ? [] : large.starved(now: now).map { ($0, Overdue.starved) }
     guard now >= nextCheck, starved.isEmpty else { return starved }
-    nextCheck = now + patience / 4
+    nextCheck = now + timeout / 4
     return links.keys.sorted().compactMap { connection in
       if let end = links[connection]?.endsAt, end <= now { return (connection, .ended) }
       if case .stranger(let deadline)? = links[connection]?.standing, deadline <= now {

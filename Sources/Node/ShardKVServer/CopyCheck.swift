@@ -1,6 +1,6 @@
 import Basics
 import Clerk
-import Fronts
+import Ports
 import NodeParts
 import Raft
 import ShardMap
@@ -96,9 +96,9 @@ extension Node {
   }
 
   private mutating func askControllers(_ question: ClerkOperation) {
-    let patience = settings.backgroundTimeoutMilliseconds * nanosecondsPerMillisecond
+    let timeout = settings.backgroundTimeoutMilliseconds * nanosecondsPerMillisecond
     roster.copyCheck.question = clerk.submit(
-      question, for: .copyCheck, deadline: now.monotonic + patience, now: now)
+      question, for: .copyCheck, deadline: now.monotonic + timeout, now: now)
   }
 
   /// Takes the answer to that request.

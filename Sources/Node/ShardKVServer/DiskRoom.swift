@@ -1,4 +1,4 @@
-import Fronts
+import Ports
 import Journal
 import Services
 import Wire

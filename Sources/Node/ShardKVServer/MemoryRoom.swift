@@ -1,4 +1,4 @@
-import Fronts
+import Ports
 import NodeParts
 import Wire
 

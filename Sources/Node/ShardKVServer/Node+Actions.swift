@@ -1,7 +1,7 @@
 import Admin
 import Basics
-import Fronts
-import HTTPFront
+import Ports
+import HTTPAPI
 import Metrics
 import NodeParts
 import Raft
@@ -32,8 +32,8 @@ extension Node {
       state.isOverloaded = isOverloaded
       hasBegun = true
     }
-    while http.hasWork, let order = http.next(replicaState, &clerk) {
-      switch order {
+    while http.hasWork, let action = http.next(replicaState, &clerk) {
+      switch action {
       case .report(let requester): http.informed(requester, status())
       case .measure(let requester, let format):
         http.measured(requester, MetricsPage(reading(), format).bytes)

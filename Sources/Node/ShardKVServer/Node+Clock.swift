@@ -1,4 +1,4 @@
-import Fronts
+import Ports
 import Basics
 import Raft
 import Wire

@@ -1,6 +1,6 @@
 import Basics
 import Clerk
-import Fronts
+import Ports
 import Journal
 import Links
 import Raft
@@ -14,7 +14,7 @@ package let protocolVersions = 1...1
 extension Node {
   mutating func handle(_ link: LinkInput, _ clerkInputs: inout [LinkInput]) {
     if case .name(_, let name, let problem) = link { return tellOfName(name, problem) }
-    switch link.connection.door {
+    switch link.connection.portKind {
     case .redis: tell(.link(link))
     case .http: http.handle(link)
     case .clerk: clerkInputs.append(link)

@@ -1,5 +1,5 @@
 import Basics
-import Fronts
+import Ports
 import NodeParts
 import Raft
 import Services

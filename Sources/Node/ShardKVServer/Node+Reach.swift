@@ -1,6 +1,6 @@
 import Basics
 import Clerk
-import Fronts
+import Ports
 import NodeParts
 import Raft
 import ShardMap

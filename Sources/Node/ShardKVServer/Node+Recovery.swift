@@ -1,6 +1,6 @@
 import Basics
 import Clerk
-import HTTPFront
+import HTTPAPI
 import Journal
 import Raft
 import Services
@@ -117,15 +117,15 @@ extension Node {
     raft.resumption.isAllowed = !roster.copyCheck.isRequired
     raft.resumption.asksOthers = roster.copyCheck.isRequired
     callers = Callers(
-      patience: settings.helloMilliseconds * nanosecondsPerMillisecond)
+      timeout: settings.helloMilliseconds * nanosecondsPerMillisecond)
     var clerkSettings = ClerkSettings()
     clerkSettings.programVersion = settings.redis.program.version
     clerkSettings.credentials = settings.access.credentials
     (clerkSettings.level, clerkSettings.takesParts) = (settings.level, true)
     clerk = Clerk(
       settings: clerkSettings, controllers: settings.controllers,
-      cluster: recovery.identity.cluster, door: .clerk, seed: random.next())
-    http = HTTPFront(settings.http, layout: identity.layout, pages: settings.httpPages)
+      cluster: recovery.identity.cluster, portKind: .clerk, seed: random.next())
+    http = HTTPAPI(settings.http, layout: identity.layout, pages: settings.httpPages)
     applying = Applying(
       last: recovery.snapshot?.metadata.last.index ?? .zero,
       lastAtStart: recovery.journal.last.index)

@@ -1,7 +1,7 @@
 import Access
 import Backup
 import Basics
-import Fronts
+import Ports
 import Links
 import Metrics
 import NodeParts

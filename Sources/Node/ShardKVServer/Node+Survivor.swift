@@ -1,5 +1,5 @@
 import Basics
-import Fronts
+import Ports
 import Journal
 import Raft
 import Services

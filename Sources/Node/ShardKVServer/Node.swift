@@ -1,7 +1,7 @@
 import Basics
 import Clerk
-import Fronts
-import HTTPFront
+import Ports
+import HTTPAPI
 import Journal
 import Links
 import Metrics
@@ -46,7 +46,7 @@ package struct Node: Sendable {
   var room = Room()
   var random: SeededGenerator
   var clerk: Clerk
-  package internal(set) var http: HTTPFront
+  package internal(set) var http: HTTPAPI
   var effects = NodeEffects()
 
   var applying: Applying

@@ -1,4 +1,4 @@
-import Fronts
+import Ports
 import Journal
 import Links
 import NodeParts

@@ -1,4 +1,4 @@
-import Fronts
+import Ports
 import Raft
 import Services
 

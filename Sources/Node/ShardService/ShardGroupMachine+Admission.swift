@@ -40,12 +40,12 @@ extension ShardGroupMachine {
     _ request: StoreRequest, at shard: ShardID, bytes: Int, level: FeatureLevel, sizes: SizeLimits
   ) -> Admission {
     guard canServe(shard) else { return .reply(refusal(of: shard)) }
-    if case .transact(let transaction) = request, let outcome = answerWithoutEntry(to: transaction)
+    if case .nativeTransaction(let transaction) = request, let outcome = answerWithoutEntry(to: transaction)
     {
       return switch outcome {
       // This answer contains the keys of all conditions.
       case .answer(.refused) where spansGroups(request, level): .taken
-      case .answer(let answer): .reply(.redis(StoreResult.transact(answer).encoded()))
+      case .answer(let answer): .reply(.redis(StoreResult.nativeTransaction(answer).encoded()))
       case .expired: .reply(.refused(.sessionExpired))
       case .wrongGroup: .reply(wrongGroup(shard))
       case .notReady: .reply(.refused(.notReady))
@@ -56,7 +56,7 @@ extension ShardGroupMachine {
     {
       return .reply(.refused(.needsHigherLimits))
     }
-    if case .transact(let native) = request, let problem = native.transaction.size.problem(sizes) {
+    if case .nativeTransaction(let native) = request, let problem = native.transaction.size.problem(sizes) {
       return .reply(.refused(.invalid(Reason(problem))))
     }
     guard level == .newest || request.level <= level else { return .reply(request.upgradeNeeded) }

@@ -1,9 +1,9 @@
 import Basics
 import Clerk
-import Fronts
+import Ports
 import NodeParts
 import Raft
-import RedisFront
+import RedisPort
 import Scripts
 import Services
 import ShardKV
@@ -42,8 +42,8 @@ extension ShardGroupService {
       noteArrivals()
       refreshMap()
     }
-    while let order = redis.next(replica) {
-      if let action = execute(order, replica, &clerk) { return action }
+    while let wanted = redis.next(replica) {
+      if let action = execute(wanted, replica, &clerk) { return action }
     }
     if redis.hasWithdrawn { withdrawAttempts(&clerk) }
     if messages.isWaiting {
@@ -92,9 +92,9 @@ extension ShardGroupService {
   // The Redis port.
 
   private mutating func execute(
-    _ order: RedisFront.Order, _ replica: ReplicaState, _ clerk: inout Clerk
+    _ action: RedisPort.Action, _ replica: ReplicaState, _ clerk: inout Clerk
   ) -> ServiceAction? {
-    switch order {
+    switch action {
     case .write(let requester, let request): return write(request, of: requester)
     case .read(let requester):
       if !machine.ownsAll, let request = redis.requestOfSeveralKeys(requester),

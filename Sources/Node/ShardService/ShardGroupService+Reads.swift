@@ -1,10 +1,10 @@
 import Basics
-import Fronts
+import Ports
 import NodeParts
 import RESP
 import Raft
 import RedisCommands
-import RedisFront
+import RedisPort
 import Services
 import ShardKV
 import ShardMap
@@ -17,7 +17,7 @@ extension ShardGroupService {
   private enum Reading {
     case result(StoreResult)
     /// The answer to the first command. Those behind it are requested again.
-    case stream(LongAnswer)
+    case stream(StreamedReply)
   }
 
   package mutating func read(
@@ -125,7 +125,7 @@ extension ShardGroupService {
   // Redis clients of this node.
 
   /// Without a proxy, commands on all keys mean the shards of this node.
-  mutating func answer(_ reader: consuming RedisFront.Reader, now: UInt64) {
+  mutating func answer(_ reader: consuming RedisPort.Reader, now: UInt64) {
     switch reader.question {
     case .commands(let commands, let version):
       if let answers = write(commands, version, now: now) {
@@ -141,7 +141,7 @@ extension ShardGroupService {
   }
 
   private mutating func answer(
-    _ reader: consuming RedisFront.Reader, _ request: StoreRequest, _ now: UInt64
+    _ reader: consuming RedisPort.Reader, _ request: StoreRequest, _ now: UInt64
   ) {
     let version = reader.version
     let reading: Reading
@@ -243,7 +243,7 @@ extension ShardGroupService {
     // The other node continues KEYS as a scan.
     if form == .parts, case .keyspace = request { bytesMax = OutgoingStreams.shortBytesMax }
     if form == .parts, case .commands(let commands) = request, let first = commands.first,
-      outgoingStreams.hasRoom, LongAnswer.isPossible(for: first)
+      outgoingStreams.hasRoom, StreamedReply.isPossible(for: first)
     {
       let short = result(of: request, now: now, bytesMax: OutgoingStreams.shortBytesMax)
       guard short.isTooLong else { return .result(short) }
@@ -268,12 +268,12 @@ extension ShardGroupService {
       keyUses.add(machine.noteUse(of: commands))
       redis.count(counts)
       return .commands(outcomes)
-    case .transaction(let transaction):
+    case .multiExec(let transaction):
       let outcome = machine.answer(
         transaction, now: now, spansShards: spansShards, bytesMax: bytesMax, &counts)
       keyUses.add(machine.noteUse(of: transaction.commands))
       redis.count(counts)
-      return .transaction(outcome)
+      return .multiExec(outcome)
     case .versions(let watched):
       return machine.versions(of: watched, now: now).map { .versions($0) } ?? .elsewhere
     case .keyspace(let question):
@@ -284,7 +284,7 @@ extension ShardGroupService {
         ?? .elsewhere
     // These are answered earlier.
     case .backup: return .backup(.lost)
-    case .restore, .transact: return .elsewhere
+    case .restore, .nativeTransaction: return .elsewhere
     }
   }
 

@@ -1,5 +1,5 @@
 import Discovery
-import Fronts
+import Ports
 import Links
 import Metrics
 import NodeParts

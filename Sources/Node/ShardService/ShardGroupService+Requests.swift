@@ -1,5 +1,5 @@
 import Basics
-import Fronts
+import Ports
 import Links
 import NodeParts
 import RedisCommands
@@ -30,7 +30,7 @@ extension ShardGroupService {
           ?? .refused(.invalid("this node does not have this part of a long answer")))
     case .peer(.message(let message), _, _):
       if case .used(let keys) = message { machine.noteUse(of: keys) }
-      return .reply(.redis(redis.carryOut(message).encoded()))
+      return .reply(.redis(redis.execute(message).encoded()))
     case .peer(.store(.backup(let question)), let shard, _):
       if let answer = backups.answer(question, now: now.monotonic) {
         return .reply(reply(answer, of: shard))

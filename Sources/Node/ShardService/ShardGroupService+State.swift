@@ -1,5 +1,5 @@
 import Basics
-import Fronts
+import Ports
 import Journal
 import NodeParts
 import Raft
@@ -29,8 +29,8 @@ extension ShardGroupService {
     case .tooLarge: return .reply(.refused(.tooLarge(at: level)))
     case .wrongGroup, .transacted(.wrongGroup): return .reply(machine.wrongGroup(entry))
     case .transacted(.notReady), .partsMissing: return .reply(.refused(.notReady))
-    case .transaction(let outcome): result = .transaction(outcome)
-    case .transacted(.answer(let answer)): result = .transact(answer)
+    case .transaction(let outcome): result = .multiExec(outcome)
+    case .transacted(.answer(let answer)): result = .nativeTransaction(answer)
     case .shardsChanged(let isDone), .scripted(let isDone): result = isDone ? .ok : .elsewhere
     case .flushed(let left): result = left.map { .count($0) } ?? .elsewhere
     case .answered(let reply): result = .scripts(reply)
@@ -43,7 +43,7 @@ extension ShardGroupService {
       guard case .answer(let answer) = outcome else {
         return .reply(.refused(outcome == .expired ? .sessionExpired : .notReady))
       }
-      result = .transact(answer)
+      result = .nativeTransaction(answer)
     case .resolved(let unlocked):
       noteLocks(unlocked: unlocked)
       result = .ok

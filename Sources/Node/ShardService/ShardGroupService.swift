@@ -1,13 +1,13 @@
 import Basics
 import Clerk
 import Discovery
-import Fronts
+import Ports
 import Journal
 import Links
 import Metrics
 import Migration
 import NodeParts
-import RedisFront
+import RedisPort
 import Scripts
 import Services
 import ShardKV
@@ -34,7 +34,7 @@ package struct ShardGroupService: NodeService {
   var measures: ShardMeasures
 
   // Redis clients.
-  var redis: RedisFront
+  var redis: RedisPort
   var directory: ClusterDirectory
   var writes = WriteBatches()
   var clockReads = ClockReads()
@@ -78,7 +78,7 @@ package struct ShardGroupService: NodeService {
     measures = ShardMeasures(shardCount: identity.layout.shardCount)
     directory = ClusterDirectory(
       identity, pause: settings.redis.leaderQuestionMilliseconds * nanosecondsPerMillisecond)
-    redis = RedisFront(
+    redis = RedisPort(
       settings.redis, address: directory.ownAddress, replica: identity.replica,
       group: identity.group, identity: identity.groupIdentity, layout: identity.layout)
     notifier = KeyspaceNotifier(settings.redis.notifications)
@@ -177,7 +177,7 @@ package struct ShardGroupService: NodeService {
       case .result(let result):
         refreshMap()
         redis.finished(requester, result)
-      case .reply(let refusal): redis.refused(requester, OrderRefusal(refusal))
+      case .reply(let refusal): redis.refused(requester, ActionRefusal(refusal))
       }
     case .native, .http: outbox.append(.reply(requester, completion.reply))
     case .scripts:

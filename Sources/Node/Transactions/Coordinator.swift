@@ -1,5 +1,5 @@
 import Basics
-import Fronts
+import Ports
 import RedisCommands
 import Scripts
 import ShardKV
@@ -230,7 +230,7 @@ struct Coordinator: Sendable {
   ) {
     attempt.awaited = 0
     switch result {
-    case .result(.transact(let outcome)):
+    case .result(.nativeTransaction(let outcome)):
       counts.committed += UInt64(attempt.jobs.count)
       answer(attempt, outcome)
       if !attempt.messages.isEmpty { actions.append(.publish(attempt.messages)) }

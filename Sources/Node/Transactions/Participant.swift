@@ -1,5 +1,5 @@
 import Basics
-import Fronts
+import Ports
 import ShardKV
 import ShardMap
 import StoreRequests
@@ -37,10 +37,10 @@ struct Participant: Sendable {
   }
 
   /// How long a transaction waits for younger ones. All times are in nanoseconds.
-  private static let patience = 200 * nanosecondsPerMillisecond
+  private static let timeout = 200 * nanosecondsPerMillisecond
   /// How long a large one waits for a snapshot or for evictions to free memory. After a second its
   /// coordinator would send it again.
-  private static let memoryPatience = 800 * nanosecondsPerMillisecond
+  private static let memoryTimeout = 800 * nanosecondsPerMillisecond
   /// Large writes are in memory as a request, in the log and in the state.
   private static let copiesOfWrites = 3
   /// The time of a coordinator is taken over if it differs by no more milliseconds from this
@@ -163,11 +163,11 @@ struct Participant: Sendable {
       return .refused(.noRoom)
     }
     if case let lacking = lackingBytes(for: preparation, capacity), lacking > 0 {
-      let mayWait = now < waiter.since + Self.memoryPatience
+      let mayWait = now < waiter.since + Self.memoryTimeout
       if mayWait { lackingBytes = max(lackingBytes, lacking) }
       return keep(waiter, mayWait, or: .refused(.noRoom))
     }
-    let mayWait = now < waiter.since + Self.patience
+    let mayWait = now < waiter.since + Self.timeout
     let refusal = TransactionAnswer.result(.prepared(.refused))
     if capacity.room == .sought, grows { return keep(waiter, mayWait, or: refusal) }
     let isPaused = now < pausedUntil && machine.locks.locks[owner.id] == nil

@@ -1,5 +1,5 @@
 import Basics
-import Fronts
+import Ports
 import RESP
 import RedisCommands
 import Scripts
@@ -38,7 +38,7 @@ struct TransactionAttempt: Sendable {
   /// The groups that it has needed so far.
   private(set) var groups: Set<GroupID>
   private let bugs: PlantedBugs
-  private var rehearsal: Rehearsal
+  private var planner: TransactionPlanner
   private var rounds = 0
   /// The groups that may have locks, with their serial numbers; 0: not known.
   private(set) var serials: [GroupID: UInt64] = [:]
@@ -66,7 +66,7 @@ struct TransactionAttempt: Sendable {
     commands =
       jobs.count == 1
       ? jobs[0].transaction.commands : KeyedCommands(jobs.flatMap(\.transaction.commands))
-    rehearsal = Rehearsal(configuration)
+    planner = TransactionPlanner(configuration)
   }
 
   /// What to do when all answers are there.
@@ -78,17 +78,17 @@ struct TransactionAttempt: Sendable {
     if validity.isEmpty { return .abort(.conflict) }
     let job = jobs[0]
     guard holds else {
-      guard let native = job.numbered else { return .finish(.transaction(.result(.changed))) }
-      if bugs.contains(.refusalsForgotten) { return .finish(.transact(.refused(found))) }
+      guard let native = job.numbered else { return .finish(.multiExec(.result(.changed))) }
+      if bugs.contains(.refusalsForgotten) { return .finish(.nativeTransaction(.refused(found))) }
       return .commit(.commit(owner.id, [], LockStep.SessionNote(native, .refused)))
     }
     let mayWait = if case .commands = job.request { true } else { false }
-    rehearsal.advance(commands, mayWait: mayWait)
-    if let error = rehearsal.error { return .abort(.error(error)) }
-    let (missing, done) = (rehearsal.missing, rehearsal.replies.count)
+    planner.advance(commands, mayWait: mayWait)
+    if let error = planner.error { return .abort(.error(error)) }
+    let (missing, done) = (planner.missing, planner.replies.count)
     if missing.isEmpty, done < commands.count {
       let seed = owner.id.number &+ UInt64(done)
-      return .run(ScriptContinuation(commands[done], rehearsal, time: time, seed: seed))
+      return .run(ScriptContinuation(commands[done], planner, time: time, seed: seed))
     }
     if rounds == 0 || !missing.isEmpty { return prepare(missing) }
     if case .versions = job.request { return .finish(results[0]) }
@@ -101,7 +101,7 @@ struct TransactionAttempt: Sendable {
   private mutating func prepare(_ missing: [GroupID: KeyedCommands]) -> Step {
     guard rounds < Self.roundsMax else { return .abort(.error(Self.tooManyRounds)) }
     var parts: [GroupID: Preparation] = [:]
-    let (blank, writes) = (Preparation(owner: owner), rehearsal.writes)
+    let (blank, writes) = (Preparation(owner: owner), planner.writes)
     for (group, commands) in missing.sorted(by: { $0.key < $1.key }) {
       parts[group, default: blank].commands = commands
       parts[group]?.writes = writes[group] ?? []
@@ -110,12 +110,12 @@ struct TransactionAttempt: Sendable {
     if rounds == 0 {
       let job = jobs[0]
       for key in jobs.flatMap({ $0.transaction.commands.flatMap(\.keys) }) {
-        parts[rehearsal.owner(of: key), default: blank].keys.append(key)
+        parts[planner.owner(of: key), default: blank].keys.append(key)
       }
       for condition in job.transaction.conditions {
-        parts[rehearsal.owner(of: condition.key), default: blank].conditions.append(condition)
+        parts[planner.owner(of: condition.key), default: blank].conditions.append(condition)
       }
-      for key in job.shown { parts[rehearsal.owner(of: key), default: blank].shown.append(key) }
+      for key in job.shown { parts[planner.owner(of: key), default: blank].shown.append(key) }
     }
     let showsValues = if case .versions = jobs[0].request { false } else { true }
     var list = parts.sorted { $0.key < $1.key }
@@ -172,7 +172,7 @@ struct TransactionAttempt: Sendable {
       }
       note = LockStep.SessionNote(native, native.answersVersion ? .version : .revision)
     }
-    let writes = rehearsal.writes.sorted { $0.key < $1.key }.compactMap { group, commands in
+    let writes = planner.writes.sorted { $0.key < $1.key }.compactMap { group, commands in
       configuration.groups[group].map {
         GroupWrites(group: group, record: $0, serial: serials[group] ?? 0, commands: commands)
       }
@@ -185,7 +185,7 @@ struct TransactionAttempt: Sendable {
   /// Each group has checked only its own replies.
   private var repliesFit: Bool {
     jobs[0].numbered != nil
-      || rehearsal.replies.reduce(0) { $0 + ReplyBudget.bytes(of: $1) } <= Limits.commandBytesMax
+      || planner.replies.reduce(0) { $0 + ReplyBudget.bytes(of: $1) } <= Limits.commandBytesMax
   }
 
   private static func fit(_ one: KeyedCommands, _ other: KeyedCommands) -> Bool {
@@ -211,7 +211,7 @@ struct TransactionAttempt: Sendable {
       for key in trial.shown { shown[key.key] = key }
       if let found = trial.validity { validity.formIntersection(found) }
       let hasReplies = trial.holds && !announced.isOpen
-      if !isSame || hasReplies && !rehearsal.learn(trial.replies, from: group) { fail(.conflict) }
+      if !isSame || hasReplies && !planner.learn(trial.replies, from: group) { fail(.conflict) }
     case .result(.prepared(.tooLong)): fail(.error(Self.tooLong))
     case .result(.prepared(.refused)):
       if serials[group] == 0 { serials[group] = nil }
@@ -226,10 +226,10 @@ struct TransactionAttempt: Sendable {
 
   /// Takes the answer of the thread for scripts.
   mutating func take(_ answer: TransactionAnswer) {
-    let place = rehearsal.replies.count
+    let place = planner.replies.count
     switch answer {
     case .resumed(let script):
-      rehearsal = script.rehearsal
+      planner = script.planner
       messages += script.messages
       if let error = script.error { fail(.error(error, command: place)) }
     case .result(let result):
@@ -255,13 +255,13 @@ struct TransactionAttempt: Sendable {
   private var found: [FoundKey] { jobs[0].shown.compactMap { shown[$0] } }
 
   private var error: [UInt8]? {
-    for case .error(let text) in rehearsal.replies { return text }
+    for case .error(let text) in planner.replies { return text }
     return nil
   }
 
   /// The results of the jobs, unless the only one is that of a native client.
   private var results: [StoreResult] {
-    var rest = rehearsal.replies[...]
+    var rest = planner.replies[...]
     return jobs.map { job in
       let count = job.transaction.commands.count
       defer { rest = rest.dropFirst(count) }
@@ -273,9 +273,9 @@ struct TransactionAttempt: Sendable {
   func results(after answer: TransactAnswer) -> [StoreResult] {
     guard jobs[0].numbered != nil else { return results }
     return switch answer {
-    case .applied: [.transact(answer)]
-    case .refused: [.transact(.refused(found))]
-    case .failed(let text): [.transact(.failed(error ?? text))]
+    case .applied: [.nativeTransaction(answer)]
+    case .refused: [.nativeTransaction(.refused(found))]
+    case .failed(let text): [.nativeTransaction(.failed(error ?? text))]
     }
   }
 }

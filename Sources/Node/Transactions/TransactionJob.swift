@@ -1,5 +1,5 @@
 import Basics
-import Fronts
+import Ports
 import RESP
 import RedisCommands
 import ShardKV
@@ -39,15 +39,15 @@ struct TransactionJob: Sendable {
     case .commands(let commands):
       let count = max(1, commands.prefix { $0.repliesBriefly && !$0.runsScript }.count)
       (transaction, shown) = (Transaction(commands: commands.prefix(count)), [])
-    case .transaction(let whole): (transaction, shown) = (whole, [])
-    case .transact(let native):
+    case .multiExec(let whole): (transaction, shown) = (whole, [])
+    case .nativeTransaction(let native):
       (transaction, shown) = (native.transaction, native.transaction.conditions.map(\.key))
     default: (transaction, shown) = (Transaction(commands: []), request.keys)
     }
     keys = Set(transaction.keys + shown)
     claims = keys.isEmpty ? Set(transaction.commands.map { $0.arguments[1] }) : keys
     isAlone = !shown.isEmpty || !transaction.conditions.isEmpty || transaction.commands.isBlocking
-    if case .transact = request { isAlone = true }
+    if case .nativeTransaction = request { isAlone = true }
   }
 
   /// The groups that it is known to need.
@@ -63,7 +63,7 @@ struct TransactionJob: Sendable {
 
   /// The request of a native client that its session must record.
   var numbered: NumberedTransaction? {
-    if case .transact(let native) = request { native } else { nil }
+    if case .nativeTransaction(let native) = request { native } else { nil }
   }
 
   /// The result of a request that is not ``numbered``.
@@ -74,7 +74,7 @@ struct TransactionJob: Sendable {
         replies.map { .reply($0) } + repeatElement(.later, count: commands.count - replies.count))
     case .versions: .versions(found.map { $0.version == 0 ? nil : $0.revision })
     case .values: .values(found)
-    default: .transaction(.result(.applied(Array(replies))))
+    default: .multiExec(.result(.applied(Array(replies))))
     }
   }
 
@@ -92,7 +92,7 @@ struct TransactionJob: Sendable {
     case (.commands(let commands), _):
       let replies = transaction.commands.map { _ in RESPReply.error(error.text) }
       return .result(result(replies.prefix(commands.count), []))
-    case (.transaction, _): return .result(.transaction(.result(.failed(error))))
+    case (.multiExec, _): return .result(.multiExec(.result(.failed(error))))
     // The clerk of the client or of the other node tries again while it has time.
     case (_, .conflict): return .refused(.notReady)
     default:

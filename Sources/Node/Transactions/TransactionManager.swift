@@ -1,6 +1,6 @@
 import Basics
 import Clerk
-import Fronts
+import Ports
 import Links
 import Metrics
 import NodeParts

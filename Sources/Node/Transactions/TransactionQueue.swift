@@ -5,7 +5,7 @@ import ShardMap
 /// batch, so that busy keys are locked once for many clients.
 struct TransactionQueue: Sendable {
   /// How long a job gets new attempts, in nanoseconds.
-  static let patience = 2_000 * nanosecondsPerMillisecond
+  static let timeout = 2_000 * nanosecondsPerMillisecond
   /// After this time later jobs no longer overtake one that waits for the same keys.
   private static let fairAfter = 50 * nanosecondsPerMillisecond
   /// The most attempts that are under way for the same groups. With one limit for all, a slow group
@@ -77,7 +77,7 @@ struct TransactionQueue: Sendable {
     var reserved: Set<[UInt8]> = []
     deadline = .max
     for job in jobs {
-      let (end, isWithdrawn) = (job.arrival.monotonic + Self.patience, withdrawals.contains(job))
+      let (end, isWithdrawn) = (job.arrival.monotonic + Self.timeout, withdrawals.contains(job))
       guard now < end, !isWithdrawn else {
         taken.failed.append((job, isWithdrawn ? .withdrawn : .conflict))
         continue

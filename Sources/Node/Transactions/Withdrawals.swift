@@ -1,5 +1,5 @@
 import Basics
-import Fronts
+import Ports
 import Links
 
 /// The clients that have left lately, and the requests that other nodes have withdrawn for theirs.

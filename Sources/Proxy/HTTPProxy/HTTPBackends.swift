@@ -151,9 +151,9 @@ struct HTTPBackends: Sendable {
     _ backend: HTTPBackend, for client: ConnectionID, limits: HTTPLimits, now: UInt64
   ) -> BackendConnection {
     opened += 1
-    let door = backend.isSecure ? Door.secureProxyBackends : .proxyBackends
+    let portKind = backend.isSecure ? PortKind.secureProxyBackends : .proxyBackends
     let connection = BackendConnection(
-      ConnectionID(door, opened), backend, for: client, limits: limits, now: now)
+      ConnectionID(portKind, opened), backend, for: client, limits: limits, now: now)
     connections[connection.id] = connection
     backend.counts.connectionsOpened += 1
     backend.counts.connections += 1

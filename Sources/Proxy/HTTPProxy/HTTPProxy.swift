@@ -1,6 +1,6 @@
 import Balancing
 import Basics
-import Fronts
+import Ports
 import Links
 import Proxy
 
@@ -65,7 +65,7 @@ package struct HTTPProxy: ProxyWorker {
 
   private mutating func handle(_ link: LinkInput) {
     let id = link.connection
-    if id.door.isForBackends { return handle(link, ofBackend: id) }
+    if id.portKind.isForBackends { return handle(link, ofBackend: id) }
     if case .accepted(_, from: let address) = link { return accept(id, address) }
     guard let client = clients[id] else { return }
     switch link {
@@ -145,7 +145,7 @@ package struct HTTPProxy: ProxyWorker {
 
   private mutating func timedOut(_ id: ConnectionID) {
     let now = shared.now.monotonic
-    if id.door.isForBackends {
+    if id.portKind.isForBackends {
       guard let connection = shared.backends.connections[id],
         shared.timers.isDue(&connection.timer, of: id, now: now), connection.client == nil
       else { return }

@@ -57,7 +57,7 @@ package struct MongoProxy: ProxyWorker {
 
   private mutating func handle(_ link: LinkInput) {
     let connection = link.connection
-    if connection.door.isForBackends {
+    if connection.portKind.isForBackends {
       guard let client = shared.backends.owners[connection] else { return }
       return change(client) { $0.handle(link, &$1) }
     }

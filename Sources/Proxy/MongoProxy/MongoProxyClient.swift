@@ -160,9 +160,9 @@ struct MongoProxyClient: Sendable {
     if greeting.isLoadBalanced { answer = GreetingAnswer(from: address) }
     stage = .relaying(backend, place)
     if let version = shared.settings.proxyHeader {
-      let door = Int(id.door.rawValue) - Int(Door.proxyClients.rawValue)
+      let portKind = Int(id.portKind.rawValue) - Int(PortKind.proxyClients.rawValue)
       let entrances = shared.settings.entrances
-      let entrance = entrances.indices.contains(door) ? entrances[door] : BackendAddress("")
+      let entrance = entrances.indices.contains(portKind) ? entrances[portKind] : BackendAddress("")
       shared.send(
         ProxyHeader.bytes(version, from: BackendAddress(ofClient: self.address), to: entrance),
         on: backend)

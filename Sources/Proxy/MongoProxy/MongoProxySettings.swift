@@ -16,7 +16,7 @@ package struct MongoProxySettings: Hashable, Sendable {
   package var sessionTimeout: UInt64 = 3_600_000_000_000
   /// The version of the header that tells backends the client's address; `nil`: none is sent.
   package var proxyHeader: ProxyHeader.Version?
-  /// The addresses at which clients connect, by the numbers of their doors.
+  /// The addresses at which clients connect, by the numbers of their ports.
   package var entrances: [BackendAddress] = []
   /// How long a client's first message may take, in nanoseconds.
   package var greetingTimeout: UInt64 = 60_000_000_000

@@ -1,6 +1,6 @@
 import Balancing
 import Basics
-import Fronts
+import Ports
 
 /// A host name with its IP addresses.
 package struct ResolvedName: Hashable, Sendable {

@@ -1,6 +1,6 @@
 import Balancing
 import Basics
-import Fronts
+import Ports
 import Links
 
 /// Checks backends regularly, and reports when their health changes. There is one value for the
@@ -124,7 +124,7 @@ package struct HealthChecks<Question: HealthQuestion>: Sendable {
     }
   }
 
-  /// Takes an event of a connection at ``Door/proxyChecks`` or ``Door/secureProxyChecks``.
+  /// Takes an event of a connection at ``PortKind/proxyChecks`` or ``PortKind/secureProxyChecks``.
   package mutating func handle(_ link: LinkInput) {
     guard let index = places[link.connection] else { return }
     switch link {
@@ -176,8 +176,8 @@ package struct HealthChecks<Question: HealthQuestion>: Sendable {
   private mutating func begin(_ index: Int, now: UInt64) {
     let (address, settings) = (checks[index].subject.address, checks[index].subject.settings)
     opened += 1
-    let door = checks[index].subject.isSecure ? Door.secureProxyChecks : .proxyChecks
-    let connection = ConnectionID(door, opened)
+    let portKind = checks[index].subject.isSecure ? PortKind.secureProxyChecks : .proxyChecks
+    let connection = ConnectionID(portKind, opened)
     places[connection] = index
     // Counted from now, so that late checks do not pile up.
     checks[index].dueAt = now.addingClamped(max(settings.interval, AttemptBudget.pause))

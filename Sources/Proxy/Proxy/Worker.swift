@@ -1,23 +1,23 @@
 import Balancing
 import Basics
-import Fronts
+import Ports
 import Links
 
-extension Door {
+extension PortKind {
   /// Client connections of a proxy. If a worker has several listening sockets, each has its own
-  /// door: this one and the numbers after it, up to 1,999.
-  package static let proxyClients = Door(rawValue: 1_000)
+  /// port: this one and the numbers after it, up to 1,999.
+  package static let proxyClients = PortKind(rawValue: 1_000)
   /// Connections to backends, which the loop relays.
-  package static let proxyBackends = Door(rawValue: 2_000)
+  package static let proxyBackends = PortKind(rawValue: 2_000)
   /// Connections for health checks.
-  package static let proxyChecks = Door(rawValue: 2_001)
+  package static let proxyChecks = PortKind(rawValue: 2_001)
   /// TLS connections to backends, and TLS connections for health checks.
-  package static let secureProxyBackends = Door(rawValue: 2_002)
-  package static let secureProxyChecks = Door(rawValue: 2_003)
+  package static let secureProxyBackends = PortKind(rawValue: 2_002)
+  package static let secureProxyChecks = PortKind(rawValue: 2_003)
 
-  /// Whether connections at this door carry requests of clients to backends.
+  /// Whether connections at this port carry requests of clients to backends.
   package var isForBackends: Bool { self == .proxyBackends || self == .secureProxyBackends }
-  /// Whether connections at this door carry the proxy's own questions to backends.
+  /// Whether connections at this port carry the proxy's own questions to backends.
   package var isForChecks: Bool { self == .proxyChecks || self == .secureProxyChecks }
 }
 

@@ -1,14 +1,14 @@
 import Admin
 import Balancing
 import Basics
-import Fronts
+import Ports
 import HTTP
 import Links
 import Proxy
 
 /// The admin port of a proxy, which serves its status and changes its backends over HTTP.
 ///
-/// This is a value that one thread drives, for the connections at ``Links/Door/http``:
+/// This is a value that one thread drives, for the connections at ``Links/PortKind/http``:
 ///
 ///     admin.beginTurn(now)
 ///     for link in inputs { admin.handle(link) }
@@ -61,7 +61,7 @@ package struct ProxyAdmin: Sendable {
   /// Call this once at the beginning of each turn.
   package mutating func beginTurn(_ now: Moment) { port.beginTurn(now) }
 
-  /// Takes an event of a connection at ``Links/Door/http``.
+  /// Takes an event of a connection at ``Links/PortKind/http``.
   package mutating func handle(_ link: LinkInput) { port.handle(link) }
 
   /// The next order for the program; `nil`: no more in this turn.
@@ -71,7 +71,7 @@ package struct ProxyAdmin: Sendable {
     while let request = port.next({ head, isRemote throws(HTTPError) in
       try access.admit(head, isRemote: isRemote)
     }) {
-      carryOut(request)
+      execute(request)
     }
     if let change = changes.popFirst() { return .change(change) }
     guard asking == nil, !waiting.isEmpty else { return nil }
@@ -105,7 +105,7 @@ package struct ProxyAdmin: Sendable {
   package var deadline: UInt64 { port.deadline }
 
   /// Answers a request that needs no worker, or keeps it for the next report.
-  private mutating func carryOut(_ request: HTTPPort<AdminRequest>.Request) {
+  private mutating func execute(_ request: HTTPPort<AdminRequest>.Request) {
     var question = Question(requester: request.requester, from: request.from)
     switch request.resource {
     case .settings(let isPretty):

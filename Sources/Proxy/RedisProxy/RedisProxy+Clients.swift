@@ -1,5 +1,5 @@
 import Basics
-import Fronts
+import Ports
 import Links
 import RESP
 import RedisCommands
@@ -130,7 +130,7 @@ extension RedisProxy {
   }
 
   /// Answers a request, or sends it to the right node.
-  mutating func carryOut(_ request: RESPRequest, _ client: ProxyClient) {
+  mutating func execute(_ request: RESPRequest, _ client: ProxyClient) {
     counters.requests += 1
     guard let entry = cluster.commands.find(request) else { return refuseUnknown(request, client) }
     // The path of nearly all requests: the slot of one key decides where they go.

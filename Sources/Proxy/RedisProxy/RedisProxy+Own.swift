@@ -1,6 +1,6 @@
 import Balancing
 import Basics
-import Fronts
+import Ports
 import Links
 import RESP
 import RedisCommands

@@ -13,10 +13,10 @@ struct RequestNote: Sendable {
 extension RedisProxy {
   /// Registers a request, and notes it until ``give(_:_:_:_:)`` if it may have to be recorded.
   mutating func begin(_ request: RESPRequest, _ client: ProxyClient) {
-    guard settings.recordedFrom != nil else { return carryOut(request, client) }
+    guard settings.recordedFrom != nil else { return execute(request, client) }
     let number = client.answers.next
     client.notes[number] = note(of: request, client)
-    carryOut(request, client)
+    execute(request, client)
     // The request was delayed, or is not answered as a whole, such as SUBSCRIBE.
     if client.answers.next == number { client.notes[number] = nil }
   }

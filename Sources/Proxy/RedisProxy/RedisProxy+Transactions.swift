@@ -93,7 +93,7 @@ extension RedisProxy {
 
   /// Carries out the commands that concern the connection, and puts their answers in the right
   /// places of EXEC's answer.
-  private mutating func carryOut(
+  private mutating func execute(
     _ commands: [OpenTransaction.OwnCommand], of number: UInt32, _ client: ProxyClient
   ) {
     if commands.isEmpty { return }
@@ -132,7 +132,7 @@ extension RedisProxy {
     let slot =
       (open.slot ?? watch?.slot).map { UInt16($0) } ?? open.channelSlot ?? anySlot(client)
     let number = self.open(client, slot: slot)
-    carryOut(open.own, of: number, client)
+    execute(open.own, of: number, client)
     var call = client.call(number, slot: slot, .isBlock, at: now)
     if watch != nil {
       call.flags.formUnion([.needsOwn, .isWatched])

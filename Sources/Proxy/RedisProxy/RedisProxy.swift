@@ -1,6 +1,6 @@
 import Access
 import Basics
-import Fronts
+import Ports
 import Links
 import Proxy
 import RESP
@@ -118,10 +118,10 @@ package struct RedisProxy: ProxyWorker {
 
   private mutating func receive(_ input: LinkInput) {
     let connection = input.connection
-    if connection.door.isForBackends {
+    if connection.portKind.isForBackends {
       guard let upstream = upstreams[connection] else { return }
       receive(input, from: upstream)
-    } else if connection.door.isForChecks {
+    } else if connection.portKind.isForChecks {
       cluster.receive(input, now: now.monotonic, &effects.links)
     } else if case .accepted(_, let from) = input {
       accept(connection, from: from)

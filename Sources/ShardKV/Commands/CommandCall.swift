@@ -64,14 +64,14 @@ struct CommandCall {
 
   /// Carries a command out. The reply is Redis' error if that is impossible.
   /// - Parameter home: the shard of all keys; `nil`: they are in several.
-  mutating func carryOut(
+  mutating func execute(
     _ command: KeyedCommand, in home: Int?, replyBytesMax: Int
   ) -> RESPReply {
-    command.withArguments { carryOut($0, $1, in: home, replyBytesMax: replyBytesMax) }
+    command.withArguments { execute($0, $1, in: home, replyBytesMax: replyBytesMax) }
   }
 
   /// The same for arguments that stay readable until this returns.
-  mutating func carryOut(
+  mutating func execute(
     _ facts: CommandFacts, _ arguments: CallArguments, in home: Int?, replyBytesMax: Int
   ) -> RESPReply {
     description = facts.description

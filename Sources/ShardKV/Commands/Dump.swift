@@ -19,7 +19,7 @@ extension CommandFunction {
       guard bytes.count <= Limits.payloadBytesMax else {
         throw CommandError("ERR the payload would be longer than \(Limits.payloadBytesMax) bytes")
       }
-      var reply = LongReply(call)
+      var reply = BoundedReply(call)
       reply.add(bytes)
       return call.finish(reply) { $0.first ?? .null }
     },

@@ -67,9 +67,9 @@ extension CommandCall {
     return reply.finish(&self, as: form)
   }
 
-  /// Content for a ``LongAnswer``.
+  /// Content for a ``StreamedReply``.
   enum LongElements {
     case unwanted, wanted
-    case found(LongAnswer.Content)
+    case found(StreamedReply.Content)
   }
 }

@@ -114,7 +114,7 @@ extension CommandCall {
   }
 
   fileprivate mutating func reply(to search: GeoSearch) throws(CommandError) -> RESPReply {
-    var reply = LongReply(self)
+    var reply = BoundedReply(self)
     for place in try search.places(self) {
       var parts = [RESPReply.bulk(place.member)]
       if search.withDistance {

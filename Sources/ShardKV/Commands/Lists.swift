@@ -164,8 +164,8 @@ extension CommandCall {
   /// Removes elements at an end of a list. They are not removed if the reply is too long.
   mutating func pop(
     _ wanted: Int, from key: Int, _ end: CollectionValue.End
-  ) throws(CommandError) -> LongReply {
-    var reply = LongReply(self)
+  ) throws(CommandError) -> BoundedReply {
+    var reply = BoundedReply(self)
     let length = try elementCount(key, .list)
     let number = min(wanted, length)
     let positions = end == .left ? 0..<number : length - number..<length

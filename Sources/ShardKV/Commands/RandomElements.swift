@@ -37,7 +37,7 @@ extension CommandCall {
     guard let collection = try collection(1, kind), collection.count > 0, wanted != 0 else {
       return .array([])
     }
-    var reply = LongReply(self)
+    var reply = BoundedReply(self)
     for place in places(wanted, of: collection.count, reply) {
       guard let element = collection.chosenElement(place), reply.add(element.name),
         !withValues || reply.add(element.value)
@@ -48,7 +48,7 @@ extension CommandCall {
   }
 
   /// The numbers of `wanted` different elements; if it is negative, of so many that may repeat.
-  private func places(_ wanted: Int64, of count: Int, _ reply: LongReply) -> [Int] {
+  private func places(_ wanted: Int64, of count: Int, _ reply: BoundedReply) -> [Int] {
     var random = generator(1)
     if wanted < 0 {
       // One more than the reply can have, which is then refused.

@@ -14,7 +14,7 @@ extension CommandCall {
       RESPRequest([[], Array(self[2])] + (3..<count).map { Array(self[$0]) }))
     if options.type != nil { throw .syntax }
     let pattern = options.pattern.map { GlobPattern($0) }
-    var reply = LongReply(self)
+    var reply = BoundedReply(self)
     let next = collection.scan(from: cursor, looks: Int(clamping: options.count)) { name, value in
       guard pattern?.matches(name) ?? true else { return }
       reply.add(name)

@@ -21,7 +21,7 @@ package struct ScratchStore: Sendable {
     call.ownsAll = hasAllKeys
     swap(&call.shards, &shards)
     defer { swap(&call.shards, &shards) }
-    return call.carryOut(command, in: 0, replyBytesMax: limits.replyBytesMax)
+    return call.execute(command, in: 0, replyBytesMax: limits.replyBytesMax)
   }
 
   /// Sets a string. Deadline 0: none.

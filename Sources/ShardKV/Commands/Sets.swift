@@ -88,7 +88,7 @@ extension CommandCall {
     let popped = min(size, Int(wanted ?? 1))
     var random = generator(1)
     let places = random.different(popped, below: size)
-    var reply = LongReply(self)
+    var reply = BoundedReply(self)
     if let found = try collection(1, .set) {
       for place in places {
         guard let member = found.element(place), reply.add(member.name) else { break }

@@ -7,7 +7,7 @@ extension CommandFunction {
       let options = try SortOptions(call)
       let elements = try options.ordered(call)
       guard let key = options.target else {
-        var reply = LongReply(call)
+        var reply = BoundedReply(call)
         for element in elements {
           for value in try options.output(element, call) {
             if let value { reply.add(value) } else { reply.add(.null) }

@@ -20,7 +20,7 @@ extension CommandFunction {
           .scores(ElementRange(set, .scores, ranks, isReversed: question.isReversed)))
         return .null
       }
-      var reply = LongReply(call)
+      var reply = BoundedReply(call)
       set?.forEachMember(ranks, isReversed: question.isReversed) {
         reply.add($0) && reply.add(.double($1))
       }
@@ -40,7 +40,7 @@ extension CommandFunction {
     CommandFunction("zunion", "zinter", "zdiff") { call in
       let combination = try SetCombination(call, count: 1)
       let members = try combination.members(call)
-      var reply = LongReply(call)
+      var reply = BoundedReply(call)
       for (member, score) in members {
         guard reply.add(member), !combination.withScores || reply.add(.double(score)) else { break }
       }

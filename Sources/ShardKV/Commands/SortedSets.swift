@@ -222,8 +222,8 @@ extension CommandCall {
   /// is too long.
   mutating func pop(
     _ wanted: Int, from key: Int, isHighest: Bool
-  ) throws(CommandError) -> LongReply {
-    var reply = LongReply(self)
+  ) throws(CommandError) -> BoundedReply {
+    var reply = BoundedReply(self)
     let size = try elementCount(key, .sortedSet)
     let number = min(wanted, size)
     let ranks = isHighest ? size - number..<size : 0..<number

@@ -34,7 +34,7 @@ extension CommandFunction {
           .entries(ElementRange(stream, .entries, entries, isReversed: isReversed)))
         return .null
       }
-      var reply = LongReply(call)
+      var reply = BoundedReply(call)
       stream.forEachEntry(entries, isReversed: isReversed) { id, fields in
         reply.add(entry(id, fields), bytes: fields.count + 64)
       }

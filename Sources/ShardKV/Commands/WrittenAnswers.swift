@@ -97,12 +97,12 @@ struct LongText {
   /// Where the answer begins.
   private let start: Int
   private var count = 0
-  private var objects: LongReply
+  private var objects: BoundedReply
 
   init(_ call: CommandCall) {
     answers = call.answers
     start = answers?.pointee.writer.bytes.count ?? 0
-    objects = LongReply(call)
+    objects = BoundedReply(call)
   }
 
   /// Returns whether there is room for more.

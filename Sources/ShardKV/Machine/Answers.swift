@@ -18,7 +18,7 @@ package enum Output: Hashable, Sendable {
   case wrongGroup
   /// The results of Redis commands, in order.
   case commands([CommandOutcome])
-  case transaction(TransactionOutcome)
+  case multiExec(TransactionOutcome)
   case transacted(TransactOutcome)
   /// The result of a command on whole shards, which changes those that this group serves.
   /// `isWhole`: the group serves all of the requested shards.

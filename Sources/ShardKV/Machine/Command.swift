@@ -29,9 +29,9 @@ extension ShardGroupMachine {
     /// entries with it need level 4.
     case commands(KeyedCommands, spansShards: Bool = false)
     /// EXEC. Without `spansShards` all its keys, including watched ones, are in one shard.
-    case transaction(Transaction, spansShards: Bool = false)
+    case multiExec(Transaction, spansShards: Bool = false)
     /// A transaction of a native client.
-    case transact(NumberedTransaction)
+    case nativeTransaction(NumberedTransaction)
     /// FLUSHALL: deletes all keys in those shards with these numbers that this group serves.
     case flush(Range<Int>)
     /// At the owner of a shard: another group copies it, identified by this ticket.
@@ -77,7 +77,7 @@ extension ShardGroupMachine {
     case deleteShard = 4
     case confirmDeleted = 5
     case commands = 6
-    case transaction = 7
+    case multiExec = 7
     case flush = 8
     case lend = 9
     case endLending = 10
@@ -86,7 +86,7 @@ extension ShardGroupMachine {
     case restore = 13
     case scripted = 14
     case forgetScripts = 15
-    case transact = 16
+    case nativeTransaction = 16
     case lock = 17
     case commit = 18
     case resolve = 19

@@ -72,7 +72,7 @@ extension ShardGroupMachine {
         continue
       }
       if budget.isSpent { break }
-      let reply = call.carryOut(facts, arguments, in: home, replyBytesMax: budget.left)
+      let reply = call.execute(facts, arguments, in: home, replyBytesMax: budget.left)
       guard let reply = call.isExcessive ? budget.excess(facts.description) : budget.admit(reply)
       else { break }
       outcomes.append(.reply(reply))
@@ -118,7 +118,7 @@ extension ShardGroupMachine {
         return false
       }
       let left = bytesMax - answers.pointee.bytes.count
-      let reply = call.carryOut(facts, arguments, in: home, replyBytesMax: left)
+      let reply = call.execute(facts, arguments, in: home, replyBytesMax: left)
       guard !call.isExcessive, answers.pointee.end(reply, keys: facts.keyPlaces.count) else {
         return false
       }
@@ -146,7 +146,7 @@ extension ShardGroupMachine {
     var replies: [RESPReply] = []
     for command in transaction.commands {
       call.place += 1
-      let reply = call.carryOut(command, in: home, replyBytesMax: budget.left)
+      let reply = call.execute(command, in: home, replyBytesMax: budget.left)
       guard !call.isExcessive, budget.take(reply) else {
         return .result(.failed(budget.transactionExcess))
       }
@@ -202,7 +202,7 @@ extension ShardGroupMachine {
       }
       if locksOut(facts.keyPlaces.lazy.map { Array(arguments[$0]) }) { break }
       call.place = places[facts.positions.lowerBound].range.lowerBound
-      guard let reply = carryOut(facts, arguments, in: home, &call, &budget) else { break }
+      guard let reply = execute(facts, arguments, in: home, &call, &budget) else { break }
       outcomes.append(.reply(reply))
       // The client's node asks for such a read again, in parts. Later writes must wait for that.
       if budget.hasRefused, rules.undoesLongReplies { break }
@@ -220,11 +220,11 @@ extension ShardGroupMachine {
     guard case .served(let home) = place else { return place.transactionOutcome }
     if locksOut(transaction.keys) { return .notReady }
     guard holds(transaction.conditions, now: clock) else { return .result(.changed) }
-    return .result(carryOut(transaction.commands, in: home))
+    return .result(execute(transaction.commands, in: home))
   }
 
   /// Carries out all commands, or none if their replies are too long together.
-  mutating func carryOut(_ commands: KeyedCommands, in home: Int?) -> Transaction.Result {
+  mutating func execute(_ commands: KeyedCommands, in home: Int?) -> Transaction.Result {
     var budget = ReplyBudget(replyBytesMax, isDivisible: false)
     var call = makeCall(now: clock)
     var replies: [RESPReply] = []
@@ -232,7 +232,7 @@ extension ShardGroupMachine {
     let savepoint = undoes && commands.mayOutgrowReply ? savepoint(of: commands) : nil
     var hasWritten = false
     for command in commands {
-      let reply = command.withArguments { carryOut($0, $1, in: home, &call, &budget) }
+      let reply = command.withArguments { execute($0, $1, in: home, &call, &budget) }
       if let savepoint, budget.hasRefused || budget.left < 0 {
         rollBack(to: savepoint)
         return .failed(budget.transactionExcess)
@@ -254,7 +254,7 @@ extension ShardGroupMachine {
     var budget = ReplyBudget(replyBytesMax, isDivisible: false)
     var call = makeCall(now: time)
     if let seed { (call.seed, call.mayWait, call.ownsAll) = (seed | 1 << 63, true, false) }
-    let reply = command.withArguments { carryOut($0, $1, in: nil, &call, &budget) }
+    let reply = command.withArguments { execute($0, $1, in: nil, &call, &budget) }
     keyCounts += call.counts
     return reply ?? .null
   }
@@ -304,7 +304,7 @@ extension ShardGroupMachine {
   }
 
   /// - Returns: `nil` if there is no space for the reply now; then nothing was changed.
-  private mutating func carryOut(
+  private mutating func execute(
     _ facts: CommandFacts, _ arguments: CallArguments, in home: Int?, _ call: inout CommandCall,
     _ budget: inout ReplyBudget
   ) -> RESPReply? {
@@ -319,7 +319,7 @@ extension ShardGroupMachine {
     let isGuarded = isWrite && rules.undoesLongReplies
     let savepoint = isGuarded && facts.changesBeforeReplying ? savepoint(facts, arguments) : nil
     swap(&call.shards, &shards)
-    let reply = call.carryOut(facts, arguments, in: home, replyBytesMax: budget.left)
+    let reply = call.execute(facts, arguments, in: home, replyBytesMax: budget.left)
     swap(&call.shards, &shards)
     if isGuarded, !call.isExcessive, savepoint == nil {
       // The command has checked the size before its change, except for a few bytes.

@@ -41,7 +41,7 @@ extension ShardGroupMachine {
     let answer: TransactAnswer
     switch place(of: request.transaction.keys, spansShards: true) {
     case .served(let shard) where !locksOut(request.transaction.keys):
-      answer = carryOut(request, in: shard)
+      answer = execute(request, in: shard)
     case .crossing, .elsewhere: answer = .failed(CommandError.crossShard.text)
     // The session does not record this, so that the request can be repeated.
     case .served, .shared, .awaited: return .transacted(.notReady)
@@ -50,14 +50,14 @@ extension ShardGroupMachine {
     return .transacted(.answer(answer))
   }
 
-  private mutating func carryOut(
+  private mutating func execute(
     _ request: NumberedTransaction, in shard: Int?
   ) -> TransactAnswer {
     let transaction = request.transaction
     guard holds(transaction.conditions, now: clock) else { return .refused(found(transaction)) }
     // A command that fails has changed nothing itself.
     let savepoint = transaction.commands.count > 1 ? savepoint(of: transaction.commands) : nil
-    switch carryOut(transaction.commands, in: shard) {
+    switch execute(transaction.commands, in: shard) {
     case .failed(let error): return .failed(error.text)
     case .applied(let replies):
       for case .error(let text) in replies {

@@ -5,7 +5,7 @@ import RedisCommands
 /// time with the replies to more of its calls.
 package struct ScriptContinuation: Sendable {
   package let command: KeyedCommand
-  package internal(set) var rehearsal: Rehearsal
+  package internal(set) var planner: TransactionPlanner
   /// The script sees this time and these random numbers in each run.
   let time: UInt64
   let seed: UInt64
@@ -15,9 +15,9 @@ package struct ScriptContinuation: Sendable {
   package internal(set) var error: CommandError?
 
   /// - Parameter time: in milliseconds since 1970.
-  package init(_ command: KeyedCommand, _ rehearsal: Rehearsal, time: UInt64, seed: UInt64) {
+  package init(_ command: KeyedCommand, _ planner: TransactionPlanner, time: UInt64, seed: UInt64) {
     self.command = command
-    self.rehearsal = rehearsal
+    self.planner = planner
     self.time = time
     self.seed = seed
   }
@@ -28,18 +28,18 @@ extension ScriptRun {
   package mutating func resume(
     _ script: inout ScriptContinuation, _ engine: inout some ScriptEngine
   ) {
-    script.rehearsal.rewind()
-    script.rehearsal.isInScript = true
-    defer { script.rehearsal.isInScript = false }
+    script.planner.rewind()
+    script.planner.isInScript = true
+    defer { script.planner.isInScript = false }
     var own = ScriptRun(stage.stage(for: script))
     let outcome = own.runScript(script.command, &engine)
-    script.rehearsal = own.stage.rehearsal ?? script.rehearsal
+    script.planner = own.stage.planner ?? script.planner
     guard case .reply(let reply) = outcome else { return }
     counts = (counts.finished + own.counts.finished, counts.ended + own.counts.ended)
     for text in own.stage.texts { stage.add(text) }
     for line in own.stage.lines { stage.log(Array(line.text.utf8), isWarning: line.isWarning) }
     if own.isOver, case .error(let text) = reply { script.error = CommandError(text: text) }
-    script.rehearsal.finish(with: reply)
+    script.planner.finish(with: reply)
     script.messages = own.stage.published
   }
 }

@@ -91,7 +91,7 @@ package struct ScriptRun: Sendable {
     _ command: KeyedCommand, _ engine: inout some ScriptEngine, room: inout Int
   ) -> CommandOutcome {
     let mark = stage.mark
-    let outcome = command.runsScript ? runScript(command, &engine) : stage.carryOut(command)
+    let outcome = command.runsScript ? runScript(command, &engine) : stage.execute(command)
     guard case .reply(let reply) = outcome else { return outcome }
     // The client's node asks for such a read again, in parts, and a transaction fails.
     if !command.runsScript, ReplyBudget.isExcess(reply) { isOver = true }

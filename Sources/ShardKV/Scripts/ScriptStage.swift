@@ -36,7 +36,7 @@ package struct ScriptStage: Sendable {
   /// Why the present script must run again later; `nil`: it need not.
   private(set) var obstacle: Obstacle?
   /// Carries out all commands on keys, if they belong to a transaction over several groups.
-  private(set) var rehearsal: Rehearsal?
+  private(set) var planner: TransactionPlanner?
 
   enum Obstacle {
     /// It needs a locked key, or a shard whose data has not arrived yet.
@@ -66,7 +66,7 @@ package struct ScriptStage: Sendable {
     var stage = ScriptStage(
       machine, level: machine.rules, time: 0, refusesGrowth: refusesGrowth,
       allowsDebug: allowsDebug, random: SeededGenerator(seed: script.seed))
-    (stage.time, stage.rehearsal) = (script.time, script.rehearsal)
+    (stage.time, stage.planner) = (script.time, script.planner)
     return stage
   }
 
@@ -195,8 +195,8 @@ package struct ScriptStage: Sendable {
     do throws(CommandError) {
       let (stored, arguments) = try description.stored(arguments, in: database)
       if let command = KeyedCommand(stored, stored.keys(in: arguments)) {
-        if rehearsal != nil { return rehearse(command) }
-        return carryOut(command, placeOf: place(of: Array(command.keys)))
+        if planner != nil { return rehearse(command) }
+        return execute(command, placeOf: place(of: Array(command.keys)))
       }
       switch try RedisRequest(description, description.keys(in: arguments)) {
       case .keyspace(let command): return answer(command)
@@ -250,14 +250,14 @@ package struct ScriptStage: Sendable {
   }
 
   /// Carries out a command that is not in a script, but between them.
-  mutating func carryOut(_ command: KeyedCommand) -> CommandOutcome {
+  mutating func execute(_ command: KeyedCommand) -> CommandOutcome {
     let place = place(of: Array(command.keys))
     guard case .served = place else { return place.outcome }
     if refusesGrowth, command.growsData { return .reply(.error(Self.outOfMemory)) }
-    return .reply(carryOut(command, placeOf: place))
+    return .reply(execute(command, placeOf: place))
   }
 
-  private mutating func carryOut(
+  private mutating func execute(
     _ command: KeyedCommand, placeOf place: ShardGroupMachine.Place
   ) -> RESPReply {
     switch place {
@@ -283,14 +283,14 @@ package struct ScriptStage: Sendable {
 
   /// A locked key counts as one whose shard has not arrived yet.
   func place(of keys: [[UInt8]]) -> ShardGroupMachine.Place {
-    if rehearsal != nil { return .served(nil) }
+    if planner != nil { return .served(nil) }
     let place = machine.place(of: keys, spansShards: true)
     if case .served = place, machine.locksOut(keys) { return .awaited }
     return place
   }
 
   private mutating func rehearse(_ command: KeyedCommand) -> RESPReply {
-    if case .reply(let reply)? = rehearsal?.carryOut(command, mayWait: false) { return reply }
+    if case .reply(let reply)? = planner?.execute(command, mayWait: false) { return reply }
     return interrupt(.otherGroups)
   }
 
@@ -320,7 +320,7 @@ package struct ScriptStage: Sendable {
   }
 
   private mutating func answer(_ command: KeyspaceCommand) -> RESPReply {
-    guard machine.ownsAll, rehearsal == nil else {
+    guard machine.ownsAll, planner == nil else {
       return .error("ERR a script can only search all keys if one group has all of them")
     }
     guard machine.locks.isEmpty else { return interrupt(.notReady) }

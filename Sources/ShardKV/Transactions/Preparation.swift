@@ -44,14 +44,14 @@ package struct Preparation: Equatable, Sendable {
 /// The answer to a ``Preparation``.
 package enum Prepared: Hashable, Sendable {
   /// The keys are locked, until the coordinator or its successor resolves the transaction.
-  case locked(Trial)
+  case locked(DryRun)
   /// An older transaction has one of the keys, or the group does not serve it now.
   case refused
   /// The replies would be too long together.
   case tooLong
 
   /// The result of commands on a copy of the state.
-  package struct Trial: Hashable, Sendable {
+  package struct DryRun: Hashable, Sendable {
     package var serial: UInt64
     /// Whether all conditions hold. Otherwise there are no replies.
     package var holds: Bool
@@ -127,7 +127,7 @@ extension ShardGroupMachine {
       [preparation.writes, preparation.commands].allSatisfy({ areLocked($0, by: lock) })
     else { return .refused }
     let room = preparation.showsValues ? limits.replyBytesMax : -1
-    var trial = Prepared.Trial(
+    var trial = Prepared.DryRun(
       serial: lock.serial, holds: holds(preparation.conditions, now: lock.time), replies: [],
       shown: preparation.shown.reduce(into: (found: [FoundKey](), room: room)) {
         $0.found.append(found($1, now: lock.time, room: &$0.room))

@@ -57,7 +57,7 @@ extension Clerk {
   }
 
   mutating func connect(_ index: Int) {
-    let connection = ConnectionID(numbering.door, numbering.next)
+    let connection = ConnectionID(numbering.portKind, numbering.next)
     numbering.next += 1
     connections[connection] = index
     endpoints[index].connection = connection

@@ -83,22 +83,22 @@ package struct Clerk: Sendable {
 
   /// The ids for connections of this clerk.
   struct Numbering: Sendable {
-    let door: Door
+    let portKind: PortKind
     var next: UInt64 = 1
   }
 
   /// - Parameters:
   ///   - controllers: addresses of some controllers, which name the others.
   ///   - cluster: `nil`: accepts the cluster of the first node.
-  ///   - door: identifies this clerk's connections.
+  ///   - portKind: identifies this clerk's connections.
   package init(
-    settings: ClerkSettings, controllers: [String], cluster: ClusterID?, door: Door, seed: UInt64
+    settings: ClerkSettings, controllers: [String], cluster: ClusterID?, portKind: PortKind, seed: UInt64
   ) {
     self.settings = settings
     seeds = controllers
     self.controllers = controllers
     self.cluster = cluster
-    numbering = Numbering(door: door)
+    numbering = Numbering(portKind: portKind)
     random = SeededGenerator(seed: seed)
   }
 

@@ -68,7 +68,7 @@ package struct ShardWalk {
           + (detail == .lifetimes ? [KeyedCommand("PEXPIRETIME", key)] : [])
       }
       let list = KeyedCommands(commands.compactMap(\.self))
-      return isNextLong ? .transaction(Transaction(commands: list)) : .commands(list)
+      return isNextLong ? .multiExec(Transaction(commands: list)) : .commands(list)
     }
     if isListed { return nil }
     let shards = shard.index..<shard.index + 1
@@ -92,10 +92,10 @@ package struct ShardWalk {
       let replies = result.replies
       isNextLong = detail == .lifetimes && replies.count % 2 == 1
       try read(replies)
-    case .transaction(.result(.applied(let replies))):
+    case .multiExec(.result(.applied(let replies))):
       try read(replies)
       isNextLong = valueCount == 1
-    case .elsewhere, .transaction(.wrongGroup), .transaction(.notReady): break
+    case .elsewhere, .multiExec(.wrongGroup), .multiExec(.notReady): break
     default: throw Failure(.internalError, "unexpected answer of the store")
     }
   }

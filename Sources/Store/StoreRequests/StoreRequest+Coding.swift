@@ -12,10 +12,10 @@ extension StoreRequest {
     var writer = ByteWriter()
     switch self {
     case .values(let keys): return ValuesRequest(keys: keys).encoded()
-    case .transact(let request):
+    case .nativeTransaction(let request):
       writer.kindOfWork(.transact)
       writer.numberedTransaction(request)
-    case .commands, .transaction, .restore:
+    case .commands, .multiExec, .restore:
       writer.kindOfWork(.entry)
       // Every released program reads this form, unless it must refuse the request for its size.
       // The receiver chooses the form of its log.
@@ -77,7 +77,7 @@ extension StoreRequest {
     case .entry:
       switch try ShardGroupMachine.decode(try reader.blob("commands")) {
       case .commands(let commands, _): self = .commands(commands)
-      case .transaction(let transaction, _): self = .transaction(transaction)
+      case .transaction(let transaction, _): self = .multiExec(transaction)
       case .restore(let keys): self = .restore(keys)
       default: throw .malformed(field: "commands", offset: reader.offset)
       }
@@ -88,7 +88,7 @@ extension StoreRequest {
       guard start <= end else { throw .malformed(field: "shards", offset: reader.offset) }
       self = .keyspace(KeyspaceQuestion(topic: try Self.topic(&reader), shards: start..<end))
     case .backup: self = .backup(try BackupQuestion(from: &reader))
-    case .transact: self = .transact(try reader.numberedTransaction())
+    case .transact: self = .nativeTransaction(try reader.numberedTransaction())
     case .values: self = .values(try reader.arguments())
     default: throw reader.wrongKind
     }

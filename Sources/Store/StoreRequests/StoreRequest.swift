@@ -10,9 +10,9 @@ import ShardMap
 /// that does not serve the keys says so.
 package enum StoreRequest: Equatable, Sendable {
   case commands(KeyedCommands)
-  case transaction(Transaction)
+  case multiExec(Transaction)
   /// A transaction of a native client.
-  case transact(NumberedTransaction)
+  case nativeTransaction(NumberedTransaction)
   /// WATCH.
   case versions([[UInt8]])
   /// The values of keys at one moment.
@@ -26,10 +26,10 @@ package enum StoreRequest: Equatable, Sendable {
   package var isWrite: Bool {
     switch self {
     case .commands(let commands): commands.isWrite
-    case .transaction(let transaction): transaction.isWrite
+    case .multiExec(let transaction): transaction.isWrite
     case .versions, .values, .backup: false
     case .keyspace(let question): question.topic.isWrite
-    case .transact, .restore: true
+    case .nativeTransaction, .restore: true
     }
   }
 
@@ -37,9 +37,9 @@ package enum StoreRequest: Equatable, Sendable {
   package var needsScriptEngine: Bool {
     switch self {
     case .commands(let commands): commands.runsScript
-    case .transaction(let transaction): transaction.commands.runsScript
+    case .multiExec(let transaction): transaction.commands.runsScript
     case .keyspace(let question): question.topic.needsScriptEngine
-    case .transact, .versions, .values, .backup, .restore: false
+    case .nativeTransaction, .versions, .values, .backup, .restore: false
     }
   }
 
@@ -63,8 +63,8 @@ package enum StoreRequest: Equatable, Sendable {
   package var growsData: Bool {
     switch self {
     case .commands(let commands): commands.growsData
-    case .transaction(let transaction): transaction.growsData
-    case .transact(let request): request.transaction.growsData
+    case .multiExec(let transaction): transaction.growsData
+    case .nativeTransaction(let request): request.transaction.growsData
     case .versions, .values, .keyspace, .backup: false
     case .restore: true
     }
@@ -74,11 +74,11 @@ package enum StoreRequest: Equatable, Sendable {
   package var level: FeatureLevel {
     switch self {
     case .commands(let commands): commands.level
-    case .transaction(let transaction): transaction.commands.level
+    case .multiExec(let transaction): transaction.commands.level
     case .keyspace(let question): question.topic.level
     case .versions, .values, .backup: .zero
     case .restore(let keys): keys.level
-    case .transact: .nativeTransactions
+    case .nativeTransaction: .nativeTransactions
     }
   }
 
@@ -86,8 +86,8 @@ package enum StoreRequest: Equatable, Sendable {
   package var needsHigherLimits: Bool {
     switch self {
     case .commands(let commands): commands.needsHigherLimits
-    case .transaction(let transaction): transaction.size.needsLargeValues
-    case .transact(let request): request.transaction.size.needsLargeValues
+    case .multiExec(let transaction): transaction.size.needsLargeValues
+    case .nativeTransaction(let request): request.transaction.size.needsLargeValues
     case .restore(let keys): keys.level.allowsLargeValues
     case .versions, .values, .keyspace, .backup: false
     }
@@ -97,16 +97,16 @@ package enum StoreRequest: Equatable, Sendable {
   package var keyedCommands: KeyedCommands? {
     switch self {
     case .commands(let commands): commands
-    case .transaction(let transaction): transaction.commands
-    case .transact, .versions, .values, .keyspace, .backup, .restore: nil
+    case .multiExec(let transaction): transaction.commands
+    case .nativeTransaction, .versions, .values, .keyspace, .backup, .restore: nil
     }
   }
 
   package var keys: [[UInt8]] {
     switch self {
     case .commands(let commands): commands.flatMap(\.keys)
-    case .transaction(let transaction): transaction.keys
-    case .transact(let request): request.transaction.keys
+    case .multiExec(let transaction): transaction.keys
+    case .nativeTransaction(let request): request.transaction.keys
     case .versions(let keys), .values(let keys): keys
     case .keyspace, .backup, .restore: []
     }
@@ -119,9 +119,9 @@ package enum StoreRequest: Equatable, Sendable {
     let command: ShardGroupMachine.Command
     switch self {
     case .commands(let commands): command = .commands(commands, spansShards: spansShards)
-    case .transaction(let transaction):
+    case .multiExec(let transaction):
       command = .transaction(transaction, spansShards: spansShards)
-    case .transact(let request): command = .transact(request)
+    case .nativeTransaction(let request): command = .transact(request)
     case .restore(let keys): command = .restore(keys)
     case .keyspace(let question):
       switch question.topic {

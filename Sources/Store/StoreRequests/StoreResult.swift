@@ -7,8 +7,8 @@ import ShardMap
 /// The result of a request.
 package enum StoreResult: Hashable, Sendable {
   case commands([CommandOutcome])
-  case transaction(TransactionOutcome)
-  case transact(TransactAnswer)
+  case multiExec(TransactionOutcome)
+  case nativeTransaction(TransactAnswer)
   case versions([UInt64?])
   /// What keys contained at one moment, in the order of the request.
   case values([FoundKey])
@@ -75,7 +75,7 @@ extension StoreResult {
     case .commands(let outcomes):
       writer.u8(1)
       writer.outcomes(outcomes)
-    case .transaction(let outcome):
+    case .multiExec(let outcome):
       writer.u8(2)
       writer.outcome(outcome)
     case .versions(let versions):
@@ -106,7 +106,7 @@ extension StoreResult {
     case .restore(let answer):
       writer.u8(13)
       answer.write(into: &writer)
-    case .transact(let answer): return answer.encoded()
+    case .nativeTransaction(let answer): return answer.encoded()
     case .values(let found):
       writer.u8(ResultKind.values)
       writer.foundKeys(found)
@@ -142,7 +142,7 @@ extension StoreResult {
         }
       }
       self = .commands(outcomes)
-    case 2: self = .transaction(try Self.transaction(&reader))
+    case 2: self = .multiExec(try Self.outcome(&reader))
     case 3:
       var versions: [UInt64?] = []
       for _ in 0..<(try reader.count("versions", limit: reader.remaining)) {
@@ -170,7 +170,7 @@ extension StoreResult {
     case 11: self = .cursorLost
     case Self.backupKind: self = .backup(try BackupAnswer(from: &reader))
     case 13: self = .restore(try RestoreAnswer(from: &reader))
-    case ResultKind.transact: self = .transact(try reader.transactAnswer())
+    case ResultKind.transact: self = .nativeTransaction(try reader.transactAnswer())
     case ResultKind.values: self = .values(try reader.foundKeys())
     case 16: self = .scripts(try reader.reply())
     case 17: self = .prepared(try reader.prepared())
@@ -182,7 +182,7 @@ extension StoreResult {
     try reader.finish("result")
   }
 
-  private static func transaction(_ reader: inout ByteReader) throws(ByteError)
+  private static func outcome(_ reader: inout ByteReader) throws(ByteError)
     -> TransactionOutcome
   {
     switch try reader.u8("outcome") {

@@ -107,7 +107,7 @@ extension ByteReader {
     let kind = try u8("answer")
     if kind < 2 { return kind == 0 ? .refused : .tooLong }
     guard kind < 6 else { throw .malformed(field: "answer", offset: offset - 1) }
-    var trial = Prepared.Trial(
+    var trial = Prepared.DryRun(
       serial: try varint("serial number"), holds: kind % 2 == 0, replies: [], shown: try foundKeys()
     )
     for _ in 0..<(try count("number of answers", limit: remaining)) {

@@ -1,4 +1,4 @@
-import Fronts
+import Ports
 import Settings
 
 extension EffectiveSettings {

@@ -58,7 +58,7 @@ struct Authority {
     subjectKeyIdentifier = hash
     [member]
     basicConstraints = CA:FALSE
-    subjectAltName = DNS:localhost, IP:\(Ports.host)
+    subjectAltName = DNS:localhost, IP:\(LocalPorts.host)
 
     """
 }

@@ -28,9 +28,9 @@ struct Caller: Equatable, Sendable {
 
   /// The same caller, but without addresses for `shardkv-cli` if the cluster uses the standard
   /// ports and the program is in PATH.
-  func reaching(_ ports: Ports, clientIsInPath: Bool) -> Caller {
+  func reaching(_ ports: LocalPorts, clientIsInPath: Bool) -> Caller {
     var caller = self
-    if !isScript, clientIsInPath, ports.base == Ports.standardBase { caller.client = "shardkv-cli" }
+    if !isScript, clientIsInPath, ports.base == LocalPorts.standardBase { caller.client = "shardkv-cli" }
     return caller
   }
 

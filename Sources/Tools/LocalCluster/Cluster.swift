@@ -8,7 +8,7 @@ struct Cluster: Equatable, Sendable {
   var groups: [LocalGroup]
   var successors: [Replacement] = []
 
-  var ports: Ports { record.ports }
+  var ports: LocalPorts { record.ports }
   var dataGroups: [LocalGroup] { groups.filter { $0.number > 0 } }
 
   init(in folder: String, _ record: ClusterRecord, dataGroups: Int, random: () -> UInt64) {

@@ -28,7 +28,7 @@ extension Cluster {
     rows.append(("grow", "\(caller.command) add-group"))
     if let node = nodes.first(where: { serving[$0]?.contains(" http ") == true }) {
       rows.append(
-        ("see", "http\(authority == nil ? "" : "s")://\(Ports.host):\(ports.http(node))/"))
+        ("see", "http\(authority == nil ? "" : "s")://\(LocalPorts.host):\(ports.http(node))/"))
     }
     lines += rows.map { "  " + column($0, 6) + " " + $1 }
     let seconds = "\(milliseconds / 1_000).\(milliseconds % 1_000 / 100)"

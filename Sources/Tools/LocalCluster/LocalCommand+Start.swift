@@ -78,7 +78,7 @@ extension LocalCommand {
     try folder.prepareForNew()
     let record = ClusterRecord(
       id: ClusterID(rawValue: .random(in: 1 ... .max)), controllers: shape.controllers,
-      replicas: shape.replicas, shards: shape.shards, ports: Ports(base: shape.portBase),
+      replicas: shape.replicas, shards: shape.shards, ports: LocalPorts(base: shape.portBase),
       isEncrypted: shape.isEncrypted)
     let cluster = Cluster(in: folder.path, record, dataGroups: shape.groups) {
       .random(in: 1 ... .max)

@@ -28,7 +28,7 @@ extension NodeName {
 
 /// The ports of the nodes: node i of group g uses `base` + gi, and for other protocols a port some
 /// hundreds above.
-struct Ports: Equatable, Sendable {
+struct LocalPorts: Equatable, Sendable {
   static let host = "127.0.0.1"
   static let standardBase = 7_100
   /// The highest port of a cluster is `base` + 299.

@@ -6,7 +6,7 @@ struct ClusterRecord: Equatable, Sendable {
   var controllers: Int
   var replicas: Int
   var shards: Int
-  var ports: Ports
+  var ports: LocalPorts
   /// All connections use TLS with certificates on both sides.
   var isEncrypted = false
   /// The value of the last `up --routing`; `nil`: the option was never given.
@@ -22,12 +22,12 @@ extension ClusterRecord {
     }
     guard let id = values["CLUSTER_ID"].flatMap({ ClusterID(hexadecimal: $0) }),
       let controllers = count("CONTROLLERS"), let replicas = count("REPLICAS"),
-      let base = values["PORT_BASE"].flatMap({ Int($0) }), Ports.bases.contains(base)
+      let base = values["PORT_BASE"].flatMap({ Int($0) }), LocalPorts.bases.contains(base)
     else { return nil }
     // The first release wrote no SHARDS and always used 64.
     self.init(
       id: id, controllers: controllers, replicas: replicas,
-      shards: values["SHARDS"].flatMap { Int($0) } ?? 64, ports: Ports(base: base),
+      shards: values["SHARDS"].flatMap { Int($0) } ?? 64, ports: LocalPorts(base: base),
       isEncrypted: values["TLS"] == "1", routing: values["ROUTING"])
   }
 

@@ -97,7 +97,7 @@ struct Runner {
     // Older programs do not have this flag, and ignore the variable.
     let process = try launcher.start(
       programs.server, cluster.runArguments(node),
-      variable: ("SHARDKV_HTTP_LISTEN", "\(Ports.host):\(port)"),
+      variable: ("SHARDKV_HTTP_LISTEN", "\(LocalPorts.host):\(port)"),
       output: .file(folder.file(node, "out"), appends: false),
       errors: .file(folder.file(node, "log"), appends: true), isAlone: true)
     try folder.mark(node, ProcessMark(of: process))

@@ -8,7 +8,7 @@ struct Shape {
   var replicas: Int { given["replicas"] ?? 3 }
   var controllers: Int { given["controllers"] ?? 3 }
   var shards: Int { given["shards"] ?? 64 }
-  var portBase: Int { given["port-base"] ?? Ports.standardBase }
+  var portBase: Int { given["port-base"] ?? LocalPorts.standardBase }
   let isEncrypted: Bool
 
   init(_ command: ParsedCommand) throws(UsageError) {
@@ -17,7 +17,7 @@ struct Shape {
       given[name] = try command.integer(name, in: NodeName.digits)
     }
     given["shards"] = try command.integer("shards", in: 1...4_096)
-    let base = try command.integer("port-base", in: Ports.bases)
+    let base = try command.integer("port-base", in: LocalPorts.bases)
     if command.isGiven("port-base") { given["port-base"] = base }
   }
 

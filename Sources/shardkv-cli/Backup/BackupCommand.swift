@@ -75,7 +75,7 @@ extension App {
         address, leads: status.role == .leader, applied: status.appliedIndex.rawValue)
     }
     do {
-      try carryOut(&run, output)
+      try execute(&run, output)
       var manifest = BackupManifest(
         backup: run.backup, base: before?.newest.backup, cluster: cluster,
         layout: configuration.layout, configuration: configuration.number,

@@ -8,7 +8,7 @@ import Wire
 
 extension App {
   /// Executes a run until all shards are done.
-  func carryOut(_ run: inout BackupRun, _ output: BackupOutput) throws(Failure) {
+  func execute(_ run: inout BackupRun, _ output: BackupOutput) throws(Failure) {
     var waiting: [OperationID: ShardID] = [:]
     var refresh: OperationID?
     var line = ProgressLine()

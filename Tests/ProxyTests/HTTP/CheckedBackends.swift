@@ -1,5 +1,5 @@
 import Balancing
-import Fronts
+import Ports
 import HTTPProxy
 import Links
 import Proxy
@@ -38,12 +38,12 @@ struct CheckedBackends {
 
   mutating func update(_ pools: [PoolSettings]) {
     checks.update(pools, now: now)
-    carryOut()
+    execute()
   }
 
   mutating func handle(_ order: BackendOrder) {
     checks.handle(order, now: now)
-    carryOut()
+    execute()
   }
 
   /// Lets time pass, in nanoseconds.
@@ -52,7 +52,7 @@ struct CheckedBackends {
     while checks.deadline <= end {
       now = max(now, checks.deadline)
       checks.turn(now: now)
-      carryOut()
+      execute()
     }
     now = end
   }
@@ -62,18 +62,18 @@ struct CheckedBackends {
     return (orders, events.map { "\($0.level): \($0.message)" })
   }
 
-  private mutating func carryOut() {
+  private mutating func execute() {
     while true {
       var effects = WorkerEffects()
       checks.flush(into: &effects)
       orders += effects.orders
       events += effects.events
       if effects.links.isEmpty { return }
-      for link in effects.links { carryOut(link) }
+      for link in effects.links { execute(link) }
     }
   }
 
-  private mutating func carryOut(_ link: LinkEffect) {
+  private mutating func execute(_ link: LinkEffect) {
     switch link {
     case .connect(let connection, let address): open[connection] = BackendAddress(address)
     case .send(let connection, let bytes):

@@ -15,10 +15,10 @@ struct SecureBackendTests {
     return settings
   }
 
-  @Test func backendsWithTLSHaveADoorOfTheirOwn() {
+  @Test func backendsWithTLSHaveAPortKindOfTheirOwn() {
     var stage = HTTPStage { $0 = settings(isSecure: true) }
     let client = stage.ask(HTTPStage.get)
-    #expect(stage.opened.map(\.id.door) == [.secureProxyBackends])
+    #expect(stage.opened.map(\.id.portKind) == [.secureProxyBackends])
     let (backend, request) = stage.accept()
     #expect(request.contains("\r\nX-Forwarded-Proto: https\r\n"))
     #expect(request.contains(";proto=https\r\n"))
@@ -30,12 +30,12 @@ struct SecureBackendTests {
     var stage = HTTPStage { $0 = settings(isSecure: false) }
     let client = stage.ask(HTTPStage.get)
     let plain = stage.accept().id
-    #expect(plain.door == .proxyBackends)
+    #expect(plain.portKind == .proxyBackends)
     stage.send(HTTPStage.ok, on: plain)
     #expect(!stage.hasEnded(plain))
     stage.tell(.settings(settings(isSecure: true)))
     #expect(stage.hasEnded(plain))
     stage.send(HTTPStage.get, on: client)
-    #expect(stage.opened.last?.id.door == .secureProxyBackends)
+    #expect(stage.opened.last?.id.portKind == .secureProxyBackends)
   }
 }

@@ -135,8 +135,8 @@ final class SimulatedConnection {
       if isBroken { return lose("sending: Broken pipe") }
       if toProxy.isEnding, !toProxy.hasEnded {
         toProxy.hasEnded = true
-        // The loop does not relay at the door of the checks.
-        if id.door == .proxyChecks { return lose("closed by the other side") }
+        // The loop does not relay at the port of the checks.
+        if id.portKind == .proxyChecks { return lose("closed by the other side") }
         thread.take(.finished(id))
       }
     }
@@ -185,7 +185,7 @@ final class SimulatedConnection {
   private func noteCongestion() {
     let most = isCongested ? Self.waitingSoftMax / 2 : Self.waitingSoftMax
     let hasChanged = (toParty.bytes.count > most) != isCongested
-    guard hasChanged, !isForgotten, id.door != .proxyChecks else { return }
+    guard hasChanged, !isForgotten, id.portKind != .proxyChecks else { return }
     isCongested.toggle()
     thread.take(.congested(id, isCongested))
     moveToProxy()

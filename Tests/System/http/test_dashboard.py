@@ -219,7 +219,7 @@ STATES: dashboard.States = {
 
 @pytest.fixture
 def page():
-  site = dashboard.Site("Node/HTTPFront", "cluster", STATES)
+  site = dashboard.Site("Node/HTTPAPI", "cluster", STATES)
   with dashboard.Dashboard(site, ready="document.querySelector('#groups .group')") as opened:
     yield opened
 

@@ -1,4 +1,4 @@
-import Fronts
+import Ports
 import Services
 import StoreRequests
 

@@ -1,11 +1,11 @@
 import Basics
 import Clerk
-import Fronts
+import Ports
 import Links
 import NodeParts
 import RESP
 import RedisCommands
-import RedisFront
+import RedisPort
 import ShardKV
 import ShardMap
 import StoreRequests
@@ -15,7 +15,7 @@ import Wire
 struct Forwarding: Sendable {
   enum Answer: Sendable {
     case result(StoreResult)
-    case refused(OrderRefusal)
+    case refused(ActionRefusal)
   }
 
   /// For the answer to a withdrawal, in nanoseconds.
@@ -50,7 +50,7 @@ struct Forwarding: Sendable {
     case .reply(.redis(let bytes)):
       return (try? StoreResult(encoded: bytes)).map { .result($0.withAdviceToUpgrade) }
         ?? .refused(.unknown)
-    case .reply(let other): return .refused(OrderRefusal(other))
+    case .reply(let other): return .refused(ActionRefusal(other))
     case .failed(let error) where error.mayHaveBeenApplied: return .refused(.unknown)
     case .failed(let error):
       let text = error.message.split(whereSeparator: \.isNewline).joined(separator: " ")
@@ -78,7 +78,7 @@ struct Forwarding: Sendable {
   mutating func takeLocalRead() -> Requester? { localReads.popLast() }
 }
 
-extension OrderRefusal {
+extension ActionRefusal {
   /// What an answer without a result means for a Redis client.
   init(_ reply: Reply.Body) {
     switch reply {
@@ -100,8 +100,8 @@ extension StoreResult {
       if case .reply(.error(let text)) = outcome { isRefusal(text) } else { false }
     }
     switch self {
-    case .transaction(.result(.failed(let error))) where isRefusal(error.text):
-      return .transaction(.result(.failed(.crossShard)))
+    case .multiExec(.result(.failed(let error))) where isRefusal(error.text):
+      return .multiExec(.result(.failed(.crossShard)))
     case .commands(let outcomes) where outcomes.contains(where: isRefused):
       let advice = CommandOutcome.reply(.error(CommandError.crossShard.text))
       return .commands(outcomes.map { isRefused($0) ? advice : $0 })

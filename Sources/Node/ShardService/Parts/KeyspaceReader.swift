@@ -65,7 +65,7 @@ struct KeyspaceReader: Sendable {
 
   /// The answer to KEYS in parts; `nil`: this is another question, or not one for all shards.
   static func stream(_ question: KeyspaceQuestion, _ machine: ShardGroupMachine, now: UInt64)
-    -> LongAnswer?
+    -> StreamedReply?
   {
     guard question.shards == 0..<machine.layout.shardCount else { return nil }
     let (database, pattern): (Int, [UInt8])

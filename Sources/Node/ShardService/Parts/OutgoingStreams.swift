@@ -1,7 +1,7 @@
 import Basics
-import Fronts
+import Ports
 import RESP
-import RedisFront
+import RedisPort
 import ShardKV
 import StoreRequests
 
@@ -23,11 +23,11 @@ struct OutgoingStreams: Sendable {
   private struct Sent: Sendable {
     let requester: Requester
     let version: RESPVersion
-    var answer: LongAnswer
+    var answer: StreamedReply
   }
 
   private struct Offered: Sendable {
-    var answer: LongAnswer
+    var answer: StreamedReply
     /// In monotonic nanoseconds.
     var usedAt: UInt64
     /// The latest part, which is requested again if it gets lost.
@@ -44,16 +44,16 @@ struct OutgoingStreams: Sendable {
 
   // Clients of this node.
 
-  mutating func begin(_ answer: LongAnswer, for requester: Requester, _ version: RESPVersion) {
+  mutating func begin(_ answer: StreamedReply, for requester: Requester, _ version: RESPVersion) {
     sent.append(Sent(requester: requester, version: version, answer: answer))
   }
 
   /// Whether a client can take more at once.
-  func goOn(_ port: RedisFront) -> Bool { sent.contains { port.takesPart($0.requester) == true } }
+  func goOn(_ port: RedisPort) -> Bool { sent.contains { port.takesPart($0.requester) == true } }
 
   /// Sends the next parts to clients that read, where each has its turn, and drops the answers that
   /// nobody wants any more.
-  mutating func send(_ port: inout RedisFront, now: UInt64) {
+  mutating func send(_ port: inout RedisPort, now: UInt64) {
     offered = offered.filter { now < $0.value.usedAt + Self.idleNanoseconds }
     sent.removeAll { port.takesPart($0.requester) == nil }
     for _ in 0..<min(sent.count, Self.partsPerTurnMax) {
@@ -69,7 +69,7 @@ struct OutgoingStreams: Sendable {
 
   // Other nodes.
 
-  mutating func offer(_ answer: LongAnswer, ticket: UInt64, now: UInt64) {
+  mutating func offer(_ answer: StreamedReply, ticket: UInt64, now: UInt64) {
     offered[ticket] = Offered(answer: answer, usedAt: now)
   }
 

@@ -1,8 +1,8 @@
 import Basics
 import Clerk
-import Fronts
+import Ports
 import NodeParts
-import RedisFront
+import RedisPort
 import ShardMap
 import StoreRequests
 
@@ -29,7 +29,7 @@ struct RemoteStreams: Sendable {
 
   /// Takes ``StoreResult/longAnswer(ticket:address:)``.
   mutating func begin(
-    ticket: UInt64, at address: String, for requester: Requester, _ port: inout RedisFront
+    ticket: UInt64, at address: String, for requester: Requester, _ port: inout RedisPort
   ) {
     let version = port.version(for: requester)
     if version == nil { port.answer(requester, part: [], isLast: true) }
@@ -39,7 +39,7 @@ struct RemoteStreams: Sendable {
   }
 
   /// Requests the next parts, and tells other nodes which answers are no longer needed.
-  mutating func ask(_ port: RedisFront, _ clerk: inout Clerk, _ now: Moment) {
+  mutating func ask(_ port: RedisPort, _ clerk: inout Clerk, _ now: Moment) {
     for place in fetches.indices where fetches[place].operation == nil {
       let takesPart = port.takesPart(fetches[place].requester)
       if takesPart == nil { fetches[place].request.number = 0 }
@@ -56,7 +56,7 @@ struct RemoteStreams: Sendable {
 
   /// Takes the result of an operation of the clerk.
   mutating func answered(
-    _ operation: OperationID, _ outcome: ClerkOutcome, _ port: inout RedisFront, now: UInt64
+    _ operation: OperationID, _ outcome: ClerkOutcome, _ port: inout RedisPort, now: UInt64
   ) {
     guard let place = fetches.firstIndex(where: { $0.operation == operation }) else { return }
     var fetch = fetches[place]

@@ -1,10 +1,10 @@
 import Basics
 import Clerk
-import Fronts
+import Ports
 import NodeParts
 import RESP
 import RedisCommands
-import RedisFront
+import RedisPort
 import Services
 import ShardKV
 import ShardMap

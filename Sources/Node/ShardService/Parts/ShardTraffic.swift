@@ -77,14 +77,14 @@ struct ShardTraffic: Sendable {
   mutating func countWrites(_ work: StoreRequest) {
     switch work {
     case .commands(let commands): countWrites(commands)
-    case .transaction(let transaction): countWrites(transaction.commands)
+    case .multiExec(let transaction): countWrites(transaction.commands)
     case .restore(let keys):
       // Among a thousand keys none is hotter than the others.
       guard let shard = keys.shard(in: layout) else { break }
       operations += 1
       meter.countWrite(shard: shard.index, bytes: keys.bytes)
       measures.countWrite(shard, bytes: keys.bytes)
-    case .transact(let request): countWrites(request.transaction.commands)
+    case .nativeTransaction(let request): countWrites(request.transaction.commands)
     case .versions, .values, .keyspace, .backup: break
     }
   }

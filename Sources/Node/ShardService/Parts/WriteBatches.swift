@@ -1,8 +1,8 @@
 import Basics
-import Fronts
+import Ports
 import NodeParts
 import RedisCommands
-import RedisFront
+import RedisPort
 import ShardKV
 import StoreRequests
 
@@ -37,7 +37,7 @@ struct WriteBatches: Sendable {
   /// their commands behind it in the order in which they began to wait. `nil`: there are no such
   /// clients, or they are served by the next entry.
   mutating func serveBlocked(
-    by request: StoreRequest, of requester: Requester, _ port: inout RedisFront,
+    by request: StoreRequest, of requester: Requester, _ port: inout RedisPort,
     _ level: FeatureLevel
   ) -> ProposedWrite? {
     guard port.hasBlocked else { return nil }
@@ -51,14 +51,14 @@ struct WriteBatches: Sendable {
         batch.append(attempt, of: client)
       }
       return batch.take(level)
-    case .transaction(let transaction): serveNext(behind: transaction.commands, &port)
-    case .transact(let request): serveNext(behind: request.transaction.commands, &port)
+    case .multiExec(let transaction): serveNext(behind: transaction.commands, &port)
+    case .nativeTransaction(let request): serveNext(behind: request.transaction.commands, &port)
     case .commands, .versions, .values, .keyspace, .backup, .restore: break
     }
     return nil
   }
 
-  private mutating func serveNext(behind commands: KeyedCommands, _ port: inout RedisFront) {
+  private mutating func serveNext(behind commands: KeyedCommands, _ port: inout RedisPort) {
     for (client, attempt) in port.takeBlocked(behind: commands) {
       served.append(attempt, of: client)
     }

@@ -48,9 +48,9 @@ struct Inquiry: Sendable {
   ) {
     found = Findings()
     isUnderWay = true
-    let door = settings.nodesUseTLS ? Door.secureProxyChecks : .proxyChecks
+    let portKind = settings.nodesUseTLS ? PortKind.secureProxyChecks : .proxyChecks
     for (place, address) in nodes.enumerated() {
-      let connection = ConnectionID(door, nextConnection)
+      let connection = ConnectionID(portKind, nextConnection)
       nextConnection += 1
       var requests: [(Item, [String])] = [
         (.ping, ["PING"]), (.slots, ["CLUSTER", "SLOTS"]), (.nodes, ["CLUSTER", "NODES"]),

@@ -4,7 +4,7 @@ import RESP
 import ShardMap
 
 extension RedisSession {
-  mutating func carryOut(_ command: ConnectionCommand, _ facts: some ServerFacts)
+  mutating func execute(_ command: ConnectionCommand, _ facts: some ServerFacts)
     throws(CommandError) -> Decided
   {
     switch command {
@@ -43,7 +43,7 @@ extension RedisSession {
     case .readOnly: isReadOnly = true
     case .readWrite: isReadOnly = false
     case .asking: isAsking = true
-    case .client(let command): return carryOut(command, facts)
+    case .client(let command): return execute(command, facts)
     }
     return .answer(.ok)
   }
@@ -93,7 +93,7 @@ extension RedisSession {
     ])
   }
 
-  private mutating func carryOut(_ command: ClientCommand, _ facts: some ServerFacts) -> Decided {
+  private mutating func execute(_ command: ClientCommand, _ facts: some ServerFacts) -> Decided {
     switch command {
     case .name: return .answer(name.isEmpty ? .null : .bulk(name))
     case .setName(let name): self.name = name
@@ -119,7 +119,7 @@ extension RedisSession {
       return decided
     case .tracking(let command):
       do throws(CommandError) {
-        return try carryOut(command, facts)
+        return try execute(command, facts)
       } catch {
         return .error(error)
       }
@@ -131,7 +131,7 @@ extension RedisSession {
     return .answer(.ok)
   }
 
-  private mutating func carryOut(
+  private mutating func execute(
     _ command: TrackingCommand, _ facts: some ServerFacts
   ) throws(CommandError) -> Decided {
     switch command {

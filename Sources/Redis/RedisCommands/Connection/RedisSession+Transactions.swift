@@ -73,7 +73,7 @@ extension RedisSession {
     watched = []
   }
 
-  mutating func carryOut(_ command: TransactionCommand, _ facts: some ServerFacts)
+  mutating func execute(_ command: TransactionCommand, _ facts: some ServerFacts)
     throws(CommandError) -> Decided
   {
     switch command {
@@ -280,7 +280,7 @@ extension RedisSession {
   private mutating func local(_ request: RedisRequest, _ facts: some ServerFacts) -> Decided {
     do throws(CommandError) {
       switch request {
-      case .connection(let command): return try carryOut(command, facts)
+      case .connection(let command): return try execute(command, facts)
       case .server(let command): return answer(command, facts)
       // Of these commands only UNWATCH can be queued, and at this point no key is watched any more.
       case .transaction: return .answer(.ok)

@@ -250,7 +250,7 @@ package struct RedisSession: Sendable {
     }
     do throws(CommandError) {
       try Self.checkCluster(description, keys.arguments, facts.settings)
-      return try carryOut(RedisRequest(description, keys), description, facts)
+      return try execute(RedisRequest(description, keys), description, facts)
     } catch {
       return .error(error)
     }
@@ -325,7 +325,7 @@ package struct RedisSession: Sendable {
     }
   }
 
-  private mutating func carryOut(
+  private mutating func execute(
     _ request: RedisRequest, _ description: CommandDescription, _ facts: some ServerFacts
   ) throws(CommandError) -> Decided {
     if facts.details == nil, request.tellsDetails(inTransaction: false) {
@@ -336,8 +336,8 @@ package struct RedisSession: Sendable {
       let mayBeStale = isReadOnly && description.mayBeStale
       return Decided(.run(command, mayBeStale: mayBeStale))
     case .keyspace(let command): return Decided(.runOnAll(command))
-    case .transaction(let command): return try carryOut(command, facts)
-    case .connection(let command): return try carryOut(command, facts)
+    case .transaction(let command): return try execute(command, facts)
+    case .connection(let command): return try execute(command, facts)
     case .messages(let command): return Decided(.messages(command))
     case .server(let command): return answer(command, facts)
     }

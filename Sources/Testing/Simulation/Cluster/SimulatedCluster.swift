@@ -180,7 +180,7 @@ package final class SimulatedCluster {
     clerkSettings.bugs = settings.bugs
     let clerk = Clerk(
       settings: clerkSettings, controllers: plan.controllerAddresses, cluster: plan.cluster,
-      door: Door(rawValue: 0), seed: simulator.generator.next())
+      portKind: PortKind(rawValue: 0), seed: simulator.generator.next())
     let client = Client(
       host: simulator.addHost(name: "client\(clients.count + 1)", address: nil),
       process: ClerkProcess(clerk))

@@ -5,10 +5,10 @@ struct NetworkEnd {
   enum State { case absent, connecting, open, closed }
 
   var host = 0
-  var id = ConnectionID(Door(rawValue: 0), 0)
+  var id = ConnectionID(PortKind(rawValue: 0), 0)
   var state = State.absent
-  /// The door through which the accepting host lets the connection in.
-  var entrance = Door.node
+  /// The port through which the accepting host lets the connection in.
+  var entrance = PortKind.node
 
   /// Whether this end accepted the connection. The first end of a link is the one that requested
   /// it.
@@ -48,8 +48,8 @@ struct NetworkHost {
   var isUp = true
   /// Whether the whole machine is down and not only its process, so that nothing answers.
   var isSilent = false
-  /// The number of connections that the host has accepted at each door.
-  private var accepted: [Door: UInt64] = [:]
+  /// The number of connections that the host has accepted at each port.
+  private var accepted: [PortKind: UInt64] = [:]
   /// The end of the link for each connection of this process.
   var ends: [ConnectionID: Int] = [:]
   var extraLatency = 0
@@ -64,8 +64,8 @@ struct NetworkHost {
   }
 
   /// The id of the next connection that the host accepts.
-  mutating func accept(at door: Door) -> ConnectionID {
-    accepted[door, default: 0] += 1
-    return ConnectionID(door, accepted[door, default: 0])
+  mutating func accept(at portKind: PortKind) -> ConnectionID {
+    accepted[portKind, default: 0] += 1
+    return ConnectionID(portKind, accepted[portKind, default: 0])
   }
 }

@@ -19,7 +19,7 @@ package struct SimulatedNetwork {
 
   var hosts: [NetworkHost] = []
   private var hostOfAddress: [String: Int] = [:]
-  private var doorOfAddress: [String: Door] = [:]
+  private var portKindOfAddress: [String: PortKind] = [:]
   var ends: [NetworkEnd] = []
   var directions: [NetworkDirection] = []
   var generations: [UInt32] = []
@@ -48,7 +48,7 @@ package struct SimulatedNetwork {
   /// Makes a machine also listen for Redis clients.
   package mutating func listenForRedis(at address: String, on host: Int) {
     hostOfAddress[address] = host
-    doorOfAddress[address] = .redis
+    portKindOfAddress[address] = .redis
   }
 
   /// Sets an additional delay in nanoseconds for everything that this host sends.
@@ -122,7 +122,7 @@ package struct SimulatedNetwork {
     let end = 2 * link
     ends[end] = NetworkEnd(host: host, id: id, state: .connecting)
     ends[end + 1] = NetworkEnd(host: hostOfAddress[address] ?? -1, state: .absent)
-    ends[end].entrance = doorOfAddress[address] ?? .node
+    ends[end].entrance = portKindOfAddress[address] ?? .node
     ends[end + 1].entrance = ends[end].entrance
     directions[end] = NetworkDirection()
     directions[end + 1] = NetworkDirection()

@@ -177,7 +177,7 @@ package final class Simulator {
     mix(now ^ UInt64(host.index) << 56 ^ UInt64(inputs.count) << 48)
     let effects = process.turn(host.clock.moment(at: now), inputs)
     host.busyUntil = now + UInt64(generator.next(in: timing.turn))
-    carryOut(effects, of: host)
+    execute(effects, of: host)
     didTurn?(host, effects)
     guard host.process === process else { return }
     if !host.inbox.isEmpty { scheduleTurn(host) }
@@ -197,7 +197,7 @@ package final class Simulator {
     }
   }
 
-  private func carryOut(_ effects: NodeEffects, of host: SimulatedHost) {
+  private func execute(_ effects: NodeEffects, of host: SimulatedHost) {
     for event in effects.events { trace("\(host.name) [\(event.level)] \(event.message)") }
     if !syncsInThread {
       for effect in effects.files { guard execute(effect, on: host) else { return } }

@@ -1,6 +1,6 @@
 import Basics
 import RESP
-import RedisFront
+import RedisPort
 import ShardMap
 
 /// A fixed load on one group of three replicas, for counting their work for each operation. It

@@ -1,7 +1,7 @@
 import Basics
 import Clerk
 import Raft
-import RedisFront
+import RedisPort
 import Services
 import ShardKVServer
 import ShardMap

@@ -58,14 +58,14 @@ final class SwarmOperator: SwarmUser {
       var plan = desk.unfinished.remove(at: generator.next(in: 0..<desk.unfinished.count))
       plan.goal = feasible(plan.goal)
       counters[.changesResumed] += 1
-      return carryOut(plan, then)
+      return execute(plan, then)
     }
     let group = generator.next(in: 0..<cluster.plan.groups.count)
     switch generator.next(in: 0..<12) {
     case 0...6:
       guard let plan = draw(group) else { return then() }
       counters[.changesBegun] += 1
-      carryOut(plan, then)
+      execute(plan, then)
     case 7...9: transfer(group, then)
     default: blunder(group, then)
     }
@@ -107,7 +107,7 @@ final class SwarmOperator: SwarmUser {
     return replica.member
   }
 
-  private func carryOut(_ plan: Plan, _ then: @escaping () -> Void) {
+  private func execute(_ plan: Plan, _ then: @escaping () -> Void) {
     let isShort = generator.chance(options.interruption)
     let patience =
       isShort

@@ -1,0 +1,56 @@
+import Ports
+import RESP
+import RedisCommands
+import ShardMap
+
+/// One connection of a Redis client.
+final class RedisClient: PortClient, @unchecked Sendable {
+  @exclusivity(unchecked) var state: ClientState
+  private let link: ClientDescription.Link
+  @exclusivity(unchecked) var session: RedisSession
+  @exclusivity(unchecked) var parser: RequestParser
+  /// The requests without an answer. Nothing more is read until this is idle.
+  @exclusivity(unchecked) var pipeline = Pipeline()
+  /// `nil`: the client has no subscription.
+  @exclusivity(unchecked) var subscriptions: ClientSubscriptions?
+  /// The names of keys that have changed since the client has read them, and that it was not told
+  /// yet.
+  @exclusivity(unchecked) var invalid: [[UInt8]] = []
+  /// Whether it must be told to forget all of them.
+  @exclusivity(unchecked) var forgetsAll = false
+  /// Since when all its commands on keys were redirected, in monotonic nanoseconds; 0: the last one
+  /// was not.
+  @exclusivity(unchecked) var redirectedSince: UInt64 = 0
+  /// How many failed logins have been logged.
+  @exclusivity(unchecked) var wrongPasswords = 0
+  /// Messages that must follow the long answer that is being sent; `nil`: there is no such answer.
+  @exclusivity(unchecked) var delayed: [UInt8]?
+
+  init(_ state: ClientState, to: String, session: RedisSession, _ limits: RequestLimits) {
+    self.state = state
+    link = ClientDescription.Link(address: Array(state.from.utf8), localAddress: Array(to.utf8))
+    self.session = session
+    parser = RequestParser(limits: limits, skipsExcess: true)
+  }
+
+  var heldBytes: Int { parser.bufferedBytes }
+  var requestBytes: Int { parser.argumentBytes + session.queuedBytes + pipeline.bytes }
+  var isIdle: Bool { pipeline.isIdle }
+  var isLoggedIn: Bool { session.isAuthenticated }
+  var isListening: Bool { subscriptions != nil }
+
+  /// The connection as CLIENT LIST shows it.
+  func link(at now: UInt64) -> ClientDescription.Link {
+    var link = link
+    link.ageSeconds = Int64((now - state.openedAt) / 1_000_000_000)
+    link.idleSeconds = Int64((now - state.lastRequestAt) / 1_000_000_000)
+    link.inputBytes = parser.bufferedBytes
+    link.isBlocked = pipeline.blocked != nil
+    if let names = subscriptions?.names {
+      link.channels = names.count(.channel)
+      link.patterns = names.count(.pattern)
+      link.shardChannels = names.count(.shardChannel)
+    }
+    return link
+  }
+}

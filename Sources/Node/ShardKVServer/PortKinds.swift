@@ -1,0 +1,15 @@
+import Links
+
+/// The ports of a node's connections.
+extension PortKind {
+  /// Connections from replicas of the same group, other groups and native clients. They send
+  /// ``WireMessage``s.
+  package static let node = PortKind(rawValue: 1)
+  /// Connections from Redis clients.
+  package static let redis = PortKind(rawValue: 2)
+  /// Connections to the other replicas of the group, for messages of this one. Their messages
+  /// arrive at ``node``.
+  package static let peers = PortKind(rawValue: 3)
+  /// Connections to other groups, opened by this node's clerk.
+  package static let clerk = PortKind(rawValue: 4)
+}

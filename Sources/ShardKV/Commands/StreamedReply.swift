@@ -1,0 +1,132 @@
+import RESP
+import RedisCommands
+
+/// An answer that is too long to be in memory at once. It is written part by part from a copy of
+/// the state, which costs nothing at first, but keeps what is changed in the meantime.
+package struct StreamedReply: Sendable {
+  /// What is left to write.
+  enum Content: Sendable {
+    case texts(ElementRange, LongText.Form)
+    /// Members of a sorted set with their scores.
+    case scores(ElementRange)
+    /// Entries of a stream.
+    case entries(ElementRange)
+    /// The string of a key in a map, from a byte on.
+    case value(ByteMap, [UInt8], from: Int = 0)
+    case keys(KeySearch)
+  }
+
+  /// KEYS: the keys are counted first, because the count comes first in the answer.
+  struct KeySearch: Sendable {
+    let machine: ShardGroupMachine
+    let pattern: GlobPattern
+    let database: Int
+    let end: Int
+    let now: UInt64
+    var place = ShardGroupMachine.ScanPlace()
+    var count = 0
+    var isCounted = false
+  }
+
+  /// So many keys are looked at for one part.
+  private static let looksMax = 10_000
+
+  private static let commands: Set<String> = [
+    "get", "lrange", "hgetall", "hkeys", "hvals", "smembers", "zrange", "zrevrange",
+    "zrangebyscore", "zrevrangebyscore", "zrangebylex", "zrevrangebylex", "xrange", "xrevrange",
+  ]
+
+  /// Whether the answer to this command can be written in parts.
+  package static func isPossible(for command: KeyedCommand) -> Bool {
+    commands.contains(command.description.name)
+  }
+
+  private var content: Content
+  private var hasBegun = false
+  package private(set) var isDone = false
+
+  fileprivate init(_ content: Content) { self.content = content }
+
+  /// The next bytes for the client: about `bytesMax`, unless one element has more; perhaps none
+  /// yet. All parts must have the same version.
+  package mutating func next(_ version: RESPVersion, bytesMax: Int) -> [UInt8] {
+    var writer = ReplyWriter(version: version)
+    writer.bytes.reserveCapacity(bytesMax + bytesMax / 8)
+    switch content {
+    case .texts(var elements, let form):
+      if !hasBegun { writer.begin(form, count: elements.numbers.count) }
+      elements.take { text in
+        text.withUnsafeBytes { writer.bulk($0) }
+        return writer.bytes.count < bytesMax
+      }
+      (content, isDone) = (.texts(elements, form), elements.numbers.isEmpty)
+    case .scores(var members):
+      if !hasBegun { writer.array(count: members.numbers.count * (version == .two ? 2 : 1)) }
+      members.takeElements { name, _ in
+        if version == .three { writer.array(count: 2) }
+        name.dropFirst(Score.byteCount).withUnsafeBytes { writer.bulk($0) }
+        writer.double(name.withUnsafeBytes { Score.value($0) })
+        return writer.bytes.count < bytesMax
+      }
+      (content, isDone) = (.scores(members), members.numbers.isEmpty)
+    case .entries(var entries):
+      if !hasBegun { writer.array(count: entries.numbers.count) }
+      entries.takeElements { id, fields in
+        writer.write(CommandFunction.entry(StreamID(id), fields))
+        return writer.bytes.count < bytesMax
+      }
+      (content, isDone) = (.entries(entries), entries.numbers.isEmpty)
+    case .value(let map, let key, let start):
+      _ = map.withElement(of: key) { element in
+        let end = min(element.value.count, start + bytesMax)
+        writer.bulk(element.value, part: start..<end)
+        (content, isDone) = (.value(map, key, from: end), end == element.value.count)
+      }
+    case .keys(let search): content = .keys(next(of: search, into: &writer))
+    }
+    hasBegun = true
+    return writer.bytes
+  }
+
+  private mutating func next(of search: KeySearch, into writer: inout ReplyWriter) -> KeySearch {
+    var search = search
+    let (keys, next) = search.machine.scan(
+      from: search.place, before: search.end, looks: Self.looksMax, pattern: search.pattern,
+      database: search.database, now: search.now)
+    if search.isCounted {
+      for key in keys { writer.bulk(key) }
+      isDone = next == nil
+    } else {
+      search.count += keys.count
+      search.isCounted = next == nil
+      if search.isCounted { writer.array(count: search.count) }
+    }
+    search.place = next ?? ShardGroupMachine.ScanPlace()
+    return search
+  }
+}
+
+extension ShardGroupMachine {
+  /// The answer to a command that reads a string, or many elements of one collection; `nil`: it is
+  /// another command, or has another answer.
+  package func longAnswer(to command: KeyedCommand, now: UInt64) -> StreamedReply? {
+    guard StreamedReply.isPossible(for: command),
+      case .served(let home?) = place(of: Array(command.keys), spansShards: false)
+    else { return nil }
+    var call = makeReadingCall(now: now)
+    call.longAnswer = .wanted
+    _ = call.execute(command, in: home, replyBytesMax: limits.replyBytesMax)
+    guard case .found(let content) = call.longAnswer else { return nil }
+    return StreamedReply(content)
+  }
+
+  /// The answer to KEYS, for all shards before `end`, which this group must serve.
+  package func longAnswer(
+    toKeysLike pattern: [UInt8], database: Int, before end: Int, now: UInt64
+  ) -> StreamedReply {
+    StreamedReply(
+      .keys(
+        StreamedReply.KeySearch(
+          machine: self, pattern: GlobPattern(pattern), database: database, end: end, now: now)))
+  }
+}
