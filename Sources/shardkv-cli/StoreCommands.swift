@@ -61,7 +61,7 @@ extension App {
   func number(_ reply: RESPReply?, _ key: [UInt8]) throws(Failure) -> Int64 {
     switch reply {
     case .integer(let number): return number
-    case .error(let text): throw Failure(.no, "key \(shown(key)): \(reason(text))")
+    case .error(let text, _): throw Failure(.no, "key \(shown(key)): \(reason(text))")
     default: throw Failure(.internalError, "unexpected answer of the store")
     }
   }

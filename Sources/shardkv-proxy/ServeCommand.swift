@@ -65,7 +65,8 @@ func serve<Mode: ProxyMode>(_ mode: Mode.Type, _ command: ParsedCommand) throws(
   }
   if command.command == Mode.name, predecessor == nil, let first = entrances.first {
     let isSecure = certificates.contexts.clients != nil
-    EventLog.put(hint(Mode.trial(at: first.address, isSecure: isSecure), portKind), on: STDERR_FILENO)
+    EventLog.put(
+      hint(Mode.trial(at: first.address, isSecure: isSecure), portKind), on: STDERR_FILENO)
   }
   supervisor.run()
   if supervisor.isReplaced, FirstProcess.isThis { FirstProcess.outliveSuccessors(signals) }

@@ -129,7 +129,9 @@ private struct WorkerRun<Mode: ProxyMode>: ~Copyable {
 
   private func take(_ contexts: ProxyContexts) {
     for portKind in thread.portKinds { loop.secure(portKind, accepted: contexts.clients) }
-    for portKind in [PortKind.secureProxyBackends, .secureProxyChecks] { contexts.secure(portKind, of: loop) }
+    for portKind in [PortKind.secureProxyBackends, .secureProxyChecks] {
+      contexts.secure(portKind, of: loop)
+    }
   }
 
   private mutating func takeMail() {

@@ -14,7 +14,8 @@ struct ClerkSearchTests {
   ) throws -> FakeCluster {
     let cluster = try FakeCluster()
     cluster.clerk = Clerk(
-      settings: ClerkSettings(), controllers: addresses, cluster: nil, portKind: PortKind(rawValue: 0),
+      settings: ClerkSettings(), controllers: addresses, cluster: nil,
+      portKind: PortKind(rawValue: 0),
       seed: 1)
     for node in cluster.nodes.values {
       let name = node.address.prefix { $0 != ":" }

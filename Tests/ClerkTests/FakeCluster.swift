@@ -105,7 +105,8 @@ final class FakeCluster {
     let layout = try #require(ShardLayout(mapping: .firstByte, shardCount: shards))
     configuration = Configuration(layout: layout)
     clerk = Clerk(
-      settings: settings, controllers: ["c:1", "c:2", "c:3"], cluster: nil, portKind: PortKind(rawValue: 0),
+      settings: settings, controllers: ["c:1", "c:2", "c:3"], cluster: nil,
+      portKind: PortKind(rawValue: 0),
       seed: seed)
     addGroup(.none, "c")
     for number in 1...2 as ClosedRange<UInt32> { addGroup(GroupID(number), "g\(number)") }

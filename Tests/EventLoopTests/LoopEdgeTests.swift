@@ -14,7 +14,9 @@ struct LoopEdgeTests {
       "127.0.0.1:\(unused)", "nonsense", "127.0.0.1:99999", ":1", "[::1:2", "a\0b:1", "-1:-1",
     ]
     for (number, endpoint) in endpoints.enumerated() {
-      pair.client.perform([.connect(ConnectionID(PortKind(rawValue: 0), UInt64(number + 1)), endpoint)])
+      pair.client.perform([
+        .connect(ConnectionID(PortKind(rawValue: 0), UInt64(number + 1)), endpoint)
+      ])
     }
     pair.run { $0.clientInputs.closed.count == endpoints.count }
     #expect(pair.clientInputs.reasons.contains { $0.contains("refused") })
@@ -110,7 +112,9 @@ struct LoopEdgeTests {
   @Test func whatWeClosedIsNotReported() throws {
     var pair = try LoopPair()
     let accepted = try pair.connect()
-    pair.client.perform([.close(first), .connect(ConnectionID(PortKind(rawValue: 0), 2), "nonsense")])
+    pair.client.perform([
+      .close(first), .connect(ConnectionID(PortKind(rawValue: 0), 2), "nonsense"),
+    ])
     pair.client.perform([.close(ConnectionID(PortKind(rawValue: 0), 2))])
     pair.run { $0.serverInputs.finished == [accepted] }
     for _ in 0..<5 { pair.client.poll(until: 0, into: &pair.clientInputs) }

@@ -13,7 +13,8 @@ import Wire
 struct Port {
   var front: HTTPAPI
   var clerk = Clerk(
-    settings: ClerkSettings(), controllers: ["a:1"], cluster: nil, portKind: PortKind(rawValue: 4), seed: 1)
+    settings: ClerkSettings(), controllers: ["a:1"], cluster: nil, portKind: PortKind(rawValue: 4),
+    seed: 1)
   var now = Moment(monotonic: 1_000_000_000, wall: 784_111_777_000)
   var replica = ReplicaState(now: Moment(monotonic: 0, wall: 0))
   var status = Port.healthyStatus

@@ -216,7 +216,9 @@ struct KVClientTests {
 
   @Test func whyNobodyIsReachedIsToldUntilSomebodyIs() {
     var contact = FirstContact(to: ["a:1", "b:2"])
-    let (first, second) = (ConnectionID(PortKind(rawValue: 0), 1), ConnectionID(PortKind(rawValue: 0), 2))
+    let (first, second) = (
+      ConnectionID(PortKind(rawValue: 0), 1), ConnectionID(PortKind(rawValue: 0), 2)
+    )
     contact.note([.connect(first, "a:1"), .connect(second, "b:2")])
     #expect(contact.problem == nil && !contact.isWithoutHost)
     let unknown = "cannot resolve a:1: Name or service not known"

@@ -39,7 +39,9 @@ struct RecordTests {
     #expect(all.allSatisfy { 7_101...7_399 ~= $0 })
     #expect(ports.ownAddress(NodeName(group: 2, number: 3)) == "127.0.0.1:7123+7323")
     #expect(ports.ownAddress(NodeName(group: 0, number: 1)) == "127.0.0.1:7101")
-    #expect(LocalPorts(base: LocalPorts.bases.upperBound).peer(NodeName(group: 9, number: 9)) + 200 == 65_535)
+    #expect(
+      LocalPorts(base: LocalPorts.bases.upperBound).peer(NodeName(group: 9, number: 9)) + 200
+        == 65_535)
   }
 
   @Test func encryptionIsRemembered() throws {

@@ -55,7 +55,7 @@ struct Bench {
   /// The answer to a script without keys, as text.
   mutating func eval(_ script: String) -> String {
     switch ask("eval", script, "0") {
-    case .error(let text): String(decoding: text, as: UTF8.self)
+    case .error(let text, _): String(decoding: text, as: UTF8.self)
     case .bulk(let text): "'\(String(decoding: text, as: UTF8.self))'"
     case .integer(let number): "\(number)"
     case let other: "\(other)"

@@ -34,7 +34,7 @@ struct FunctionTests {
   ])
   func badLibrariesAreRefused(code: String, reason: String) throws {
     var bench = try Bench()
-    guard case .error(let text) = bench.loadLibrary(code) else {
+    guard case .error(let text, _) = bench.loadLibrary(code) else {
       Issue.record("\(code) was loaded")
       return
     }

@@ -52,7 +52,8 @@ struct ModelCluster {
   }
 
   private var connections: [ConnectionID] {
-    proxy.addresses.keys.filter { $0.portKind == .proxyBackends && !proxy.closed.contains($0) }.sorted()
+    proxy.addresses.keys.filter { $0.portKind == .proxyBackends && !proxy.closed.contains($0) }
+      .sorted()
   }
 
   /// A node carries out what came on one of its connections, or some of it.

@@ -117,7 +117,9 @@ struct BlockingScenarios {
     for address in client.addresses {
       client.address = address
       for (line, answer) in asked { #expect(try client.ask(line) == answer, "\(line)") }
-      guard case .error(let text) = try client.ask("MSET a 1 b") else { throw LabFailure("MSET") }
+      guard case .error(let text, _) = try client.ask("MSET a 1 b") else {
+        throw LabFailure("MSET")
+      }
       #expect(String(decoding: text, as: UTF8.self).hasPrefix("ERR wrong number"))
     }
   }

@@ -62,7 +62,7 @@ struct DiskRoomScenarios {
       #expect(
         try client.outcome(of: .write(key: Array("gone".utf8), .delete))
           == .reply(.written(.written(version: 0))))
-      guard case .error(let text) = try redis.ask("APPEND a x") else {
+      guard case .error(let text, _) = try redis.ask("APPEND a x") else {
         Issue.record("a client of Redis appended without room")
         return
       }

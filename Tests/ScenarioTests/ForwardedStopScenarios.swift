@@ -24,7 +24,7 @@ struct ForwardedStopScenarios {
         client.begin(lines) { [self] answers in
           for answer in answers {
             switch answer {
-            case .reply(.error(let text)):
+            case .reply(.error(let text, _)):
               problems.append("\(name): \(String(decoding: text, as: UTF8.self))")
             case .lost: problems.append("\(name): the connection ended")
             case .reply: break

@@ -49,7 +49,7 @@ struct JobScenarios {
         case .lost:
           client.address = client.addresses[lab.random(0...client.addresses.count - 1)]
           pause { then(nil) }
-        case .reply(.error(let bytes)):
+        case .reply(.error(let bytes, _)):
           let text = String(decoding: bytes, as: UTF8.self)
           let words = text.split(separator: " ")
           if words.first == "MOVED", words.count == 3 {

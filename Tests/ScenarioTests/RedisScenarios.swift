@@ -160,7 +160,7 @@ struct RedisScenarios {
         let reply = try client.ask("INCR \(Self.key)", repeats: false)
         switch reply {
         case .integer: done += 1
-        case .error(let text):
+        case .error(let text, _):
           #expect(String(decoding: text, as: UTF8.self).hasPrefix("ERR outcome unknown"))
           unknown += 1
         default: Issue.record("INCR was answered with \(reply)")

@@ -52,7 +52,7 @@ struct ScriptScenarios {
         client.address = client.addresses[lab.random(0...client.addresses.count - 1)]
         if step % 4 == 3 { holdsSince = nil }
         step += 1
-      case .reply(.error(let text)): refused(String(decoding: text, as: UTF8.self), isCount)
+      case .reply(.error(let text, _)): refused(String(decoding: text, as: UTF8.self), isCount)
       case .reply(let reply):
         if isCount { done += 1 }
         if step % 4 == 1, reply == .ok { holdsSince = lab.seconds }

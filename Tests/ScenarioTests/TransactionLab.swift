@@ -82,7 +82,7 @@ extension LabRedisClient {
   /// Sends a request once, and returns its error; empty: it has none.
   func error(of line: String) throws -> String {
     guard case .reply(let reply) = try send(line) else { throw LabFailure("\(line): no answer") }
-    return if case .error(let text) = reply { String(decoding: text, as: UTF8.self) } else { "" }
+    return if case .error(let text, _) = reply { String(decoding: text, as: UTF8.self) } else { "" }
   }
 
   /// The replies of a transaction.

@@ -38,7 +38,7 @@ struct TransactionScenarios {
   }
 
   private static func text(_ reply: RESPReply?) -> String {
-    if case .error(let text)? = reply { String(decoding: text, as: UTF8.self) } else { "" }
+    if case .error(let text, _)? = reply { String(decoding: text, as: UTF8.self) } else { "" }
   }
 
   @Test func twoGroupsAnswerLikeOne() throws {

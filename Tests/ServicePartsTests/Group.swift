@@ -32,7 +32,8 @@ struct Group {
   let configuration: Configuration
   var machine: ShardGroupMachine
   var clerk = Clerk(
-    settings: ClerkSettings(), controllers: ["c:1"], cluster: nil, portKind: PortKind(rawValue: 4), seed: 1)
+    settings: ClerkSettings(), controllers: ["c:1"], cluster: nil, portKind: PortKind(rawValue: 4),
+    seed: 1)
   var now = Moment(monotonic: second, wall: 1_700_000_000_000)
   private var index: UInt64 = 0
 

@@ -240,7 +240,7 @@ struct LoggedCommandTests {
   @Test func aScanThatIsTooLongIsNotToldToScan() {
     func advice(_ name: String) -> String {
       let command = CommandTable.standard.command(named: Array(name.utf8))
-      guard case .error(let text)? = ReplyBudget(1, isDivisible: false).excess(command) else {
+      guard case .error(let text, _)? = ReplyBudget(1, isDivisible: false).excess(command) else {
         return "none"
       }
       return String(decoding: text, as: UTF8.self)

@@ -88,7 +88,7 @@ struct ScriptStageTests {
       ("config get a", "not allowed"), ("blpop a 1", "not allowed"),
       ("lolwut", "redis.md"),
     ] {
-      guard case .error(let error) = stage.call(Self.words(line)) else {
+      guard case .error(let error, _) = stage.call(Self.words(line)) else {
         Issue.record("\(line) is allowed")
         continue
       }

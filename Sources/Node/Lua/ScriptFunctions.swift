@@ -86,7 +86,7 @@ struct ScriptFunctions {
     case .bulk(let text): lua.push(text, state)
     case .integer(let number): library.pushNumber(state, Double(number))
     case .simple(let text): pushTable("ok") { lua.push(text, state) }
-    case .error(let text): pushTable("err") { lua.push(text, state) }
+    case .error(let text, _): pushTable("err") { lua.push(text, state) }
     case .null, .nullArray:
       if version == .three { library.pushNull(state) } else { library.pushBoolean(state, 0) }
     case .array(let elements), .push(let elements): pushList(elements)

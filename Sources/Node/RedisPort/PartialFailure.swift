@@ -15,7 +15,7 @@ enum PartialFailure {
 
   /// The reply to a command of which a step was carried out before this reply to another one.
   static func partial(_ reply: RESPReply) -> RESPReply {
-    guard case .error(let text) = reply, reply != unknown else { return reply }
+    guard case .error(let text, _) = reply, reply != unknown else { return reply }
     let cause = claims.reduce(String(decoding: text, as: UTF8.self)) { $0.replacing($1, with: "") }
     return .error("ERR partly carried out, so repeat the command. A part has failed: \(cause)")
   }

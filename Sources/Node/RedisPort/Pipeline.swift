@@ -315,7 +315,7 @@ struct Pipeline: Sendable {
           return false
         }
         repliesWritten += 1
-        if case .error(let text) = reply { counts.add(text) }
+        if case .error(let text, _) = reply { counts.add(text) }
         if !style.isMuted { writer.write(reply) }
       }
     case .joined(let spread, let style):
@@ -325,7 +325,7 @@ struct Pipeline: Sendable {
       for place in places { replies[place] = .null }
       repliesWritten = places.upperBound
       let reply = PartialFailure.reply(to: spread, parts)
-      if case .error(let text) = reply { counts.add(text) }
+      if case .error(let text, _) = reply { counts.add(text) }
       if !style.isMuted {
         writer.version = style.version
         writer.write(reply)

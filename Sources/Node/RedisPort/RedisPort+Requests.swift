@@ -111,7 +111,7 @@ extension RedisPort {
     switch step.action {
     case .answer(let bytes):
       client.pipeline.add(bytes)
-      if bytes.starts(with: "-MOVED ".utf8) { noteRedirection(of: client) }
+      if step.isRedirection { noteRedirection(of: client) }
     case .run(let command, let style, let mayBeStale):
       add(command, cost, style, mayBeStale, of: client)
     case .runOnAll(.swap, let style) where settings.routing == .proxy && !hasOneOwner:

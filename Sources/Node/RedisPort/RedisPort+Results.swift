@@ -251,7 +251,7 @@ extension RedisPort {
           if block(client, after: reply) { return }
         }
         client.pipeline.waitsSince = nil
-        if case .error = reply, needsParts(reply, at: place, client.pipeline, outcomes) {
+        if reply.isTooLong, needsParts(at: place, client.pipeline, outcomes) {
           client.pipeline.longRead = place
         } else if case .null = reply, client.pipeline.commands.facts[place].isBlocking {
           client.pipeline.setReply(Pipeline.Wait.reply, at: place)
@@ -276,9 +276,9 @@ extension RedisPort {
 
   /// Whether a read has found no room among other commands, none of which has overtaken it.
   private func needsParts(
-    _ reply: RESPReply, at place: Int, _ pipeline: Pipeline, _ outcomes: ArraySlice<CommandOutcome>
+    at place: Int, _ pipeline: Pipeline, _ outcomes: ArraySlice<CommandOutcome>
   ) -> Bool {
-    pipeline.run.count > 1 && ReplyBudget.isExcess(reply)
+    pipeline.run.count > 1
       && StreamedReply.isPossible(for: pipeline.commands[place])
       && zip(pipeline.run, outcomes).allSatisfy { $0 == place || $1.isReply == ($0 < place) }
   }
@@ -296,7 +296,7 @@ extension RedisPort {
 
   mutating func finish(_ result: Transaction.Result, of client: RedisClient) {
     if case .applied(let replies) = result {
-      for case .error(let text) in replies { counters.errors.add(text) }
+      for case .error(let text, _) in replies { counters.errors.add(text) }
     }
     let step = client.session.finishTransaction(result, server)
     switch step.action {

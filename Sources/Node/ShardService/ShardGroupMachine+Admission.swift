@@ -40,7 +40,8 @@ extension ShardGroupMachine {
     _ request: StoreRequest, at shard: ShardID, bytes: Int, level: FeatureLevel, sizes: SizeLimits
   ) -> Admission {
     guard canServe(shard) else { return .reply(refusal(of: shard)) }
-    if case .nativeTransaction(let transaction) = request, let outcome = answerWithoutEntry(to: transaction)
+    if case .nativeTransaction(let transaction) = request,
+      let outcome = answerWithoutEntry(to: transaction)
     {
       return switch outcome {
       // This answer contains the keys of all conditions.
@@ -56,7 +57,9 @@ extension ShardGroupMachine {
     {
       return .reply(.refused(.needsHigherLimits))
     }
-    if case .nativeTransaction(let native) = request, let problem = native.transaction.size.problem(sizes) {
+    if case .nativeTransaction(let native) = request,
+      let problem = native.transaction.size.problem(sizes)
+    {
       return .reply(.refused(.invalid(Reason(problem))))
     }
     guard level == .newest || request.level <= level else { return .reply(request.upgradeNeeded) }
@@ -164,7 +167,7 @@ extension ShardGroupMachine {
   func wrongGroup(_ entry: Entry) -> Reply.Body {
     switch try? Self.decode(entry.payload) {
     case .write(_, let key, _)?: wrongGroup(key)
-    case .transact(let request)?: wrongGroup(request.home)
+    case .nativeTransaction(let request)?: wrongGroup(request.home)
     default: .refused(.wrongGroup(configuration.number))
     }
   }

@@ -29,7 +29,7 @@ extension ShardGroupService {
     case .tooLarge: return .reply(.refused(.tooLarge(at: level)))
     case .wrongGroup, .transacted(.wrongGroup): return .reply(machine.wrongGroup(entry))
     case .transacted(.notReady), .partsMissing: return .reply(.refused(.notReady))
-    case .transaction(let outcome): result = .multiExec(outcome)
+    case .multiExec(let outcome): result = .multiExec(outcome)
     case .transacted(.answer(let answer)): result = .nativeTransaction(answer)
     case .shardsChanged(let isDone), .scripted(let isDone): result = isDone ? .ok : .elsewhere
     case .flushed(let left): result = left.map { .count($0) } ?? .elsewhere

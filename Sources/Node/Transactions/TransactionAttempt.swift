@@ -233,7 +233,7 @@ struct TransactionAttempt: Sendable {
       messages += script.messages
       if let error = script.error { fail(.error(error, command: place)) }
     case .result(let result):
-      guard case .error(let text)? = result.replies.first else { return fail(.conflict) }
+      guard case .error(let text, _)? = result.replies.first else { return fail(.conflict) }
       fail(.error(CommandError(text: text), command: place))
     case .refused, .unanswered: fail(.conflict)
     }
@@ -255,7 +255,7 @@ struct TransactionAttempt: Sendable {
   private var found: [FoundKey] { jobs[0].shown.compactMap { shown[$0] } }
 
   private var error: [UInt8]? {
-    for case .error(let text) in planner.replies { return text }
+    for case .error(let text, _) in planner.replies { return text }
     return nil
   }
 

@@ -167,7 +167,7 @@ extension RedisProxy {
     case .array(let elements), .push(let elements):
       guard let answer = Feed.Question(elements) else { return }
       take(answer, from: upstream, client)
-    case .error(let text): refuse(text, from: upstream, client)
+    case .error(let text, _): refuse(text, from: upstream, client)
     default: break
     }
   }

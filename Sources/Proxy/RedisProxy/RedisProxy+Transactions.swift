@@ -15,7 +15,7 @@ extension RedisProxy {
       }
       client.transaction = OpenTransaction()
       answer(client, .ok)
-    case .exec: execute(request, client)
+    case .exec: exec(request, client)
     case .discard:
       guard client.transaction != nil else {
         return answer(client, .error("ERR DISCARD without MULTI"))
@@ -106,7 +106,7 @@ extension RedisProxy {
     join(.replaced(answers), parts: 1, number, client)
   }
 
-  private mutating func execute(_ request: RESPRequest, _ client: ProxyClient) {
+  private mutating func exec(_ request: RESPRequest, _ client: ProxyClient) {
     guard let open = client.transaction else {
       return answer(client, .error("ERR EXEC without MULTI"))
     }

@@ -4,7 +4,7 @@ package enum RESPReply: Hashable, Sendable {
   /// A short text without line ends.
   case simple([UInt8])
   /// An error code and a text, without line ends.
-  case error([UInt8])
+  case error([UInt8], ErrorCause = .other)
   case integer(Int64)
   case bulk([UInt8])
   case null
@@ -29,6 +29,15 @@ package enum RESPReply: Hashable, Sendable {
   /// A message that is not an answer to a request.
   case push([RESPReply])
 
+  /// Why an error arose, where a server acts on that. Clients only get the text.
+  package enum ErrorCause: Hashable, Sendable {
+    case other
+    /// Another node has the keys.
+    case redirection
+    /// The right reply would be too long.
+    case tooLong
+  }
+
   /// An element of a map.
   package struct Pair: Hashable, Sendable {
     package var key: RESPReply
@@ -44,6 +53,10 @@ package enum RESPReply: Hashable, Sendable {
   package static func simple(_ text: String) -> RESPReply { .simple(Array(text.utf8)) }
   package static func error(_ text: String) -> RESPReply { .error(Array(text.utf8)) }
   package static func bulk(_ text: String) -> RESPReply { .bulk(Array(text.utf8)) }
+
+  package var isTooLong: Bool {
+    if case .error(_, .tooLong) = self { true } else { false }
+  }
 
   package var isError: Bool {
     if case .error = self { true } else { false }

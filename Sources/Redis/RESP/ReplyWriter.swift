@@ -108,7 +108,7 @@ package struct ReplyWriter: Sendable {
   package mutating func write(_ reply: RESPReply) {
     switch reply {
     case .simple(let text): simple(text)
-    case .error(let text): error(text)
+    case .error(let text, _): error(text)
     case .integer(let value): integer(value)
     case .bulk(let content): bulk(content)
     case .null: null()

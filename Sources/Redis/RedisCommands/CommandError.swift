@@ -4,6 +4,7 @@ import ShardMap
 /// A refusal with the text of Redis 7.0, without `-` and line end.
 package struct CommandError: Error, Hashable, Sendable {
   private let raw: [UInt8]
+  package private(set) var cause = RESPReply.ErrorCause.other
 
   /// Redis removes line ends at the end of a text; others are written as blanks.
   package var text: [UInt8] {
@@ -11,7 +12,10 @@ package struct CommandError: Error, Hashable, Sendable {
     return end == raw.count - 1 ? raw : Array(raw[..<(end.map { $0 + 1 } ?? raw.startIndex)])
   }
 
-  package init(_ text: String) { raw = Array(text.utf8) }
+  package init(_ text: String, _ cause: RESPReply.ErrorCause = .other) {
+    raw = Array(text.utf8)
+    self.cause = cause
+  }
 
   /// Takes a text that was already an answer.
   package init(text: [UInt8]) { raw = text }
@@ -33,8 +37,8 @@ package struct CommandError: Error, Hashable, Sendable {
 
   /// The answer to EXEC if nothing of the transaction was carried out because of this error.
   package var discardingTransaction: CommandError {
-    let cause = text.starts(with: Array("ERR ".utf8)) ? text.dropFirst(4) : text[...]
-    return CommandError("EXECABORT Transaction discarded because of: ").followed(by: Array(cause))
+    let reason = text.starts(with: Array("ERR ".utf8)) ? text.dropFirst(4) : text[...]
+    return CommandError("EXECABORT Transaction discarded because of: ").followed(by: Array(reason))
   }
 
   package static let syntax = CommandError("ERR syntax error")

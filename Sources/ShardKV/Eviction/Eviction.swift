@@ -53,8 +53,8 @@ extension ShardGroupMachine {
     switch command {
     case .write(_, let key, _): _ = noteUse(of: [key])
     case .commands(let commands, _): noteUse(of: commands)
-    case .transaction(let transaction, _): noteUse(of: transaction.commands)
-    case .transact(let request): noteUse(of: request.transaction.commands)
+    case .multiExec(let transaction, _): noteUse(of: transaction.commands)
+    case .nativeTransaction(let request): noteUse(of: request.transaction.commands)
     case .scripted(let writes): noteUse(of: writes.commands)
     case .locks(.lock(_, let keys, _)): _ = noteUse(of: keys)
     default: break

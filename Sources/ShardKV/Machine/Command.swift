@@ -111,7 +111,7 @@ extension ShardGroupMachine {
       switch self {
       case .lend, .endLending, .stage, .unstage: .shardCopies
       case .restore: .restores
-      case .transact: .nativeTransactions
+      case .nativeTransaction: .nativeTransactions
       case .raiseRevisions: .uniqueRevisions
       case .scripted, .forgetScripts, .deleteLibrary: .scripts
       case .notify: .keyspaceEvents
@@ -140,7 +140,7 @@ extension ShardGroupMachine {
   package static func encode(_ command: Command, rules: FeatureLevel = .zero) -> [UInt8] {
     var writer = ByteWriter()
     switch command {
-    case .commands(_, spansShards: true), .transaction(_, spansShards: true), .transact,
+    case .commands(_, spansShards: true), .multiExec(_, spansShards: true), .nativeTransaction,
       .raiseRevisions, .scripted, .forgetScripts, .notify, .flushDatabase, .swapDatabases,
       .deleteLibrary, .locks:
       writer.leveledVersion(rules)
@@ -172,13 +172,13 @@ extension ShardGroupMachine {
       writer.u8(Tag.commands.rawValue)
       writer.dialect(spansShards)
       writer.keyedCommands(commands)
-    case .transaction(let transaction, let spansShards):
-      writer.u8(Tag.transaction.rawValue)
+    case .multiExec(let transaction, let spansShards):
+      writer.u8(Tag.multiExec.rawValue)
       writer.dialect(spansShards)
       writer.conditions(transaction.conditions)
       writer.keyedCommands(transaction.commands)
-    case .transact(let request):
-      writer.u8(Tag.transact.rawValue)
+    case .nativeTransaction(let request):
+      writer.u8(Tag.nativeTransaction.rawValue)
       writer.dialect(true)
       writer.numberedTransaction(request)
     case .flush(let shards): writer.shards(Tag.flush.rawValue, shards)
@@ -261,15 +261,15 @@ extension ShardGroupMachine {
     case .commands:
       try readDialect(&reader, isLeveled)
       command = .commands(try reader.keyedCommands(level), spansShards: isLeveled)
-    case .transaction:
+    case .multiExec:
       try readDialect(&reader, isLeveled)
       let conditions = try reader.conditions()
-      command = .transaction(
+      command = .multiExec(
         Transaction(conditions: conditions, commands: try reader.keyedCommands(level)),
         spansShards: isLeveled)
-    case .transact:
+    case .nativeTransaction:
       try readDialect(&reader, isLeveled)
-      command = .transact(try reader.numberedTransaction(level))
+      command = .nativeTransaction(try reader.numberedTransaction(level))
     case .flush: command = .flush(try reader.shards())
     case .raiseRevisions:
       command = .raiseRevisions(try reader.shards(), above: try reader.lowerHalf("revision"))

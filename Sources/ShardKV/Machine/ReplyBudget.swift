@@ -85,14 +85,16 @@ package struct ReplyBudget {
       case .sortedSet: "use ZSCAN, or a smaller range"
       default: "request less at a time"
       }
-    return .error("\(Self.excessText) \(max) bytes: \(way)")
+    return .error(Array("\(Self.excessText) \(max) bytes: \(way)".utf8), .tooLong)
   }
 
   private static let excessText = "ERR the answer would be longer than"
 
-  /// Whether a reply says that the right one would be too long.
-  package static func isExcess(_ reply: RESPReply) -> Bool {
-    if case .error(let text) = reply { text.starts(with: excessText.utf8) } else { false }
+  /// The reply of another node with its cause. Between nodes an error is only its text, as released
+  /// programs send it.
+  package static func restoringCause(of reply: RESPReply) -> RESPReply {
+    guard case .error(let text, _) = reply, text.starts(with: excessText.utf8) else { return reply }
+    return .error(text, .tooLong)
   }
 
   /// The bytes of all texts in a reply, plus ``MachineLimits/replyUpkeepBytes`` for the reply and
@@ -100,7 +102,7 @@ package struct ReplyBudget {
   package static func bytes(of reply: RESPReply) -> Int {
     let content =
       switch reply {
-      case .simple(let text), .error(let text), .bulk(let text), .bigNumber(let text),
+      case .simple(let text), .error(let text, _), .bulk(let text), .bigNumber(let text),
         .decimal(let text):
         text.count
       case .verbatim(_, let text): text.count

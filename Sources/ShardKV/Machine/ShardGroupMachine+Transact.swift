@@ -60,7 +60,7 @@ extension ShardGroupMachine {
     switch execute(transaction.commands, in: shard) {
     case .failed(let error): return .failed(error.text)
     case .applied(let replies):
-      for case .error(let text) in replies {
+      for case .error(let text, _) in replies {
         if let savepoint { rollBack(to: savepoint) }
         return .failed(text)
       }

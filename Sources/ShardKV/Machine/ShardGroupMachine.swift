@@ -119,9 +119,9 @@ package struct ShardGroupMachine: Sendable {
     case .confirmDeleted(let shard, let left): confirmDeletion(shard, left: left)
     case .commands(let commands, let spansShards):
       return .commands(apply(commands, spansShards: spansShards))
-    case .transaction(let transaction, let spansShards):
-      return .transaction(applyTransaction(transaction, spansShards: spansShards))
-    case .transact(let request): return transact(request)
+    case .multiExec(let transaction, let spansShards):
+      return .multiExec(applyTransaction(transaction, spansShards: spansShards))
+    case .nativeTransaction(let request): return transact(request)
     case .raiseRevisions(let range, let least):
       return .shardsChanged(isWhole: raiseRevisions(of: range, above: least))
     case .flush(let range): return .shardsChanged(isWhole: flush(range))

@@ -170,7 +170,7 @@ extension ScriptRun {
     call.part = .functions
     let reply: RESPReply
     switch engine.run(call, on: &stage) {
-    case .finished(.error(let text)): throw CommandError(text: text)
+    case .finished(.error(let text, _)): throw CommandError(text: text)
     case .finished(let found): reply = found
     case .ended(let error): throw error
     case .invalid(let error):

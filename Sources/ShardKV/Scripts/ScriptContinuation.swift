@@ -38,7 +38,7 @@ extension ScriptRun {
     counts = (counts.finished + own.counts.finished, counts.ended + own.counts.ended)
     for text in own.stage.texts { stage.add(text) }
     for line in own.stage.lines { stage.log(Array(line.text.utf8), isWarning: line.isWarning) }
-    if own.isOver, case .error(let text) = reply { script.error = CommandError(text: text) }
+    if own.isOver, case .error(let text, _) = reply { script.error = CommandError(text: text) }
     script.planner.finish(with: reply)
     script.messages = own.stage.published
   }

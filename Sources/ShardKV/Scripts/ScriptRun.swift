@@ -61,7 +61,7 @@ package struct ScriptRun: Sendable {
       needsOtherGroups = stage.obstacle == .otherGroups
       if needsOtherGroups { return .notReady }
       switch outcome {
-      case .reply(.error(let text)): return .result(.failed(CommandError(text: text)))
+      case .reply(.error(let text, _)): return .result(.failed(CommandError(text: text)))
       case .reply, .later: return .result(.failed(Self.tooLong))
       case .wrongGroup: return .wrongGroup
       case .notReady: return .notReady
@@ -94,7 +94,7 @@ package struct ScriptRun: Sendable {
     let outcome = command.runsScript ? runScript(command, &engine) : stage.execute(command)
     guard case .reply(let reply) = outcome else { return outcome }
     // The client's node asks for such a read again, in parts, and a transaction fails.
-    if !command.runsScript, ReplyBudget.isExcess(reply) { isOver = true }
+    if !command.runsScript, reply.isTooLong { isOver = true }
     let bytes = ReplyBudget.bytes(of: reply)
     if bytes <= room {
       room -= bytes
@@ -166,7 +166,7 @@ package struct ScriptRun: Sendable {
     switch result {
     case .invalid(let error): return .reply(.error(error.text))
     // A call whose reply is too long ends the script with an error that says nothing was changed.
-    case .finished(let reply) where stage.refusal == nil && !ReplyBudget.isExcess(reply):
+    case .finished(let reply) where stage.refusal == nil && !stage.isExcess(reply):
       counts.finished += 1
       if !isKnown { stage.add(text) }
       return .reply(reply)

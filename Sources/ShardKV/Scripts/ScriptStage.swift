@@ -33,6 +33,8 @@ package struct ScriptStage: Sendable {
   private var hasWritten = false
   /// Why the present script must end, although the engine would continue.
   private(set) var refusal: CommandError?
+  /// The latest error of the present script about a reply that would be too long.
+  private var excess: [UInt8]?
   /// Why the present script must run again later; `nil`: it need not.
   private(set) var obstacle: Obstacle?
   /// Carries out all commands on keys, if they belong to a transaction over several groups.
@@ -113,7 +115,15 @@ package struct ScriptStage: Sendable {
     self.database = database
     hasWritten = false
     refusal = nil
+    excess = nil
     obstacle = nil
+  }
+
+  /// Whether the script's result is the error of a call whose reply would be too long. Lua passes
+  /// only its text on, and appends where it arose.
+  func isExcess(_ result: RESPReply) -> Bool {
+    guard let excess, case .error(let text, _) = result else { return false }
+    return text.starts(with: excess)
   }
 
   /// Whether the present script must end now, because nothing more that it does will count. An
@@ -196,7 +206,9 @@ package struct ScriptStage: Sendable {
       let (stored, arguments) = try description.stored(arguments, in: database)
       if let command = KeyedCommand(stored, stored.keys(in: arguments)) {
         if planner != nil { return rehearse(command) }
-        return execute(command, placeOf: place(of: Array(command.keys)))
+        let reply = execute(command, placeOf: place(of: Array(command.keys)))
+        if case .error(let text, .tooLong) = reply { excess = text }
+        return reply
       }
       switch try RedisRequest(description, description.keys(in: arguments)) {
       case .keyspace(let command): return answer(command)

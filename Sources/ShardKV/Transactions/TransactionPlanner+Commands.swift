@@ -157,7 +157,7 @@ extension TransactionPlanner {
       case .bulk(let bytes):
         let deadline = Self.text(run([Array("PEXPIRETIME".utf8), key]))
         tell("RESTORE", key, deadline, bytes, options[0], options[1])
-      case .error(let text):
+      case .error(let text, _):
         undo(from: start)
         return .error(text)
       default: tell("DEL", key)

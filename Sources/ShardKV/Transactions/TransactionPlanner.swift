@@ -67,7 +67,7 @@ package struct TransactionPlanner: Sendable {
     let places = steps.indices.filter { steps[$0].group == group && steps[$0].isMissing }
     for (place, reply) in zip(places, replies) {
       steps[place].reply = reply
-      if steps[place].mustSucceed, case .error(let text) = reply {
+      if steps[place].mustSucceed, case .error(let text, _) = reply {
         error = CommandError(text: text)
       }
     }
@@ -82,7 +82,7 @@ package struct TransactionPlanner: Sendable {
     for command in commands.dropFirst(replies.count) {
       if command.runsScript { return }
       switch execute(command, mayWait: mayWait) {
-      case .reply(.error(let text)) where ReplyBudget.isExcess(.error(text)):
+      case .reply(.error(let text, .tooLong)):
         error = CommandError(text: text)
         return
       case .reply(let reply): if isWhole { finish(with: reply) }

@@ -92,7 +92,8 @@ package struct Clerk: Sendable {
   ///   - cluster: `nil`: accepts the cluster of the first node.
   ///   - portKind: identifies this clerk's connections.
   package init(
-    settings: ClerkSettings, controllers: [String], cluster: ClusterID?, portKind: PortKind, seed: UInt64
+    settings: ClerkSettings, controllers: [String], cluster: ClusterID?, portKind: PortKind,
+    seed: UInt64
   ) {
     self.settings = settings
     seeds = controllers

@@ -57,7 +57,7 @@ struct BuiltCollections {
     _ command: KeyedCommand, on key: [UInt8], now: Int64
   ) throws(ValueError) -> Bool {
     let time = UInt64(clamping: now)
-    if case .error(let text) = store.run(command, now: time) { throw ValueError(reason(text)) }
+    if case .error(let text, _) = store.run(command, now: time) { throw ValueError(reason(text)) }
     let size = command.arguments.argumentBytes
     sizes[key, default: 0] += size
     bytes += size

@@ -177,7 +177,7 @@ package struct ImportParser {
     var store = ScratchStore()
     let time = UInt64(clamping: now)
     store.put(key, [], now: time)
-    if case .error(let text) = store.run(command, now: time) { throw ValueError(reason(text)) }
+    if case .error(let text, _) = store.run(command, now: time) { throw ValueError(reason(text)) }
     let deletes = command.description.name == "del" || command.description.name == "unlink"
     return (command, isOver: !deletes && store.content(of: key, now: time) == nil)
   }

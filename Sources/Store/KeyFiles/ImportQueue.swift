@@ -79,7 +79,7 @@ package struct ImportQueue {
     for (reply, item) in zip(replies, sent[place]) {
       bytes -= item.bytes
       count -= 1
-      if case .error(let text) = reply {
+      if case .error(let text, _) = reply {
         if item.place < refusal?.place ?? .max { refusal = (item.place, reason(text)) }
       } else {
         doneCount += 1

@@ -132,13 +132,13 @@ package struct ShardWalk {
           entry.expiresAt = end
         }
         add(entry)
-      case .error(let text) where text == CommandError.wrongType.text:
+      case .error(let text, _) where text == CommandError.wrongType.text:
         collections.append(key)
       case .error where !isString:
         var entry = StoredKey(key: key)
         entry.isTooLarge = true
         add(entry)
-      case .error(let text):
+      case .error(let text, _):
         throw Failure(.no, "the value of key \(shown(key)) cannot be read: \(reason(text))")
       default: throw Failure(.internalError, "unexpected answer of the store")
       }

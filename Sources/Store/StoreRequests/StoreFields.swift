@@ -1,5 +1,6 @@
 import Basics
 import RESP
+import ShardKV
 import ShardMap
 
 /// Fields that several kinds of requests and results contain.
@@ -28,6 +29,6 @@ extension ByteReader {
     guard let reply = try? parser.next() else {
       throw .malformed(field: "answer", offset: offset)
     }
-    return reply
+    return ReplyBudget.restoringCause(of: reply)
   }
 }

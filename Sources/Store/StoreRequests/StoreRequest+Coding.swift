@@ -77,7 +77,7 @@ extension StoreRequest {
     case .entry:
       switch try ShardGroupMachine.decode(try reader.blob("commands")) {
       case .commands(let commands, _): self = .commands(commands)
-      case .transaction(let transaction, _): self = .multiExec(transaction)
+      case .multiExec(let transaction, _): self = .multiExec(transaction)
       case .restore(let keys): self = .restore(keys)
       default: throw .malformed(field: "commands", offset: reader.offset)
       }

@@ -120,8 +120,8 @@ package enum StoreRequest: Equatable, Sendable {
     switch self {
     case .commands(let commands): command = .commands(commands, spansShards: spansShards)
     case .multiExec(let transaction):
-      command = .transaction(transaction, spansShards: spansShards)
-    case .nativeTransaction(let request): command = .transact(request)
+      command = .multiExec(transaction, spansShards: spansShards)
+    case .nativeTransaction(let request): command = .nativeTransaction(request)
     case .restore(let keys): command = .restore(keys)
     case .keyspace(let question):
       switch question.topic {

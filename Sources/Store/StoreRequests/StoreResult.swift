@@ -45,7 +45,7 @@ package enum StoreResult: Hashable, Sendable {
     switch self {
     case .keys(nil): true
     case .commands(let outcomes):
-      if case .reply(let reply)? = outcomes.first { ReplyBudget.isExcess(reply) } else { false }
+      if case .reply(let reply)? = outcomes.first { reply.isTooLong } else { false }
     default: false
     }
   }

@@ -30,7 +30,9 @@ struct Caller: Equatable, Sendable {
   /// ports and the program is in PATH.
   func reaching(_ ports: LocalPorts, clientIsInPath: Bool) -> Caller {
     var caller = self
-    if !isScript, clientIsInPath, ports.base == LocalPorts.standardBase { caller.client = "shardkv-cli" }
+    if !isScript, clientIsInPath, ports.base == LocalPorts.standardBase {
+      caller.client = "shardkv-cli"
+    }
     return caller
   }
 

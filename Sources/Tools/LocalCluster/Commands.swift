@@ -85,7 +85,8 @@ package enum LocalCommands {
     help: "Folder of the cluster. Default: shardkv/local in $XDG_STATE_HOME or ~/.local/state.")
 
   private static let portFlag = flag(
-    "port-base", value: "PORT", default: "\(LocalPorts.standardBase)", variable: "SHARDKV_PORT_BASE",
+    "port-base", value: "PORT", default: "\(LocalPorts.standardBase)",
+    variable: "SHARDKV_PORT_BASE",
     help: "New cluster: it uses the 299 ports after this one.")
 
   private static func node(_ name: String, _ summary: String) -> Command {

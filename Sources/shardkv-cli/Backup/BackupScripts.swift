@@ -39,7 +39,7 @@ extension App {
     for outcome in clients.runAll(orders, timeout: timeout) {
       switch outcome {
       case .reply(.redis(let bytes)):
-        if case .scripts(.error(let text))? = try? StoreResult(encoded: bytes) {
+        if case .scripts(.error(let text, _))? = try? StoreResult(encoded: bytes) {
           problem = reason(text)
         }
       case .reply(let body): problem = "\(body)"

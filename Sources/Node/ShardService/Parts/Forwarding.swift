@@ -97,7 +97,7 @@ extension StoreResult {
   var withAdviceToUpgrade: StoreResult {
     func isRefusal(_ text: [UInt8]) -> Bool { text.starts(with: CommandError.crossSlot.text) }
     func isRefused(_ outcome: CommandOutcome) -> Bool {
-      if case .reply(.error(let text)) = outcome { isRefusal(text) } else { false }
+      if case .reply(.error(let text, _)) = outcome { isRefusal(text) } else { false }
     }
     switch self {
     case .multiExec(.result(.failed(let error))) where isRefusal(error.text):

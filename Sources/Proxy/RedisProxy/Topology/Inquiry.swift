@@ -122,7 +122,7 @@ struct Inquiry: Sendable {
     let address = questions[place].address
     switch questions[place].awaited.removeFirst() {
     case .logIn, .ping:
-      if case .error(let text) = reply { return String(decoding: text, as: UTF8.self) }
+      if case .error(let text, _) = reply { return String(decoding: text, as: UTF8.self) }
     // A server without a cluster gives this answer again to the next question.
     case .slots: questions[place].endpoints = ClusterEndpoints(reply)
     case .nodes:
@@ -134,7 +134,7 @@ struct Inquiry: Sendable {
             endpoints: questions[place].endpoints)
         else { return "its answer to CLUSTER NODES lists no node" }
         found.views.append(view)
-      case .error(let text):
+      case .error(let text, _):
         let words = String(decoding: text, as: UTF8.self)
         guard words.contains("cluster support disabled") else { return words }
         found.views.append(ClusterNodes(alone: address))

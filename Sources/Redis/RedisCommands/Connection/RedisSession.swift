@@ -162,7 +162,9 @@ package struct RedisSession: Sendable {
       case .describe: .describe
       }
     if !isWaiting { endRequest() }
-    return Step(action: action, effects: step.effects, closes: step.closes)
+    var result = Step(action: action, effects: step.effects, closes: step.closes)
+    if case .answer(.error(_, .redirection)?) = step.decision { result.isRedirection = true }
+    return result
   }
 
   /// Refuses a request that was too long to be read, and returns the answer.
@@ -214,7 +216,9 @@ package struct RedisSession: Sendable {
 
     init(_ decision: Decision) { self.decision = decision }
     static func answer(_ reply: RESPReply?) -> Decided { Decided(.answer(reply)) }
-    static func error(_ error: CommandError) -> Decided { Decided(.answer(.error(error.text))) }
+    static func error(_ error: CommandError) -> Decided {
+      Decided(.answer(.error(error.text, error.cause)))
+    }
   }
 
   private mutating func decide(_ arguments: RESPRequest, _ facts: some ServerFacts) -> Decided {

@@ -28,6 +28,8 @@ package struct Step: Sendable {
   package var effects: [SessionEffect] = []
   /// Whether the connection closes after its answers were sent.
   package var closes = false
+  /// Whether the answer sends the client to another node.
+  package var isRedirection = false
 }
 
 /// What a request changes at the server in addition to its answer.

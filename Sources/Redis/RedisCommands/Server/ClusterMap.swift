@@ -132,6 +132,6 @@ package final class ClusterMap: Sendable {
     else {
       return CommandError("CLUSTERDOWN The cluster is down")
     }
-    return CommandError("MOVED \(slot) \(leader.host):\(leader.port)")
+    return CommandError("MOVED \(slot) \(leader.host):\(leader.port)", .redirection)
   }
 }

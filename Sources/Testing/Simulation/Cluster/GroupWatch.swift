@@ -341,7 +341,8 @@ package final class GroupWatch {
     if case .stage = command { copies.begun += 1 }
     if case .unstage = command { copies.givenUp += 1 }
     switch command {
-    case .write, .commands, .transaction, .transact, .flush, .restore, .raiseRevisions, .scripted,
+    case .write, .commands, .multiExec, .nativeTransaction, .flush, .restore, .raiseRevisions,
+      .scripted,
       .forgetScripts, .notify, .flushDatabase, .swapDatabases, .deleteLibrary, .follow, .evict,
       .parts, .locks:
       break

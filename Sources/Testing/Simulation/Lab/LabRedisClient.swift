@@ -38,7 +38,7 @@ package final class LabRedisClient {
     var refusals: [String] = []
     while lab.seconds < deadline {
       switch try send(line) {
-      case .reply(.error(let text)):
+      case .reply(.error(let text, _)):
         let refusal = String(decoding: text, as: UTF8.self)
         refusals.append("\(address): \(refusal)")
         let words = refusal.split(separator: " ")

@@ -145,7 +145,7 @@ extension SwarmRun {
     var answer: RESPReply??
     func send() {
       client.send(lines) { reply in
-        if case .error(let text)? = reply, text.starts(with: "TRYAGAIN".utf8) { return send() }
+        if case .error(let text, _)? = reply, text.starts(with: "TRYAGAIN".utf8) { return send() }
         answer = .some(reply)
       }
     }

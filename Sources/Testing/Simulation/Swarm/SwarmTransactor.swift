@@ -141,7 +141,7 @@ final class SwarmTransactor: SwarmUser {
       }
       return replies.count == lines.count && !replies.contains(where: \.isError)
     }
-    return (redis(.transaction(transaction)), read)
+    return (redis(.multiExec(transaction)), read)
   }
 
   /// Appends to the first two keys; the script names only one of them in advance.
@@ -155,7 +155,7 @@ final class SwarmTransactor: SwarmUser {
       guard case .commands(let outcomes)? = Self.result(body) else { return false }
       guard case .reply(.bulk(let value))? = outcomes.first else {
         record.fate = .aborted
-        if case .reply(.error(let text))? = outcomes.first { return isRefusal(text) }
+        if case .reply(.error(let text, _))? = outcomes.first { return isRefusal(text) }
         return outcomes.first?.isReply == false
       }
       record.reads = [(keys[1], Self.text(value))]
