@@ -206,8 +206,8 @@ let package = Package(
         target(
           "Transactions",
           [
-            "Basics", "Clerk", "Ports", "Links", "Metrics", "NodeParts", "RESP", "RedisCommands",
-            "Scripts", "ShardKV", "ShardMap", "StoreRequests", "Wire",
+            "Basics", "Clerk", "Links", "Metrics", "NodeParts", "Ports", "RESP", "RedisCommands",
+            "ShardKV", "ShardMap", "StoreRequests", "Wire",
           ], .inlined),
         target(
           "Services",
@@ -233,9 +233,9 @@ let package = Package(
         target(
           "ShardKVServer",
           [
-            "Access", "Admin", "Backup", "Basics", "Clerk", "Ports", "HTTPAPI", "Journal",
-            "Links", "Metrics", "NodeParts", "Raft", "RedisCommands", "Scripts", "Services",
-            "ShardCtrler", "ShardKV", "ShardMap", "StoreRequests", "Transactions", "Wire",
+            "Access", "Admin", "Backup", "Basics", "Clerk", "HTTPAPI", "Journal", "Links",
+            "Metrics", "NodeParts", "Ports", "Raft", "RedisCommands", "Scripts", "Services",
+            "ShardCtrler", "ShardKV", "ShardMap", "StoreRequests", "Wire",
           ], .inlined),
       ]),
     // The load balancer and database proxy.
@@ -292,8 +292,8 @@ let package = Package(
           "file-fuzz",
           [
             "Basics", "Checksums", "ControllerService", "Fuzzing", "Journal", "RDB", "RESP", "Raft",
-            "RedisCommands", "Scripts", "Services", "Sessions", "ShardCtrler", "ShardKV",
-            "ShardKVServer", "ShardMap", "ShardService", "StoreRequests", "Transactions",
+            "RedisCommands", "Services", "Sessions", "ShardCtrler", "ShardKV", "ShardKVServer",
+            "ShardMap", "ShardService", "StoreRequests",
           ]),
       ]),
     [

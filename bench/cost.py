@@ -27,7 +27,8 @@ from trial import Parser, need, need_programs
 
 SIMULATED = (
   "get", "put", "redis-get", "redis-set", "redis-gets", "redis-sets", "redis-setbits",
-  "redis-incrs", "redis-hsets", "redis-lpushes", "redis-sadds", "redis-zadds")
+  "redis-incrs", "redis-hsets", "redis-lpushes", "redis-sadds", "redis-zadds", "redis-rpops",
+  "empty-turn")
 PROXY = "http-proxy"
 LOADS = (*SIMULATED, PROXY)
 # With fewer the rest of a run shows: elections, heartbeats, snapshots.

@@ -150,15 +150,14 @@ extension RaftNode {
   mutating func roundsAnswered() {
     guard !leadership.readBatches.isEmpty else { return }
     let answered = quorumRound { $0.roundAnswered }
-    var confirmed = 0
-    while confirmed < leadership.readBatches.count,
-      leadership.readBatches[confirmed].round <= answered
-    {
-      let batch = leadership.readBatches[confirmed]
+    while !leadership.readBatches.isEmpty, leadership.readBatches[0].round <= answered {
+      var batch = leadership.readBatches.removeFirst()
       for read in batch.reads { answer(read, index: batch.index) }
-      confirmed += 1
+      guard leadership.waitingReads.isEmpty else { continue }
+      // The next reads use the same memory.
+      batch.reads.removeAll(keepingUpTo: 64)
+      swap(&batch.reads, &leadership.waitingReads)
     }
-    leadership.readBatches.removeFirst(confirmed)
     if leadership.readBatches.isEmpty, !leadership.waitingReads.isEmpty { leadership.isDue = true }
   }
 

@@ -55,6 +55,18 @@ extension RaftNode {
     return ready
   }
 
+  /// Takes back the memory of a ready that was handled, which saves allocations for the next one.
+  package mutating func reuseArrays(of ready: inout Ready) {
+    func reuse<Element>(_ used: inout [Element], as next: inout [Element]) {
+      guard next.isEmpty else { return }
+      used.removeAll(keepingUpTo: 64)
+      swap(&used, &next)
+    }
+    reuse(&ready.messages, as: &upcoming.messages)
+    reuse(&ready.messagesAfterSync, as: &upcoming.messagesAfterSync)
+    reuse(&ready.reads, as: &upcoming.reads)
+  }
+
   package var term: Term { hardState.term }
 
   package var role: Role {

@@ -161,7 +161,8 @@ extension RaftNode {
     leadership.peers[position].become(.probe, next: leadership.peers[position].next)
   }
 
-  func settlement(of peer: Progress) -> Settlement? {
+  /// `mutating`, because the whole replica would otherwise be copied for the call.
+  mutating func settlement(of peer: Progress) -> Settlement? {
     guard peer.trust.isInDoubt, let index = peer.settlesAt else { return nil }
     // No log ever reaches the highest index, so the follower only hears of its doubt.
     return Settlement(

@@ -4,7 +4,6 @@ import ShardKV
 import ShardMap
 import StoreRequests
 import Testing
-import Transactions
 
 struct PeerRequestTests {
   private static func right(_ work: [UInt8]) -> Right? {

@@ -6,7 +6,6 @@ import ShardKV
 import ShardMap
 import StoreRequests
 import Testing
-import Transactions
 
 @testable import RedisPort
 @testable import ShardService

@@ -54,11 +54,13 @@ package struct ByteReader: Sendable {
 
   package mutating func varint(_ field: String) throws(ByteError) -> UInt64 {
     var value: UInt64 = 0
-    for shift in stride(from: 0, to: 64, by: 7) {
+    var shift: UInt64 = 0
+    while shift < 64 {
       let byte = try u8(field)
-      if shift == 63, byte > 1 { throw .malformed(field: field, offset: offset) }
-      value |= UInt64(byte & 0x7F) << UInt64(shift)
+      if shift == 63, byte > 1 { break }
+      value |= UInt64(byte & 0x7F) &<< shift
       if byte < 0x80 { return value }
+      shift &+= 7
     }
     throw .malformed(field: field, offset: offset)
   }
@@ -121,14 +123,15 @@ package struct ByteReader: Sendable {
     guard isAtEnd else { throw .malformed(field: "end of \(record)", offset: offset) }
   }
 
-  private mutating func fixed<Number: FixedWidthInteger>(_ field: String) throws(ByteError)
+  private mutating func fixed<Number: FixedWidthInteger & BitwiseCopyable>(_ field: String)
+    throws(ByteError)
     -> Number
   {
     let width = Number.bitWidth / 8
     guard remaining >= width else { throw .truncated(field: field, offset: offset) }
-    var value: Number = 0
-    for byte in 0..<width { value |= Number(bytes[offset + byte]) << Number(8 * byte) }
+    let start = offset
+    let value = bytes.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: start, as: Number.self) }
     offset += width
-    return value
+    return Number(littleEndian: value)
   }
 }

@@ -8,20 +8,16 @@ package enum CRC16 {
   }
 
   package static func xmodem(_ bytes: UnsafeRawBufferPointer) -> UInt16 {
-    var state: UInt16 = 0
-    for byte in bytes { add(byte, to: &state) }
-    return state
+    table.withUnsafeBufferPointer { table in
+      var state: UInt16 = 0
+      for byte in bytes { state = state &<< 8 ^ table[Int(state &>> 8) ^ Int(byte)] }
+      return state
+    }
   }
 
-  /// Continues a checksum that begins with 0.
-  @inline(__always)
-  package static func add(_ byte: UInt8, to state: inout UInt16) {
-    // The polynomial 0x1021 for eight bits at once.
-    state = state << 8 | state >> 8
-    state ^= UInt16(byte)
-    state ^= state >> 4 & 0xF
-    state ^= state << 12
-    state ^= (state & 0xFF) << 5
+  /// The checksum of each byte, for the polynomial 0x1021.
+  private static let table: [UInt16] = (0..<256).map { byte in
+    (0..<8).reduce(UInt16(byte) << 8) { state, _ in state << 1 ^ (state >> 15 == 1 ? 0x1021 : 0) }
   }
 
   package static func xmodem(_ bytes: [UInt8]) -> UInt16 { xmodem(bytes, in: 0..<bytes.count) }

@@ -27,12 +27,7 @@ extension ShardLayout {
   }
 
   package static func slot(of key: UnsafeRawBufferPointer) -> Int {
-    var checksum: UInt16 = 0
-    for byte in key {
-      if byte == UInt8(ascii: "{") { return Int(CRC16.xmodem(hashedPart(of: key))) % slotCount }
-      CRC16.add(byte, to: &checksum)
-    }
-    return Int(checksum) % slotCount
+    Int(CRC16.xmodem(hashedPart(of: key))) % slotCount
   }
 
   /// The shard that contains a slot. Slots outside 0..<``slotCount`` do not exist.

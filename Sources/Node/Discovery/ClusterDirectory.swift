@@ -19,8 +19,10 @@ package struct ClusterDirectory: Sendable {
     var leader: ReplicaID?
     /// The revision of ``GroupLeaders``.
     var leaders: UInt64
+    var olderGroups: Int
   }
 
+  private let anchor = Anchor()
   private let identity: ReplicaIdentity
   /// The time between two requests to another group, in nanoseconds.
   private let pause: UInt64
@@ -61,7 +63,6 @@ package struct ClusterDirectory: Sendable {
   }
 
   /// Whether a member is known to be below feature level 5.
-  @inline(__always)
   package func knowsOlderGroup(in configuration: borrowing Configuration) -> Bool {
     !olderGroups.isEmpty && olderGroups.contains { configuration.groups[$0] != nil }
   }
@@ -177,13 +178,20 @@ package struct ClusterDirectory: Sendable {
 
   // The map.
 
-  /// Returns a new map if its content has changed.
-  package mutating func refresh(_ configuration: Configuration) -> ClusterMap? {
-    let sources = Sources(
-      configuration: configuration.number, membership: membership ?? 0, leader: leader,
-      leaders: leaders.revision)
-    guard sources != mapOf else { return nil }
-    mapOf = sources
+  /// Whether the latest map is still right for the configuration with this number.
+  @inline(__always)
+  package func isCurrent(at number: ConfigNumber) -> Bool { sources(number) == mapOf }
+
+  @inline(__always)
+  private func sources(_ number: ConfigNumber) -> Sources {
+    Sources(
+      configuration: number, membership: membership ?? 0, leader: leader, leaders: leaders.revision,
+      olderGroups: olderGroups.count)
+  }
+
+  /// Returns the map for the present facts.
+  package mutating func refresh(_ configuration: Configuration) -> ClusterMap {
+    mapOf = sources(configuration.number)
     return makeMap(configuration)
   }
 

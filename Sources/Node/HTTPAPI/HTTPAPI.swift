@@ -38,6 +38,7 @@ package struct HTTPAPI: Sendable {
     var write: ConditionalWrite?
   }
 
+  private let anchor = Anchor()
   let settings: HTTPSettings
   private let layout: ShardLayout
   private var access: AccessRules

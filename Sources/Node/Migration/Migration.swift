@@ -31,16 +31,23 @@ package struct Migration: Sendable {
   /// The feature level of the group.
   package var level = FeatureLevel.zero
   private var registration: Registration
-  private var poll = ConfigurationPoll()
+  private var poll = ConfigurationPoll() { didSet { schedule() } }
   private var controllers = ControllerHistory()
-  private var copies: ShardCopies
+  private var copies: ShardCopies { didSet { schedule() } }
   private var orphans = OrphanShards()
-  private var recovery = RecoveryState()
+  private var recovery = RecoveryState() { didSet { isBehind = recovery.cause != nil } }
   private var activity = ClientActivity()
   /// The term of the latest requests.
   private var term = Term.zero
   /// What the operator or the node must learn. The owner takes it.
   package var findings: [GroupFinding] = []
+
+  // Stored, because each turn reads them, and this target is not optimized.
+
+  /// When time alone may cause new requests.
+  package private(set) var nextRequests: UInt64 = 0
+  /// Whether clients must wait until the group has found out what it has forgotten.
+  package private(set) var isBehind = false
 
   package init(_ identity: ReplicaIdentity, _ settings: Settings) {
     self.identity = identity
@@ -49,22 +56,16 @@ package struct Migration: Sendable {
     copies = ShardCopies(group: identity.group)
   }
 
+  private mutating func schedule() { nextRequests = min(poll.next, copies.nextAsk) }
+
   // Facts.
 
-  /// When time alone may cause new requests.
-  package var nextRequests: UInt64 { min(poll.next, copies.nextAsk) }
   /// Whether clients are active here, so that copies must leave them time.
   package var areClientsActive: Bool { activity.isBusy }
   /// The groups whose data was given up.
   package var givenUp: Set<GroupIdentity> { orphans.givenUp }
   /// The eviction policies that the controllers want; `nil`: not known yet.
   package var wantedEviction: EvictionPolicies? { copies.newest?.goal.eviction }
-
-  /// Whether clients must wait until the group has found out what it has forgotten.
-  package var isBehind: Bool {
-    get { recovery.cause != nil }
-    set { recovery.cause = newValue ? .recovery : nil }
-  }
 
   /// The newest configuration that this group knows.
   package func newestConfiguration(_ machine: ShardGroupMachine) -> Configuration {
@@ -109,6 +110,9 @@ package struct Migration: Sendable {
   package mutating func catchUp(isCertain: Bool, now: UInt64) {
     if recovery.begin(isCertain: isCertain, now: now) { poll.askNow() }
   }
+
+  /// Whether the group was recovered from this replica, and has not caught up yet.
+  package mutating func noteRecovery(isBehind: Bool) { recovery.cause = isBehind ? .recovery : nil }
 
   package mutating func endLeading() { recovery.endLeading() }
 

@@ -112,12 +112,11 @@ struct Pipeline: Sendable {
 
   /// Removes everything.
   mutating func clear() {
-    let keeps = items.count <= Self.itemsKept
-    if !items.isEmpty { items.removeAll(keepingCapacity: keeps) }
+    items.removeAll(keepingUpTo: Self.itemsKept)
     if !commands.isEmpty {
-      commands.removeAll(keepingCapacity: keeps)
-      replies.removeAll(keepingCapacity: keeps)
-      run.removeAll(keepingCapacity: keeps)
+      commands.removeAll(keepingUpTo: Self.commandsKept)
+      replies.removeAll(keepingUpTo: Self.commandsKept)
+      run.removeAll(keepingUpTo: Self.commandsKept)
     }
     itemsWritten = 0
     repliesWritten = 0
@@ -136,6 +135,7 @@ struct Pipeline: Sendable {
   /// Capacity that is kept for the next group of requests; it costs an idle client a few hundred
   /// bytes.
   private static let itemsKept = 16
+  private static let commandsKept = 1_024
 
   // These are inlined, because a call would copy the whole pipeline.
 
@@ -185,7 +185,7 @@ struct Pipeline: Sendable {
   mutating func chooseRun(
     upTo isLast: ((KeyedCommand) -> Bool)?, _ belongs: (KeyedCommand) -> Bool = { _ in true }
   ) {
-    run.removeAll(keepingCapacity: true)
+    run.removeEach()
     if let longRead, replies[longRead] == nil { return run.append(longRead) }
     if isLast == nil, !commands.isBlocking, openCount == commands.count {
       return run.append(contentsOf: 0..<commands.count)
@@ -245,6 +245,8 @@ struct Pipeline: Sendable {
       for error in errors { counts.add(answer: error) }
       errors = []
     }
+    guard itemsWritten < items.count else { return [] }
+    if case .commands = items[itemsWritten], replies[repliesWritten] == nil { return [] }
     var writer = ReplyWriter()
     writer.bytes.reserveCapacity((items.count - itemsWritten) * Self.usualAnswerBytes)
     while itemsWritten < items.count, write(items[itemsWritten], to: &writer, &counts) {

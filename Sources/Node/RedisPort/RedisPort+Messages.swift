@@ -119,8 +119,7 @@ extension RedisPort {
   }
 
   /// The next message from a transaction or script that other nodes must get.
-  mutating func takeOutgoing() -> Action? {
-    guard !outgoing.isEmpty else { return nil }
+  mutating func takeOutgoing() -> Action {
     let messages = outgoing
     outgoing = []
     return .tellNodes(nil, .publish(messages), .counts(messages.map { _ in 0 }))

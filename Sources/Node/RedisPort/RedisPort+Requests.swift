@@ -1,6 +1,7 @@
+import Access
 import Basics
-import Ports
 import Links
+import Ports
 import RESP
 import RedisCommands
 import ShardKV
@@ -44,7 +45,7 @@ extension RedisPort {
   /// have arrived.
   private mutating func gather(_ client: RedisClient) {
     var commandsLeft = settings.batchCommandsMax
-    var right = client.session.directRight
+    var right = Self.directRight(&client.session)
     var last: CommandFacts?
     defer { if let last { client.session.note(last) } }
     while commandsLeft > 0, client.pipeline.bytes < settings.batchBytesMax,
@@ -58,7 +59,7 @@ extension RedisPort {
         if let excess = client.parser.takeExcess() {
           last = nil
           client.pipeline.add(client.session.refuse(request, excess))
-          right = client.session.directRight
+          right = Self.directRight(&client.session)
         } else if let right, let command = KeyedCommand(request, right: right),
           add(command, of: client)
         {
@@ -66,7 +67,7 @@ extension RedisPort {
         } else {
           last = nil
           receive(request, of: client)
-          right = client.session.directRight
+          right = Self.directRight(&client.session)
         }
       } catch {
         counters.protocolErrors += 1
@@ -80,6 +81,10 @@ extension RedisPort {
       }
     }
   }
+
+  /// Through `inout`, because the session of a class would be copied for the call.
+  @inline(never)
+  private static func directRight(_ session: inout RedisSession) -> Right? { session.directRight }
 
   /// Notes a request, and returns what it counts in limits.
   private mutating func count(_ request: RESPRequest, of client: RedisClient) -> Int {

@@ -81,10 +81,12 @@ extension RedisPort {
 
   /// The answers to the commands of a question, written as the client gets them.
   package mutating func answer(_ reader: consuming Reader, written bytes: [UInt8]) {
-    reader.client.pipeline.phase = .new
-    reader.client.pipeline.noteWritten()
-    send(bytes, reader.client.connection)
-    leave(reader.client)
+    let client = reader.client
+    _ = consume reader
+    client.pipeline.phase = .new
+    client.pipeline.noteWritten()
+    send(bytes, client.connection)
+    leave(client)
   }
 
   /// The answer to ``Question/slots(_:)``.

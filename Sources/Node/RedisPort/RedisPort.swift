@@ -43,7 +43,7 @@ package struct RedisPort: Sendable {
     case countReplicas(Requester, upTo: UInt64)
     /// Pass the request to all other nodes, and call ``answered(_:_:)`` with the answers of all
     /// nodes together. The last value is the answer of this node. `nil`: nobody waits.
-    case tellNodes(Requester?, MessageRequest, MessageAnswer)
+    indirect case tellNodes(Requester?, MessageRequest, MessageAnswer)
   }
 
   /// The read that a client waits for.
@@ -53,7 +53,7 @@ package struct RedisPort: Sendable {
     /// ``answer(_:written:)``.
     case commands(KeyedCommands, RESPVersion)
     /// A command on the slots of this node itself.
-    case slots(KeyspaceCommand)
+    indirect case slots(KeyspaceCommand)
 
     package var keys: [[UInt8]] {
       switch self {
@@ -204,7 +204,7 @@ package struct RedisPort: Sendable {
   /// The next action for a client; `nil`: no more in this turn.
   package mutating func next(_ replica: ReplicaState) -> Action? {
     server.replica = replica
-    if let action = takeOutgoing() { return action }
+    if !outgoing.isEmpty { return takeOutgoing() }
     if clients.count == 0 {
       stalled = []
       return nil

@@ -5,6 +5,7 @@ import ShardMap
 
 /// The server as its clients' sessions see it.
 struct SessionServer: ServerFacts, Sendable {
+  private let anchor = Anchor()
   var settings: RedisServerSettings
   let routing: RedisSettings.Routing
   var replica = ReplicaState(now: Moment(monotonic: 0, wall: 0))

@@ -70,7 +70,7 @@ struct Callers: Sendable {
 
   subscript(connection: ConnectionID) -> AcceptedLink? { links[connection] }
 
-  func contains(_ connection: ConnectionID) -> Bool { links[connection] != nil }
+  func contains(_ connection: ConnectionID) -> Bool { links.index(forKey: connection) != nil }
 
   /// Whether this replica has opened the connection.
   mutating func isPeer(_ replica: ReplicaID, on connection: ConnectionID) -> Bool {

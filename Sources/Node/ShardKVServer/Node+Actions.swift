@@ -88,6 +88,7 @@ extension Node {
     state.membershipRevision = raft.membershipRevision
     state.level = level
     state.applied = applied.rawValue
+    let isBehind = isBehind
     state.isCaughtUp = knowsWhatIsCommitted && !isBehind
     state.holdsRequests = holdsRequests || isBehind
     state.isDraining = succession.isDraining

@@ -9,9 +9,6 @@ import ShardMap
 extension Node {
   /// Starts the background requests of a leader, and handles their answers.
   mutating func runBackgroundRequests(_ inputs: [LinkInput]) {
-    sendAwayRivalOfLeader()
-    checkCopies()
-    searchGroup()
     beginBackgroundRequests()
     guard !inputs.isEmpty || (clerk.nextDeadline ?? .max) <= now.monotonic else { return }
     let result = clerk.turn(now, inputs)

@@ -1,10 +1,9 @@
 import Basics
-import Ports
 import NodeParts
+import Ports
 import Raft
 import Services
 import ShardKV
-import Transactions
 import Wire
 
 /// How the commands of clients get into the log: as one entry, or in parts with other entries in

@@ -55,6 +55,7 @@ extension Node {
   mutating func serveReads() {
     while let readers = waiters.reads.takeServable(at: applied) {
       for reader in readers { serve(reader) }
+      waiters.reads.reuse(consume readers)
     }
   }
 

@@ -10,6 +10,22 @@ struct Schedule: Sendable {
   /// The latest time for the next turn.
   var nextTurn: UInt64
 
+  /// The turns since the last tick, and whether there were many before it.
+  private var turns = 0
+  private var isBusy = false
+
+  private static let busyTurnsMin = 5
+
+  /// Counts a turn, before its ticks are passed on.
+  /// - Returns: whether upkeep is due: in each turn of a quiet node, and once a tick on a busy one.
+  mutating func beginTurn(_ now: UInt64) -> Bool {
+    turns += 1
+    if now < nextTick { return !isBusy }
+    isBusy = turns >= Self.busyTurnsMin && now < nextTick + RaftSettings.tickNanoseconds
+    turns = 0
+    return true
+  }
+
   init(now: UInt64) {
     startedAt = now
     nextTick = now + RaftSettings.tickMilliseconds * nanosecondsPerMillisecond
@@ -18,21 +34,27 @@ struct Schedule: Sendable {
 }
 
 /// Decides when a node needs a turn, and how the time between two turns is passed on. Everything
-/// that waits for a time contributes to ``deadline``, so nothing is polled.
+/// that waits for a time contributes to ``deadline(afterUpkeep:)``, so nothing is polled.
 extension Node {
   private static var tickNanoseconds: UInt64 { RaftSettings.tickNanoseconds }
 
-  /// The value of ``nextDeadline`` after this turn.
-  var deadline: UInt64 {
+  /// The value of ``nextDeadline`` after this turn; without upkeep at most the next tick.
+  func deadline(afterUpkeep: Bool) -> UInt64 {
     if wantsTurn { return now.monotonic }
     var deadline = schedule.nextTick
-    if !settings.wakesAtEachTick, !needsEachTick {
+    if afterUpkeep, !settings.wakesAtEachTick, !needsEachTick {
       // All deadlines except the clerk's are rounded up to a tick, so that turns at nearly the same
       // time become one.
       let ticks = min(raft.ticksUntilAction - 1, ticksUntil(ownDeadline))
       deadline = saturatingSum(schedule.nextTick, ticks)
     }
     return min(deadline, clerk.nextDeadline ?? .max)
+  }
+
+  /// Whether something is under way whose steps must not wait for the next tick.
+  var needsUpkeep: Bool {
+    guard case .none = disk.writing else { return true }
+    return !disk.received.isEmpty || isTransferring || !succession.held.isEmpty || raft.isResuming
   }
 
   private func saturatingSum(_ start: UInt64, _ ticks: UInt64) -> UInt64 {

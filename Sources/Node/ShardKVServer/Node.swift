@@ -30,6 +30,9 @@ import Wire
 ///    answered. Then the first of the service's own clients start their requests, and the node
 ///    takes what Raft has ready for these, too.
 /// 5. The journal's batch is written, and one sync is ordered for everything in it.
+///
+/// *Upkeep* is all that no request waits for. A busy node does it once a tick, so that it costs
+/// requests nothing.
 package struct Node: Sendable {
   package let identity: ReplicaIdentity
   var settings: NodeSettings
@@ -78,9 +81,11 @@ package struct Node: Sendable {
     service.beginTurn(now)
     http.beginTurn(now)
     raft.setTime(now)
+    var isUpkeepDue = schedule.beginTurn(now.monotonic)
     passTicks()
     var clerkInputs: [LinkInput] = []
     for input in inputs {
+      if !input.isRoutine { isUpkeepDue = true }
       switch input {
       case .synced(let number): synced(number)
       case .diskSpace(let space): measured(space)
@@ -98,14 +103,13 @@ package struct Node: Sendable {
       }
     }
     if case .rebuild? = effects.stop { return endForRebuild() }
-    advanceTime()
+    isUpkeepDue = isUpkeepDue || !clerkInputs.isEmpty || needsUpkeep
     noteJournalRoom()
-    noteGroupRoom()
+    if isUpkeepDue { upkeepBeforeRequests() }
     runBackgroundRequests(clerkInputs)
-    noteFindings()
+    if isUpkeepDue { noteFindings() }
     beginReads()
     proposeClock()
-    noteClocks()
     settle()
     if proposeParts() { settle() }
     serveBacklog()
@@ -116,15 +120,14 @@ package struct Node: Sendable {
       settle()
     }
     if case .rebuild? = effects.stop { return endForRebuild() }
-    continueSuccession()
+    isUpkeepDue = isUpkeepDue || isTransferring
+    if isUpkeepDue { upkeepAfterRequests() }
     updateFreshness()
-    writeSnapshot()
     freeEntries()
-    discardGivenUp()
     flushJournal()
     drain()
     demand = service.demand
-    schedule.nextTurn = deadline
+    schedule.nextTurn = deadline(afterUpkeep: isUpkeepDue)
     outbox.flush(into: &effects.links)
     callers.flush(into: &effects.links, now: now.monotonic)
     service.flush(into: &effects.links, &effects.events)
@@ -134,13 +137,28 @@ package struct Node: Sendable {
     return result
   }
 
+  private mutating func upkeepBeforeRequests() {
+    advanceTime()
+    noteGroupRoom()
+    noteClocks()
+    sendAwayRivalOfLeader()
+    checkCopies()
+    searchGroup()
+  }
+
+  private mutating func upkeepAfterRequests() {
+    continueSuccession()
+    writeSnapshot()
+    discardGivenUp()
+  }
+
   /// Takes what Raft has ready until there is no more, because applying an entry can cause another
   /// proposal. If many committed entries arrive at once, as after a start, the next turns apply the
   /// rest.
   mutating func settle() {
     followMembership()
     while effects.stop == nil, raft.hasReady(applying: appliesMore) {
-      let ready = raft.takeReady(applying: appliesMore)
+      var ready = raft.takeReady(applying: appliesMore)
       if let index = ready.contradiction { return giveUpContradicted(at: index) }
       if let trust = ready.trust { noteDoubt(trust) }
       counters.elections += raft.term > told.term && raft.role != .follower ? 1 : 0
@@ -160,6 +178,7 @@ package struct Node: Sendable {
       for outcome in ready.reads { finishRead(outcome) }
       for chunk in ready.receivedSections { disk.received.append(chunk) }
       for wanted in ready.wantedSections { orderSection(wanted) }
+      raft.reuseArrays(of: &ready)
       serveReads()
     }
     // A leader that steps down because no quorum answers has nothing to store or send.

@@ -36,6 +36,15 @@ package enum NodeInput: Sendable {
   indirect case settings(NodeSettings)
   /// Finish active requests, refuse new ones, transfer leadership, then ask to stop.
   case stop
+
+  /// Whether every request causes such inputs.
+  @inline(__always)
+  var isRoutine: Bool {
+    switch self {
+    case .link(.received), .synced: true
+    default: false
+    }
+  }
 }
 
 /// What must be done after a turn, in the order of these fields. ``files`` and ``sync`` may also go

@@ -1,3 +1,4 @@
+import Basics
 import Ports
 import Raft
 import Services
@@ -71,6 +72,15 @@ struct ReadQueue: Sendable {
     }
     return nil
   }
+
+  /// Keeps the memory of served readers for the next ones.
+  mutating func reuse(_ served: consuming [Reader]) {
+    guard new.isEmpty, served.count <= Self.keptMax else { return }
+    served.removeEach()
+    new = served
+  }
+
+  private static let keptMax = 256
 
   /// Removes and returns the reads without an index, first those for which one was requested.
   /// Confirmed reads stay valid, whichever replica leads.

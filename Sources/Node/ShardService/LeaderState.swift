@@ -29,7 +29,7 @@ extension ShardGroupService {
 
   package var isBehind: Bool {
     get { migration.isBehind }
-    set { migration.isBehind = newValue }
+    set { migration.noteRecovery(isBehind: newValue) }
   }
 
   package var nextBackgroundRequests: UInt64 { isHurried ? 0 : max(1, migration.nextRequests) }

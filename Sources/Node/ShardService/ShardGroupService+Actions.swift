@@ -195,13 +195,17 @@ extension ShardGroupService {
       && !directory.ownAddress.isEmpty
   }
 
+  @inline(__always)
   mutating func refreshMap() {
+    if !directory.isCurrent(at: machine.configuration.number) { rebuildMap() }
+  }
+
+  @inline(never)
+  private mutating func rebuildMap() {
     if machine.configuration.number != redis.configuration.number {
       redis.learn(machine.configuration)
     }
-    if let map = directory.refresh(machine.configuration) {
-      redis.learn(map, address: directory.ownAddress)
-    }
+    redis.learn(directory.refresh(machine.configuration), address: directory.ownAddress)
     redis.knowsOlderGroup = directory.knowsOlderGroup(in: machine.configuration)
   }
 

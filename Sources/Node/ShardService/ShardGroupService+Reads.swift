@@ -126,13 +126,12 @@ extension ShardGroupService {
 
   /// Without a proxy, commands on all keys mean the shards of this node.
   mutating func answer(_ reader: consuming RedisPort.Reader, now: UInt64) {
+    // The commands are released before the pipeline is emptied, which then keeps its memory.
+    if let answers = write(reader.question, now: now) {
+      return redis.answer(reader, written: answers)
+    }
     switch reader.question {
-    case .commands(let commands, let version):
-      if let answers = write(commands, version, now: now) {
-        redis.answer(reader, written: answers)
-      } else {
-        answer(reader, .commands(commands), now)
-      }
+    case .commands(let commands, _): answer(reader, .commands(commands), now)
     case .store(let request): answer(reader, request, now)
     case .slots(let command):
       let keysMax = settings.redis.scanLooksMax
@@ -159,9 +158,8 @@ extension ShardGroupService {
   }
 
   /// The answers as a client gets them; `nil`: ask for the ``result(of:now:bytesMax:)``.
-  private mutating func write(
-    _ commands: KeyedCommands, _ version: RESPVersion, now: UInt64
-  ) -> [UInt8]? {
+  private mutating func write(_ question: RedisPort.Question, now: UInt64) -> [UInt8]? {
+    guard case .commands(let commands, let version) = question else { return nil }
     var counts = KeyCounts()
     // Before the call, because the machine would be copied for the time in which they are found.
     let (room, spansShards) = (replyCapacity, level.allowsMultiShardCommands)

@@ -1,7 +1,6 @@
 import Basics
 import Ports
 import RedisCommands
-import Scripts
 import ShardKV
 import ShardMap
 import StoreRequests

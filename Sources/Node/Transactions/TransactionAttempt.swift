@@ -2,7 +2,6 @@ import Basics
 import Ports
 import RESP
 import RedisCommands
-import Scripts
 import ShardKV
 import ShardMap
 import StoreRequests

@@ -1,11 +1,10 @@
 import Basics
 import Clerk
-import Ports
 import Links
 import Metrics
 import NodeParts
+import Ports
 import RedisCommands
-import Scripts
 import ShardKV
 import ShardMap
 import StoreRequests

@@ -1,3 +1,5 @@
+import Basics
+
 /// Finds requests that are complete and have exactly the form that libraries write. Everything else
 /// is left to ``RequestParser``, which reads it more slowly, or refuses it.
 struct RequestScan: Sendable {
@@ -32,9 +34,8 @@ struct RequestScan: Sendable {
   /// Forgets what was found and not taken.
   mutating func clear() {
     if found.isEmpty { return }
-    let keeps = places.count <= Self.placesKept
-    places.removeAll(keepingCapacity: keeps)
-    found.removeAll(keepingCapacity: keeps)
+    // Requests may still use the places, so emptying them now would need new memory.
+    if places.count <= Self.placesKept { found.removeEach() } else { (places, found) = ([], []) }
     next = 0
   }
 
@@ -42,8 +43,8 @@ struct RequestScan: Sendable {
   /// - Returns: whether there is one.
   mutating func find(in bytes: [UInt8], from start: Int, _ limits: RequestLimits) -> Bool {
     // Requests that were taken may still use the old places.
-    places.removeAll(keepingCapacity: true)
-    found.removeAll(keepingCapacity: true)
+    places.removeAll(keepingUpTo: .max)
+    found.removeAll(keepingUpTo: .max)
     next = 0
     bytes.withUnsafeBytes { bytes in
       var start = start

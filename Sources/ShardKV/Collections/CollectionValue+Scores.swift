@@ -42,15 +42,13 @@ extension CollectionValue {
         replace(consume spot, .scores, removing: 1)
       }
     }
-    let bytes = Score.bytes(score)
-    let name = bytes + member
     let wasLarge = isLarge
-    replace(lowerBound(name, .scores), .scores, removing: 0, with: Run.element(name), count: 1)
-    // A set that has only just become large has all its members in both orders.
-    if wasLarge {
-      replace(
-        find(member, .fields).spot, .fields, removing: 0, with: Run.element(member, value: bytes),
-        count: 1)
+    Score.withBytes(score, before: member) { name in
+      replace(lowerBound(name, .scores), .scores, removing: 0, with: Run.element(name), count: 1)
+      // A set that has only just become large has all its members in both orders.
+      guard wasLarge else { return }
+      let element = Run.element(member, value: name.prefix(Score.byteCount))
+      replace(find(member, .fields).spot, .fields, removing: 0, with: element, count: 1)
     }
     if member.count > Self.memberBytesMax || count > Self.membersMax { isConverted = true }
   }

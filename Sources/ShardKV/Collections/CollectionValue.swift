@@ -159,7 +159,9 @@ struct CollectionValue: Sendable {
   var storedCount: Int { storedSize(home) }
 
   /// The run that has, or would have, an element with this sort key.
-  private func run(of sortKey: [UInt8], _ order: ElementOrder) -> (key: [UInt8], run: Run) {
+  private func run(of sortKey: some Sequence<UInt8>, _ order: ElementOrder) -> (
+    key: [UInt8], run: Run
+  ) {
     let prefix = prefix(order)
     let end = prefix + sortKey + [0]
     let before = end.withUnsafeBytes { store.map.weight(below: $0) }
@@ -192,9 +194,13 @@ struct CollectionValue: Sendable {
 
   /// The first element whose name is not below `name`, in an order by names.
   func lowerBound(_ name: [UInt8], _ order: ElementOrder) -> Spot {
+    name.withUnsafeBytes { lowerBound($0, order) }
+  }
+
+  func lowerBound(_ name: UnsafeRawBufferPointer, _ order: ElementOrder) -> Spot {
     let (key, run): ([UInt8]?, Run) =
       if let small { (nil, small) } else { self.run(of: name, order) }
-    let (place, index) = name.withUnsafeBytes { run.lowerBound($0) }
+    let (place, index) = run.lowerBound(name)
     return Spot(key: key, run: run, place: place, index: index)
   }
 

@@ -1,10 +1,25 @@
 /// Scores of sorted sets as eight bytes, which are in the order of the scores.
 enum Score {
-  static func bytes(_ score: Double) -> [UInt8] {
+  static func bytes(_ score: Double) -> [UInt8] { withUnsafeBytes(of: word(score)) { Array($0) } }
+
+  /// Calls `body` with the bytes of a score followed by a member, on the stack unless that is long.
+  static func withBytes<Value, Failure: Error>(
+    _ score: Double, before member: UnsafeRawBufferPointer,
+    _ body: (UnsafeRawBufferPointer) throws(Failure) -> Value
+  ) throws(Failure) -> Value {
+    let result = withUnsafeTemporaryAllocation(byteCount: byteCount + member.count, alignment: 8) {
+      bytes in
+      bytes.storeBytes(of: word(score), as: UInt64.self)
+      UnsafeMutableRawBufferPointer(rebasing: bytes[byteCount...]).copyMemory(from: member)
+      return Result { () throws(Failure) in try body(UnsafeRawBufferPointer(bytes)) }
+    }
+    return try result.get()
+  }
+
+  private static func word(_ score: Double) -> UInt64 {
     // Both zeros are equal.
     let bits = (score == 0 ? 0 : score).bitPattern
-    let ordered = bits >> 63 == 1 ? ~bits : bits | 1 << 63
-    return withUnsafeBytes(of: ordered.bigEndian) { Array($0) }
+    return (bits >> 63 == 1 ? ~bits : bits | 1 << 63).bigEndian
   }
 
   static func value(_ bytes: some Sequence<UInt8>) -> Double {

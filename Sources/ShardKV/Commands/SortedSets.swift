@@ -3,7 +3,13 @@ import RedisCommands
 
 extension CommandFunction {
   static let sortedSets = [
-    CommandFunction("zadd") { call in try call.addMembers(ScoreOptions(call)) },
+    CommandFunction("zadd") { call in
+      // The usual form has one member and no options.
+      if call.count == 4, let score = strictDouble(call.arguments[2]) {
+        return try call.addMember(score, at: 3)
+      }
+      return try call.addMembers(ScoreOptions(call))
+    },
     CommandFunction("zincrby") { call in
       try call.addMembers(ScoreOptions(first: 2, isIncrement: true))
     },
@@ -147,11 +153,8 @@ extension CommandCall {
         _ = try options.score(first.score, after: found?.score(of: self[first.place]))
       }
     }
-    if members.count == 1, options.isPlain,
-      let isNew = try addInPlace(members[0].place, Score.bytes(members[0].score))
-    {
-      if isNew { note(.sortedSet, "zadd", 1) }
-      return .integer(isNew ? 1 : 0)
+    if members.count == 1, options.isPlain {
+      return try addMember(members[0].score, at: members[0].place)
     }
     let arguments = arguments
     var (added, changed) = (0, 0)
@@ -172,15 +175,26 @@ extension CommandCall {
     return .integer(Int64(options.countsChanges ? added + changed : added))
   }
 
-  /// - Returns: whether the member is new; `nil`: nothing was done, because more must change.
-  private mutating func addInPlace(
-    _ member: Int, _ score: [UInt8]
-  ) throws(CommandError) -> Bool? {
-    let scored = score + self[member]
-    let isNew = try edit(.sortedSet) { run in
-      scored.withUnsafeBytes { CollectionValue.planToSet($0, in: run) }
+  /// Adds the member at this position among the arguments, or changes its score.
+  fileprivate mutating func addMember(_ score: Double, at place: Int) throws(CommandError)
+    -> RESPReply
+  {
+    let member = arguments[place]
+    // `nil` if more must change than one element of a small set.
+    let isNew = try Score.withBytes(score, before: member) { scored throws(CommandError) in
+      try edit(.sortedSet) { CollectionValue.planToSet(scored, in: $0) }
     }
-    return isNew ?? nil
+    if let isNew = isNew ?? nil {
+      if isNew { note(.sortedSet, "zadd", 1) }
+      return .integer(isNew ? 1 : 0)
+    }
+    let old = try change(1, .sortedSet) { set in
+      let old = set.score(of: member)
+      if old != score { set.set(member, to: score) }
+      return old
+    }
+    if old != score { note(.sortedSet, "zadd", 1) }
+    return .integer(old == nil ? 1 : 0)
   }
 
   fileprivate mutating func removeMembers(

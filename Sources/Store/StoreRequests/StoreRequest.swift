@@ -7,21 +7,22 @@ import ShardMap
 
 /// A request of a front for one of its clients, to the leader of a group: its own replica, or, as
 /// bytes, another node. `shardkv-cli` uses the same requests. They are not forwarded again: a node
-/// that does not serve the keys says so.
+/// that does not serve the keys says so. Large cases are indirect, so that the others are cheap to
+/// pass.
 package enum StoreRequest: Equatable, Sendable {
   case commands(KeyedCommands)
-  case multiExec(Transaction)
+  indirect case multiExec(Transaction)
   /// A transaction of a native client.
-  case nativeTransaction(NumberedTransaction)
+  indirect case nativeTransaction(NumberedTransaction)
   /// WATCH.
   case versions([[UInt8]])
   /// The values of keys at one moment.
   case values([[UInt8]])
-  case keyspace(KeyspaceQuestion)
+  indirect case keyspace(KeyspaceQuestion)
   /// A request of `shardkv-cli backup`, which any replica answers.
-  case backup(BackupQuestion)
+  indirect case backup(BackupQuestion)
   /// Writes keys from a backup.
-  case restore(RestoredKeys)
+  indirect case restore(RestoredKeys)
 
   package var isWrite: Bool {
     switch self {

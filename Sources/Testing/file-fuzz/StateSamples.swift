@@ -2,14 +2,12 @@ import Basics
 import RESP
 import Raft
 import RedisCommands
-import Scripts
 import Sessions
 import ShardCtrler
 import ShardKV
 import ShardKVServer
 import ShardMap
 import StoreRequests
-import Transactions
 
 /// Samples of all data that machines write to logs and snapshots or send to each other, made by a
 /// small cluster.

@@ -51,9 +51,10 @@ package struct KeyedCommands: Sendable {
   /// Reserves memory for commands with so many bytes of arguments, after the first was added.
   package mutating func reserve(_ count: Int) { arguments.reserve(count) }
 
-  package mutating func removeAll(keepingCapacity: Bool = false) {
+  /// Keeps the memory unless there were more than `count` commands.
+  package mutating func removeAll(keepingUpTo count: Int = 0) {
     arguments = RESPRequest([], [], 0..<0)
-    facts.removeAll(keepingCapacity: keepingCapacity)
+    facts.removeAll(keepingUpTo: count)
     flags = []
     runsScript = false
   }

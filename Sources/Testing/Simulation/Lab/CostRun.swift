@@ -23,6 +23,10 @@ package enum CostRun {
     case redisPushes = "redis-lpushes"
     case redisMembers = "redis-sadds"
     case redisScores = "redis-zadds"
+    /// As above, but each request takes the last element of a long list.
+    case redisPops = "redis-rpops"
+    /// A turn of a busy leader without any input, which is what each turn costs at least.
+    case emptyTurn = "empty-turn"
   }
 
   private static let clients = 16
@@ -33,6 +37,7 @@ package enum CostRun {
   private static let collections = 100
   /// The different elements, which are short texts.
   private static let elements = 32
+  private static let listLength = 2_000
   private static let longValues = 8
   private static let lastBit = (8 << 20) - 1
 
@@ -70,6 +75,16 @@ package enum CostRun {
     case .redisPushes: try callRedis(lab, leader, "LPUSH", together: pipeline, operations)
     case .redisMembers: try callRedis(lab, leader, "SADD", together: pipeline, operations)
     case .redisScores: try callRedis(lab, leader, "ZADD", together: pipeline, operations)
+    case .redisPops:
+      let elements = (0..<listLength).map { "element:\($0 % Self.elements)" }.joined(separator: " ")
+      try ask(filler, ["RPUSH list \(elements)"], in: lab)
+      try callRedis(lab, leader, "RPOP", together: pipeline, operations)
+    case .emptyTurn:
+      try callRedis(lab, leader, "GET", together: 1, 10 * clients)
+      let host = lab.servers(of: group)[leader].host
+      for _ in 0..<operations {
+        _ = host.process?.turn(host.clock.moment(at: lab.simulator.now), [])
+      }
     }
   }
 
@@ -123,6 +138,7 @@ package enum CostRun {
     case "INCR": "INCR count:\(lab.random(0...keys - 1))"
     case "HSET": "HSET \(collection()) \(element()) \(element())"
     case "LPUSH": "LPUSH \(collection()) \(element())"
+    case "RPOP": "RPOP list"
     case "SADD": "SADD \(collection()) \(element())"
     case "ZADD": "ZADD \(collection()) \(lab.random(0...elements)) \(element())"
     default: "\(name) key:\(lab.random(0...keys - 1))"
