@@ -308,9 +308,9 @@ let package = Package(
       tests(
         "ServicePartsTests",
         [
-          "Access", "Basics", "Clerk", "Ports", "Journal", "Links", "Migration", "NodeParts",
-          "Raft", "RedisCommands", "Scripts", "Services", "ShardKV", "ShardMap", "ShardService",
-          "Simulation", "StoreRequests", "Transactions", "Wire",
+          "Access", "Basics", "Clerk", "Journal", "Links", "Migration", "NodeParts", "Ports",
+          "Raft", "RedisCommands", "Scripts", "Services", "Sessions", "ShardKV", "ShardMap",
+          "ShardService", "Simulation", "StoreRequests", "Transactions", "Wire",
         ]),
       tests("AccessTests", ["Access"]),
       tests("ChecksumsTests", ["Checksums", "Basics"]),

@@ -1,8 +1,8 @@
 import Basics
 import Daemon
 import EventLoop
-import Ports
 import Glibc
+import Ports
 import Proxy
 import ProxyOptions
 import Synchronization

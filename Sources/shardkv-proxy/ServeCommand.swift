@@ -2,9 +2,9 @@ import Arguments
 import Basics
 import Daemon
 import EventLoop
-import Ports
 import Glibc
 import Links
+import Ports
 import Proxy
 import ProxyOptions
 import Settings

@@ -1,9 +1,9 @@
 import Basics
 import Daemon
 import EventLoop
-import Ports
 import Glibc
 import Links
+import Ports
 import Proxy
 import ProxyOptions
 

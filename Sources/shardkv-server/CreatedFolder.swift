@@ -3,10 +3,10 @@ import Basics
 import Clerk
 import Daemon
 import EventLoop
-import Ports
 import Glibc
 import Journal
 import KVClient
+import Ports
 import Services
 import Settings
 import ShardKVServer

@@ -1,8 +1,8 @@
 import Basics
 import Daemon
 import EventLoop
-import Ports
 import Links
+import Ports
 import Settings
 import ShardKVServer
 import TLS

@@ -5,11 +5,11 @@ import ClusterView
 import ControllerService
 import Daemon
 import EventLoop
-import Ports
 import Glibc
 import HTTPAPI
 import Journal
 import Links
+import Ports
 import Raft
 import RedisPort
 import Services

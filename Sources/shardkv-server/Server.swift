@@ -2,10 +2,10 @@ import Access
 import Basics
 import Daemon
 import EventLoop
-import Ports
 import Glibc
 import Links
 import NodeParts
+import Ports
 import RedisCommands
 import Services
 import Settings

@@ -42,14 +42,14 @@ struct MemoryStore {
           if case .bulk(let value) = reply { isFull = value.count >= answerBytes }
           return .reply(reply)
         })
-    case .transaction(let transaction):
-      result = .transaction(.result(.applied(transaction.commands.map { execute($0) })))
+    case .multiExec(let transaction):
+      result = .multiExec(.result(.applied(transaction.commands.map { execute($0) })))
     case .keyspace(let question):
       guard case .scan(let after, let looks, let pattern) = question.topic else {
         return .elsewhere
       }
       result = scan(question.shards, after, looks, pattern.map { GlobPattern($0) })
-    case .transact, .versions, .values, .backup, .restore: return .elsewhere
+    case .nativeTransaction, .versions, .values, .backup, .restore: return .elsewhere
     }
     return try StoreResult(encoded: result.encoded())
   }

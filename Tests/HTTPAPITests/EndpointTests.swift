@@ -1,7 +1,7 @@
 import Admin
-import Ports
 import HTTP
 import Links
+import Ports
 import Raft
 import Testing
 import Wire

@@ -99,7 +99,7 @@ struct KeyTests {
   }
 
   private static func done(_ outcome: TransactionOutcome) -> ClerkOutcome {
-    .reply(.redis(StoreResult.transaction(outcome).encoded()))
+    .reply(.redis(StoreResult.multiExec(outcome).encoded()))
   }
 
   private static func transaction(_ state: KeyCondition.State, _ command: String) throws
@@ -109,7 +109,7 @@ struct KeyTests {
     let transaction = Transaction(
       conditions: [KeyCondition(key: [0x61], state)], commands: [try #require(KeyedCommand(words))])
     return .redis(
-      Port.layout.shard(of: [0x61]), work: StoreRequest.transaction(transaction).encoded(),
+      Port.layout.shard(of: [0x61]), work: StoreRequest.multiExec(transaction).encoded(),
       isWrite: true)
   }
 

@@ -1,7 +1,7 @@
 import Basics
-import Ports
 import HTTP
 import Links
+import Ports
 import Raft
 import ShardMap
 import Wire

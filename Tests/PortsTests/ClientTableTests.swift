@@ -1,6 +1,6 @@
 import Basics
-import Ports
 import Links
+import Ports
 import Testing
 
 /// The clients of a port, without a protocol: each byte is a request, and `.` is an incomplete one.

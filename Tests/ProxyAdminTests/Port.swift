@@ -1,9 +1,9 @@
 import Admin
 import Balancing
 import Basics
-import Ports
 import HTTP
 import Links
+import Ports
 import Proxy
 
 @testable import ProxyAdmin

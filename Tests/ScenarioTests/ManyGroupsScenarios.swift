@@ -1,5 +1,5 @@
-import RedisPort
 import Basics
+import RedisPort
 import ShardKVServer
 import ShardMap
 import Simulation

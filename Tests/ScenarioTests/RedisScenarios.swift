@@ -1,6 +1,6 @@
-import RedisPort
 import Basics
 import RESP
+import RedisPort
 import ShardKVServer
 import ShardMap
 import Simulation

@@ -1,9 +1,10 @@
 import Basics
 import Clerk
-import Ports
 import NodeParts
+import Ports
 import RedisCommands
 import Services
+import Sessions
 import ShardKV
 import ShardMap
 import StoreRequests
@@ -11,7 +12,7 @@ import Testing
 
 @testable import ShardService
 
-/// The small parts that serve Redis clients.
+/// The small parts that serve clients.
 struct ClientPartsTests {
   private var group: Group
 
@@ -26,6 +27,45 @@ struct ClientPartsTests {
     }
     let (brief, shared) = (writes.takeBrief(.newest), writes.takeReturningValues(.newest))
     #expect(isAlone == [true, false] && brief == nil && shared?.requester == client(1))
+  }
+
+  private func put(_ key: String, _ sequence: UInt64) -> NativeWrite {
+    let session = SessionID(issued: group.now.wall, nonce: 1)
+    return NativeWrite(
+      WriteID(session: session, sequence: sequence, firstUnanswered: 1), key: bytes(key),
+      .append(value: [1]))
+  }
+
+  private func entry(_ write: NativeWrite, _ level: FeatureLevel = .newest) -> [UInt8] {
+    ShardGroupMachine.encode(.write(write.id, key: write.key, write.operation), rules: level)
+  }
+
+  @Test mutating func nativeWritesShareAnEntryAndHaveTheirOwnResults() throws {
+    var batch = NativeWriteBatch()
+    let writes = [put("b", 1), put("a", 2), put("b", 1), put("b", 3)]
+    let areShared = writes.indices.map {
+      batch.add(entry(writes[$0]), of: client(UInt64($0), .native), .newest)
+    }
+    let taken = batch.take(.newest)
+    let payload = try #require(taken).payload
+    #expect(!areShared.contains(false) && batch.isEmpty)
+    #expect(taken?.requesters == (0..<4).map { client($0, .native) })
+    #expect(payload == ShardGroupMachine.encode(.writes(writes), rules: .newest))
+    #expect(throws: ByteError.self) { try ShardGroupMachine.decode(payload, level: .five) }
+    let (output, first) = (group.apply(payload), Output.write(.written(version: 1)))
+    #expect(output == .writes([first, .wrongGroup, first, .write(.written(version: 2))]))
+  }
+
+  @Test func aNativeWriteHasItsOwnEntryIfItIsAloneOrLargeOrTheGroupIsOlder() {
+    var batch = NativeWriteBatch()
+    let (small, one) = (entry(put("b", 1)), client(1, .native))
+    let areShared = [
+      batch.add(entry(put("b", 1), .five), of: one, .five),
+      batch.add([UInt8](repeating: 0, count: 9_000), of: one, .newest),
+      batch.add(small, of: one, .newest),
+    ]
+    let taken = batch.take(.newest)
+    #expect(areShared == [false, false, true] && taken?.payload == small)
   }
 
   @Test func readsWaitForTheClockWhileTheLeaderCanAdvanceIt() {

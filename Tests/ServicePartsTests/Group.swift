@@ -1,8 +1,8 @@
 import Basics
 import Clerk
-import Ports
 import Journal
 import Links
+import Ports
 import RedisCommands
 import ShardKV
 import ShardMap

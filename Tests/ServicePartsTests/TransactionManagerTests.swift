@@ -1,6 +1,6 @@
 import Basics
-import Ports
 import NodeParts
+import Ports
 import ShardKV
 import StoreRequests
 import Testing

@@ -152,7 +152,7 @@ struct LevelTests {
     let command = try Self.command("BITOP NOT {a}b a")
     let works: [StoreRequest] = [
       .commands([try Self.command("SET a 1"), command]),
-      .transaction(Transaction(conditions: [], commands: [command])),
+      .multiExec(Transaction(conditions: [], commands: [command])),
     ]
     for work in works {
       let body = Request.Body.redis(try Self.shard, work: work.encoded())

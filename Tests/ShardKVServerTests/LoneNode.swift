@@ -1,7 +1,7 @@
 import Basics
-import Ports
 import Journal
 import Links
+import Ports
 import Raft
 import Scripts
 import Services

@@ -19,8 +19,8 @@ struct RemoteWorkTests {
       StoreResult.commands([other, .reply(.error(old.text))]).withAdviceToUpgrade
         == .commands([other, .reply(.error(new.text))]))
     #expect(
-      StoreResult.transaction(.result(.failed(old))).withAdviceToUpgrade
-        == .transaction(.result(.failed(new))))
+      StoreResult.multiExec(.result(.failed(old))).withAdviceToUpgrade
+        == .multiExec(.result(.failed(new))))
   }
 
   private static func command(_ line: String) throws -> KeyedCommand {
@@ -32,7 +32,7 @@ struct RemoteWorkTests {
     get throws {
       [
         .commands([try command("SET a 1 PX 100"), try command("MGET a b")]),
-        .transaction(
+        .multiExec(
           Transaction(
             conditions: [.init(key: [1], revision: 7), .init(key: [2], revision: nil)],
             commands: [try command("INCR n")])),
@@ -74,9 +74,9 @@ struct RemoteWorkTests {
       .notReady, .later, .reply(.array([.bulk([1, 0]), .null, .bulk([])])),
       .reply(.map([.init(.bulk("matches"), .array([])), .init(.bulk("len"), .integer(3))])),
     ]),
-    .transaction(.result(.applied([.ok, .null]))), .transaction(.result(.changed)),
-    .transaction(.result(.failed(CommandError("ERR why")))), .transaction(.wrongGroup),
-    .transaction(.notReady), .versions([nil, 3]), .count(9), .keys(nil), .keys([[], [1]]),
+    .multiExec(.result(.applied([.ok, .null]))), .multiExec(.result(.changed)),
+    .multiExec(.result(.failed(CommandError("ERR why")))), .multiExec(.wrongGroup),
+    .multiExec(.notReady), .versions([nil, 3]), .count(9), .keys(nil), .keys([[], [1]]),
     .scanned([[5]], next: ShardGroupMachine.ScanPlace(shard: 3, after: [9])),
     .scanned([], next: ShardGroupMachine.ScanPlace(shard: 4, after: nil)),
     .scanned([], next: nil), .ok, .elsewhere, .backup(.lost), .backup(.busy),

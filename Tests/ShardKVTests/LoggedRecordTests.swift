@@ -19,8 +19,8 @@ struct LoggedRecordTests {
     .commands([keyed("GET 0a"), keyed("MSET 0a 1 0b 2"), keyed("SETBIT 0a 100 1")]),
     .commands([keyed("OBJECT ENCODING 0a"), keyed("LCS 0a 0b IDX"), keyed("SET 0a b XX NX")]),
     .commands([keyed("BITOP OR 0a 0b 0c"), keyed("BITFIELD 0a SET u8 0 1"), keyed("BITPOS 0a 1")]),
-    .transaction(Transaction(conditions: [], commands: [])),
-    .transaction(
+    .multiExec(Transaction(conditions: [], commands: [])),
+    .multiExec(
       Transaction(
         conditions: [.init(key: [48, 97], revision: nil), .init(key: [48], revision: 300)],
         commands: [keyed("INCR 0a"), keyed("RENAME 0a 0b")])),
@@ -29,11 +29,11 @@ struct LoggedRecordTests {
   /// Those that name the level that they need.
   private static let leveledRecords: [ShardGroupMachine.Command] = [
     .commands([keyed("MSET 0a 1 1a 2"), keyed("RENAME 0a 1b")], spansShards: true),
-    .transaction(
+    .multiExec(
       Transaction(
         conditions: [.init(key: [48, 97], revision: 1)],
         commands: [keyed("SET 0a 5"), keyed("COPY 0a 1a")]), spansShards: true),
-    .transact(
+    .nativeTransaction(
       NumberedTransaction(
         id: WriteID(
           session: SessionID(issued: 1, nonce: 1), sequence: 1, firstUnanswered: 1),
@@ -136,7 +136,7 @@ struct LoggedRecordTests {
     for line in ["BITOP NOT 0b 0a", "BITFIELD 0a GET u8 0", "BITFIELD_RO 0a", "BITPOS 0a 1"] {
       let commands: KeyedCommands = [keyed("SET 0a 2"), keyed(line)]
       for record: ShardGroupMachine.Command in [
-        .commands(commands), .transaction(Transaction(conditions: [], commands: commands)),
+        .commands(commands), .multiExec(Transaction(conditions: [], commands: commands)),
       ] {
         let payload = ShardGroupMachine.encode(record)
         let isUnreadable = group.isUnreadable(payload)
@@ -193,7 +193,7 @@ struct LoggedRecordTests {
       let isTransaction = random.chance(0.3)
       let record: ShardGroupMachine.Command =
         isTransaction
-        ? .transaction(Transaction(conditions: [], commands: [command, command]))
+        ? .multiExec(Transaction(conditions: [], commands: [command, command]))
         : .commands([command])
       group.apply(record, stamp: UInt64(step / 20))
       if !command.isWrite { _ = group.machine.answer([command], now: group.machine.clock + 3) }

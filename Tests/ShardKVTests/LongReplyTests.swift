@@ -71,8 +71,8 @@ struct LongReplyTests {
     group.machine.listsEvents = true
     let hash = group.machine.stateHash()
     let output = group.apply(
-      .transaction(Transaction(commands: lines.map(keyed)), spansShards: true))
-    #expect(output == .transaction(.result(.failed(ReplyBudget.transactionExcess(300)))))
+      .multiExec(Transaction(commands: lines.map(keyed)), spansShards: true))
+    #expect(output == .multiExec(.result(.failed(ReplyBudget.transactionExcess(300)))))
     #expect(group.machine.stateHash() == hash && group.machine.takeEvents().isEmpty)
     group.machine.checkAgreement()
   }
@@ -91,6 +91,22 @@ struct LongReplyTests {
     var (run, engine) = (ScriptRun(stage), Engine())
     #expect(Self.isExcess(run.run([keyed("EVAL any 0")], &engine).first.map(shown)))
     #expect(run.stage.entry == nil)
+  }
+
+  @Test func aScriptThatReturnsTheSameWordsKeepsItsWrites() {
+    struct Engine: ScriptEngine {
+      func check(_ text: [UInt8]) -> CommandError? { nil }
+      func run(_ call: ScriptCall, on stage: inout ScriptStage) -> ScriptEnd {
+        _ = stage.call(Array(keyed("SET 0k 1").arguments))
+        return .finished(.error("ERR the answer would be longer than I like"))
+      }
+    }
+    let stage = ScriptStage(
+      Self.group(limit: 300).machine, time: 0, refusesGrowth: false,
+      random: SeededGenerator(seed: 1))
+    var (run, engine) = (ScriptRun(stage), Engine())
+    _ = run.run([keyed("EVAL any 0")], &engine)
+    #expect(run.counts.finished == 1 && run.counts.ended == 0)
   }
 
   @Test func nothingOvertakesAReadThatMustComeInParts() {

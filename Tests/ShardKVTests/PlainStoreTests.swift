@@ -200,8 +200,8 @@ struct PlainStoreTests {
         result = .result(.changed)
         transactionsChanged += 1
       }
-      let output = groups[group].apply(.transaction(transaction), stamp: stamp)
-      #expect(output == .transaction(result))
+      let output = groups[group].apply(.multiExec(transaction), stamp: stamp)
+      #expect(output == .multiExec(result))
       watched = []
     }
 

@@ -119,10 +119,10 @@ struct TestMachine {
     let transaction = Transaction(
       conditions: watched.map { KeyCondition(key: Array($0.0.utf8), revision: $0.1) },
       commands: lines.map(keyed))
-    switch apply(.transaction(transaction), stamp: stamp) {
-    case .transaction(.result(.applied(let replies))): return replies.map(shown)
-    case .transaction(.result(.failed(let error))): return [shown(.error(error.text))]
-    case .transaction(.result(.changed)): return ["changed"]
+    switch apply(.multiExec(transaction), stamp: stamp) {
+    case .multiExec(.result(.applied(let replies))): return replies.map(shown)
+    case .multiExec(.result(.failed(let error))): return [shown(.error(error.text))]
+    case .multiExec(.result(.changed)): return ["changed"]
     case let output: return ["\(output)"]
     }
   }

@@ -29,7 +29,7 @@ struct TransactTests {
   }
 
   private mutating func apply(_ request: NumberedTransaction) -> Output {
-    group.apply(.transact(request))
+    group.apply(.nativeTransaction(request))
   }
 
   private func revision(_ key: String) -> UInt64 {
@@ -107,17 +107,17 @@ struct TransactTests {
     var pair = TestPair()
     pair.adopt(Dictionary(uniqueKeysWithValues: (0..<4).map { ($0, TestPair.one) }))
     let request = Self.request(1, ["APPEND 0a x"])
-    let answer = pair.first.apply(.transact(request))
+    let answer = pair.first.apply(.nativeTransaction(request))
     pair.adopt([0: TestPair.two])
-    #expect(pair.first.apply(.transact(request)) == .transacted(.wrongGroup))
-    #expect(pair.second.apply(.transact(request)) == .transacted(.notReady))
+    #expect(pair.first.apply(.nativeTransaction(request)) == .transacted(.wrongGroup))
+    #expect(pair.second.apply(.nativeTransaction(request)) == .transacted(.notReady))
     pair.advanceSecond(bytesMax: 1 << 20)
-    #expect(pair.second.apply(.transact(request)) == answer)
+    #expect(pair.second.apply(.nativeTransaction(request)) == answer)
     #expect(pair.second.run("GET 0a") == ["$1 x"])
     // The keys are of two groups now.
     let crossing = Self.request(2, ["SET 0a 1", "SET 1a 1"])
     #expect(
-      pair.second.apply(.transact(crossing))
+      pair.second.apply(.nativeTransaction(crossing))
         == .transacted(.answer(.failed(CommandError.crossShard.text))))
   }
 }
@@ -144,8 +144,8 @@ struct SpanningShardsTests {
       conditions: [.init(key: Array("1a".utf8), revision: nil)],
       commands: ["SET 0a 1", "COPY 0a 1a", "GET 1a"].map(keyed))
     #expect(
-      group.apply(.transaction(transaction, spansShards: true))
-        == .transaction(.result(.applied([.simple("OK"), .integer(1), .bulk("1")]))))
+      group.apply(.multiExec(transaction, spansShards: true))
+        == .multiExec(.result(.applied([.simple("OK"), .integer(1), .bulk("1")]))))
     #expect(
       group.machine.answer([keyed("MGET 0a 1a")], now: 0, spansShards: true).map(shown)
         == ["*2 $1 1 $1 1"])
@@ -164,8 +164,8 @@ struct SpanningShardsTests {
         == .commands([Self.crossing, .reply(.simple("OK"))]))
     let transaction = Transaction(conditions: [], commands: ["SET 0a 2", "SET 1a 1"].map(keyed))
     #expect(
-      group.apply(.transaction(transaction, spansShards: true))
-        == .transaction(.result(.failed(.crossShard))))
+      group.apply(.multiExec(transaction, spansShards: true))
+        == .multiExec(.result(.failed(.crossShard))))
     #expect(group.run("GET 0a", "EXISTS 1a") == ["$1 1", ":0"])
   }
 }

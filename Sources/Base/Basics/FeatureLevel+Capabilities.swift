@@ -88,6 +88,10 @@ extension FeatureLevel {
   package static let transactionTime = six
   package var hasTransactionTime: Bool { self >= .transactionTime }
 
+  /// Writes of native clients share entries of the log.
+  package static let sharedNativeWrites = six
+  package var sharesNativeWrites: Bool { self >= .sharedNativeWrites }
+
   /// A lock keeps only its own keys from expiring, not their whole shards.
   package static let expiryBesideLocks = six
   package var expiresBesideLocks: Bool { self >= .expiryBesideLocks }

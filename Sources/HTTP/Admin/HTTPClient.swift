@@ -1,5 +1,5 @@
-import Ports
 import HTTP
+import Ports
 
 /// One connection of an HTTP client.
 final class HTTPClient<Resource: HTTPResource>: PortClient, @unchecked Sendable {

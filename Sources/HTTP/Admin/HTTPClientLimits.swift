@@ -1,5 +1,5 @@
-import Ports
 import HTTP
+import Ports
 
 /// How many clients an HTTP port serves, and how much each may take. Times are in milliseconds of
 /// the monotonic clock.

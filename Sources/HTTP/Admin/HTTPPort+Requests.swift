@@ -1,6 +1,6 @@
 import Basics
-import Ports
 import HTTP
+import Ports
 
 // How requests are read.
 extension HTTPPort {

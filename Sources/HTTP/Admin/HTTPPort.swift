@@ -1,7 +1,7 @@
 import Basics
-import Ports
 import HTTP
 import Links
+import Ports
 
 /// The purpose of a request, as the owner of an ``HTTPPort`` reads it.
 package protocol HTTPResource: Sendable {

@@ -1,9 +1,9 @@
 import Basics
 import Clerk
-import Ports
 import Journal
 import Metrics
 import NodeParts
+import Ports
 import Raft
 import Services
 import Sessions

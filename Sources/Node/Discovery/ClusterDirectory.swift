@@ -1,8 +1,8 @@
 import Basics
 import Clerk
-import Ports
 import Journal
 import NodeParts
+import Ports
 import Raft
 import RedisCommands
 import ShardMap

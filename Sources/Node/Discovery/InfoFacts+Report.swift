@@ -1,6 +1,6 @@
 import Basics
-import Ports
 import NodeParts
+import Ports
 import Raft
 import RedisCommands
 import ShardKV

@@ -2,8 +2,8 @@ import Admin
 import Basics
 import Clerk
 import ClusterView
-import Ports
 import NodeParts
+import Ports
 import ShardMap
 
 /// A survey of the cluster that is in progress. All requests during the survey wait for its result.

@@ -1,10 +1,10 @@
 import Admin
 import Basics
 import Clerk
-import Ports
 import HTTP
 import Links
 import NodeParts
+import Ports
 import ShardMap
 import Wire
 

@@ -1,6 +1,6 @@
 import Basics
-import Ports
 import Links
+import Ports
 import RedisCommands
 
 /// Clients that wait in a blocking command, in the order in which they began to wait.

@@ -1,6 +1,6 @@
 import Basics
-import Ports
 import Links
+import Ports
 import RESP
 import RedisCommands
 import ShardKV

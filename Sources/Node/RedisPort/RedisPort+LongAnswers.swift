@@ -1,5 +1,5 @@
-import Ports
 import Links
+import Ports
 import RESP
 
 /// Answers that are sent in parts while the client reads them.

@@ -1,10 +1,10 @@
 import Basics
 import Clerk
-import Ports
 import Journal
 import Links
 import Metrics
 import NodeParts
+import Ports
 import Raft
 import ShardMap
 import Wire
@@ -133,6 +133,8 @@ extension NodeService {
 package enum Applied: Sendable {
   /// The answer for whoever waits. `change` is worth a line in the leader's log.
   case reply(Reply.Body, change: String? = nil)
+  /// The answers for native requesters that share the entry, in their order.
+  case replies([Reply.Body])
   /// The service has completed its own clients. `reply` is for a native requester.
   case delivered(commands: Int, reply: Reply.Body?)
   /// The state has changed since the command was decided: decide and propose it again.
@@ -143,6 +145,10 @@ package enum Applied: Sendable {
 
   /// The number of commands in the entry.
   package var commandCount: Int {
-    if case .delivered(let count, _) = self { count } else { 1 }
+    switch self {
+    case .delivered(let count, _): count
+    case .replies(let replies): replies.count
+    case .reply, .again, .unreadable: 1
+    }
   }
 }

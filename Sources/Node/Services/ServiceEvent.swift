@@ -1,8 +1,8 @@
 import Basics
 import Clerk
-import Ports
 import Links
 import NodeParts
+import Ports
 import Raft
 import Scripts
 import ShardMap

@@ -56,7 +56,7 @@ package enum ServiceRequest: Sendable {
 package enum Admission: Sendable {
   /// Propose this command; `grows`: it may make the data grow.
   case propose([UInt8], grows: Bool = false)
-  /// Propose an entry that the request shares with clients of the service.
+  /// Propose an entry that the request shares with others.
   indirect case share(ProposedWrite)
   /// Confirm leadership, then call ``NodeService/read(_:of:_:)``.
   case read

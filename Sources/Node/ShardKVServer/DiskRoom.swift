@@ -1,5 +1,5 @@
-import Ports
 import Journal
+import Ports
 import Services
 import Wire
 

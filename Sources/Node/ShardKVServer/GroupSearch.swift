@@ -1,7 +1,7 @@
 import Basics
 import Clerk
-import Ports
 import NodeParts
+import Ports
 import Raft
 import Services
 import ShardMap

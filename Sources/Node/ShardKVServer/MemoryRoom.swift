@@ -1,5 +1,5 @@
-import Ports
 import NodeParts
+import Ports
 import Wire
 
 /// How much more memory a replica may use, by the latest measurement.

@@ -1,7 +1,7 @@
 import Access
 import Basics
-import Ports
 import Links
+import Ports
 import Services
 import ShardMap
 import Wire

@@ -1,9 +1,9 @@
 import Admin
 import Basics
-import Ports
 import HTTPAPI
 import Metrics
 import NodeParts
+import Ports
 import Raft
 import Services
 import Wire
@@ -67,16 +67,15 @@ extension Node {
   }
 
   mutating func propose(_ write: consuming ProposedWrite) {
-    let (time, operation) = (now.monotonic, RequestOperation.redisWrite.rawValue)
-    write.requester.begunAt = time
-    // A native request has its own measure.
-    if write.requester.origin != .native {
-      (write.requester.operation, write.requester.since) = (operation, time)
+    let time = now.monotonic
+    func begin(_ requester: inout Requester) {
+      requester.begunAt = time
+      // A native request has its own measure.
+      if requester.origin == .native { return }
+      (requester.operation, requester.since) = (RequestOperation.redisWrite.rawValue, time)
     }
-    for index in write.others.indices {
-      write.others[index].requester.operation = operation
-      (write.others[index].requester.since, write.others[index].requester.begunAt) = (time, time)
-    }
+    begin(&write.requester)
+    for index in write.others.indices { begin(&write.others[index].requester) }
     if propose(write.payload, for: write.requester, others: write.others) { return }
     for requester in write.requesters { reply(requester, .refused(.notReady)) }
   }

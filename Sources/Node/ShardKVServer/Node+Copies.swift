@@ -1,6 +1,6 @@
 import Basics
-import Ports
 import Journal
+import Ports
 import Raft
 
 /// Log lines about folders that were restored from copies.

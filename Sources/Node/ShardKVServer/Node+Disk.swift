@@ -1,6 +1,6 @@
-import Ports
 import Basics
 import Journal
+import Ports
 import Raft
 import Wire
 

@@ -1,8 +1,8 @@
 import Basics
 import Clerk
-import Ports
 import Journal
 import Links
+import Ports
 import Raft
 import Services
 import ShardMap

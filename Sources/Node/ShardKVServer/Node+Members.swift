@@ -1,5 +1,5 @@
-import Ports
 import Basics
+import Ports
 import Raft
 import ShardMap
 import Wire

@@ -1,6 +1,6 @@
 import Basics
-import Ports
 import Metrics
+import Ports
 import Services
 import ShardMap
 import Wire

@@ -1,7 +1,7 @@
-import Ports
 import Basics
 import Journal
 import Links
+import Ports
 import Raft
 import ShardMap
 import Wire

@@ -1,10 +1,10 @@
 import Access
 import Backup
 import Basics
-import Ports
 import Links
 import Metrics
 import NodeParts
+import Ports
 import Raft
 import Services
 import ShardMap

@@ -1,7 +1,7 @@
 import Basics
-import Ports
 import Journal
 import NodeParts
+import Ports
 import RedisCommands
 import Services
 import Wire

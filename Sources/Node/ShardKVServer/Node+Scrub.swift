@@ -1,6 +1,6 @@
-import Ports
 import Basics
 import Journal
+import Ports
 import Raft
 
 /// Reads all files back, and repairs damage.

@@ -1,6 +1,6 @@
 import Basics
-import Ports
 import Journal
+import Ports
 import Raft
 
 /// The disk space of snapshots, as far as the files do not tell it.

@@ -1,6 +1,6 @@
 import Basics
-import Ports
 import Journal
+import Ports
 import Raft
 import Services
 import ShardMap

@@ -1,11 +1,11 @@
 import Basics
 import Clerk
-import Ports
 import HTTPAPI
 import Journal
 import Links
 import Metrics
 import NodeParts
+import Ports
 import Raft
 import RedisCommands
 import Services
@@ -225,13 +225,17 @@ package struct Node: Sendable {
     if entry.index > applying.lastAtStart { applying.newCommands += outcome.commandCount }
     discardGivenUp()
     if settings.tellsWhatIsApplied {
-      var reply: Reply.Body?
-      if case .reply(let body, _) = outcome { reply = body }
-      effects.applied.append(AppliedCommand(entry: entry.id, payload: entry.payload, reply: reply))
+      var command = AppliedCommand(entry: entry.id, payload: entry.payload)
+      if case .reply(let body, _) = outcome { command.replies = [body] }
+      if case .replies(let bodies) = outcome { command.replies = bodies }
+      effects.applied.append(command)
     }
     guard let proposal else { return }
     switch outcome {
     case .reply(let body, _): reply(proposal, body)
+    case .replies(let bodies):
+      reply(proposal.requester, bodies[0])
+      for (share, body) in zip(proposal.others, bodies.dropFirst()) { reply(share.requester, body) }
     case .delivered(_, let body):
       if let body { reply(proposal.requester, body) } else { measure(proposal.requester, .ok) }
       for share in proposal.others { measure(share.requester, .ok) }

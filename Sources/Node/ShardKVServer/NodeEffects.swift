@@ -1,7 +1,7 @@
-import Ports
 import Journal
 import Links
 import NodeParts
+import Ports
 import Raft
 import RedisCommands
 import Scripts
@@ -83,11 +83,11 @@ package struct NodeEffects: Sendable {
   package init() {}
 }
 
-/// A command that a replica applied, and the answer for another node that waits for it.
+/// A command that a replica applied, and the answers for native requesters.
 package struct AppliedCommand: Sendable {
   package var entry: EntryID
   package var payload: [UInt8]
-  package var reply: Reply.Body?
+  package var replies: [Reply.Body] = []
 }
 
 /// A committed membership and its place in the log, as a replica found them.

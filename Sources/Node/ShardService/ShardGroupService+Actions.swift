@@ -1,7 +1,7 @@
 import Basics
 import Clerk
-import Ports
 import NodeParts
+import Ports
 import Raft
 import RedisPort
 import Scripts
@@ -27,6 +27,8 @@ extension ShardGroupService {
     {
       warnings.append(notice)
     }
+    // These were admitted while no script ran, and none has begun since.
+    if let write = nativeWrites.take(level) { return .propose(write) }
     if let action = propose(writes.takeServed(level)) { return action }
     if !clockReads.isEmpty, let action = serveClockReads(replica) { return action }
     if let requester = forwarding.takeLocalRead() { return .read(requester) }

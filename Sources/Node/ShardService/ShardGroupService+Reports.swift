@@ -1,8 +1,8 @@
 import Discovery
-import Ports
 import Links
 import Metrics
 import NodeParts
+import Ports
 import RedisCommands
 import Services
 import Transactions

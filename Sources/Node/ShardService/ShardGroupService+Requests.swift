@@ -1,7 +1,7 @@
 import Basics
-import Ports
 import Links
 import NodeParts
+import Ports
 import RedisCommands
 import Services
 import ShardKV
@@ -73,10 +73,13 @@ extension ShardGroupService {
     case (.taken, .peer(.store(let request), _, _)): take(request, of: requester)
     case (.propose, .native(.write)), (.propose, .peer):
       if scripts.isRunning, context.mayWait { return .wait(.data(request, orScripts: true)) }
-      guard case .propose(_, let grows) = admission, context.acceptsWrite(thatGrows: grows) else {
-        break
-      }
+      guard case .propose(let entry, let grows) = admission,
+        context.acceptsWrite(thatGrows: grows)
+      else { break }
       leadership?.traffic.countWrites(request)
+      if case .native = request, nativeWrites.add(entry, of: requester, level) {
+        return (nativeWrites.isFull ? nativeWrites.take(level) : nil).map { .share($0) } ?? .taken
+      }
       if case .peer(.store(let request), _, _) = request,
         let write = writes.serveBlocked(by: request, of: requester, &redis, level)
       {

@@ -1,7 +1,7 @@
 import Basics
-import Ports
 import Journal
 import NodeParts
+import Ports
 import Raft
 import Services
 import ShardKV
@@ -24,10 +24,11 @@ extension ShardGroupService {
     case .commands(let outcomes):
       let reply = requester.flatMap { deliver(outcomes, to: $0, others) }
       return .delivered(commands: outcomes.count, reply: reply)
-    case .write(let answer): return .reply(.written(answer))
-    case .expired, .transacted(.expired): return .reply(.refused(.sessionExpired))
-    case .tooLarge: return .reply(.refused(.tooLarge(at: level)))
-    case .wrongGroup, .transacted(.wrongGroup): return .reply(machine.wrongGroup(entry))
+    case .write, .expired, .tooLarge, .wrongGroup:
+      return .reply(reply(toWrite: output) { machine.wrongGroup(entry) })
+    case .writes(let outputs): return .replies(replies(toWrites: outputs, in: entry))
+    case .transacted(.expired): return .reply(.refused(.sessionExpired))
+    case .transacted(.wrongGroup): return .reply(machine.wrongGroup(entry))
     case .transacted(.notReady), .partsMissing: return .reply(.refused(.notReady))
     case .multiExec(let outcome): result = .multiExec(outcome)
     case .transacted(.answer(let answer)): result = .nativeTransaction(answer)
@@ -56,6 +57,31 @@ extension ShardGroupService {
     case .unreadable(let reason): return .unreadable(reason)
     }
     return .delivered(commands: 1, reply: requester.flatMap { deliver(result, to: $0) })
+  }
+
+  @inline(__always)
+  private func reply(toWrite output: Output, wrongGroup: () -> Reply.Body) -> Reply.Body {
+    switch output {
+    case .write(let answer): .written(answer)
+    case .expired: .refused(.sessionExpired)
+    case .tooLarge: .refused(.tooLarge(at: level))
+    case .wrongGroup: wrongGroup()
+    // The key is locked.
+    default: .refused(.notReady)
+    }
+  }
+
+  private func replies(toWrites outputs: [Output], in entry: Entry) -> [Reply.Body] {
+    // Only a refusal needs the keys.
+    var keys: [[UInt8]] = []
+    if outputs.contains(.wrongGroup),
+      case .writes(let writes)? = try? ShardGroupMachine.decode(entry.payload)
+    {
+      keys = writes.map(\.key)
+    }
+    return outputs.indices.map { place in
+      reply(toWrite: outputs[place]) { machine.wrongGroup(keys[place]) }
+    }
   }
 
   /// - Returns: the answer for a native requester, which the node sends at once.

@@ -1,12 +1,12 @@
 import Basics
 import Clerk
 import Discovery
-import Ports
 import Journal
 import Links
 import Metrics
 import Migration
 import NodeParts
+import Ports
 import RedisPort
 import Scripts
 import Services
@@ -47,6 +47,7 @@ package struct ShardGroupService: NodeService {
   var notifier: KeyspaceNotifier
 
   // Other features.
+  var nativeWrites = NativeWriteBatch()
   var scripts = ScriptScheduler()
   var transactions: TransactionManager
   var migration: Migration
@@ -198,6 +199,7 @@ package struct ShardGroupService: NodeService {
 
   /// When any part has work: see ``ServiceDemand/nextWork``.
   private var nextWork: UInt64 {
+    if !outbox.isEmpty || !nativeWrites.isEmpty { return 0 }
     if redis.wantsTurn || !outgoingStreams.isEmpty && outgoingStreams.goOn(redis) { return 0 }
     var time = UInt64.max
     if transactions.isActive {

@@ -1,6 +1,6 @@
 import Basics
-import Ports
 import Links
+import Ports
 
 /// The clients that have left lately, and the requests that other nodes have withdrawn for theirs.
 /// A blocking command of these must take nothing, wherever it has waited in the meantime.

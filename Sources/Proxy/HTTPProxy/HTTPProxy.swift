@@ -1,7 +1,7 @@
 import Balancing
 import Basics
-import Ports
 import Links
+import Ports
 import Proxy
 
 /// One worker of an HTTP load balancer.

@@ -1,7 +1,7 @@
 import Access
 import Basics
-import Ports
 import Links
+import Ports
 import Proxy
 
 /// The state that all clients of one worker share.

@@ -1,7 +1,7 @@
 import Balancing
 import Basics
-import Ports
 import Links
+import Ports
 
 /// Checks backends regularly, and reports when their health changes. There is one value for the
 /// whole process. Times are nanoseconds of the monotonic clock.

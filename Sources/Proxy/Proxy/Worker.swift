@@ -1,7 +1,7 @@
 import Balancing
 import Basics
-import Ports
 import Links
+import Ports
 
 extension PortKind {
   /// Client connections of a proxy. If a worker has several listening sockets, each has its own

@@ -1,9 +1,9 @@
 import Admin
 import Balancing
 import Basics
-import Ports
 import HTTP
 import Links
+import Ports
 import Proxy
 
 /// The admin port of a proxy, which serves its status and changes its backends over HTTP.

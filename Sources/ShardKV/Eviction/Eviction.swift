@@ -52,6 +52,7 @@ extension ShardGroupMachine {
   mutating func noteUse(of command: Command) {
     switch command {
     case .write(_, let key, _): _ = noteUse(of: [key])
+    case .writes(let writes): _ = noteUse(of: writes.map(\.key))
     case .commands(let commands, _): noteUse(of: commands)
     case .multiExec(let transaction, _): noteUse(of: transaction.commands)
     case .nativeTransaction(let request): noteUse(of: request.transaction.commands)

@@ -16,6 +16,8 @@ package enum Output: Hashable, Sendable {
   /// The write was not applied, because this group does not serve its shard. The session does not
   /// record this, so that the write can be tried at the right group.
   case wrongGroup
+  /// The results of writes that share an entry, in order.
+  case writes([Output])
   /// The results of Redis commands, in order.
   case commands([CommandOutcome])
   case multiExec(TransactionOutcome)

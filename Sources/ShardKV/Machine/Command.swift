@@ -8,6 +8,8 @@ extension ShardGroupMachine {
   /// A command in the log of a shard group.
   package enum Command: Equatable, Sendable {
     case write(WriteID, key: [UInt8], WriteOperation)
+    /// Such writes of several clients, in order. Each is independent.
+    case writes([NativeWrite])
     /// Changes to the next configuration.
     case adopt(Configuration)
     /// Likewise. These shards come back with the data that this group has kept for a group that was
@@ -105,6 +107,7 @@ extension ShardGroupMachine {
     case finishParts = 32
     case dropParts = 33
     case lockAtTime = 34
+    case writes = 35
 
     /// The feature level that a program needs to read the command, unless the entry names it.
     var level: FeatureLevel {
@@ -121,6 +124,7 @@ extension ShardGroupMachine {
       case .part, .finishParts, .dropParts: .largeValues
       case .lock, .commit, .resolve, .forget: .crossGroupTransactions
       case .lockAtTime: .transactionTime
+      case .writes: .sharedNativeWrites
       default: .zero
       }
     }
@@ -139,10 +143,13 @@ extension ShardGroupMachine {
   ///   (``ShardGroupMachine/rules``).
   package static func encode(_ command: Command, rules: FeatureLevel = .zero) -> [UInt8] {
     var writer = ByteWriter()
+    if case .write(_, let key, let operation) = command {
+      writer.reserve(key.count + operation.byteCount + 64)
+    }
     switch command {
     case .commands(_, spansShards: true), .multiExec(_, spansShards: true), .nativeTransaction,
       .raiseRevisions, .scripted, .forgetScripts, .notify, .flushDatabase, .swapDatabases,
-      .deleteLibrary, .locks:
+      .deleteLibrary, .locks, .writes:
       writer.leveledVersion(rules)
     case .write where rules.allowsLargeValues: writer.leveledVersion(rules)
     default: writer.u8(version)
@@ -150,10 +157,10 @@ extension ShardGroupMachine {
     switch command {
     case .write(let id, let key, let operation):
       writer.u8(Tag.write.rawValue)
-      writer.reserve(key.count + operation.byteCount + 64)
       writer.writeID(id)
       writer.blob(key)
       writer.writeOperation(operation)
+    case .writes(let writes): writer.nativeWrites(writes)
     case .adopt(let configuration):
       writer.u8(Tag.adopt.rawValue)
       writer.configuration(configuration)
@@ -247,8 +254,8 @@ extension ShardGroupMachine {
     case .write:
       command = .write(
         try reader.writeID(), key: try reader.blob("key"), try reader.writeOperation())
-    case .adopt:
-      command = .adopt(try reader.configuration())
+    case .writes: command = .writes(try reader.nativeWrites())
+    case .adopt: command = .adopt(try reader.configuration())
     case .adoptKeeping, .startEmpty, .reroute: command = try reader.withoutSource(tag)
     case .installChunk:
       command = .installChunk(

@@ -103,8 +103,9 @@ package struct ShardGroupMachine: Sendable {
     defer { if eviction.recordsUse { noteUse(of: command) } }
     if !locks.isEmpty, sweepsLockedKeys(command) { return .locked(isSweep: true) }
     switch command {
-    case .write(let id, let key, let operation):
-      return applyWrite(id, key: key, operation)
+    case .write(let id, let key, let operation): return applyWrite(id, key: key, operation)
+    case .writes(let writes):
+      return .writes(writes.map { applyWrite($0.id, key: $0.key, $0.operation) })
     case .adopt(let configuration): adopt(configuration)
     case .adoptKeeping(let configuration, let shards): adopt(configuration, keeping: shards)
     case .startEmpty(let shard, let left): startEmpty(shard, left: left)

@@ -154,7 +154,7 @@ struct StateFuzzer: InputPlayer {
     try same(command, try? ShardGroupMachine.decode(ShardGroupMachine.encode(command)))
     switch command {
     // The effects of commands on values do not depend on how the commands are read.
-    case .commands, .transaction: return command
+    case .commands, .multiExec: return command
     default: break
     }
     if case .restore = command {

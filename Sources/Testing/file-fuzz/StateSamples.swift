@@ -121,6 +121,8 @@ struct StateSamples {
         sequence: UInt64(number), firstUnanswered: UInt64(number / 2))
       let key = [UInt8(48 + number % 3), 97]
       apply(ShardGroupMachine.encode(.write(id, key: key, operation)), to: 0)
+      let twice = Array(repeating: NativeWrite(id, key: key, operation), count: 2)
+      if number == 0 { apply(ShardGroupMachine.encode(.writes(twice), rules: .newest), to: 0) }
     }
     let commands = KeyedCommands(Self.commands)
     apply(ShardGroupMachine.encode(.commands(commands)), to: 0)
@@ -128,7 +130,7 @@ struct StateSamples {
       KeyCondition(key: [48, 98], revision: 3), KeyCondition(key: [48], revision: nil),
     ]
     let transaction = Transaction(conditions: watched, commands: commands.prefix(2))
-    apply(ShardGroupMachine.encode(.transaction(transaction)), to: 0)
+    apply(ShardGroupMachine.encode(.multiExec(transaction)), to: 0)
     apply(Self.restored, to: 0)
     // What a script writes, and what else clients can set for a group.
     var stage = ScriptStage(
@@ -232,7 +234,7 @@ struct StateSamples {
     }
     return [
       .commands(KeyedCommands(commands)),
-      .transaction(Transaction(conditions: [], commands: commands)),
+      .multiExec(Transaction(conditions: [], commands: commands)),
       .versions([[], [0, 255], [48]]), question(.count), question(.matching([42])),
       question(.scan(after: [7], looks: 10, pattern: [42, 97])), question(.anyKey),
       question(.flush), question(.restoreTicket),
@@ -269,8 +271,8 @@ struct StateSamples {
     ]
     let outcomes = replies.map { CommandOutcome.reply($0) } + [.wrongGroup, .notReady, .later]
     return [
-      .commands(outcomes), .transaction(.result(.applied(replies))),
-      .transaction(.result(.changed)), .transaction(.result(.failed(CommandError("ERR why")))),
+      .commands(outcomes), .multiExec(.result(.applied(replies))),
+      .multiExec(.result(.changed)), .multiExec(.result(.failed(CommandError("ERR why")))),
       .versions([nil, 3, 1 << 40]), .count(9), .keys(nil), .keys([[], [1]]),
       .scanned([[5]], next: ShardGroupMachine.ScanPlace(shard: 3, after: [9])), .ok,
       .prepared(.locked(.init(serial: 1, holds: true, replies: replies, shown: []))),

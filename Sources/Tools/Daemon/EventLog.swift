@@ -1,6 +1,6 @@
 import Basics
-import Ports
 import Glibc
+import Ports
 import Settings
 
 /// The log of a program, one line per event.

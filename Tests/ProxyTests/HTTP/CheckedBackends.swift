@@ -1,7 +1,7 @@
 import Balancing
-import Ports
 import HTTPProxy
 import Links
+import Ports
 import Proxy
 
 /// Backends in virtual time that are checked, and what the checks say of them.

@@ -1,7 +1,7 @@
 import Balancing
 import Basics
-import Ports
 import Links
+import Ports
 import RESP
 
 /// The known state of the cluster, and when to ask for it again.

@@ -341,8 +341,8 @@ package final class GroupWatch {
     if case .stage = command { copies.begun += 1 }
     if case .unstage = command { copies.givenUp += 1 }
     switch command {
-    case .write, .commands, .multiExec, .nativeTransaction, .flush, .restore, .raiseRevisions,
-      .scripted,
+    case .write, .writes, .commands, .multiExec, .nativeTransaction, .flush, .restore,
+      .raiseRevisions, .scripted,
       .forgetScripts, .notify, .flushDatabase, .swapDatabases, .deleteLibrary, .follow, .evict,
       .parts, .locks:
       break
@@ -350,11 +350,22 @@ package final class GroupWatch {
       .adoptKeeping, .startEmpty, .reroute:
       didMigrate = true
     }
-    guard case .write(let id, _, _) = command else { return }
-    guard case .written(let answer)? = applied.reply else { return }
-    let identity = WriteID(session: id.session, sequence: id.sequence, firstUnanswered: 0)
-    if let first = ledger.answers.updateValue(answer, forKey: identity), first != answer {
-      fail("\(name) applied \(identity) twice: \(first), then \(answer)")
+    for case (let write, .written(let answer)) in zip(command.nativeWrites, applied.replies) {
+      let identity = WriteID(
+        session: write.id.session, sequence: write.id.sequence, firstUnanswered: 0)
+      if let first = ledger.answers.updateValue(answer, forKey: identity), first != answer {
+        fail("\(name) applied \(identity) twice: \(first), then \(answer)")
+      }
+    }
+  }
+}
+
+extension ShardGroupMachine.Command {
+  var nativeWrites: [NativeWrite] {
+    switch self {
+    case .write(let id, let key, let operation): [NativeWrite(id, key: key, operation)]
+    case .writes(let writes): writes
+    default: []
     }
   }
 }

@@ -77,8 +77,8 @@ extension SimulatedCluster {
     let recovery = try Journal.recover(replica.host.disk.reader, settings: settings.journal)
     var found: [[UInt8]: EntryID] = [:]
     for entry in recovery.state.entries where entry.kind == .command {
-      if case .write(_, let key, _)? = try? ShardGroupMachine.decode(entry.payload) {
-        found[key] = entry.id
+      for write in (try? ShardGroupMachine.decode(entry.payload))?.nativeWrites ?? [] {
+        found[write.key] = entry.id
       }
     }
     return found

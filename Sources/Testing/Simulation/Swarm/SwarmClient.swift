@@ -96,7 +96,7 @@ final class SwarmClient: SwarmUser {
   /// The outcome of a transaction as that of the write in it.
   private func plain(_ outcome: ClerkOutcome) -> ClerkOutcome {
     guard case .reply(.redis(let bytes)) = outcome,
-      case .transact(.applied(let version))? = try? StoreResult(encoded: bytes)
+      case .nativeTransaction(.applied(let version))? = try? StoreResult(encoded: bytes)
     else { return outcome }
     counters[.transactions] += 1
     return .reply(.written(.written(version: version)))

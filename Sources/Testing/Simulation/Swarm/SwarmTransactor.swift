@@ -130,7 +130,7 @@ final class SwarmTransactor: SwarmUser {
       + keys.map { Self.words("GET", $0) }
     let transaction = Transaction(commands: lines.compactMap { KeyedCommand($0) })
     let read: Reader = { [unowned self] body, record in
-      guard case .transaction(let outcome)? = Self.result(body) else { return false }
+      guard case .multiExec(let outcome)? = Self.result(body) else { return false }
       guard case .result(.applied(let replies)) = outcome else {
         record.fate = .aborted
         if case .result(.failed(let error)) = outcome { return isRefusal(error.text) }
@@ -180,7 +180,7 @@ final class SwarmTransactor: SwarmUser {
       conditions: conditions ?? [],
       commands: record.appended.map { Self.words("APPEND", $0, record.token) })
     let read: Reader = { [unowned self] body, record in
-      guard case .transact(let answer)? = Self.result(body) else { return false }
+      guard case .nativeTransaction(let answer)? = Self.result(body) else { return false }
       switch answer {
       case .applied: record.reads = expected.map { [(keys[0], $0)] } ?? []
       case .refused(let found):
