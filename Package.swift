@@ -83,9 +83,9 @@ let package = Package(
       program(
         "shardkv-cli",
         [
-          "Access", "Arguments", "Backup", "Basics", "Daemon", "ShardMap", "Wire", "Clerk",
-          "ClusterView", "KeyFiles", "RDB", "RESP", "RedisCommands", "ShardKV", "StoreRequests",
-          "EventLoop", "KVClient", "TLS",
+          "Access", "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "Daemon", "EventLoop",
+          "KVClient", "KeyFiles", "LoadGenerator", "RDB", "RESP", "RedisCommands", "ShardKV",
+          "ShardMap", "StoreRequests", "TLS", "Wire",
         ], .none),
       program(
         "shardkv-proxy",
@@ -275,7 +275,7 @@ let package = Package(
           .none),
         target("LocalCluster", ["Arguments", "Basics", "Daemon", "Settings"], .none),
       ]),
-    // Simulated clusters and fuzzers.
+    // Simulated clusters, fuzzers, and the load generator of `shardkv-cli bench`.
     folder(
       "Testing",
       [
@@ -286,6 +286,7 @@ let package = Package(
             "RESP", "Raft", "RedisCommands", "RedisPort", "Scripts", "Services", "Sessions",
             "ShardKV", "ShardKVServer", "ShardMap", "ShardService", "StoreRequests", "Wire",
           ]),
+        target("LoadGenerator", ["Basics", "Clerk", "KVClient", "ShardMap", "Wire"]),
         target("Fuzzing", ["Arguments", "Basics"]),
         program("resp-fuzz", ["Basics", "Fuzzing", "RESP"]),
         program(
@@ -406,9 +407,9 @@ let package = Package(
       tests(
         "CLITests",
         [
-          "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "KeyFiles", "RDB", "RESP",
-          "Raft", "RedisCommands", "RedisPort", "Sessions", "ShardKV", "ShardMap", "Simulation",
-          "StoreRequests", "Wire", "shardkv-cli",
+          "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "KVClient", "KeyFiles",
+          "LoadGenerator", "RDB", "RESP", "Raft", "RedisCommands", "RedisPort", "Sessions",
+          "ShardKV", "ShardMap", "Simulation", "StoreRequests", "Wire", "shardkv-cli",
         ]),
     ],
   ].flatMap { $0 }

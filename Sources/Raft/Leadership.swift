@@ -36,6 +36,8 @@ struct Leadership: Sendable {
   var silentUntil: UInt64 = 0
   /// Reads that have arrived since the last round began.
   var waitingReads: [Read] = []
+  /// Empty, with the memory of the last batch for the next waiting reads.
+  var spareReads: [Read] = []
   /// Reads whose round is active, oldest first.
   var readBatches: [ReadBatch] = []
   var transfer: Transfer?

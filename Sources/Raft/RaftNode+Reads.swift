@@ -55,7 +55,7 @@ extension RaftNode {
     leadership.readBatches.append(
       Leadership.ReadBatch(
         round: leadership.round, index: commitIndex, reads: leadership.waitingReads))
-    leadership.waitingReads = []
+    (leadership.waitingReads, leadership.spareReads) = (leadership.spareReads, [])
     roundsAnswered()
   }
 
@@ -153,10 +153,8 @@ extension RaftNode {
     while !leadership.readBatches.isEmpty, leadership.readBatches[0].round <= answered {
       var batch = leadership.readBatches.removeFirst()
       for read in batch.reads { answer(read, index: batch.index) }
-      guard leadership.waitingReads.isEmpty else { continue }
-      // The next reads use the same memory.
       batch.reads.removeAll(keepingUpTo: 64)
-      swap(&batch.reads, &leadership.waitingReads)
+      leadership.spareReads = batch.reads
     }
     if leadership.readBatches.isEmpty, !leadership.waitingReads.isEmpty { leadership.isDue = true }
   }

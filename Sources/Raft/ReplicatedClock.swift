@@ -76,23 +76,30 @@ extension RaftNode {
   /// On a leader: the median of the voters' clocks in milliseconds since 1970, if a majority of
   /// them is known.
   package var voterClock: UInt64? {
-    let known = knownClocks
-    return known.count > membership.voters.count / 2 ? Self.median(known) : nil
+    let (median, count) = knownClocks
+    return count > membership.voters.count / 2 ? median : nil
   }
 
-  private static func median(_ ascending: [UInt64]) -> UInt64? {
-    ascending.isEmpty ? nil : ascending[(ascending.count - 1) / 2]
-  }
-
-  /// In ascending order.
-  private var knownClocks: [UInt64] {
-    var known = membership.voters.compactMap { voter in
-      if voter == id { return now.wall }
-      let heard = leadership.position(of: voter).flatMap { leadership.peers[$0].clock }
-      return heard?.estimate(at: now.monotonic)
+  /// The median of the voters' clocks that are known, and their number.
+  private var knownClocks: (median: UInt64?, count: Int) {
+    withUnsafeTemporaryAllocation(of: UInt64.self, capacity: membership.voters.count) { known in
+      var count = 0
+      for voter in membership.voters {
+        let heard = leadership.position(of: voter).flatMap { leadership.peers[$0].clock }
+        guard let clock = voter == id ? now.wall : heard?.estimate(at: now.monotonic) else {
+          continue
+        }
+        // In ascending order.
+        var place = count
+        while place > 0, known[place - 1] > clock {
+          known[place] = known[place - 1]
+          place -= 1
+        }
+        known[place] = clock
+        count += 1
+      }
+      return (count == 0 ? nil : known[(count - 1) / 2], count)
     }
-    known.sort()
-    return known
   }
 
   /// The present time of the clock, and whether it runs from now on.
@@ -103,7 +110,7 @@ extension RaftNode {
     if let shown = pace.reading(at: now.monotonic, walls: walls) {
       return (max(least, shown), true)
     }
-    let first = stamped == 0 ? Self.median(knownClocks) : nil
+    let first = stamped == 0 ? knownClocks.median : nil
     let shown = (walls ?? first ?? 0).multipliedClamped(by: nanosecondsPerMillisecond)
     return (max(least, shown), walls != nil)
   }

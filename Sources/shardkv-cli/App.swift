@@ -4,6 +4,7 @@ import Basics
 import Clerk
 import Daemon
 import Glibc
+import KVClient
 import ShardMap
 import Wire
 

@@ -1,5 +1,6 @@
 import Basics
 import Clerk
+import LoadGenerator
 import ShardMap
 import Wire
 

@@ -1,4 +1,5 @@
 import Arguments
+import KVClient
 
 /// The command line of `shardkv-cli`.
 let commandTable = CommandLineTable(

@@ -1,7 +1,8 @@
-import KeyFiles
 import Arguments
 import Basics
 import Glibc
+import KVClient
+import KeyFiles
 
 let formatFlag = Flag(
   "format", value: "jsonl|resp", choices: DumpFormat.allCases.map(\.rawValue),

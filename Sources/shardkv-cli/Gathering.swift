@@ -1,6 +1,7 @@
 import Basics
 import Clerk
 import ClusterView
+import KVClient
 import ShardMap
 
 extension App {

@@ -1,8 +1,9 @@
-import KeyFiles
 import Arguments
 import Basics
 import Clerk
 import Glibc
+import KVClient
+import KeyFiles
 import ShardMap
 import StoreRequests
 

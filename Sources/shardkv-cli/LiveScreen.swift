@@ -1,5 +1,6 @@
 import Basics
 import Glibc
+import KVClient
 
 /// Shows changing text: in place on the alternate screen of a terminal, otherwise one report after
 /// the other.

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import shardkv_cli
+@testable import LoadGenerator
 
 struct AppendCheckTests {
   /// Two appends one after the other and one beside them, all acknowledged, all to key 0.

@@ -4,6 +4,7 @@ import Clerk
 import ShardMap
 import Testing
 
+@testable import LoadGenerator
 @testable import shardkv_cli
 
 struct BenchTests {

@@ -1,5 +1,6 @@
 import Arguments
 import Clerk
+import KVClient
 import Testing
 
 @testable import shardkv_cli

@@ -125,7 +125,7 @@ import Testing
     var bench = try Bench()
     // The innermost element is an error, as in Redis.
     let limit = Array("ERR reached lua stack limit".utf8)
-    #expect(bench.eval("local t = {} t[1] = t return t").contains("error(\(limit))"))
+    #expect(bench.eval("local t = {} t[1] = t return t").contains("error(\(limit),"))
     #expect(bench.eval("local t = {} t[1] = t t[2] = t return t").contains("ERR"))
     #expect(bench.eval("local t = {} t[1] = t return cjson.encode(t)").contains("nesting"))
     #expect(bench.eval("local t = {} t[1] = t return #cmsgpack.pack(t)") == "17")

@@ -51,6 +51,8 @@ struct RecoveryScenarios {
     let servers = lab.servers(of: Self.group)
     for server in servers { lab.stop(server) }
     lab.heal(Self.group)
+    // Acknowledgements that are on their way belong to the time before the recovery.
+    try lab.run(milliseconds: 100)
     var entries: [[UInt8]: EntryID] = [:]
     for server in servers {
       entries.merge(try lab.cluster.writes(of: server)) { max($0, $1) }

@@ -8,10 +8,21 @@ package enum CRC16 {
   }
 
   package static func xmodem(_ bytes: UnsafeRawBufferPointer) -> UInt16 {
+    xmodem(bytes) { _ in false }.checksum
+  }
+
+  /// The checksum of the bytes before the first one for which `stops` is true.
+  @inline(__always)
+  package static func xmodem(_ bytes: UnsafeRawBufferPointer, until stops: (UInt8) -> Bool) -> (
+    checksum: UInt16, isWhole: Bool
+  ) {
     table.withUnsafeBufferPointer { table in
       var state: UInt16 = 0
-      for byte in bytes { state = state &<< 8 ^ table[Int(state &>> 8) ^ Int(byte)] }
-      return state
+      for byte in bytes {
+        if stops(byte) { return (state, false) }
+        state = state &<< 8 ^ table[Int(state &>> 8) ^ Int(byte)]
+      }
+      return (state, true)
     }
   }
 

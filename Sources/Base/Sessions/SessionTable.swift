@@ -162,7 +162,11 @@ package struct SessionTable: Equatable, Sendable {
 
   private mutating func insert(_ answer: Answer, in position: Int) {
     let place = place(of: answer.sequence, in: position)
-    sessions[position].answers.insert(answer, at: place)
+    if place == sessions[position].answers.count {
+      sessions[position].answers.append(answer)
+    } else {
+      sessions[position].answers.insert(answer, at: place)
+    }
     if sessions[position].answers.count > limits.answersMax {
       let lowest = sessions[position].answers[0].sequence
       forgetAnswers(below: lowest + 1, in: position)
@@ -173,7 +177,11 @@ package struct SessionTable: Equatable, Sendable {
     guard sequence > sessions[position].firstUnanswered else { return }
     sessions[position].firstUnanswered = sequence
     let place = place(of: sequence, in: position)
-    if place > 0 { sessions[position].answers.removeFirst(place) }
+    if place == sessions[position].answers.count {
+      sessions[position].answers.removeEach()
+    } else if place > 0 {
+      sessions[position].answers.removeFirst(place)
+    }
   }
 
   private mutating func evictLeastRecentlyUsed() {

@@ -27,7 +27,8 @@ extension ShardLayout {
   }
 
   package static func slot(of key: UnsafeRawBufferPointer) -> Int {
-    Int(CRC16.xmodem(hashedPart(of: key))) % slotCount
+    let (checksum, hasNoTag) = CRC16.xmodem(key) { $0 == UInt8(ascii: "{") }
+    return Int(hasNoTag ? checksum : CRC16.xmodem(hashedPart(of: key))) % slotCount
   }
 
   /// The shard that contains a slot. Slots outside 0..<``slotCount`` do not exist.

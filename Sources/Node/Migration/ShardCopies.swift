@@ -110,7 +110,7 @@ struct ShardCopies: Sendable {
       if !isWanted { commands.append(.unstage(copy.shard, ticket: copy.ticket)) }
     }
     var tickets = SeededGenerator(seed: nonce)
-    for shard in chosen(machine) where machine.canStage(shard) {
+    for shard in newest.goal.targets.isEmpty ? [] : chosen(machine) where machine.canStage(shard) {
       guard progress[shard]?.obstacle == nil else { continue }
       commands.append(.stage(shard, from: newest.owner(of: shard), ticket: tickets.next()))
     }

@@ -215,8 +215,10 @@ extension RedisPort {
 
   private mutating func take(_ result: StoreResult, for client: RedisClient) {
     client.pipeline.phase = .new
+    if client.pipeline.stage == .commands, case .commands(let outcomes) = result {
+      return take(outcomes[...], for: client)
+    }
     switch (client.pipeline.stage, client.pipeline.tail, result) {
-    case (.commands, _, .commands(let outcomes)): take(outcomes[...], for: client)
     case (.tail, .watch, .versions(let versions)):
       finishTail(client.session.finishWatch(.success(versions)), of: client)
     case (.tail, .commit, .multiExec(.result(let result))): finish(result, of: client)

@@ -20,8 +20,8 @@ import StoreRequests
 /// 3. Each of these is routed: the replica gets it as an ``Action``, another group is asked, or it
 ///    waits for a leader, a shard or the end of a pause.
 /// 4. ``finished(_:_:)`` takes the result of a write, ``answer(_:_:)`` the result of a read, and
-///    ``refused(_:_:)`` the reason why there is none. What was certainly not carried out is submitted
-///    again; otherwise the client gets an error.
+///    ``refused(_:_:)`` the reason why there is none. What was certainly not carried out is
+///    submitted again; otherwise the client gets an error.
 /// 5. The answers are written in the order of the requests, and leave with ``flush(into:_:)``.
 package struct RedisPort: Sendable {
   /// What a client needs from the replica. Each action gets an answer, at least by

@@ -10,19 +10,25 @@ struct Schedule: Sendable {
   /// The latest time for the next turn.
   var nextTurn: UInt64
 
-  /// The turns since the last tick, and whether there were many before it.
+  /// The turns in the tick that ends at `countedUntil`, and whether the tick before had many.
   private var turns = 0
+  private var countedUntil: UInt64 = 0
   private var isBusy = false
 
   private static let busyTurnsMin = 5
 
-  /// Counts a turn, before its ticks are passed on.
+  /// Counts a turn, before its ticks are passed on. Turns that only a tick has caused do not count,
+  /// so that it makes no difference whether the node sleeps through them.
   /// - Returns: whether upkeep is due: in each turn of a quiet node, and once a tick on a busy one.
-  mutating func beginTurn(_ now: UInt64) -> Bool {
-    turns += 1
-    if now < nextTick { return !isBusy }
-    isBusy = turns >= Self.busyTurnsMin && now < nextTick + RaftSettings.tickNanoseconds
-    turns = 0
+  mutating func beginTurn(_ now: UInt64, hasInputs: Bool) -> Bool {
+    if now >= nextTick, !hasInputs { return true }
+    if now < countedUntil {
+      turns += 1
+      return !isBusy || now >= nextTick
+    }
+    let tick = RaftSettings.tickNanoseconds
+    isBusy = turns >= Self.busyTurnsMin && now < countedUntil + tick
+    (turns, countedUntil) = (1, now + tick - (now - min(now, startedAt)) % tick)
     return true
   }
 

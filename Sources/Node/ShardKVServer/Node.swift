@@ -81,7 +81,7 @@ package struct Node: Sendable {
     service.beginTurn(now)
     http.beginTurn(now)
     raft.setTime(now)
-    var isUpkeepDue = schedule.beginTurn(now.monotonic)
+    var isUpkeepDue = schedule.beginTurn(now.monotonic, hasInputs: !inputs.isEmpty)
     passTicks()
     var clerkInputs: [LinkInput] = []
     for input in inputs {

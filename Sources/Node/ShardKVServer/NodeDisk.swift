@@ -134,7 +134,7 @@ struct NodeDisk: Sendable {
       effects.background.append(.perform(.removals, removals + [.syncFolder]))
     }
     let batch = journal.flush()
-    effects.files += batch.writes
+    effects.files = effects.files.isEmpty ? batch.writes : effects.files + batch.writes
     guard !batch.syncs.isEmpty else { return }
     flight = Flight(number: nextSync, since: now, last: lastAppended, messages: waiting)
     nextSync += 1

@@ -33,6 +33,8 @@ struct ReadQueue: Sendable {
   /// Reads since the last round began.
   private var new: [Reader] = []
   private var rounds: [Round] = []
+  /// Empty, with the memory of served rounds.
+  private var spares: [[Reader]] = []
   private var nextContext: UInt64 = 1
 
   /// The number of all waiting reads.
@@ -48,7 +50,7 @@ struct ReadQueue: Sendable {
     defer { nextContext += 1 }
     rounds.append(Round(context: nextContext, readers: new, since: now, index: nil))
     let count = new.count
-    new = []
+    new = spares.popLast() ?? []
     return (nextContext, count)
   }
 
@@ -75,11 +77,12 @@ struct ReadQueue: Sendable {
 
   /// Keeps the memory of served readers for the next ones.
   mutating func reuse(_ served: consuming [Reader]) {
-    guard new.isEmpty, served.count <= Self.keptMax else { return }
+    guard spares.count < Self.sparesMax, served.count <= Self.keptMax else { return }
     served.removeEach()
-    new = served
+    spares.append(served)
   }
 
+  private static let sparesMax = 16
   private static let keptMax = 256
 
   /// Removes and returns the reads without an index, first those for which one was requested.

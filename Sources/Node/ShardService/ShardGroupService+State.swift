@@ -25,7 +25,7 @@ extension ShardGroupService {
       let reply = requester.flatMap { deliver(outcomes, to: $0, others) }
       return .delivered(commands: outcomes.count, reply: reply)
     case .write, .expired, .tooLarge, .wrongGroup:
-      return .reply(reply(toWrite: output) { machine.wrongGroup(entry) })
+      return .reply(Self.reply(toWrite: output, level) ?? machine.wrongGroup(entry))
     case .writes(let outputs): return .replies(replies(toWrites: outputs, in: entry))
     case .transacted(.expired): return .reply(.refused(.sessionExpired))
     case .transacted(.wrongGroup): return .reply(machine.wrongGroup(entry))
@@ -59,29 +59,34 @@ extension ShardGroupService {
     return .delivered(commands: 1, reply: requester.flatMap { deliver(result, to: $0) })
   }
 
-  @inline(__always)
-  private func reply(toWrite output: Output, wrongGroup: () -> Reply.Body) -> Reply.Body {
+  /// The answer to a native write; `nil`: another group has its key.
+  private static func reply(toWrite output: Output, _ level: FeatureLevel) -> Reply.Body? {
     switch output {
     case .write(let answer): .written(answer)
     case .expired: .refused(.sessionExpired)
     case .tooLarge: .refused(.tooLarge(at: level))
-    case .wrongGroup: wrongGroup()
+    case .wrongGroup: nil
     // The key is locked.
     default: .refused(.notReady)
     }
   }
 
-  private func replies(toWrites outputs: [Output], in entry: Entry) -> [Reply.Body] {
-    // Only a refusal needs the keys.
-    var keys: [[UInt8]] = []
-    if outputs.contains(.wrongGroup),
-      case .writes(let writes)? = try? ShardGroupMachine.decode(entry.payload)
-    {
-      keys = writes.map(\.key)
+  private mutating func replies(toWrites outputs: [Output], in entry: Entry) -> [Reply.Body] {
+    var replies: [Reply.Body] = []
+    replies.reserveCapacity(outputs.count)
+    // Only a refusal needs its key.
+    var writes: [NativeWrite] = []
+    for output in outputs {
+      if let reply = Self.reply(toWrite: output, level) {
+        replies.append(reply)
+        continue
+      }
+      if writes.isEmpty, case .writes(let all)? = try? ShardGroupMachine.decode(entry.payload) {
+        writes = all
+      }
+      replies.append(machine.wrongGroup(writes[replies.count].key))
     }
-    return outputs.indices.map { place in
-      reply(toWrite: outputs[place]) { machine.wrongGroup(keys[place]) }
-    }
+    return replies
   }
 
   /// - Returns: the answer for a native requester, which the node sends at once.

@@ -11,6 +11,10 @@ extension CollectionValue {
     return Array(spot.run.value(element))
   }
 
+  func lowerBound(_ name: [UInt8], _ order: ElementOrder) -> Spot {
+    name.withUnsafeBytes { lowerBound($0, order) }
+  }
+
   mutating func set(_ name: [UInt8], to value: [UInt8], _ order: ElementOrder) {
     let spot = lowerBound(name, order)
     let isOld = spot.run.element(at: spot.place).map {

@@ -159,9 +159,7 @@ struct CollectionValue: Sendable {
   var storedCount: Int { storedSize(home) }
 
   /// The run that has, or would have, an element with this sort key.
-  private func run(of sortKey: some Sequence<UInt8>, _ order: ElementOrder) -> (
-    key: [UInt8], run: Run
-  ) {
+  private func run(of sortKey: some Sequence<UInt8>, _ order: ElementOrder) -> ([UInt8], Run) {
     let prefix = prefix(order)
     let end = prefix + sortKey + [0]
     let before = end.withUnsafeBytes { store.map.weight(below: $0) }
@@ -193,10 +191,6 @@ struct CollectionValue: Sendable {
   }
 
   /// The first element whose name is not below `name`, in an order by names.
-  func lowerBound(_ name: [UInt8], _ order: ElementOrder) -> Spot {
-    name.withUnsafeBytes { lowerBound($0, order) }
-  }
-
   func lowerBound(_ name: UnsafeRawBufferPointer, _ order: ElementOrder) -> Spot {
     let (key, run): ([UInt8]?, Run) =
       if let small { (nil, small) } else { self.run(of: name, order) }

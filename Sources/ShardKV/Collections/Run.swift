@@ -173,6 +173,12 @@ struct Run: Sendable {
     at end: CollectionValue.End, of run: UnsafeRawBufferPointer, hasValues: Bool
   ) -> Element {
     var place = headBytes
+    // Lengths stand only before their elements. Short ones take a few instructions to skip.
+    while end == .right, !hasValues, place < run.count, run[place] < 0x80,
+      case let next = place &+ 1 &+ Int(run[place]), next < run.count
+    {
+      place = next
+    }
     while true {
       let name = part(run, at: place)
       let value = hasValues ? part(run, at: name.upperBound) : name.upperBound..<name.upperBound

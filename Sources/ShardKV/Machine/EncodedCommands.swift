@@ -89,21 +89,29 @@ extension ByteWriter {
 extension ByteReader {
   /// Reads commands, which share ``bytes``. Refuses arguments that are not commands on keys.
   mutating func keyedCommands(_ level: FeatureLevel) throws(ByteError) -> KeyedCommands {
-    let count = try count("number of commands", limit: remaining)
-    var places: [RESPRequest.Place] = []
-    var ends: [Int] = []
     // Each command has at least a name and a key, with their lengths.
-    ends.reserveCapacity(min(count, remaining / 4))
-    places.reserveCapacity(min(4 * count, remaining / 2))
-    for _ in 0..<count {
+    let count = try count("number of commands", limit: remaining / 4)
+    let result = withUnsafeTemporaryAllocation(of: Int.self, capacity: count) { ends in
+      Result { () throws(ByteError) in try keyedCommands(level, ends: ends) }
+    }
+    return try result.get()
+  }
+
+  /// - Parameter ends: memory for where the arguments of each command end.
+  private mutating func keyedCommands(
+    _ level: FeatureLevel, ends: UnsafeMutableBufferPointer<Int>
+  ) throws(ByteError) -> KeyedCommands {
+    var places: [RESPRequest.Place] = []
+    places.reserveCapacity(min(4 * ends.count, remaining / 2))
+    for command in ends.indices {
       let arguments = try self.count("number of arguments", limit: remaining)
       if !readShort(arguments, into: &places) {
         for _ in 0..<arguments { places.append(RESPRequest.Place(try place("argument"))) }
       }
-      ends.append(places.count)
+      ends[command] = places.count
     }
     let arguments = RESPRequest(bytes, places, 0..<places.count)
-    guard let commands = KeyedCommands(arguments, ends: ends, level) else {
+    guard let commands = KeyedCommands(arguments, ends: UnsafeBufferPointer(ends), level) else {
       throw .malformed(field: "command", offset: offset)
     }
     return commands

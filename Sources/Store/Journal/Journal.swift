@@ -131,18 +131,19 @@ package struct Journal: Sendable {
   /// syncs make the writes durable. Both lists are empty if nothing was buffered.
   package mutating func flush() -> (writes: [FileEffect], syncs: [FileEffect]) {
     var writes = removals
-    var syncs: [FileEffect] = removals.isEmpty ? [] : [.syncFolder]
+    let syncs: [FileEffect] = removals.isEmpty ? [] : [.syncFolder]
     for case .rename(_, to: let spare) in removals { add(spare: spare) }
     removals = []
     guard !buffer.isEmpty else { return (writes, syncs) }
-    writes += rotation
-    rotation = []
+    if !rotation.isEmpty {
+      writes += rotation
+      rotation = []
+    }
     removals = waitingRemovals
     waitingRemovals = []
     let name = segments[segments.count - 1].name
     writes.append(writeBatch(name))
-    syncs.insert(.sync(name), at: 0)
-    return (writes, syncs)
+    return (writes, syncs.isEmpty ? [.sync(name)] : [.sync(name)] + syncs)
   }
 
   /// Bytes of headers and records in the kept segments.

@@ -1,10 +1,11 @@
-import KeyFiles
 import Arguments
 import Backup
 import Basics
 import Clerk
 import EventLoop
 import Glibc
+import KVClient
+import KeyFiles
 import ShardKV
 import ShardMap
 import StoreRequests

@@ -1,7 +1,8 @@
-import KeyFiles
 import Backup
 import Basics
 import Clerk
+import KVClient
+import KeyFiles
 import ShardKV
 import ShardMap
 

@@ -21,7 +21,7 @@ package struct KeyedCommands: Sendable {
   /// Reads commands from an entry of the log, whose group has this feature level.
   /// - Parameter ends: where the arguments of each command end; they follow each other.
   /// - Returns: `nil` if the arguments of one of them are no command on keys.
-  package init?(_ arguments: RESPRequest, ends: [Int], _ level: FeatureLevel) {
+  package init?(_ arguments: RESPRequest, ends: UnsafeBufferPointer<Int>, _ level: FeatureLevel) {
     let table = CommandTable.standard
     facts.reserveCapacity(ends.count)
     let isWhole = arguments.withMemory { bytes, places in

@@ -1,14 +1,15 @@
 import Basics
 import ShardMap
 
-struct BenchKeys: Sendable {
+/// The keys of a benchmark, by their numbers.
+package struct BenchKeys: Sendable {
   /// After this many appended bytes, a new key replaces the old one. Less than the limit for a
   /// value.
   static let appendedBytesMax = 900_000
 
   private let prefix: String
   private let layout: ShardLayout
-  private(set) var names: [[UInt8]] = []
+  package private(set) var names: [[UInt8]] = []
   private(set) var shards: [ShardID] = []
   /// The current key for each number.
   private var current: [Int]
@@ -43,11 +44,12 @@ struct BenchKeys: Sendable {
 }
 
 /// The longest time without a completed request, in total and for each group.
-struct GapTracker: Sendable {
-  struct Gap: Sendable {
-    var operations = 0
+package struct GapTracker: Sendable {
+  package struct Gap: Sendable {
+    package var operations = 0
     var last: UInt64
-    var longest: UInt64 = 0
+    /// In nanoseconds.
+    package var longest: UInt64 = 0
 
     mutating func end(at now: UInt64) {
       if now > last { longest = max(longest, now - last) }
@@ -60,8 +62,8 @@ struct GapTracker: Sendable {
     }
   }
 
-  private(set) var overall: Gap
-  private(set) var groups: [GroupID: Gap] = [:]
+  package private(set) var overall: Gap
+  package private(set) var groups: [GroupID: Gap] = [:]
   /// By shard.
   private var owners: [GroupID] = []
   private var number: ConfigNumber?

@@ -1,39 +1,21 @@
 import Arguments
 import Basics
 import Clerk
+import LoadGenerator
 import ShardMap
 
-enum BenchOperation: String, CaseIterable, Sendable {
-  case get, put, append, delete
-}
-
-struct BenchOptions: Sendable {
-  var clients: Int
-  var pipeline: Int
-  var requests: Int?
-  /// Nanoseconds; `nil`: runs until all ``requests`` are done.
-  var duration: UInt64?
-  var dataSize: Int
-  var keys: Int
-  var mix: [(operation: BenchOperation, parts: Int)]
-  /// Requests per second; `nil`: each client waits for its replies.
-  var rate: Int?
-  var consistency: ReadConsistency
-  var warmup: UInt64
-  var isVerifying: Bool
-  var history: String?
-  var seed: UInt64
-
+extension BenchOptions {
   init(_ parsed: ParsedCommand) throws {
-    clients = try parsed.integer("clients", in: 1...10_000) ?? 32
-    pipeline = try parsed.integer("pipeline", in: 1...256) ?? 1
+    self.init()
+    clients = try parsed.integer("clients", in: 1...10_000) ?? clients
+    pipeline = try parsed.integer("pipeline", in: 1...256) ?? pipeline
     requests = try parsed.integer("requests", in: 1...1_000_000_000)
     duration = try parsed.nanoseconds("seconds", in: 0...1e7)
     if requests == nil, duration == nil { duration = 10_000_000_000 }
     isVerifying = parsed.isOn("verify")
     dataSize =
-      try parsed.integer("data-size", in: 0...Limits.valueBytesMax) ?? (isVerifying ? 0 : 256)
-    keys = try parsed.integer("keys", in: 1...10_000_000) ?? 1_000
+      try parsed.integer("data-size", in: 0...Limits.valueBytesMax) ?? (isVerifying ? 0 : dataSize)
+    keys = try parsed.integer("keys", in: 1...10_000_000) ?? keys
     rate = try parsed.integer("rate", in: 1...10_000_000)
     warmup = try parsed.nanoseconds("warmup", in: 0...1e7) ?? 0
     history = parsed["history"]

@@ -1,12 +1,13 @@
 import Basics
 import Clerk
 import Glibc
+import KVClient
 import ShardMap
 import Wire
 
 /// A benchmark: sends requests and records their results.
-struct BenchRun: ~Copyable {
-  let options: BenchOptions
+package struct BenchRun: ~Copyable {
+  package let options: BenchOptions
   let clients: Clients
   let timeout: UInt64
   /// The open requests: `pipeline` places for each client.
@@ -15,22 +16,23 @@ struct BenchRun: ~Copyable {
   private var free = Queue<Int>()
   private var generator: SeededGenerator
   private let mixTotal: Int
-  private(set) var keys: BenchKeys
-  private(set) var check = AppendCheck()
+  package private(set) var keys: BenchKeys
+  package private(set) var check = AppendCheck()
   private var history: HistoryWriter?
   private let filler: [UInt8]
 
-  private(set) var latencies = Histogram()
-  private(set) var gaps: GapTracker
-  private(set) var completed = 0
-  private(set) var errors = 0
-  private(set) var unknown = 0
-  private(set) var firstProblem: String?
+  package private(set) var latencies = Histogram()
+  package private(set) var gaps: GapTracker
+  package private(set) var completed = 0
+  package private(set) var errors = 0
+  package private(set) var unknown = 0
+  package private(set) var firstProblem: String?
   /// Whether a node refused the login, or requests without permission.
-  private(set) var wasDenied = false
-  private(set) var start: UInt64 = 0
-  private(set) var end: UInt64 = 0
-  private(set) var wasInterrupted = false
+  package private(set) var wasDenied = false
+  /// When the measurement began and ended, in monotonic nanoseconds.
+  package private(set) var start: UInt64 = 0
+  package private(set) var end: UInt64 = 0
+  package private(set) var wasInterrupted = false
   private var issued = 0
   private var values = 0
   /// Requests that are invalid, so that repeating them is useless.
@@ -47,7 +49,8 @@ struct BenchRun: ~Copyable {
     var intended: UInt64
   }
 
-  init(_ options: BenchOptions, clients: Clients, layout: ShardLayout, timeout: UInt64)
+  /// `timeout` is for each request, in nanoseconds. Throws if the history cannot be written.
+  package init(_ options: BenchOptions, clients: Clients, layout: ShardLayout, timeout: UInt64)
     throws(Failure)
   {
     self.options = options
@@ -68,7 +71,7 @@ struct BenchRun: ~Copyable {
   }
 
   /// Runs until the time or the number of requests is reached, then waits for open requests.
-  mutating func run(progress: (borrowing BenchRun, UInt64) -> Void) throws(Failure) {
+  package mutating func run(progress: (borrowing BenchRun, UInt64) -> Void) throws(Failure) {
     clients.catchSignals([SIGINT, SIGTERM])
     let begin = clients.now.monotonic
     start = begin + options.warmup

@@ -46,8 +46,13 @@ struct HistoryWriter: ~Copyable {
   }
 
   mutating func flush() throws(Failure) {
-    if let code = Console.write(buffer, to: descriptor) {
-      throw Failure(.internalError, "cannot write \(path): \(String(cString: strerror(code)))")
+    var rest = buffer[...]
+    while !rest.isEmpty {
+      let count = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
+      guard count >= 0 || errno == EINTR else {
+        throw Failure(.internalError, "cannot write \(path): \(String(cString: strerror(errno)))")
+      }
+      rest = rest.dropFirst(max(0, count))
     }
     buffer.removeAll(keepingCapacity: true)
   }

@@ -1,9 +1,9 @@
 /// Counts nanoseconds in buckets less than 1 % wide, like HdrHistogram: 128 equal buckets for each
 /// power of two. The maximum is exact.
-struct Histogram: Sendable {
+package struct Histogram: Sendable {
   private var counts: [UInt32] = []
   private(set) var count = 0
-  private(set) var max: UInt64 = 0
+  package private(set) var max: UInt64 = 0
 
   mutating func record(_ value: UInt64) {
     let index = Self.index(of: value)
@@ -16,7 +16,7 @@ struct Histogram: Sendable {
   }
 
   /// The upper end of the bucket that contains the quantile.
-  func value(at quantile: Double) -> UInt64 {
+  package func value(at quantile: Double) -> UInt64 {
     guard count > 0 else { return 0 }
     let rank = Swift.max(1, Int((quantile * Double(count)).rounded(.up)))
     var seen = 0

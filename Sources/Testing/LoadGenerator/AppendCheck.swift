@@ -5,7 +5,7 @@ import Basics
 ///
 /// Token `t` is written as its decimal digits, padding dots and a semicolon. So a value lists the
 /// applied tokens in order.
-struct AppendCheck: Sendable {
+package struct AppendCheck: Sendable {
   enum Outcome: UInt8, Sendable {
     case pending, acknowledged, unknown, failed
   }
@@ -26,23 +26,23 @@ struct AppendCheck: Sendable {
     var hash: UInt64
   }
 
-  struct Verdict: Hashable, Sendable {
-    var appends = 0
-    var acknowledged = 0
+  package struct Verdict: Hashable, Sendable {
+    package var appends = 0
+    package var acknowledged = 0
     /// Acknowledged but missing.
-    var lost = 0
+    package var lost = 0
     /// Repetitions, without the first occurrence.
-    var doubled = 0
+    package var doubled = 0
     /// Placed after a token whose append started only when this one had ended.
-    var reordered = 0
+    package var reordered = 0
     /// Present, but never sent, sent to another key, or reported as not applied.
-    var phantom = 0
+    package var phantom = 0
     /// Reads that missed an append that was acknowledged before, or that match no prefix.
-    var stale = 0
+    package var stale = 0
     /// Keys whose final value is unknown.
-    var unread = 0
+    package var unread = 0
 
-    var isGood: Bool { lost + doubled + reordered + phantom + stale + unread == 0 }
+    package var isGood: Bool { lost + doubled + reordered + phantom + stale + unread == 0 }
   }
 
   private(set) var appends: [Append] = []
@@ -74,7 +74,7 @@ struct AppendCheck: Sendable {
   }
 
   /// `values`: the final value of each key; `nil`: it could not be read.
-  func verdict(values: [[UInt8]?]) -> Verdict {
+  package func verdict(values: [[UInt8]?]) -> Verdict {
     var verdict = Verdict()
     verdict.appends = appends.count
     verdict.acknowledged = appends.count { $0.outcome == .acknowledged }

@@ -2,30 +2,29 @@ import Access
 import Basics
 import Clerk
 import EventLoop
-import KVClient
 import ShardMap
 import Wire
 
 /// Several independent clerks with their own connections. Results arrive in batches.
 ///
 /// Use it in one thread only.
-final class Clients {
+package final class Clients {
   /// A completed operation.
-  struct Finished {
-    var client: Int
-    var operation: OperationID
-    var outcome: ClerkOutcome
+  package struct Finished {
+    package var client: Int
+    package var operation: OperationID
+    package var outcome: ClerkOutcome
   }
 
   private let host: ClerkLoop
   private var finished: [Finished] = []
-  private(set) var now: Moment
+  package private(set) var now: Moment
   /// Whether to retry host names that do not exist, because they may be created soon.
   private let waitsForHosts: Bool
   /// The message about silent controllers was printed.
-  var hasToldOfSilence = false
+  package var hasToldOfSilence = false
 
-  init(
+  package init(
     count: Int, controllers: [String], certificates: ClientCertificates? = nil,
     waitsForHosts: Bool = false, credentials: Credentials? = nil
   ) {
@@ -40,7 +39,8 @@ final class Clients {
 
   /// Queues an operation for a clerk. The next ``turn(until:)`` sends it. Its time counts from this
   /// call, because the caller may have worked for long since the last turn.
-  func submit(_ operation: ClerkOperation, client: Int = 0, timeout: UInt64) -> OperationID {
+  package func submit(_ operation: ClerkOperation, client: Int = 0, timeout: UInt64) -> OperationID
+  {
     let (deadline, overflow) = Loop.now().monotonic.addingReportingOverflow(timeout)
     return host.submit(operation, client: client, deadline: overflow ? .max : deadline) {
       [unowned self] in
@@ -50,7 +50,7 @@ final class Clients {
 
   /// Sends queued operations and waits for an event or `deadline` (monotonic nanoseconds). Returns
   /// completed operations.
-  func turn(until deadline: UInt64) -> [Finished] {
+  package func turn(until deadline: UInt64) -> [Finished] {
     host.work()
     host.wait(until: finished.isEmpty ? (deadline == .max ? nil : deadline) : 0)
     now = Loop.now()
@@ -60,28 +60,28 @@ final class Clients {
   }
 
   /// These signals end a wait instead of the process.
-  func catchSignals(_ numbers: [Int32]) { host.catchSignals(numbers) }
+  package func catchSignals(_ numbers: [Int32]) { host.catchSignals(numbers) }
 
   /// The signals since the last call.
-  func takeSignals() -> [Int32] { host.takeSignals() }
+  package func takeSignals() -> [Int32] { host.takeSignals() }
 
   /// Whether a connection to an endpoint was ever open.
-  var isInContact: Bool { host.contact.isMade }
+  package var isInContact: Bool { host.contact.isMade }
 
   /// Why no endpoint has been reached yet.
-  var problem: String? { host.contact.problem }
+  package var problem: String? { host.contact.problem }
   /// Why a node refused this program.
-  var turnedAway: Reason? { host.turnedAway }
+  package var turnedAway: Reason? { host.turnedAway }
 
   /// Why waiting is useless, because no endpoint can be reached; `nil`: it may help.
-  var lack: String? {
+  package var lack: String? {
     host.contact.isWithoutHost && !waitsForHosts ? host.contact.problem : nil
   }
 
-  var configuration: Configuration? { host.configuration }
+  package var configuration: Configuration? { host.configuration }
 
   /// Executes one operation. Returns early if no endpoint's host name exists.
-  func run(_ operation: ClerkOperation, client: Int = 0, timeout: UInt64) -> ClerkOutcome {
+  package func run(_ operation: ClerkOperation, client: Int = 0, timeout: UInt64) -> ClerkOutcome {
     now = Loop.now()
     let wanted = submit(operation, client: client, timeout: timeout)
     while true {
@@ -102,7 +102,7 @@ final class Clients {
   /// Waits, unless this would exceed `deadline`, in monotonic nanoseconds.
   /// - Returns: whether it has waited.
   @discardableResult
-  func pause(milliseconds: UInt64, before deadline: UInt64 = .max) -> Bool {
+  package func pause(milliseconds: UInt64, before deadline: UInt64 = .max) -> Bool {
     let end = now.monotonic + milliseconds * nanosecondsPerMillisecond
     guard end < deadline else { return false }
     while now.monotonic < end { _ = turn(until: end) }
@@ -110,7 +110,7 @@ final class Clients {
   }
 
   /// Requests the status of nodes. Returns only those that answer.
-  func statuses(
+  package func statuses(
     of addresses: [String], timeout: UInt64
   ) -> [(address: String, status: NodeStatus)] {
     let outcomes = runAll(addresses.map { .status(address: $0) }, timeout: timeout)
@@ -120,12 +120,12 @@ final class Clients {
   }
 
   /// Executes several operations at the same time. Returns the outcomes in the same order.
-  func runAll(_ operations: [ClerkOperation], timeout: UInt64) -> [ClerkOutcome] {
+  package func runAll(_ operations: [ClerkOperation], timeout: UInt64) -> [ClerkOutcome] {
     measureAll(operations, timeout: timeout).map(\.outcome)
   }
 
   /// As ``runAll(_:timeout:)``, with the time until each outcome.
-  func measureAll(
+  package func measureAll(
     _ operations: [ClerkOperation], timeout: UInt64
   ) -> [(outcome: ClerkOutcome, nanoseconds: UInt64)] {
     now = Loop.now()
