@@ -111,6 +111,8 @@ extension ShardGroupService {
       .reply(.configuration(migration.newestConfiguration(machine), controllers: []))
     case .peer(.store(let request), let shard, let bytes):
       machine.admit(request, at: shard, bytes: bytes, level: level, sizes: settings.redis.sizes)
+    // An earlier leader may have begun a transaction at a level that was never committed.
+    case .peer(.transaction(.outcome), _, _): .taken
     case .peer(.transaction, _, _) where level.allowsCrossGroupTransactions: .taken
     case .peer: .reply(ServiceRequest.unreadable)
     case .native:

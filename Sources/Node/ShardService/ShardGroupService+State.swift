@@ -84,7 +84,9 @@ extension ShardGroupService {
       if writes.isEmpty, case .writes(let all)? = try? ShardGroupMachine.decode(entry.payload) {
         writes = all
       }
-      replies.append(machine.wrongGroup(writes[replies.count].key))
+      // The last entry of a command in parts does not have the keys.
+      replies.append(
+        writes.isEmpty ? machine.wrongGroup(entry) : machine.wrongGroup(writes[replies.count].key))
     }
     return replies
   }
