@@ -45,7 +45,10 @@ struct LoneNode<Service: NodeService>: ~Copyable {
   var isFull = false
 
   var service: Service {
-    get { node.service as! Service }
+    get {
+      guard let service = node.service as? Service else { fatalError("another kind of service") }
+      return service
+    }
     set { node.service = newValue }
   }
 
