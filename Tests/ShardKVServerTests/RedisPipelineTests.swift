@@ -105,7 +105,43 @@ struct RedisPipelineTests {
     #expect(seat.table.node.raft.lastIndex.rawValue == moved + 1)
     try seat.acknowledge(moved + 1, term: term)
     let lines = seat.table.text(on: client).split(separator: "\r\n")
-    #expect(lines.count == 2 && lines.allSatisfy { $0.hasPrefix("-") }, "\(lines)")
+    #expect(lines.count == 2 && lines.allSatisfy { $0.hasPrefix("-MOVED ") }, "\(lines)")
+  }
+
+  @Test(
+    "reads that are confirmed after their shard has left name the new owner",
+    arguments: ["GET a", "WATCH a", "MULTI\r\nGET a\r\nEXEC"])
+  func readsAfterMove(lines: String) throws {
+    var seat = try Seat()
+    let term = try seat.lead()
+    let client = seat.table.redis(1)
+    let adopt = ShardGroupMachine.encode(try Seat.adopt(2, owner: GroupID(6)))
+    let entry = seat.table.node.raft.propose(adopt)
+    _ = seat.ask(lines, on: client)
+    try seat.acknowledge(try #require(entry).index.rawValue, term: term)
+    #expect(seat.table.text(on: client).hasPrefix("-MOVED "))
+  }
+
+  @Test("a write waits if its shard is found to be on its way here")
+  func setBeforeArrival() throws {
+    var seat = try Seat()
+    let term = try seat.lead()
+    let client = seat.table.redis(1)
+    let away = try Seat.configuration(2, owner: GroupID(6))
+    let shards = away.shards.map { $0.handedOver(to: Seat.group, in: ConfigNumber(3)) }
+    let back = Configuration(
+      number: ConfigNumber(3), layout: away.layout, shards: shards, groups: away.groups,
+      departed: [:])
+    let deletions = (0..<4).map {
+      ShardGroupMachine.Command.deleteShard(ShardID($0), left: away.number)
+    }
+    for command in [.adopt(away)] + deletions + [.adopt(back)] {
+      _ = seat.table.node.raft.propose(ShardGroupMachine.encode(command))
+    }
+    seat.table.receive(Self.sets(1), on: client)
+    try seat.acknowledge(seat.table.node.raft.lastIndex.rawValue, term: term)
+    #expect(seat.table.service.machine.awaitedCount == 4)
+    #expect(seat.table.text(on: client) == "")
   }
 
   @Test("after a loss of leadership, nobody knows whether SETs were carried out")

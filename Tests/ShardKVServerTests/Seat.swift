@@ -101,11 +101,14 @@ struct Seat: ~Copyable {
     let record = GroupRecord(
       identity: GroupIdentity(rawValue: 2), membershipIndex: 1,
       replicas: [LoneNode<ShardGroupService>.address(3)])
+    let other = GroupRecord(
+      identity: GroupIdentity(rawValue: 6), membershipIndex: 1,
+      replicas: [LoneNode<ShardGroupService>.address(6)])
     var shard = ShardAssignment(owner: group, since: ConfigNumber(1))
     if owner != group { shard = shard.handedOver(to: owner, in: ConfigNumber(number)) }
     return Configuration(
       number: ConfigNumber(number), layout: layout, shards: Array(repeating: shard, count: 4),
-      groups: [group: record, GroupID(6): record], departed: [:])
+      groups: [group: record, GroupID(6): other], departed: [:])
   }
 
   static func adopt(_ number: UInt64, owner: GroupID = group) throws -> ShardGroupMachine.Command {

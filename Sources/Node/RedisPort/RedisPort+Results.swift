@@ -270,8 +270,13 @@ extension RedisPort {
         }
         let moved = server.map.refusal(
           of: client.pipeline.commands[place].keys.slots, mayBeStale: false)
-        // A client that waits learns who has the keys once that is known.
-        if moved == nil, continueWaiting(client) { return }
+        // The keys are on their way here, or locked. A later command must not take effect first.
+        if moved == nil,
+          !zip(client.pipeline.run, outcomes).contains(where: { $0 > place && $1.isReply })
+        {
+          isOpen = true
+          continue
+        }
         client.pipeline.setReply(.error((moved ?? Self.notReady).text), at: place)
       }
     }

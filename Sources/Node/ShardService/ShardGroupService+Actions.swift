@@ -174,7 +174,6 @@ extension ShardGroupService {
     switch answer {
     case .refused(let refusal): redis.refused(requester, refusal)
     case .result(.longAnswer(let ticket, let address)):
-      refreshMap()
       remoteStreams.begin(ticket: ticket, at: address, for: requester, &redis)
     case .result(let result)
     where result.isTooLong && machine.ownsAll && redis.onlyReads(requester):

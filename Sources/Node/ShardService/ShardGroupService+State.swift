@@ -51,6 +51,8 @@ extension ShardGroupService {
     case .done:
       isHurried = true
       migration.noteStep(machine)
+      // The next result in this turn may already need the new owner of its keys.
+      if redis.clientCount > 0 { refreshMap() }
       for move in machine.finishedMoves { leadership?.traffic.measures.record(move) }
       return .reply(.done(machine.configuration.number))
     case .parts: return .reply(.done(machine.configuration.number))
@@ -103,7 +105,6 @@ extension ShardGroupService {
     _ outcomes: [CommandOutcome], to requester: Requester, _ others: [CommandShare]
   ) -> Reply.Body? {
     if others.isEmpty { return deliver(.commands(outcomes), to: requester) }
-    refreshMap()
     if case .later? = outcomes.last { writes.noteFullReply(now: now.monotonic) }
     var start = outcomes.count - others.reduce(0) { $0 + $1.commands }
     let own = outcomes[..<start]
@@ -189,6 +190,7 @@ extension ShardGroupService {
 
   package mutating func install(_ restored: any Sendable) -> any Sendable {
     let old = exchange(&machine, for: restored)
+    if redis.clientCount > 0 { refreshMap() }
     // Any key may have changed.
     machine.listsEvents = needsEvents
     if redis.tracksKeys { redis.invalidateAll() }

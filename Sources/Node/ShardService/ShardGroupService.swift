@@ -175,9 +175,7 @@ package struct ShardGroupService: NodeService {
     switch requester.origin {
     case .redis:
       switch completion {
-      case .result(let result):
-        refreshMap()
-        redis.finished(requester, result)
+      case .result(let result): redis.finished(requester, result)
       case .reply(let refusal): redis.refused(requester, ActionRefusal(refusal))
       }
     case .native, .http: outbox.append(.reply(requester, completion.reply))
