@@ -80,6 +80,13 @@ pass_system() {
   mkdir -p "$folder"
   Tests/System/run --basetemp "$folder/most" -n 8 -m 'not quiet and not alone' || status=1
   Tests/System/run --basetemp "$folder/quiet" -n 4 -m quiet || status=1
+  # A leader whose disk hangs for a second hands over, which is right but would fail these tests. A disk that
+  # other machines share does that at times.
+  if (($(df -Pk /dev/shm | awk 'NR == 2 { print $4 }') > 8 << 20)); then
+    folder=/dev/shm/shardkv-tests-$UID
+    mkdir -p "$folder"
+  fi
+  echo "The tests that run alone have their files in $folder"
   Tests/System/run --basetemp "$folder/alone" -m alone || status=1
   return "$status"
 }

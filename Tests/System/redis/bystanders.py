@@ -14,7 +14,7 @@ class Bystanders:
 
   def __init__(self, ports: Sequence[int]) -> None:
     self.longest = multiprocessing.Value("d", 0.0)
-    self.failures = multiprocessing.Value("i", 0)
+    self.failure = multiprocessing.Array("c", 400)
     self.process = multiprocessing.Process(target=self.run, args=(ports,), daemon=True)
     self.process.start()
 
@@ -22,7 +22,8 @@ class Bystanders:
     """The longest wait since the last call, in milliseconds."""
     # Requests that are still open belong to what has just ended.
     time.sleep(pause)
-    assert not self.failures.value and self.process.is_alive(), "a request of another client failed"
+    assert not self.failure.value, self.failure.value.decode()
+    assert self.process.is_alive(), "the other clients have ended"
     longest, self.longest.value = float(self.longest.value), 0.0
     return longest * 1000
 
@@ -48,8 +49,8 @@ class Bystanders:
         for wanted in lines:
           line = (await reader.readline()).decode().strip()
           if line != wanted:
-            print(f"{request} at port {port}: {line}")
-            self.failures.value += 1
+            waited = time.monotonic() - begin
+            self.failure.value = f"{request} at {port}, after {waited:.1f} s: {line}".encode()[:399]
             break
         self.longest.value = max(self.longest.value, time.monotonic() - begin)
         await asyncio.sleep(PAUSE)

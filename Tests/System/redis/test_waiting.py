@@ -88,34 +88,41 @@ class Commands:
     return [self.replacement() if draw < 0.5 and not self.is_plain else self.change(key)]
 
 
-class Server:
-  """The connections of one round to one of the two servers."""
+def progress(connection: Connection) -> tuple[int, int]:
+  """How far a server has applied its log, and how many clients it says are waiting."""
+  text = connection.ask("INFO", "clients", "replication").content
+  return tuple(int(re.findall(rb"%s:(\d+)" % name, text)[0])
+               for name in (b"master_repl_offset", b"blocked_clients"))
 
-  def __init__(self, of_waiters: Address, of_others: Address) -> None:
+
+class Server:
+  """The connections of one round to one of the two servers. `leader`: the node that the one of the
+  waiting clients follows."""
+
+  def __init__(self, of_waiters: Address, of_others: Address, leader: Address | None) -> None:
     self.clients = [Connection(of_waiters) for _ in range(CLIENTS)]
     self.other = Connection(of_others, PATIENCE_SECONDS)
     self.observer = Connection(of_waiters, PATIENCE_SECONDS)
+    self.leader = Connection(leader or of_waiters, PATIENCE_SECONDS)
 
   def close(self) -> None:
-    for connection in (*self.clients, self.other, self.observer):
+    for connection in (*self.clients, self.other, self.observer, self.leader):
       connection.close()
-
-  def blocked(self) -> int:
-    """How many clients the server says are waiting."""
-    text = self.observer.ask("INFO", "clients").content
-    return int(re.findall(rb"blocked_clients:(\d+)", text)[0])
 
   def answers(self, waiting: set[int], due: set[int]) -> dict[int, Reply]:
     """The answers of those who waited. Returns when those that are due have come, and the server
-    counts all other clients as waiting."""
+    counts all other clients as waiting. It must have applied all entries, because a follower that
+    lags wakes clients in vain, which may then be overtaken."""
     found: dict[int, Reply] = {}
     end = time.monotonic() + PATIENCE_SECONDS
     while True:
-      blocked = self.blocked()
       for place in sorted(waiting - set(found)):
         if (answer := self.clients[place].receive(0)) is not None:
           found[place] = answer[0]
-      is_settled = due <= set(found) and blocked == len(waiting) - len(found)
+      # In this order, so that nothing counts that is older than the answers.
+      newest = progress(self.leader)[0]
+      applied, blocked = progress(self.observer)
+      is_settled = due <= set(found) and blocked == len(waiting) - len(found) and applied >= newest
       if is_settled or time.monotonic() > end:
         return found
       time.sleep(0.001)
@@ -152,9 +159,9 @@ def play(commands: Commands, ours: Server, redis: Server, is_apart: bool) -> int
     found = ours.answers(set(waiting), set(expected))
     for place in sorted({*expected, *found}):
       pair = [answers.get(place) for answers in (expected, found)]
-      if waiting.pop(place).startswith("XREADGROUP") and place in before:
+      if (command := waiting.pop(place)).startswith("XREADGROUP") and place in before:
         pair = [reply and comparable(reply) for reply in pair]
-      assert pair[0] == pair[1], f"client {place}, at Redis and here"
+      assert pair[0] == pair[1], f"{command} gets {pair[0]} at Redis, but {pair[1]}"
       print(f"  client {place} gets {pair[0]}")
       ended += place in before
   return ended
@@ -164,9 +171,11 @@ def play(commands: Commands, ours: Server, redis: Server, is_apart: bool) -> int
 @pytest.mark.shapes(routing="proxy")
 def test_the_same_clients_wait_as_at_redis(shape, start_redis, size, seed, capsys):
   address, ended = start_redis().address, 0
+  leader = shape.store.redis_address(shape.leader) if shape.asked == "follower" else None
   for number in range(size(1000, 50_000) // ROUND_COMMANDS):
     source = random.Random(f"{seed} {shape.asked} {number}")
-    ours, redis = Server(shape.address, source.choice(shape.addresses)), Server(address, address)
+    ours = Server(shape.address, source.choice(shape.addresses), leader)
+    redis = Server(address, address, None)
     # Clients that wait for keys of another group are served in any order, so no two share a key.
     ended += play(Commands(source, shape.tag), ours, redis, is_apart=shape.asked == "other")
     ours.close()
