@@ -31,6 +31,7 @@ def pytest_addoption(parser):
   group = parser.getgroup("shardkv")
   group.addoption("--long", action="store_true", help="run the long form of each test")
   group.addoption("--seed", type=int, default=1, help="for all that is random (default 1)")
+  group.addoption("--no-skips", action="store_true", help="exit with 69 if a test is skipped")
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -74,6 +75,12 @@ def pytest_collection_modifyitems(config, items):
   """Workers begin with the slow tests, so that none of them is left for the end."""
   if hasattr(config, "workerinput"):
     items.sort(key=lambda item: item.get_closest_marker("slow") is None)
+
+
+def pytest_sessionfinish(session):
+  reporter = session.config.pluginmanager.get_plugin("terminalreporter")
+  if session.config.option.no_skips and session.exitstatus == 0 and reporter.stats.get("skipped"):
+    session.exitstatus = os.EX_UNAVAILABLE
 
 
 def ends_of_logs(folder):

@@ -40,7 +40,7 @@ def program(name):
   """The path of one of the store's own programs, of the folder that SHARDKV_BIN names."""
   path = os.path.join(os.environ["SHARDKV_BIN"], name)
   if not os.access(path, os.X_OK):
-    sys.exit(f"torture.sh: there is no {path}")
+    sys.exit(f"there is no {path}")
   return path
 
 
@@ -123,7 +123,7 @@ def part(name, work):
     return 0
   except Skip as reason:
     print(f"SKIPPED {name}: {reason}", flush=True)
-    return 0
+    return os.EX_UNAVAILABLE
   except Wrong as reason:
     keep = True
     print(f"FAIL {name}: {reason}", flush=True)

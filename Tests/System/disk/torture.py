@@ -13,13 +13,11 @@
   flips        a bit changes in a replica's files, or their end is missing, COUNT (300) times
   memory       a bit changes in the memory of a running replica, every second time the leader, COUNT
                (10) times. Needs the right to write its memory: root, or ptrace
-  size         COUNT (1,000,000) keys of 256 bytes: prints a table of memory, disk space, start time
-               and latency
-  short        all parts except size, briefly, as test_torture.py runs them
+  short        all parts, briefly, as test_torture.py runs them
 
 After each fault, every acknowledged write must exist once, and no refused write may exist. The last
-line of a part begins with PASS, FAIL (exit code 1) or SKIPPED. After FAIL, the folders and logs are
-kept. The parts start their own nodes in a folder of TMPDIR, which must be on a real disk.
+line of a part begins with PASS, FAIL (exit code 1) or SKIPPED (69). After FAIL, the folders and logs
+are kept. The parts start their own nodes in a folder of TMPDIR, which must be on a real disk.
 """
 
 import os
@@ -31,7 +29,6 @@ import flips
 import full
 import memory
 import power
-import size
 import stall
 import sync_errors
 from place import part
@@ -43,7 +40,7 @@ PARTS = {
   "kill-calls": (kill_calls.work, 2000, 0), "power": (power.work, 500, 400),
   "sync-errors": (sync_errors.work, 100, 500), "stall": (stall.work, 20, 600),
   "full": (full.work, 50, 700), "flips": (flips.work, 300, 800),
-  "memory": (memory.work, 10, 850), "size": (size.work, 1_000_000, 900),
+  "memory": (memory.work, 10, 850),
 }
 # The first one waits for most of its time, so the others run meanwhile.
 SHORT = ("memory 2", "kill-calls 24", "power 6", "sync-errors 2", "stall 1", "full 2", "flips 6")
@@ -54,7 +51,8 @@ def short():
   first, *others = ([sys.executable, __file__, *words.split()] for words in SHORT)
   with subprocess.Popen(first) as waiting:
     codes = [subprocess.run(command).returncode for command in others]
-  return 1 if any([*codes, waiting.returncode]) else 0
+  codes = {*codes, waiting.returncode}
+  return max(codes) if codes <= {0, os.EX_UNAVAILABLE} else 1
 
 
 def main():

@@ -82,6 +82,7 @@ def hit_rate(library, address, pages, megabytes, seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("library, scale", [(pipelines, 1), (django, 10)])
+@pytest.mark.needs("redis-server")
 def test_a_full_cache_refuses_no_write(request, start_store, size, seed, library, scale):
   limit = size(128, 256)
   pages, stored = Pages(10 * limit, size(10, scale)), size(2, 10) * limit

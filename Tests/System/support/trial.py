@@ -53,13 +53,19 @@ def names_of(*known: str) -> collections.abc.Callable[[str], list[str]]:
   return names
 
 
+def lack(text: str) -> typing.NoReturn:
+  """Ends a benchmark that cannot run on this machine."""
+  print(text, file=sys.stderr)
+  sys.exit(os.EX_UNAVAILABLE)
+
+
 def need(*tools: str) -> None:
   """Fails if one of these programs is not here."""
   # Where Debian has some of them.
   os.environ["PATH"] += ":/usr/sbin"
   for tool in tools:
     if shutil.which(tool) is None:
-      sys.exit(f"{tool} is missing; to install it: apt-get install {PACKAGES.get(tool, tool)}")
+      lack(f"{tool} is missing; to install it: apt-get install {PACKAGES.get(tool, tool)}")
 
 
 def need_programs(*programs: str) -> None:
@@ -68,6 +74,9 @@ def need_programs(*programs: str) -> None:
     command = [os.path.join(ROOT, "scripts", "build.sh"), *programs]
     if (code := subprocess.run(command, stdout=sys.stderr).returncode) != 0:
       sys.exit(code)
+  for program in programs:
+    if not os.access(os.path.join(BIN, program), os.X_OK):
+      lack(f"SHARDKV_BIN is {BIN}, but {program} is not there")
   os.environ["SHARDKV_BIN"] = BIN
 
 
@@ -85,7 +94,7 @@ class Parser(argparse.ArgumentParser):
 
   def add_number(self, name: str, default: float, text: str) -> None:
     """An option with a number, or an argument with one above 0 if the name has no dashes."""
-    text += f" ({default:g})"
+    text += f" ({default:,.12g})"
     if name.startswith("-"):
       self.add_argument(name, metavar="N", type=type(default), default=default, help=text)
     else:

@@ -1,0 +1,37 @@
+"""`bench/run`: each benchmark explains itself, and all end alike if a program is missing."""
+
+import os
+import re
+import shutil
+
+import pytest
+
+from processes import ROOT, Command
+
+RUN = f"{ROOT}/bench/run"
+NAMES = re.findall(r"(?m)^  ([a-z-]+)  ", Command(RUN).expect(0, "Usage"))
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_help_is_about_the_benchmark(name):
+  said = Command(RUN).expect(0, "", name, "--help")
+  assert said.startswith(f"usage: bench/run {name} ") or "the long form of the test" in said
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_without_our_programs(name, folder):
+  words = ["disk", "flips"] if name == "disk" else [name]
+  # Some look for their other tools first.
+  code, said = Command(RUN).attempt(*words, SHARDKV_BIN=str(folder))
+  assert code == os.EX_UNAVAILABLE and re.search("not there|is missing", said), said
+
+
+@pytest.mark.parametrize(("words", "tool"), [
+  ("redis-benchmark", "redis-server"), ("cost", "valgrind"), ("disk stall", "strace"),
+  ("cache", "redis-server")])
+def test_without_a_tool(words, tool, folder):
+  (folder / "bin").mkdir()
+  for name in {name for path in ("/usr/bin", "/bin") for name in os.listdir(path)} - {tool}:
+    (folder / "bin" / name).symlink_to(shutil.which(name) or name)
+  code, said = Command(RUN).attempt(*words.split(), PATH=str(folder / "bin"))
+  assert code == os.EX_UNAVAILABLE and tool in said, said
