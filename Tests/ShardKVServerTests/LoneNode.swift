@@ -13,7 +13,7 @@ import Wire
 
 /// A group of one replica, or of some more that the test plays, whose disk never fails and whose
 /// network is the test itself.
-struct LoneNode<Service: NodeService>: ~Copyable {
+struct LoneNode<Service: NodeService> {
   var node: Node
   private(set) var files: MemoryFolder
   private(set) var now = Moment(monotonic: 1_000_000_000, wall: 1_700_000_000_000)

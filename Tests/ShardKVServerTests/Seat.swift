@@ -11,7 +11,7 @@ import Testing
 import Wire
 
 /// Replica 3 of a shard group whose other two, 4 and 5, are played by the test.
-struct Seat: ~Copyable {
+struct Seat {
   static let group = GroupID(4)
   static let key: [UInt8] = [97]
   static let stamp: UInt64 = 1_700_000_000_000

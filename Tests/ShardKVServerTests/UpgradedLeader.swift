@@ -9,7 +9,7 @@ import Testing
 import Wire
 
 /// The leader of a group whose upgrade is confirmed. Its other replicas have everything at once.
-struct UpgradedLeader: ~Copyable {
+struct UpgradedLeader {
   var seat: Seat
   private let term: UInt64
 
