@@ -20,7 +20,7 @@ def test_help_is_about_the_benchmark(name):
 
 @pytest.mark.parametrize("name", NAMES)
 def test_without_our_programs(name, folder):
-  words = ["disk", "flips"] if name == "disk" else [name]
+  words = [name, *{"disk": ["flips"], "versions": [folder]}.get(name, [])]
   # Some look for their other tools first.
   code, said = Command(RUN).attempt(*words, SHARDKV_BIN=str(folder))
   assert code == os.EX_UNAVAILABLE and re.search("not there|is missing", said), said
