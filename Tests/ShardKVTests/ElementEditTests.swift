@@ -65,7 +65,9 @@ struct ElementEditTests {
           }
           try change(&whole)
           if try direct.edit(key, .list, now: 0, { (plan($0), ()) }) != nil
-            || direct.editEnd(of: key, end, now: 0, { (plan($0), ()) }) != nil
+            || (!grows && end == .right
+              ? direct.popLast(of: key, now: 0) != nil
+              : direct.editEnd(of: key, end, now: 0, { (plan($0.value), ()) }) != nil)
           {
             edits += 1
           } else {
@@ -77,6 +79,41 @@ struct ElementEditTests {
     }
     Self.expectSame(direct, whole)
     #expect(edits > 3_000)
+  }
+
+  /// The last run changes between two pops, and the keyspace returns to earlier states.
+  @Test(arguments: 1...4) func rememberedStartsNeverMislead(seed: Int) throws {
+    var random = SeededGenerator(seed: UInt64(seed))
+    var (keys, list) = (Keyspace(), [[UInt8]]())
+    var saved = (keys, list)
+    var direct = 0
+    try [UInt8]("list".utf8).withUnsafeBytes { key in
+      for step in 0..<6_000 {
+        let element = (0..<random.next(in: 0...6)).map { _ in UInt8(random.next(in: 0...6)) }
+        let choice = list.count < 400 ? 0 : random.next(in: 0..<20)
+        if step % 100 == 0 { saved = (keys, list) }
+        switch choice {
+        case 0..<6:
+          _ = try keys.change(key, .list, now: 0) { value in
+            element.withUnsafeBytes { value.push($0, at: .right) }
+          }
+          list.append(element)
+        case 6, 7:
+          let position = list.count - random.next(in: 1...3)
+          _ = try keys.change(key, .list, now: 0) { value in
+            element.withUnsafeBytes { value.setElement(position, to: $0) }
+          }
+          list[position] = element
+        case 8 where step % 5 == 0: (keys, list) = saved
+        default:
+          let popped = keys.popLast(of: key, now: 0)
+          if popped != nil { direct += 1 }
+          let found = try popped ?? keys.change(key, .list, now: 0) { $0.pop(at: .right) }.result
+          try #require(found == list.removeLast())
+        }
+      }
+    }
+    #expect(direct > 1_000)
   }
 
   @Test(arguments: 1...4) func hashesAndSetsChangeAlike(seed: Int) throws {

@@ -35,7 +35,7 @@ extension Keyspace {
   ///   done, because there is no such list, or its runs must be divided or joined.
   mutating func editEnd<Result>(
     of key: UnsafeRawBufferPointer, _ end: CollectionValue.End, now: UInt64,
-    _ plan: (_ run: UnsafeRawBufferPointer) -> (RunEdit, Result)
+    _ plan: (_ run: ByteMap.Element) -> (RunEdit, Result)
   ) -> (result: Result, count: Int)? {
     let head = map.withElement(of: key) { element -> (number: UInt64, count: Int)? in
       guard element.marks.kind == .list, element.marks.isAlive(at: now),
@@ -47,7 +47,7 @@ extension Keyspace {
     let prefix = RunStore.key(number, ElementOrder.list.number)
     let found = runs.map.withEnd(of: prefix, end) { element -> ([UInt8], RunEdit, Result)? in
       guard !ListPlace.isAtEdge(element.key, after: RunStore.prefixBytes) else { return nil }
-      let (edit, result) = plan(element.value)
+      let (edit, result) = plan(element)
       return (Array(element.key), edit, result)
     }
     guard let (run, edit, result) = found ?? nil, edit.fits(least: Run.headBytes + 1),
@@ -62,6 +62,19 @@ extension Keyspace {
     }
     note(changed, of: Array(key))
     return (result, newCount)
+  }
+
+  /// Removes the last element of a large list; `nil`: see ``editEnd(of:_:now:_:)``.
+  mutating func popLast(of key: UnsafeRawBufferPointer, now: UInt64) -> [UInt8]? {
+    var starts = ElementStarts()
+    swap(&starts, &runs.starts)
+    let popped = editEnd(of: key, .right, now: now) { run in
+      let element = starts.popLast(of: run)
+      return (RunEdit(run.value, replacing: element), Array(run.value[element.name]))
+    }
+    starts.modified = popped == nil ? 0 : runs.changes
+    runs.starts = starts
+    return popped?.result
   }
 }
 

@@ -168,6 +168,13 @@ struct Run: Sendable {
     return nil
   }
 
+  /// The element that begins at this position of a list's run in memory.
+  @inline(__always)
+  static func listElement(at start: Int, of run: UnsafeRawBufferPointer) -> Element {
+    let name = part(run, at: start)
+    return Element(start: start, name: name, value: name.upperBound..<name.upperBound)
+  }
+
   /// The first or the last element of a run in memory that has some.
   static func element(
     at end: CollectionValue.End, of run: UnsafeRawBufferPointer, hasValues: Bool

@@ -17,6 +17,8 @@ struct RunStore: Sendable {
   var changes: UInt64 = 0
   /// `nil`: nobody copies the shard.
   var notes: [Note]?
+  /// Of the run from which RPOP has taken the latest element.
+  var starts = ElementStarts()
 
   mutating func put(_ key: [UInt8], _ run: Run) {
     changes += 1
@@ -40,16 +42,18 @@ struct RunStore: Sendable {
     notes?.append(Note(key: key, number: changes, old: old.modified, isRemoval: true))
   }
 
-  // For runs that arrive from another replica or group.
+  // For runs that arrive from another replica or group, with the numbers that they have there.
 
   mutating func put(_ key: [UInt8], _ run: [UInt8], _ update: ByteMap.Update) -> ByteMap.Changed {
-    map.put(key, run, update)
+    starts.modified = 0
+    return map.put(key, run, update)
   }
 
   mutating func append(
     _ key: [UInt8], _ part: [UInt8], _ update: ByteMap.Update
   ) -> ByteMap.Changed {
-    map.append(key, part, update)
+    starts.modified = 0
+    return map.append(key, part, update)
   }
 
   /// Removes a run, and returns the number of its last change; 0: there was none.

@@ -85,7 +85,7 @@ extension CommandCall {
     }
     if let length = try edit(.list, { (plan($0), Run.count($0) + 1) }) { return length }
     let now = now
-    return change(1) { $0.editEnd(of: $1, end, now: now) { (plan($0), ()) } }?.count
+    return change(1) { $0.editEnd(of: $1, end, now: now) { (plan($0.value), ()) } }?.count
   }
 
   private mutating func popInPlace(
@@ -97,7 +97,8 @@ extension CommandCall {
     }
     if let element = try edit(.list, { plan($0) }) { return element }
     let now = now
-    return change(1) { $0.editEnd(of: $1, end, now: now, plan) }?.result
+    if end == .right { return change(1) { $0.popLast(of: $1, now: now) } }
+    return change(1) { $0.editEnd(of: $1, end, now: now) { plan($0.value) } }?.result
   }
 
   /// The ends that LMOVE, RPOPLPUSH and their blocking forms name.
