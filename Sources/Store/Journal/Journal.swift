@@ -252,11 +252,13 @@ package struct Journal: Sendable {
       )
     }
     let temporary = name + FileNames.temporarySuffix
-    let end = max(bytes.count, Int(header.prewritten))
+    // Zeros from the start, so that no piece of them has to be cut.
     return (
-      [.create(temporary), .write(temporary, offset: 0, bytes: bytes)]
-        + zeros(temporary, bytes.count..<end)
-        + [.sync(temporary), .rename(temporary, to: name), .syncFolder],
+      [.create(temporary)] + zeros(temporary, 0..<Int(header.prewritten))
+        + [
+          .write(temporary, offset: 0, bytes: bytes), .sync(temporary),
+          .rename(temporary, to: name), .syncFolder,
+        ],
       salt
     )
   }
