@@ -75,8 +75,8 @@ let package = Package(
         "shardkv-server",
         [
           "Access", "Admin", "Arguments", "Basics", "Clerk", "ClusterView", "ControllerService",
-          "Daemon", "EventLoop", "Ports", "HTTPAPI", "Journal", "KVClient", "Links",
-          "LocalCluster", "Lua", "NodeParts", "Raft", "RedisCommands", "RedisPort", "Scripts",
+          "Daemon", "EventLoop", "HTTPAPI", "Journal", "KVClient", "Links", "LocalCluster", "Lua",
+          "NodeParts", "Ports", "Raft", "RedisCommands", "RedisPort", "ReplicaRecovery", "Scripts",
           "Services", "Settings", "ShardKVServer", "ShardMap", "ShardService", "Storage", "TLS",
           "Wire",
         ]),
@@ -134,7 +134,7 @@ let package = Package(
             "Access", "Basics", "Links", "ShardMap", "Sessions", "Balancing", "Wire",
             "RedisCommands",
           ]),
-        target("ClusterView", ["Basics", "ShardMap", "Wire", "Clerk"], .none),
+        target("ClusterView", ["Basics", "Clerk", "Raft", "ShardMap", "Wire"], .none),
         target("Backup", ["Basics", "Checksums", "ShardKV", "ShardMap", "Wire"]),
         target(
           "KeyFiles",
@@ -155,6 +155,10 @@ let package = Package(
         target(
           "RedisCommands", ["Access", "Basics", "RESP", "ShardMap"], embedded: ["CommandList"],
           .inlined),
+        target("ServerReplies", ["RESP", "RedisCommands", "ShardMap"], .none),
+        target(
+          "RedisSessions",
+          ["Access", "Basics", "RESP", "RedisCommands", "ServerReplies", "ShardMap"], .inlined),
       ]),
     // HTTP messages, and the port for status and metrics that all programs have.
     folder(
@@ -172,8 +176,8 @@ let package = Package(
         target(
           "RedisPort",
           [
-            "Access", "Basics", "Links", "Ports", "RESP", "RedisCommands", "ShardMap", "ShardKV",
-            "StoreRequests",
+            "Access", "Basics", "Links", "Ports", "RESP", "RedisCommands", "RedisSessions",
+            "ServerReplies", "ShardKV", "ShardMap", "StoreRequests",
           ], .inlined),
         target(
           "HTTPAPI",
@@ -191,9 +195,21 @@ let package = Package(
         target(
           "Discovery",
           [
-            "Basics", "Clerk", "Ports", "Journal", "NodeParts", "Raft", "RedisCommands", "ShardKV",
-            "ShardMap", "Wire",
+            "Basics", "Clerk", "Journal", "NodeParts", "Ports", "Raft", "RedisCommands", "ShardMap",
+            "Wire",
           ], .inlined),
+        target(
+          "Reports",
+          [
+            "Admin", "Basics", "Discovery", "Metrics", "NodeParts", "Ports", "Raft",
+            "RedisCommands", "ShardKV", "ShardMap", "Wire",
+          ], .none),
+        target(
+          "ReplicaRecovery",
+          [
+            "Basics", "Clerk", "Journal", "NodeParts", "Raft", "Services", "ShardCtrler", "ShardKV",
+            "ShardMap", "Wire",
+          ], .none),
         target(
           "Migration",
           ["Basics", "Clerk", "Journal", "NodeParts", "Raft", "ShardKV", "ShardMap", "Wire"], .none),
@@ -225,17 +241,17 @@ let package = Package(
         target(
           "ShardService",
           [
-            "Backup", "Balancing", "Basics", "Clerk", "Discovery", "Ports", "Journal", "Links",
-            "Metrics", "Migration", "NodeParts", "RESP", "Raft", "RedisCommands", "RedisPort",
-            "Scripts", "Services", "Sessions", "ShardKV", "ShardMap", "StoreRequests",
+            "Backup", "Balancing", "Basics", "Clerk", "Discovery", "Journal", "Links", "Metrics",
+            "Migration", "NodeParts", "Ports", "RESP", "Raft", "RedisCommands", "RedisPort",
+            "Reports", "Scripts", "Services", "Sessions", "ShardKV", "ShardMap", "StoreRequests",
             "Transactions", "Wire",
           ], .inlined),
         target(
           "ShardKVServer",
           [
             "Access", "Admin", "Backup", "Basics", "Clerk", "HTTPAPI", "Journal", "Links",
-            "Metrics", "NodeParts", "Ports", "Raft", "RedisCommands", "Scripts", "Services",
-            "ShardCtrler", "ShardKV", "ShardMap", "StoreRequests", "Wire",
+            "Metrics", "NodeParts", "Ports", "Raft", "RedisCommands", "ReplicaRecovery", "Reports",
+            "Scripts", "Services", "ShardKV", "ShardMap", "StoreRequests", "Wire",
           ], .inlined),
       ]),
     // The load balancer and database proxy.
@@ -251,8 +267,8 @@ let package = Package(
         target(
           "RedisProxy",
           [
-            "Access", "Admin", "Balancing", "Basics", "Ports", "Links", "Proxy", "RESP",
-            "RedisCommands", "ShardMap",
+            "Access", "Admin", "Balancing", "Basics", "Links", "Ports", "Proxy", "RESP",
+            "RedisCommands", "RedisSessions", "ShardMap",
           ], .inlined),
         target(
           "ProxyAdmin", ["Admin", "Balancing", "Basics", "Ports", "HTTP", "Links", "Proxy"],
@@ -283,8 +299,9 @@ let package = Package(
           "Simulation",
           [
             "Basics", "Checksums", "Clerk", "ControllerService", "Journal", "Links", "NodeParts",
-            "RESP", "Raft", "RedisCommands", "RedisPort", "Scripts", "Services", "Sessions",
-            "ShardKV", "ShardKVServer", "ShardMap", "ShardService", "StoreRequests", "Wire",
+            "RESP", "Raft", "RedisCommands", "RedisPort", "ReplicaRecovery", "Scripts", "Services",
+            "Sessions", "ShardKV", "ShardKVServer", "ShardMap", "ShardService", "StoreRequests",
+            "Wire",
           ]),
         target("LoadGenerator", ["Basics", "Clerk", "KVClient", "ShardMap", "Wire"]),
         target("Fuzzing", ["Arguments", "Basics"]),
@@ -293,18 +310,18 @@ let package = Package(
           "file-fuzz",
           [
             "Basics", "Checksums", "ControllerService", "Fuzzing", "Journal", "RDB", "RESP", "Raft",
-            "RedisCommands", "Services", "Sessions", "ShardCtrler", "ShardKV", "ShardKVServer",
-            "ShardMap", "ShardService", "StoreRequests",
+            "RedisCommands", "ReplicaRecovery", "Services", "Sessions", "ShardCtrler", "ShardKV",
+            "ShardKVServer", "ShardMap", "ShardService", "StoreRequests",
           ]),
       ]),
     [
       tests(
         "ShardKVServerTests",
         [
-          "Access", "Backup", "Basics", "Clerk", "ControllerService", "Ports", "Journal", "Links",
-          "NodeParts", "RESP", "Raft", "RedisCommands", "RedisPort", "Scripts", "Services",
-          "Sessions", "ShardKV", "ShardKVServer", "ShardMap", "ShardService", "Simulation",
-          "StoreRequests", "Transactions", "Wire",
+          "Access", "Backup", "Basics", "Clerk", "ControllerService", "Journal", "Links",
+          "NodeParts", "Ports", "RESP", "Raft", "RedisCommands", "RedisPort", "ReplicaRecovery",
+          "Scripts", "Services", "Sessions", "ShardKV", "ShardKVServer", "ShardMap", "ShardService",
+          "Simulation", "StoreRequests", "Transactions", "Wire",
         ]),
       tests(
         "ServicePartsTests",
@@ -328,7 +345,10 @@ let package = Package(
         ]),
       tests(
         "RedisCommandsTests",
-        ["Access", "Basics", "Fuzzing", "RESP", "RedisCommands", "ShardKV", "ShardMap"]),
+        [
+          "Access", "Basics", "Fuzzing", "RESP", "RedisCommands", "RedisSessions", "ServerReplies",
+          "ShardKV", "ShardMap",
+        ]),
       tests(
         "LuaTests", ["Lua", "Basics", "RESP", "RedisCommands", "ShardKV", "ShardMap"]),
       tests("PortsTests", ["Basics", "Ports", "Links"]),
@@ -338,8 +358,8 @@ let package = Package(
       tests(
         "MetricsTests",
         [
-          "Metrics", "Admin", "Balancing", "Basics", "Proxy", "ProxyAdmin", "Raft", "Sessions",
-          "ShardMap", "Wire",
+          "Admin", "Balancing", "Basics", "Metrics", "Proxy", "ProxyAdmin", "Raft", "Reports",
+          "Sessions", "ShardMap", "Wire",
         ]),
       tests("BackupTests", ["Backup", "Basics", "ShardMap"]),
       tests("ShardMapTests", ["ShardMap", "Basics"]),
@@ -364,8 +384,8 @@ let package = Package(
       tests(
         "SimulationTests",
         [
-          "Basics", "Clerk", "ControllerService", "Journal", "Links", "Raft", "Services",
-          "ShardKVServer", "ShardMap", "ShardService", "Simulation", "Wire",
+          "Basics", "Clerk", "ControllerService", "Journal", "Links", "Raft", "ReplicaRecovery",
+          "Services", "ShardKVServer", "ShardMap", "ShardService", "Simulation", "Wire",
         ]),
       tests(
         "StorageTests",
@@ -396,7 +416,10 @@ let package = Package(
         ]),
       tests(
         "RedisProxyTests",
-        ["Access", "Balancing", "Basics", "Links", "Proxy", "RESP", "RedisCommands", "RedisProxy"]),
+        [
+          "Access", "Balancing", "Basics", "Links", "Proxy", "RESP", "RedisCommands", "RedisProxy",
+          "RedisSessions",
+        ]),
       tests(
         "ReferenceTests",
         [

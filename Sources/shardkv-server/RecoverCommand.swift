@@ -6,6 +6,7 @@ import EventLoop
 import Glibc
 import Journal
 import KVClient
+import ReplicaRecovery
 import ShardKVServer
 import ShardMap
 import Storage

@@ -12,6 +12,7 @@ import Links
 import Ports
 import Raft
 import RedisPort
+import ReplicaRecovery
 import Services
 import Settings
 import ShardKVServer

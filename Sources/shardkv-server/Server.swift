@@ -193,7 +193,7 @@ struct Server: ~Copyable {
   }
 
   private var lookAtRoomAt: UInt64 {
-    let isIdle = writtenBytes == 0 && !node.watchesRoom
+    let isIdle = writtenBytes == 0 && !node.watchesCapacity
     return lookedAtRoomAt + (isIdle ? Self.idleLookNanoseconds : Self.lookAtRoomNanoseconds)
   }
 
@@ -203,7 +203,7 @@ struct Server: ~Copyable {
     if inputs.isEmpty, !keysWait {
       // An idle node must check its files, too.
       deadline = min(
-        node.nextDeadline, measureAt, stopAt ?? .max, node.watchesRoom ? lookAtRoomAt : .max)
+        node.nextDeadline, measureAt, stopAt ?? .max, node.watchesCapacity ? lookAtRoomAt : .max)
     }
     loop.poll(until: deadline, into: &links)
     encryption.tellFailures(of: loop, log)

@@ -4,6 +4,7 @@ import Daemon
 import Glibc
 import Journal
 import Raft
+import ReplicaRecovery
 import ShardKVServer
 import ShardMap
 import Storage

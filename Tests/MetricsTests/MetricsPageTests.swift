@@ -2,6 +2,7 @@ import Admin
 import Basics
 import Metrics
 import Raft
+import Reports
 import ShardMap
 import Testing
 import Wire

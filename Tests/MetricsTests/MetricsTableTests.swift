@@ -1,6 +1,7 @@
 import Admin
 import Metrics
 import ProxyAdmin
+import Reports
 import Testing
 import Wire
 

@@ -1,6 +1,7 @@
 import RESP
 
 @testable import RedisCommands
+@testable import RedisSessions
 
 /// A server that is a value: one store, and sessions that its tests hold.
 struct ModelServer: ServerFacts {

@@ -2,6 +2,7 @@ import RESP
 import Testing
 
 @testable import RedisCommands
+@testable import RedisSessions
 
 /// What clients are told of leaders and replicas, from values.
 struct ReplicationReplyTests {

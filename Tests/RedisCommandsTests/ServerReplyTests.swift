@@ -3,6 +3,8 @@ import ShardMap
 import Testing
 
 @testable import RedisCommands
+@testable import ServerReplies
+@testable import RedisSessions
 
 /// What the server tells of itself, from values.
 struct ServerReplyTests {

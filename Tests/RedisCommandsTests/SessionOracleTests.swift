@@ -4,6 +4,7 @@ import ShardMap
 import Testing
 
 @testable import RedisCommands
+@testable import RedisSessions
 
 extension AgainstRedis {
   /// Random stories of three connections for a real redis-server and for `RedisSession`: the bytes

@@ -3,6 +3,7 @@ import RESP
 import Testing
 
 @testable import RedisCommands
+@testable import RedisSessions
 
 /// Stories of connections with the replies of Redis 7.0; random ones are in `SessionOracleTests`.
 struct SessionTests {

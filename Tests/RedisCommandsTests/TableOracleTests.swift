@@ -2,6 +2,7 @@ import RESP
 import Testing
 
 @testable import RedisCommands
+@testable import RedisSessions
 
 extension AgainstRedis {
   /// What the table says, and what a real redis-server says of the same commands.

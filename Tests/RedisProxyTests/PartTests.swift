@@ -4,6 +4,7 @@ import RESP
 import Testing
 
 @testable import RedisCommands
+@testable import RedisSessions
 @testable import RedisProxy
 
 /// The parts of the proxy alone.

@@ -8,7 +8,7 @@ import Testing
 import Wire
 
 /// Disks that others fill: what makes the data grow is refused, and all else goes on.
-struct DiskRoomScenarios {
+struct DiskCapacityScenarios {
   private static let first = GroupID(1)
   private static let second = GroupID(2)
 

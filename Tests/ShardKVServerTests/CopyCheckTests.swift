@@ -8,6 +8,7 @@ import Testing
 import Wire
 
 @testable import ShardKVServer
+@testable import ReplicaRecovery
 
 /// Whether a replica that was put back from a copy may go on alone.
 struct CopyCheckTests {

@@ -41,7 +41,7 @@ struct EvictionTests {
 
   /// Snapshots and clients may use a part of the reserve, because the data does not grow into it.
   @Test func writesGoOnWhileKeysAreDeleted() {
-    var room = MemoryRoom()
+    var room = MemoryCapacity()
     let used = Self.limit - Self.reserve * 3 / 4
     room.measured(space(used), evicts: true, now: 1)
     #expect(room.level == .enough)

@@ -1,6 +1,7 @@
 import Basics
 import ControllerService
 import Links
+import NodeParts
 import Raft
 import ShardMap
 import ShardService

@@ -1,4 +1,5 @@
 import Basics
+import NodeParts
 import Raft
 import ShardMap
 import ShardService

@@ -8,6 +8,7 @@ import Testing
 import Wire
 
 @testable import ShardKVServer
+@testable import ReplicaRecovery
 
 /// Making a group anew of one replica.
 struct SurvivorTests {

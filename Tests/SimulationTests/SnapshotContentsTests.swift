@@ -2,6 +2,7 @@ import Basics
 import ControllerService
 import Journal
 import Raft
+import ReplicaRecovery
 import Services
 import ShardKVServer
 import ShardMap

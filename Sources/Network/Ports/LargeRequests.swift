@@ -10,7 +10,7 @@ package struct LargeRequests: Sendable {
   /// A request with more bytes is large.
   package static let bytesMin = (1 << 20) + (128 << 10)
   /// How long a large request waits for memory while no other one ends.
-  package static let patience = 4_000 * nanosecondsPerMillisecond
+  package static let timeout = 4_000 * nanosecondsPerMillisecond
   /// The most bytes of all but the oldest.
   private static let sharedBytesMax = 64 << 20
   /// The oldest is always read up to this size, so that a full node can still delete many keys.
@@ -89,7 +89,7 @@ package struct LargeRequests: Sendable {
   package func starved(now: UInt64) -> [ConnectionID] {
     requests.indices.compactMap { place in
       guard let since = requests[place].heldSince,
-        place >= Self.countMax || now >= max(since, progress.at) + Self.patience
+        place >= Self.countMax || now >= max(since, progress.at) + Self.timeout
       else { return nil }
       return requests[place].connection
     }

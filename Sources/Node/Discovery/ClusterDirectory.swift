@@ -68,7 +68,7 @@ package struct ClusterDirectory: Sendable {
   }
 
   /// The health of a replica in this node's own group.
-  func health(of replica: ReplicaID) -> ClusterMap.Health {
+  package func health(of replica: ReplicaID) -> ClusterMap.Health {
     leaders.health(of: replica, in: identity.group)
   }
 

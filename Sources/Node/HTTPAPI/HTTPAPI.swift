@@ -142,7 +142,7 @@ package struct HTTPAPI: Sendable {
           throw HTTPError(status: 400, code: "invalid", message: problem)
         }
         if let deadline = deadlineForKeys(
-          requester, plus: clerk.patience(forBytes: request.body.count))
+          requester, plus: clerk.extraTimeout(forBytes: request.body.count))
         {
           let question = Question(requester: requester, bytes: request.body.count)
           ask(.transact(nil, transaction), question, until: deadline, &clerk)
@@ -169,7 +169,7 @@ package struct HTTPAPI: Sendable {
   private mutating func execute(
     _ key: KeyRequest, _ value: [UInt8], for requester: Requester, _ clerk: inout Clerk
   ) {
-    guard let deadline = deadlineForKeys(requester, plus: clerk.patience(forBytes: value.count))
+    guard let deadline = deadlineForKeys(requester, plus: clerk.extraTimeout(forBytes: value.count))
     else { return }
     var question = Question(requester: requester, bytes: key.key.count + value.count)
     question.write = key.conditionalWrite(value, layout, deadline: deadline)

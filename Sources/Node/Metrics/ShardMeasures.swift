@@ -11,6 +11,8 @@ package struct ShardMeasures: Sendable {
     package fileprivate(set) var writes: UInt64 = 0
     /// Bytes of keys and values, read and written.
     package fileprivate(set) var bytes: UInt64 = 0
+
+    package init() {}
   }
 
   /// Indexed by the number of the shard.

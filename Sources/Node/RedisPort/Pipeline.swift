@@ -1,6 +1,7 @@
 import Basics
 import RESP
 import RedisCommands
+import RedisSessions
 import ShardKV
 import StoreRequests
 

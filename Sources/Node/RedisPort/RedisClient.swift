@@ -1,6 +1,7 @@
 import Ports
 import RESP
 import RedisCommands
+import RedisSessions
 import ShardMap
 
 /// One connection of a Redis client.

@@ -3,6 +3,7 @@ import Links
 import Ports
 import RESP
 import RedisCommands
+import RedisSessions
 import ShardKV
 
 /// Blocking commands. If one finds nothing, which costs no entry of the log, the client waits

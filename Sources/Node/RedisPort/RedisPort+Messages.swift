@@ -3,6 +3,8 @@ import Links
 import Ports
 import RESP
 import RedisCommands
+import RedisSessions
+import ServerReplies
 import ShardMap
 import StoreRequests
 

@@ -2,6 +2,7 @@ import Basics
 import Ports
 import RESP
 import RedisCommands
+import RedisSessions
 import ShardKV
 import StoreRequests
 
@@ -128,7 +129,7 @@ extension RedisPort {
     case .noRoom:
       // The commands of a pipeline that need no space are submitted again.
       let isTold =
-        refuseForRoom(client, growthOnly: true) || refuseForRoom(client, growthOnly: false)
+        refuseForCapacity(client, growthOnly: true) || refuseForCapacity(client, growthOnly: false)
       if !isTold { fail(client, Self.noRoom) }
     case .unknown: fail(client, Self.unknown)
     case .invalid(let text):

@@ -2,6 +2,7 @@ import Basics
 import Ports
 import RESP
 import RedisCommands
+import RedisSessions
 import ShardMap
 
 /// Routing: who carries out the next stage of a pipeline, or what it must wait for.
@@ -50,7 +51,7 @@ extension RedisPort {
       default: break
       }
     }
-    if isPaused(client) { return stall(client, patiently: true) }
+    if isPaused(client) { return stall(client, withoutTimeout: true) }
     if client.pipeline.stage == .tail, case .messages(let command, _)? = client.pipeline.tail {
       return submit(command, of: client, requester)
     }
@@ -68,7 +69,7 @@ extension RedisPort {
       return .answered
     }
     if replica.holdsRequests || replica.isDraining { return stall(client) }
-    if let submission = checkRoom(client) { return submission }
+    if let submission = checkCapacity(client) { return submission }
     guard !replica.isOverloaded else {
       if continueWaiting(client) { return .waits }
       fail(client, Self.overloaded)
@@ -199,10 +200,10 @@ extension RedisPort {
   /// Lets the pipeline wait until it can be submitted. The time is limited, except for an intended
   /// pause; after that the client gets an error.
   @discardableResult
-  mutating func stall(_ client: RedisClient, patiently: Bool = false) -> Submission {
+  mutating func stall(_ client: RedisClient, withoutTimeout: Bool = false) -> Submission {
     if continueWaiting(client) { return .waits }
     var since = now.monotonic
-    if !patiently, let before = client.pipeline.waitsSince { since = before }
+    if !withoutTimeout, let before = client.pipeline.waitsSince { since = before }
     let timeout = settings.timeoutMilliseconds * nanosecondsPerMillisecond
     guard now.monotonic < since + timeout else {
       let isUnknowing = !replica.isLeader && !replica.isCaughtUp

@@ -1,6 +1,7 @@
 import Links
 import RESP
 import RedisCommands
+import RedisSessions
 
 /// CLIENT TRACKING: clients hear when keys change that they have read, so that they can cache them.
 ///

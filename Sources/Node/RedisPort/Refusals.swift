@@ -1,6 +1,7 @@
 import Basics
 import RESP
 import RedisCommands
+import RedisSessions
 
 /// Errors for clients whose commands cannot be carried out.
 extension RedisPort {
@@ -55,19 +56,19 @@ extension RedisPort {
   }
 
   /// Checks whether there is enough space for a pipeline's writes; `nil`: it may be submitted.
-  mutating func checkRoom(_ client: RedisClient) -> Submission? {
+  mutating func checkCapacity(_ client: RedisClient) -> Submission? {
     switch server.replica.room {
     case .enough: return nil
     case .sought where client.pipeline.isWrite: return stall(client)
-    case .sought, .noGrowth: return refuseForRoom(client, growthOnly: true) ? .answered : nil
-    case .noWrites: return refuseForRoom(client, growthOnly: false) ? .answered : nil
+    case .sought, .noGrowth: return refuseForCapacity(client, growthOnly: true) ? .answered : nil
+    case .noWrites: return refuseForCapacity(client, growthOnly: false) ? .answered : nil
     }
   }
 
   /// Refuses the commands, or the transaction, for which there is too little space; the others are
   /// still carried out. With `growthOnly`, commands that do not make the data grow are accepted.
   /// - Returns: whether any command was refused.
-  mutating func refuseForRoom(_ client: RedisClient, growthOnly: Bool) -> Bool {
+  mutating func refuseForCapacity(_ client: RedisClient, growthOnly: Bool) -> Bool {
     if client.pipeline.stage == .tail, case .keyspace(let command, _)? = client.pipeline.tail {
       guard !growthOnly, command.isWrite else { return false }
       finishTail(.error(Self.noRoom.text), of: client)

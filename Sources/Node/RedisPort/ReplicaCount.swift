@@ -1,5 +1,6 @@
 import Basics
 import RedisCommands
+import RedisSessions
 
 /// A client that waits until enough replicas have its writes: WAIT.
 struct ReplicaCount: Sendable {

@@ -1,6 +1,7 @@
 import Basics
 import Ports
 import RedisCommands
+import RedisSessions
 import ShardMap
 
 /// The server as its clients' sessions see it.

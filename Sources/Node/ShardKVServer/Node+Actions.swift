@@ -5,6 +5,7 @@ import Metrics
 import NodeParts
 import Ports
 import Raft
+import Reports
 import Services
 import Wire
 
@@ -92,7 +93,7 @@ extension Node {
     state.holdsRequests = holdsRequests || isBehind
     state.isDraining = succession.isDraining
     if refusesGrowth {
-      state.room = seeksRoom ? .sought : refusesWrites ? .noWrites : .noGrowth
+      state.room = seeksCapacity ? .sought : refusesWrites ? .noWrites : .noGrowth
     }
     state.isOverloaded = isOverloaded
     return state
@@ -108,7 +109,7 @@ extension Node {
         silentMilliseconds: $0.ticksSinceHeard * RaftSettings.tickMilliseconds)
     }
     report.isWritingSnapshot = disk.isWritingOwn
-    report.diskReserve = room.disk.reserve(settings)
+    report.diskReserve = capacity.disk.reserve(settings)
     report.process = counters.process
     return report
   }

@@ -1,5 +1,6 @@
 import Basics
 import Journal
+import NodeParts
 import Ports
 import Raft
 

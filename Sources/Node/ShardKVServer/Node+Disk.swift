@@ -18,7 +18,7 @@ extension Node {
   /// Writes this turn's batch, and orders its sync.
   mutating func flushJournal() {
     for message in disk.takeUnbound() { send(message) }
-    if room.disk.isLost { return }
+    if capacity.disk.isLost { return }
     disk.flush(into: &effects, now: now.monotonic)
     guard !disk.isMakingSpare, now.monotonic >= disk.nextSpareAt,
       let spare = disk.journal.wantedSpare
@@ -77,7 +77,7 @@ extension Node {
   // This replica's snapshots: the state is captured here, and written in the background.
 
   mutating func writeSnapshot() {
-    if room.disk.isLost { return }
+    if capacity.disk.isLost { return }
     passSectionsOn()
     askForSnapshotAgain()
     disk.quiet.note(bytes: disk.journal.bytesSinceSnapshot, at: now.monotonic)
@@ -123,8 +123,8 @@ extension Node {
     let bytesMax = max(
       settings.snapshotBytes.multipliedClamped(by: settings.catchUpBytesFactor),
       disk.journal.newestSnapshotBytes.multipliedClamped(by: settings.catchUpFactor))
-    return disk.journal.bytesSinceSnapshot < bytesMax && room.memory.isAmple
-      && room.disk.isAmple(settings)
+    return disk.journal.bytesSinceSnapshot < bytesMax && capacity.memory.isAmple
+      && capacity.disk.isAmple(settings)
   }
 
   /// Whether a snapshot is worth its cost while there is little to do: it releases the log from
@@ -287,7 +287,7 @@ extension Node {
     // A transfer that begins now would be in vain. Raft asks again, and for the new snapshot once
     // that is there.
     if wanted.section == 0, disk.isWritingOwn { return }
-    guard !room.disk.isLost,
+    guard !capacity.disk.isLost,
       let read = disk.journal.readSection(wanted.section, of: wanted.snapshot)
     else {
       effects.rarePaths.insert(.sectionGone)

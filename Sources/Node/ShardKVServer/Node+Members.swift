@@ -1,4 +1,5 @@
 import Basics
+import NodeParts
 import Ports
 import Raft
 import ShardMap

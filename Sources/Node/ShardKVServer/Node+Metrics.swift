@@ -23,7 +23,7 @@ extension Node {
     reading.waiting.readIndex = waiters.reads.count
     reading.waiting.shard = waiters.blocked.count
     reading.waiting.leader = succession.held.count
-    reading.diskReserve = room.disk.reserve(settings)
+    reading.diskReserve = capacity.disk.reserve(settings)
     var process = ProcessReading()
     process.processorSeconds = counters.process.userSeconds + counters.process.systemSeconds
     process.residentBytes = UInt64(max(0, counters.process.residentMemory))

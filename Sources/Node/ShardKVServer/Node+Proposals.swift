@@ -92,14 +92,14 @@ extension Node {
     // freed one copy, and followers never had it.
     let count = command.payload.count
     let isChecked = count > LargeRequests.certainBytes && !LockStep.isResolution(command.payload)
-    let lacking = isChecked ? 2 * count - room.memory.spareBytes : 0
+    let lacking = isChecked ? 2 * count - capacity.memory.spareBytes : 0
     if lane == .clients { waiters.long.lackingBytes = max(0, lacking) }
     // All writes would wait together with scripts.
     return lacking > 0 && (lane == .scripts || hasWaitedTooLong(command)) ? .noRoom : nil
   }
 
   private func hasWaitedTooLong(_ command: LongProposals.Command) -> Bool {
-    now.monotonic >= waiters.long.stallBegin(of: command) + LargeRequests.patience
+    now.monotonic >= waiters.long.stallBegin(of: command) + LargeRequests.timeout
   }
 
   /// - Returns: `true`, because the next command of the lane can continue.

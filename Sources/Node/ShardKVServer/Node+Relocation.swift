@@ -1,6 +1,7 @@
 import Basics
 import Journal
 import Links
+import NodeParts
 import Ports
 import Raft
 import ShardMap
@@ -139,29 +140,5 @@ extension Node {
     else { return }
     roster.relocation = nil
     effects.background.append(.perform(.removals, Relocation.removal))
-  }
-}
-
-extension Recovery {
-  /// The addresses at which the group knows its members, as far as the folder has heard.
-  package var boundAddresses: [ReplicaAddress] {
-    let bound =
-      membership.map { membership in
-        membership.everyone.compactMap { replica in
-          membership.contexts[replica].flatMap { Member(replica, encoded: $0)?.address }
-        }
-      } ?? []
-    return bound.isEmpty ? identity.members : bound
-  }
-
-  /// The address of this replica.
-  package var ownAddress: ReplicaAddress? {
-    boundAddresses.first { $0.id == identity.replica }.map(present)
-      ?? identity.members.first { $0.id == identity.replica }
-  }
-
-  /// The present address of a member that the group knows at this address.
-  package func present(_ bound: ReplicaAddress) -> ReplicaAddress {
-    relocation?.moved.first { $0.now.id == bound.id && $0.before == bound.peer }?.now ?? bound
   }
 }

@@ -124,7 +124,7 @@ extension Node {
     case .share(let write): propose(write)
     case .propose(let payload, let grows):
       guard admissionContext.acceptsWrite(thatGrows: grows) else {
-        if seeksRoom { return hold(request, of: requester) }
+        if seeksCapacity { return hold(request, of: requester) }
         effects.rarePaths.insert(.refusedForRoom)
         return reply(requester, .refused(.noRoom))
       }

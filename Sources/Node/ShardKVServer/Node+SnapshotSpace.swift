@@ -67,8 +67,8 @@ extension Node {
   /// Whether the disk is nearly full, and a snapshot would free a part of it, because the log is
   /// long, or the state is much smaller than at the last snapshot.
   var makesRoom: Bool {
-    guard let space = room.disk.space, isLogApplied,
-      space.free < room.disk.reserve(settings) + room.disk.fixedReserve(settings)
+    guard let space = capacity.disk.space, isLogApplied,
+      space.free < capacity.disk.reserve(settings) + capacity.disk.fixedReserve(settings)
     else { return false }
     return snapshotGain >= max(settings.snapshotBytes, snapshotBytes) / (2 * Self.logPart)
   }
@@ -86,7 +86,7 @@ extension Node {
   /// A snapshot begins.
   mutating func beginSnapshotSpace() {
     disk.snapshotSpace.underWay = SnapshotSpace.UnderWay(
-      expectedBytes: snapshotBytes, free: room.disk.space?.free ?? 0,
+      expectedBytes: snapshotBytes, free: capacity.disk.space?.free ?? 0,
       journalBytes: disk.journal.journalFileBytes)
   }
 
@@ -99,8 +99,8 @@ extension Node {
     let isLarge =
       bytes > settings.snapshotBytes.multipliedClamped(by: settings.folderBytesFactor)
       && Double(bytes) > Double(newest) * settings.folderFactor
-    let isNeeded = room.disk.space.map { space in
-      space.free < room.disk.fixedReserve(settings) + coming
+    let isNeeded = capacity.disk.space.map { space in
+      space.free < capacity.disk.fixedReserve(settings) + coming
     }
     guard isLarge || isNeeded == true,
       disk.journal.dropOlderSnapshots(retainLogFrom: raft.firstIndex)

@@ -52,7 +52,7 @@ extension Node {
   /// Which writes of clients a leader accepts. It refuses nothing while another replica may take
   /// over.
   private var groupRoom: NodeStatus.Room {
-    seeksRoom ? .enough : refusesWrites ? .out : refusesGrowth ? .low : .enough
+    seeksCapacity ? .enough : refusesWrites ? .out : refusesGrowth ? .low : .enough
   }
 
   /// If the controllers have not answered for so long, they may have lost their majority.

@@ -101,33 +101,3 @@ extension Node {
       + "'shardkv-server init --join'"
   }
 }
-
-extension Recovery {
-  /// Makes this replica the only one of its group.
-  ///
-  /// - Parameters:
-  ///   - replica: its new id, which no replica has had before.
-  ///   - now: milliseconds since 1970.
-  /// - Returns: `nil` if the group has no terms left.
-  package func survivor(as replica: ReplicaID, now: UInt64) -> Survivor? {
-    guard let own = ownAddress, let term = lastTerm.afterRecovery else { return nil }
-    let address = ReplicaAddress(id: replica, peer: own.peer, redis: own.redis, http: own.http)
-    let member = Member(
-      address: address, incarnation: identity.incarnation, level: membership?.level ?? .zero)
-    return Survivor(
-      address: address, incarnation: identity.incarnation,
-      former: [identity.replica] + (survivor?.former ?? []),
-      lost: boundAddresses.filter { $0.id != identity.replica }.map(present), last: last,
-      madeAt: now, term: term,
-      membership: Membership(voters: [replica], contexts: [replica: member.encoded()]))
-  }
-
-  /// The last entry in the folder.
-  package var last: EntryID {
-    let snapshot = state.snapshot?.last ?? .zero
-    guard let entry = state.entries.last?.id, entry.index > snapshot.index else { return snapshot }
-    return entry
-  }
-
-  private var lastTerm: Term { max(last.term, state.hardState.term) }
-}

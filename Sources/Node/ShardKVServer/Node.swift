@@ -46,7 +46,7 @@ package struct Node: Sendable {
   /// What the service needed at the end of the last turn.
   var demand = ServiceDemand()
   var disk: NodeDisk
-  var room = Room()
+  var capacity = Capacity()
   var random: SeededGenerator
   var clerk: Clerk
   package internal(set) var http: HTTPAPI
@@ -104,7 +104,7 @@ package struct Node: Sendable {
     }
     if case .rebuild? = effects.stop { return endForRebuild() }
     isUpkeepDue = isUpkeepDue || !clerkInputs.isEmpty || needsUpkeep
-    noteJournalRoom()
+    noteJournalCapacity()
     if isUpkeepDue { upkeepBeforeRequests() }
     runBackgroundRequests(clerkInputs)
     if isUpkeepDue { noteFindings() }
@@ -139,7 +139,7 @@ package struct Node: Sendable {
 
   private mutating func upkeepBeforeRequests() {
     advanceTime()
-    noteGroupRoom()
+    noteGroupCapacity()
     noteClocks()
     sendAwayRivalOfLeader()
     checkCopies()

@@ -1,7 +1,9 @@
 import Basics
 import Journal
 import Links
+import NodeParts
 import Raft
+import ReplicaRecovery
 import ShardMap
 import Wire
 

@@ -114,7 +114,7 @@ extension ShardGroupService {
       forwarding.send(
         .redis(shard, work: request, isWrite: isWrite), for: requester, &clerk, now: now,
         timeout: settings.redis.remoteMilliseconds * nanosecondsPerMillisecond
-          + clerk.patience(forBytes: request.count),
+          + clerk.extraTimeout(forBytes: request.count),
         answerTimeout: isLong ? ScriptScheduler.longestNanoseconds : nil)
     case .tellNodes(let requester, let request, let own): messages.add(request, own, for: requester)
     case .report(let requester): return .report(requester)

@@ -4,6 +4,7 @@ import Metrics
 import NodeParts
 import Ports
 import RedisCommands
+import Reports
 import Services
 import Transactions
 import Wire

@@ -282,7 +282,7 @@ package struct TransactionManager: Sendable {
         return replica.isLeader ? .deliver(requester, message) : nil
       }
       let bytes = message.encoded()
-      let timeout = Self.answerTimeout + clerk.patience(forBytes: bytes.count)
+      let timeout = Self.answerTimeout + clerk.extraTimeout(forBytes: bytes.count)
       let operation = clerk.submit(
         .toGroup(group, record, .redis(ShardID(0), work: bytes)), for: .transactions,
         deadline: replica.now.monotonic + timeout, now: replica.now)

@@ -3,6 +3,7 @@ import Links
 import Ports
 import RESP
 import RedisCommands
+import RedisSessions
 
 /// Client connections and their requests.
 extension RedisProxy {

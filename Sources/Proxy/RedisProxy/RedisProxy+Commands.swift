@@ -4,6 +4,7 @@ import Links
 import Ports
 import RESP
 import RedisCommands
+import RedisSessions
 import ShardMap
 
 /// Requests that need more than the slot of one key.

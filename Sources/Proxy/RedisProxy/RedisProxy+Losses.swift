@@ -3,6 +3,7 @@ import Links
 import Ports
 import Proxy
 import RESP
+import RedisSessions
 
 /// Commands on a connection that was lost.
 extension RedisProxy {

@@ -4,6 +4,7 @@ import Links
 import Ports
 import RESP
 import RedisCommands
+import RedisSessions
 import ShardMap
 
 /// The proxy as clients see it: one server that has all keys.

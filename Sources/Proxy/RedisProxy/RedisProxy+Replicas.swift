@@ -1,6 +1,7 @@
 import Basics
 import RESP
 import RedisCommands
+import RedisSessions
 
 /// Reads from replicas. No read waits for a replica: whenever none is ready, the master answers.
 extension RedisProxy {

@@ -3,6 +3,7 @@ import Basics
 import Links
 import RESP
 import RedisCommands
+import RedisSessions
 
 /// Sending commands to nodes.
 extension RedisProxy {

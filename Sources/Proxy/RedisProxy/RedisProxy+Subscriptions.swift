@@ -2,6 +2,7 @@ import Basics
 import Links
 import RESP
 import RedisCommands
+import RedisSessions
 
 /// Pub/Sub. Published messages reach every node of a cluster, but PUBLISH counts only the
 /// subscribers of the node that receives it. So publishers and subscribers of a channel both use

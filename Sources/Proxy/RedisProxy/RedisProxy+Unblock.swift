@@ -2,6 +2,7 @@ import Basics
 import Proxy
 import RESP
 import RedisCommands
+import RedisSessions
 
 /// A CLIENT UNBLOCK that waits for the worker which has the other client.
 struct Unblocking: Sendable {

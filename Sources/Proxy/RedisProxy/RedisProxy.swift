@@ -5,6 +5,7 @@ import Ports
 import Proxy
 import RESP
 import RedisCommands
+import RedisSessions
 
 /// One worker of a proxy in front of a Redis Cluster, for clients without cluster support.
 package struct RedisProxy: ProxyWorker {

@@ -94,7 +94,7 @@ extension Clerk {
       passOver(endpoints[index].address, of: party)
       return pause(id)
     }
-    let patience = LargeTraffic.patience(forBytes: work.byteCount)
+    let patience = LargeTraffic.extraTimeout(forBytes: work.byteCount)
     if patience > 0, sendsLargeRequest(on: index) {
       return endpoints[index].large.queue.append((ticket, party))
     }

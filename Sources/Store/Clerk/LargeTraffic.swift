@@ -10,7 +10,7 @@ struct LargeTraffic {
 
   /// How much longer than usual the answer to a request of so many bytes may take, in nanoseconds:
   /// the leader may wait for memory, and the network may carry only 4 MiB a second.
-  static func patience(forBytes count: Int) -> UInt64 {
+  static func extraTimeout(forBytes count: Int) -> UInt64 {
     count > bytesMin ? UInt64(5_000 + count >> 12) * nanosecondsPerMillisecond : 0
   }
 
@@ -27,8 +27,8 @@ struct LargeTraffic {
 extension Clerk {
   /// How much longer than usual the answer to a new request of so many bytes may take, in
   /// nanoseconds. A large one may have to wait for all other large ones.
-  package func patience(forBytes count: Int) -> UInt64 {
-    let own = LargeTraffic.patience(forBytes: count)
+  package func extraTimeout(forBytes count: Int) -> UInt64 {
+    let own = LargeTraffic.extraTimeout(forBytes: count)
     guard own > 0 else { return 0 }
     let queued = endpoints.reduce(0) { $0 + $1.large.queue.count }
     return own * UInt64(1 + queued + endpoints.indices.count(where: sendsLargeRequest))

@@ -3,6 +3,7 @@ import ControllerService
 import Fuzzing
 import Journal
 import Raft
+import ReplicaRecovery
 import Services
 import ShardKVServer
 import ShardMap

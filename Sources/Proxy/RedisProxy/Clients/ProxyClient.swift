@@ -2,6 +2,7 @@ import Basics
 import Links
 import RESP
 import RedisCommands
+import RedisSessions
 
 /// One connection of a client. This is a class because each request changes it several times, and a
 /// value would be copied.

@@ -30,7 +30,7 @@ package enum AccessCommand: Equatable, Sendable {
     return .log(isReset: isReset)
   }
 
-  func reply(_ login: Login?, _ accounts: Accounts) -> RESPReply {
+  package func reply(_ login: Login?, _ accounts: Accounts) -> RESPReply {
     switch self {
     case .whoAmI: return .bulk(login?.name ?? Accounts.defaultName)
     case .categories(nil):

@@ -195,14 +195,4 @@ package struct ClientFilter: Hashable, Sendable {
     default: throw .syntax
     }
   }
-
-  /// Whether this connection matches.
-  package func matches(_ client: ClientDescription, isOwn: Bool) -> Bool {
-    if isOwn, skipsOwn { return false }
-    if let id, id != client.id { return false }
-    if let kind, kind != client.kind { return false }
-    if let address, address != client.address { return false }
-    if let localAddress, localAddress != client.localAddress { return false }
-    return users.last.map { $0 == client.user } ?? true
-  }
 }

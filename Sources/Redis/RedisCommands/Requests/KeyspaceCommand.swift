@@ -86,7 +86,7 @@ package enum KeyspaceCommand: Hashable, Sendable {
 }
 
 extension KeyspaceCommand {
-  static func setsNotifications(_ arguments: RESPRequest) -> Bool {
+  package static func setsNotifications(_ arguments: RESPRequest) -> Bool {
     arguments.count == 4 && option(arguments[2]) == "notify-keyspace-events"
   }
 }

@@ -34,7 +34,7 @@ package struct TrackingOptions: Hashable, Sendable {
   }
 
   /// Checks the options for a client that has `old` ones.
-  func check(after old: TrackingOptions?) throws(CommandError) {
+  package func check(after old: TrackingOptions?) throws(CommandError) {
     if !isBroadcast, !prefixes.isEmpty {
       throw CommandError("ERR PREFIX option requires BCAST mode to be enabled")
     }
@@ -65,12 +65,12 @@ package struct TrackingOptions: Hashable, Sendable {
     }
   }
 
-  mutating func add(prefixesOf old: TrackingOptions?) {
+  package mutating func add(prefixesOf old: TrackingOptions?) {
     prefixes = (old?.prefixes ?? []) + prefixes
   }
 
   /// The answer to CLIENT TRACKINGINFO.
-  static func reply(_ options: TrackingOptions?, isMarked: Bool) -> RESPReply {
+  package static func reply(_ options: TrackingOptions?, isMarked: Bool) -> RESPReply {
     var flags = [options == nil ? "off" : "on"]
     if let options {
       if options.isBroadcast { flags.append("bcast") }

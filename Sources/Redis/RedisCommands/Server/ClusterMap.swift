@@ -33,7 +33,7 @@ package final class ClusterMap: Sendable {
     case loading
 
     /// The word in CLUSTER SHARDS.
-    var word: String {
+    package var word: String {
       switch self {
       case .online, .suspected: "online"
       case .fail: "fail"
@@ -41,7 +41,7 @@ package final class ClusterMap: Sendable {
       }
     }
 
-    var isConnected: Bool { self == .online || self == .loading }
+    package var isConnected: Bool { self == .online || self == .loading }
   }
 
   package struct Group: Hashable, Sendable {
@@ -61,9 +61,9 @@ package final class ClusterMap: Sendable {
     }
 
     /// The leader, or while it is unknown the first node, which redirects clients.
-    var primary: Node? { leader.map { nodes[$0] } ?? nodes.first }
-    var slotCount: Int { slots.reduce(0) { $0 + $1.count } }
-    var others: [Node] {
+    package var primary: Node? { leader.map { nodes[$0] } ?? nodes.first }
+    package var slotCount: Int { slots.reduce(0) { $0 + $1.count } }
+    package var others: [Node] {
       nodes.enumerated().filter { $0.offset != (leader ?? 0) }.map(\.element)
     }
   }

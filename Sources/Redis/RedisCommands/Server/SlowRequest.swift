@@ -34,7 +34,7 @@ package struct SlowRequest: Hashable, Sendable {
     arguments = shown
   }
 
-  var reply: RESPReply {
+  package var reply: RESPReply {
     .array([
       .integer(number), .integer(time), .integer(microseconds),
       .array(arguments.map { .bulk($0) }), .bulk(address), .bulk(client),

@@ -26,7 +26,7 @@ extension CommandDescription {
 
   /// Whether the audit log records who sent the command: it needs the right to administer, and does
   /// more than read.
-  var isAdministration: Bool { right == .administer && !Self.adminQuestions.contains(name) }
+  package var isAdministration: Bool { right == .administer && !Self.adminQuestions.contains(name) }
 
   /// Commands that Redis flags as administrative but that only read.
   package static let adminQuestions: Set = [

@@ -1,6 +1,7 @@
 import Basics
 import Journal
 import Raft
+import ReplicaRecovery
 import ShardKV
 import ShardKVServer
 import ShardMap

@@ -1,0 +1,111 @@
+import Basics
+import NodeParts
+import Raft
+import Sessions
+import ShardKV
+import ShardMap
+import Testing
+import Wire
+
+@testable import ShardKVServer
+
+/// What a node takes and what it refuses when the process has nearly all memory that it may have.
+struct MemoryCapacityTests {
+  private static let limit: UInt64 = 80 << 20
+  private static let reserve: UInt64 = 20 << 20
+
+  private static func used(_ used: UInt64) -> NodeInput {
+    .memorySpace(MemorySpace(used: used, limit: limit))
+  }
+
+  @Test func growthIsRefusedAndDeletesMakeRoom() throws {
+    var seat = try Seat()
+    let term = try seat.lead()
+    let client = seat.table.redis(1)
+    seat.table.take([Self.used(Self.limit - Self.reserve)])
+    #expect(seat.table.node.watchesCapacity == false)
+    try seat.sayRoom(false, term: term)
+    seat.table.take([Self.used(Self.limit + 1)])
+    #expect(seat.table.node.watchesCapacity == true)
+    #expect(seat.table.node.lacksMemory == true)
+    #expect(
+      seat.table.node.status().memory == .init(used: Self.limit + 1, limit: Self.limit, room: .low))
+    #expect(seat.ask("SET a 1", on: client).hasPrefix("-OOM command not allowed"))
+    let write = Request.Body.write(
+      WriteID(
+        session: SessionID(issued: Seat.stamp, nonce: 1), sequence: 2, firstUnanswered: 2),
+      key: Seat.key, .put(value: [2]))
+    seat.table.take([seat.mail(write)])
+    #expect(try seat.answers() == [.refused(.noRoom)])
+    // However little is left.
+    #expect(seat.ask("DEL a", on: client) == "")
+    try seat.acknowledge(seat.table.node.raft.lastIndex.rawValue, term: term)
+    #expect(seat.table.text(on: client) == ":1\r\n")
+    try seat.sayRoom(true, term: term)
+    // A tenth more than the reserve.
+    seat.table.take([Self.used(Self.limit - Self.reserve * 11 / 10 + 1)])
+    #expect(seat.table.node.lacksMemory == true)
+    seat.table.take([Self.used(Self.limit - Self.reserve * 11 / 10 - 1)])
+    #expect(seat.table.node.watchesCapacity == false)
+    #expect(seat.ask("SET a 1", on: client) == "")
+    try seat.acknowledge(seat.table.node.raft.lastIndex.rawValue, term: term)
+    #expect(seat.table.text(on: client) == "+OK\r\n")
+  }
+
+  /// The new state is made beside the old one, for which there must be memory.
+  @Test(arguments: [false, true]) func aSnapshotForWhichThereIsNoMemoryMakesItStartOver(
+    isShort: Bool
+  )
+    throws
+  {
+    var seat = try Seat()
+    try seat.follow()
+    let large = [UInt8](repeating: 7, count: 1 << 19)
+    let put = ShardGroupMachine.Command.write(
+      WriteID(
+        session: SessionID(issued: Seat.stamp, nonce: 1), sequence: 2, firstUnanswered: 2),
+      key: Seat.key, .put(value: large))
+    seat.table.take([
+      try seat.mail(
+        4, term: 1, Seat.append([Seat.entry(3, 1, put)], after: Seat.id(2, 1), commit: 3))
+    ])
+    seat.table.take([
+      .memorySpace(MemorySpace(used: 1 << 20, limit: (isShort ? 5 : 6) << 19))
+    ])
+    let metadata = SnapshotMetadata(
+      last: Seat.id(9, 1), stamp: Seat.stamp, membership: seat.table.node.raft.membership,
+      membershipIndex: .zero)
+    let chunk = SnapshotChunk(metadata: metadata, section: 0, bytes: [1], isLast: false, round: 0)
+    seat.table.sendAndStop([try seat.mail(4, term: 1, .snapshot(chunk))])
+    let isStartedOver = if case .rebuild? = seat.table.stop { true } else { false }
+    #expect(isStartedOver == isShort)
+  }
+
+  /// Of disk and memory one that has room does not make up for the other.
+  @Test func bothAreNeeded() throws {
+    var seat = try Seat()
+    _ = try seat.lead()
+    seat.table.take([Self.used(Self.limit)])
+    seat.table.take([.diskSpace(.init(free: 1 << 40, total: 1 << 41))])
+    #expect(seat.table.node.watchesCapacity == true)
+    seat.table.take([.diskSpace(.init(free: 0, total: 1 << 41)), Self.used(0)])
+    #expect(seat.table.node.watchesCapacity == true)
+    #expect(seat.table.node.lacksMemory == false)
+  }
+
+  /// A shard that arrives is put off first, while clients may still write.
+  @Test func shardsArePutOffFirst() {
+    var room = MemoryCapacity()
+    room.measured(MemorySpace(used: Self.limit - Self.reserve * 5 / 4, limit: Self.limit), now: 1)
+    #expect(!room.isTight && room.level == .enough)
+    room.measured(
+      MemorySpace(used: Self.limit - Self.reserve * 5 / 4 + 1, limit: Self.limit), now: 1)
+    #expect(room.isTight && room.level == .enough)
+  }
+
+  @Test func reserveIsAnEighthAndEnoughForASmallProcess() {
+    #expect(MemorySpace(used: 0, limit: 80 << 20).reserve == 20 << 20)
+    #expect(MemorySpace(used: 0, limit: 200 << 20).reserve == 32 << 20)
+    #expect(MemorySpace(used: 0, limit: 16 << 30).reserve == 2 << 30)
+  }
+}
