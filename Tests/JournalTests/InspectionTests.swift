@@ -221,7 +221,7 @@ struct InspectionTests {
 
   /// The first segment of a new folder under another name.
   private func renamed(_ effects: [FileEffect], to name: String) -> [FileEffect] {
-    effects.prefix(2).map { effect in
+    effects.prefix { if case .sync = $0 { false } else { true } }.map { effect in
       if case .write(_, let offset, let bytes) = effect {
         return .write(name, offset: offset, bytes: bytes)
       }

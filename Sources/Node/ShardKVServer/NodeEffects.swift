@@ -14,8 +14,8 @@ package enum NodeInput: Sendable {
   /// The sync that ``NodeEffects/sync`` ordered under this number has finished.
   case synced(UInt64)
   /// The free space on the file system of the folder. Give this at least ten times a second while
-  /// the node writes or ``Node/watchesCapacity`` is true, and before the requests that arrived in the
-  /// meantime.
+  /// the node writes or ``Node/watchesCapacity`` is true, and before the requests that arrived in
+  /// the meantime.
   case diskSpace(DiskSpace)
   /// The free memory of the process, as often as ``diskSpace(_:)``.
   case memorySpace(MemorySpace)
