@@ -142,8 +142,8 @@ struct App {
       }
       guard case .reply(.status(let status)) = outcome else {
         return
-          "\(endpoint) gives no answer that a node would give: its machine may hang, or the port "
-          + "may belong to another program, such as Redis"
+          "\(endpoint) gives no answer that a node would give: its machine may hang, the network "
+          + "may be too slow, or the port may belong to another program, such as Redis"
       }
       return status.group == .none
         ? nil : "\(endpoint) is a replica of group \(status.group), not a controller"

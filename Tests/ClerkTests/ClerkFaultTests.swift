@@ -50,6 +50,15 @@ struct ClerkFaultTests {
     #expect(cluster.answer(to: .put("a", "2")) == .written(.written(version: 2)))
   }
 
+  @Test("a request that never got a configuration names the addresses that were asked")
+  func silentControllers() throws {
+    let cluster = try FakeCluster()
+    let addresses = cluster.clerk.knownControllers
+    for address in addresses { try cluster.node(address).greetingDelay = 60_000 * millisecond }
+    let error = try cluster.failure(of: .put("a", "1"))
+    #expect(!addresses.isEmpty && addresses.allSatisfy { error.message.contains($0) })
+  }
+
   @Test("an expired session is replaced when nothing can have been applied")
   func expiredUnused() throws {
     let cluster = try FakeCluster(holding: "1")

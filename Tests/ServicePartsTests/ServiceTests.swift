@@ -44,6 +44,20 @@ struct ServiceTests {
     #expect(replies == [.written(.written(version: 1)), .refused(.wrongGroup(ConfigNumber(1)))])
   }
 
+  @Test mutating func anAppendToAListNamesThatCause() throws {
+    let id = WriteID(
+      session: SessionID(issued: group.now.wall, nonce: 1), sequence: 1, firstUnanswered: 1)
+    let append = ShardGroupMachine.encode(.write(id, key: bytes("b"), .append(value: [1])))
+    let replies = [try request("RPUSH b x").entry(.newest), append].enumerated().map {
+      place, payload in
+      let entry = Entry(
+        id: EntryID(index: LogIndex(rawValue: UInt64(place + 2)), term: .zero), kind: .command,
+        stamp: group.now.wall, payload: payload)
+      return service.apply(entry, for: nil, [])
+    }
+    #expect("\(replies[1])".contains("an append has found no string"))
+  }
+
   /// Otherwise another group keeps the locks of a leader whose upgrade was lost.
   @Test mutating func aGroupBelowLevelFiveSaysWhatBecameOfATransaction() {
     _ = service.handle(.levelChanged(.four))

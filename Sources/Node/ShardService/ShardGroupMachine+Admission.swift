@@ -176,10 +176,11 @@ extension ShardGroupMachine {
 extension Refusal {
   fileprivate static let needsHigherLimits = invalid(Reason(Limits.beforeUpgrade, .upgradeNeeded))
 
+  /// Sessions store one code for all these causes.
   static func tooLarge(at level: FeatureLevel) -> Refusal {
     let text =
       "the value would be longer than \(Limits.valueBytesMax(at: level)) bytes, or the key than "
-      + "\(Limits.keyBytesMax): nothing was changed"
+      + "\(Limits.keyBytesMax), or an append has found no string: nothing was changed"
     return .invalid(
       Reason(!level.allowsLargeValues ? text + ". 'shardkv-cli upgrade' raises the limit" : text))
   }

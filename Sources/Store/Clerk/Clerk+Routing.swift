@@ -65,12 +65,17 @@ extension Clerk {
     return newest
   }
 
+  /// Names the addresses, because a request that waits has not been sent to any.
+  private var noConfiguration: String {
+    "no configuration from the controllers yet (asked: \(knownControllers.joined(separator: ", ")))"
+  }
+
   /// Returns the owner of a shard that depends on the layout.
   private mutating func owner(
     _ id: OperationID, _ shard: (ShardLayout) -> ShardID
   ) -> Destination? {
     guard let layout = configuration?.layout else {
-      return waitForConfiguration(id, "no configuration from the controllers yet")
+      return waitForConfiguration(id, noConfiguration)
     }
     return owner(of: shard(layout), id)
   }
@@ -79,7 +84,7 @@ extension Clerk {
     operations[id]?.shard = shard
     if refreshing.isUnconfirmed { confirm() }
     guard let (group, known) = knownOwner(of: shard), let number = knownNumber(of: shard) else {
-      return waitForConfiguration(id, "no configuration from the controllers yet")
+      return waitForConfiguration(id, noConfiguration)
     }
     guard let record = known else {
       return waitForConfiguration(id, "no group owns shard \(shard) in configuration \(number)")
