@@ -92,9 +92,6 @@ def show(name: str, latency: float, plain: float, rate: float) -> None:
 
 
 def measure_etcd(store: Store, seconds: float) -> None:
-  if missing := lacks(Etcd.needs):
-    print(f"SKIPPED: etcd, because {missing}")
-    return
   etcd, plain = Etcd(store.folder, store.base + 50), 0.0
   try:
     etcd.start()
@@ -111,6 +108,8 @@ def measure_etcd(store: Store, seconds: float) -> None:
 
 
 def work(store: Store, options: argparse.Namespace) -> int:
+  if missing := lacks(Etcd.needs):
+    print(f"SKIPPED: etcd, because {missing}", flush=True)
   owners = store.start(routing="proxy", controllers=1).owners()
   address = store.redis_address(store.wait_leader(1))[1]
   keys = [f"key:{number}" for number in range(KEYS)]
@@ -128,7 +127,8 @@ def work(store: Store, options: argparse.Namespace) -> int:
     plain = plain or latency
     show(name, latency, plain, rate)
   store.control("down")
-  measure_etcd(store, options.seconds)
+  if not missing:
+    measure_etcd(store, options.seconds)
   return 0
 
 

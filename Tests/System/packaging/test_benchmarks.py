@@ -35,3 +35,10 @@ def test_without_a_tool(words, tool, folder):
     (folder / "bin" / name).symlink_to(shutil.which(name) or name)
   code, said = Command(RUN).attempt(*words.split(), PATH=str(folder / "bin"))
   assert code == os.EX_UNAVAILABLE and tool in said, said
+
+
+@pytest.mark.parametrize("words", [
+  "failover --bogus", "failover -k nosuch", "versions --rounds 0 x", "versions --requests -5 x",
+  "versions --size 1 x", "transactions --seconds nan", "size 0"])
+def test_wrong_arguments(words):
+  Command(RUN).expect(os.EX_USAGE, "", *words.split())

@@ -2,6 +2,7 @@
 
 import argparse
 import collections.abc
+import math
 import os
 import re
 import shutil
@@ -21,15 +22,28 @@ UNITS = {"": 1, "K": 1 << 10, "M": 1 << 20, "G": 1 << 30}
 
 def size_in_bytes(text: str) -> int:
   match = re.fullmatch(r"(\d+)([KMG]?)(iB|B)?", text, re.IGNORECASE)
-  if match is None or int(match[1]) == 0:
-    raise argparse.ArgumentTypeError(f"'{text}' is no size such as 64M or 1G")
-  return int(match[1]) * UNITS[match[2].upper()]
+  size = int(match[1]) * UNITS[match[2].upper()] if match else 0
+  if size < 1 << 10:
+    raise argparse.ArgumentTypeError(f"'{text}' is no size of at least 1K, such as 64M or 1G")
+  return size
 
 
 def positive(text: str) -> int:
   if not text.isdigit() or int(text) == 0:
     raise argparse.ArgumentTypeError(f"'{text}' is no number above 0")
   return int(text)
+
+
+def number_like(default: float) -> collections.abc.Callable[[str], float]:
+  """Reads a number of the same type, which is above 0 unless the default is 0."""
+
+  def number(text: str) -> float:
+    value = type(default)(text)
+    if not (0 < value < math.inf or value == 0 == default):
+      raise argparse.ArgumentTypeError(f"'{text}' is no number above 0")
+    return value
+
+  return number
 
 
 def writable(path: str) -> str:
@@ -96,7 +110,7 @@ class Parser(argparse.ArgumentParser):
     """An option with a number, or an argument with one above 0 if the name has no dashes."""
     text += f" ({default:,.12g})"
     if name.startswith("-"):
-      self.add_argument(name, metavar="N", type=type(default), default=default, help=text)
+      self.add_argument(name, metavar="N", type=number_like(default), default=default, help=text)
     else:
       self.add_argument(
         name, metavar=name.upper(), type=positive, nargs="?", default=default, help=text)
