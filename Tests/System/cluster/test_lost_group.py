@@ -92,10 +92,19 @@ def test_the_guide_for_a_lost_group(hosts, folder, monkeypatch):
     hosts[1].shell(re.sub(r"--only-shards [\d,-]+", shards, restore.replace(give_up, "")))
     assert not LINES - set(cli("export").splitlines())
 
-    # The old folders turn up after all. Their replicas stop, and delete nothing.
+    # The old folders turn up after all. Their replicas stop, and delete nothing. They reach the
+    # controllers only when all run, since one that comes after the others have gone hears nothing.
+    routes = [(host, f"10.0.0.{number}") for host in lost for number in (1, 2, 3)]
+    for host, address in routes:
+      host.ip("route", "add", "blackhole", address)
     for host in lost:
-      host.shell("rm -r g2; mv old g2")
+      host.shell("rm -r g2; mv old g2; : >log")
     old = [run_node(host, 2) for host in lost]
+    for host in lost:
+      host.shell.wait_for("ready", "cat log")
+    time.sleep(2)
+    for host, address in routes:
+      host.ip("route", "del", "blackhole", address)
     wait_for(lambda: all(one.poll() is not None for one in old), 20, "an old replica still runs")
     assert all((host.folder / "g2").is_dir() for host in lost)
 
