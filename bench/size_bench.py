@@ -1,6 +1,6 @@
 """Writes keys of 256 bytes, and prints a table of memory, disk space, start time and latency.
 
-It waits for nodes to come to rest, so it takes six minutes even with few keys.
+It waits for nodes to come to rest, so it takes eight minutes even with few keys.
 """
 
 import sys
@@ -17,7 +17,7 @@ def main() -> int:
   parser.add_number("keys", 1_000_000, "how many")
   options = parser.read()
   need_programs("shardkv-server", "shardkv-cli")
-  print("This takes six minutes or more; the table comes at the end.", file=sys.stderr)
+  print("This takes eight minutes or more; the table comes at the end.", file=sys.stderr)
   with Ports() as ports:
     return part("size", lambda place: size.work(place, options.keys, ports.block()))
 

@@ -21,17 +21,18 @@ import os
 import pathlib
 import shutil
 import statistics
+import sys
 import time
 
 from loads import fill
 from ports import Ports
-from processes import BIN, Command, run
+from processes import BIN, Command, Wrong
 from store import Store, tag_in
 from trial import Trial, lack, names_of, size_in_bytes
 
 COMMANDS = ("set", "get", "incr", "lpush", "rpush", "lpop", "rpop", "sadd", "hset", "spop", "zadd",
             "zpopmin", "mset", "lrange_100")
-CLIENTS, SHARDS, VALUE_BYTES = 50, 64, 1024
+CLIENTS, SHARDS, VALUE_BYTES, ATTEMPTS = 50, 64, 1024, 3
 # The results of the rounds: by test, and then by the folder of the version.
 Results = dict[str, dict[str, list[float]]]
 
@@ -65,10 +66,20 @@ def client(store: Store, programs: str) -> Command:
 
 
 def redis_rate(store: Store, test: str, requests: int, *options: object) -> float:
-  port = store.redis_address(store.wait_leader(1))[1]
-  words = ("-p", port, "-c", CLIENTS, "-t", test, "-n", requests, "--csv", *options)
-  # LRANGE is preceded by a row for filling its list.
-  return float(list(csv.reader(run("redis-benchmark", *map(str, words)).splitlines()))[-1][1])
+  command = Command("redis-benchmark", "-c", CLIENTS, "-t", test, "-n", requests, "--csv", *options)
+  for _ in range(ATTEMPTS):
+    leader = store.wait_leader(1)
+    try:
+      said = command("-p", store.redis_address(leader)[1])
+    except Wrong:
+      # A leader hands over if its disk hangs, and redis-benchmark follows no redirection.
+      if store.wait_leader(1) == leader:
+        raise
+      print(f"{store.folder} has a new leader, so {test} is repeated", file=sys.stderr)
+      continue
+    # LRANGE is preceded by a row for filling its list.
+    return float(list(csv.reader(said.splitlines()))[-1][1])
+  raise Wrong(f"the leader has changed in {ATTEMPTS} runs of {test}")
 
 
 def native_rate(store: Store, programs: str, operation: str) -> float:
