@@ -2,7 +2,8 @@
 
 Each FOLDER has the shardkv-server and shardkv-cli of another version. The versions take turns with
 each test, and the tables have the medians of the rounds. Their last column compares this version
-with the best of the others: above 1 it is faster.
+with the best of the others: above 1 it is faster. Link all versions in the same way: beside
+packages, SHARDKV_BIN should name the unpacked programs of scripts/package.sh.
 
   commands  requests a second of one group of three: the tests of redis-benchmark, with one request
             in flight and with 16
@@ -32,7 +33,7 @@ from trial import Trial, lack, names_of, size_in_bytes
 
 COMMANDS = ("set", "get", "incr", "lpush", "rpush", "lpop", "rpop", "sadd", "hset", "spop", "zadd",
             "zpopmin", "mset", "lrange_100")
-CLIENTS, SHARDS, VALUE_BYTES, ATTEMPTS = 50, 64, 1024, 3
+CLIENTS, SHARDS, VALUE_BYTES, ATTEMPTS, MOVES = 50, 64, 1024, 3, 3
 # The results of the rounds: by test, and then by the folder of the version.
 Results = dict[str, dict[str, list[float]]]
 
@@ -129,7 +130,9 @@ def bulk_seconds(parent: str, programs: str, size: int) -> dict[str, float]:
   with cluster(parent, programs, 2) as store:
     cli = client(store, programs)
     fill(store, [tag_in(0, SHARDS)], size // VALUE_BYTES, VALUE_BYTES)
-    found = {"move": store.move(0, 3 - store.owner(0)).seconds}
+    # The first move is throttled because clients were just active, and waits for new pages.
+    moves = [store.move(0, 3 - store.owner(0)).seconds for _ in range(1 + MOVES)]
+    found = {"move": statistics.median(moves[1:])}
     found["backup"] = seconds(lambda: cli("backup", backup))
     cli("export", export, "--format", "resp")
   for name, source in (("restore", backup), ("import", export)):
