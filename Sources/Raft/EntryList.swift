@@ -1,6 +1,6 @@
 /// Consecutive entries, in pieces of a fixed length. However many there are, appending one does not
 /// move the others, and removing some copies only a few.
-package struct EntryList: Sendable {
+struct EntryList: Sendable {
   // A power of 2, because positions are computed all the time.
   private static var pieceBits: Int { 10 }
   private static var pieceCount: Int { 1 << pieceBits }
@@ -9,9 +9,7 @@ package struct EntryList: Sendable {
   private var pieces: [[Entry]] = []
   /// How many entries at the beginning of the first piece were removed.
   private var start = 0
-  package private(set) var count = 0
-
-  package init() {}
+  private(set) var count = 0
 
   init(_ entries: [Entry]) {
     for first in stride(from: 0, to: entries.count, by: Self.pieceCount) {
@@ -20,9 +18,7 @@ package struct EntryList: Sendable {
     count = entries.count
   }
 
-  package var isEmpty: Bool { count == 0 }
-  var first: Entry? { pieces.first?.first }
-  var last: Entry? { pieces.last?.last }
+  var isEmpty: Bool { count == 0 }
 
   @inline(__always)
   private func place(of position: Int) -> (piece: Int, offset: Int) {
@@ -65,21 +61,6 @@ package struct EntryList: Sendable {
     count += 1
   }
 
-  package mutating func append(contentsOf others: EntryList) {
-    if isEmpty {
-      self = others
-    } else {
-      for piece in others.pieces { for entry in piece { append(entry) } }
-    }
-  }
-
-  package mutating func popLast() -> Entry? {
-    guard let last = pieces.indices.last else { return nil }
-    defer { dropEmptyPiece() }
-    count -= 1
-    return pieces[last].popLast()
-  }
-
   /// Removes all entries from `position` on.
   mutating func truncate(to position: Int) {
     while count > position, let last = pieces.indices.last {
@@ -96,24 +77,14 @@ package struct EntryList: Sendable {
     if pieces.isEmpty { start = 0 }
   }
 
-  /// Removes and returns this many entries from the beginning; the list must have them.
-  mutating func removeFirst(_ number: Int) -> EntryList {
+  /// Removes this many entries from the beginning; the list must have them.
+  mutating func removeFirst(_ number: Int) {
     let cut = start + number
     let (whole, offset) = (cut >> Self.pieceBits, cut & (Self.pieceCount - 1))
-    var removed = EntryList()
-    removed.start = start
-    removed.count = number
-    removed.pieces = Array(pieces[..<whole])
     pieces.removeFirst(whole)
-    let left = whole == 0 ? start : 0
-    if offset > left, let piece = pieces.first {
-      removed.pieces.append(Array(piece[..<(offset - left)]))
-      pieces[0] = Array(piece[(offset - left)...])
-    }
+    if !pieces.isEmpty { pieces[0].removeFirst(offset - (whole == 0 ? start : 0)) }
     start = offset
     count -= number
     dropEmptyPiece()
-    if removed.isEmpty { removed = EntryList() }
-    return removed
   }
 }

@@ -80,8 +80,8 @@ struct Progress: Sendable {
     !report.isInDoubt || report.doubts == votedDoubts
   }
 
-  func mayBeSent(_ settings: RaftSettings) -> Bool {
-    inFlight.count < settings.appendsInFlightMax && bytesInFlight < settings.bytesInFlightMax
+  func mayBeSent(_ settings: RaftSettings, bytesMax: Int) -> Bool {
+    inFlight.count < settings.appendsInFlightMax && bytesInFlight < bytesMax
   }
 
   mutating func sent(upTo last: LogIndex, bytes: Int) {

@@ -83,7 +83,7 @@ extension RaftNode {
   }
 
   /// Whether a leader's entry differs from one that is committed here. For entries that are no
-  /// longer in memory, only this is known: terms never decrease along a log.
+  /// longer in the log, only this is known: terms never decrease along a log.
   func contradicts(_ entry: EntryID) -> Bool {
     guard entry.index <= commitIndex else { return false }
     return log.term(at: entry.index).map { $0 != entry.term } ?? (entry.term > log.base.term)

@@ -49,10 +49,12 @@ extension RaftNode {
   ) -> MembershipRefusal? {
     for learner in change.promoting
     where !settings.bugs.contains(.promoteBeforeCaughtUp) {
-      let match = leadership.position(of: learner).map { leadership.peers[$0].match } ?? .zero
+      let peer = leadership.position(of: learner).map { leadership.peers[$0] }
+      let match = peer?.match ?? .zero
       let lacks = log.last.index.rawValue - match.rawValue
       let isNear =
         lacks <= settings.promotionLagMax && match >= log.base.index && match >= membershipIndex
+        && peer?.next ?? .zero > log.lastStored.index
         && log.bytes(after: match) <= settings.bytesInFlightMax
       if !isNear || !hears(learner) || isInDoubt(learner) {
         return .notCaughtUp(learner, lacks: lacks)

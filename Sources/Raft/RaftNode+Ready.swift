@@ -11,7 +11,8 @@ extension RaftNode {
       || !upcoming.reads.isEmpty || !followerReads.waiting.isEmpty
       || !upcoming.receivedSections.isEmpty || upcoming.contradiction != nil
       || hardState != handed.hardState || trust != handed.trust
-      || handed.entries < log.last.index || (applying && handed.commit < commitIndex)
+      || handed.entries < log.last.index
+      || (applying && handed.commit < commitIndex && canAdvanceApplying)
       || (standing == .leader && leadership.isDue)
   }
 
@@ -37,10 +38,16 @@ extension RaftNode {
         Handout(last: log.last, upTo: log.last.index, settles: handed.isSettling))
     }
     if applying, handed.commit < commitIndex {
-      let portion = log.batch(
-        from: handed.commit.next, through: commitIndex, bytesMax: settings.committedBytesMax)
+      let (first, bytesMax) = (handed.commit.next, settings.committedBytesMax)
+      let portion =
+        first > log.lastStored.index
+        ? log.batch(from: first, through: commitIndex, bytesMax: bytesMax)
+        : storedBatch(for: id, from: first, through: commitIndex, bytesMax: bytesMax)
       upcoming.committed = portion.entries
-      handed.commit = portion.entries.last?.index ?? commitIndex
+      if let last = portion.entries.last {
+        (handed.commit, handed.stamp) = (last.index, last.stamp)
+      }
+      if settings.bugs.contains(.replaysUncommitted) { commit(upTo: handed.commit) }
     }
     if let reply = following.reply {
       // If the replica has no leader any more, the answer is for nobody; the next leader will ask
@@ -48,7 +55,7 @@ extension RaftNode {
       following.reply = nil
       if let leader { sendAfterSync(.appendReply(reply), to: leader) }
     }
-    if standing == .leader { upcoming.wantedSections = wantedSections() }
+    if standing == .leader { requestSections() }
     checkInvariants()
     var ready = Ready()
     swap(&ready, &upcoming)
@@ -78,7 +85,7 @@ extension RaftNode {
     }
   }
 
-  /// The first and the last entry in memory; `lastIndex` is one less than `firstIndex` if there is
+  /// The first and the last entry of the log; `lastIndex` is one less than `firstIndex` if there is
   /// none.
   package var firstIndex: LogIndex { log.base.index.next }
   package var lastIndex: LogIndex { log.last.index }
@@ -125,17 +132,18 @@ extension RaftNode {
   /// How many doubts each of them has reported.
   package var peerDoubts: [UInt64] { leadership.peers.map(\.trust.doubts) }
 
-  /// The term of the entry at `index`; `nil` if the entry is not in memory.
+  /// The term of the entry at `index`; `nil` if the entry is not in the log.
   package func term(at index: LogIndex) -> Term? { log.term(at: index) }
 
-  /// The approximate size in a journal of the entries after `index`, in bytes.
+  /// The approximate size in a journal of the entries after `index` that are in memory, in
+  /// bytes.
   package func bytes(after index: LogIndex) -> Int { log.bytes(after: index) }
 
   /// The metadata for a snapshot of the state after the entry at `index`; `nil` if that entry is
-  /// not committed or no longer in memory.
+  /// not committed, or neither in memory nor the last one that was handed out.
   package func metadata(at index: LogIndex) -> SnapshotMetadata? {
     guard index <= commitIndex, index > .zero, let id = log.id(at: index),
-      let stamp = log.stamp(at: index)
+      let stamp = index == handed.commit ? handed.stamp : log.stamp(at: index)
     else { return nil }
     let change = memberships.change(at: index)
     return SnapshotMetadata(

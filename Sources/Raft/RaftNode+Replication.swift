@@ -31,7 +31,8 @@ extension RaftNode {
     return appendOwn(payload, kind: kind)
   }
 
-  /// The entries after `index`, committed or not.
+  /// The entries after `index` that are in memory, committed or not. A leader has all of its own
+  /// term there until they are applied.
   package func entries(after index: LogIndex) -> [Entry] {
     log.slice(from: index.next, through: log.last.index)
   }
@@ -122,22 +123,26 @@ extension RaftNode {
   }
 
   private mutating func replicate(to position: Int) {
+    // A follower has each of these bytes twice until they are synced.
+    let inFlightMax = min(settings.bytesInFlightMax, bufferBytesMax / 2)
     while leadership.peers[position].next <= log.last.index {
       let peer = leadership.peers[position]
       switch peer.phase {
       case .snapshot: return
       case .probe: if peer.isProbing { return }
-      case .replicate: if !peer.mayBeSent(settings) { return }
+      case .replicate: if !peer.mayBeSent(settings, bytesMax: inFlightMax) { return }
       }
       guard let previous = log.id(at: peer.next.previous) else {
         startSnapshot(to: position)
         return
       }
       let isProbe = peer.phase == .probe
-      let room = min(settings.appendBytesMax, settings.bytesInFlightMax - peer.bytesInFlight)
-      let batch = log.batch(
-        from: peer.next, through: log.last.index,
-        bytesMax: isProbe ? min(Self.probeBytesMax, room) : room)
+      let room = min(settings.appendBytesMax, inFlightMax - peer.bytesInFlight)
+      let bytesMax = isProbe ? min(Self.probeBytesMax, room) : room
+      let batch =
+        peer.next > log.lastStored.index
+        ? log.batch(from: peer.next, through: log.last.index, bytesMax: bytesMax)
+        : storedBatch(for: peer.id, from: peer.next, through: log.last.index, bytesMax: bytesMax)
       guard let last = batch.entries.last else { return }
       sendAppend(previous: previous, batch.entries, to: position)
       if isProbe {

@@ -51,19 +51,17 @@ extension RaftNode {
     leadership.isDue = true
   }
 
-  /// The sections that must be read from the snapshot's file.
-  mutating func wantedSections() -> [WantedSection] {
-    var wanted: [WantedSection] = []
+  /// Asks the shell for the sections that must be read from the snapshot's file.
+  mutating func requestSections() {
     for position in leadership.peers.indices where leadership.peers[position].phase == .snapshot {
       guard let sending = leadership.peers[position].sending, sending.isDue else { continue }
       leadership.peers[position].sending?.isDue = false
       leadership.peers[position].sending?.askedTick = ticks
-      wanted.append(
+      upcoming.wantedSections.append(
         WantedSection(
           to: leadership.peers[position].id, snapshot: sending.metadata.last,
           section: sending.section))
     }
-    return wanted
   }
 
   /// Sends a section that was requested in ``Ready/wantedSections``; this fills in `round`. Ignored
@@ -162,13 +160,9 @@ extension RaftNode {
 
   /// A received snapshot is durable, and has replaced the state machine. It now replaces the whole
   /// log.
-  ///
-  /// - Returns: the removed entries, because freeing many of them takes long.
-  @discardableResult
-  package mutating func snapshotRestored(_ metadata: SnapshotMetadata) -> EntryList {
+  package mutating func snapshotRestored(_ metadata: SnapshotMetadata) {
     snapshots.incoming = nil
-    guard lacks(metadata.last) else { return EntryList() }
-    let dropped = log.entries
+    guard lacks(metadata.last) else { return }
     forgetHandouts(from: LogIndex(1))
     var base = metadata.last
     if settings.bugs.contains(.snapshotTermForgotten) { base.term = term }
@@ -183,11 +177,11 @@ extension RaftNode {
     commitIndex = metadata.last.index
     handed.commit = metadata.last.index
     handed.entries = metadata.last.index
+    handed.stamp = metadata.stamp
     durable = metadata.last.index
     if leader != nil {
       acknowledge(upTo: metadata.last.index, appended: true, round: following.round)
     }
-    return dropped
   }
 
   /// The received snapshot cannot be kept: the leader must send it again from the beginning, or
@@ -196,31 +190,20 @@ extension RaftNode {
 
   /// A snapshot of this replica's own state is durable. The log before it can be removed, except
   /// for a part that slow followers may still need.
-  ///
-  /// - Returns: the removed entries, because freeing many of them takes long.
-  @discardableResult
-  package mutating func compact(upTo metadata: SnapshotMetadata) -> EntryList {
+  /// - Parameter oldestBase: see ``trimLog(oldestBase:)``.
+  package mutating func compact(upTo metadata: SnapshotMetadata, oldestBase: LogIndex = .zero) {
     guard metadata.last.index > snapshot.index, metadata.last.index <= handed.commit,
       log.contains(metadata.last)
-    else { return EntryList() }
+    else { return }
     snapshots.own = metadata
     for position in leadership.peers.indices where leadership.peers[position].phase == .snapshot {
       beginCatchUp(of: position)
     }
     durable = max(durable, metadata.last.index)
-    var cut = log.cut(
+    snapshots.unneeded = log.cut(
       behind: metadata.last.index, entriesMax: settings.retainedEntries,
       bytesMax: settings.retainedBytesMax)
-    // A follower that is receiving an older snapshot needs the log after it; otherwise it would get
-    // one snapshot after another. There are limits for this.
-    if let needed = snapshotSent, needed < cut, !settings.bugs.contains(.logTrimmedUnderReceiver) {
-      let furthest = log.cut(
-        behind: metadata.last.index, entriesMax: settings.retainedEntries * 16,
-        bytesMax: settings.retainedBytesMax * 4)
-      cut = max(needed, furthest)
-    }
-    let dropped = log.compact(upTo: cut)
+    trimLog(oldestBase: oldestBase)
     memberships.compact(upTo: metadata.last.index)
-    return dropped
   }
 }

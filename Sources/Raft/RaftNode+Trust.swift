@@ -205,7 +205,7 @@ extension RaftNode {
   var lastNewsStamp: UInt64 {
     var index = log.last.index
     while log.slice(from: index, through: index).first?.kind == .empty { index = index.previous }
-    return log.stamp(at: index) ?? log.baseStamp
+    return log.stamp(at: index) ?? log.stamp(at: index.next) ?? 0
   }
 
   // Free space.

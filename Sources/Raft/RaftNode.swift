@@ -5,10 +5,14 @@ import Basics
 package struct RaftNode: Sendable {
   package let id: ReplicaID
   let settings: RaftSettings
+  /// Lowers the limits for entries that are kept and sent, in bytes. The shell sets this.
+  package var bufferBytesMax = Int.max
   private let anchor = Anchor()
   var generator: SeededGenerator
 
   var log: Log
+  /// Entries that were read from the disk, by the replica that needs them.
+  var loaded: [ReplicaID: LoadedEntries] = [:]
   var memberships: MembershipHistory
   /// The term and vote of this replica.
   package internal(set) var hardState: HardState
@@ -55,7 +59,11 @@ package struct RaftNode: Sendable {
     /// The last committed entry, and the last entry to append, that were handed out.
     var commit: LogIndex
     var entries: LogIndex
+    /// The stamp of the entry at `commit`, which may not be in memory.
+    var stamp: UInt64
     var unsynced: [Handout] = []
+    /// The last entry that can be read from the journal. A snapshot may make later ones durable.
+    var synced: LogIndex
   }
 
   /// Snapshots of the state, as far as Raft must know them.
@@ -64,6 +72,8 @@ package struct RaftNode: Sendable {
     var own: SnapshotMetadata?
     /// The snapshot that a leader is sending.
     var incoming: IncomingSnapshot?
+    /// Up to this entry, only followers that are far behind can need the log.
+    var unneeded = LogIndex.zero
   }
 
   /// Timers, in ticks.
@@ -171,7 +181,7 @@ package struct RaftNode: Sendable {
     generator = SeededGenerator(seed: seed)
     timers = Timers(timeout: generator.next(in: settings.electionTicks))
     followerReads = FollowerReads(nextQuestion: generator.next())
-    log = Self.log(restored)
+    log = Log(restored)
     snapshots.own = restored.snapshot
     let start = restored.snapshot?.last.index ?? .zero
     memberships = MembershipHistory(
@@ -182,49 +192,25 @@ package struct RaftNode: Sendable {
     if log.last.term > hardState.term { hardState = HardState(term: log.last.term) }
     trust = restored.trust
     handed = Handed(
-      hardState: restored.hardState, trust: restored.trust, commit: start, entries: log.last.index)
+      hardState: restored.hardState, trust: restored.trust, commit: start, entries: log.last.index,
+      stamp: restored.snapshot?.stamp ?? 0, synced: log.last.index)
     invariant(
       restored.trust.cause == nil || restored.trust.doubts > 0,
       "\(id) is in doubt without a number of doubts")
     commitIndex = settings.bugs.contains(.logCommittedAtRestart) ? log.last.index : start
     durable = log.last.index
-    for entry in log.slice(from: start.next, through: log.last.index)
-    where entry.kind == .membership {
+    let stored =
+      settings.bugs.contains(.storedMembershipsForgotten) ? [] : restored.storedMemberships
+    for entry in stored + restored.entries
+    where entry.kind == .membership && entry.index > start && log.contains(entry.id) {
       if let change = try? Membership(encoded: entry.payload) {
         memberships.append(change, at: entry.index)
       }
     }
-    _ = log.compact(
+    log.compact(
       upTo: log.cut(
         behind: start, entriesMax: settings.retainedEntries, bytesMax: settings.retainedBytesMax)
     )
-  }
-
-  /// The restored entries as a log that fits the snapshot.
-  private static func log(_ restored: RestoredState) -> Log {
-    let entries = restored.entries
-    let snapshot = restored.snapshot
-    let replaced = Log(base: snapshot?.last ?? .zero, baseStamp: snapshot?.stamp ?? 0)
-    guard let first = entries.first, let last = entries.last else { return replaced }
-    for (offset, entry) in entries.enumerated() {
-      invariant(
-        entry.index.rawValue == first.index.rawValue + UInt64(offset),
-        "the restored log has \(entry.id) \(offset) entries after \(first.id)"
-      )
-    }
-    let base = replaced.base
-    invariant(
-      first.index <= base.index.next, "the restored log begins at \(first.id) after \(base)")
-    if first.index == base.index.next {
-      return Log(base: base, baseStamp: replaced.baseStamp, entries: entries)
-    }
-    // The log begins before the snapshot. If it does not contain the snapshot's last entry, it is
-    // the old log that the snapshot has replaced.
-    guard last.index >= base.index else { return replaced }
-    let position = Int(base.index.rawValue - first.index.rawValue)
-    guard entries[position].id == base else { return replaced }
-    if first.index == LogIndex(1) { return Log(entries: entries) }
-    return Log(base: first.id, baseStamp: first.stamp, entries: Array(entries.dropFirst()))
   }
 
   /// Begins a turn with the present time. Read the clocks after all messages and reads of the turn
@@ -341,6 +327,7 @@ package struct RaftNode: Sendable {
   /// Everything handed out up to the ready whose last entry is `last` is durable.
   package mutating func persisted(_ last: EntryID) {
     guard let position = handed.unsynced.firstIndex(where: { $0.last == last }) else { return }
+    handed.synced = max(handed.synced, handed.unsynced[position].upTo)
     if handed.unsynced[position].upTo > durable {
       durable = handed.unsynced[position].upTo
       timers.diskWait = 0
@@ -358,7 +345,9 @@ package struct RaftNode: Sendable {
   /// The log changes from `index` on. Entries that are still on their way to the disk only count
   /// before `index`, even if the same ones are added again later.
   mutating func forgetHandouts(from index: LogIndex) {
+    loaded = [:]
     durable = min(durable, index.previous)
+    handed.synced = min(handed.synced, index.previous)
     handed.entries = min(handed.entries, index.previous)
     for position in handed.unsynced.indices {
       handed.unsynced[position].upTo = min(handed.unsynced[position].upTo, index.previous)

@@ -18,13 +18,19 @@ package struct RaftSettings: Sendable {
   /// The most bytes of proposals that are not committed. Above that, ``RaftNode/refusal(bytes:)``
   /// reports it.
   package var uncommittedBytesMax = 64 << 20
-  /// How many entries before a snapshot stay in memory for slow followers.
+  /// How many entries stay in memory although nobody needs them, and in the log although a snapshot
+  /// contains them: they are for followers that are slightly behind.
   package var retainedEntries = 4_096
-  package var retainedBytesMax = 4 << 20
+  package var retainedBytesMax = 1 << 20
+  /// The most bytes of durable entries that stay in memory because they must still be applied, or
+  /// sent to a follower.
+  package var neededBytesMax = 10 << 20
+  /// For how many ticks a leader keeps the log for a follower that does not answer: 10 minutes.
+  package var absenceTicksMax = 60_000
   /// After this many ticks without progress, a follower no longer counts as catching up: 10 s.
   package var catchUpPatienceTicks = 1_000
-  /// The most entries that a learner may lack to be promoted. They must also be in memory, have no
-  /// more than ``bytesInFlightMax`` bytes, and not contain the newest membership.
+  /// The most entries that a learner may lack to be promoted. They must also be sent or in
+  /// memory, have no more than ``bytesInFlightMax`` bytes, and not contain the newest membership.
   package var promotionLagMax: UInt64 = 4_096
   /// After this many ticks without progress of its disk, a leader transfers the leadership: 1 s.
   package var diskPatienceTicks = 100

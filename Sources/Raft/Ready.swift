@@ -16,8 +16,13 @@ package struct RestoredState: Sendable {
   package var hardState: HardState
   /// The snapshot that the state machine was restored from.
   package var snapshot: SnapshotMetadata?
-  /// The log after the snapshot, without gaps; it may begin earlier.
+  /// The log after the snapshot, without gaps; it may begin earlier. With ``stored`` it is only the
+  /// end of that log, and not empty.
   package var entries: [Entry]
+  /// The entries before ``entries``, which stay on the disk.
+  package var stored = StoredEntries()
+  /// Those of them that change the membership.
+  package var storedMemberships: [Entry] = []
   /// Whether the disk still has everything.
   package var trust: Trust
 
@@ -67,6 +72,9 @@ package struct Ready: Sendable {
   /// Sections that followers need. The shell reads them from the snapshot's file, and passes them
   /// to ``RaftNode/sendSection(_:to:)``.
   package var wantedSections: [WantedSection] = []
+  /// Entries that are only on the disk. The shell answers each request with
+  /// ``RaftNode/entriesRead(_:for:)``.
+  package var wantedEntries: [WantedEntries] = []
 
   package init() {}
 }

@@ -37,7 +37,7 @@ struct NextConfiguration {
     case .undrain(let groups): try drained(groups, false)
     case .rebalance: try rebalanced()
     case .balanceLoad, .moveRate: try set(from: .loadBalancing)
-    case .eviction: try set(from: .eviction)
+    case .eviction(_, let policy): try set(from: policy?.level ?? .eviction)
     }
   }
 

@@ -14,7 +14,10 @@ let evictionCommand = Command(
   details: """
     noeviction       keep all keys, and refuse writes when memory runs out (the default)
     allkeys-lru      delete the keys that were not used for the longest time
+    allkeys-lfu      delete the keys that are used least often
     allkeys-random   delete any keys
+    volatile-lru, volatile-lfu, volatile-random
+                     the same, but only keys with a deadline
     volatile-ttl     delete keys with a deadline, and first those that expire soonest
 
     Without POLICY, this shows the policies of all databases. Use eviction only for databases from
@@ -29,7 +32,7 @@ extension App {
     let policy = try Self.evictionPolicy(typed)
     let name = policy?.name ?? EvictionPolicy.none
     return try set(
-      .eviction(database: database, policy), since: .eviction,
+      .eviction(database: database, policy), since: policy?.level ?? .eviction,
       [
         .init(name: "database", value: .integer(database)),
         .init(name: "policy", value: .string(name)),

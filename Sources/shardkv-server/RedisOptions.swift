@@ -39,10 +39,6 @@ extension RedisSettings {
       }
       notifications = known
     }
-    if let limit = settings.integer("memory-max") {
-      subscriptionBytesTotalMax = min(subscriptionBytesTotalMax, limit / 16)
-      subscriptionBytesMax = min(subscriptionBytesMax, subscriptionBytesTotalMax / 4)
-    }
     program = .ofThisProcess()
   }
 }

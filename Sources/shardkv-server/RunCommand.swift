@@ -72,8 +72,9 @@ func serve(_ command: ParsedCommand) throws {
     let node = try node(consume recovery, folder, settings)
     let storage = ServerStorage(folder, syncsInThread: given["sync"] != "loop", log)
     let memory = ProcessMemory(limit: given.integer("memory-max").map { UInt64($0) })
+    // A copy of the node would keep the state of this moment in memory for good.
     let server = Server(
-      node: node, loop: loop, storage: storage, log: log, memory: memory, source: source,
+      node: consume node, loop: loop, storage: storage, log: log, memory: memory, source: source,
       given: given, encryption: encryption, upkeep: Upkeep(latePort: latePort))
     try run(server, address, log)
   } catch {
@@ -104,7 +105,7 @@ extension Survivor {
 private func run(
   _ server: consuming Server, _ address: String, _ log: EventLog
 ) throws(Failure) {
-  // Recovery needed as much memory as the log, which the allocator still holds.
+  // The allocator still holds the memory that recovery has used.
   giveFreeMemoryBack()
   EventLog.put("ready \(address)\n", on: STDOUT_FILENO)
   if let problem = ServiceManager.tell(.serving("serving at \(address)")) {

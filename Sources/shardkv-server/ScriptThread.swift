@@ -23,7 +23,7 @@ struct ScriptThread {
   var wakeup: Wakeup { results.wakeup }
 
   /// - Parameters:
-  ///   - memoryMax: the limit of the process; `nil`: that of the machine.
+  ///   - memoryMax: the limit of the process; `nil`: there is none.
   ///   - version: the Redis version that scripts see.
   init(memoryMax: Int?, version: String) {
     bytesMax = min(Self.scriptBytesMax, (memoryMax ?? .max) / 16)

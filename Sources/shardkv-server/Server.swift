@@ -43,7 +43,11 @@ struct Server: ~Copyable {
   /// When the free disk space and memory were last reported, and the bytes written since then.
   private var lookedAtRoomAt: UInt64 = 0
   private var writtenBytes = 0
-  /// The time between such reports: after writes, and on an idle node.
+  /// The bytes that waited to be sent at that time.
+  private var measuredOutput = 0
+  /// The time between such reports: while clients wait for memory, after writes, and on an idle
+  /// node.
+  private static var awaitedLookNanoseconds: UInt64 { 2 * nanosecondsPerMillisecond }
   private static var lookAtRoomNanoseconds: UInt64 { 100 * nanosecondsPerMillisecond }
   private static var idleLookNanoseconds: UInt64 { 1_000 * nanosecondsPerMillisecond }
   private static var lookAtRoomBytes: Int { 1 << 20 }
@@ -63,8 +67,9 @@ struct Server: ~Copyable {
     self.given = given
     self.encryption = encryption
     self.upkeep = upkeep
+    let limit = self.memory.limit(Loop.monotonic())
     scripts = ScriptThread(
-      memoryMax: given.integer("memory-max"), version: RedisServerSettings().redisVersion)
+      memoryMax: limit.map { Int(clamping: $0) }, version: RedisServerSettings().redisVersion)
     // No connection has been accepted yet.
     encryption.secure(loop)
     loop.watch(storage.wakeup)
@@ -193,6 +198,7 @@ struct Server: ~Copyable {
   }
 
   private var lookAtRoomAt: UInt64 {
+    if node.awaitsMeasurement { return lookedAtRoomAt + Self.awaitedLookNanoseconds }
     let isIdle = writtenBytes == 0 && !node.watchesCapacity
     return lookedAtRoomAt + (isIdle ? Self.idleLookNanoseconds : Self.lookAtRoomNanoseconds)
   }
@@ -202,8 +208,8 @@ struct Server: ~Copyable {
     var deadline: UInt64? = 0
     if inputs.isEmpty, !keysWait {
       // An idle node must check its files, too.
-      deadline = min(
-        node.nextDeadline, measureAt, stopAt ?? .max, node.watchesCapacity ? lookAtRoomAt : .max)
+      let isWatching = node.watchesCapacity || node.awaitsMeasurement
+      deadline = min(node.nextDeadline, measureAt, stopAt ?? .max, isWatching ? lookAtRoomAt : .max)
     }
     loop.poll(until: deadline, into: &links)
     encryption.tellFailures(of: loop, log)
@@ -228,14 +234,11 @@ struct Server: ~Copyable {
     inputs += storage.takeResults()
     inputs += scripts.takeResults()
     let now = loop.wokeAt
-    if now >= lookAtRoomAt || writtenBytes >= Self.lookAtRoomBytes {
-      lookedAtRoomAt = now
-      writtenBytes = 0
-      if let space = storage.space() { inputs.append(.diskSpace(space)) }
-      if node.lacksMemory { memory.giveBack(now) }
-      if let use = memory.measure(now) {
-        inputs.append(.memorySpace(MemorySpace(used: use.used, limit: use.limit)))
-      }
+    let hasChanged =
+      writtenBytes >= Self.lookAtRoomBytes || memory.hasChanged
+      || abs(loop.pendingBytes - measuredOutput) >= Self.lookAtRoomBytes
+    if now >= lookAtRoomAt || hasChanged {
+      measureRoom(now)
     }
     for link in links { inputs.append(.link(link)) }
     if now >= measureAt {
@@ -247,6 +250,24 @@ struct Server: ~Copyable {
       tellOfThisProcess()
     }
     links.removeEach()
+  }
+
+  /// Reports the free disk space and memory.
+  private mutating func measureRoom(_ now: UInt64) {
+    lookedAtRoomAt = now
+    (writtenBytes, measuredOutput) = (0, loop.pendingBytes)
+    if let space = storage.space() { inputs.append(.diskSpace(space)) }
+    if node.memoryTrimming != .none {
+      memory.giveBack(now, isUrgent: node.memoryTrimming == .urgent)
+    }
+    guard let use = memory.measure(now) else { return }
+    var space = MemorySpace(used: use.used, limit: use.limit, allocated: use.allocated)
+    (space.isExact, space.output) = (use.isExact, loop.pendingBytes)
+    inputs.append(.memorySpace(space))
+    // Clients that read are slowed down long before any connection is closed.
+    loop.limits.outputSoftMax =
+      node.lacksMemoryForAnswers ? 64 << 10 : LoopLimits.store.outputSoftMax
+    loop.limits.outputTotalMax = 2 * space.outputMax
   }
 
   private mutating func openLatePort() {

@@ -131,7 +131,8 @@ struct SeedRange {
   }
 
   private func replayCommand(_ seed: UInt64) -> String {
-    let planted = (bug.map { " --bug \($0.name)" } ?? "") + (focus.map { " --focus \($0)" } ?? "")
+    let planted =
+      (bug.map { " --bug \($0.name)" } ?? "") + (focus.map { " --focus \($0.rawValue)" } ?? "")
     return "shardkv-sim replay \(seed) --seconds \(seconds)\(planted)"
   }
 

@@ -54,7 +54,9 @@ struct JournalTests {
     var large = entry(1, term: 1)
     large.payload = [UInt8](repeating: 0, count: 2 << 20)
     try disk.append([large, entry(2, term: 1)], to: &journal)
-    #expect(try disk.recovered().state.entries == [large, entry(2, term: 1)])
+    var whole = smallSegments
+    whole.recoveredBytesMax = .max
+    #expect(try disk.recovered(whole).state.entries == [large, entry(2, term: 1)])
   }
 
   @Test func everyKillPointOfFormatIsTold() throws {

@@ -57,7 +57,7 @@ enum SampleNode {
       ],
       counters: counters.map { NodeStatus.Counter(name: $0.key, value: $0.value) },
       disk: NodeStatus.Disk(free: 40 << 30, total: 100 << 30, room: .enough),
-      memory: NodeStatus.Memory(used: 900 << 20, limit: 1 << 30, room: .low),
+      memory: .sample,
       clock: NodeStatus.Clock(group: 1_797_000_100_000, machines: 1_797_000_101_500),
       agreement: NodeStatus.Agreement(
         index: LogIndex(990), agreeing: 1, differed: 1, isSplit: false),
@@ -126,4 +126,14 @@ enum SampleNode {
 
 extension MetricsPage {
   var text: String { String(decoding: bytes, as: UTF8.self) }
+}
+
+extension NodeStatus.Memory {
+  fileprivate static var sample: Self {
+    var memory = Self(used: 900 << 20, limit: 1 << 30, room: .low)
+    memory.uses = NodeStatus.MemoryUses(
+      data: 880 << 20, log: 1 << 20, requests: 2 << 20, answers: 3 << 20, temporary: 4 << 20,
+      other: 5 << 20, free: 5 << 20)
+    return memory
+  }
 }

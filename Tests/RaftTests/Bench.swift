@@ -18,6 +18,7 @@ struct Bench {
   var reads: [ReadOutcome] = []
   var sections: [SnapshotChunk] = []
   var wanted: [WantedSection] = []
+  var wantedEntries: [WantedEntries] = []
   var hardState: HardState?
   var trust: Trust?
   var contradiction: LogIndex?
@@ -80,6 +81,7 @@ struct Bench {
       reads += ready.reads
       sections += ready.receivedSections
       wanted += ready.wantedSections
+      wantedEntries += ready.wantedEntries
       if let changed = ready.hardState { hardState = changed }
       if let changed = ready.trust { trust = changed }
       if let index = ready.contradiction { contradiction = index }
@@ -97,6 +99,7 @@ struct Bench {
     reads = []
     sections = []
     wanted = []
+    wantedEntries = []
   }
 
   /// Puts a message of replica `from` (counted from 1) in, and takes what comes out.

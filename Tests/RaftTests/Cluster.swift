@@ -92,6 +92,7 @@ final class Cluster {
     self.snapshotEvery = snapshotEvery
     self.settings.bugs = bugs
     self.settings.retainedEntries = snapshotEvery == nil ? settings.retainedEntries : 0
+    self.settings.absenceTicksMax = 0
     for node in 0..<count { start(node) }
   }
 

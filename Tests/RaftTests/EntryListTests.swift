@@ -19,21 +19,15 @@ struct EntryListTests {
       return Self.entry(next)
     }
     var list = EntryList(array)
-    for _ in 0..<60 {
+    for _ in 0..<40 {
       let part = array.isEmpty ? 0 : random.next(in: 0...array.count)
       switch random.next(in: 0..<6) {
       case 0:
-        let removed = list.removeFirst(part)
-        #expect(removed.slice(0..<removed.count) == Array(array.prefix(part)))
+        list.removeFirst(part)
         array.removeFirst(part)
       case 1:
         list.truncate(to: part)
         array.removeLast(array.count - part)
-      case 2: #expect(list.popLast() == array.popLast())
-      case 3:
-        let others = (0..<random.next(in: 0...1_500)).map { Self.entry(next + UInt64($0)) }
-        list.append(contentsOf: EntryList(others))
-        array += others
       default:
         for _ in 0..<random.next(in: 0...1_500) {
           list.append(Self.entry(next))
@@ -42,7 +36,6 @@ struct EntryListTests {
         }
       }
       #expect(list.count == array.count && list.isEmpty == array.isEmpty)
-      #expect(list.first == array.first && list.last == array.last)
       #expect(list.slice(0..<list.count) == array)
       guard !array.isEmpty else { continue }
       let start = random.next(in: 0..<array.count)

@@ -245,7 +245,7 @@ struct PaperReplicationTests {
   @Test("§7: a follower that needs what was compacted is sent the snapshot")
   func compactedEntriesComeAsSnapshot() {
     var settings = RaftSettings()
-    settings.retainedEntries = 0
+    (settings.retainedEntries, settings.absenceTicksMax) = (0, 0)
     var bench = Bench(settings: settings)
     bench.win()
     for _ in 0..<4 { _ = bench.node.propose([1]) }

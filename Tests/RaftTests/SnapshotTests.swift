@@ -52,7 +52,7 @@ struct SnapshotTests {
   /// one again, and then the log.
   @Test func sectionsAreSentUntilAnswered() {
     var settings = RaftSettings()
-    settings.retainedEntries = 0
+    (settings.retainedEntries, settings.absenceTicksMax) = (0, 0)
     var bench = Bench(
       entries: Bench.entries([1, 1, 1, 1]), term: 1, snapshot: Bench.metadata(4, 1),
       settings: settings)

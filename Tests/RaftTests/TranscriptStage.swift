@@ -73,7 +73,7 @@ struct TranscriptStage {
     case "replicas": replicas = value
     case "joiners": joiners = value
     case "leases": settings.leaseReads = true
-    case "retained": settings.retainedEntries = value
+    case "retained": (settings.retainedEntries, settings.absenceTicksMax) = (value, 0)
     case "bug":
       for named in PlantedBugs.named + PlantedBugs.namedInTests
       where named.name == words.last {

@@ -62,12 +62,8 @@ struct CatchUpScenarios {
     try awaitFollower()
   }
 
-  @Test(arguments: [false, true]) func aLeaderWithLittleRoomDoesNotWait(inMemory: Bool) throws {
-    if inMemory {
-      lab.simulator.reportMemory(used: 800 << 20, limit: 1 << 30, to: leader.host)
-    } else {
-      lab.simulator.leaveRoom(1_900 << 10, on: leader.host)
-    }
+  @Test func aLeaderWithLittleDiskSpaceDoesNotWait() throws {
+    lab.simulator.leaveRoom(1_900 << 10, on: leader.host)
     #expect(try write(80) < 2 * Self.snapshotBytes)
     try awaitFollower()
   }

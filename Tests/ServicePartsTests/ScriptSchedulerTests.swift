@@ -16,7 +16,7 @@ struct ScriptSchedulerTests {
   init() throws { group = try Group(groups: 2) }
 
   private mutating func add(_ line: String, of number: UInt64, now: UInt64 = 0) throws {
-    scripts.add(try request(line), of: client(number), &group.machine, hasEngine: true, now: now)
+    scripts.add(try request(line), of: client(number), group.machine, hasEngine: true, now: now)
   }
 
   /// Runs the next batch, and returns its entry.

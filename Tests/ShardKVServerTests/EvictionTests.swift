@@ -12,45 +12,10 @@ import Wire
 
 /// A leader that deletes keys when the memory of its process runs out.
 struct EvictionTests {
-  private static let limit: UInt64 = 256 << 20
-  private static let reserve: UInt64 = 32 << 20
+  private static let limit: UInt64 = 1 << 20
+  private static let reserve: UInt64 = 256 << 10
 
   private func space(_ used: UInt64) -> MemorySpace { MemorySpace(used: used, limit: Self.limit) }
-
-  @Test func dataMayGrowIntoTheFreeMemory() {
-    var limit = DataLimit()
-    #expect(limit.excess(of: .max) == 0)
-    limit.measured(space(100 << 20), data: 80 << 20)
-    #expect(limit.bytes == (80 + 256 - 100 - 40) << 20)
-    #expect(limit.excess(of: 196 << 20) == 0 && limit.excess(of: 197 << 20) == 1 << 20)
-  }
-
-  /// The process does not become smaller when keys are deleted.
-  @Test func aLargeProcessDoesNotLoseAllKeys() {
-    var limit = DataLimit()
-    limit.measured(space(217 << 20), data: 180 << 20)
-    #expect(limit.excess(of: 180 << 20) == 1 << 20)
-    for _ in 0..<100 { limit.measured(space(217 << 20), data: 170 << 20) }
-    #expect(limit.bytes == 179 << 20)
-    // What does not fit into the freed memory is made up for.
-    limit.measured(space(220 << 20), data: 179 << 20)
-    #expect(limit.bytes == 176 << 20)
-    limit.measured(space(200 << 20), data: 150 << 20)
-    #expect(limit.bytes == 166 << 20)
-  }
-
-  /// Snapshots and clients may use a part of the reserve, because the data does not grow into it.
-  @Test func writesGoOnWhileKeysAreDeleted() {
-    var room = MemoryCapacity()
-    let used = Self.limit - Self.reserve * 3 / 4
-    room.measured(space(used), evicts: true, now: 1)
-    #expect(room.level == .enough)
-    room.measured(space(used), now: 1)
-    #expect(room.level == .low)
-    #expect(room.event(after: .enough)?.message.contains("less than the reserve") == true)
-    room.measured(space(Self.limit - 1), evicts: true, now: 1)
-    #expect(room.event(after: .enough)?.message.contains("less than half of the reserve") == true)
-  }
 
   @Test func theLeaderDeletesKeys() throws {
     var leader = try UpgradedLeader.make(isProxy: true)
@@ -59,7 +24,8 @@ struct EvictionTests {
     leader.seat.table.service.machine.eviction.policies = [0: .allKeysLRU]
     for number in 0..<50 { _ = try leader.ask("SET k\(number) x", client) }
     let count = leader.seat.table.service.machine.keyCount()
-    leader.seat.table.take([.memorySpace(space(Self.limit - Self.reserve * 5 / 4 + 1_000))])
+    let log = UInt64(leader.seat.table.node.raft.bytesInMemory)
+    leader.seat.table.take([.memorySpace(space(Self.limit - Self.reserve * 5 / 4 + log + 500))])
     leader.seat.table.pass(milliseconds: 30)
     try leader.settle()
     let left = leader.seat.table.service.machine.keyCount()
@@ -67,6 +33,23 @@ struct EvictionTests {
     let answer = try leader.ask("INFO everything", client)
     #expect(answer.contains("evicted_keys:\(count - left);"))
     #expect(answer.contains("maxmemory_policy:allkeys-lru;"))
+  }
+
+  @Test(arguments: [
+    ("EXISTS k", false), ("TTL k", false), ("TYPE k", false), ("OBJECT ENCODING k", false),
+    ("GET k", true), ("STRLEN k", true), ("CLIENT NO-TOUCH ON\r\nGET k", false),
+    ("CLIENT NO-TOUCH ON\r\nMGET k k", false), ("CLIENT NO-TOUCH ON\r\nTOUCH k", true),
+  ])
+  func onlyReadsOfValuesAreUses(lines: String, isUse: Bool) throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let client = leader.seat.table.redis(1)
+    _ = try leader.ask("SET k x", client)
+    leader.seat.table.service.machine.eviction.policies = [0: .allKeysLRU]
+    #expect(try leader.ask(lines, client).count > (lines.hasPrefix("CLIENT") ? 4 : 0))
+    let (machine, key) = (leader.seat.table.service.machine, Array("k".utf8))
+    let map = machine.shards[machine.layout.shard(of: key).index].keys.map
+    let lastUse = withExtendedLifetime(map) { key.withUnsafeBytes { map.find($0)?.lastUse } }
+    #expect((lastUse != 0) == isUse)
   }
 
   @Test func usesAreToldInSmallMessages() throws {

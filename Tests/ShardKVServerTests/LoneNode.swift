@@ -31,8 +31,6 @@ struct LoneNode<Service: NodeService> {
   private(set) var mostSentBytes = 0
   /// The most entries that were applied in one turn.
   private(set) var mostApplied: UInt64 = 0
-  /// The most entries that were freed in one turn that did not let go of any.
-  private(set) var mostFreed = 0
   private var background = BackgroundWorker()
   private var engine = PlainEngine()
   /// The thread for scripts does not answer for now.
@@ -90,10 +88,9 @@ struct LoneNode<Service: NodeService> {
   mutating func take(_ inputs: [NodeInput]) {
     var pending = inputs
     repeat {
-      let (applied, waiting) = (node.applied.rawValue, node.entriesToFree.count)
+      let applied = node.applied.rawValue
       let effects = node.turn(now, pending)
       mostApplied = max(mostApplied, node.applied.rawValue - applied)
-      mostFreed = max(mostFreed, waiting - node.entriesToFree.count)
       pending = []
       files.perform(effects.files)
       for link in effects.links { execute(link) }

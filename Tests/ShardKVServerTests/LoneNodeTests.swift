@@ -192,21 +192,17 @@ struct LoneNodeTests {
     #expect(left..<2 * left + 1_000 ~= after.node.journalBytesSinceSnapshot)
   }
 
-  /// What the log let go of is freed in turns that follow each other, each with its share of it:
-  /// nothing needs to happen for the next.
-  @Test func entriesAreFreedAtOnceInTurns() throws {
+  @Test func aLongLogIsAppliedFromTheDisk() throws {
     var settings = NodeSettings()
-    settings.appliedBytesMax = 1_000
-    let before = try registered(300, settings)
+    (settings.journal.segmentBytes, settings.journal.recoveredBytesMax) = (4 << 10, 500)
     settings.raft.retainedEntries = 10
-    settings.snapshotBytes = 16 << 10
-    settings.snapshotFactor = 0
+    let before = try registered(300, settings)
+    #expect(before.node.raft.entries(after: .zero).count <= 12)
     var node = try LoneNode<ControllerService>(before.files, settings: settings)
-    for _ in 0..<200 where node.node.counters.snapshotsMade == 0 { node.pass(milliseconds: 10) }
-    #expect(node.node.counters.snapshotsMade == 1)
-    let waiting = node.node.entriesToFree.count
-    #expect(waiting == 0)
-    #expect(1...30 ~= node.mostFreed)
+    #expect(node.node.raft.bytesInMemory <= 500)
+    node.pass(milliseconds: 2_000)
+    #expect(node.node.applied.rawValue > 300 && node.node.raft.snapshot == .zero)
+    #expect(node.node.service.stateHash() == before.node.service.stateHash())
   }
 
   @Test func restartFromASnapshotIsTheSame() throws {

@@ -52,8 +52,12 @@ struct EvictionTests {
   @Test func aChangedKeyStays() {
     var random = SeededGenerator(seed: 2)
     var group = group([0: .volatileTTL], [0: 3]) { " PXAT \(1_000 + $0)" }
-    let keys = group.machine.keysToEvict(bytes: 1 << 20, random: &random)
-    #expect(numbers(keys) == [0, 1, 2])
+    #expect(numbers(group.machine.keysToEvict(bytes: 1 << 20, random: &random)) == [0])
+    let keys = (0..<3).map { name(0, $0) }.map { key in
+      let marks = group.machine.shards[group.machine.layout.shard(of: key).index].keys
+        .marks(of: key, now: 1)
+      return EvictedKey(key: key, revision: marks?.modified ?? 0)
+    }
     #expect(group.run("PERSIST key:1") == [":1"])
     group.machine.listsEvents = true
     group.apply(.evict(keys))
@@ -104,6 +108,69 @@ struct EvictionTests {
     #expect(lost < 25)
   }
 
+  /// Nodes in the middle of a deep tree skip the prefix of the database.
+  @Test(arguments: [0, 1]) func samplesReachAllLeavesOfADatabase(database: Int) {
+    var random = SeededGenerator(seed: 9)
+    var map = ByteMap()
+    for number in 0..<20_000 { for one in 0...2 { map.put(name(one, number), [1]) } }
+    var seen: Set<[UInt8]> = []
+    for _ in 0..<200 { map.visitAnyLeaf(of: database, &random) { seen.insert(Array($0.key)) } }
+    #expect(seen.count > 4_000 && seen.allSatisfy { DatabaseNames.split($0).database == database })
+    let count = map.estimatedCount(of: database)
+    #expect(abs(count - 25_000) < 15_000, "\(count)")
+    #expect(map.estimatedCount(of: 3) == 0)
+  }
+
+  /// The mean size of all keys says nothing about the victims.
+  @Test(arguments: [10, 5_000]) func asManyKeysGoAsAreNeeded(valueBytes: Int) {
+    var random = SeededGenerator(seed: 5)
+    var group = group([1: .allKeysRandom], [0: 2_000, 1: 500]) { _ in "" }
+    for number in 0..<500 {
+      _ = group.run("SETRANGE \(String(decoding: name(1, number), as: UTF8.self)) \(valueBytes) x")
+    }
+    let (before, wanted) = (group.machine.memoryBytes, 20 * (valueBytes + 64))
+    group.apply(.evict(group.machine.keysToEvict(bytes: wanted, random: &random)))
+    #expect(wanted..<wanted + valueBytes + 100 ~= before - group.machine.memoryBytes)
+  }
+
+  @Test(arguments: EvictionPolicy.allCases) func volatileKeysAreOnlyThoseWithADeadline(
+    policy: EvictionPolicy
+  ) {
+    var random = SeededGenerator(seed: 6)
+    var group = group([0: policy], [0: 600]) { $0 % 100 == 0 ? " PXAT 9000" : "" }
+    while case let keys = group.machine.keysToEvict(bytes: 5_000, random: &random), !keys.isEmpty {
+      group.apply(.evict(keys))
+    }
+    #expect(group.machine.keyCount() == (policy.name.hasPrefix("volatile") ? 594 : 0))
+    #expect(EvictionPolicy(name: policy.name.uppercased()) == policy)
+    #expect(policy.substitute.level == .five && policy.substitute.isVolatile == policy.isVolatile)
+  }
+
+  /// Although all other keys were used later.
+  @Test func rarelyUsedKeysGoFirst() {
+    var random = SeededGenerator(seed: 7)
+    var group = group([0: .allKeysLFU], [0: 2_000])
+    let frequent = (0..<400).map { name(0, $0 * 5) }
+    for _ in 0..<50 { group.machine.noteUse(of: frequent) }
+    group.machine.noteUse(of: (0..<2_000).filter { $0 % 5 != 0 }.map { name(0, $0) })
+    var lost = 0
+    while group.machine.keyCount() > 800 {
+      let keys = group.machine.keysToEvict(bytes: 5_000, random: &random)
+      lost += keys.count { frequent.contains($0.key) }
+      group.apply(.evict(keys))
+    }
+    #expect(lost < 20)
+  }
+
+  @Test func frequenciesRiseSlowlyAndFallEachMinute() {
+    var random = SeededGenerator(seed: 8)
+    var frequency = UseFrequency(0, now: 0)
+    for _ in 0..<1_000 { _ = frequency.count(chance: random.next()) }
+    #expect(15...24 ~= frequency.counter)
+    #expect(UseFrequency(frequency.bits, now: 180_000).counter == frequency.counter - 3)
+    #expect(UseFrequency(frequency.bits, now: 3_600_000).counter == 0)
+  }
+
   @Test func policiesOutliveARestart() throws {
     var group = group([0: .allKeysLRU, 7: .volatileTTL], [0: 10])
     let hash = group.machine.stateHash()
@@ -120,8 +187,9 @@ struct EvictionTests {
     let key: [UInt8] = [1, 2, 3]
     for version in [1, 65_534, 65_535, 65_536, 1 << 40] as [UInt64] {
       map.put(key, [7], .init(version: version, modified: 5, deadline: 9, kind: .hash))
-      let last = key.withUnsafeBytes { map.noteUse(of: $0, at: 3) }
-      #expect(last != nil)
+      let entry = key.withUnsafeBytes { map.find($0) }
+      #expect(entry?.lastUse == (version == 1 ? 0 : 3))
+      entry?.lastUse = 3
       let marks = map.withElement(of: key) { $0.marks }
       #expect(marks == EntryMarks(version: version, modified: 5, deadline: 9, kind: .hash))
       #expect(map.value(of: key)?.value == [7])

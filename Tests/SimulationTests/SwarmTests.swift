@@ -56,6 +56,18 @@ struct SwarmTests {
     #expect(result.totals[.slowFollowers] == (isPlanted ? 0 : 1))
   }
 
+  @Test func nodesEvictAndRunShortOfMemoryUnderFaults() {
+    var totals = SwarmTotals()
+    for seed in 1...20 as ClosedRange<UInt64> where totals[.evictedKeys] == 0 {
+      let result = SwarmRun(SwarmOptions(seed: seed, seconds: 20, focus: .memory)).run()
+      #expect(result.failure == nil)
+      for counter in [.memoryShortages, .evictedKeys] as [SwarmCount] {
+        totals[counter] += result.totals[counter]
+      }
+    }
+    #expect(totals[.memoryShortages] > 0 && totals[.evictedKeys] > 0)
+  }
+
   /// Without other faults than copies that are put back.
   private func copies(seed: UInt64, bugs: PlantedBugs = []) -> SwarmResult {
     var options = Self.options(seed: seed, bugs: bugs)

@@ -35,13 +35,18 @@ struct ProcessMemoryTests {
     #expect(Self.limit(cgroups, ["\(root)/memory.limit_in_bytes": "8000\n"]) == 8000)
     let none = ["\(root)/memory.limit_in_bytes": "9223372036854771712\n"]
     #expect(Self.limit(cgroups, none) == 1 << 20)
+    // The limit of a parent that the container cannot see.
+    let stat = "cache 5\nhierarchical_memory_limit 7000\nhierarchical_memsw_limit 1\n"
+    #expect(Self.limit(cgroups, none.merging(["\(root)/memory.stat": stat]) { $1 }) == 7000)
   }
 
   @Test func aProcessHasSomeMemoryAndALimitThatIsGiven() throws {
-    var memory = ProcessMemory(limit: 1 << 40)
+    var memory = ProcessMemory(limit: 1 << 20)
     let measured = memory.measure(1)
     let measure = try #require(measured)
-    #expect(measure.limit == 1 << 40 && measure.used > 100_000)
+    #expect(measure.limit == 1 << 20 && measure.used > 100_000)
+    var generous = ProcessMemory(limit: 1 << 50)
+    #expect(generous.limit(1) ?? .max < 1 << 50, "the machine has less")
     var none = ProcessMemory(limit: 0)
     #expect(none.measure(1) == nil)
   }

@@ -87,11 +87,11 @@ struct StorageThreadTests {
     #expect(told.contains("[2, 3]") && told.contains("removed true"))
     #expect(try folder.isEmpty())
     orders.send(.read(read))
-    guard case .failed(let error)? = take(1, from: box).first else {
-      Issue.record("a file that is gone was read")
+    guard case .result(.read(read, let bytes))? = take(1, from: box).first else {
+      Issue.record("a segment that was removed in the meantime must not end the thread")
       return
     }
-    #expect(error.call == "open")
+    #expect(bytes.isEmpty)
   }
 
   /// Tells when it is freed.

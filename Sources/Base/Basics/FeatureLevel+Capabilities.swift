@@ -100,6 +100,9 @@ extension FeatureLevel {
   package static let scriptsBeforeExpiry = six
   package var appliesScriptsBeforeExpiry: Bool { self >= .scriptsBeforeExpiry }
 
+  /// The eviction policies `volatile-lru`, `volatile-random`, `allkeys-lfu` and `volatile-lfu`.
+  package static let allEvictionPolicies = six
+
   /// A node that stops asks other nodes to close their connections first. This depends on the
   /// programs at both ends of a connection, not on the level of a group.
   package static let stopAnnouncements = six

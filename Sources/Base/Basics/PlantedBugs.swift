@@ -185,6 +185,14 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
   package static var departuresUnnoticed: Self { Self(rawValue: 1 << 98) }
   /// The bugs in what surrounds transactions over several groups.
   package static var aroundTransactions: Self { Self(rawValue: 0b111 << 96) }
+  /// An entry is read from the segment that first had its index, although a later one replaces it.
+  package static var readsReplacedEntries: Self { Self(rawValue: 1 << 99) }
+  /// All entries that were read from the disk are applied, whether or not they are committed.
+  package static var replaysUncommitted: Self { Self(rawValue: 1 << 100) }
+  /// A replica that starts does not see the memberships in the entries that stay on the disk.
+  package static var storedMembershipsForgotten: Self { Self(rawValue: 1 << 101) }
+  /// The bugs that need entries that are only on the disk.
+  package static var inStoredLog: Self { Self(rawValue: 0b111 << 99) }
 
   /// All planted bugs with their names for `shardkv-sim --bug`.
   package static let named: [(name: String, bug: PlantedBugs)] = [
@@ -258,6 +266,9 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
     ("withdrawals-ignored", .withdrawalsIgnored),
     ("level-assumed", .levelAssumed),
     ("departures-unnoticed", .departuresUnnoticed),
+    ("reads-replaced-entries", .readsReplacedEntries),
+    ("replays-uncommitted", .replaysUncommitted),
+    ("stored-memberships-forgotten", .storedMembershipsForgotten),
   ]
 
   /// Bugs that only specific tests look for, because a random search hardly ever triggers them.

@@ -113,6 +113,10 @@ void shardkv_blocks_keep(bool keeps) {
   if (keeps) return;
   while (shardkv_blocks_free(waiting_max)) {
   }
+  shardkv_blocks_drop_spare();
+}
+
+void shardkv_blocks_drop_spare(void) {
   while (spare > 0) drop_spare();
 }
 

@@ -1,3 +1,5 @@
+import Basics
+
 /// Which keys of a database are deleted when memory runs out. The numbers are in the logs of
 /// controllers and groups, and never change.
 package enum EvictionPolicy: UInt8, Hashable, Sendable, CaseIterable {
@@ -7,6 +9,38 @@ package enum EvictionPolicy: UInt8, Hashable, Sendable, CaseIterable {
   case allKeysRandom = 2
   /// The keys that were not used for the longest time, as far as a sample shows.
   case allKeysLRU = 3
+  case volatileLRU = 4
+  case volatileRandom = 5
+  /// The keys that are used least often, as far as a sample shows.
+  case allKeysLFU = 6
+  case volatileLFU = 7
+
+  /// What decides which keys go first.
+  package enum Order: Sendable {
+    case deadline, random, recency, frequency
+  }
+
+  package var order: Order {
+    switch self {
+    case .volatileTTL: .deadline
+    case .allKeysRandom, .volatileRandom: .random
+    case .allKeysLRU, .volatileLRU: .recency
+    case .allKeysLFU, .volatileLFU: .frequency
+    }
+  }
+
+  /// Whether only keys with a deadline are deleted.
+  package var isVolatile: Bool {
+    self != .allKeysRandom && self != .allKeysLRU && self != .allKeysLFU
+  }
+
+  /// The feature level from which programs know this policy.
+  package var level: FeatureLevel { self == substitute ? .eviction : .allEvictionPolicies }
+
+  /// The most similar policy of feature level 5. It may delete the same keys, in another order.
+  package var substitute: EvictionPolicy {
+    isVolatile ? .volatileTTL : self == .allKeysLFU ? .allKeysLRU : self
+  }
 
   /// Redis' name, as in its setting `maxmemory-policy`.
   package var name: String {
@@ -14,12 +48,18 @@ package enum EvictionPolicy: UInt8, Hashable, Sendable, CaseIterable {
     case .volatileTTL: "volatile-ttl"
     case .allKeysRandom: "allkeys-random"
     case .allKeysLRU: "allkeys-lru"
+    case .volatileLRU: "volatile-lru"
+    case .volatileRandom: "volatile-random"
+    case .allKeysLFU: "allkeys-lfu"
+    case .volatileLFU: "volatile-lfu"
     }
   }
 
-  /// `nil`: this is not the name of a policy that is supported.
+  /// Takes any letter case. `nil`: this is not the name of a policy that is supported.
   package init?(name: String) {
-    guard let policy = Self.allCases.first(where: { $0.name == name }) else { return nil }
+    guard let policy = Self.allCases.first(where: { $0.name == name.lowercased() }) else {
+      return nil
+    }
     self = policy
   }
 

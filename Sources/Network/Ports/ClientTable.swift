@@ -40,6 +40,8 @@ package struct ClientTable<Client: PortClient>: Sendable {
   /// The bytes of all clients' requests that are incomplete or have not started. The port can add
   /// what it holds for them elsewhere.
   package var heldBytes = 0
+  /// Above so many ``heldBytes``, clients that wait for an answer are not read.
+  package var inputMax = Int.max
   /// Large requests have a budget of their own, and are not in ``heldBytes``.
   package var large = LargeRequests()
 
@@ -180,7 +182,7 @@ package struct ClientTable<Client: PortClient>: Sendable {
   private mutating func updatePause(of client: Client, _ now: UInt64) {
     let held = client.heldBytes
     let isFull =
-      held > limits.inputBytesMax || held > 0 && heldBytes > limits.inputTotalMax / 2
+      held > limits.inputBytesMax || held > 0 && heldBytes > min(limits.inputTotalMax / 2, inputMax)
     // Read on while a request is incomplete, but not while one only waits for its turn.
     let isWaiting =
       !client.isIdle || client.state.isReady || client.state.isCongested || client.state.isHeld

@@ -27,7 +27,8 @@ package struct LargeRequests: Sendable {
 
   /// The oldest first.
   private var requests: [Request] = []
-  private var total = 0
+  /// The bytes of all large requests.
+  package private(set) var total = 0
   /// The most bytes of all, by the last measurement of the memory.
   private var room = Int.max
   private var readsOldest = false

@@ -8,6 +8,8 @@ package struct ReplicaState: Sendable {
     /// This replica has too little, but another one may have enough and become the leader, so
     /// writes that may make the data grow wait for a moment.
     case sought
+    /// Memory is about to be freed, so writes that may make the data grow wait for that.
+    case awaited
     case noGrowth
     case noWrites
   }

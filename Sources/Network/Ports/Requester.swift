@@ -15,6 +15,8 @@ package struct Requester: Hashable, Sendable {
   }
 
   package let origin: Origin
+  /// How many of its last commands are not in its entry, and must be sent again.
+  package var omitted: UInt32 = 0
   /// The client's connection. A part of the node has one that no port ever creates.
   package let connection: ConnectionID
   /// A number that this connection, or this part, uses only once.

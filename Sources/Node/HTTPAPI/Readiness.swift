@@ -5,7 +5,7 @@ extension ReplicaState.Room {
   /// Which writes are refused because disks or memory are full; `nil`: none.
   var problem: String? {
     switch self {
-    case .enough, .sought: nil
+    case .enough, .sought, .awaited: nil
     case .noGrowth:
       "writes that make the data grow are refused: too many disks or memories are nearly full"
     case .noWrites:

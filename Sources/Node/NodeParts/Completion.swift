@@ -29,6 +29,8 @@ package struct ProposedWrite: Sendable {
   package var payload: [UInt8]
   /// The clients of its last commands, in their order.
   package var others: [CommandShare]
+  /// How many bytes its commands may allocate besides their arguments.
+  package var growth = 0
 
   package init(_ payload: [UInt8], for requester: Requester, others: [CommandShare] = []) {
     self.requester = requester

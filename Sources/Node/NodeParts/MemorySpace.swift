@@ -4,15 +4,42 @@ package struct MemorySpace: Hashable, Sendable {
   package var used: UInt64
   /// The system kills the process if it uses more.
   package var limit: UInt64
+  /// The part of ``used`` that is not free memory of the allocator.
+  package var allocated: UInt64
+  /// `false`: ``allocated`` is an earlier measurement, corrected only by the changes of the keys.
+  package var isExact = true
+  /// The bytes that wait to be sent on connections.
+  package var output = 0
 
-  package init(used: UInt64, limit: UInt64) {
+  package init(used: UInt64, limit: UInt64, allocated: UInt64? = nil) {
     self.used = used
     self.limit = limit
+    self.allocated = min(allocated ?? used, used)
   }
-
-  package var free: UInt64 { limit - min(used, limit) }
 
   /// What data must leave free: an eighth of the limit, but at least 32 MiB, or a quarter of the
   /// limit if that is less.
   package var reserve: UInt64 { min(limit / 4, max(32 << 20, limit / 8)) }
+
+  /// The ``output`` above which long answers wait, however much memory is free.
+  package var outputMax: Int { Int(clamping: max(128 << 20, limit / 8)) }
+}
+
+/// What the parts of a service may take from the memory of their node, in bytes.
+package struct MemoryAllowance: Hashable, Sendable {
+  /// The limit of the process.
+  package var limit: UInt64 = 0
+  /// The memory of keys and values above which a cache evicts.
+  package var dataMax = Int.max / 2
+  /// What large requests can still take; negative if even the reserve for them is in use.
+  package var spare = Int.max / 2
+  /// How much the unparsed requests of all clients may take before waiting clients are not read.
+  package var inputMax = Int.max / 2
+  /// What answers can still take, and what those take that wait to be sent.
+  package var answerRoom = Int.max / 2
+  package var output = 0
+  /// Whether a copy of the state keeps old values, so that changing a value may copy it.
+  package var isRetaining = false
+
+  package init() {}
 }

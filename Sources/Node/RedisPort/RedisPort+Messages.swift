@@ -152,10 +152,12 @@ extension RedisPort {
     _ client: RedisClient, _ kind: Subscription.Kind, _ names: [[UInt8]]
   ) {
     let cost = names.reduce(0) { $0 + Topics.bytes(of: $1) }
-    if (client.subscriptions?.bytes ?? 0) + cost > settings.subscriptionBytesMax {
+    let share =
+      server.settings.memoryMax == 0 ? .max : Int(clamping: server.settings.memoryMax / 16)
+    if (client.subscriptions?.bytes ?? 0) + cost > min(settings.subscriptionBytesMax, share / 4) {
       return fail(client, CommandError("ERR this client has too many subscriptions"))
     }
-    if server.topics.bytes + cost > settings.subscriptionBytesTotalMax {
+    if server.topics.bytes + cost > min(settings.subscriptionBytesTotalMax, share) {
       return fail(
         client, CommandError("ERR the clients of this server have too many subscriptions"))
     }

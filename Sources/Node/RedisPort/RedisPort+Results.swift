@@ -36,6 +36,8 @@ extension RedisPort {
 
     /// The version of the protocol for the next answer; `nil`: the client wants none.
     package var version: RESPVersion? { client.pipeline.nextVersion }
+    /// Whether its reads count as uses of their keys.
+    package var isTouching: Bool { client.session.isTouching }
   }
 
   /// Takes out the client that waits for a read; `nil`: there is none any more.
@@ -73,6 +75,12 @@ extension RedisPort {
 
   /// Puts the client back, which continues to wait.
   package mutating func putBack(_ reader: consuming Reader) { clients.putBack(reader.client) }
+
+  /// Puts the client back, whose read is repeated after a moment, without a time limit.
+  package mutating func postpone(_ reader: consuming Reader) {
+    stall(reader.client, withoutTimeout: true)
+    leave(reader.client)
+  }
 
   /// The answer to ``Question/store(_:)`` or ``Question/commands(_:_:)``.
   package mutating func answer(_ reader: consuming Reader, _ result: StoreResult) {

@@ -235,10 +235,15 @@ package struct RedisPort: Sendable {
   /// Adds what commands have found.
   package mutating func count(_ keys: KeyCounts) { counters.keys += keys }
 
-  /// The budget for large requests.
-  package var large: LargeRequests {
-    get { clients.large }
-    set { clients.large = newValue }
+  package var large: LargeRequests { clients.large }
+
+  /// About how many bytes of memory the requests of clients take.
+  package var requestBytes: Int { clients.heldBytes + clients.large.total }
+
+  /// Takes the bytes of memory that large requests can still use, and all waiting input.
+  package mutating func limitRequests(spare: Int, inputMax: Int) {
+    clients.large.measured(spare: spare)
+    clients.inputMax = inputMax
   }
 
   package var clientCount: Int { clients.count }

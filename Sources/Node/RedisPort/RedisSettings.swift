@@ -50,7 +50,7 @@ package struct RedisSettings: Sendable {
   /// How long a request waits until a leader is elected or a shard has arrived.
   package var timeoutMilliseconds: UInt64 = 2_000
   /// The most bytes of names that one client, and all clients, may subscribe to, where each name
-  /// counts 128 more.
+  /// counts 128 more. All clients get at most a sixteenth of the memory, and one a quarter of that.
   package var subscriptionBytesMax = 16 << 20
   package var subscriptionBytesTotalMax = 128 << 20
   /// How many keys one SCAN looks at, whatever number it asks for.

@@ -59,6 +59,10 @@ extension RedisPort {
   mutating func checkCapacity(_ client: RedisClient) -> Submission? {
     switch server.replica.room {
     case .enough: return nil
+    case .awaited:
+      // The node ends this state by itself.
+      let grows = client.pipeline.request.map { $0.growsData || $0.needsScriptEngine } ?? false
+      return grows ? stall(client, withoutTimeout: true) : nil
     case .sought where client.pipeline.isWrite: return stall(client)
     case .sought, .noGrowth: return refuseForCapacity(client, growthOnly: true) ? .answered : nil
     case .noWrites: return refuseForCapacity(client, growthOnly: false) ? .answered : nil

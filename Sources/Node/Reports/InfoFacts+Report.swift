@@ -17,6 +17,9 @@ extension InfoFacts {
     uptimeSeconds = Int64(clamping: report.status.uptimeSeconds ?? 0)
     wallMicroseconds = Int64(clamping: now.wall * 1_000)
     dataMemory = report.status.shards.reduce(0) { $0 + Int64($1.bytes) }
+    if let memory = report.status.memory, let uses = memory.uses {
+      memoryUses = (uses.named + [("available", memory.available)]).map { .init($0, bytes: $1) }
+    }
     let used = machine.databases()
     let (keys, life) = machine.deadlineCounts()
     let others = used.reduce(0) { $0 + $1.withDeadline }

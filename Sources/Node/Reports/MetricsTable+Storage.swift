@@ -69,6 +69,19 @@ extension MetricsTable {
       $0.status.memory.map { Double($0.limit) }
     },
     NodeMetric(
+      "shardkv_memory_use_bytes", .gauge,
+      "What the memory is used for: data, log, requests, answers, temporary, other, or free.",
+      labels: ["use"]
+    ) { reading in
+      reading.status.memory?.uses?.named.map { Sample(Double($0.bytes), $0.name) } ?? []
+    },
+    NodeMetric(
+      "shardkv_memory_available_bytes", .gauge,
+      "How much the data can still grow before writes are refused or keys are evicted."
+    ) {
+      $0.status.memory.map { Double($0.available) }
+    },
+    NodeMetric(
       "shardkv_growth_refused", .gauge,
       "1 while there is too little disk or memory for writes that may make the data grow.",
       labels: ["resource"]

@@ -35,6 +35,8 @@ package struct ScriptBatch: Sendable {
   fileprivate let refusesGrowth: Bool
   fileprivate let allowsDebug: Bool
   fileprivate let random: SeededGenerator
+  /// The memory that large requests can still take, in bytes.
+  package var spareBytes = Int.max
 
   package init(
     number: UInt64, _ tasks: [Work], on machine: ShardGroupMachine,
@@ -64,10 +66,12 @@ package struct ScriptBatch: Sendable {
       }
     }
     machine.advanceClock(to: time)
-    var run = ScriptRun(
-      ScriptStage(
-        machine, level: level, time: time, refusesGrowth: refusesGrowth, allowsDebug: allowsDebug,
-        random: random))
+    var stage = ScriptStage(
+      machine, level: level, time: time, refusesGrowth: refusesGrowth, allowsDebug: allowsDebug,
+      random: random)
+    // The stage may still exist when its entry is applied.
+    stage.growthMax = spareBytes / 2
+    var run = ScriptRun(consume stage)
     var results = [StoreResult?](repeating: nil, count: tasks.count)
     var handedOn: [Int] = []
     var continued: [(Requester, ScriptContinuation)] = []
@@ -87,7 +91,7 @@ package struct ScriptBatch: Sendable {
     return ScriptResults(
       number: number, results: results, handedOn: handedOn, continued: continued,
       entry: run.stage.entry, messages: run.stage.published, lines: run.stage.lines,
-      counts: run.counts, keyCounts: run.stage.keyCounts)
+      counts: run.counts, keyCounts: run.stage.keyCounts, readKeys: run.stage.readKeys)
   }
 
   private static func result(
@@ -128,4 +132,6 @@ package struct ScriptResults: Sendable {
   /// How many scripts have run to their end, and how many were ended.
   let counts: (finished: Int, ended: Int)
   let keyCounts: KeyCounts
+  /// The keys that they have read, for eviction.
+  package var readKeys: [[UInt8]] = []
 }

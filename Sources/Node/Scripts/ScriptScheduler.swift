@@ -131,7 +131,7 @@ package struct ScriptScheduler: Sendable {
   /// Takes a request whose result the leader must know before it is in the log.
   /// - Parameter hasEngine: whether the operator allows scripts.
   package mutating func add(
-    _ request: StoreRequest, of requester: Requester, _ machine: inout ShardGroupMachine,
+    _ request: StoreRequest, of requester: Requester, _ machine: ShardGroupMachine,
     hasEngine: Bool, now: UInt64
   ) {
     let job = Job(requester: requester, request: request)
@@ -139,7 +139,6 @@ package struct ScriptScheduler: Sendable {
     if !hasEngine, request.needsScriptEngine { return refuse([job], .scriptsOff) }
     if refusesWrites(now) { return refuse([job], .scriptBusy) }
     if machine.configuration.groups.count > 1, search.begin(for: job, machine) { return }
-    machine.noteUse(of: request.keys)
     waiting.append(job)
   }
 

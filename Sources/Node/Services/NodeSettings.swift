@@ -34,13 +34,14 @@ package struct NodeSettings: Sendable {
 
   /// A snapshot begins when the journal since the last one has at least this many bytes…
   package var snapshotBytes: UInt64 = 16 << 20
-  /// …and at least this many times the size of the newest snapshot.
-  package var snapshotFactor = 0.2
-  /// If almost nothing was written for so long, a sixteenth of these bytes and a tenth of that
-  /// factor are enough. This releases the log from memory, and the next start has little to apply.
+  /// …and at least this many times the size of the newest snapshot; a fifth of that while the disk
+  /// is nearly full.
+  package var snapshotFactor = 1.0
+  /// If almost nothing was written for so long, a sixteenth of these bytes and a fiftieth of that
+  /// factor are enough, so that the next start has little to apply.
   package var quietMilliseconds: UInt64 = 10_000
-  /// A leader puts a snapshot off for a follower that is catching up, until the journal since the
-  /// last one has this many times the size of that…
+  /// For a follower that is behind, a leader keeps the log before its snapshot, or puts the next
+  /// snapshot off, until that log has this many times the size of the snapshot…
   package var catchUpFactor: UInt64 = 4
   /// …and this many times ``snapshotBytes``.
   package var catchUpBytesFactor: UInt64 = 16

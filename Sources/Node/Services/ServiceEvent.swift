@@ -27,8 +27,7 @@ package enum ServiceEvent: Sendable {
   /// These controllers were created to replace lost ones, so they learn the configurations from the
   /// groups.
   case replacesLostControllers
-  /// `spare`: how many more bytes the process can use before writes are refused.
-  case memoryMeasured(MemorySpace, spare: Int)
+  indirect case memoryMeasured(MemoryAllowance)
   /// The memory of the process has become low, or is sufficient again.
   case memoryChanged(isShort: Bool)
   /// The client of another node's request has left; with `nil`, that node's connection has ended.
@@ -105,6 +104,11 @@ package struct ServiceUsage: Sendable {
   package var snapshotBytes: UInt64?
   /// Whether whole shards of other groups are being copied here.
   package var isCopyingShards = false
+  /// About how many bytes of memory the keys and values take, and the requests of its clients.
+  package var dataBytes = 0
+  package var requestBytes = 0
+  /// Whether a script, backup or long answer keeps a copy of the state.
+  package var retainsState = false
   /// Whether the leader can delete keys when memory runs out.
   package var evicts = false
   /// Whether keys stay locked until a committed transaction's writes have arrived.

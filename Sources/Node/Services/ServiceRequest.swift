@@ -86,6 +86,8 @@ package enum Wait: Sendable {
   indirect case data(ServiceRequest, orScripts: Bool)
   /// Scripts run on a copy of the state, which must stay right.
   case scripts
+  /// Memory is about to be freed. The node itself knows when.
+  case memory
   /// A transaction that has locked one of these keys may be committed already.
   case keys([[UInt8]])
   /// A read of whole shards waits only for the locks that existed when it was confirmed, which have
@@ -99,6 +101,8 @@ package struct AdmissionContext: Sendable {
   package let mayWait: Bool
   private let refusesWrites: Bool
   private let refusesGrowth: Bool
+  /// Whether writes that may make the data grow wait until memory is freed.
+  package var awaitsMemory = false
 
   package init(mayWait: Bool, refusesWrites: Bool, refusesGrowth: Bool) {
     self.mayWait = mayWait

@@ -6,7 +6,9 @@ import Wire
 /// The free space on disk and in memory.
 struct Capacity: Sendable {
   var disk = DiskCapacity()
-  var memory = MemoryCapacity()
+  var memory = MemoryAccount()
+  /// Whether the service was told that memory is short.
+  var isShort = false
 }
 
 /// How much a replica may still write, by the latest measurement of the file system.
@@ -40,10 +42,11 @@ struct DiskCapacity: Sendable {
 
   /// Whether twice the fixed reserve is free beside the space for the next snapshot, so that the
   /// log may grow for longer than usual.
-  func isAmple(_ settings: NodeSettings) -> Bool {
+  /// - Parameter more: bytes that must be free in addition.
+  func isAmple(_ settings: NodeSettings, beside more: UInt64 = 0) -> Bool {
     guard let free = space?.free else { return true }
     let margin = max(fixedReserve(settings), UInt64(settings.journal.segmentBytes))
-    return (free - min(free, snapshotReserve)) / 2 >= margin
+    return (free - min(free, snapshotReserve + more)) / 2 >= margin
   }
 
   private static let usualReserveMax: UInt64 = 256 << 20
@@ -65,8 +68,9 @@ struct DiskCapacity: Sendable {
     {
       level = .out
     } else {
-      level = level.next(
-        free: space.free, reserve: reserve, slack: fixedReserve(settings) / 10)
+      // Some slack, so that the level does not change with each measurement.
+      let slack = level == .enough ? 0 : fixedReserve(settings) / 10
+      level = space.free < reserve + slack ? .low : .enough
     }
   }
 

@@ -2,7 +2,8 @@ import Basics
 import Raft
 import ShardKV
 
-/// The commands that a leader puts into its log in parts. Each lane sends one after the other.
+/// The commands that need much memory, and wait for it in order. A leader puts the long ones among
+/// them into its log in parts. Each lane sends one after the other.
 struct LongProposals: Sendable {
   typealias Lane = CommandParts.Lane
 
@@ -10,6 +11,8 @@ struct LongProposals: Sendable {
     let payload: [UInt8]
     /// Who waits for the result.
     var proposal: Proposal
+    /// How many bytes it may allocate besides its arguments.
+    var growth = 0
     /// How many bytes are in the log.
     var offset = 0
   }
@@ -28,8 +31,11 @@ struct LongProposals: Sendable {
 
   /// Whether a command of this size can wait here.
   func hasRoom(for bytes: Int) -> Bool {
-    count == 0 || queues.joined().reduce(bytes) { $0 + $1.payload.count } <= Self.bytesMax
+    count == 0 || self.bytes + bytes <= Self.bytesMax
   }
+
+  /// The size of all commands.
+  var bytes: Int { queues.joined().reduce(0) { $0 + $1.payload.count } }
 
   mutating func add(_ command: Command, to lane: Lane) {
     queues[Int(lane.rawValue)].append(command)

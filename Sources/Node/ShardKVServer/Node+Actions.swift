@@ -31,6 +31,7 @@ extension Node {
     while let action = service.next(state, &clerk) {
       execute(action, state)
       state.isOverloaded = isOverloaded
+      if capacity.memory.holdsWrites, awaitsMemory { state.room = .awaited }
       hasBegun = true
     }
     while http.hasWork, let action = http.next(replicaState, &clerk) {
@@ -77,7 +78,9 @@ extension Node {
     }
     begin(&write.requester)
     for index in write.others.indices { begin(&write.others[index].requester) }
-    if propose(write.payload, for: write.requester, others: write.others) { return }
+    if propose(write.payload, for: write.requester, others: write.others, growth: write.growth) {
+      return
+    }
     for requester in write.requesters { reply(requester, .refused(.notReady)) }
   }
 
@@ -92,7 +95,9 @@ extension Node {
     state.isCaughtUp = knowsWhatIsCommitted && !isBehind
     state.holdsRequests = holdsRequests || isBehind
     state.isDraining = succession.isDraining
-    if refusesGrowth {
+    if awaitsMemory {
+      state.room = .awaited
+    } else if refusesGrowth {
       state.room = seeksCapacity ? .sought : refusesWrites ? .noWrites : .noGrowth
     }
     state.isOverloaded = isOverloaded

@@ -28,6 +28,7 @@ extension Node {
     comparison.hashing = applied
     let (format, pieces) = service.pieces()
     effects.background.append(.digest(applied, format: format, pieces))
+    noteRetaining()
   }
 
   /// On a leader: finds out whether such an entry is due, because without writes no other entry

@@ -51,49 +51,7 @@ extension Node {
     if before != .enough, capacity.disk.level == .enough { disk.foundRoom(now.monotonic) }
   }
 
-  /// Takes a measurement of the memory. Deletes are accepted however little is left, because
-  /// nothing else frees memory.
-  mutating func measured(_ space: MemorySpace) {
-    let before = capacity.memory.level
-    let usage = service.usage
-    capacity.memory.measured(space, evicts: usage.evicts, now: now.monotonic)
-    let spare = capacity.memory.spareBytes
-    callers.large.measured(spare: spare, readsOldest: usage.awaitsCommittedWrites)
-    http.large.measured(spare: spare)
-    // A cache deletes keys for a large request, too.
-    let wanted = MemorySpace(used: space.used + UInt64(lackingBytes), limit: space.limit)
-    tell(.memoryMeasured(wanted, spare: spare))
-    guard capacity.memory.level != before else { return }
-    raft.hasRoom = hasRoom
-    tell(.memoryChanged(isShort: capacity.memory.level != .enough))
-    noteGroupCapacity()
-    if let event = capacity.memory.event(after: before) { effects.events.append(event) }
-  }
-
-  /// Whether there is not enough memory to restore a leader's snapshot, whose state would be as
-  /// large as the present one and exist beside it.
-  var hasNoMemoryForTwoStates: Bool {
-    guard let space = capacity.memory.space,
-      space.free < space.used + space.reserve
-    else { return false }
-    // Without much data here, something else uses the memory, and would use it again after a
-    // restart.
-    let data = service.usage.shards.reduce(0) { $0 + $1.bytes }
-    return UInt64(data) > space.limit / 8
-  }
-
-  /// Ends this process, so that the next one begins without a state and then gets the leader's.
-  /// Otherwise the system would kill it at each start.
-  mutating func startOver() {
-    guard effects.stop == nil else { return }
-    let reason =
-      "the leader sends a snapshot, but there is not enough memory for a second state beside the "
-      + "present one. This replica restarts without data, and gets everything again from its group"
-    effects.stop = .rebuild(reason, .wrongState)
-    effects.events.append(LogEvent(.warning, reason))
-  }
-
-  private var hasRoom: Bool { capacity.disk.level == .enough && capacity.memory.level == .enough }
+  var hasRoom: Bool { capacity.disk.level == .enough && capacity.memory.level == .enough }
 
   /// Checks whether a quorum of replicas has enough space. If only this leader lacks space, another
   /// replica takes over, and clients' requests wait for that.
@@ -117,16 +75,7 @@ extension Node {
   }
 
   /// Whether disk and memory must be measured often, so that writes are accepted again soon.
-  package var watchesCapacity: Bool { !hasRoom || lackingBytes > 0 }
-
-  /// How many bytes of memory large requests wait for.
-  var lackingBytes: Int {
-    waiters.long.lackingBytes + callers.large.lackingBytes + http.large.lackingBytes
-      + demand.lackingBytes
-  }
-
-  /// Whether freed memory must be returned to the system, so that it counts as free.
-  package var lacksMemory: Bool { capacity.memory.level != .enough }
+  package var watchesCapacity: Bool { !hasRoom }
 
   /// Whether writes that may make the data grow are refused.
   var refusesGrowth: Bool { !hasRoom || capacity.disk.isGroupShort }
@@ -139,7 +88,7 @@ extension Node {
   var seeksCapacity: Bool {
     let lacks = [
       capacity.disk.level == .enough ? nil : capacity.disk.lacksSince,
-      lacksMemory ? capacity.memory.lacksSince : nil,
+      capacity.memory.level == .enough ? nil : capacity.memory.lacksSince,
     ]
     guard !capacity.disk.isGroupShort, let since = lacks.compactMap({ $0 }).min() else {
       return false
@@ -167,16 +116,8 @@ extension Node {
     let onDisk = capacity.disk.space.map { space in
       (Int(clamping: space.free) - Int(clamping: capacity.disk.reserve(settings))) / 3
     }
-    let inMemory = capacity.memory.space.map { space in
-      (Int(clamping: space.free) - Int(clamping: space.reserve)) / 2
-    }
+    let inMemory = capacity.memory.space.map { _ in capacity.memory.dataRoom / 2 }
     return [onDisk, inMemory].compactMap { $0 }.min()
-  }
-
-  var memoryReport: NodeStatus.Memory? {
-    capacity.memory.space.map {
-      NodeStatus.Memory(used: $0.used, limit: $0.limit, room: capacity.memory.level)
-    }
   }
 
   var diskReport: NodeStatus.Disk? {

@@ -42,8 +42,7 @@ extension Node {
   var wantsTurn: Bool {
     waiters.reads.hasNew || demand.nextWork == 0 || http.wantsTurn
       || service.clockDemand.isAwaited && isClockWanted
-      || raft.hasReady || canServeBacklog
-      || !disk.entriesToFree.isEmpty
+      || raft.hasReady(applying: !holdsEntries) || canServeBacklog
   }
 
   /// The result of work in the background.
@@ -67,7 +66,7 @@ extension Node {
     case .digested(let digest): digested(digest)
     case .unreadable(_, let section, let reason):
       stop("section \(section) of the leader's snapshot \(reason)")
-    case .read(let read, let bytes): sectionRead(read, bytes)
+    case .read(let read, let bytes): if !segmentRead(read, bytes) { sectionRead(read, bytes) }
     // The next start finds files that are not deleted now.
     case .performed(.removals, _): break
     case .performed(.spare(let name), let isDone): spareMade(name, isDone: isDone)
@@ -101,6 +100,7 @@ extension Node {
           disk.journal.snapshotWriter(metadata, unapplied: raft.bytes(after: applied)),
           service.capture()))
       disk.writing = .own(metadata)
+      noteRetaining()
     }
     scrub()
     if disk.flight == nil, disk.journal.needsFlush { dropOlderSnapshot(expecting: 0) }
@@ -108,9 +108,7 @@ extension Node {
 
   private var wantsSnapshot: Bool {
     now.monotonic >= disk.retryAt
-      && ((isSnapshotWorthIt() || now.monotonic >= quietDeadline) && !waitsForFollower
-        || (lacksMemory || lackingBytes > 0) && isLittleWorthIt
-        || makesRoom)
+      && ((isSnapshotWorthIt || now.monotonic >= quietDeadline) && !waitsForFollower || makesRoom)
   }
 
   /// Whether the next snapshot is put off for a follower that is catching up. It would have to
@@ -120,30 +118,30 @@ extension Node {
     guard raft.hasFollowerCatchingUp, !settings.bugs.contains(.snapshotsOutrunFollower) else {
       return false
     }
-    let bytesMax = max(
-      settings.snapshotBytes.multipliedClamped(by: settings.catchUpBytesFactor),
-      disk.journal.newestSnapshotBytes.multipliedClamped(by: settings.catchUpFactor))
-    return disk.journal.bytesSinceSnapshot < bytesMax && capacity.memory.isAmple
-      && capacity.disk.isAmple(settings)
+    return disk.journal.bytesSinceSnapshot < catchUpBytesMax && capacity.disk.isAmple(settings)
   }
 
-  /// Whether a snapshot is worth its cost while there is little to do: it releases the log from
-  /// memory.
-  private var isLittleWorthIt: Bool { isSnapshotWorthIt(bytesPart: 16, factorPart: 10) }
+  /// Whether a snapshot is worth its cost while there is little to do: the next start is faster.
+  private var isLittleWorthIt: Bool {
+    isLogAtLeast(settings.snapshotBytes / 16, factor: settings.snapshotFactor / 50)
+  }
 
-  /// Whether the log after the last snapshot is long enough for a new one; higher values of the
-  /// parts require less.
-  private func isSnapshotWorthIt(bytesPart: UInt64 = 1, factorPart: Double = 1) -> Bool {
+  /// Whether the log after the last snapshot is long enough for a new one.
+  private var isSnapshotWorthIt: Bool {
+    guard disk.journal.bytesSinceSnapshot >= settings.snapshotBytes else { return false }
+    // The log continues to grow while the snapshot is written.
+    let isAmple = capacity.disk.isAmple(settings, beside: disk.journal.newestSnapshotBytes / 2)
+    let factor = settings.snapshotFactor / (isAmple ? 1 : 5)
+    guard isLogAtLeast(settings.snapshotBytes, factor: factor) else { return false }
+    // The data of a shard that is being copied here is many times what clients write in the
+    // meantime, and snapshots at the usual rate would write it several times.
+    return !service.usage.isCopyingShards
+      || isLogAtLeast(settings.snapshotBytes.multipliedClamped(by: 4), factor: max(factor, 0.5))
+  }
+
+  /// Whether the applied log after the last snapshot has so many bytes, and so many times its size.
+  private func isLogAtLeast(_ least: UInt64, factor: Double) -> Bool {
     let bytes = disk.journal.bytesSinceSnapshot
-    var least = settings.snapshotBytes / bytesPart
-    var factor = settings.snapshotFactor / factorPart
-    guard bytes >= least else { return false }
-    if bytesPart == 1, service.usage.isCopyingShards {
-      // The data of a shard that is being copied here is many times what clients write in the
-      // meantime, and snapshots at the usual rate would write it several times.
-      least *= 4
-      factor = max(factor, 0.5)
-    }
     return bytes >= least
       && Double(bytes) >= Double(disk.journal.newestSnapshotBytes) * factor && isLogApplied
   }
@@ -173,19 +171,10 @@ extension Node {
       disk.snapshotSpace.end()
     }
     disk.failures = 0
-    disk.entriesToFree.append(contentsOf: raft.compact(upTo: written.metadata))
+    raft.compact(upTo: written.metadata, oldestBase: oldestLogBase)
     disk.journal.snapshotIsDurable(written, retainLogFrom: raft.firstIndex)
     replaceDamaged(by: written)
     counters.snapshotsMade += 1
-  }
-
-  /// Entries are freed by the thread that created them, because the allocator has a lock. In each
-  /// turn only as many are freed as one turn may apply, which takes longer.
-  mutating func freeEntries() {
-    var bytes = 0
-    while bytes < settings.appliedBytesMax, let last = disk.entriesToFree.popLast() {
-      bytes += last.weight
-    }
   }
 
   /// Passes states whose release takes long to another thread.
@@ -273,7 +262,7 @@ extension Node {
     abandonLeadership()
     disk.resetLog(to: metadata.last)
     disk.journal.snapshotIsDurable(written, retainLogFrom: metadata.last.index.next)
-    disk.entriesToFree.append(contentsOf: raft.snapshotRestored(metadata))
+    raft.snapshotRestored(metadata)
     raft.raiseClock(to: service.clock)
     counters.snapshotsReceived += 1
     effects.rarePaths.insert(.snapshotInstalled)
@@ -306,15 +295,15 @@ extension Node {
     guard let wanted = disk.ordered.removeValue(forKey: read), let first = wanted.first else {
       return
     }
+    guard let stored = disk.journal.newestSnapshot, stored.metadata.last == first.snapshot else {
+      effects.rarePaths.insert(.sectionOfOldSnapshot)
+      return
+    }
     let content: [UInt8]
     do {
       content = try Journal.decodeSection(bytes)
     } catch {
       stop("\(read.name) at byte \(read.offset) \(error): its disk returned damaged data")
-      return
-    }
-    guard let stored = disk.journal.newestSnapshot, stored.metadata.last == first.snapshot else {
-      effects.rarePaths.insert(.sectionOfOldSnapshot)
       return
     }
     effects.rarePaths.insert(.sectionSent)

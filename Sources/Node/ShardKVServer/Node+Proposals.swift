@@ -14,24 +14,30 @@ extension Node {
   @inline(__always)
   mutating func propose(
     _ payload: [UInt8], for requester: Requester, request: ServiceRequest? = nil,
-    others: [CommandShare] = []
+    others: [CommandShare] = [], growth: Int = 0
   ) -> Bool {
     let proposal = Proposal(
       term: raft.term, since: now.monotonic, requester: requester, request: request, others: others)
-    if payload.count > settings.entryBytesMax, level.allowsLargeValues, identity.group != .none {
-      return proposeInParts(payload, proposal)
+    if growth >= GrowthEstimate.bytesMin || needsParts(payload.count) {
+      return enqueue(LongProposals.Command(payload: payload, proposal: proposal, growth: growth))
     }
     guard let id = raft.propose(payload) else { return false }
+    // The log, and then the state or the messages to followers.
+    capacity.memory.reserve(2 * payload.count)
     waiters.proposals[id.index] = proposal
     return true
   }
 
-  private mutating func proposeInParts(_ payload: [UInt8], _ proposal: Proposal) -> Bool {
-    let lane: CommandParts.Lane = proposal.requester.origin == .scripts ? .scripts : .clients
-    guard raft.role == .leader, lane == .scripts || waiters.long.hasRoom(for: payload.count) else {
-      return false
-    }
-    waiters.long.add(LongProposals.Command(payload: payload, proposal: proposal), to: lane)
+  private func needsParts(_ bytes: Int) -> Bool {
+    bytes > settings.entryBytesMax && level.allowsLargeValues && identity.group != .none
+  }
+
+  private mutating func enqueue(_ command: LongProposals.Command) -> Bool {
+    let lane: CommandParts.Lane =
+      command.proposal.requester.origin == .scripts ? .scripts : .clients
+    guard raft.role == .leader, lane == .scripts || waiters.long.hasRoom(for: command.payload.count)
+    else { return false }
+    waiters.long.add(command, to: lane)
     proposeParts()
     return true
   }
@@ -54,21 +60,24 @@ extension Node {
     if offset == 0, let refusal = refusalToBegin(command, lane) {
       return refuse(command, of: lane, refusal)
     }
+    let part = needsParts(count) ? command.payload[offset...].prefix(settings.partBytes) : []
     guard offset > 0 || lane == .scripts || waiters.long.lackingBytes == 0,
-      waiters.long.entryCount(of: lane, after: applied) < settings.partsAheadMax,
+      !needsParts(count)
+        || waiters.long.entryCount(of: lane, after: applied) < settings.partsAheadMax,
       // Scripts run on a copy of the state, which must stay right.
-      offset < count || lane == .scripts || !service.isBlocked(.scripts)
+      !part.isEmpty || lane == .scripts || !service.isBlocked(.scripts)
     else { return false }
-    let part = command.payload[offset...].prefix(settings.partBytes)
     let step: CommandParts.Step =
       part.isEmpty ? .finish(lane, count: count) : .add(lane, offset: offset, part)
-    guard let id = raft.propose(ShardGroupMachine.encode(.parts(step))) else {
+    let payload = needsParts(count) ? ShardGroupMachine.encode(.parts(step)) : command.payload
+    guard let id = raft.propose(payload) else {
       return hasWaitedTooLong(command) && refuse(command, of: lane, .notReady)
     }
     waiters.long.proposed(
       bytes: part.count, of: lane, at: id.index, applied: applied, now: now.monotonic)
+    capacity.memory.reserve(part.isEmpty ? count + command.growth : part.count)
     if part.isEmpty {
-      effects.rarePaths.insert(.proposedInParts)
+      if needsParts(count) { effects.rarePaths.insert(.proposedInParts) }
       command.proposal.since = now.monotonic
       waiters.proposals[id.index] = command.proposal
       waiters.long.removeFirst(of: lane)
@@ -88,11 +97,15 @@ extension Node {
     {
       return .notReady
     }
-    // The log, the joined parts and the state each have the bytes, but by then the leader has
-    // freed one copy, and followers never had it.
+    // The parts, the joined command and the state each have the bytes. A collection copies them
+    // once more, but followers never had the request.
     let count = command.payload.count
     let isChecked = count > LargeRequests.certainBytes && !LockStep.isResolution(command.payload)
-    let lacking = isChecked ? 2 * count - capacity.memory.spareBytes : 0
+    guard capacity.memory.mayEverFit(command.growth) || command.growth == 0 else { return .noRoom }
+    let (size, growth) = (isChecked ? count : 0, command.growth)
+    let lacking =
+      size + growth == 0
+      ? 0 : capacity.memory.lackingBytes(lasting: 2 * size + growth, atOnce: 3 * size + growth)
     if lane == .clients { waiters.long.lackingBytes = max(0, lacking) }
     // All writes would wait together with scripts.
     return lacking > 0 && (lane == .scripts || hasWaitedTooLong(command)) ? .noRoom : nil

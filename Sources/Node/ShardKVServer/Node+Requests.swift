@@ -108,7 +108,10 @@ extension Node {
   }
 
   private var admissionContext: AdmissionContext {
-    AdmissionContext(mayWait: mayWait, refusesWrites: refusesWrites, refusesGrowth: refusesGrowth)
+    var context = AdmissionContext(
+      mayWait: mayWait, refusesWrites: refusesWrites, refusesGrowth: refusesGrowth)
+    context.awaitsMemory = awaitsMemory && mayWait
+    return context
   }
 
   private mutating func execute(

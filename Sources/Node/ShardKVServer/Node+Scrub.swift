@@ -5,8 +5,8 @@ import Raft
 
 /// Reads all files back, and repairs damage.
 ///
-/// While the node runs, its memory contains everything. A new snapshot and the log after it replace
-/// whatever was damaged, and then the damaged files are deleted.
+/// While the node runs, its memory contains the whole state. A new snapshot and the log after it
+/// replace whatever was damaged, and then the damaged files are deleted.
 extension Node {
   /// Begins a pass when one is due.
   mutating func scrub() {
@@ -63,7 +63,8 @@ extension Node {
   /// the same name and has replaced it.
   mutating func replaceDamaged(by snapshot: WrittenSnapshot) {
     guard !disk.damaged.isEmpty else { return }
-    _ = disk.journal.dropOlderSnapshots(retainLogFrom: snapshot.metadata.last.index.next)
+    raft.dropLogBeforeSnapshot()
+    _ = disk.journal.dropOlderSnapshots(retainLogFrom: raft.firstIndex)
     disk.retryAt =
       now.monotonic + settings.snapshotRetryMilliseconds.lowerBound * nanosecondsPerMillisecond
     forgetRepaired(replaced: snapshot.name)

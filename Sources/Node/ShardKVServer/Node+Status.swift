@@ -18,7 +18,8 @@ extension Node {
       learners: raft.membership.learners, membershipIndex: raft.membershipIndex,
       isMembershipSettled: raft.isMembershipSettled, followers: followerReports,
       shards: usage.shards, counters: counterList(usage), disk: diskReport,
-      memory: memoryReport, clock: clockReport, agreement: agreementReport, doubt: raft.trust.cause,
+      memory: capacity.memory.report, clock: clockReport, agreement: agreementReport,
+      doubt: raft.trust.cause,
       level: level, knownLevel: settings.level)
     status.isOfCopy = raft.trust.report.isOfCopy
     status.copied = copied
@@ -52,7 +53,7 @@ extension Node {
   /// Which writes of clients a leader accepts. It refuses nothing while another replica may take
   /// over.
   private var groupRoom: NodeStatus.Room {
-    seeksCapacity ? .enough : refusesWrites ? .out : refusesGrowth ? .low : .enough
+    seeksCapacity || awaitsMemory ? .enough : refusesWrites ? .out : refusesGrowth ? .low : .enough
   }
 
   /// If the controllers have not answered for so long, they may have lost their majority.

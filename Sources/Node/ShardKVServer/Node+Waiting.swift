@@ -20,12 +20,13 @@ struct BlockedRequest: Sendable {
   }
 }
 
-/// Requests that wait for a moment at a leader: for moving shards, locks or scripts.
+/// Requests that wait for a moment at a leader: for moving shards, locks, scripts or memory.
 extension Node {
   /// Whether another request may wait.
   var mayWait: Bool { raft.role == .leader && waiters.blocked.count < settings.requestsMax }
 
   mutating func block(_ request: ServiceRequest, of requester: Requester, by wait: Wait) {
+    if case .memory = wait { effects.rarePaths.insert(.awaitedMemory) }
     let reader = Reader(requester: requester, request: request)
     waiters.blocked.append(BlockedRequest(reader, wait, now: now.monotonic))
   }
@@ -39,7 +40,7 @@ extension Node {
       let requester = blocked.reader.requester
       if now.monotonic >= blocked.until || raft.role != .leader {
         giveUp(request, of: requester, blocked.wait)
-      } else if service.isBlocked(blocked.wait) {
+      } else if isBlocked(blocked.wait) {
         waiters.blocked.append(blocked)
       } else {
         route(request, of: requester)
@@ -49,6 +50,10 @@ extension Node {
       beginReads()
       settle()
     }
+  }
+
+  private mutating func isBlocked(_ wait: Wait) -> Bool {
+    if case .memory = wait { awaitsMemory } else { service.isBlocked(wait) }
   }
 
   private mutating func giveUp(_ request: ServiceRequest, of requester: Requester, _ wait: Wait) {

@@ -123,7 +123,6 @@ package struct Node: Sendable {
     isUpkeepDue = isUpkeepDue || isTransferring
     if isUpkeepDue { upkeepAfterRequests() }
     updateFreshness()
-    freeEntries()
     flushJournal()
     drain()
     demand = service.demand
@@ -148,6 +147,7 @@ package struct Node: Sendable {
 
   private mutating func upkeepAfterRequests() {
     continueSuccession()
+    shortenLog()
     writeSnapshot()
     discardGivenUp()
   }
@@ -157,8 +157,8 @@ package struct Node: Sendable {
   /// rest.
   mutating func settle() {
     followMembership()
-    while effects.stop == nil, raft.hasReady(applying: appliesMore) {
-      var ready = raft.takeReady(applying: appliesMore)
+    while effects.stop == nil, case let applies = appliesMore, raft.hasReady(applying: applies) {
+      var ready = raft.takeReady(applying: applies)
       if let index = ready.contradiction { return giveUpContradicted(at: index) }
       if let trust = ready.trust { noteDoubt(trust) }
       counters.elections += raft.term > told.term && raft.role != .follower ? 1 : 0
@@ -174,10 +174,12 @@ package struct Node: Sendable {
         apply(entry)
         if !waiters.locked.isEmpty { serveLockedReads() }
       }
-      followMembership()
+      // Nothing else here changes the membership.
+      if !ready.entries.isEmpty || !ready.committed.isEmpty { followMembership() }
       for outcome in ready.reads { finishRead(outcome) }
       for chunk in ready.receivedSections { disk.received.append(chunk) }
       for wanted in ready.wantedSections { orderSection(wanted) }
+      for wanted in ready.wantedEntries { orderEntries(wanted) }
       raft.reuseArrays(of: &ready)
       serveReads()
     }
@@ -185,9 +187,10 @@ package struct Node: Sendable {
     if effects.stop == nil { noteRole() }
   }
 
+  @inline(__always)
   private var appliesMore: Bool {
     applying.bytes < settings.appliedBytesMax
-      && applying.commands < settings.appliedCommandsMax
+      && applying.commands < settings.appliedCommandsMax && !holdsEntries
   }
 
   private mutating func apply(_ entry: Entry) {
@@ -299,9 +302,6 @@ extension Node {
 
   /// The latest time for the next turn, in monotonic nanoseconds.
   package var nextDeadline: UInt64 { schedule.nextTurn }
-
-  /// Entries that the log no longer contains.
-  package var entriesToFree: EntryList { disk.entriesToFree }
 }
 
 /// The progress of applying the log.

@@ -9,8 +9,6 @@ import Raft
 /// a slow disk causes larger batches, not longer queues of syncs.
 struct NodeDisk: Sendable {
   var journal: Journal
-  /// Entries that the log no longer contains.
-  var entriesToFree = EntryList()
   /// The last entry that was given to the journal; the next sync makes it durable.
   private(set) var lastAppended: EntryID?
   /// Messages that wait for data in the journal that no sync includes yet.
@@ -44,6 +42,14 @@ struct NodeDisk: Sendable {
   var receiveAgainAt: UInt64?
   /// The sections that followers wait for, by the part of the file that contains them.
   var ordered: [FileRead: [WantedSection]] = [:]
+  /// The entries that Raft waits for, in the same way.
+  var logReads: [FileRead: [LogRead]] = [:]
+
+  /// A request for entries, and the term in which it was made.
+  struct LogRead: Sendable {
+    var wanted: WantedEntries
+    var term: Term
+  }
 
   /// An active sync, and what depends on it.
   struct Flight: Sendable {

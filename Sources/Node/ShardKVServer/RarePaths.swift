@@ -33,6 +33,10 @@ package struct RarePaths: OptionSet, Sendable {
     "replacedItself",
     // Long commands.
     "proposedInParts", "partsAbandoned",
+    // Entries that are only on the disk.
+    "sentFromDisk", "appliedFromDisk",
+    // Memory.
+    "awaitedMemory",
   ]
 
   private static func bit(_ position: Int) -> RarePaths { RarePaths(rawValue: 1 << position) }
@@ -118,4 +122,10 @@ package struct RarePaths: OptionSet, Sendable {
   static let proposedInParts = bit(49)
   /// Leadership ended before all parts of a command were proposed.
   static let partsAbandoned = bit(50)
+  /// Entries were read for a follower.
+  static let sentFromDisk = bit(51)
+  /// Entries were read because this replica had not applied them.
+  static let appliedFromDisk = bit(52)
+  /// A write waited until memory was freed.
+  static let awaitedMemory = bit(53)
 }

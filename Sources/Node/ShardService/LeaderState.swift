@@ -8,7 +8,8 @@ import ShardMap
 /// What only a leader has. It is created when the replica begins to lead, and dropped as a whole.
 struct LeaderState: Sendable {
   var traffic: ShardTraffic
-  var dataLimit = DataLimit()
+  /// Whether the last search for keys to evict found none.
+  var hasNoVictims = false
 }
 
 /// The work that a leader does although no client has asked for it.
@@ -59,28 +60,34 @@ extension ShardGroupService {
 
   // Eviction.
 
-  mutating func measured(_ space: MemorySpace, spare: Int) {
-    redis.large.measured(spare: spare)
-    redis.learn(memoryMax: space.limit)
-    transactions.spareBytes = spare
-    guard !machine.evictionPolicies.isEmpty, isLeading else { return }
-    leadership?.dataLimit.measured(space, data: machine.memoryBytes)
-    if excessData > 0 { isHurried = true }
+  mutating func measured(_ allowance: MemoryAllowance) {
+    memory = allowance
+    answerBudget.measured(room: allowance.answerRoom, waiting: allowance.output)
+    redis.limitRequests(spare: allowance.spare, inputMax: allowance.inputMax)
+    redis.learn(memoryMax: allowance.limit)
+    transactions.spareBytes = allowance.spare
+    if isLeading, excessData > 0 { isHurried = true }
+  }
+
+  /// Whether this group deletes keys instead of refusing writes.
+  var evicts: Bool {
+    leadership?.hasNoVictims != true && machine.hasCachedKeys
   }
 
   private var excessData: Int {
-    guard let limit = leadership?.dataLimit, !machine.evictionPolicies.isEmpty else { return 0 }
-    return limit.excess(of: machine.memoryBytes)
+    machine.evictionPolicies.isEmpty ? 0 : machine.memoryBytes - memory.dataMax
   }
 
   private mutating func evictions() -> [ShardGroupMachine.Command] {
     guard level.allowsEviction else { return [] }
-    if let wanted = migration.wantedEviction, wanted != machine.evictionPolicies {
-      return [.follow(wanted)]
-    }
-    let excess = excessData
-    guard excess > 0 else { return [] }
-    let keys = machine.keysToEvict(bytes: excess, random: &random)
+    let wanted = migration.wantedEviction?.mapValues { $0.level <= level ? $0 : $0.substitute }
+    if let wanted, wanted != machine.evictionPolicies { return [.follow(wanted)] }
+    leadership?.hasNoVictims = false
+    guard case let excess = excessData, excess > 0, !machine.isFreeingElements else { return [] }
+    // A little more, so that not each write is followed by an eviction.
+    let bytes = excess + Int(min(memory.limit >> 11, 256 << 10))
+    let keys = machine.keysToEvict(bytes: bytes, random: &random)
+    leadership?.hasNoVictims = keys.isEmpty
     return keys.isEmpty ? [] : [.evict(keys)]
   }
 }

@@ -29,7 +29,7 @@ extension ShardGroupService {
     }
     // These were admitted while no script ran, and none has begun since.
     if let write = nativeWrites.take(level) { return .propose(write) }
-    if let action = propose(writes.takeServed(level)) { return action }
+    if !writes.isEmpty, let action = propose(writes.takeServed(level)) { return action }
     if !clockReads.isEmpty, let action = serveClockReads(replica) { return action }
     if let requester = forwarding.takeLocalRead() { return .read(requester) }
     sendToOtherNodes(&clerk)
@@ -51,8 +51,10 @@ extension ShardGroupService {
     if messages.isWaiting {
       answer(messages.send(to: directory.otherNodes(machine.configuration), &clerk, now))
     }
-    if let action = propose(writes.takeBrief(level)) { return action }
-    if let action = propose(writes.takeReturningValues(level)) { return action }
+    if !writes.isEmpty {
+      if let action = propose(writes.takeBrief(level)) { return action }
+      if let action = propose(writes.takeReturningValues(level)) { return action }
+    }
     // After the plain writes that have waited for locks, which new locks would keep out again.
     if transactions.isActive, let action = nextOfTransactions(replica, &clerk) { return action }
     return scripts.isReady && !replica.holdsRequests ? .prepareScripts : nil
@@ -144,8 +146,24 @@ extension ShardGroupService {
       return nil
     }
     return propose(
-      writes.serveBlocked(by: request, of: requester, &redis, level)
+      growingWrite(request, of: requester)
+        ?? writes.serveBlocked(by: request, of: requester, &redis, level)
         ?? writes.add(request, of: requester, level, now: now.monotonic))
+  }
+
+  @inline(__always)
+  mutating func growingWrite(_ request: StoreRequest, of requester: Requester) -> ProposedWrite? {
+    if case .commands(let commands) = request, !commands.createsData { return nil }
+    return estimateGrowth(of: request, for: requester)
+  }
+
+  /// Mutating, because the caller would otherwise copy the whole service.
+  @inline(never)
+  private mutating func estimateGrowth(of request: StoreRequest, for requester: Requester)
+    -> ProposedWrite?
+  {
+    ProposedWrite(
+      growing: request, of: requester, machine, level, isRetaining: memory.isRetaining)
   }
 
   /// Whether a shard that the client reads has not arrived yet.
@@ -214,7 +232,7 @@ extension ShardGroupService {
 
   mutating func addScripts(_ request: StoreRequest, of requester: Requester) {
     scripts.add(
-      request, of: requester, &machine, hasEngine: settings.redis.runsScripts, now: now.monotonic)
+      request, of: requester, machine, hasEngine: settings.redis.runsScripts, now: now.monotonic)
     takeScriptEffects()
   }
 
@@ -237,13 +255,16 @@ extension ShardGroupService {
       guard job.requester.origin == .coordinator else { return .request(job.request) }
       return .continued(job.requester, transactions.script(of: job.requester))
     }
-    return ScriptBatch(
+    var batch = ScriptBatch(
       number: number, tasks, on: machine, after: proposed, level: level, time: time,
       refusesGrowth: refusesGrowth, allowsDebug: settings.redis.allowsDebug,
       random: SeededGenerator(seed: random.next()))
+    batch.spareBytes = memory.spare
+    return batch
   }
 
   mutating func finishScripts(_ results: ScriptResults) -> ServiceAction? {
+    keyUses.add(machine.noteUse(of: results.readKeys))
     let step = scripts.finished(results)
     takeScriptEffects()
     for (requester, script) in results.continued { transactions.resume(script, of: requester) }

@@ -126,6 +126,8 @@ extension ShardGroupService {
 
   /// Without a proxy, commands on all keys mean the shards of this node.
   mutating func answer(_ reader: consuming RedisPort.Reader, now: UInt64) {
+    if machine.recordsUse { isTouching = reader.isTouching }
+    defer { isTouching = true }
     // The commands are released before the pipeline is emptied, which then keeps its memory.
     if let answers = write(reader.question, now: now) {
       return redis.answer(reader, written: answers)
@@ -146,15 +148,38 @@ extension ShardGroupService {
     let reading: Reading
     if case .keyspace(let question) = request {
       reading = read(question, inParts: version != nil, now: now)
+    } else if case .commands(let commands) = request, answerBudget.bytesMax < Limits.commandBytesMax
+    {
+      guard let limited = read(commands, inParts: version != nil, now: now) else {
+        return redis.postpone(reader)
+      }
+      reading = limited
     } else {
       reading = read(request, version == nil ? .whole : .parts, now: now)
     }
     switch reading {
-    case .result(let result): redis.answer(reader, result)
+    case .result(let result):
+      let before = redis.counters.bytesOut
+      redis.answer(reader, result)
+      answerBudget.spend(Int(redis.counters.bytesOut - before))
     case .stream(let answer):
       outgoingStreams.begin(answer, for: reader.requester, version ?? .two)
       redis.putBack(reader)
     }
+  }
+
+  /// Reads while answers have little memory; `nil`: the first one must wait for more.
+  private mutating func read(_ commands: KeyedCommands, inParts: Bool, now: UInt64) -> Reading? {
+    let mayStream =
+      inParts && outgoingStreams.hasRoom && commands.first.map(StreamedReply.isPossible) == true
+    let bytesMax = min(answerBudget.bytesMax, mayStream ? OutgoingStreams.shortBytesMax : .max)
+    let short = result(of: .commands(commands), now: now, bytesMax: bytesMax)
+    guard short.isTooLong else { return .result(short) }
+    if mayStream, let answer = machine.longAnswer(to: commands[0], now: now) {
+      return .stream(answer)
+    }
+    if answerBudget.delays(now: self.now.monotonic) { return nil }
+    return .result(result(of: .commands(commands), now: now, bytesMax: .max))
   }
 
   /// The answers as a client gets them; `nil`: ask for the ``result(of:now:bytesMax:)``.
@@ -163,15 +188,17 @@ extension ShardGroupService {
     var counts = KeyCounts()
     // Before the call, because the machine would be copied for the time in which they are found.
     let (room, spansShards) = (replyCapacity, level.allowsMultiShardCommands)
-    let bytesMax =
-      commands.count == 1 ? OutgoingStreams.shortBytesMax : MachineLimits.sharedReplyBytesMax
+    let bytesMax = min(
+      answerBudget.bytesMax,
+      commands.count == 1 ? OutgoingStreams.shortBytesMax : MachineLimits.sharedReplyBytesMax)
     let answers = machine.write(
       commands, version, room: room, bytesMax: bytesMax, now: now, spansShards: spansShards, &counts
     )
     guard let answers else { return nil }
     leadership?.traffic.countReads(commands, sizes: answers.sizes)
-    if machine.recordsUse { keyUses.add(machine.noteUse(of: commands)) }
+    if machine.recordsUse { keyUses.add(machine.noteUse(of: commands, isTouching: isTouching)) }
     redis.count(counts)
+    answerBudget.spend(answers.bytes.count)
     // A value is written into space for the longest possible length.
     replyCapacity = min(max(max(answers.bytes.count + 32, room - room / 8), 256), 64 << 10)
     return answers.bytes
@@ -263,13 +290,13 @@ extension ShardGroupService {
       // A blocking command that finds something after all has taken it from a copy of the state.
       if commands.isWrite, !outcomes.tookNothing { outcomes = outcomes.map { _ in .later } }
       leadership?.traffic.countReads(commands, outcomes)
-      keyUses.add(machine.noteUse(of: commands))
+      keyUses.add(machine.noteUse(of: commands, isTouching: isTouching))
       redis.count(counts)
       return .commands(outcomes)
     case .multiExec(let transaction):
       let outcome = machine.answer(
         transaction, now: now, spansShards: spansShards, bytesMax: bytesMax, &counts)
-      keyUses.add(machine.noteUse(of: transaction.commands))
+      keyUses.add(machine.noteUse(of: transaction.commands, isTouching: isTouching))
       redis.count(counts)
       return .multiExec(outcome)
     case .versions(let watched):

@@ -16,7 +16,9 @@ extension ShardGroupService {
     usage.shards = machine.report()
     usage.snapshotBytes = UInt64(machine.snapshotBytes)
     usage.isCopyingShards = !machine.copies.isEmpty
-    usage.evicts = machine.evictionPolicies.keys.contains { machine.keyCount(database: $0) > 0 }
+    (usage.dataBytes, usage.requestBytes) = (machine.memoryBytes, redis.requestBytes)
+    usage.retainsState = scripts.isRunning || !outgoingStreams.isEmpty || backups.deadline < .max
+    usage.evicts = evicts
     usage.awaitsCommittedWrites = transactions.awaitsCommittedWrites
     usage.isBusy = isBusy
     usage.blockedClients = redis.blockedCount

@@ -29,7 +29,7 @@ extension ShardGroupService {
         outgoingStreams.part(part, now: now.monotonic).map { .redis($0) }
           ?? .refused(.invalid("this node does not have this part of a long answer")))
     case .peer(.message(let message), _, _):
-      if case .used(let keys) = message { machine.noteUse(of: keys) }
+      if case .used(let keys) = message { machine.noteUse(of: keys, isReported: true) }
       return .reply(.redis(redis.execute(message).encoded()))
     case .peer(.store(.backup(let question)), let shard, _):
       if let answer = backups.answer(question, now: now.monotonic) {
@@ -69,6 +69,10 @@ extension ShardGroupService {
     }
     let admission = decide(request, nonce: random.next())
     switch (admission, request) {
+    case (.propose(_, grows: true), _) where context.awaitsMemory: return .wait(.memory)
+    case (.taken, .peer(.store(let request), _, _))
+    where context.awaitsMemory && (request.growsData || request.needsScriptEngine):
+      return .wait(.memory)
     case (.taken, .peer(.transaction(let message), _, _)): take(message, of: requester)
     case (.taken, .peer(.store(let request), _, _)): take(request, of: requester)
     case (.propose, .native(.write)), (.propose, .peer):
@@ -81,7 +85,8 @@ extension ShardGroupService {
         return (nativeWrites.isFull ? nativeWrites.take(level) : nil).map { .share($0) } ?? .taken
       }
       if case .peer(.store(let request), _, _) = request,
-        let write = writes.serveBlocked(by: request, of: requester, &redis, level)
+        let write = growingWrite(request, of: requester)
+          ?? writes.serveBlocked(by: request, of: requester, &redis, level)
       {
         return .share(write)
       }
@@ -137,6 +142,7 @@ extension ShardGroupService {
     case .configuration(let number): number > machine.configuration.number
     case .data(let request, let orScripts): orScripts && scripts.isRunning || awaitsData(request)
     case .scripts: scripts.isRunning
+    case .memory: false
     case .keys(let keys): machine.isLocked(keys)
     case .shards(let shards, let serial): machine.hasLocks(in: shards, upTo: serial)
     }

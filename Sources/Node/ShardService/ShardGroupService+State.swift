@@ -104,6 +104,10 @@ extension ShardGroupService {
   private mutating func deliver(
     _ outcomes: [CommandOutcome], to requester: Requester, _ others: [CommandShare]
   ) -> Reply.Body? {
+    if requester.omitted > 0 {
+      let omitted = repeatElement(CommandOutcome.later, count: Int(requester.omitted))
+      return deliver(.commands(outcomes + omitted), to: requester)
+    }
     if others.isEmpty { return deliver(.commands(outcomes), to: requester) }
     if case .later? = outcomes.last { writes.noteFullReply(now: now.monotonic) }
     var start = outcomes.count - others.reduce(0) { $0 + $1.commands }

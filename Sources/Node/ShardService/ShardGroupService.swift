@@ -32,6 +32,7 @@ package struct ShardGroupService: NodeService {
   var leadership: LeaderState?
   /// The counters at the end of this replica's last leadership.
   var measures: ShardMeasures
+  var memory = MemoryAllowance()
 
   // Redis clients.
   var redis: RedisPort
@@ -39,6 +40,7 @@ package struct ShardGroupService: NodeService {
   var writes = WriteBatches()
   var clockReads = ClockReads()
   var keyspace = KeyspaceReader()
+  var answerBudget = AnswerBudget()
   var forwarding = Forwarding()
   var outgoingStreams = OutgoingStreams()
   var remoteStreams = RemoteStreams()
@@ -63,6 +65,8 @@ package struct ShardGroupService: NodeService {
   var isHurried = false
   /// Whether ``next(_:_:)`` was called in this turn.
   var hasActed = false
+  /// `false` while a client is answered whose reads are no uses of their keys.
+  var isTouching = true
   /// How many shards had not arrived when waiting clients were last continued.
   var awaitedShards = 0
   /// The space for the answers to a pipeline that only reads: about that of the longest of the last
@@ -99,7 +103,7 @@ package struct ShardGroupService: NodeService {
     backups.expire(now: now.monotonic)
     leadership?.traffic.advance(to: now.monotonic)
     redis.beginTurn(now)
-    if !outgoingStreams.isEmpty { outgoingStreams.send(&redis, now: now.monotonic) }
+    if !outgoingStreams.isEmpty { outgoingStreams.send(&redis, &answerBudget, now: now.monotonic) }
   }
 
   // Facts.
@@ -122,7 +126,7 @@ package struct ShardGroupService: NodeService {
     case .endedLeading: endLeading()
     case .mustCatchUp(let isCertain): migration.catchUp(isCertain: isCertain, now: now.monotonic)
     case .replacesLostControllers: break
-    case .memoryMeasured(let space, let spare): measured(space, spare: spare)
+    case .memoryMeasured(let allowance): measured(allowance)
     case .memoryChanged(let isShort): backups.memoryChanged(isShort: isShort)
     case .withdrawn(let request, let connection): withdraw(request, on: connection)
     case .refused(let requester, let refusal): complete(requester, .reply(refusal))

@@ -169,7 +169,9 @@ struct Participant: Sendable {
     }
     let mayWait = now < waiter.since + Self.timeout
     let refusal = TransactionAnswer.result(.prepared(.refused))
-    if capacity.room == .sought, grows { return keep(waiter, mayWait, or: refusal) }
+    if capacity.room == .sought || capacity.room == .awaited, grows {
+      return keep(waiter, mayWait, or: refusal)
+    }
     let isPaused = now < pausedUntil && machine.locks.locks[owner.id] == nil
     switch machine.standing(of: preparation.keys, for: owner) {
     case .held:

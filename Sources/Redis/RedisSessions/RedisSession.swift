@@ -26,7 +26,7 @@ package struct RedisSession: Sendable {
   var name: [UInt8] = []
   var libraryName: [UInt8] = []
   var libraryVersion: [UInt8] = []
-  var isTouching = true
+  package internal(set) var isTouching = true
   /// The database of the client's keys.
   package internal(set) var database = 0
   /// How the client hears of changed keys; `nil`: it does not.

@@ -119,7 +119,7 @@ package struct InfoReply {
       ("maxmemory_policy", eviction.policy),
       ("mem_fragmentation_ratio", Self.decimal(ratio, places: 2)),
       ("active_defrag_running", "0"), ("lazyfree_pending_objects", "0"),
-    ]
+    ] + facts.memoryUses.map { ("memory_\($0.name)", "\($0.bytes)") }
   }
 
   private var persistence: [Line] {

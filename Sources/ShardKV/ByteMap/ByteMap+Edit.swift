@@ -242,6 +242,7 @@ extension ByteMap {
       return entry
     }
     let next = KeyEntry.make(key: entry.key, marks: marks, value: change.value, zeros: zeros)
+    next.lastUse = entry.lastUse
     view.setKey(index, next)
     entry.release()
     return next
@@ -261,6 +262,7 @@ extension ByteMap {
     let next = KeyEntry.make(
       key: entry.key, marks: marks, value: entry.value, suffix: change.value, zeros: zeros,
       spare: spare)
+    next.lastUse = entry.lastUse
     view.setKey(index, next)
     entry.release()
     return next

@@ -67,14 +67,6 @@ package struct ByteMap: @unchecked Sendable {
     }
   }
 
-  /// Notes when a key was used.
-  /// - Returns: the time of its last use; `nil`: the key does not exist.
-  func noteUse(of key: UnsafeRawBufferPointer, at time: UInt16) -> UInt16? {
-    guard let entry = find(key) else { return nil }
-    defer { entry.lastUse = time }
-    return entry.lastUse
-  }
-
   /// The entry of a key, which is valid while the map is not changed.
   func find(_ key: UnsafeRawBufferPointer) -> KeyEntry? {
     guard let root else { return nil }

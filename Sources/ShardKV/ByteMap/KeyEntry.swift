@@ -64,8 +64,9 @@ struct KeyEntry {
     var modified: UInt64
     /// 0: the version is large, and follows the header.
     var version: UInt16
-    /// When the key was last used, by the ``UseClock``; 0: unknown. It is the only part that
-    /// changes while other maps share the entry, and only the node's own thread reads it.
+    /// When the key was last used, by the ``UseClock``, or its ``UseFrequency``; 0: unknown. It is
+    /// the only part that changes while other maps share the entry, and only the node's own thread
+    /// decides by it.
     var lastUse: UInt16 = 0
     /// The length of the key. The highest bit is set if there is a deadline, and the next three are
     /// the kind.

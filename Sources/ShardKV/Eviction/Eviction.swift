@@ -1,3 +1,4 @@
+import Basics
 import RedisCommands
 import ShardMap
 
@@ -5,12 +6,18 @@ import ShardMap
 struct Eviction: Sendable {
   /// Part of the state.
   var policies: EvictionPolicies = [:] {
-    didSet { recordsUse = policies.values.contains(.allKeysLRU) }
+    didSet {
+      countsUses = policies.values.contains { $0.order == .frequency }
+      recordsUse = countsUses || policies.values.contains { $0.order == .recency }
+    }
   }
   /// Whether it matters when keys are used.
   private(set) var recordsUse = false
+  /// Whether a database evicts by the frequency of uses.
+  private(set) var countsUses = false
   /// Not part of the state.
   var clock = UseClock()
+  var random = SeededGenerator(seed: 1)
 }
 
 /// A key that the leader has chosen for deletion. It is kept if it was changed in the meantime.
@@ -63,38 +70,47 @@ extension ShardGroupMachine {
   }
 
   /// Notes that clients have used these keys, if that matters.
-  /// - Returns: the keys whose last use was so long ago that the other replicas must hear of this
-  ///   one.
+  /// - Parameter isReported: whether another replica has found these uses worth reporting.
+  /// - Returns: the keys whose use the other replicas must hear of.
   @discardableResult
-  package mutating func noteUse(of keys: [[UInt8]]) -> [[UInt8]] {
+  package mutating func noteUse(of keys: [[UInt8]], isReported: Bool = false) -> [[UInt8]] {
     guard eviction.recordsUse else { return [] }
-    return keys.filter { key in
-      key.withUnsafeBytes { noteUse(of: $0, in: layout.shard(of: key).index) }
-    }
+    return keys.filter { key in key.withUnsafeBytes { noteUse(of: $0, isReported: isReported) } }
   }
 
-  /// The same for the keys of commands.
+  /// The same for the keys whose values commands read or write.
+  /// - Parameter isTouching: `false` for a client with CLIENT NO-TOUCH, whose only use is TOUCH.
   @discardableResult
-  package mutating func noteUse(of commands: KeyedCommands) -> [[UInt8]] {
+  package mutating func noteUse(of commands: KeyedCommands, isTouching: Bool = true) -> [[UInt8]] {
     guard eviction.recordsUse else { return [] }
     var news: [[UInt8]] = []
     commands.arguments.withMemory { bytes, places in
-      for facts in commands.facts {
+      for facts in commands.facts where facts.usesValues {
+        guard isTouching || facts.description.name == "touch" else { continue }
         for place in facts.keyPlaces {
           let range = places[facts.positions.lowerBound + place].range
           let key = UnsafeRawBufferPointer(rebasing: bytes[range])
-          if noteUse(of: key, in: layout.shard(of: key).index) { news.append(Array(key)) }
+          if noteUse(of: key, isReported: false) { news.append(Array(key)) }
         }
       }
     }
     return news
   }
 
-  /// - Returns: whether the last use was long ago.
-  private mutating func noteUse(of key: UnsafeRawBufferPointer, in shard: Int) -> Bool {
-    guard let last = shards[shard].keys.map.noteUse(of: key, at: eviction.clock.now) else {
-      return false
+  /// - Returns: whether the use changes the key's rank enough to tell the other replicas.
+  private mutating func noteUse(of key: UnsafeRawBufferPointer, isReported: Bool) -> Bool {
+    guard let entry = shards[layout.shard(of: key).index].keys.map.find(key) else { return false }
+    let last = entry.lastUse
+    if eviction.countsUses,
+      eviction.policies[DatabaseNames.split(Array(key)).database]?.order == .frequency
+    {
+      var frequency = UseFrequency(last, now: clock)
+      // The write that creates a key is no use.
+      let hasRisen = last != 0 && frequency.count(chance: isReported ? 0 : eviction.random.next())
+      entry.lastUse = frequency.bits
+      return hasRisen
     }
+    entry.lastUse = eviction.clock.now
     if last == 0, eviction.clock.noteNewKey() { eviction.clock.tick(keys: keyCount()) }
     return !eviction.clock.isClose(to: last)
   }

@@ -39,6 +39,13 @@ struct Keyspace: Sendable {
     [map, runs.map, index].reduce(0) { $0 + $1.bytes + $1.count * Self.entryBytes }
   }
 
+  /// The part of ``memoryBytes`` that one key takes. Of a collection, about 4 MiB count at most.
+  func memoryBytes(of entry: KeyEntry) -> Int {
+    let named = entry.key.count + Self.entryBytes
+    return named + valueBytes(of: entry, max: 4 << 20)
+      + (entry.marks.deadline == 0 ? 0 : named + Self.deadlineBytes)
+  }
+
   private static let entryBytes = 64
 
   /// When ``removeExpired(now:max:except:)`` has something to do; `UInt64.max`: it has nothing.

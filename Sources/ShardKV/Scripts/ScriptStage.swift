@@ -14,6 +14,12 @@ package struct ScriptStage: Sendable {
   package private(set) var time: UInt64
   /// Whether commands are refused that may make the data grow.
   private let refusesGrowth: Bool
+  /// How many bytes the commands of all scripts may allocate besides their arguments.
+  package var growthMax = Int.max
+  private var growth = GrowthEstimate(isRetaining: true)
+  /// The keys that scripts have only read, if a database evicts by that.
+  package private(set) var readKeys: [[UInt8]] = []
+  private static let readKeysMax = 4_096
   /// Whether scripts can use DEBUG.
   private let allowsDebug: Bool
   private var random: SeededGenerator
@@ -284,13 +290,29 @@ package struct ScriptStage: Sendable {
     var changes: UInt64 = 0
     for key in command.keys { changes &+= use(machine.layout.shard(of: key).index) }
     if let reply = machine.replyInstead(of: command, at: time) { return reply }
+    guard fits(command) else { return .error(Self.outOfMemory) }
     let reply = machine.perform(command, at: time)
+    if machine.recordsUse, !command.isWrite, command.facts.usesValues {
+      readKeys += command.keys.prefix(max(0, Self.readKeysMax - readKeys.count))
+    }
     guard command.isWrite else { return reply }
     for key in command.keys {
       changes &-= machine.shards[machine.layout.shard(of: key).index].keys.changes
     }
     if changes != 0 { note(command) }
     return refusal.map { .error($0.text) } ?? reply
+  }
+
+  /// Reserves the memory for a command. Without it the script ends, as its earlier writes must not
+  /// stay.
+  private mutating func fits(_ command: KeyedCommand) -> Bool {
+    guard command.description.creation != nil else { return true }
+    let before = growth
+    growth.add(command, machine)
+    if growth.bytes <= max(growthMax, GrowthEstimate.bytesMin) { return true }
+    growth = before
+    refusal = CommandError("\(Self.outOfMemory) Nothing was changed")
+    return false
   }
 
   /// A locked key counts as one whose shard has not arrived yet.

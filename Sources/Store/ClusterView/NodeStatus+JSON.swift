@@ -56,6 +56,10 @@ extension NodeStatus {
       "memoryUsed": memory.map { .count($0.used) } ?? .null,
       "memoryLimit": memory.map { .count($0.limit) } ?? .null,
       "memoryRoom": memory.map { .string($0.room.rawValue) } ?? .null,
+      "memoryAvailable": memory?.uses == nil ? .null : .integer(memory?.available ?? 0),
+      "memoryUses": memory?.uses.map { uses in
+        .object(uses.named.map { JSON.Field(name: $0.name, value: .integer($0.bytes)) })
+      } ?? .null,
       "groupClock": clock.map { .count($0.group) } ?? .null,
       "machineClocks": clock.map { .count($0.machines) } ?? .null,
       "configuration": .count(configuration.rawValue),

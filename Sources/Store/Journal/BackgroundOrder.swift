@@ -13,7 +13,8 @@ package enum BackgroundOrder: Sendable {
   case section([UInt8], isLast: Bool)
   /// Abandons the unfinished snapshot, if there is one.
   case abandon
-  /// Reads a part of a file. Result: ``BackgroundResult/read(_:bytes:)``.
+  /// Reads a part of a file; no bytes if it was removed. Result:
+  /// ``BackgroundResult/read(_:bytes:)``.
   case read(FileRead)
   /// Changes the folder. Result: ``BackgroundResult/performed(_:isDone:)``.
   case perform(BackgroundChore, [FileEffect])

@@ -31,7 +31,8 @@ extension Journal {
     let owners = SegmentHeader.Owners(identity, survivor)
     var snapshots = try SnapshotRecovery(folder, owners: owners)
     let covered = snapshots.valid.first?.metadata.last.index ?? .zero
-    var found = try LogRecovery(folder, owners: owners, covered: covered)
+    var found = try LogRecovery(
+      folder, owners: owners, covered: covered, bytesMax: settings.recoveredBytesMax)
     let discarded = Discard(in: folder)
     if let discarded { try discard(for: discarded, &snapshots, &found, identity) }
     let snapshot = chooseSnapshot(snapshots, &found)
@@ -77,12 +78,14 @@ extension Journal {
     // A new doubt may already have created segment `newest + 1`.
     syncs += journal.begin(&survivor, &log, stamp: stamp, segment: newest + 2)
     journal.writtenBytes = log.bytes(after: snapshot?.metadata.last.index ?? .zero)
+    var state = RestoredState(
+      hardState: log.hardState, snapshot: snapshot?.metadata, entries: log.entries,
+      trust: journal.trust)
+    (state.stored, state.storedMemberships) = (log.stored, log.storedMemberships)
     return Recovery(
       identity: identity, relocation: relocation, survivor: survivor, isRebuilt: isRebuilt(folder),
       journal: journal, repairs: repairs, syncs: syncs,
-      state: RestoredState(
-        hardState: log.hardState, snapshot: snapshot?.metadata, entries: log.entries,
-        trust: journal.trust),
+      state: state,
       snapshot: snapshot?.stored, discarded: discarded, notes: notes)
   }
 
@@ -183,7 +186,7 @@ extension Journal {
     _ cut: LogRecovery.Cut
   ) throws(RecoveryError) {
     var membership = snapshot?.metadata.membership
-    for entry in found.log.entries where entry.kind == .membership {
+    for entry in found.log.memberships {
       if let change = try? Membership(encoded: entry.payload) { membership = change }
     }
     let voters =

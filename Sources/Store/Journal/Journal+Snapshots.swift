@@ -47,13 +47,22 @@ extension Journal {
   package mutating func dropOlderSnapshots(retainLogFrom: LogIndex) -> Bool {
     let areMore = snapshots.count > 1
     keepSnapshots(1, retainLogFrom: retainLogFrom)
-    if buffer.isEmpty {
-      // The newest snapshot's marker is already written, so the removals need not wait for another
-      // batch. On a full disk there may never be one.
-      removals += waitingRemovals
-      waitingRemovals = []
-    }
+    releaseRemovals()
     return areMore
+  }
+
+  /// Removes the segments that are needed neither after a kept snapshot nor from `index` on.
+  package mutating func dropLog(before index: LogIndex) {
+    keepSnapshots(snapshots.count, retainLogFrom: index)
+    releaseRemovals()
+  }
+
+  /// If the newest snapshot's marker is already written, removals need not wait for another batch.
+  /// On a full disk there may never be one.
+  private mutating func releaseRemovals() {
+    guard buffer.isEmpty else { return }
+    removals += waitingRemovals
+    waitingRemovals = []
   }
 
   private mutating func keepSnapshots(_ count: Int, retainLogFrom: LogIndex) {

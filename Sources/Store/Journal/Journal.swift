@@ -5,7 +5,7 @@ import ShardMap
 /// The data of a replica on its disk: the write-ahead log with its entries, terms and votes, and
 /// the snapshots.
 ///
-/// The journal turns appends into ``FileEffect``s. It needs no reads while the replica runs.
+/// The journal turns appends into ``FileEffect``s. It reads nothing itself while the replica runs.
 /// Perform the effects in order, and the syncs of one ``flush()`` before the writes of the next:
 /// the existence of a batch proves that the batch before it was durable.
 /// docs/internals/storage-format.md describes the formats.
@@ -15,6 +15,9 @@ package struct Journal: Sendable {
     let name: String
     /// The last index of the log before this segment.
     var lastBefore: LogIndex
+    /// Entries from this index on are in this segment or a later one. It is not after `lastBefore`
+    /// if the log was cut here.
+    var lowestIndex: LogIndex
     /// Bytes of the header and the batches.
     var used: Int
     /// Size of the file in bytes.
@@ -24,6 +27,7 @@ package struct Journal: Sendable {
       self.id = id
       name = FileNames.segment(id)
       self.lastBefore = lastBefore
+      lowestIndex = lastBefore.next
       self.used = used
       self.size = size
     }
@@ -107,6 +111,7 @@ package struct Journal: Sendable {
           type: .entry, kind: entry.kind.rawValue, index: entry.index.rawValue,
           term: entry.term.rawValue, stamp: entry.stamp),
         body: entry.payload)
+      if entry.index <= last.index { noteCut(at: entry.index) }
       last = entry.id
       next = next.next
     }
@@ -120,8 +125,13 @@ package struct Journal: Sendable {
       RecordHeader(
         type: .logReset, index: newLast.index.rawValue, term: newLast.term.rawValue),
       body: [])
+    noteCut(at: newLast.index.next)
     last = newLast
     resetIndex = newLast.index
+  }
+
+  private mutating func noteCut(at index: LogIndex) {
+    segments[segments.count - 1].lowestIndex = min(segments[segments.count - 1].lowestIndex, index)
   }
 
   /// Whether ``flush()`` would return any effects.

@@ -6,6 +6,8 @@ package struct JournalSettings: Hashable, Sendable {
   /// used, so that later syncs need not make a new file size durable. Only a record that is too
   /// large for any segment makes a file longer. The next batch then begins a new segment.
   package var segmentBytes = 4 << 20
+  /// How many bytes of the newest entries recovery returns. The others stay on the disk.
+  package var recoveredBytesMax = 1 << 20
 
   package var bugs: PlantedBugs = []
 

@@ -37,10 +37,11 @@ struct LogRecovery {
   private(set) var doubtsSeen: UInt64 = 0
   private var candidates: [Candidate] = []
 
-  /// - Parameter covered: the last index in an undamaged snapshot. The log may lack entries up to
-  ///   it.
+  /// - Parameters:
+  ///   - covered: the last index in an undamaged snapshot. The log may lack entries up to it.
+  ///   - bytesMax: how many bytes of the newest entries stay in memory.
   init(
-    _ folder: FolderFiles, owners: SegmentHeader.Owners, covered: LogIndex
+    _ folder: FolderFiles, owners: SegmentHeader.Owners, covered: LogIndex, bytesMax: Int = 0
   ) throws(RecoveryError) {
     try readHeaders(folder, owners)
     guard !candidates.isEmpty else {
@@ -64,6 +65,7 @@ struct LogRecovery {
     log = RecoveredLog(candidates[chain[0]].header)
     while !chain.isEmpty {
       try walk(folder, &chain, covered)
+      log.release(keeping: bytesMax, covered: covered)
     }
     if let headerCut, cut == nil, headerCut.file > segments[segments.count - 1].name {
       cut = headerCut
@@ -156,6 +158,7 @@ struct LogRecovery {
       log.hardState = candidate.header.hardState
     }
     var walked = log
+    walked.lowestIndex = candidate.header.last.index.next
     let (end, tail) = bytes.withUnsafeBytes {
       let scan = SegmentScan(bytes: $0, salt: candidate.salt)
       let end = scan.walk(&walked)
@@ -206,6 +209,7 @@ struct LogRecovery {
       Journal.Segment(
         id: candidate.header.segment, lastBefore: candidate.header.last.index, used: end.offset,
         size: max(end.offset, Int(candidate.file.size))))
+    segments[segments.count - 1].lowestIndex = log.lowestIndex
   }
 
   /// Handles a segment that does not continue the log. If a snapshot covers the missing data, the

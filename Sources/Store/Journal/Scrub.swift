@@ -6,6 +6,12 @@ package struct FileDamage: Hashable, Sendable {
   package var file: String
   package var offset: UInt64
   package var reason: String
+
+  package init(file: String, offset: UInt64, reason: String) {
+    self.file = file
+    self.offset = offset
+    self.reason = reason
+  }
 }
 
 /// Reads the journal's files back and checks every byte, so that damage is found while the damaged

@@ -165,6 +165,12 @@ package final class Folder {
   /// Reads from the disk instead of the page cache where possible; `nil`: there is no such file.
   /// Does not keep the file open.
   package func readBack(_ place: FileRead) throws(StorageError) -> [UInt8]? {
+    try readOnce(place, bypassingCache: true)
+  }
+
+  /// Reads a file that another thread may rename or remove; `nil`: there is no such file. Does not
+  /// keep the file open.
+  func readOnce(_ place: FileRead, bypassingCache: Bool = false) throws(StorageError) -> [UInt8]? {
     let file: Int32
     do throws(StorageError) {
       file = try open(place.name, O_RDONLY)
@@ -175,10 +181,10 @@ package final class Folder {
     defer { close(file) }
     let (start, count) = (off_t(clamping: place.offset), off_t(place.count))
     // Drops the pages before reading, to reach the disk, and afterwards, to free memory.
-    posix_fadvise(file, start, count, Int32(POSIX_FADV_DONTNEED))
+    if bypassingCache { posix_fadvise(file, start, count, Int32(POSIX_FADV_DONTNEED)) }
     var bytes: [UInt8] = []
     try readBytes(place, from: file, folder: path, into: &bytes)
-    posix_fadvise(file, start, count, Int32(POSIX_FADV_DONTNEED))
+    if bypassingCache { posix_fadvise(file, start, count, Int32(POSIX_FADV_DONTNEED)) }
     return bytes
   }
 

@@ -3,11 +3,11 @@ import CSharedBlock
 
 // Settings of the C library's allocator, which provides all memory of the process.
 
-/// Returns freed memory to the system. This blocks all allocations for milliseconds per 100 MiB, so
-/// only call it before the process serves requests.
+/// Returns freed memory to the system. This blocks all allocations for milliseconds per 100 MiB.
 package func giveFreeMemoryBack() { malloc_trim(0) }
 
-/// Bytes in use, without freed memory that the allocator keeps.
+/// Bytes in use, without freed memory that the allocator keeps. The time for this grows with the
+/// number of free blocks.
 func allocatedBytes() -> UInt64 {
   let heap = mallinfo2()
   return UInt64(heap.uordblks) + UInt64(heap.hblkhd)

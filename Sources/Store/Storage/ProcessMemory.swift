@@ -1,43 +1,106 @@
 import Basics
+import CSharedBlock
+import EventLoop
 import Glibc
 
 /// Measures the memory of this process and its limit.
 ///
-/// The limit is the given one, or else the lowest of the machine's memory and the cgroups (v1 or
-/// v2) around the process. Processes in the same cgroup do not know of each other, so each needs a
-/// given limit.
+/// The limit is the lowest of the given one, the machine's memory and the cgroups (v1 or v2) around
+/// the process. Processes in the same cgroup do not know of each other, so each needs a given
+/// limit. Use this in the thread that frees keys.
 package struct ProcessMemory: Sendable {
+  /// Bytes of the process.
+  package struct Measurement: Sendable {
+    package let used: UInt64
+    package let limit: UInt64
+    /// The part of `used` that is not free memory of the allocator.
+    package let allocated: UInt64
+    /// `false`: `allocated` is an earlier value, corrected by the changes of the keys.
+    package let isExact: Bool
+  }
+
   /// Bytes; 0: no limit.
   private let given: UInt64?
   private var found: UInt64?
-  /// The next reading of the limit, which can change at any time, and the next ``giveBack(_:)``, in
-  /// monotonic nanoseconds.
+  /// The next reading of the limit, which can change at any time, in monotonic nanoseconds.
   private var lookAgainAt: UInt64 = 0
-  private var giveBackAgainAt: UInt64 = 0
+  /// The bytes of all keys at the last measurement, and the other allocated bytes at the last exact
+  /// one.
+  private var keyBytes = 0
+  private var otherBytes = 0
+  /// The free memory that the allocator could not return, or less if it was used since; `nil`: it
+  /// was just asked to.
+  private var keptBytes: UInt64? = 0
+  private var counting = SlowCall()
+  private var trimming = SlowCall()
 
   private static let lookNanoseconds: UInt64 = 1_000 * nanosecondsPerMillisecond
-  private static let giveBackNanoseconds: UInt64 = 5_000 * nanosecondsPerMillisecond
 
-  /// - Parameter limit: overrides the system's limits; 0: no limit.
-  package init(limit: UInt64?) { given = limit }
+  /// A call that blocks all allocations, so that it may only take a part of the time.
+  private struct SlowCall: Sendable {
+    private var end: UInt64 = 0
+    private var duration: UInt64 = 0
 
-  /// `nil`: there is no limit, or the system does not report the use.
-  package mutating func measure(_ now: UInt64) -> (used: UInt64, limit: UInt64)? {
-    if now >= lookAgainAt {
-      lookAgainAt = now + Self.lookNanoseconds
-      found = given ?? Self.limit(cgroups: kernelText("/proc/self/cgroup") ?? "", kernelText)
+    /// Makes the call unless the last one was less than `factor` times its duration ago, or less
+    /// than `factor` milliseconds.
+    /// - Returns: whether it did.
+    mutating func make(factor: UInt64, _ now: UInt64, _ call: () -> Void) -> Bool {
+      guard now >= end + factor * max(duration, nanosecondsPerMillisecond) else { return false }
+      let begin = Loop.monotonic()
+      call()
+      end = Loop.monotonic()
+      duration = end - begin
+      return true
     }
-    guard let found, found > 0, let used = Self.used else { return nil }
-    return (used, found)
   }
 
-  /// Returns freed memory to the system if it is worth it, at most every few seconds, because this
-  /// blocks all allocations for milliseconds per 100 MiB.
-  package mutating func giveBack(_ now: UInt64) {
-    guard now >= giveBackAgainAt, let used = Self.used else { return }
-    giveBackAgainAt = now + Self.giveBackNanoseconds
-    let needed = allocatedBytes()
-    if used > needed + needed / 16 { giveFreeMemoryBack() }
+  /// - Parameter limit: a limit besides those of the system; 0: none at all.
+  package init(limit: UInt64?) { given = limit }
+
+  /// The limit in bytes; `nil`: there is none.
+  package mutating func limit(_ now: UInt64) -> UInt64? {
+    if now >= lookAgainAt {
+      lookAgainAt = now + Self.lookNanoseconds
+      let system = Self.limit(cgroups: kernelText("/proc/self/cgroup") ?? "", kernelText)
+      found = [given, system].compactMap { $0 }.min()
+    }
+    return found == 0 ? nil : found
+  }
+
+  /// Whether the keys take at least 1 MiB more or less than at the last measurement.
+  package var hasChanged: Bool { abs(shardkv_blocks_used() - keyBytes) >= 1 << 20 }
+
+  /// `nil`: there is no limit, or the system does not report the use.
+  package mutating func measure(_ now: UInt64) -> Measurement? {
+    keyBytes = shardkv_blocks_used()
+    guard let limit = limit(now), var used = Self.used else { return nil }
+    // A follower cannot wait until it needs the memory: it must apply whatever its leader had room
+    // for.
+    let expected = UInt64(clamping: keyBytes + otherBytes) + (keptBytes ?? 0)
+    if used > limit / 2, used > expected + limit / 32 {
+      giveBack(now, isUrgent: true)
+      if keptBytes == nil { used = Self.used ?? used }
+    }
+    // Far below the limit, nothing depends on how much of the memory is free.
+    let keyBytes = keyBytes
+    var otherBytes = otherBytes
+    defer { self.otherBytes = otherBytes }
+    let isExact = counting.make(factor: used < limit / 2 ? 1_000 : 50, now) {
+      otherBytes = Int(clamping: allocatedBytes()) - keyBytes - shardkv_blocks_spare()
+    }
+    let allocated = min(used, UInt64(clamping: keyBytes + otherBytes))
+    keptBytes = min(keptBytes ?? .max, used - allocated)
+    return Measurement(used: used, limit: limit, allocated: allocated, isExact: isExact)
+  }
+
+  /// Returns freed memory to the system: in a tenth of the time if clients wait for that, otherwise
+  /// at most once a second.
+  package mutating func giveBack(_ now: UInt64, isUrgent: Bool) {
+    let isDone = trimming.make(factor: isUrgent ? 10 : 1_000, now) {
+      shardkv_blocks_drop_spare()
+      giveFreeMemoryBack()
+    }
+    if isDone { (counting, keptBytes) = (SlowCall(), nil) }
   }
 
   /// Bytes of anonymous, unshared memory.
@@ -63,6 +126,12 @@ package struct ProcessMemory: Sendable {
       let root = isNew ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory"
       // Above memory.high the kernel throttles a process so much that it cannot serve.
       let names = isNew ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes"]
+      // The groups above this one may not be visible, but version 1 reports their lowest limit.
+      if !isNew {
+        let texts = ["\(root)\(parts[2])/memory.stat", "\(root)/memory.stat"].compactMap(read)
+        let line = texts.first?.split(separator: "\n").first { $0.hasPrefix(inheritedLimit) }
+        limits.append(number(line.map(String.init), field: 1))
+      }
       var path = parts[2].split(separator: "/")
       while true {
         for name in names {
@@ -75,6 +144,8 @@ package struct ProcessMemory: Sendable {
     }
     return limits.compactMap { $0 }.min()
   }
+
+  private static let inheritedLimit = "hierarchical_memory_limit "
 
   /// The number in a field of the first line. Works on bytes, because splitting a `String` takes
   /// 1,000 times as long.

@@ -85,7 +85,7 @@ private struct BackgroundHost {
       let outcome = try perform(effect)
       worker.performed(outcome, now: Loop.now().monotonic)
     case .read(let read):
-      worker.wasRead(try folder.read(read), now: Loop.now().monotonic)
+      worker.wasRead(try folder.readOnce(read) ?? [], now: Loop.now().monotonic)
     case .readBack(let read):
       worker.wasReadBack(try folder.readBack(read), now: Loop.now().monotonic)
     case .hash: worker.hashed(now: Loop.now().monotonic)

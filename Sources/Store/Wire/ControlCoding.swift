@@ -100,7 +100,8 @@ extension JSONObject {
     guard let policy = EvictionPolicy(name: try text("policy")) else {
       throw .badField("policy", problem: "is unknown")
     }
-    return (Int(database), policy)
+    let exact = has("exactPolicy") ? EvictionPolicy(name: try text("exactPolicy")) : nil
+    return (Int(database), exact ?? policy)
   }
 
   /// Fields that a member's record only has if they differ from the default.

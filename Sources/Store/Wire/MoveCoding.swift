@@ -45,7 +45,11 @@ extension FrameWriter {
     if goal.moveRate > 0 { wide("moveRate", goal.moveRate) }
     if !goal.eviction.isEmpty {
       array("eviction", goal.eviction.sorted { $0.key < $1.key }) { writer, entry in
-        writer.object { $0.eviction(entry.key, entry.value) }
+        writer.object { writer in
+          // Released programs cannot read a configuration with a policy that they do not know.
+          writer.eviction(entry.key, entry.value.substitute)
+          if entry.value != entry.value.substitute { writer.text("exactPolicy", entry.value.name) }
+        }
       }
     }
   }

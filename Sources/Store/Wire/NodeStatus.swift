@@ -240,20 +240,6 @@ package struct NodeStatus: Hashable, Sendable {
     package var left: UInt64? { reserve.map { (free - min(free, $0)) / 2 } }
   }
 
-  /// The process's limit of memory, and how much it uses.
-  package struct Memory: Hashable, Sendable {
-    /// Bytes.
-    package var used: UInt64
-    package var limit: UInt64
-    package var room: Room
-
-    package init(used: UInt64, limit: UInt64, room: Room) {
-      self.used = used
-      self.limit = limit
-      self.room = room
-    }
-  }
-
   /// The clock by which a group's keys expire, and the median clock of its machines, which it
   /// follows slowly; in milliseconds since 1970.
   package struct Clock: Hashable, Sendable {

@@ -145,6 +145,13 @@ extension FrameWriter {
         writer.wide("used", memory.used)
         writer.wide("limit", memory.limit)
         writer.text("room", memory.room.rawValue)
+        guard let uses = memory.uses else { return }
+        writer.wide("available", UInt64(clamping: memory.available))
+        writer.object("uses") { writer in
+          for (name, bytes) in zip(NodeStatus.MemoryUses.names, uses.bytes) {
+            writer.wide(name, UInt64(clamping: bytes))
+          }
+        }
       }
     }
   }
@@ -306,6 +313,11 @@ extension NodeStatus.Memory {
     self.init(
       used: try object.wide("used"), limit: try object.wide("limit"),
       room: try NodeStatus.Room(of: object))
+    guard object.has("uses") else { return }
+    let fields = try object.object("uses")
+    var bytes: [Int] = []
+    for name in NodeStatus.MemoryUses.names { bytes.append(Int(clamping: try fields.wide(name))) }
+    (uses, available) = (NodeStatus.MemoryUses(bytes), Int(clamping: try object.wide("available")))
   }
 }
 

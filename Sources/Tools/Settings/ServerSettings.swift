@@ -94,8 +94,8 @@ package enum ServerSettings {
     Setting(
       "snapshot-bytes", in: "storage", .bytes(1 << 16...1 << 40), value: "N", default: "16777216",
       isReloadable: true,
-      help: "Make a snapshot after this many bytes of journal, if they are at least a fifth of the "
-        + "last snapshot."),
+      help: "Make a snapshot after this many bytes of journal, if they are at least as many as the "
+        + "last snapshot has; a fifth of that while the disk is nearly full."),
     Setting(
       "sync", in: "storage", .choice(["thread", "loop"]), value: "WHERE", default: "thread",
       help: "Where the journal is written and synced: thread, so that a slow disk delays neither "
@@ -117,10 +117,10 @@ package enum ServerSettings {
         + "set, 256 MiB, or 5 % of the file system if that is less."),
     Setting(
       "memory-max", in: "limits", .bytes(0...1 << 50), example: "4GiB",
-      help: "Memory that the process may use. If not set, the limit of its control group, or the "
-        + "memory of the machine. If less than an eighth of it is left (at least 32 MiB, or a "
+      help: "Memory that the process may use; the limit of its control group and the memory of the "
+        + "machine apply, too. If the data leaves less than an eighth of it (at least 32 MiB, or a "
         + "quarter if that is less), the node refuses writes that make the data grow; reads and "
-        + "deletes continue. 0: no limit."),
+        + "deletes continue. 0: no limit at all."),
     Setting(
       "value-max", in: "limits", .bytes(1 << 10...Limits.valueBytesMax), example: "1MiB",
       help: "The longest value, element or message that this node accepts from its clients. If not "

@@ -45,6 +45,9 @@ bool shardkv_blocks_free(size_t count);
 // In that thread: the bytes of the blocks that are kept for others of their size.
 size_t shardkv_blocks_spare(void);
 
+// In that thread: frees these blocks.
+void shardkv_blocks_drop_spare(void);
+
 // The bytes of the blocks that somebody has a reference to.
 size_t shardkv_blocks_used(void);
 

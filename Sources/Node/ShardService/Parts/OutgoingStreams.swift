@@ -53,7 +53,7 @@ struct OutgoingStreams: Sendable {
 
   /// Sends the next parts to clients that read, where each has its turn, and drops the answers that
   /// nobody wants any more.
-  mutating func send(_ port: inout RedisPort, now: UInt64) {
+  mutating func send(_ port: inout RedisPort, _ budget: inout AnswerBudget, now: UInt64) {
     offered = offered.filter { now < $0.value.usedAt + Self.idleNanoseconds }
     sent.removeAll { port.takesPart($0.requester) == nil }
     for _ in 0..<min(sent.count, Self.partsPerTurnMax) {
@@ -61,7 +61,8 @@ struct OutgoingStreams: Sendable {
         return
       }
       var next = sent.remove(at: place)
-      let part = next.answer.next(next.version, bytesMax: Self.partBytes)
+      let part = next.answer.next(next.version, bytesMax: min(Self.partBytes, budget.bytesMax))
+      budget.spend(part.count)
       port.answer(next.requester, part: part, isLast: next.answer.isDone)
       if !next.answer.isDone { sent.append(next) }
     }

@@ -49,6 +49,8 @@ struct WriteBatch: Sendable {
     }
   }
 
+  var isEmpty: Bool { if case nil = first { true } else { false } }
+
   var isFull: Bool {
     commands.count >= Self.commandsMax || commands.byteCount >= Self.bytesMax
   }

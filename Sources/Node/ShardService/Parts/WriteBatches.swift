@@ -18,6 +18,9 @@ struct WriteBatches: Sendable {
   /// Until then, in monotonic nanoseconds, writes that return values have their own entries.
   private var aloneUntil: UInt64 = 0
 
+  @inline(__always)
+  var isEmpty: Bool { brief.isEmpty && returningValues.isEmpty && served.isEmpty }
+
   /// Adds a write.
   /// - Returns: an entry that must be proposed now.
   mutating func add(

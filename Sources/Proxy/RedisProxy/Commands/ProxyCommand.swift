@@ -37,7 +37,9 @@ extension ProxyCommand {
   init(_ row: CommandDescription) {
     // The name of the command stands for keys that no argument names.
     let keys = row.keys.map(\.rule).filter { $0.begin != .place(0) }
-    self.init(name: row.name, arity: row.arity, flags: row.flags, keys: keys, tips: row.tips)
+    // Only those that COMMAND lists.
+    let flags = CommandDescription.Flags(names: row.flags.names)
+    self.init(name: row.name, arity: row.arity, flags: flags, keys: keys, tips: row.tips)
   }
 
   /// - Parameter facts: as in ``CommandTable/unserved``.

@@ -71,4 +71,6 @@ package struct CommandFacts: Sendable {
   /// Whether the command may make the data grow, so that it is refused when there is too little
   /// space.
   package var growsData: Bool { flags.contains(.denyOOM) }
+  /// Whether the command counts as a use of its keys. A script uses those that its commands use.
+  package var usesValues: Bool { !flags.contains(.noTouch) && !runsScript }
 }

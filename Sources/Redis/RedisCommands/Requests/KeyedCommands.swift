@@ -65,6 +65,8 @@ package struct KeyedCommands: Sendable {
   package var isBlocking: Bool { flags.contains(.blocking) }
   /// Whether one of the commands may make the data grow.
   package var growsData: Bool { flags.contains(.denyOOM) }
+  /// Whether one of the commands may allocate much more than its arguments.
+  package var createsData: Bool { flags.contains(.createsData) }
   /// The size of all arguments in bytes.
   package var argumentBytes: Int {
     arguments.withMemory { _, places in

@@ -18,6 +18,19 @@ package struct InfoFacts: Hashable, Sendable {
 
   /// The size of keys and values in bytes.
   package var dataMemory: Int64 = 0
+  /// What the memory of the process is used for; empty if it has no limit.
+  package var memoryUses: [MemoryUse] = []
+
+  /// One line of the account of memory.
+  package struct MemoryUse: Hashable, Sendable {
+    package let name: String
+    package let bytes: Int
+
+    package init(_ name: String, bytes: Int) {
+      self.name = name
+      self.bytes = bytes
+    }
+  }
 
   package var connectionsReceived: Int64 = 0
   package var connectionsRejected: Int64 = 0

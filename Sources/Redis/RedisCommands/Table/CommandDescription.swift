@@ -35,6 +35,8 @@ package final class CommandDescription: Sendable {
   package let subcommands: [CommandDescription]
   /// Whether a command that writes also returns values, and not only a number or OK.
   package let returnsValues: Bool
+  /// What the command may allocate besides its arguments; `nil`: hardly anything.
+  package let creation: Creation?
   /// The feature level that a group needs for this command. Older programs cannot read it in the
   /// log, which also contains reads if they arrived among writes.
   package let level: FeatureLevel
@@ -70,6 +72,7 @@ package final class CommandDescription: Sendable {
     complexity = entry.complexity
     self.subcommands = subcommands
     returnsValues = entry.returnsValues
+    creation = entry.creation
     level = entry.level
     parser = CommandTable.parser(of: name)
     right = Self.right(toUse: name, flags)
@@ -116,6 +119,16 @@ package final class CommandDescription: Sendable {
   /// Whether a request may have this number of arguments.
   package func accepts(argumentCount count: Int) -> Bool {
     arity >= 0 ? count == arity : count >= -arity
+  }
+
+  /// What determines the size of the value that a command creates.
+  package enum Creation: String, Sendable {
+    /// The offsets in the arguments of SETRANGE, SETBIT and BITFIELD.
+    case range, bit, fields
+    /// The size of that key.
+    case first, second
+    /// The sizes of all keys after the first.
+    case sum, largest, smallest
   }
 
   package struct Deprecation: Hashable, Sendable {
@@ -178,6 +191,10 @@ package final class CommandDescription: Sendable {
     package static let noMulti = Flags(rawValue: 1 << 16)
     /// The command works while a script keeps the server busy.
     package static let allowBusy = Flags(rawValue: 1 << 18)
+    /// The command has a ``Creation``. COMMAND lists neither this flag nor the next.
+    package static let createsData = Flags(rawValue: 1 << 30)
+    /// For eviction, the command is no use of its keys.
+    package static let noTouch = Flags(rawValue: 1 << 31)
 
     /// The flags of Redis 7.0, in the order in which COMMAND lists them.
     static let allNames = [

@@ -39,6 +39,7 @@ struct CommandEntry {
   var keys: [KeySpec] = []
   var tips: [CommandDescription.Tip] = []
   var returnsValues = false
+  var creation: CommandDescription.Creation?
   var isInternal = false
   var level = FeatureLevel.zero
   let summary: String
@@ -79,6 +80,12 @@ struct CommandEntry {
       level = FeatureLevel(rawValue: UInt8(word.dropFirst(6)) ?? .max)
     } else if word == "returns_values" {
       returnsValues = true
+    } else if word.hasPrefix("creates:") {
+      creation = CommandDescription.Creation(rawValue: String(word.dropFirst(8)))
+      invariant(creation != nil, "commands.txt: \(word)")
+      flags.insert(.createsData)
+    } else if word == "no_touch" {
+      flags.insert(.noTouch)
     } else if word == "internal" {
       isInternal = true
     } else if let key = KeySpec(word) {

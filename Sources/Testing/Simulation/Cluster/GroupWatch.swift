@@ -65,6 +65,7 @@ package final class GroupWatch {
   /// The chunks of moving shards that were seen in the log.
   private var chunks: Set<[UInt8]> = []
   package private(set) var repeatedChunks = 0
+  package private(set) var evictedKeys = 0
   /// How often the copying of a shard that another group serves was begun, and how often it was
   /// given up.
   package private(set) var copies = (begun: 0, givenUp: 0)
@@ -338,6 +339,7 @@ package final class GroupWatch {
       repeatedChunks += 1
     }
     if case .locks(.lock(let owner, _, _)) = command, owner.id.coordinator == group { didLock?() }
+    if case .evict(let keys) = command { evictedKeys += keys.count }
     if case .stage = command { copies.begun += 1 }
     if case .unstage = command { copies.givenUp += 1 }
     switch command {

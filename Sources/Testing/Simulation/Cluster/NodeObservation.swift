@@ -32,7 +32,7 @@ package final class NodeObservation: Sendable {
   package let matches: [LogIndex]
   /// How often each of the other replicas was in doubt.
   package let peerDoubts: [UInt64]
-  /// The index of the first log entry in memory, and the last index of the newest snapshot.
+  /// The index of the first log entry, and the last index of the newest snapshot.
   package let firstIndex: LogIndex
   package let snapshotIndex: LogIndex
   /// The last index of the oldest snapshot that the node is sending.
@@ -68,7 +68,7 @@ package final class NodeObservation: Sendable {
     peerDoubts = node.raft.peerDoubts
     firstIndex = node.raft.firstIndex
     snapshotIndex = node.raft.snapshot.index
-    sending = node.raft.snapshotSent
+    sending = node.raft.snapshotSent.flatMap { $0 >= node.oldestLogBase ? $0 : nil }
     holdsLease = node.raft.holdsLease
     isElected = node.raft.isElected
     isReadyToServe = node.raft.isReadyToServe

@@ -75,7 +75,9 @@ extension SimulatedCluster {
 
   /// The log entries of the writes of native clients on a replica's disk, by key.
   package func writes(of replica: Replica) throws -> [[UInt8]: EntryID] {
-    let recovery = try Journal.recover(replica.host.disk.reader, settings: settings.journal)
+    var whole = settings.journal
+    whole.recoveredBytesMax = .max
+    let recovery = try Journal.recover(replica.host.disk.reader, settings: whole)
     var found: [[UInt8]: EntryID] = [:]
     for entry in recovery.state.entries where entry.kind == .command {
       for write in (try? ShardGroupMachine.decode(entry.payload))?.nativeWrites ?? [] {

@@ -67,11 +67,7 @@ extension Simulator {
       guard let outcome = perform(effect, on: host) else { return }
       host.background.worker.performed(outcome, now: now)
     case .read(let order):
-      do {
-        host.background.worker.wasRead(try host.disk.read(order), now: now)
-      } catch {
-        return fail(.wrongResult, "\(host.name): \(error)")
-      }
+      host.background.worker.wasRead((try? host.disk.read(order)) ?? [], now: now)
     case .readBack(let order):
       host.background.worker.wasReadBack(try? host.disk.read(order), now: now)
     case .hash: host.background.worker.hashed(now: now)

@@ -43,8 +43,8 @@ extension Simulator {
   }
 
   /// Tells a process how many bytes of memory it uses, and may use.
-  package func reportMemory(used: UInt64, limit: UInt64, to host: SimulatedHost) {
-    host.inbox.append(.memorySpace(MemorySpace(used: used, limit: limit)))
+  package func report(_ space: MemorySpace, to host: SimulatedHost) {
+    host.inbox.append(.memorySpace(space))
     wake(host)
   }
 

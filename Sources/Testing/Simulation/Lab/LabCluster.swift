@@ -72,6 +72,8 @@ package final class LabCluster {
     node.diskReserveBytes = settings.diskReserveBytes
     node.backupPieceBytes = settings.backupPieceBytes ?? node.backupPieceBytes
     node.raft.retainedEntries = settings.retainedEntries
+    // The labs expect that a follower that was away needs a snapshot.
+    node.raft.absenceTicksMax = 0
     if let routing = settings.redis { node.redis.routing = routing }
     cluster = SimulatedCluster(
       plan: ClusterPlan(

@@ -46,6 +46,8 @@ package final class Nemesis {
     every(options.drainPause) { $0.drainOne() }
     every(options.wipePause) { $0.wipeFolder() }
     every(options.copyPause) { $0.copyFolders() }
+    every(options.memoryPause) { $0.runShortOfMemory() }
+    if options.memoryPause > 0 { useCache() }
     if options.transactionStrikePause > 0 { watchTransactions() }
     if options.misdirectPause > 0 {
       for replica in cluster.replicas { replica.host.disk.remembersWrites = true }

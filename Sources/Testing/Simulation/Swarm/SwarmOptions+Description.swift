@@ -27,7 +27,9 @@ extension SwarmOptions: CustomStringConvertible {
       impatient=\(impatientClients)x\(impatience)ms splitMail=\(splitsMail)\
       \(every("misdirect", misdirectPause))\(members) \
       section=\(sectionBytes)B \
-      piece=\(pieceBytes)B retained=\(retainedEntries) sessions=\(sessionsMax) \
+      piece=\(pieceBytes)B retained=\(retainedEntries) needed=\(storedLog.neededBytesMax)B \
+      absence=\(storedLog.absenceTicksMax) factor=\(storedLog.snapshotFactor) \
+      memory=\(memoryPause) sessions=\(sessionsMax) \
       idle=\(sessionIdleMilliseconds)ms oneShard=\(movesOneShard) losesGroup=\(losesGroup) \
       slowFollower=\(slowsFollower) \
       candidateStrike=\(candidateStrikeChance) patient=\(patientClients) \

@@ -3,16 +3,27 @@ import Basics
 extension SwarmOptions {
   /// What only some seeds use, unless it is asked for.
   package enum Focus: String, CaseIterable, Sendable {
-    case parts, transactions
+    case parts, transactions, memory
+    case storedLog = "stored-log"
 
     /// The focus with which to search for a planted bug; `nil`: it needs none.
     package init?(toFind bug: PlantedBugs) {
-      let needsTransactions = PlantedBugs.inTransactions.union(.aroundTransactions).contains(bug)
-      guard bug == .snapshotWithoutParts || needsTransactions else {
+      if PlantedBugs.inTransactions.union(.aroundTransactions).contains(bug) {
+        self = .transactions
+      } else if PlantedBugs.inStoredLog.contains(bug) {
+        self = .storedLog
+      } else if bug == .snapshotWithoutParts {
+        self = .parts
+      } else {
         return nil
       }
-      self = bug == .snapshotWithoutParts ? .parts : .transactions
     }
+  }
+
+  /// Keeps a long log in many segments, and hardly any of it in memory.
+  mutating func focusOnStoredLog() {
+    (storedLog.neededBytesMax, storedLog.absenceTicksMax) = (0, 60_000)
+    (retainedEntries, snapshotBytes, segmentBytes) = (1, 64 << 10, 2 << 10)
   }
 
   /// Spreads the keys over several groups, and spends the time of a run on transactions.
@@ -42,5 +53,22 @@ extension SwarmOptions {
     }
     (freezesCoordinators, transactionStrikePause) = (true, 3_500)
     (groups, transactionKeys, conditions.loss) = ([3, 3], 4, 0)
+  }
+}
+
+/// How much of the log stays in memory, and on the disk.
+struct StoredLogOptions: Hashable, Sendable {
+  var neededBytesMax = 10 << 20
+  var absenceTicksMax = 0
+  var snapshotFactor = 0.2
+
+  init() {}
+
+  /// By a generator of its own, so that the seed's other choices do not depend on it.
+  init(seed: UInt64) {
+    var generator = SeededGenerator(seed: seed ^ 0x5702_ED10_6B17)
+    if generator.chance(0.6) { neededBytesMax = [0, 500, 5_000][generator.next(in: 0..<3)] }
+    if generator.chance(0.5) { absenceTicksMax = [200, 60_000][generator.next(in: 0..<2)] }
+    if generator.chance(0.3) { snapshotFactor = 1 }
   }
 }

@@ -84,6 +84,9 @@ package struct SwarmOptions: Sendable {
   package var pieceBytes = MachineLimits().pieceBytesMin
   /// The number of entries that are kept before a snapshot.
   package var retainedEntries = 16
+  /// The mean time between two shortages of memory; 0: there are none, and no cache.
+  var memoryPause = 0
+  var storedLog = StoredLogOptions()
   /// The most sessions. Small values make the servers forget sessions early.
   package var sessionsMax = SessionLimits().sessionsMax
   package var sessionIdleMilliseconds = SessionLimits().idleMilliseconds
@@ -203,6 +206,9 @@ package struct SwarmOptions: Sendable {
       (transactors, transactionKeys) = (generator.next(in: 2...5), generator.next(in: 3...12))
       transactionPause = generator.next(in: 10...150)
     }
+    storedLog = StoredLogOptions(seed: seed)
+    memoryPause = Self.drawMemoryPause(seed: seed, isCertain: focus == .memory)
+    if focus == .storedLog { focusOnStoredLog() }
     slowsFollower = Self.drawSlowFollower(seed: seed) && hasSlowSnapshots && !putsBackCopies
   }
 

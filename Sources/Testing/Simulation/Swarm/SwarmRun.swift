@@ -97,6 +97,11 @@ package final class SwarmRun {
     settings.journal.segmentBytes = options.segmentBytes
     settings.snapshotBytes = options.snapshotBytes
     settings.raft.retainedEntries = options.retainedEntries
+    // With rarer snapshots, the writer for a slow follower would have to be faster than its link.
+    settings.snapshotFactor = options.slowsFollower ? 0.2 : options.storedLog.snapshotFactor
+    settings.raft.absenceTicksMax = options.storedLog.absenceTicksMax
+    settings.raft.neededBytesMax = options.storedLog.neededBytesMax
+    settings.journal.recoveredBytesMax = options.storedLog.neededBytesMax
     settings.raft.appendBytesMax = options.appendBytesMax
     settings.raft.leaseReads = options.leaseReads
     settings.raft.clockDriftPercentMax = UInt64(options.clockDriftPercentMax)
@@ -342,6 +347,7 @@ package final class SwarmRun {
       totals[.leaderChanges] += watch.leaderChanges
       totals[.commands] += watch.commandCount
       totals[.repeatedChunks] += watch.repeatedChunks
+      totals[.evictedKeys] += watch.evictedKeys
       totals[.copies] += watch.copies.begun
       totals[.copiesGivenUp] += watch.copies.givenUp
     }

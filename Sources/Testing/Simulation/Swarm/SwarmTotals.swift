@@ -23,6 +23,7 @@ package enum SwarmCount: Int, CaseIterable, Sendable {
   case healedCores
   /// Slow followers that caught up by a snapshot while a client wrote.
   case slowFollowers
+  case memoryShortages, evictedKeys
   /// Chunks of moving shards that were in the log more than once.
   case repeatedChunks
   /// Shards that were copied while another group served them, and copies that were given up.

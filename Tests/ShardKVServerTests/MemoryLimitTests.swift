@@ -10,7 +10,7 @@ import Wire
 @testable import ShardKVServer
 
 /// What a node takes and what it refuses when the process has nearly all memory that it may have.
-struct MemoryCapacityTests {
+struct MemoryLimitTests {
   private static let limit: UInt64 = 80 << 20
   private static let reserve: UInt64 = 20 << 20
 
@@ -22,14 +22,15 @@ struct MemoryCapacityTests {
     var seat = try Seat()
     let term = try seat.lead()
     let client = seat.table.redis(1)
+    try seat.acknowledge(seat.table.node.raft.lastIndex.rawValue, term: term)
     seat.table.take([Self.used(Self.limit - Self.reserve)])
     #expect(seat.table.node.watchesCapacity == false)
     try seat.sayRoom(false, term: term)
     seat.table.take([Self.used(Self.limit + 1)])
     #expect(seat.table.node.watchesCapacity == true)
-    #expect(seat.table.node.lacksMemory == true)
-    #expect(
-      seat.table.node.status().memory == .init(used: Self.limit + 1, limit: Self.limit, room: .low))
+    #expect(seat.table.node.capacity.memory.level == .low)
+    let memory = seat.table.node.status().memory
+    #expect(memory?.used == Self.limit + 1 && memory?.limit == Self.limit && memory?.room == .low)
     #expect(seat.ask("SET a 1", on: client).hasPrefix("-OOM command not allowed"))
     let write = Request.Body.write(
       WriteID(
@@ -43,8 +44,8 @@ struct MemoryCapacityTests {
     #expect(seat.table.text(on: client) == ":1\r\n")
     try seat.sayRoom(true, term: term)
     // A tenth more than the reserve.
-    seat.table.take([Self.used(Self.limit - Self.reserve * 11 / 10 + 1)])
-    #expect(seat.table.node.lacksMemory == true)
+    seat.table.take([Self.used(Self.limit - Self.reserve * 11 / 10 + 4_096)])
+    #expect(seat.table.node.capacity.memory.level == .low)
     seat.table.take([Self.used(Self.limit - Self.reserve * 11 / 10 - 1)])
     #expect(seat.table.node.watchesCapacity == false)
     #expect(seat.ask("SET a 1", on: client) == "")
@@ -70,7 +71,7 @@ struct MemoryCapacityTests {
         4, term: 1, Seat.append([Seat.entry(3, 1, put)], after: Seat.id(2, 1), commit: 3))
     ])
     seat.table.take([
-      .memorySpace(MemorySpace(used: 1 << 20, limit: (isShort ? 5 : 6) << 19))
+      .memorySpace(MemorySpace(used: 3 << 19, limit: (isShort ? 5 : 6) << 19))
     ])
     let metadata = SnapshotMetadata(
       last: Seat.id(9, 1), stamp: Seat.stamp, membership: seat.table.node.raft.membership,
@@ -90,17 +91,57 @@ struct MemoryCapacityTests {
     #expect(seat.table.node.watchesCapacity == true)
     seat.table.take([.diskSpace(.init(free: 0, total: 1 << 41)), Self.used(0)])
     #expect(seat.table.node.watchesCapacity == true)
-    #expect(seat.table.node.lacksMemory == false)
+    #expect(seat.table.node.capacity.memory.level == .enough)
   }
 
   /// A shard that arrives is put off first, while clients may still write.
   @Test func shardsArePutOffFirst() {
-    var room = MemoryCapacity()
-    room.measured(MemorySpace(used: Self.limit - Self.reserve * 5 / 4, limit: Self.limit), now: 1)
-    #expect(!room.isTight && room.level == .enough)
-    room.measured(
-      MemorySpace(used: Self.limit - Self.reserve * 5 / 4 + 1, limit: Self.limit), now: 1)
-    #expect(room.isTight && room.level == .enough)
+    for more in 0...1 as ClosedRange<UInt64> {
+      var account = MemoryAccount()
+      let space = MemorySpace(used: Self.limit - Self.reserve * 5 / 4 + more, limit: Self.limit)
+      account.measured(space, MemoryAccount.Facts(), now: 1)
+      #expect(account.isTight == (more > 0) && account.level == .enough)
+    }
+  }
+
+  @Test func writesWaitForMemoryThatComesBack() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let (writer, other) = (leader.seat.table.redis(1), leader.seat.table.redis(2))
+    var busy = MemorySpace(used: Self.limit - Self.reserve / 4, limit: Self.limit)
+    busy.isExact = false
+    leader.seat.table.take([Self.used(0), .memorySpace(busy)])
+    #expect(try leader.ask("SET k 1", writer) == "")
+    try leader.pass(milliseconds: 3_200)
+    #expect(try leader.ask("DEL k", other) == ":0;" && leader.text(writer) == "")
+    leader.seat.table.take([Self.used(0)])
+    try leader.settle()
+    #expect(leader.text(writer) == "+OK;")
+  }
+
+  @Test func longAnswersWaitUntilOthersAreRead() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let (long, short) = (leader.seat.table.redis(1), leader.seat.table.redis(2))
+    _ = try leader.ask("SETRANGE k 99999 x", long)
+    var space = MemorySpace(used: Self.limit - Self.reserve / 4, limit: Self.limit)
+    space.output = 40 << 20
+    leader.seat.table.take([.memorySpace(space)])
+    #expect(try leader.ask("GETRANGE k 0 -1", long) == "")
+    #expect(try leader.ask("GETRANGE k -1 -1", short) == "$1;x;")
+    #expect(try leader.ask("GET k", short).hasPrefix("$100000;"), "it comes in parts")
+    leader.seat.table.take([Self.used(0)])
+    try leader.settle()
+    #expect(leader.text(long).hasPrefix("$100000;"))
+  }
+
+  @Test func eachLargeOffsetOfAPipelineNeedsItsOwnMemory() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let client = leader.seat.table.redis(1)
+    leader.seat.table.take([Self.used(Self.limit - Self.reserve - 5 << 20)])
+    let lines = "SET a 1\r\nSETRANGE b 2999999 x\r\nSETBIT c 64000000 1\r\nGET a"
+    #expect(try leader.ask(lines, client).hasPrefix("+OK;:3000000;-OOM"))
+    let queued = try leader.ask("MULTI\r\nCOPY b d\r\nCOPY d e\r\nEXEC", client)
+    #expect(queued.contains("-EXECABORT") && queued.contains("OOM"))
+    #expect(try leader.ask("EXISTS a b c d e", client) == ":2;")
   }
 
   @Test func reserveIsAnEighthAndEnoughForASmallProcess() {

@@ -1,0 +1,234 @@
+import Basics
+import NodeParts
+import Ports
+import Raft
+import Wire
+
+/// What a node's memory is used for, and what follows from that: whether writes continue, wait or
+/// are refused, and how much data a cache keeps. Sizes are bytes, and times monotonic nanoseconds.
+///
+/// *Lasting* memory only comes back when keys are deleted. It must leave the reserve free, which is
+/// for all memory that comes back by itself. docs/internals/memory.md explains the thresholds.
+struct MemoryAccount: Sendable {
+  /// What the node knows when the process is measured.
+  struct Facts: Sendable {
+    var data = 0
+    var log = 0
+    var requests = 0
+    /// Whether keys can be evicted.
+    var evicts = false
+    var isLeader = false
+    /// Whether a snapshot or a comparison keeps old values, until it is done.
+    var isRetaining = false
+    /// Whether nothing is under way, so that all allocated memory is lasting.
+    var isQuiet = true
+    /// How much more the oldest large request waits for.
+    var lacking = 0
+    var applied = LogIndex.zero
+    var lastIndex = LogIndex.zero
+  }
+
+  /// How long writes wait while nothing frees memory, and how long for a snapshot.
+  private static let timeout = LargeRequests.timeout
+  private static let retentionTimeout = 30_000 * nanosecondsPerMillisecond
+  /// The time between two increases of ``pressure``, in which the allocator returns memory.
+  private static let pressurePause = 50 * nanosecondsPerMillisecond
+
+  /// The latest measurement; `nil`: none yet, or there is no limit.
+  private(set) var space: MemorySpace?
+  private var facts = Facts()
+  private(set) var level = NodeStatus.Room.enough
+  /// The last time at which the level was ``NodeStatus/Room/enough``.
+  private(set) var lacksSince: UInt64 = 0
+
+  /// Lasting memory besides the data, such as the program, connections and subscriptions, and when
+  /// it was determined.
+  private var overhead = 0
+  private var overheadAt: UInt64?
+  /// Old values in copies of the state, and copies of requests.
+  private var temporary = 0
+  /// What the data gives up because the allocator's free memory is in pieces that do not fit.
+  private var fragmentation = 0
+  /// What a cache gives up in addition while work waits for the process to become smaller.
+  private var pressure = 0
+  private var pressureAt: UInt64 = 0
+
+  /// How much writes can take until the next measurement, and what they have reserved of it.
+  private var budget = Int.max / 2
+  private var reserved = 0
+  /// The parts of ``reserved`` that will be in a measurement once an entry is applied.
+  private var reservations: [(index: LogIndex, bytes: Int)] = []
+  /// Since when there has been no budget, and nothing was deleted; `nil`: there is some.
+  private var stalledSince: UInt64?
+
+  private var limit: Int { space.map { Int(min($0.limit, 1 << 60)) } ?? .max / 2 }
+  private var reserve: Int { Int(min(space?.reserve ?? 0, 1 << 57)) }
+  private var lasting: Int { facts.data + overhead + fragmentation }
+  /// How much the process can still grow, with a margin for work that has begun.
+  private var processRoom: Int { limit - reserve / 8 * 3 - Int(clamping: space?.used ?? 0) }
+
+  // Decisions.
+
+  /// Whether writes that may make the data grow wait, because memory is about to be freed.
+  var holdsWrites: Bool { reserved >= budget }
+
+  /// Whether this is a leader that is evicting keys, so that it need not refuse any write.
+  var isEvicting: Bool { facts.evicts && facts.isLeader && facts.data > dataMax }
+
+  /// Whether applying entries must wait for a snapshot or comparison that keeps old values.
+  var holdsEntries: Bool { budget <= 0 && facts.isRetaining }
+
+  /// Whether no shards of other groups are copied here, because they would use what is left for
+  /// clients.
+  var isTight: Bool { space != nil && (dataRoom < reserve / 4 || holdsWrites) }
+
+  /// How much the data can grow before it reaches the reserve; negative if it has.
+  var dataRoom: Int { limit - reserve - lasting }
+
+  /// Whether data of this size could be stored, now or after eviction.
+  func mayEverFit(_ bytes: Int) -> Bool {
+    bytes <= (facts.evicts ? limit - reserve - overhead : dataRoom)
+  }
+
+  /// How much large requests can still take. A cache lends them half of its reserve.
+  var spareBytes: Int { -lackingBytes(lasting: 0, atOnce: 0) }
+
+  /// How much more memory large work needs, which may keep `lasting` bytes and takes `atOnce` for a
+  /// moment; not positive if it can begin.
+  func lackingBytes(lasting: Int, atOnce: Int) -> Int {
+    let room = dataRoom + (facts.evicts ? reserve / 2 : 0)
+    return reserved + max(lasting - room, atOnce - processRoom)
+  }
+
+  /// How much answers can still take. They leave a part of the reserve for writes.
+  var answerRoom: Int {
+    space.map { min($0.outputMax - $0.output, processRoom - reserve / 8) } ?? .max / 2
+  }
+
+  /// Whether a second state fits beside the present one.
+  var fitsSecondState: Bool { dataRoom >= facts.data + overhead }
+
+  private var dataMax: Int { max(0, facts.data + dataRoom - reserve / 4 - pressure) }
+
+  var allowance: MemoryAllowance {
+    var allowance = MemoryAllowance()
+    (allowance.limit, allowance.dataMax, allowance.spare) = (space?.limit ?? 0, dataMax, spareBytes)
+    (allowance.inputMax, allowance.isRetaining) = (reserve / 8, facts.isRetaining)
+    (allowance.answerRoom, allowance.output) = (answerRoom, space?.output ?? 0)
+    return allowance
+  }
+
+  /// Whether copies of the state that can be given up, as those of backups, must be.
+  func isShort(now: UInt64) -> Bool {
+    level != .enough || !facts.isRetaining && hasStalled(for: Self.timeout / 4, now)
+  }
+
+  /// How soon the allocator should return its free memory to the system.
+  var trimming: MemoryTrimming {
+    if processRoom <= reserved || facts.lacking > 0 { return .urgent }
+    return fragmentation > 0 || level != .enough ? .occasional : .none
+  }
+
+  private func hasStalled(for duration: UInt64, _ now: UInt64) -> Bool {
+    stalledSince.map { now >= $0 + duration } ?? false
+  }
+
+  // Changes.
+
+  /// Reserves memory for an entry that is proposed now, until it is applied and measured.
+  mutating func reserve(_ bytes: Int) { reserved += bytes }
+
+  /// A snapshot or comparison has begun.
+  mutating func noteRetaining() { facts.isRetaining = true }
+
+  mutating func measured(_ space: MemorySpace, _ facts: Facts, now: UInt64) {
+    if level == .enough { lacksSince = now }
+    let hasShrunk = facts.data < self.facts.data
+    (self.space, self.facts) = (space, facts)
+    releaseReservations()
+    correct(by: space, now: now)
+    adjustPressure(space, now: now)
+    budget = min(processRoom, dataRoom + fragmentation + reserve / 8 * 3 - temporary)
+    // Eviction must keep up.
+    if facts.evicts, facts.isLeader { budget = min(budget, dataMax + reserve / 4 - facts.data) }
+    stalledSince = budget > 0 ? nil : hasShrunk ? now : stalledSince ?? now
+    let isStalled = hasStalled(for: facts.isRetaining ? Self.retentionTimeout : Self.timeout, now)
+    // Some slack, so that the level does not change with each measurement.
+    let room = dataRoom + (facts.evicts ? reserve / 2 : 0) - (level == .enough ? 0 : reserve / 10)
+    level = isStalled || room < 0 && !(facts.evicts && facts.isLeader) ? .low : .enough
+  }
+
+  private mutating func releaseReservations() {
+    let new = reservations.reduce(reserved) { $0 - $1.bytes }
+    if new > 0 { reservations.append((facts.lastIndex, new)) }
+    // Entries of a former leadership may have been replaced by fewer.
+    reservations.removeAll { $0.index <= facts.applied || !facts.isLeader }
+    reserved = reservations.reduce(0) { $0 + $1.bytes }
+  }
+
+  /// Divides the allocated memory that no part has reported into lasting and temporary. What is
+  /// there in each measurement is lasting, so a busy node follows the lowest ones.
+  private mutating func correct(by space: MemorySpace, now: UInt64) {
+    let allocated = Int(clamping: space.allocated)
+    let unknown = max(0, allocated - facts.data - facts.log - facts.requests - space.output)
+    if space.isExact {
+      let seconds = Double(now - min(now, overheadAt ?? now)) / 1e9
+      let risen = overhead + Int(min(seconds, 64) * Double(reserve / 64))
+      overhead = facts.isQuiet || overheadAt == nil ? unknown : min(unknown, risen)
+      overheadAt = now
+      // Deleting keys does not lower this sum, so it cannot empty a cache. It makes larger pieces.
+      let free = Int(clamping: space.used) - allocated
+      let heap = facts.data + overhead + free
+      fragmentation = min(free, 2 * max(0, heap - (limit - reserve / 2)))
+    }
+    temporary = max(0, unknown - overhead)
+  }
+
+  /// Large values need whole pages, which small keys only leave when all of them there are gone.
+  private mutating func adjustPressure(_ space: MemorySpace, now: UInt64) {
+    let lacking = max(facts.lacking, -processRoom - facts.requests) - space.output
+    guard facts.evicts, lacking > 0 else { return pressure = 0 }
+    guard space.isExact, !facts.isRetaining, facts.data <= dataMax + reserve / 16,
+      now >= pressureAt + Self.pressurePause
+    else { return }
+    let step = max(lacking / 2, pressure / 2, reserve / 32)
+    pressure = min(limit, pressure + max(0, dataMax - facts.data) + step)
+    pressureAt = now
+  }
+
+  // Reports.
+
+  var report: NodeStatus.Memory? {
+    space.map { space in
+      var report = NodeStatus.Memory(used: space.used, limit: space.limit, room: level)
+      report.uses = NodeStatus.MemoryUses(
+        data: facts.data, log: facts.log, requests: facts.requests, answers: space.output,
+        temporary: temporary, other: overhead,
+        free: Int(clamping: space.used - space.allocated))
+      report.available = max(0, facts.evicts ? dataMax - facts.data : dataRoom)
+      return report
+    }
+  }
+
+  /// The log line for a change of the level; `nil`: the level is the same.
+  func event(after before: NodeStatus.Room) -> LogEvent? {
+    guard level != before, let space else { return nil }
+    let left =
+      "the process uses \(space.used) of its \(space.limit) bytes of memory, \(facts.data) of them "
+      + "for keys and values"
+    return level == .enough
+      ? LogEvent(.info, "\(left): all writes are accepted again")
+      : LogEvent(
+        .warning,
+        "\(left), so that less than \(facts.evicts ? "half of " : "")the reserve of \(reserve) is "
+          + "free: writes that may make the data grow are refused, and no shard is copied here. "
+          + "Delete keys, add groups, or raise --memory-max")
+  }
+}
+
+/// How soon the allocator should return its free memory to the system, which takes time.
+package enum MemoryTrimming: Sendable {
+  case none, occasional
+  /// Clients wait for it.
+  case urgent
+}

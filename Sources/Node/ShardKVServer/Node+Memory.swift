@@ -1,0 +1,101 @@
+import Basics
+import NodeParts
+import Ports
+import Raft
+import Services
+
+/// Connects the ``MemoryAccount`` with the parts that use memory.
+extension Node {
+  /// Takes a measurement of the memory. Deletes are accepted however little is left, because
+  /// nothing else frees memory.
+  mutating func measured(_ space: MemorySpace) {
+    let before = capacity.memory.level
+    let usage = service.usage
+    var facts = MemoryAccount.Facts()
+    (facts.data, facts.log, facts.evicts) = (usage.dataBytes, raft.bytesInMemory, usage.evicts)
+    facts.requests =
+      usage.requestBytes + callers.large.total + http.large.total + waiters.long.bytes
+    (facts.isLeader, facts.isRetaining) = (raft.role == .leader, isRetaining)
+    (facts.applied, facts.lastIndex, facts.lacking) = (applied, raft.lastIndex, lackingBytes)
+    facts.isQuiet =
+      applied == raft.lastIndex && !isRetaining && !usage.retainsState && disk.flight == nil
+      && space.output == 0
+    capacity.memory.measured(space, facts, now: now.monotonic)
+    raft.bufferBytesMax = max(2 << 20, Int(clamping: space.reserve / 8))
+    let spare = capacity.memory.spareBytes
+    callers.large.measured(spare: spare, readsOldest: usage.awaitsCommittedWrites)
+    http.large.measured(spare: spare)
+    tell(.memoryMeasured(capacity.memory.allowance))
+    if case let isShort = capacity.memory.isShort(now: now.monotonic), isShort != capacity.isShort {
+      capacity.isShort = isShort
+      tell(.memoryChanged(isShort: isShort))
+    }
+    guard capacity.memory.level != before else { return }
+    raft.hasRoom = hasRoom
+    noteGroupCapacity()
+    if let event = capacity.memory.event(after: before) { effects.events.append(event) }
+  }
+
+  /// Whether a snapshot or a comparison keeps a state besides the present one.
+  private var isRetaining: Bool {
+    if case .none = disk.writing { comparison.hashing != nil } else { true }
+  }
+
+  /// Call this when a snapshot or a comparison begins.
+  mutating func noteRetaining() {
+    guard capacity.memory.space != nil else { return }
+    capacity.memory.noteRetaining()
+    tell(.memoryMeasured(capacity.memory.allowance))
+  }
+
+  /// Whether committed entries wait for memory. A leader lets new writes wait instead, so that it
+  /// can still serve reads.
+  @inline(__always)
+  var holdsEntries: Bool { capacity.memory.holdsEntries && keepsOldValuesAsFollower }
+
+  @inline(never)
+  private var keepsOldValuesAsFollower: Bool {
+    raft.role != .leader && (disk.isWritingOwn || comparison.hashing != nil)
+  }
+
+  /// Whether writes that may make the data grow wait until memory is freed.
+  var awaitsMemory: Bool {
+    if capacity.memory.holdsWrites { return hasRoom }
+    return capacity.disk.isGroupShort && hasRoom && capacity.memory.isEvicting
+  }
+
+  /// How many bytes of memory large requests wait for.
+  private var lackingBytes: Int {
+    waiters.long.lackingBytes + callers.large.lackingBytes + http.large.lackingBytes
+      + demand.lackingBytes
+  }
+
+  /// Whether work waits for the next measurement of the memory.
+  package var awaitsMeasurement: Bool { capacity.memory.holdsWrites && hasRoom || lackingBytes > 0 }
+
+  /// Whether connections should queue as little output as possible.
+  package var lacksMemoryForAnswers: Bool { capacity.memory.answerRoom <= 0 }
+
+  package var memoryTrimming: MemoryTrimming { capacity.memory.trimming }
+
+  /// Whether there is not enough memory to restore a leader's snapshot, whose state would be as
+  /// large as the present one and exist beside it.
+  var hasNoMemoryForTwoStates: Bool {
+    guard let space = capacity.memory.space, !capacity.memory.fitsSecondState else { return false }
+    // Without much data here, something else uses the memory, and would use it again after a
+    // restart.
+    let data = service.usage.shards.reduce(0) { $0 + $1.bytes }
+    return UInt64(data) > space.limit / 8
+  }
+
+  /// Ends this process, so that the next one begins without a state and then gets the leader's.
+  /// Otherwise the system would kill it at each start.
+  mutating func startOver() {
+    guard effects.stop == nil else { return }
+    let reason =
+      "the leader sends a snapshot, but there is not enough memory for a second state beside the "
+      + "present one. This replica restarts without data, and gets everything again from its group"
+    effects.stop = .rebuild(reason, .wrongState)
+    effects.events.append(LogEvent(.warning, reason))
+  }
+}

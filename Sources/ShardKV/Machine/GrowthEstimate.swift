@@ -1,0 +1,111 @@
+import Basics
+import RESP
+import RedisCommands
+import ShardMap
+
+/// How much memory commands may allocate besides their arguments, if they run one after the other
+/// on a state. A leader needs that before it proposes them, because replicas apply every entry.
+package struct GrowthEstimate: Sendable {
+  /// Less than this is covered by what each write reserves.
+  package static let bytesMin = 64 << 10
+
+  /// The sum for all commands so far, in bytes.
+  package private(set) var bytes = 0
+  private let isRetaining: Bool
+  /// The sizes that these commands have given to keys.
+  private var sizes: [[UInt8]: Int] = [:]
+
+  /// - Parameter isRetaining: whether a copy of the state exists, so that the first change of a
+  ///   value copies it.
+  package init(isRetaining: Bool) { self.isRetaining = isRetaining }
+
+  /// Adds the next command. One with invalid arguments allocates nothing.
+  package mutating func add(_ command: KeyedCommand, _ machine: ShardGroupMachine) {
+    switch command.description.creation {
+    case nil: break
+    case let creation? where creation.extendsString:
+      command.withArguments { extend($0, $1, creation, machine) }
+    case let creation?: store(Array(command.keys), creation, machine)
+    }
+  }
+
+  /// Allocates nothing itself unless the string grows, because bitmaps get many such commands.
+  private mutating func extend(
+    _ facts: CommandFacts, _ arguments: CallArguments, _ creation: CommandDescription.Creation,
+    _ machine: ShardGroupMachine
+  ) {
+    let length = Self.length(of: arguments, creation)
+    guard length <= Limits.valueBytesMax,
+      case .served(let shard?) = machine.place(of: facts, arguments, spansShards: false)
+    else { return }
+    let given = sizes.isEmpty ? nil : sizes[Array(arguments[1])]
+    let known = given ?? machine.shards[shard].keys.map.find(arguments[1])?.value.count ?? 0
+    guard length > known || isRetaining && given == nil else { return }
+    // A value that grows is copied into a larger block, with room for a quarter more.
+    let size = length <= known ? known : known == 0 ? length : length + length / 4
+    bytes += size
+    sizes[Array(arguments[1])] = size
+  }
+
+  private mutating func store(
+    _ keys: [[UInt8]], _ creation: CommandDescription.Creation, _ machine: ShardGroupMachine
+  ) {
+    guard keys.count > 1 else { return }
+    let sources = (creation == .first ? keys.prefix(1) : keys.dropFirst()).lazy.map {
+      [sizes] in sizes[$0] ?? machine.memoryBytes(of: $0)
+    }
+    let size: Int? =
+      switch creation {
+      case .sum: sources.reduce(0, +)
+      case .largest: sources.max()
+      case .smallest: sources.min()
+      case .first, .second, .range, .bit, .fields: sources.first
+      }
+    bytes += size ?? 0
+    sizes[keys[creation == .first ? keys.count - 1 : 0]] = size
+  }
+
+  /// The length in bytes up to which a command extends its string.
+  private static func length(of arguments: CallArguments, _ creation: CommandDescription.Creation)
+    -> Int
+  {
+    func number(_ place: Int, after skipped: Int = 0) -> Int {
+      let text = UnsafeRawBufferPointer(rebasing: arguments[place].dropFirst(skipped))
+      return Int(min(max(0, strictInteger(text) ?? 0), 1 << 40))
+    }
+    if creation == .bit { return number(2) / 8 + 1 }
+    if creation == .range { return arguments[3].isEmpty ? 0 : number(2) + arguments[3].count }
+    var bits = 0
+    for place in stride(from: 2, to: arguments.count - 2, by: 1)
+    where ["set", "incrby"].contains(option(arguments[place])) {
+      let width = min(64, number(place + 1, after: 1))
+      let isIndex = arguments[place + 2].first == UInt8(ascii: "#")
+      bits = max(bits, width + (isIndex ? number(place + 2, after: 1) * width : number(place + 2)))
+    }
+    return (bits + 7) / 8
+  }
+}
+
+extension CommandDescription.Creation {
+  fileprivate var extendsString: Bool { self == .range || self == .bit || self == .fields }
+}
+
+extension ShardGroupMachine {
+  /// About how many bytes of memory all keys take, with their values.
+  package var memoryBytes: Int { shards.reduce(0) { $0 + $1.keys.memoryBytes } }
+
+  /// The size of a key's value in bytes; 0 if it is not here.
+  fileprivate func memoryBytes(of key: [UInt8]) -> Int {
+    let keys = shards[layout.shard(of: key).index].keys
+    return key.withUnsafeBytes { keys.map.find($0).map { keys.valueBytes(of: $0) } } ?? 0
+  }
+}
+
+extension Keyspace {
+  /// The size of an entry's value in bytes, with the elements that are stored apart from it.
+  /// These are counted one run after the other, and only until there are more than `max`.
+  func valueBytes(of entry: KeyEntry, max: Int = .max) -> Int {
+    let number = entry.marks.kind == .string ? nil : CollectionValue.number(ofLarge: entry.value)
+    return entry.value.count + (number.map { runs.bytes(of: $0, max: max) } ?? 0)
+  }
+}

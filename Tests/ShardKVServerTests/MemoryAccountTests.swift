@@ -1,0 +1,120 @@
+import NodeParts
+import Raft
+import Testing
+
+@testable import ShardKVServer
+
+/// What follows from measurements of a process with 256 MiB, of which 32 are the reserve. Sizes are
+/// MiB, and times seconds.
+struct MemoryAccountTests {
+  private struct Process {
+    var account = MemoryAccount()
+    var facts = MemoryAccount.Facts()
+    private var now: UInt64 = 1
+
+    /// A leader whose program takes 6 MiB.
+    init(evicts: Bool) {
+      (facts.evicts, facts.isLeader) = (evicts, true)
+      measure(data: 0)
+      facts.isQuiet = false
+    }
+
+    mutating func measure(data: Int, more: Int = 0, free: Int = 0, after seconds: Double = 0) {
+      now += UInt64(seconds * 1e9)
+      facts.data = data << 20
+      let allocated = UInt64(6 + data + more) << 20
+      let space = MemorySpace(
+        used: allocated + UInt64(free) << 20, limit: 256 << 20, allocated: allocated)
+      account.measured(space, facts, now: now)
+    }
+
+    var dataMax: Int { account.allowance.dataMax >> 20 }
+  }
+
+  @Test func whatComesBackByItselfCostsNoKey() {
+    var cache = Process(evicts: true)
+    cache.measure(data: 210)
+    #expect(cache.dataMax == 210 && !cache.account.holdsWrites)
+    cache.facts.isRetaining = true
+    cache.measure(data: 210, more: 22)
+    #expect(cache.dataMax == 210 && cache.account.holdsWrites && cache.account.holdsEntries)
+    cache.facts.isRetaining = false
+    cache.measure(data: 210, free: 22)
+    #expect(cache.dataMax == 210 && !cache.account.holdsWrites && cache.account.level == .enough)
+  }
+
+  /// The process does not become smaller when keys are deleted.
+  @Test func aLargeProcessDoesNotLoseAllKeys() {
+    var cache = Process(evicts: true)
+    cache.measure(data: 210, free: 27)
+    #expect(cache.dataMax == 204)
+    for _ in 0..<100 { cache.measure(data: 204, free: 33, after: 0.1) }
+    #expect(cache.dataMax == 204 && !cache.account.holdsWrites)
+  }
+
+  @Test func aCacheAboveItsLimitLetsWritesWaitWhileItEvicts() {
+    var cache = Process(evicts: true)
+    for data in stride(from: 500, to: 220, by: -10) {
+      cache.measure(data: data, after: 1)
+      #expect(cache.account.holdsWrites && cache.account.level == .enough)
+    }
+    cache.measure(data: 200)
+    #expect(!cache.account.holdsWrites && cache.dataMax == 210)
+  }
+
+  @Test func onlyTheDataMakesANodeRefuseAtOnce() {
+    var store = Process(evicts: false)
+    store.measure(data: 217, more: 20)
+    #expect(store.account.holdsWrites && store.account.level == .enough)
+    store.measure(data: 219)
+    #expect(store.account.level == .low)
+    // Deleted keys leave free memory in the process.
+    store.measure(data: 200, free: 19)
+    #expect(store.account.level == .enough && store.account.report?.available == 18 << 20)
+  }
+
+  @Test(arguments: [false, true]) func writesDoNotWaitForever(isRetaining: Bool) {
+    var store = Process(evicts: false)
+    store.facts.isRetaining = isRetaining
+    store.measure(data: 150, more: 99)
+    store.measure(data: 150, more: 99, after: isRetaining ? 29 : 3)
+    #expect(store.account.level == .enough)
+    store.measure(data: 150, more: 99, after: 1)
+    #expect(store.account.level == .low)
+  }
+
+  @Test func aReservationLastsUntilItsEntryIsAppliedAndMeasured() {
+    var store = Process(evicts: false)
+    store.measure(data: 200)
+    store.account.reserve(34 << 20)
+    store.facts.lastIndex = LogIndex(7)
+    store.measure(data: 200)
+    #expect(store.account.holdsWrites)
+    store.facts.applied = LogIndex(7)
+    store.measure(data: 200)
+    #expect(!store.account.holdsWrites)
+  }
+
+  @Test func aCacheEvictsMoreAndMoreForALargeRequest() {
+    var cache = Process(evicts: true)
+    cache.facts.lacking = 8 << 20
+    var sizes = [210]
+    for _ in 0..<4 {
+      cache.measure(data: sizes[sizes.count - 1], free: 210 - sizes[sizes.count - 1], after: 0.1)
+      sizes.append(cache.dataMax)
+    }
+    #expect(sizes == [210, 206, 202, 198, 192] && cache.account.trimming == .urgent)
+    cache.facts.lacking = 0
+    cache.measure(data: 192)
+    #expect(cache.dataMax == 210)
+  }
+
+  /// Connections, for example. A busy node cannot tell them from copies of requests at first.
+  @Test func memoryThatStaysBecomesLasting() {
+    var cache = Process(evicts: true)
+    cache.measure(data: 100, more: 10, after: 1)
+    #expect(cache.dataMax == 209)
+    for _ in 0..<30 { cache.measure(data: 100, more: 10, after: 1) }
+    #expect(cache.dataMax == 200)
+  }
+}
