@@ -11,7 +11,7 @@ import redis
 from django.core.cache.backends.redis import RedisCache
 
 MEGABYTE = 1 << 20
-SMALLEST, LARGEST = 200, 8192  # Bytes of a small page; the mean is 2,150.
+SMALLEST, MEAN, LARGEST = 200, 2150, 8192  # Bytes of a small page.
 EXPONENT = 0.9  # Of the Zipf distribution.
 LIFETIME = 3600
 BATCH = 50
@@ -34,6 +34,8 @@ class Pages:
   def place(self, name: str) -> tuple[int, int]:
     """Where the page begins in the random text, and its size."""
     number = zlib.crc32(name.encode())
+    if self.scale == 0:
+      return number % (len(self.text) - LARGEST), MEAN
     size = SMALLEST * math.exp((number % 10007) / 10007 * math.log(LARGEST / SMALLEST))
     return number % (len(self.text) - self.scale * LARGEST), int(self.scale * size)
 
@@ -80,18 +82,34 @@ def hit_rate(library, address, pages, megabytes, seed):
   return sum(last) / len(last)
 
 
+POLICIES = ("allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-lfu",
+            "volatile-random", "volatile-ttl")
+
+
+def pytest_generate_tests(metafunc):
+  """A scale of 0 stands for pages of one size."""
+  cases = [(pipelines, 1, "allkeys-lru"), (django, 10, "allkeys-lru")]
+  if metafunc.config.option.long:
+    cases[:1] = [(pipelines, scale, policy) for policy in POLICIES for scale in (0, 1)]
+  else:
+    cases[1] = (django, 10, "volatile-lfu")
+  metafunc.parametrize("library, scale, policy", cases)
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("library, scale", [(pipelines, 1), (django, 10)])
 @pytest.mark.needs("redis-server")
-def test_a_full_cache_refuses_no_write(request, start_store, size, seed, library, scale):
+def test_a_full_cache_refuses_no_write(request, start_store, size, seed, library, scale, policy):
   limit = size(128, 256)
-  pages, stored = Pages(10 * limit, size(10, scale)), size(2, 10) * limit
+  pages, stored = Pages(10 * limit, size(10, scale)), size(2, 3) * limit
   store = start_store(groups=1, routing="proxy", memory_max=f"{limit}MiB")
-  store.patient("eviction", "allkeys-lru")
-  print(f"shardkv: {hit_rate(library, store.redis_address('g1n1'), pages, stored, seed):.1%} hits")
-  assert redis.Redis(*store.redis_address(store.wait_leader(1))).info()["evicted_keys"] > 0
+  store.patient("eviction", policy)
+  hits = hit_rate(library, store.redis_address("g1n1"), pages, stored, seed)
+  leader = redis.Redis(*store.redis_address(store.wait_leader(1)))
+  assert leader.info()["evicted_keys"] > 0
+  print(f"\n{policy}, scale {scale}: shardkv {hits:.1%} hits, {leader.dbsize()} keys")
   if request.config.option.long:
     store.control("clean")
     peer = request.getfixturevalue("start_redis")(
-      "--maxmemory", f"{limit}mb", "--maxmemory-policy", "allkeys-lru")
-    print(f"redis-server: {hit_rate(library, peer.address, pages, stored, seed):.1%} hits")
+      "--maxmemory", f"{limit}mb", "--maxmemory-policy", policy)
+    hits = hit_rate(library, peer.address, pages, stored, seed)
+    print(f"redis-server {hits:.1%} hits, {redis.Redis(*peer.address).dbsize()} keys")

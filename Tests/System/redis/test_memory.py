@@ -1,0 +1,161 @@
+"""A node stays within its memory, and a cache refuses no write. Prints the highest memory of each
+replica. With --long the limit is 1 GiB instead of 128 MiB."""
+
+import concurrent.futures
+import os
+import pathlib
+import re
+import time
+
+import pytest
+import redis
+
+from processes import LUA, wait_for
+from store import Store
+
+# On a busy machine, writes could wait for a snapshot for so long that they are refused.
+pytestmark = pytest.mark.alone
+
+MIB = 1 << 20
+NODES = Store.nodes(1)
+
+
+def peak(store, node):
+  """The most memory of a process so far, without the files that the system can drop."""
+  status = pathlib.Path(f"/proc/{store.process(node)}/status").read_text()
+  most, files = (int(re.search(rf"{name}:\s+(\d+)", status)[1]) for name in ("VmHWM", "RssFile"))
+  return (most - files) << 10
+
+
+class Cache:
+  """A group of three whose database 1 is a cache."""
+
+  def __init__(self, start_store, limit):
+    self.limit = limit
+    self.store = start_store(groups=1, controllers=1, routing="proxy", memory_max=str(limit))
+    self.store.patient("eviction", "allkeys-lru", "--database", 1)
+    wait_for(lambda: self.client().info()["maxmemory_policy"] == "allkeys-lru", 30, "no policy")
+
+  def client(self, database=1):
+    address = self.store.redis_address(self.store.wait_leader(1))
+    return redis.Redis(*address, db=database, retry=None, socket_timeout=120)
+
+  def send(self, commands, depth):
+    """No command may be refused. A busy machine can cause an election, and so other errors."""
+    commands, pipeline = list(commands), self.client().pipeline(transaction=False)
+    for first in range(0, len(commands), depth):
+      for command in commands[first:first + depth]:
+        pipeline.execute_command(*command)
+      errors = [one for one in pipeline.execute(raise_on_error=False) if isinstance(one, Exception)]
+      assert all("outcome unknown" in str(error) for error in errors), errors[0]
+
+  def write(self, name, size, share, depth=100):
+    """Stores values that take this share of the limit together."""
+    value, count = b"x" * size, int(share * self.limit / (size + 80))
+    self.send((("SET", f"{name}:{number}", value) for number in range(count)), depth)
+
+  def pipelines(self):
+    together(*(lambda writer=writer: self.write(f"page{writer}", 10_000, 0.3) for writer in range(8)))
+
+  def larger_values(self):
+    self.write("small", 500, 0.9, depth=1000)
+    self.write("large", 1_000_000, 0.5, depth=1)
+
+  def large_offsets(self):
+    count = 3 * self.limit // (8 * MIB)
+    self.send((("SETRANGE", f"range{number}", 8 * MIB, "x") if number % 2
+               else ("SETBIT", f"bits{number}", 64 * MIB, 1) for number in range(count)), 60)
+
+  def readers(self):
+    value, client = os.urandom(12 * MIB), self.client(0)
+    client.set("string", value)
+
+    def read():
+      connection = client.connection_pool.make_connection()
+      connection.send_command("GET", "string")
+      # As over a network, on which all answers together need some seconds.
+      time.sleep(1)
+      assert connection.read_response() == value
+      connection.disconnect()
+
+    together(*[read] * 24)
+    client.delete("string")
+
+  def script(self):
+    with pytest.raises(redis.ResponseError, match="needs more than"):
+      self.client().eval("local t = {} for i = 1, 2000 do t[i] = string.rep('x', 1e6) .. i end", 0)
+
+  def check(self):
+    peaks = {node: peak(self.store, node) for node in NODES}
+    print("\nMiB:", {node: most // MIB for node, most in peaks.items()}, "leader:",
+          self.store.wait_leader(1), "keys:", self.client().dbsize())
+    assert max(peaks.values()) < self.limit
+    assert "restarts without data" not in self.store.logs()
+
+
+def together(*works):
+  with concurrent.futures.ThreadPoolExecutor(len(works)) as threads:
+    for future in [threads.submit(work) for work in works]:
+      future.result()
+
+
+@pytest.fixture
+def cache(start_store, size):
+  return Cache(start_store, size(128, 1024) * MIB)
+
+
+@pytest.mark.parametrize("load", ["pipelines", "larger_values", "large_offsets", "readers"])
+def test_a_load_stays_below_the_limit(cache, load):
+  if load == "readers":
+    cache.write("page", 10_000, 1)
+  getattr(cache, load)()
+  cache.check()
+  assert cache.client().info()["memory_data"] > cache.limit / 5
+
+
+@pytest.mark.needs(LUA)
+def test_all_loads_together(cache):
+  together(cache.pipelines, cache.larger_values, cache.large_offsets, cache.readers, cache.script)
+  cache.check()
+
+
+def test_large_offsets_fill_a_database_that_keeps_its_keys(cache):
+  pipeline = cache.client(0).pipeline(transaction=False)
+  for number in range(3 * cache.limit // (8 * MIB)):
+    pipeline.setrange(f"range{number}", 8 * MIB, "x")
+  answers = pipeline.execute(raise_on_error=False)
+  stored = [answer for answer in answers if answer == 8 * MIB + 1]
+  assert all(isinstance(one, redis.OutOfMemoryError) for one in answers[len(stored):])
+  assert len(stored) * 8 * MIB > cache.limit / 2
+  cache.check()
+
+
+def test_a_cache_shrinks_to_a_lower_limit(start_store):
+  cache = Cache(start_store, 512 * MIB)
+  cache.write("page", 100_000, 0.4, depth=10)
+  cache.store.control("down")
+  cache.store.environment["SHARDKV_MEMORY_MAX"] = "128MiB"
+  cache.store.control("up", "--detach")
+  wait_for(lambda: all(
+    cache.store.metric(node, "shardkv_memory_used_bytes") < 128 * MIB for node in NODES), 60,
+    "a replica stays above its limit")
+  assert cache.client().set("small", 1) and cache.client().dbsize() > 600
+
+
+def test_a_follower_that_was_down_needs_no_snapshot(cache):
+  cache.write("old", 10_000, 0.5)
+  leader = cache.store.wait_leader(1)
+  follower = next(node for node in NODES if node != leader)
+  before = cache.store.node_status(leader)
+  cache.store.kill(follower)
+  cache.write("new", 10_000, 1.5)
+  status = cache.store.node_status(leader)
+  assert int(status["snapshotIndex"]) > int(before["lastIndex"])
+  cache.store.control("start", follower)
+  wait_for(
+    lambda: int(cache.store.node_status(follower)["appliedIndex"]) >= int(status["lastIndex"]), 120,
+    "the follower does not catch up")
+  # Only the leader that it has left knows what it lacks.
+  if cache.store.node_status(leader)["term"] == before["term"]:
+    assert "restored the leader's snapshot" not in cache.store.logs()
+  cache.check()
