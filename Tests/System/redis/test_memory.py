@@ -55,7 +55,7 @@ class Cache:
     self.send((("SET", f"{name}:{number}", value) for number in range(count)), depth)
 
   def pipelines(self):
-    together(*(lambda writer=writer: self.write(f"page{writer}", 10_000, 0.3) for writer in range(8)))
+    together(*(lambda one=one: self.write(f"page{one}", 10_000, 0.3) for one in range(8)))
 
   def larger_values(self):
     self.write("small", 500, 0.9, depth=1000)
