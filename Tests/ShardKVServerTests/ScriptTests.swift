@@ -65,6 +65,24 @@ struct ScriptTests {
     #expect(try leader.ask("SET n 7", second) == "+OK;")
   }
 
+  /// A script would not see the write that its new leader has only on the disk.
+  @Test func scriptsWaitForEntriesOnTheDisk() throws {
+    var leader = try UpgradedLeader.make {
+      ($0.raft.retainedEntries, $0.raft.neededBytesMax) = (0, 0)
+    }
+    let (writer, client) = (leader.seat.table.redis(1), leader.seat.table.redis(2))
+    leader.seat.table.receive(Array("SET n 7\r\n".utf8), on: writer)
+    leader.seat.table.pass(milliseconds: 1_200)
+    #expect(leader.seat.table.node.raft.bytesInMemory == 0)
+    let term = try leader.seat.lead()
+    leader.seat.table.receive(Array("EVAL get,k1 1 n\r\n".utf8), on: client)
+    for _ in 0..<8 {
+      leader.seat.table.pass(milliseconds: 10)
+      try leader.seat.acknowledge(leader.seat.table.node.raft.lastIndex.rawValue, term: term)
+    }
+    #expect(leader.text(client) == "$1;7;")
+  }
+
   @Test func functionKillEndsWhatRuns() throws {
     var leader = try UpgradedLeader.make()
     let (first, second) = (leader.seat.table.redis(1), leader.seat.table.redis(2))

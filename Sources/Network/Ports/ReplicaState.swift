@@ -26,6 +26,8 @@ package struct ReplicaState: Sendable {
   /// Whether the applied state has contained everything acknowledged at some time since this
   /// process started.
   package var isCaughtUp = false
+  /// Whether entries that are not applied yet must be read from the disk first.
+  package var isReplaying = false
   /// Whether new requests must wait until the next leader is known.
   package var holdsRequests = false
   /// Whether the replica is about to stop.

@@ -91,6 +91,7 @@ extension Node {
     state.membershipRevision = raft.membershipRevision
     state.level = level
     state.applied = applied.rawValue
+    state.isReplaying = raft.isOnlyOnDisk(applied.next)
     let isBehind = isBehind
     state.isCaughtUp = knowsWhatIsCommitted && !isBehind
     state.holdsRequests = holdsRequests || isBehind

@@ -57,7 +57,8 @@ extension ShardGroupService {
     }
     // After the plain writes that have waited for locks, which new locks would keep out again.
     if transactions.isActive, let action = nextOfTransactions(replica, &clerk) { return action }
-    return scripts.isReady && !replica.holdsRequests ? .prepareScripts : nil
+    // Scripts must see all entries after the applied state.
+    return scripts.isReady && !replica.holdsRequests && !replica.isReplaying ? .prepareScripts : nil
   }
 
   /// Whether a client waits for an answer.
