@@ -1,7 +1,7 @@
 /// A first-in, first-out queue in one array.
 package struct Queue<Element: Sendable>: Sendable {
-  private var elements: [Element] = []
-  /// The elements before this index were removed.
+  private var elements: [Element?] = []
+  /// The elements before this index were removed, and are `nil` so that their memory is freed.
   private var head = 0
 
   package init() {}
@@ -12,11 +12,13 @@ package struct Queue<Element: Sendable>: Sendable {
 
   package mutating func append(_ element: Element) { elements.append(element) }
 
-  package mutating func append(contentsOf others: [Element]) { elements += others }
+  package mutating func append(contentsOf others: [Element]) {
+    for element in others { elements.append(element) }
+  }
 
   package mutating func popFirst() -> Element? {
     guard !isEmpty else { return nil }
-    let element = elements[head]
+    let element = elements[head].take()
     head += 1
     // The elements are moved only after as many steps as there are elements.
     if head > 64, head > elements.count / 2 {
@@ -27,7 +29,7 @@ package struct Queue<Element: Sendable>: Sendable {
   }
 
   package mutating func removeAll() -> [Element] {
-    let all = Array(elements[head...])
+    let all = elements[head...].compactMap { $0 }
     elements = []
     head = 0
     return all

@@ -64,11 +64,11 @@ package struct BackupChain {
   package func entries(of shard: ShardID) -> ShardEntries { ShardEntries(volumes, shard) }
 }
 
-/// Merges the keys of one shard from a chain of backups, in the order of their bytes. Keeps one
-/// block of each in memory.
+/// Merges the keys of one shard from a chain of backups, in the order of their bytes.
 package struct ShardEntries {
   private var sources: [RecordSource]
-  private var heads: [BackupRecord?] = []
+  /// The source of the last key, while it may have more elements of it.
+  private var open: (source: Int, key: [UInt8])?
   private let newest: BackupVolume
   private let expected: ShardBackup
   private var keys = 0
@@ -80,22 +80,26 @@ package struct ShardEntries {
     expected = newest.manifest.shards[shard.index]
   }
 
-  /// The next key; `nil` at the end, after the checksums and the number of keys were verified.
+  /// The next key with all its elements; `nil` at the end, as for ``nextKey()``.
   package mutating func next() throws(BackupFault) -> BackupEntry? {
-    if heads.isEmpty {
-      for index in sources.indices { heads.append(try sources[index].next()) }
-    }
-    while let newest = least() {
-      let record = heads[newest]
-      let key = record?.key ?? []
-      for index in heads.indices where heads[index]?.key == key {
-        heads[index] = try sources[index].next()
+    guard var entry = try nextKey() else { return nil }
+    while let part = try nextPart() { entry.more.append(part) }
+    return entry
+  }
+
+  /// The next key without the further parts of a large collection; `nil` at the end, after the
+  /// checksums and the number of keys were verified.
+  package mutating func nextKey() throws(BackupFault) -> BackupEntry? {
+    while try nextPart() != nil {}
+    while let (newest, key) = try least() {
+      for older in 0..<newest {
+        while try sources[older].peek()?.key == key { sources[older].skip() }
       }
-      if case .entry(let entry) = record {
-        keys += 1
-        bytes += entry.bytes
-        return entry
-      }
+      guard case .entry(let entry)? = try sources[newest].take() else { continue }
+      keys += 1
+      bytes += entry.bytes
+      if entry.kind != .string { open = (newest, key) }
+      return entry
     }
     guard keys == expected.keys, bytes == expected.bytes else {
       throw newest.fault(
@@ -105,82 +109,26 @@ package struct ShardEntries {
     return nil
   }
 
+  /// More elements of the last key; `nil`: it has no more.
+  package mutating func nextPart() throws(BackupFault) -> [UInt8]? {
+    guard let (source, key) = open, let head = try sources[source].peek(), head.isPart,
+      head.key == key, case .more(_, let part)? = try sources[source].take()
+    else {
+      open = nil
+      return nil
+    }
+    bytes += part.count
+    return part
+  }
+
   /// The newest backup that has the lowest next key.
-  private func least() -> Int? {
-    var found: (index: Int, key: [UInt8])?
-    for index in heads.indices.reversed() {
-      guard let key = heads[index]?.key else { continue }
+  private mutating func least() throws(BackupFault) -> (source: Int, key: [UInt8])? {
+    var found: (source: Int, key: [UInt8])?
+    for source in sources.indices.reversed() {
+      guard let key = try sources[source].peek()?.key else { continue }
       if let least = found?.key, !key.lexicographicallyPrecedes(least) { continue }
-      found = (index, key)
+      found = (source, key)
     }
-    return found?.index
-  }
-}
-
-/// The records of one shard in one backup, in order.
-package struct RecordSource {
-  private let volume: BackupVolume
-  private let shard: ShardBackup
-  private var part: PartReader?
-  private var partsBegun = 0
-  private var block = ByteReader([])
-  /// The offset of the block's records in the file.
-  private var blockOffset = 0
-  private var last: [UInt8]?
-  /// A record that was read in search of more elements.
-  private var ahead: BackupRecord?
-
-  package init(_ volume: BackupVolume, _ shard: ShardID) {
-    self.volume = volume
-    self.shard = volume.manifest.shards[shard.index]
-  }
-
-  /// The next record with all elements; `nil` at the end, after the checksums were verified.
-  package mutating func next() throws(BackupFault) -> BackupRecord? {
-    var record = ahead.take()
-    if record == nil { record = try nextAsWritten() }
-    guard case .entry(var entry) = record, entry.kind != .string else { return record }
-    while let next = try nextAsWritten() {
-      guard case .more(entry.key, let part) = next else {
-        ahead = next
-        break
-      }
-      entry.more.append(part)
-    }
-    return .entry(entry)
-  }
-
-  private mutating func nextAsWritten() throws(BackupFault) -> BackupRecord? {
-    while block.isAtEnd {
-      if let (records, offset) = try part?.next() {
-        block = ByteReader(records)
-        blockOffset = offset
-      } else if partsBegun < shard.parts.count {
-        part = PartReader(
-          shard.parts[partsBegun], of: shard.shard, number: partsBegun + 1,
-          backup: volume.manifest.backup, in: volume.files)
-        partsBegun += 1
-      } else {
-        return nil
-      }
-    }
-    let start = blockOffset + block.offset
-    let record: BackupRecord
-    do {
-      record = try BackupRecord(from: &block)
-    } catch {
-      throw fault(start, "this is not a valid record: it \(error)")
-    }
-    if case .kept = record { throw fault(start, "files cannot have records of this kind") }
-    if case .more(last, _) = record { return record }
-    if let last, !last.lexicographicallyPrecedes(record.key) {
-      throw fault(start, "the keys are not in order")
-    }
-    last = record.key
-    return record
-  }
-
-  private func fault(_ offset: Int, _ problem: String) -> BackupFault {
-    BackupFault(volume.files.place + shard.parts[partsBegun - 1].name, at: offset, problem)
+    return found
   }
 }

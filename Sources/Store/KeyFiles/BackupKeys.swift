@@ -8,6 +8,8 @@ package protocol RestoreSource {
   var share: Double { get }
   /// The next key; `nil` at the end.
   mutating func next() throws(BackupFault) -> BackupEntry?
+  /// More elements of that key, so that no collection must fit into memory; `nil`: it has no more.
+  mutating func nextPart() throws(BackupFault) -> [UInt8]?
 }
 
 /// Neighbouring shards often belong to the same group. So several distant ones are read in turn, to
@@ -44,12 +46,13 @@ package struct BackupKeys: RestoreSource {
 
   /// The next key; `nil` at the end, when all checksums are verified.
   package mutating func next() throws(BackupFault) -> BackupEntry? {
+    while try nextPart() != nil {}
     while !lanes.isEmpty {
       if keysLeft == 0 {
         turn = (turn + 1) % lanes.count
         keysLeft = Self.keysPerTurn
       }
-      if let entry = try lanes[turn].entries?.next() {
+      if let entry = try lanes[turn].entries?.nextKey() {
         keysLeft -= 1
         bytesRead += entry.bytes
         return entry
@@ -62,5 +65,11 @@ package struct BackupKeys: RestoreSource {
       }
     }
     return nil
+  }
+
+  package mutating func nextPart() throws(BackupFault) -> [UInt8]? {
+    guard !lanes.isEmpty, let part = try lanes[turn].entries?.nextPart() else { return nil }
+    bytesRead += part.count
+    return part
   }
 }

@@ -34,6 +34,8 @@ package struct RDBKeys: RestoreSource {
   private let size: Int
   private let source: Source
   private var file: RDBFile
+  /// The further parts of the last key; the next one last.
+  private var rest: [[UInt8]] = []
   package private(set) var isAtEnd = false
   /// The number of keys in each database.
   package private(set) var counts: [Int: Int] = [:]
@@ -67,6 +69,7 @@ package struct RDBKeys: RestoreSource {
 
   /// The next key that can be stored.
   package mutating func next() throws(BackupFault) -> BackupEntry? {
+    rest = []
     while let item = try read() {
       switch item {
       case .library(let code): libraries.append(code)
@@ -76,6 +79,8 @@ package struct RDBKeys: RestoreSource {
     }
     return nil
   }
+
+  package mutating func nextPart() -> [UInt8]? { rest.popLast() }
 
   private mutating func read() throws(BackupFault) -> RDBFile.Item? {
     if isAtEnd { return nil }
@@ -112,7 +117,7 @@ package struct RDBKeys: RestoreSource {
     var entry = BackupEntry(
       key: name, value: parts.value, version: 1, modified: 0, deadline: key.deadline ?? 0)
     entry.kind = parts.kind
-    entry.more = parts.more
+    rest = parts.more.reversed()
     return entry
   }
 

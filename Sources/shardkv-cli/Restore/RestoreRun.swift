@@ -9,6 +9,8 @@ import ShardMap
 /// Reads a backup and stores it, even while groups fail temporarily.
 struct RestoreRun {
   private var keys: any RestoreSource
+  /// The collection whose parts are being read, and its elements so far.
+  private var collection: (entry: BackupEntry, count: Int)?
   private(set) var requests: RestoreRequests
   private let clients: Clients
   /// Keys to restore; others are skipped.
@@ -82,28 +84,28 @@ struct RestoreRun {
   }
 
   private mutating func read() throws(Failure) {
-    for _ in 0..<Self.keysPerTurn {
-      guard let key = try nextKey() else { return requests.queue.finish() }
-      guard wants(key) else { continue }
-      requests.queue.add(
-        key: key.key, value: key.value, version: key.version, deadline: key.deadline,
-        kind: key.kind)
-      var before = HeldShard.elementCount(ofPart: key.value)
-      for part in key.more {
-        requests.queue.add(
-          key: key.key, value: part, version: key.version, deadline: key.deadline, kind: key.kind,
-          before: before)
-        before += HeldShard.elementCount(ofPart: part)
+    do throws(BackupFault) {
+      for _ in 0..<Self.keysPerTurn where requests.queue.wantsKeys {
+        if let (entry, count) = collection.take(), let part = try keys.nextPart() {
+          add(part, of: entry, after: count)
+        } else if let entry = try keys.next() {
+          if wants(entry) { add(entry.value, of: entry, after: nil) }
+        } else {
+          return requests.queue.finish()
+        }
       }
-    }
-  }
-
-  private mutating func nextKey() throws(Failure) -> BackupEntry? {
-    do {
-      return try keys.next()
     } catch {
       throw Failure(.damagedData, "the keys have changed since the check: \(error)")
     }
+  }
+
+  /// - Parameter count: the elements of the key before these; `nil`: this is its value.
+  private mutating func add(_ value: [UInt8], of entry: BackupEntry, after count: Int?) {
+    requests.queue.add(
+      key: entry.key, value: value, version: entry.version, deadline: entry.deadline,
+      kind: entry.kind, before: count)
+    guard entry.kind != .string else { return }
+    collection = (entry, (count ?? 0) + HeldShard.elementCount(ofPart: value))
   }
 
   /// `1,234,567 keys, 45 %, 98.1 MiB/s`
