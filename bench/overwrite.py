@@ -40,7 +40,7 @@ def index(store: Store, node: str, name: str) -> int:
 
 
 def work(store: Store, options: argparse.Namespace) -> int:
-  store.start(groups=1, controllers=1, routing="proxy")
+  store.start(groups=1, controllers=1, routing="proxy", memory_max=str(options.limit))
   keys = options.size // VALUE_BYTES
   subprocess.run(load(store, keys, 4 * keys), check=True, stdout=subprocess.DEVNULL)
   before, begin = [number(store, node, "io", "write_bytes") for node in NODES], time.monotonic()
@@ -78,5 +78,6 @@ def work(store: Store, options: argparse.Namespace) -> int:
 if __name__ == "__main__":
   trial = Trial("bench/run overwrite", __doc__, "redis-benchmark")
   trial.add_argument("--size", type=size_in_bytes, default=1 << 30, help="of all values (1G)")
+  trial.add_argument("--limit", type=size_in_bytes, default=16 << 30, help="of memory (16G)")
   trial.add_number("--down", 60, "seconds for which the follower is down")
   trial.run(work)

@@ -27,6 +27,7 @@ extension App {
     lines += section(
       ["GROUP", "REPLICA", "ROLE", "TERM", "APPLIED", "COMMIT", "LAG", "DISK", "FREE", "FOR DATA"],
       view.replicaRows(), right: [3, 4, 5, 6, 7, 8, 9])
+    if case let memory = view.memoryTable(), !memory.isEmpty { lines += section(memory) }
     lines += section(
       ["GROUP", "STATUS", "SHARDS", "KEYS", "DATA"],
       view.shardRows(isDetailed: parsed.isOn("details")), right: [3, 4])

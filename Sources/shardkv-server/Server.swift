@@ -265,8 +265,8 @@ struct Server: ~Copyable {
     (space.isExact, space.output) = (use.isExact, loop.pendingBytes)
     inputs.append(.memorySpace(space))
     // Clients that read are slowed down long before any connection is closed.
-    loop.limits.outputSoftMax =
-      node.lacksMemoryForAnswers ? 64 << 10 : LoopLimits.store.outputSoftMax
+    loop.limits.outputSoftMax = max(
+      64 << 10, min(LoopLimits.store.outputSoftMax, node.answerRoom / 16))
     loop.limits.outputTotalMax = 2 * space.outputMax
   }
 

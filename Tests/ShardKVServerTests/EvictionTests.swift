@@ -39,17 +39,50 @@ struct EvictionTests {
     ("EXISTS k", false), ("TTL k", false), ("TYPE k", false), ("OBJECT ENCODING k", false),
     ("GET k", true), ("STRLEN k", true), ("CLIENT NO-TOUCH ON\r\nGET k", false),
     ("CLIENT NO-TOUCH ON\r\nMGET k k", false), ("CLIENT NO-TOUCH ON\r\nTOUCH k", true),
+    ("SET k y", true), ("CLIENT NO-TOUCH ON\r\nSET k y", false),
+    ("CLIENT NO-TOUCH ON\r\nMULTI\r\nAPPEND k y\r\nEXEC", false), ("SORT list BY * ALPHA", true),
+    ("SORT_RO list ALPHA GET *", true), ("SORT list ALPHA LIMIT 0 1 GET * STORE out", false),
+    ("SORT list ALPHA GET * STORE out", true),
+    ("CLIENT NO-TOUCH ON\r\nSORT list BY * ALPHA", false),
+    ("EVAL get,k1 1 k", true), ("CLIENT NO-TOUCH ON\r\nEVAL get,k1 1 k", false),
   ])
-  func onlyReadsOfValuesAreUses(lines: String, isUse: Bool) throws {
+  func onlyCommandsOnValuesAreUses(lines: String, isUse: Bool) throws {
+    var leader = try Self.cache()
+    #expect(try !leader.ask(lines, leader.seat.table.redis(2)).contains("-ERR"))
+    #expect(Self.isUsed(&leader) == isUse)
+  }
+
+  /// As a follower or another group forwards it.
+  @Test(arguments: ["GET k", "SET k y"], [false, true])
+  func otherNodesPassOnNoTouch(line: String, isUse: Bool) throws {
+    var leader = try Self.cache()
+    let words = line.split(separator: " ").map { Array($0.utf8) }
+    let request = StoreRequest.commands([try #require(KeyedCommand(words))])
+    let work = (isUse ? request : request.untouched).encoded()
+    leader.seat.table.take([leader.seat.mail(.redis(ShardID(0), work: work))])
+    try leader.settle()
+    #expect(Self.isUsed(&leader) == isUse)
+  }
+
+  private static let longAgo: UInt16 = 30_000
+
+  private static func cache() throws -> UpgradedLeader {
     var leader = try UpgradedLeader.make(isProxy: true)
-    let client = leader.seat.table.redis(1)
-    _ = try leader.ask("SET k x", client)
+    _ = try leader.ask("SET k 1\r\nRPUSH list a k", leader.seat.table.redis(1))
     leader.seat.table.service.machine.eviction.policies = [0: .allKeysLRU]
-    #expect(try leader.ask(lines, client).count > (lines.hasPrefix("CLIENT") ? 4 : 0))
+    entry(&leader)?.lastUse = longAgo
+    return leader
+  }
+
+  private static func entry(_ leader: inout UpgradedLeader) -> KeyEntry? {
     let (machine, key) = (leader.seat.table.service.machine, Array("k".utf8))
-    let map = machine.shards[machine.layout.shard(of: key).index].keys.map
-    let lastUse = withExtendedLifetime(map) { key.withUnsafeBytes { map.find($0)?.lastUse } }
-    #expect((lastUse != 0) == isUse)
+    return key.withUnsafeBytes {
+      machine.shards[machine.layout.shard(of: key).index].keys.map.find($0)
+    }
+  }
+
+  private static func isUsed(_ leader: inout UpgradedLeader) -> Bool {
+    entry(&leader)?.lastUse != longAgo
   }
 
   @Test func usesAreToldInSmallMessages() throws {

@@ -42,14 +42,19 @@ struct LargeCommandTests {
     let (large, small) = (leader.seat.table.redis(1), leader.seat.table.redis(2))
     for isFreed in [false, true] {
       leader.seat.table.take([Self.spare(9 << 20)])
-      leader.seat.table.receive(Self.request("SET k", bytes: 5 << 20), on: large)
+      leader.seat.table.receive(Self.request("RPUSH k", bytes: 5 << 20), on: large)
       try leader.pass(milliseconds: 3_200)
       #expect(try leader.ask("SET small 1", small) == "+OK;" && leader.text(large) == "")
       if isFreed { leader.seat.table.take([Self.spare(11 << 20)]) }
       try leader.pass(milliseconds: 1_200)
-      #expect(leader.text(large).hasPrefix(isFreed ? "+OK;" : "-OOM"))
+      #expect(leader.text(large).hasPrefix(isFreed ? ":1;" : "-OOM"))
       #expect(try leader.ask("EXISTS k", large) == (isFreed ? ":1;" : ":0;"))
     }
+    // A string is not copied.
+    leader.seat.table.take([Self.spare(9 << 20)])
+    leader.seat.table.receive(Self.request("SET k", bytes: 5 << 20), on: large)
+    try leader.pass(milliseconds: 400)
+    #expect(leader.text(large) == "+OK;")
   }
 
   @Test(arguments: [false, true])

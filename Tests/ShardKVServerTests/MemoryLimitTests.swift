@@ -1,6 +1,7 @@
 import Basics
 import NodeParts
 import Raft
+import RedisCommands
 import Sessions
 import ShardKV
 import ShardMap
@@ -125,12 +126,50 @@ struct MemoryLimitTests {
     var space = MemorySpace(used: Self.limit - Self.reserve / 4, limit: Self.limit)
     space.output = 40 << 20
     leader.seat.table.take([.memorySpace(space)])
-    #expect(try leader.ask("GETRANGE k 0 -1", long) == "")
+    #expect(try leader.ask("MULTI\r\nGET k\r\nEXEC", long) == "+OK;+QUEUED;")
     #expect(try leader.ask("GETRANGE k -1 -1", short) == "$1;x;")
     #expect(try leader.ask("GET k", short).hasPrefix("$100000;"), "it comes in parts")
     leader.seat.table.take([Self.used(0)])
     try leader.settle()
-    #expect(leader.text(long).hasPrefix("$100000;"))
+    #expect(leader.text(long).hasPrefix("*1;$100000;"))
+  }
+
+  @Test func anAnswerThatCanNeverFitIsRefused() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let client = leader.seat.table.redis(1)
+    _ = try leader.ask("SETRANGE k 9999999 x", client)
+    leader.seat.table.take([Self.used(Self.limit / 2)])
+    let answer = try leader.ask("MULTI\r\nGET k\r\nGET k\r\nEXEC", client)
+    #expect(answer.contains("-ERR the answer would be longer than 17825792 bytes"))
+  }
+
+  @Test(arguments: [false, true]) func aSubscriberThatDoesNotReadIsClosed(isShort: Bool) throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let subscriber = leader.seat.table.redis(1)
+    _ = try leader.ask("SUBSCRIBE news", subscriber)
+    var space = MemorySpace(used: isShort ? Self.limit - Self.reserve / 4 : 0, limit: Self.limit)
+    space.output = 40 << 20
+    leader.seat.table.take([.memorySpace(space), .link(.congested(subscriber, true))])
+    let line = "PUBLISH news " + String(repeating: "x", count: 60_000)
+    for publisher in 2..<10 { _ = try leader.ask(line, leader.seat.table.redis(.init(publisher))) }
+    #expect((leader.seat.table.node.service.address(of: subscriber) == nil) == isShort)
+  }
+
+  /// Another node forwards the requests of all its clients on one connection.
+  @Test func aLargeRequestWithoutMemoryLeavesItsConnectionOpen() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let work = [UInt8](repeating: 1, count: 6 << 20)
+    let frame = FrameCodec.encode(.request(Request(id: 7, body: .redis(ShardID(0), work: work))))
+    let caller = leader.seat.client
+    _ = try leader.seat.answers()
+    leader.seat.table.take([Self.used(Self.limit - Self.reserve)])
+    leader.seat.table.sendAndStop([.link(.received(caller, Array(frame[..<(5 << 20)])))])
+    try leader.pass(milliseconds: 4_800)
+    leader.seat.table.take([.link(.received(caller, Array(frame[(5 << 20)...])))])
+    #expect(try leader.seat.answers() == [.refused(.noRoom)])
+    guard case .status? = try leader.seat.table.ask(.status, on: caller) as Reply.Body? else {
+      throw CommandError("the connection is closed")
+    }
   }
 
   @Test func eachLargeOffsetOfAPipelineNeedsItsOwnMemory() throws {

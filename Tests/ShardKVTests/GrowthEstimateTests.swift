@@ -30,6 +30,18 @@ struct GrowthEstimateTests {
     #expect(growth(lines) == 300_000)
   }
 
+  @Test func appendingCopiesALongValueUnlessItHasRoom() {
+    var group = TestMachine.alone()
+    _ = group.run("SETRANGE a 99999 x")
+    for bytes in [131_250, 0] {
+      let line = "APPEND a " + String(repeating: "x", count: 5_000)
+      var estimate = GrowthEstimate(isRetaining: false)
+      estimate.add(keyed(line), group.machine)
+      #expect(estimate.bytes == bytes)
+      _ = group.run(line)
+    }
+  }
+
   @Test func aValueThatASnapshotKeepsIsCopiedOnce() {
     #expect(growth(["SETBIT b 1 1", "SETBIT b 2 1"], isRetaining: true) == 3_000)
   }

@@ -19,6 +19,10 @@ struct LongAnswerTests {
       )
       _ = group.run("XADD x 1-\(start + 1) a 1 b \(start)", "APPEND text \(names.joined())")
     }
+    let long = (0..<500).map { "\($0)," }.joined()
+    _ = group.run(
+      "HSET big f \(long) \(long) short g \(long)!", "RPUSH long a \(long) b \(long)! c",
+      "ZADD members 1 a 2 \(long) 3 b", "HSET small f \(long.prefix(750))")
     return group
   }
 
@@ -40,7 +44,9 @@ struct LongAnswerTests {
       "LRANGE l 0 -1", "LRANGE l 10 -20", "LRANGE l 5 4", "HGETALL h", "HKEYS h", "HVALS h",
       "SMEMBERS s", "ZRANGE z 0 -1", "ZRANGE z 5 2000 REV", "ZRANGEBYSCORE z 2 5 LIMIT 3 900",
       "ZRANGE z 0 -1 WITHSCORES", "ZREVRANGEBYSCORE z 5 2 WITHSCORES", "XRANGE x - +",
-      "XREVRANGE x + - COUNT 20", "GET text",
+      "XREVRANGE x + - COUNT 20", "GET text", "GETRANGE text 10 -10", "MGET text none l k0 text",
+      "HGET big f", "HGET big none", "HGET small f", "HMGET big g none f", "HGETALL big",
+      "HVALS small", "LINDEX long -2", "LRANGE long 0 -1", "ZRANGE members 0 -1 REV",
     ] {
       var group = group()
       var counts = KeyCounts()
@@ -48,7 +54,7 @@ struct LongAnswerTests {
       let whole = group.machine.write(
         KeyedCommands([command]), version, room: 100, now: 1, spansShards: true, &counts)
       let long = group.machine.longAnswer(to: command, now: 1)
-      _ = group.run("LSET l 2000 other", "DEL s h z x", "SETRANGE text 5000 other")
+      _ = group.run("LSET l 2000 other", "DEL s h z x big long", "SETRANGE text 5000 other")
       #expect(try bytes(long, version) == whole?.bytes, "\(line)")
     }
   }

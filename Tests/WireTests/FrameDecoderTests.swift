@@ -33,6 +33,38 @@ struct FrameDecoderTests {
     #expect(decoder.bufferedBytes == 0)
   }
 
+  @Test func longWorkIsSentAndReadWithoutACopy() throws {
+    let work = (0..<1_100_000).map { UInt8(truncatingIfNeeded: $0) }
+    let small = WireMessage.request(Request(id: 8, body: .status))
+    let large = WireMessage.request(Request(id: 7, body: .redis(ShardID(3), work: work)))
+    var bytes = FrameCodec.encode(small)
+    FrameCodec.encodeHead(7, ShardID(3), work: work, into: &bytes)
+    bytes += work + FrameCodec.encode(small)
+    var decoder = FrameDecoder(limits: .conversation)
+    decoder.append(bytes)
+    let read = try (0..<4).map { _ in try decoder.next() }
+    let isSame = bytes == [small, large, small].flatMap { FrameCodec.encode($0) }
+    let isRead = read == [small, large, small, nil]
+    #expect(isSame && isRead)
+  }
+
+  @Test(arguments: [false, true]) func aSkippedRequestIsStillChecked(isDamaged: Bool) throws {
+    let work = [UInt8](repeating: 1, count: 5_000)
+    var bytes = FrameCodec.encode(.request(Request(id: 7, body: .redis(ShardID(0), work: work))))
+    if isDamaged { bytes[4_000] ^= 1 }
+    let next = WireMessage.request(Request(id: 8, body: .status))
+    var decoder = FrameDecoder(limits: .conversation)
+    decoder.append(Array(bytes[..<20]))
+    #expect(try decoder.next() == nil && !decoder.skipRequest())
+    decoder.append(Array(bytes[20..<1_000]))
+    #expect(try decoder.next() == nil && decoder.skipRequest())
+    decoder.append(Array(bytes[1_000..<3_000]))
+    #expect(decoder.takeSkipped() == nil && decoder.bufferedBytes == 0)
+    decoder.append(bytes[3_000...] + FrameCodec.encode(next))
+    #expect(decoder.takeSkipped() == (isDamaged ? nil : 7))
+    #expect((try? decoder.next()) == (isDamaged ? nil : next))
+  }
+
   @Test("a large frame in single bytes, and many small frames at once, cost no squares")
   func noSquares() throws {
     let key = [UInt8](repeating: 0x61, count: 60_000)

@@ -103,6 +103,14 @@ extension FeatureLevel {
   /// The eviction policies `volatile-lru`, `volatile-random`, `allkeys-lfu` and `volatile-lfu`.
   package static let allEvictionPolicies = six
 
+  /// The first part of a long command tells its size.
+  package static let announcedParts = six
+  package var announcesParts: Bool { self >= .announcedParts }
+
+  /// Entries tell which commands are no uses of their keys, for CLIENT NO-TOUCH.
+  package static let untouchedKeys = six
+  package var allowsUntouchedKeys: Bool { self >= .untouchedKeys }
+
   /// A node that stops asks other nodes to close their connections first. This depends on the
   /// programs at both ends of a connection, not on the level of a group.
   package static let stopAnnouncements = six

@@ -1,12 +1,15 @@
 import CSharedBlock
 
 extension [UInt8] {
+  /// From this size on, ``reserveToFill(_:)`` is faster than other ways to get memory.
+  static var largeBytesMin: Int { Int(SHARDKV_HUGE_BYTES_MIN) }
+
   /// Like `reserveCapacity`, for bytes that will all be written. Several MiB come in huge pages if
   /// the system has them, which are written and freed in less than half of the time.
   @inline(__always)
   package mutating func reserveToFill(_ count: Int) {
     reserveCapacity(count)
-    if count >= SHARDKV_HUGE_BYTES_MIN { preferHugePages() }
+    if count >= Self.largeBytesMin { preferHugePages() }
   }
 
   private func preferHugePages() {

@@ -22,17 +22,25 @@ final class BlockPool {
 
 /// The bytes that wait to be sent on one connection. A single message, as most answers are, waits
 /// as it is. Several are copied into blocks: many small messages become a few large pieces, which
-/// are sent with one system call.
+/// are sent with one system call. Long messages are not copied.
 struct OutputQueue {
   private struct Piece {
     var block: UnsafeMutableRawPointer
     var start = 0
     var end = 0
+    /// Whether the memory belongs to an array in ``OutputQueue/kept`` instead of the pool.
+    var isKept = false
+
+    var isFull: Bool { isKept || end == BlockPool.blockBytes }
   }
+
+  private static let keptBytesMin = 128 << 10
 
   /// The only message that waits, of which nothing was sent.
   private var single: [UInt8] = []
   private var pieces: [Piece] = []
+  /// The long messages, in order. They are never changed, so their memory does not move.
+  private var kept: [[UInt8]] = []
   private(set) var count = 0
 
   var isEmpty: Bool { count == 0 }
@@ -42,21 +50,32 @@ struct OutputQueue {
       single = bytes
     } else {
       copySingle(pool)
-      bytes.withUnsafeBytes { copy($0, pool) }
+      add(bytes, from: 0, pool)
     }
     count += bytes.count
   }
 
   private mutating func copySingle(_ pool: BlockPool, from start: Int = 0) {
     if single.isEmpty { return }
-    single.withUnsafeBytes { copy(UnsafeRawBufferPointer(rebasing: $0[start...]), pool) }
+    add(single, from: start, pool)
     single = []
+  }
+
+  private mutating func add(_ bytes: [UInt8], from start: Int, _ pool: BlockPool) {
+    bytes.withUnsafeBytes { memory in
+      guard memory.count - start >= Self.keptBytesMin, let base = memory.baseAddress else {
+        return copy(UnsafeRawBufferPointer(rebasing: memory[start...]), pool)
+      }
+      let block = UnsafeMutableRawPointer(mutating: base)
+      pieces.append(Piece(block: block, start: start, end: memory.count, isKept: true))
+      kept.append(bytes)
+    }
   }
 
   private mutating func copy(_ source: UnsafeRawBufferPointer, _ pool: BlockPool) {
     var rest = source[...]
     while !rest.isEmpty {
-      if pieces.last.map({ $0.end == BlockPool.blockBytes }) ?? true {
+      if pieces.last?.isFull ?? true {
         pieces.append(Piece(block: pool.take()))
       }
       let last = pieces.count - 1
@@ -74,7 +93,7 @@ struct OutputQueue {
   mutating func append(pool: BlockPool, from give: (UnsafeMutableRawBufferPointer) -> Int) {
     copySingle(pool)
     while true {
-      if pieces.last.map({ $0.end == BlockPool.blockBytes }) ?? true {
+      if pieces.last?.isFull ?? true {
         pieces.append(Piece(block: pool.take()))
       }
       let last = pieces.count - 1
@@ -129,7 +148,7 @@ struct OutputQueue {
     consume(min(max(0, sent), waiting), pool: pool)
     let rest = max(0, sent - waiting)
     if rest < bytes.count {
-      bytes.withUnsafeBytes { copy(UnsafeRawBufferPointer(rebasing: $0[rest...]), pool) }
+      add(bytes, from: rest, pool)
       count += bytes.count - rest
     }
     return 0
@@ -191,7 +210,11 @@ struct OutputQueue {
         pieces[finished].start += rest
         break
       }
-      pool.giveBack(pieces[finished].block)
+      if pieces[finished].isKept {
+        kept.removeFirst()
+      } else {
+        pool.giveBack(pieces[finished].block)
+      }
       finished += 1
       rest -= length
     }

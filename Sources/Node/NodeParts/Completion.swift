@@ -1,4 +1,5 @@
 import Ports
+import ShardKV
 import StoreRequests
 import Wire
 
@@ -31,6 +32,8 @@ package struct ProposedWrite: Sendable {
   package var others: [CommandShare]
   /// How many bytes its commands may allocate besides their arguments.
   package var growth = 0
+  /// In place of ``payload``, which is then empty.
+  package var long: LongEntry?
 
   package init(_ payload: [UInt8], for requester: Requester, others: [CommandShare] = []) {
     self.requester = requester

@@ -38,6 +38,8 @@ package struct MemoryAllowance: Hashable, Sendable {
   /// What answers can still take, and what those take that wait to be sent.
   package var answerRoom = Int.max / 2
   package var output = 0
+  /// The longest answer to a read that is made as a whole.
+  package var answerBytesMax = Int.max
   /// Whether a copy of the state keeps old values, so that changing a value may copy it.
   package var isRetaining = false
 

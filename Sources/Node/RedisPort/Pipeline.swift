@@ -256,14 +256,13 @@ struct Pipeline: Sendable {
     return writer.bytes
   }
 
-  /// The style of all answers, if they can be written together without objects: all commands only
-  /// read, and none has a reply.
+  /// The style of all answers, if they can be written together: none blocks or has a reply.
   @inline(__always)
   var styleOfAll: ReplyStyle? {
     guard stage == .commands, items.count == 1,
       case .commands(commands.count, let style) = items[0],
       !style.isMuted, openCount == commands.count, run.count == commands.count,
-      !commands.isWrite, !commands.isBlocking
+      !commands.isBlocking
     else { return nil }
     return style
   }

@@ -3,6 +3,7 @@ import RESP
 import RedisCommands
 import RedisSessions
 import ShardMap
+import StoreRequests
 
 /// One connection of a Redis client.
 final class RedisClient: PortClient, @unchecked Sendable {
@@ -26,12 +27,22 @@ final class RedisClient: PortClient, @unchecked Sendable {
   @exclusivity(unchecked) var wrongPasswords = 0
   /// Messages that must follow the long answer that is being sent; `nil`: there is no such answer.
   @exclusivity(unchecked) var delayed: [UInt8]?
+  /// The bytes of the messages that it has got since it stopped reading.
+  @exclusivity(unchecked) var unreadMessageBytes = 0
+  /// Whether a node below feature level 6 has refused a request with CLIENT NO-TOUCH.
+  @exclusivity(unchecked) var mustTouch = false
 
   init(_ state: ClientState, to: String, session: RedisSession, _ limits: RequestLimits) {
     self.state = state
     link = ClientDescription.Link(address: Array(state.from.utf8), localAddress: Array(to.utf8))
     self.session = session
     parser = RequestParser(limits: limits, skipsExcess: true)
+  }
+
+  /// The next request of the pipeline.
+  @inline(__always)
+  var request: StoreRequest? {
+    session.isTouching || mustTouch ? pipeline.request : pipeline.request?.untouched
   }
 
   var heldBytes: Int { parser.bufferedBytes }

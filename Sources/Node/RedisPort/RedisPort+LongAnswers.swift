@@ -6,6 +6,8 @@ import RESP
 extension RedisPort {
   /// The most bytes of messages that wait for the end of a long answer.
   private static let delayedBytesMax = 32 << 20
+  /// The most bytes of messages for a client that does not read, while answers lack memory.
+  private static let unreadBytesMax = 256 << 10
 
   /// Whether a client waits for commands that change nothing.
   package func onlyReads(_ requester: Requester) -> Bool {
@@ -63,10 +65,26 @@ extension RedisPort {
 
   /// Sends a message that no request has asked for, but not into the middle of a long answer.
   mutating func push(_ bytes: [UInt8], to connection: ConnectionID) {
-    guard let client = clients.client(of: connection), let count = client.delayed?.count else {
-      return send(bytes, connection)
+    guard let client = clients.client(of: connection) else { return send(bytes, connection) }
+    if lostSubscribers.contains(connection) { return }
+    if lacksMemoryForAnswers, client.state.isCongested,
+      client.unreadMessageBytes > Self.unreadBytesMax
+    {
+      // It is closed later, because the caller is going through the subscribers.
+      return lostSubscribers.append(connection)
     }
+    client.unreadMessageBytes =
+      client.state.isCongested ? client.unreadMessageBytes + bytes.count : 0
+    guard let count = client.delayed?.count else { return send(bytes, connection) }
     // Above the limit the client is closed instead of getting the next part.
     if count <= Self.delayedBytesMax { client.delayed? += bytes }
+  }
+
+  /// Closes the clients that have missed a message.
+  mutating func closeLostSubscribers() {
+    while let connection = lostSubscribers.popLast() {
+      guard let client = clients.take(connection) else { continue }
+      close(client, "it does not read its messages, and this node has no memory for them")
+    }
   }
 }

@@ -36,8 +36,6 @@ extension RedisPort {
 
     /// The version of the protocol for the next answer; `nil`: the client wants none.
     package var version: RESPVersion? { client.pipeline.nextVersion }
-    /// Whether its reads count as uses of their keys.
-    package var isTouching: Bool { client.session.isTouching }
   }
 
   /// Takes out the client that waits for a read; `nil`: there is none any more.
@@ -51,11 +49,13 @@ extension RedisPort {
     {
       return Reader(question: .slots(command), client: client)
     }
-    if let style = client.pipeline.styleOfAll {
+    if let style = client.pipeline.styleOfAll, !client.pipeline.commands.isWrite,
+      client.session.isTouching
+    {
       return Reader(
         question: .commands(client.pipeline.commands, style.version), client: client)
     }
-    guard let request = client.pipeline.request else {
+    guard let request = client.request else {
       clients.putBack(consume client)
       return nil
     }
@@ -110,9 +110,20 @@ extension RedisPort {
   ) {
     guard let client = takeWaiting(requester) else { return }
     client.pipeline.phase = .new
-    take(takeProbe(from: outcomes, for: client), for: client)
+    if outcomes.count == 1, client.pipeline.commands.count == 1, client.pipeline.styleOfAll != nil,
+      case .reply(.simple(Self.okText)) = outcomes[outcomes.startIndex]
+    {
+      // The most frequent answer to a write needs no memory of its own.
+      client.pipeline.noteWritten()
+      send(Self.okAnswer, client.connection)
+    } else {
+      take(takeProbe(from: outcomes, for: client), for: client)
+    }
     leave(consume client)
   }
+
+  private static let okText = Array("OK".utf8)
+  private static let okAnswer = Array("+OK\r\n".utf8)
 
   /// Takes the result of an action that was carried out here or by another group.
   package mutating func finished(_ requester: Requester, _ result: StoreResult) {
@@ -140,6 +151,9 @@ extension RedisPort {
         refuseForCapacity(client, growthOnly: true) || refuseForCapacity(client, growthOnly: false)
       if !isTold { fail(client, Self.noRoom) }
     case .unknown: fail(client, Self.unknown)
+    case .invalid where !client.session.isTouching && !client.mustTouch:
+      client.mustTouch = true
+      client.pipeline.phase = .new
     case .invalid(let text):
       // Nothing else is refused in this way: servers of the previous version cannot even read the
       // command.

@@ -93,7 +93,7 @@ extension RedisPort {
 
   /// An action for this replica, which is the leader.
   private mutating func action(_ client: RedisClient, _ requester: Requester) -> Submission {
-    guard client.pipeline.isWrite, let request = client.pipeline.request else {
+    guard client.pipeline.isWrite, let request = client.request else {
       return .action(.read(requester))
     }
     if !fits(client, at: replica.level) { return .answered }
@@ -166,7 +166,7 @@ extension RedisPort {
 
   /// Sends the request to the group that has the keys.
   private mutating func askOthers(_ client: RedisClient, _ requester: Requester) -> Submission {
-    guard let request = client.pipeline.request, let shard = shard(of: client.pipeline) else {
+    guard let request = client.request, let shard = shard(of: client.pipeline) else {
       fail(client, CommandError("ERR this server cannot forward this command to other servers"))
       return .answered
     }

@@ -95,6 +95,9 @@ package struct RedisPort: Sendable {
   private var clientIDs: ClientIDs
   var blocked = BlockedClients()
   var keyChecks = KeyChecks()
+  package var lacksMemoryForAnswers = false
+  /// Clients that have missed a message for that reason.
+  var lostSubscribers: [ConnectionID] = []
   var foreignWaits: [(place: UInt64, command: KeyedCommand)] = []
   /// Clients that wait for a leader, a shard or the end of a pause.
   var stalled: [ConnectionID] = []
@@ -277,6 +280,7 @@ package struct RedisPort: Sendable {
 
   /// Returns what must be done on connections, and the new log lines.
   package mutating func flush(into links: inout [LinkEffect], _ events: inout [LogEvent]) {
+    if !lostSubscribers.isEmpty { closeLostSubscribers() }
     clients.flush(into: &links, now: now.monotonic)
     if !self.events.isEmpty {
       events += self.events

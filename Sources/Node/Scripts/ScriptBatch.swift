@@ -79,6 +79,7 @@ package struct ScriptBatch: Sendable {
       switch task {
       case .request(let request):
         guard !run.isOver else { continue }
+        run.stage.isTouching = request.keyedCommands?.isTouching ?? true
         let result = Self.result(of: request, &run, &engine)
         if run.needsOtherGroups { handedOn.append(place) } else { results[place] = result }
       case .continued(let requester, let script):

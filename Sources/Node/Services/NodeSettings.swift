@@ -36,7 +36,7 @@ package struct NodeSettings: Sendable {
   package var snapshotBytes: UInt64 = 16 << 20
   /// …and at least this many times the size of the newest snapshot; a fifth of that while the disk
   /// is nearly full.
-  package var snapshotFactor = 1.0
+  package var snapshotFactor = 1.25
   /// If almost nothing was written for so long, a sixteenth of these bytes and a fiftieth of that
   /// factor are enough, so that the next start has little to apply.
   package var quietMilliseconds: UInt64 = 10_000

@@ -107,6 +107,8 @@ package struct ServiceUsage: Sendable {
   /// About how many bytes of memory the keys and values take, and the requests of its clients.
   package var dataBytes = 0
   package var requestBytes = 0
+  /// The bytes of the commands whose parts have begun to arrive in the state.
+  package var partBytes = 0
   /// Whether a script, backup or long answer keeps a copy of the state.
   package var retainsState = false
   /// Whether the leader can delete keys when memory runs out.

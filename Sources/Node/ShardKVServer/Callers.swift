@@ -123,8 +123,12 @@ struct Callers: Sendable {
     return body(&links.values[place])
   }
 
-  mutating func received(_ bytes: [UInt8], on connection: ConnectionID) {
-    withLink(connection) { $0.decoder.append(bytes) }
+  /// - Returns: the ID of a skipped request that has ended with these bytes.
+  mutating func received(_ bytes: [UInt8], on connection: ConnectionID) -> UInt64? {
+    withLink(connection) { link in
+      link.decoder.append(bytes)
+      return link.decoder.takeSkipped()
+    } ?? nil
   }
 
   /// The next complete message; `nil`: there is none, or the connection is gone.
@@ -142,6 +146,14 @@ struct Callers: Sendable {
     let isLarge = large.note(bytes, of: connection)
     links[connection]?.isLarge = isLarge
     return !isLarge
+  }
+
+  /// Skips the large request that is arriving; `false`: that is not possible.
+  mutating func skipRequest(on connection: ConnectionID) -> Bool {
+    guard withLink(connection, { $0.decoder.skipRequest() }) == true else { return false }
+    links[connection]?.isLarge = false
+    large.note(0, of: connection)
+    return true
   }
 
   mutating func answers(on connection: ConnectionID) -> AnswerForm {

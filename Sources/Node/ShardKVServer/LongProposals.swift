@@ -8,13 +8,22 @@ struct LongProposals: Sendable {
   typealias Lane = CommandParts.Lane
 
   struct Command: Sendable {
-    let payload: [UInt8]
+    /// The size of its payload, and the bytes that are not in the log yet.
+    let count: Int
+    var rest: ByteChain
+    let isKeptAsValue: Bool
     /// Who waits for the result.
     var proposal: Proposal
     /// How many bytes it may allocate besides its arguments.
-    var growth = 0
+    let growth: Int
+
+    init(_ entry: LongEntry, _ proposal: Proposal, growth: Int = 0) {
+      (count, rest, isKeptAsValue) = (entry.bytes.count, entry.bytes, entry.isKeptAsValue)
+      (self.proposal, self.growth) = (proposal, growth)
+    }
+
     /// How many bytes are in the log.
-    var offset = 0
+    var offset: Int { count - rest.count }
   }
 
   /// The most bytes of all commands, unless one alone has more.
@@ -35,7 +44,7 @@ struct LongProposals: Sendable {
   }
 
   /// The size of all commands.
-  var bytes: Int { queues.joined().reduce(0) { $0 + $1.payload.count } }
+  var bytes: Int { queues.joined().reduce(0) { $0 + $1.count } }
 
   mutating func add(_ command: Command, to lane: Lane) {
     queues[Int(lane.rawValue)].append(command)
@@ -62,7 +71,7 @@ struct LongProposals: Sendable {
     bytes: Int, of lane: Lane, at index: LogIndex, applied: LogIndex, now: UInt64
   ) {
     let place = Int(lane.rawValue)
-    queues[place][0].offset += bytes
+    queues[place][0].rest.removeFirst(bytes)
     entries[place] = entries[place].filter { $0 > applied } + [index]
     progressAt = now
   }

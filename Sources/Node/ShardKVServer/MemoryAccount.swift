@@ -2,6 +2,7 @@ import Basics
 import NodeParts
 import Ports
 import Raft
+import ShardMap
 import Wire
 
 /// What a node's memory is used for, and what follows from that: whether writes continue, wait or
@@ -115,6 +116,8 @@ struct MemoryAccount: Sendable {
     (allowance.limit, allowance.dataMax, allowance.spare) = (space?.limit ?? 0, dataMax, spareBytes)
     (allowance.inputMax, allowance.isRetaining) = (reserve / 8, facts.isRetaining)
     (allowance.answerRoom, allowance.output) = (answerRoom, space?.output ?? 0)
+    // An answer is in memory up to three times while it is made. Any single value can be read.
+    allowance.answerBytesMax = max(Limits.valueBytesMax + (1 << 20), (limit - lasting) / 3)
     return allowance
   }
 

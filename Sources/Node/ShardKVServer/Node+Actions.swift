@@ -7,6 +7,7 @@ import Ports
 import Raft
 import Reports
 import Services
+import ShardKV
 import Wire
 
 /// What the service and the HTTP port need from their replica.
@@ -78,9 +79,10 @@ extension Node {
     }
     begin(&write.requester)
     for index in write.others.indices { begin(&write.others[index].requester) }
-    if propose(write.payload, for: write.requester, others: write.others, growth: write.growth) {
-      return
-    }
+    let isTaken =
+      write.long == nil && write.growth < GrowthEstimate.bytesMin
+      ? propose(write.payload, for: write.requester, others: write.others) : enqueue(write)
+    if isTaken { return }
     for requester in write.requesters { reply(requester, .refused(.notReady)) }
   }
 

@@ -59,7 +59,9 @@ extension Node {
   }
 
   private mutating func receive(_ bytes: [UInt8], on connection: ConnectionID) {
-    callers.received(bytes, on: connection)
+    if let skipped = callers.received(bytes, on: connection) {
+      outbox.send(.reply(Reply(id: skipped, body: .refused(.noRoom))), on: connection)
+    }
     do {
       while let message = try callers.nextMessage(on: connection) {
         handle(message, on: connection)
@@ -219,6 +221,9 @@ extension Node {
     for (connection, reason) in callers.takeOverdue(now: now.monotonic) {
       switch reason {
       case .ended: close(connection, nil)
+      // The connection stays open, because another node forwards all its clients' requests on it.
+      case .starved where callers.skipRequest(on: connection):
+        effects.links.append(.resume(connection))
       case .starved:
         close(connection, "this node has too little memory for such a large request at the moment")
       case .silent:

@@ -13,13 +13,15 @@ extension Node {
     let usage = service.usage
     var facts = MemoryAccount.Facts()
     (facts.data, facts.log, facts.evicts) = (usage.dataBytes, raft.bytesInMemory, usage.evicts)
+    // Long proposals share the memory of their requests.
     facts.requests =
-      usage.requestBytes + callers.large.total + http.large.total + waiters.long.bytes
+      max(usage.requestBytes, waiters.long.bytes) + callers.large.total + http.large.total
+      + usage.partBytes
     (facts.isLeader, facts.isRetaining) = (raft.role == .leader, isRetaining)
     (facts.applied, facts.lastIndex, facts.lacking) = (applied, raft.lastIndex, lackingBytes)
     facts.isQuiet =
       applied == raft.lastIndex && !isRetaining && !usage.retainsState && disk.flight == nil
-      && space.output == 0
+      && space.output == 0 && usage.partBytes == 0
     capacity.memory.measured(space, facts, now: now.monotonic)
     raft.bufferBytesMax = max(2 << 20, Int(clamping: space.reserve / 8))
     let spare = capacity.memory.spareBytes
@@ -73,8 +75,8 @@ extension Node {
   /// Whether work waits for the next measurement of the memory.
   package var awaitsMeasurement: Bool { capacity.memory.holdsWrites && hasRoom || lackingBytes > 0 }
 
-  /// Whether connections should queue as little output as possible.
-  package var lacksMemoryForAnswers: Bool { capacity.memory.answerRoom <= 0 }
+  /// How many bytes of memory answers can still take; not positive if there are none.
+  package var answerRoom: Int { capacity.memory.answerRoom }
 
   package var memoryTrimming: MemoryTrimming { capacity.memory.trimming }
 

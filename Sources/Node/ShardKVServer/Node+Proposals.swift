@@ -14,18 +14,23 @@ extension Node {
   @inline(__always)
   mutating func propose(
     _ payload: [UInt8], for requester: Requester, request: ServiceRequest? = nil,
-    others: [CommandShare] = [], growth: Int = 0
+    others: [CommandShare] = []
   ) -> Bool {
     let proposal = Proposal(
       term: raft.term, since: now.monotonic, requester: requester, request: request, others: others)
-    if growth >= GrowthEstimate.bytesMin || needsParts(payload.count) {
-      return enqueue(LongProposals.Command(payload: payload, proposal: proposal, growth: growth))
-    }
+    if needsParts(payload.count) { return enqueue(.init(LongEntry(payload), proposal)) }
     guard let id = raft.propose(payload) else { return false }
     // The log, and then the state or the messages to followers.
     capacity.memory.reserve(2 * payload.count)
     waiters.proposals[id.index] = proposal
     return true
+  }
+
+  /// The same for a write that is long, or must wait for memory.
+  mutating func enqueue(_ write: ProposedWrite) -> Bool {
+    let proposal = Proposal(
+      term: raft.term, since: now.monotonic, requester: write.requester, others: write.others)
+    return enqueue(.init(write.long ?? LongEntry(write.payload), proposal, growth: write.growth))
   }
 
   private func needsParts(_ bytes: Int) -> Bool {
@@ -35,7 +40,7 @@ extension Node {
   private mutating func enqueue(_ command: LongProposals.Command) -> Bool {
     let lane: CommandParts.Lane =
       command.proposal.requester.origin == .scripts ? .scripts : .clients
-    guard raft.role == .leader, lane == .scripts || waiters.long.hasRoom(for: command.payload.count)
+    guard raft.role == .leader, lane == .scripts || waiters.long.hasRoom(for: command.count)
     else { return false }
     waiters.long.add(command, to: lane)
     proposeParts()
@@ -56,26 +61,31 @@ extension Node {
   /// - Returns: whether the lane has made progress.
   private mutating func proposeNext(of lane: CommandParts.Lane) -> Bool {
     guard var command = waiters.long.first(of: lane) else { return false }
-    let (count, offset) = (command.payload.count, command.offset)
+    let (count, offset) = (command.count, command.offset)
     if offset == 0, let refusal = refusalToBegin(command, lane) {
       return refuse(command, of: lane, refusal)
     }
-    let part = needsParts(count) ? command.payload[offset...].prefix(settings.partBytes) : []
+    let part = needsParts(count) ? command.rest.prefix(settings.partBytes) : []
     guard offset > 0 || lane == .scripts || waiters.long.lackingBytes == 0,
       !needsParts(count)
         || waiters.long.entryCount(of: lane, after: applied) < settings.partsAheadMax,
       // Scripts run on a copy of the state, which must stay right.
       !part.isEmpty || lane == .scripts || !service.isBlocked(.scripts)
     else { return false }
+    let isFirst = offset == 0 && !part.isEmpty && level.announcesParts
     let step: CommandParts.Step =
-      part.isEmpty ? .finish(lane, count: count) : .add(lane, offset: offset, part)
-    let payload = needsParts(count) ? ShardGroupMachine.encode(.parts(step)) : command.payload
+      isFirst
+      ? .begin(lane, count: count, part)
+      : part.isEmpty ? .finish(lane, count: count) : .add(lane, offset: offset, part)
+    let payload =
+      needsParts(count) ? ShardGroupMachine.encode(.parts(step)) : Array(command.rest.prefix(count))
     guard let id = raft.propose(payload) else {
       return hasWaitedTooLong(command) && refuse(command, of: lane, .notReady)
     }
     waiters.long.proposed(
       bytes: part.count, of: lane, at: id.index, applied: applied, now: now.monotonic)
-    capacity.memory.reserve(part.isEmpty ? count + command.growth : part.count)
+    let copied = command.isKeptAsValue ? 0 : count
+    capacity.memory.reserve(part.isEmpty ? copied + command.growth : part.count)
     if part.isEmpty {
       if needsParts(count) { effects.rarePaths.insert(.proposedInParts) }
       command.proposal.since = now.monotonic
@@ -97,15 +107,17 @@ extension Node {
     {
       return .notReady
     }
-    // The parts, the joined command and the state each have the bytes. A collection copies them
-    // once more, but followers never had the request.
-    let count = command.payload.count
-    let isChecked = count > LargeRequests.certainBytes && !LockStep.isResolution(command.payload)
+    // The joined command and the state each have the bytes, and a collection copies them twice
+    // more. But followers never had the request.
+    let count = command.count
+    let isChecked =
+      count > LargeRequests.certainBytes && !LockStep.isResolution(Array(command.rest.prefix(3)))
     guard capacity.memory.mayEverFit(command.growth) || command.growth == 0 else { return .noRoom }
     let (size, growth) = (isChecked ? count : 0, command.growth)
+    let (lasting, atOnce) = command.isKeptAsValue ? (size, size) : (2 * size, 3 * size)
     let lacking =
       size + growth == 0
-      ? 0 : capacity.memory.lackingBytes(lasting: 2 * size + growth, atOnce: 3 * size + growth)
+      ? 0 : capacity.memory.lackingBytes(lasting: lasting + growth, atOnce: atOnce + growth)
     if lane == .clients { waiters.long.lackingBytes = max(0, lacking) }
     // All writes would wait together with scripts.
     return lacking > 0 && (lane == .scripts || hasWaitedTooLong(command)) ? .noRoom : nil

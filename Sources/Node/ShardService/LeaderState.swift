@@ -64,6 +64,7 @@ extension ShardGroupService {
     memory = allowance
     answerBudget.measured(room: allowance.answerRoom, waiting: allowance.output)
     redis.limitRequests(spare: allowance.spare, inputMax: allowance.inputMax)
+    redis.lacksMemoryForAnswers = allowance.answerRoom <= 0
     redis.learn(memoryMax: allowance.limit)
     transactions.spareBytes = allowance.spare
     if isLeading, excessData > 0 { isHurried = true }
@@ -79,7 +80,9 @@ extension ShardGroupService {
   }
 
   private mutating func evictions() -> [ShardGroupMachine.Command] {
-    guard level.allowsEviction else { return [] }
+    guard level.allowsEviction,
+      !machine.evictionPolicies.isEmpty || migration.wantedEviction?.isEmpty == false
+    else { return [] }
     let wanted = migration.wantedEviction?.mapValues { $0.level <= level ? $0 : $0.substitute }
     if let wanted, wanted != machine.evictionPolicies { return [.follow(wanted)] }
     leadership?.hasNoVictims = false

@@ -69,7 +69,10 @@ extension ShardGroupMachine {
     if spansGroups(request, level) { return .taken }
     if findsNothing(request, level) { return .read }
     if needsDryRun(request, level) || request.asksForSupply { return .taken }
-    return request.isWrite ? .propose(request.entry(level), grows: request.growsData) : .read
+    guard request.isWrite else { return .read }
+    // The service makes a long entry itself, once it is certain to be proposed.
+    let isLong = bytes > LongEntry.bytesMin && request.isLong(at: level)
+    return .propose(isLong ? [] : request.entry(level), grows: request.growsData)
   }
 
   /// Whether this group must coordinate the request, because it has only some of the keys.
@@ -83,8 +86,8 @@ extension ShardGroupMachine {
   /// Whether the request is a blocking command that would change nothing now. Then a read is enough
   /// to be sure of that, and clients that wait cause no entries.
   func findsNothing(_ request: StoreRequest, _ level: FeatureLevel) -> Bool {
-    guard case .commands(let commands) = request, commands.count == 1, let command = commands.first,
-      command.isBlocking, command.isWrite, !hasSupply(for: command)
+    guard case .commands(let commands) = request, commands.isBlocking, commands.count == 1,
+      let command = commands.first, command.isWrite, !hasSupply(for: command)
     else { return false }
     return answer(commands, now: clock, spansShards: level.allowsMultiShardCommands).tookNothing
   }

@@ -28,7 +28,7 @@ extension ShardGroupService {
       warnings.append(notice)
     }
     // These were admitted while no script ran, and none has begun since.
-    if let write = nativeWrites.take(level) { return .propose(write) }
+    if !nativeWrites.isEmpty, let write = nativeWrites.take(level) { return .propose(write) }
     if !writes.isEmpty, let action = propose(writes.takeServed(level)) { return action }
     if !clockReads.isEmpty, let action = serveClockReads(replica) { return action }
     if let requester = forwarding.takeLocalRead() { return .read(requester) }

@@ -126,8 +126,6 @@ extension ShardGroupService {
 
   /// Without a proxy, commands on all keys mean the shards of this node.
   mutating func answer(_ reader: consuming RedisPort.Reader, now: UInt64) {
-    if machine.recordsUse { isTouching = reader.isTouching }
-    defer { isTouching = true }
     // The commands are released before the pipeline is emptied, which then keeps its memory.
     if let answers = write(reader.question, now: now) {
       return redis.answer(reader, written: answers)
@@ -148,9 +146,8 @@ extension ShardGroupService {
     let reading: Reading
     if case .keyspace(let question) = request {
       reading = read(question, inParts: version != nil, now: now)
-    } else if case .commands(let commands) = request, answerBudget.bytesMax < Limits.commandBytesMax
-    {
-      guard let limited = read(commands, inParts: version != nil, now: now) else {
+    } else if request.keyedCommands != nil, answerBudget.bytesMax < Limits.commandBytesMax {
+      guard let limited = readWithinBudget(request, inParts: version != nil, now: now) else {
         return redis.postpone(reader)
       }
       reading = limited
@@ -169,17 +166,26 @@ extension ShardGroupService {
   }
 
   /// Reads while answers have little memory; `nil`: the first one must wait for more.
-  private mutating func read(_ commands: KeyedCommands, inParts: Bool, now: UInt64) -> Reading? {
-    let mayStream =
-      inParts && outgoingStreams.hasRoom && commands.first.map(StreamedReply.isPossible) == true
-    let bytesMax = min(answerBudget.bytesMax, mayStream ? OutgoingStreams.shortBytesMax : .max)
-    let short = result(of: .commands(commands), now: now, bytesMax: bytesMax)
-    guard short.isTooLong else { return .result(short) }
-    if mayStream, let answer = machine.longAnswer(to: commands[0], now: now) {
+  private mutating func readWithinBudget(_ request: StoreRequest, inParts: Bool, now: UInt64)
+    -> Reading?
+  {
+    var streamed: KeyedCommand?
+    if inParts, outgoingStreams.hasRoom, case .commands(let commands) = request {
+      streamed = commands.first.flatMap { StreamedReply.isPossible(for: $0) ? $0 : nil }
+    }
+    let bytesMax = min(
+      answerBudget.bytesMax, streamed == nil ? .max : OutgoingStreams.shortBytesMax)
+    let short = result(of: request, now: now, bytesMax: bytesMax)
+    // With several shards, a transaction that only reads has no other reason to fail.
+    let isFailed = if case .multiExec(.result(.failed)) = short { true } else { false }
+    guard short.isTooLong || isFailed && level.allowsMultiShardCommands else {
+      return .result(short)
+    }
+    if let streamed, let answer = machine.longAnswer(to: streamed, now: now) {
       return .stream(answer)
     }
     if answerBudget.delays(now: self.now.monotonic) { return nil }
-    return .result(result(of: .commands(commands), now: now, bytesMax: .max))
+    return .result(result(of: request, now: now, bytesMax: .max))
   }
 
   /// The answers as a client gets them; `nil`: ask for the ``result(of:now:bytesMax:)``.
@@ -196,7 +202,7 @@ extension ShardGroupService {
     )
     guard let answers else { return nil }
     leadership?.traffic.countReads(commands, sizes: answers.sizes)
-    if machine.recordsUse { keyUses.add(machine.noteUse(of: commands, isTouching: isTouching)) }
+    if machine.recordsUse { keyUses.add(machine.noteUse(of: commands)) }
     redis.count(counts)
     answerBudget.spend(answers.bytes.count)
     // A value is written into space for the longest possible length.
@@ -282,6 +288,7 @@ extension ShardGroupService {
   private mutating func result(of request: StoreRequest, now: UInt64, bytesMax: Int) -> StoreResult
   {
     var counts = KeyCounts()
+    let bytesMax = min(bytesMax, memory.answerBytesMax)
     let spansShards = level.allowsMultiShardCommands
     switch request {
     case .commands(let commands):
@@ -290,13 +297,13 @@ extension ShardGroupService {
       // A blocking command that finds something after all has taken it from a copy of the state.
       if commands.isWrite, !outcomes.tookNothing { outcomes = outcomes.map { _ in .later } }
       leadership?.traffic.countReads(commands, outcomes)
-      keyUses.add(machine.noteUse(of: commands, isTouching: isTouching))
+      keyUses.add(machine.noteUse(of: commands))
       redis.count(counts)
       return .commands(outcomes)
     case .multiExec(let transaction):
       let outcome = machine.answer(
         transaction, now: now, spansShards: spansShards, bytesMax: bytesMax, &counts)
-      keyUses.add(machine.noteUse(of: transaction.commands, isTouching: isTouching))
+      keyUses.add(machine.noteUse(of: transaction.commands))
       redis.count(counts)
       return .multiExec(outcome)
     case .versions(let watched):

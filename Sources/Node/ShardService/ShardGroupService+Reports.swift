@@ -17,6 +17,7 @@ extension ShardGroupService {
     usage.snapshotBytes = UInt64(machine.snapshotBytes)
     usage.isCopyingShards = !machine.copies.isEmpty
     (usage.dataBytes, usage.requestBytes) = (machine.memoryBytes, redis.requestBytes)
+    usage.partBytes = machine.parts.bytes
     usage.retainsState = scripts.isRunning || !outgoingStreams.isEmpty || backups.deadline < .max
     usage.evicts = evicts
     usage.awaitsCommittedWrites = transactions.awaitsCommittedWrites

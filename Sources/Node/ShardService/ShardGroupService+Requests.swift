@@ -26,7 +26,7 @@ extension ShardGroupService {
       return .reply(chunk(of: shard, left: left, cursor))
     case .peer(.answerPart(let part), _, _):
       return .reply(
-        outgoingStreams.part(part, now: now.monotonic).map { .redis($0) }
+        outgoingStreams.part(part, &answerBudget, now: now.monotonic).map { .redis($0) }
           ?? .refused(.invalid("this node does not have this part of a long answer")))
     case .peer(.message(let message), _, _):
       if case .used(let keys) = message { machine.noteUse(of: keys, isReported: true) }
@@ -87,6 +87,7 @@ extension ShardGroupService {
       if case .peer(.store(let request), _, _) = request,
         let write = growingWrite(request, of: requester)
           ?? writes.serveBlocked(by: request, of: requester, &redis, level)
+          ?? (entry.isEmpty ? ProposedWrite(request, for: requester, level) : nil)
       {
         return .share(write)
       }

@@ -65,8 +65,6 @@ package struct ShardGroupService: NodeService {
   var isHurried = false
   /// Whether ``next(_:_:)`` was called in this turn.
   var hasActed = false
-  /// `false` while a client is answered whose reads are no uses of their keys.
-  var isTouching = true
   /// How many shards had not arrived when waiting clients were last continued.
   var awaitedShards = 0
   /// The space for the answers to a pipeline that only reads: about that of the longest of the last

@@ -162,7 +162,8 @@ struct Participant: Sendable {
     if capacity.room == .noWrites || capacity.room == .noGrowth && grows {
       return .refused(.noRoom)
     }
-    if case let lacking = lackingBytes(for: preparation, capacity), lacking > 0 {
+    let bytes = Self.bytes(of: preparation, machine)
+    if case let lacking = lackingBytes(bytes, for: owner.id, capacity), lacking > 0 {
       let mayWait = now < waiter.since + Self.memoryTimeout
       if mayWait { lackingBytes = max(lackingBytes, lacking) }
       return keep(waiter, mayWait, or: .refused(.noRoom))
@@ -175,7 +176,7 @@ struct Participant: Sendable {
     let isPaused = now < pausedUntil && machine.locks.locks[owner.id] == nil
     switch machine.standing(of: preparation.keys, for: owner) {
     case .held:
-      if preparation.bytes > LargeRequests.certainBytes { agreed[owner.id] = preparation.bytes }
+      if bytes > LargeRequests.certainBytes { agreed[owner.id] = bytes }
       return .result(.prepared(machine.tryOut(preparation)))
     case .free where !isPaused && !context.holdsRequests && !capacity.areScriptsRunning:
       let lock = LockStep.lock(owner, keys: preparation.keys, time: time(of: preparation, context))
@@ -194,9 +195,18 @@ struct Participant: Sendable {
     return nil
   }
 
-  /// How much more memory the group needs before it can agree to the writes.
-  private func lackingBytes(for preparation: Preparation, _ capacity: Capacity) -> Int {
-    let (id, bytes) = (preparation.owner.id, preparation.bytes)
+  /// The size of the commands, with a share of what they create besides their arguments.
+  private static func bytes(of preparation: Preparation, _ machine: ShardGroupMachine) -> Int {
+    var growth = GrowthEstimate(isRetaining: true)
+    for commands in [preparation.writes, preparation.commands] where commands.createsData {
+      for command in commands { growth.add(command, machine) }
+    }
+    // That is in memory only once, on trial or for good.
+    return preparation.bytes + growth.bytes / copiesOfWrites
+  }
+
+  /// How much more memory the group needs before it can agree to writes of this size.
+  private func lackingBytes(_ bytes: Int, for id: TransactionID, _ capacity: Capacity) -> Int {
     guard bytes > max(LargeRequests.certainBytes, agreed[id] ?? 0) else { return 0 }
     let promised = agreed.reduce(bytes) { $0 + ($1.key == id ? 0 : $1.value) }
     return Self.copiesOfWrites * promised - capacity.spareBytes

@@ -50,7 +50,7 @@ package struct EntryMarks: Hashable, Sendable {
 ///
 /// It is not a Swift object, whose header alone takes 16 bytes, and it has no space for marks that
 /// most keys lack. This saves 16 bytes per key. After the ``Header`` come the version if it is
-/// large, the deadline if there is one, the key, and the value.
+/// large, the deadline if there is one, the key, and the value or a ``KeptValue``.
 ///
 /// A map changes only entries that no other map shares.
 struct KeyEntry {
@@ -60,6 +60,7 @@ struct KeyEntry {
   private struct Header {
     /// Managed by the block itself; never set here.
     private let references: UInt32 = 1
+    /// The length of the value; ``kept`` for a ``KeptValue``.
     var valueCount: UInt32
     var modified: UInt64
     /// 0: the version is large, and follows the header.
@@ -72,6 +73,7 @@ struct KeyEntry {
     /// the kind.
     var keyCountAndFlags: UInt32
 
+    static let kept = UInt32.max
     static let flag: UInt32 = 1 << 31
     static let kindShift: UInt32 = 28
     static let countMask: UInt32 = 1 << kindShift - 1
@@ -138,17 +140,44 @@ struct KeyEntry {
   @inline(__always)
   @discardableResult
   func retain() -> KeyEntry {
+    if isKept { retainBuffer() }
     shardkv_block_retain(base)
     return self
   }
 
   /// Releases a reference, and frees the entry with its last one.
   @inline(__always)
-  func release() { shardkv_block_release(base) }
+  func release() {
+    if isKept { releaseBuffer() }
+    shardkv_block_release(base)
+  }
 
-  /// Whether this is the only reference.
+  /// Whether the value may be changed in place, because nothing else refers to it.
   @inline(__always)
-  var isUnique: Bool { shardkv_block_is_unique(base) }
+  var isUnique: Bool { !isKept && shardkv_block_is_unique(base) }
+
+  /// Whether the value is in a buffer, which each reference to the entry retains.
+  @inline(__always)
+  var isKept: Bool { header.pointee.valueCount == Header.kept }
+
+  var keptValue: KeptValue? { isKept ? storedValue : nil }
+
+  @inline(__always)
+  private var storedValue: KeptValue {
+    base.loadUnaligned(fromByteOffset: header.pointee.valueOffset, as: KeptValue.self)
+  }
+
+  /// Declares that the value is a ``KeptValue``. Only for an entry that no other map shares.
+  func markAsKept() {
+    header.pointee.valueCount = Header.kept
+    retainBuffer()
+  }
+
+  @inline(never)
+  private func retainBuffer() { _ = storedValue.buffer.retain() }
+
+  @inline(never)
+  private func releaseBuffer() { storedValue.buffer.release() }
 
   var marks: EntryMarks {
     let (version, modified) = (header.pointee.version, header.pointee.modified)
@@ -194,7 +223,8 @@ struct KeyEntry {
   /// Valid while the entry exists and is not changed.
   @inline(__always)
   var value: UnsafeRawBufferPointer {
-    UnsafeRawBufferPointer(
+    if isKept { return storedValue.bytes }
+    return UnsafeRawBufferPointer(
       start: base + header.pointee.valueOffset, count: Int(header.pointee.valueCount))
   }
 
@@ -209,6 +239,9 @@ struct KeyEntry {
     header.pointee.valueCount = UInt32(value.count)
     return true
   }
+
+  /// The length up to which the value can grow in place.
+  var valueCapacity: Int { isUnique ? shardkv_block_size(base) - header.pointee.valueOffset : 0 }
 
   /// Appends bytes and then so many zeros to the value; `false` if there is too little space.
   func extendValue(by suffix: UnsafeRawBufferPointer, zeros: Int, marks: EntryMarks) -> Bool {

@@ -48,6 +48,10 @@ struct CommandCall {
   var answers: UnsafeMutablePointer<WrittenAnswers>?
   /// Whether the elements of the answer are returned instead of it.
   var longAnswer = LongElements.unwanted
+  /// The command in parts that is being applied, which the machine retains.
+  var buffer: Unmanaged<KeptBuffer>?
+  /// Collects the keys that SORT finds by patterns; `nil`: nobody wants to know.
+  var patternKeys: UnsafeMutablePointer<[[UInt8]]>?
   /// Whether the only key exists, if the command has noted that.
   var isFound: Bool?
   /// The shards of the group, while the command is carried out.
@@ -204,8 +208,18 @@ struct CommandCall {
   ) throws(CommandError) {
     try checkValue(bytes: value.count)
     noteWrite(key, hasDeadline: deadline ?? 0 != 0)
+    if let buffer, put(key, KeptValue(buffer: buffer, bytes: value), deadline: deadline) { return }
     let now = now
     _ = change(key) { $0.put($1, value, deadline: deadline, now: now) }
+  }
+
+  /// - Returns: `false` if the value must be copied.
+  @inline(never)
+  private mutating func put(_ key: Int, _ value: KeptValue, deadline: UInt64?) -> Bool {
+    guard value.buffer.takeUnretainedValue().isFilled(by: value.bytes) else { return false }
+    let now = now
+    _ = change(key) { $0.put($1, keeping: value, deadline: deadline, now: now) }
+    return true
   }
 
   mutating func put(
@@ -259,7 +273,7 @@ struct CommandCall {
   mutating func expire(_ key: Int, at deadline: UInt64) {
     note(.general, deadline == 0 ? "persist" : "expire", key)
     let now = now
-    change(key) { $0.edit($1, deadline: deadline, now: now) { _ in } }
+    change(key) { $0.expire($1, at: deadline, now: now) }
   }
 
   /// - Returns: whether the key existed.

@@ -38,6 +38,12 @@ struct ElementRange: Sendable {
     numbers = isReversed ? numbers.dropLast(taken) : numbers.dropFirst(taken)
   }
 
+  /// The texts with these indices, which belong to the element that was taken last.
+  func texts(ofLastTaken ranges: [Range<Int>]) -> [StoredText] {
+    let spot = collection.spot(isReversed ? numbers.upperBound : numbers.lowerBound - 1, order)
+    return ranges.map { collection.text($0, at: spot) }
+  }
+
   /// Takes whole elements until `body`, which gets their texts, returns `false`.
   mutating func take(while body: (ArraySlice<UInt8>) -> Bool) {
     takeElements { [part] name, value in

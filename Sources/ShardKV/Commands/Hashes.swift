@@ -17,10 +17,16 @@ extension CommandFunction {
       return .integer(1)
     },
     CommandFunction("hget") { call in
-      try call.collection(1, .hash)?.value(of: call[2]).map { .bulk($0) } ?? .null
+      let hash = try call.collection(1, .hash)
+      if call.wantsLongAnswer, let hash { return call.answer(inParts: [hash.text(of: call[2])]) }
+      return hash?.value(of: call[2]).map { .bulk($0) } ?? .null
     },
     CommandFunction("hmget") { call in
       let hash = try call.collection(1, .hash)
+      if call.wantsLongAnswer, let hash {
+        let texts = (2..<call.count).map { hash.text(of: call[$0]) }
+        return call.answer(inParts: texts, isArray: true)
+      }
       var reply = LongText(call)
       for place in 2..<call.count {
         let value = hash?.value(of: call[place])

@@ -43,6 +43,11 @@ extension CommandFunction {
       guard let list = try call.collection(1, .list),
         let position = try call.position(2, in: list.count)
       else { return .null }
+      if call.wantsLongAnswer, case let spot = list.spot(position, .list),
+        let element = spot.run.element(at: spot.place)
+      {
+        return call.answer(inParts: [list.text(element.name, at: spot)])
+      }
       return list.listElement(position).map { .bulk($0) } ?? .null
     },
     CommandFunction("lrange") { call in

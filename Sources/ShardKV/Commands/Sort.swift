@@ -6,7 +6,7 @@ extension CommandFunction {
     CommandFunction("sort", "sort_ro") { call in
       let options = try SortOptions(call)
       let elements = try options.ordered(call)
-      guard let key = options.target else {
+      guard let key = options.target, call.patternKeys == nil else {
         var reply = BoundedReply(call)
         for element in elements {
           for value in try options.output(element, call) {
@@ -43,6 +43,7 @@ extension CommandCall {
       rest[$0] == UInt8(ascii: "-") && rest[$0 + 1] == UInt8(ascii: ">")
     }
     let name = pattern[..<star] + element + rest[..<(arrow ?? rest.endIndex)]
+    patternKeys?.pointee.append(Array(name))
     let keys = keyspace(named: Array(name))
     return Array(name).withUnsafeBytes { name in
       guard let arrow else {
@@ -51,6 +52,22 @@ extension CommandCall {
       let hash = (try? keys.collection(name, .hash, now: now)) ?? nil
       return Array(rest[(arrow + 2)...]).withUnsafeBytes { hash?.value(of: $0) }
     }
+  }
+}
+
+extension ShardGroupMachine {
+  /// The keys that a command reads by the patterns of BY and GET.
+  func patternKeys(of command: KeyedCommand) -> [[UInt8]] {
+    guard command.facts.flags.contains(.readsPatterns), ownsAll,
+      command.arguments.dropFirst(2).contains(where: { $0.contains(UInt8(ascii: "*")) })
+    else { return [] }
+    var keys: [[UInt8]] = []
+    var call = makeReadingCall(now: clock)
+    withUnsafeMutablePointer(to: &keys) {
+      call.patternKeys = $0
+      _ = call.execute(command, in: nil, replyBytesMax: replyBytesMax)
+    }
+    return keys
   }
 }
 

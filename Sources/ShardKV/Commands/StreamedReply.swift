@@ -11,8 +11,8 @@ package struct StreamedReply: Sendable {
     case scores(ElementRange)
     /// Entries of a stream.
     case entries(ElementRange)
-    /// The string of a key in a map, from a byte on.
-    case value(ByteMap, [UInt8], from: Int = 0)
+    /// One text, or an array of them.
+    case list([StoredText], isArray: Bool)
     case keys(KeySearch)
   }
 
@@ -34,6 +34,7 @@ package struct StreamedReply: Sendable {
   private static let commands: Set<String> = [
     "get", "lrange", "hgetall", "hkeys", "hvals", "smembers", "zrange", "zrevrange",
     "zrangebyscore", "zrevrangebyscore", "zrangebylex", "zrevrangebylex", "xrange", "xrevrange",
+    "mget", "getrange", "substr", "hget", "hmget", "lindex",
   ]
 
   /// Whether the answer to this command can be written in parts.
@@ -42,24 +43,43 @@ package struct StreamedReply: Sendable {
   }
 
   private var content: Content
+  /// Texts that come before the rest of the content; the next one last.
+  private var pending: [StoredText] = []
   private var hasBegun = false
-  package private(set) var isDone = false
+  private var isContentDone = false
+  package var isDone: Bool { isContentDone && pending.isEmpty }
 
   fileprivate init(_ content: Content) { self.content = content }
 
-  /// The next bytes for the client: about `bytesMax`, unless one element has more; perhaps none
-  /// yet. All parts must have the same version.
+  /// The next bytes for the client: about `bytesMax`, unless an entry of a stream or a member with
+  /// a score has more; perhaps none yet. All parts must have the same version.
   package mutating func next(_ version: RESPVersion, bytesMax: Int) -> [UInt8] {
     var writer = ReplyWriter(version: version)
     writer.bytes.reserveCapacity(bytesMax + bytesMax / 8)
+    if pending.isEmpty { writeContent(bytesMax: bytesMax, into: &writer) }
+    while writer.bytes.count < bytesMax, let text = pending.popLast() {
+      let rest = text.write(bytesMax: bytesMax - writer.bytes.count, into: &writer)
+      if let rest { pending.append(rest) }
+    }
+    return writer.bytes
+  }
+
+  private mutating func writeContent(bytesMax: Int, into writer: inout ReplyWriter) {
+    let version = writer.version
     switch content {
     case .texts(var elements, let form):
       if !hasBegun { writer.begin(form, count: elements.numbers.count) }
+      var long: [Range<Int>] = []
       elements.take { text in
+        guard long.isEmpty, text.count <= bytesMax else {
+          long.append(text.indices)
+          return false
+        }
         text.withUnsafeBytes { writer.bulk($0) }
         return writer.bytes.count < bytesMax
       }
-      (content, isDone) = (.texts(elements, form), elements.numbers.isEmpty)
+      if !long.isEmpty { pending = elements.texts(ofLastTaken: long).reversed() }
+      (content, isContentDone) = (.texts(elements, form), elements.numbers.isEmpty)
     case .scores(var members):
       if !hasBegun { writer.array(count: members.numbers.count * (version == .two ? 2 : 1)) }
       members.takeElements { name, _ in
@@ -68,24 +88,20 @@ package struct StreamedReply: Sendable {
         writer.double(name.withUnsafeBytes { Score.value($0) })
         return writer.bytes.count < bytesMax
       }
-      (content, isDone) = (.scores(members), members.numbers.isEmpty)
+      (content, isContentDone) = (.scores(members), members.numbers.isEmpty)
     case .entries(var entries):
       if !hasBegun { writer.array(count: entries.numbers.count) }
       entries.takeElements { id, fields in
         writer.write(CommandFunction.entry(StreamID(id), fields))
         return writer.bytes.count < bytesMax
       }
-      (content, isDone) = (.entries(entries), entries.numbers.isEmpty)
-    case .value(let map, let key, let start):
-      _ = map.withElement(of: key) { element in
-        let end = min(element.value.count, start + bytesMax)
-        writer.bulk(element.value, part: start..<end)
-        (content, isDone) = (.value(map, key, from: end), end == element.value.count)
-      }
+      (content, isContentDone) = (.entries(entries), entries.numbers.isEmpty)
+    case .list(let texts, let isArray):
+      if isArray { writer.array(count: texts.count) }
+      (content, pending, isContentDone) = (.list([], isArray: false), texts.reversed(), true)
     case .keys(let search): content = .keys(next(of: search, into: &writer))
     }
     hasBegun = true
-    return writer.bytes
   }
 
   private mutating func next(of search: KeySearch, into writer: inout ReplyWriter) -> KeySearch {
@@ -95,7 +111,7 @@ package struct StreamedReply: Sendable {
       database: search.database, now: search.now)
     if search.isCounted {
       for key in keys { writer.bulk(key) }
-      isDone = next == nil
+      isContentDone = next == nil
     } else {
       search.count += keys.count
       search.isCounted = next == nil
@@ -107,11 +123,11 @@ package struct StreamedReply: Sendable {
 }
 
 extension ShardGroupMachine {
-  /// The answer to a command that reads a string, or many elements of one collection; `nil`: it is
+  /// The answer to a command that reads strings, or elements of one collection; `nil`: it is
   /// another command, or has another answer.
   package func longAnswer(to command: KeyedCommand, now: UInt64) -> StreamedReply? {
     guard StreamedReply.isPossible(for: command),
-      case .served(let home?) = place(of: Array(command.keys), spansShards: false)
+      case .served(let home) = place(of: Array(command.keys), spansShards: true)
     else { return nil }
     var call = makeReadingCall(now: now)
     call.longAnswer = .wanted

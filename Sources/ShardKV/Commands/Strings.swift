@@ -52,13 +52,12 @@ extension CommandFunction {
     CommandFunction("strlen") { call in .integer(Int64(try call.length(1))) },
     CommandFunction("getrange", "substr") { call in
       let (start, end) = (try call.integer(2), try call.integer(3))
-      let part = try call.readString(1) { value -> [UInt8] in
-        guard !(start < 0 && end < 0 && start > end),
-          let part = clamped(start, end, Int64(value.count))
-        else { return [] }
-        return Array(value[Int(part.lowerBound)...Int(part.upperBound)])
-      }
-      return .bulk(part ?? [])
+      let count = try call.length(1)
+      guard !(start < 0 && end < 0 && start > end), let part = clamped(start, end, Int64(count))
+      else { return .bulk([]) }
+      let range = Int(part.lowerBound)..<Int(part.upperBound) + 1
+      if call.wantsLongAnswer { return call.answer(inParts: [call.text(of: 1, range)]) }
+      return .bulk(try call.readString(1) { Array($0[range]) } ?? [])
     },
     CommandFunction("setrange") { call in
       let offset = try call.integer(2)

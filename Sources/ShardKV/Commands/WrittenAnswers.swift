@@ -9,14 +9,14 @@ package struct WrittenAnswers {
   /// Whether the present command has written its answer.
   fileprivate var isWritten = false
   /// For each key of all commands the size of its value, if that is in the answer; otherwise 0.
-  package fileprivate(set) var sizes: [Int] = []
+  package fileprivate(set) var sizes = ValueSizes()
   fileprivate var keyCount = 0
 
   /// - Parameter room: so many bytes are reserved for the answers.
   init(_ version: RESPVersion, commands: Int, room: Int) {
     writer = ReplyWriter(version: version)
     writer.bytes.reserveCapacity(room)
-    sizes.reserveCapacity(commands)
+    if commands > 1 { sizes.reserve(commands) }
   }
 
   package var bytes: [UInt8] { writer.bytes }
@@ -40,6 +40,25 @@ package struct WrittenAnswers {
   }
 }
 
+/// The sizes of the values of keys in bytes. A single one needs no allocation.
+package struct ValueSizes {
+  private var first = 0
+  private var others: [Int] = []
+  package private(set) var count = 0
+
+  package init() {}
+
+  package subscript(place: Int) -> Int { place == 0 ? first : others[place - 1] }
+
+  @inline(__always)
+  package mutating func append(_ size: Int) {
+    if count == 0 { first = size } else { others.append(size) }
+    count += 1
+  }
+
+  fileprivate mutating func reserve(_ count: Int) { others.reserveCapacity(count) }
+}
+
 extension CommandCall {
   /// Answers with a string.
   mutating func answer(withValueOf key: Int) throws(CommandError) -> RESPReply {
@@ -53,10 +72,7 @@ extension CommandCall {
       isFound = fits != nil
       return fits == false ? refuseReply() : .null
     }
-    if case .wanted = longAnswer {
-      if try length(key) > 0 { longAnswer = .found(.value(keyspace(key).map, Array(self[key]))) }
-      return .null
-    }
+    if wantsLongAnswer { return try length(key) > 0 ? answer(inParts: [text(of: key)]) : .null }
     let value = try readString(key) { $0.count <= room ? RESPReply.bulk(Array($0)) : nil }
     isFound = value != nil
     guard let value else { return .null }
@@ -70,6 +86,7 @@ extension CommandCall {
       sum + MachineLimits.replyUpkeepBytes + (read(key) { $0.value.count } ?? 0)
     }
     guard bytes <= replyBytesMax else { return refuseReply() }
+    if wantsLongAnswer { return answer(inParts: keys.map { text(of: $0) }, isArray: true) }
     guard let answers else { return .array(keys.map { (try? bulk($0)) ?? .null }) }
     answers.pointee.writer.array(count: keys.count)
     for key in keys {

@@ -79,27 +79,33 @@ extension ShardGroupMachine {
   }
 
   /// The same for the keys whose values commands read or write.
-  /// - Parameter isTouching: `false` for a client with CLIENT NO-TOUCH, whose only use is TOUCH.
   @discardableResult
-  package mutating func noteUse(of commands: KeyedCommands, isTouching: Bool = true) -> [[UInt8]] {
+  package mutating func noteUse(of commands: KeyedCommands) -> [[UInt8]] {
     guard eviction.recordsUse else { return [] }
     var news: [[UInt8]] = []
     commands.arguments.withMemory { bytes, places in
       for facts in commands.facts where facts.usesValues {
-        guard isTouching || facts.description.name == "touch" else { continue }
+        let isTouching = commands.isTouching || facts.description.name == "touch"
         for place in facts.keyPlaces {
           let range = places[facts.positions.lowerBound + place].range
           let key = UnsafeRawBufferPointer(rebasing: bytes[range])
+          // A new key must not look as if it had been idle for ever.
+          guard isTouching || entry(of: key)?.lastUse == 0 else { continue }
           if noteUse(of: key, isReported: false) { news.append(Array(key)) }
         }
       }
     }
-    return news
+    guard commands.isTouching, commands.readsPatterns else { return news }
+    return news + noteUse(of: commands.flatMap { patternKeys(of: $0) })
+  }
+
+  private func entry(of key: UnsafeRawBufferPointer) -> KeyEntry? {
+    shards[layout.shard(of: key).index].keys.map.find(key)
   }
 
   /// - Returns: whether the use changes the key's rank enough to tell the other replicas.
   private mutating func noteUse(of key: UnsafeRawBufferPointer, isReported: Bool) -> Bool {
-    guard let entry = shards[layout.shard(of: key).index].keys.map.find(key) else { return false }
+    guard let entry = entry(of: key) else { return false }
     let last = entry.lastUse
     if eviction.countsUses,
       eviction.policies[DatabaseNames.split(Array(key)).database]?.order == .frequency

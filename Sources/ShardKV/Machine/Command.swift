@@ -108,6 +108,7 @@ extension ShardGroupMachine {
     case dropParts = 33
     case lockAtTime = 34
     case writes = 35
+    case firstPart = 36
 
     /// The feature level that a program needs to read the command, unless the entry names it.
     var level: FeatureLevel {
@@ -125,6 +126,7 @@ extension ShardGroupMachine {
       case .lock, .commit, .resolve, .forget: .crossGroupTransactions
       case .lockAtTime: .transactionTime
       case .writes: .sharedNativeWrites
+      case .firstPart: .announcedParts
       default: .zero
       }
     }
@@ -138,6 +140,8 @@ extension ShardGroupMachine {
   /// The version of the parser for the arguments of Redis commands. They are parsed when they are
   /// applied, so each entry names its version, in case there will be another.
   static let dialect: UInt8 = 1
+  /// The same parser, for commands that are no uses of their keys.
+  static let untouchedDialect: UInt8 = 2
 
   /// - Parameter rules: the feature level whose rules the commands follow, which is the group's
   ///   (``ShardGroupMachine/rules``).
@@ -177,11 +181,12 @@ extension ShardGroupMachine {
       writer.migration(Tag.confirmDeleted.rawValue, shard, left)
     case .commands(let commands, let spansShards):
       writer.u8(Tag.commands.rawValue)
-      writer.dialect(spansShards)
+      writer.dialect(spansShards, isTouching: commands.isTouching || !rules.allowsUntouchedKeys)
       writer.keyedCommands(commands)
     case .multiExec(let transaction, let spansShards):
       writer.u8(Tag.multiExec.rawValue)
-      writer.dialect(spansShards)
+      writer.dialect(
+        spansShards, isTouching: transaction.commands.isTouching || !rules.allowsUntouchedKeys)
       writer.conditions(transaction.conditions)
       writer.keyedCommands(transaction.commands)
     case .nativeTransaction(let request):
@@ -244,10 +249,11 @@ extension ShardGroupMachine {
   }
 
   /// Refuses commands that a program of this level does not know.
-  package static func decode(_ payload: [UInt8], level: FeatureLevel = .newest) throws(ByteError)
-    -> Command
-  {
-    var reader = ByteReader(payload)
+  /// - Parameter range: where the entry is, if the bytes contain more.
+  package static func decode(
+    _ bytes: [UInt8], in range: Range<Int>? = nil, level: FeatureLevel = .newest
+  ) throws(ByteError) -> Command {
+    var reader = range.map { ByteReader(bytes, in: $0) } ?? ByteReader(bytes)
     let (tag, isLeveled) = try readHead(&reader, level)
     let command: Command
     switch tag {
@@ -266,14 +272,9 @@ extension ShardGroupMachine {
       command =
         tag == .deleteShard ? .deleteShard(shard, left: left) : .confirmDeleted(shard, left: left)
     case .commands:
-      try readDialect(&reader, isLeveled)
-      command = .commands(try reader.keyedCommands(level), spansShards: isLeveled)
+      command = .commands(try readCommands(&reader, isLeveled, level), spansShards: isLeveled)
     case .multiExec:
-      try readDialect(&reader, isLeveled)
-      let conditions = try reader.conditions()
-      command = .multiExec(
-        Transaction(conditions: conditions, commands: try reader.keyedCommands(level)),
-        spansShards: isLeveled)
+      command = .multiExec(try readTransaction(&reader, isLeveled, level), spansShards: isLeveled)
     case .nativeTransaction:
       try readDialect(&reader, isLeveled)
       command = .nativeTransaction(try reader.numberedTransaction(level))
@@ -282,7 +283,8 @@ extension ShardGroupMachine {
       command = .raiseRevisions(try reader.shards(), above: try reader.lowerHalf("revision"))
     case .lend, .endLending, .stage, .unstage: command = try reader.copy(tag)
     case .restore:
-      command = .restore(try RestoredKeys(payload, &reader, hasKinds: isLeveled))
+      if let range { return try decode(Array(bytes[range]), level: level) }
+      command = .restore(try RestoredKeys(bytes, &reader, hasKinds: isLeveled))
     case .scripted:
       try readDialect(&reader, isLeveled)
       command = .scripted(try reader.scriptWrites(level))
@@ -301,7 +303,7 @@ extension ShardGroupMachine {
         one, try reader.count("database", limit: DatabaseNames.count - 1))
     case .follow: command = .follow(try reader.evictionPolicies())
     case .evict: command = .evict(try reader.evictedKeys())
-    case .part, .finishParts, .dropParts: command = .parts(try reader.step(tag))
+    case .part, .firstPart, .finishParts, .dropParts: command = .parts(try reader.step(tag))
     case .lock, .lockAtTime, .commit, .resolve, .forget:
       command = .locks(try reader.lockStep(tag, level))
     }
@@ -332,15 +334,5 @@ extension ShardGroupMachine {
       throw .malformed(field: "kind of command", offset: reader.offset)
     }
     return (tag, isLeveled)
-  }
-
-  private static func readDialect(
-    _ reader: inout ByteReader, _ isLeveled: Bool
-  ) throws(ByteError) {
-    guard try reader.u8("dialect") == dialect else {
-      throw .malformed(field: "dialect", offset: reader.offset)
-    }
-    // There is only database 0.
-    if isLeveled { _ = try reader.count("database", limit: 0) }
   }
 }

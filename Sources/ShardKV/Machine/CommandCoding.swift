@@ -12,8 +12,8 @@ extension ByteWriter {
   }
 
   /// - Parameter isLeveled: whether the entry also names its database, which is 0.
-  mutating func dialect(_ isLeveled: Bool) {
-    u8(ShardGroupMachine.dialect)
+  mutating func dialect(_ isLeveled: Bool, isTouching: Bool = true) {
+    u8(isTouching ? ShardGroupMachine.dialect : ShardGroupMachine.untouchedDialect)
     if isLeveled { varint(0) }
   }
 

@@ -12,6 +12,8 @@ package struct CommandParts: Sendable {
 
   /// What an entry does with the parts of a lane.
   package enum Step: Equatable, Sendable {
+    /// Stores the first bytes of a command that has `count`, in place of whatever the lane has.
+    case begin(Lane, count: Int, ArraySlice<UInt8>)
     /// Stores bytes of a command. At offset 0 they replace whatever the lane has.
     case add(Lane, offset: Int, ArraySlice<UInt8>)
     /// Carries out the command, which has so many bytes.
@@ -20,56 +22,41 @@ package struct CommandParts: Sendable {
     case drop(Lane)
   }
 
-  /// The parts are not joined before the last one, because then the first part after each copy of
-  /// the state would copy all others. They share their memory with the entries of the log.
-  private struct Command: Sendable {
-    var parts: [ArraySlice<UInt8>] = []
-    var count = 0
-  }
-
   /// More than the longest command that a frame can bring.
   static let bytesMax = 128 << 20
 
-  private var commands = Lane.allCases.map { _ in Command() }
+  private var commands = Lane.allCases.map { _ in JoinedParts() }
 
   /// The lanes that have parts.
-  package var lanes: [Lane] { Lane.allCases.filter { count(of: $0) > 0 } }
+  package var lanes: [Lane] { bytes == 0 ? [] : Lane.allCases.filter { count(of: $0) > 0 } }
 
   /// The size of all parts in bytes.
   package var bytes: Int { commands.reduce(0) { $0 + $1.count } }
 
   private func count(of lane: Lane) -> Int { commands[Int(lane.rawValue)].count }
 
+  mutating func begin(_ part: ArraySlice<UInt8>, of count: Int, in lane: Lane) {
+    let place = Int(lane.rawValue)
+    commands[place] = JoinedParts(expecting: count)
+    commands[place].append(part)
+  }
+
   /// - Returns: `false` if the part does not continue those of its lane, which are then dropped.
   @discardableResult
   mutating func add(_ part: ArraySlice<UInt8>, at offset: Int, to lane: Lane) -> Bool {
     if offset != count(of: lane) { drop(lane) }
     guard offset == count(of: lane) else { return false }
-    commands[Int(lane.rawValue)].parts.append(part)
-    commands[Int(lane.rawValue)].count += part.count
+    commands[Int(lane.rawValue)].append(part)
     return true
   }
 
-  mutating func drop(_ lane: Lane) { commands[Int(lane.rawValue)] = Command() }
+  mutating func drop(_ lane: Lane) { commands[Int(lane.rawValue)] = JoinedParts() }
 
   /// Removes the parts of a lane, and returns them joined; `nil`: they do not have so many bytes.
   mutating func take(_ lane: Lane, count: Int) -> [UInt8]? {
     defer { drop(lane) }
     guard count == self.count(of: lane), count > 0 else { return nil }
-    var writer = ByteWriter(reserving: count)
-    write(0..<count, of: lane, into: &writer)
-    return writer.bytes
-  }
-
-  private func write(_ range: Range<Int>, of lane: Lane, into writer: inout ByteWriter) {
-    var start = 0
-    for part in commands[Int(lane.rawValue)].parts {
-      let wanted = range.clamped(to: start..<start + part.count)
-      part.dropFirst(wanted.lowerBound - start).prefix(wanted.count).withUnsafeBytes {
-        writer.raw($0)
-      }
-      start += part.count
-    }
+    return commands[Int(lane.rawValue)].finish()
   }
 
   /// Writes up to `bytesMax` of the ``bytes`` from a position on, in the form of ``Step/add``.
@@ -84,7 +71,7 @@ package struct CommandParts: Sendable {
       }
       let length = min(bytesMax, count(of: lane) - offset)
       writer.headOfPart(lane, offset: offset, count: length)
-      write(offset..<offset + length, of: lane, into: &writer)
+      commands[Int(lane.rawValue)].write(offset..<offset + length, into: &writer)
       return position + length
     }
     return position
@@ -93,8 +80,7 @@ package struct CommandParts: Sendable {
   /// Adds what ``encode(from:bytesMax:into:)`` has written.
   mutating func decode(from reader: inout ByteReader) throws(ByteError) {
     guard case .add(let lane, let offset, let part) = try reader.step(.part),
-      // A copy, because the memory of a section is used again.
-      add(ArraySlice(Array(part)), at: offset, to: lane)
+      add(part, at: offset, to: lane)
     else { throw .malformed(field: "offset of a part", offset: reader.offset) }
   }
 }
@@ -109,10 +95,10 @@ extension ByteWriter {
   mutating func step(_ step: CommandParts.Step) {
     typealias Tag = ShardGroupMachine.Tag
     switch step {
-    case .add(let lane, let offset, let part):
+    case .add(let lane, let number, let part), .begin(let lane, let number, let part):
       reserve(part.count + 32)
-      u8(Tag.part.rawValue)
-      headOfPart(lane, offset: offset, count: part.count)
+      if case .begin = step { u8(Tag.firstPart.rawValue) } else { u8(Tag.part.rawValue) }
+      headOfPart(lane, offset: number, count: part.count)
       part.withUnsafeBytes { raw($0) }
     case .finish(let lane, let count):
       u8(Tag.finishParts.rawValue)
@@ -133,6 +119,9 @@ extension ByteReader {
     if tag == .dropParts { return .drop(lane) }
     let count = try count("bytes of a command", limit: CommandParts.bytesMax)
     if tag == .finishParts { return .finish(lane, count: count) }
+    if tag == .firstPart {
+      return .begin(lane, count: count, bytes[try place("part", limit: count)])
+    }
     return .add(lane, offset: count, bytes[try place("part", limit: CommandParts.bytesMax - count)])
   }
 }

@@ -1,6 +1,7 @@
 import Basics
 import RESP
 import RedisCommands
+import ShardMap
 
 /// Redis commands as an entry of the log contains them, which are added step by step.
 package struct EncodedCommands: Sendable {
@@ -83,6 +84,40 @@ extension ByteWriter {
   fileprivate mutating func keyedCommands(_ commands: EncodedCommands) {
     varint(commands.count)
     raw(commands.bytes)
+  }
+}
+
+extension ShardGroupMachine {
+  /// - Returns: whether the commands of the entry are uses of their keys.
+  @discardableResult
+  static func readDialect(_ reader: inout ByteReader, _ isLeveled: Bool) throws(ByteError) -> Bool {
+    let found = try reader.u8("dialect")
+    guard found == dialect || found == untouchedDialect && isLeveled else {
+      throw .malformed(field: "dialect", offset: reader.offset)
+    }
+    // There is only database 0.
+    if isLeveled { _ = try reader.count("database", limit: 0) }
+    return found == dialect
+  }
+
+  @inline(__always)
+  static func readCommands(_ reader: inout ByteReader, _ isLeveled: Bool, _ level: FeatureLevel)
+    throws(ByteError) -> KeyedCommands
+  {
+    let isTouching = try readDialect(&reader, isLeveled)
+    var commands = try reader.keyedCommands(level)
+    commands.isTouching = isTouching
+    return commands
+  }
+
+  static func readTransaction(_ reader: inout ByteReader, _ isLeveled: Bool, _ level: FeatureLevel)
+    throws(ByteError) -> Transaction
+  {
+    let isTouching = try readDialect(&reader, isLeveled)
+    let conditions = try reader.conditions()
+    var commands = try reader.keyedCommands(level)
+    commands.isTouching = isTouching
+    return Transaction(conditions: conditions, commands: commands)
   }
 }
 

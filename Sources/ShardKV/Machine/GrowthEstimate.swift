@@ -34,13 +34,19 @@ package struct GrowthEstimate: Sendable {
     _ facts: CommandFacts, _ arguments: CallArguments, _ creation: CommandDescription.Creation,
     _ machine: ShardGroupMachine
   ) {
-    let length = Self.length(of: arguments, creation)
-    guard length <= Limits.valueBytesMax,
-      case .served(let shard?) = machine.place(of: facts, arguments, spansShards: false)
-    else { return }
+    guard case .served(let shard?) = machine.place(of: facts, arguments, spansShards: false) else {
+      return
+    }
     let given = sizes.isEmpty ? nil : sizes[Array(arguments[1])]
-    let known = given ?? machine.shards[shard].keys.map.find(arguments[1])?.value.count ?? 0
-    guard length > known || isRetaining && given == nil else { return }
+    let entry = machine.shards[shard].keys.map.find(arguments[1])
+    let known = given ?? entry?.value.count ?? 0
+    let length =
+      creation == .suffix ? known + arguments[2].count : Self.length(of: arguments, creation)
+    let isCopied = given == nil && (isRetaining || entry?.isKept == true)
+    // Each write reserves memory for short strings.
+    guard length <= Limits.valueBytesMax, creation != .suffix || known >= Self.bytesMin,
+      isCopied || length > max(known, given ?? entry?.valueCapacity ?? 0)
+    else { return }
     // A value that grows is copied into a larger block, with room for a quarter more.
     let size = length <= known ? known : known == 0 ? length : length + length / 4
     bytes += size
@@ -59,7 +65,7 @@ package struct GrowthEstimate: Sendable {
       case .sum: sources.reduce(0, +)
       case .largest: sources.max()
       case .smallest: sources.min()
-      case .first, .second, .range, .bit, .fields: sources.first
+      case .first, .second, .range, .bit, .fields, .suffix: sources.first
       }
     bytes += size ?? 0
     sizes[keys[creation == .first ? keys.count - 1 : 0]] = size
@@ -87,7 +93,9 @@ package struct GrowthEstimate: Sendable {
 }
 
 extension CommandDescription.Creation {
-  fileprivate var extendsString: Bool { self == .range || self == .bit || self == .fields }
+  fileprivate var extendsString: Bool {
+    self == .range || self == .bit || self == .fields || self == .suffix
+  }
 }
 
 extension ShardGroupMachine {

@@ -339,7 +339,7 @@ struct Keyspace: Sendable {
   }
 
   /// Gives up the runs of a key whose value is replaced or removed.
-  private mutating func discardRuns(of key: UnsafeRawBufferPointer) {
+  mutating func discardRuns(of key: UnsafeRawBufferPointer) {
     if runs.map.isEmpty { return }
     let number = map.withElement(of: key) { element in
       element.marks.kind == .string ? nil : CollectionValue.number(ofLarge: element.value)

@@ -291,6 +291,7 @@ extension ShardGroupMachine {
   private func makeCall(now: UInt64) -> CommandCall {
     var call = CommandCall(layout, limits, now: now, rules: rules)
     call.ownsAll = ownsAll
+    call.buffer = joined.map { .passUnretained($0) }
     if listsEvents { call.events = [] }
     return call
   }

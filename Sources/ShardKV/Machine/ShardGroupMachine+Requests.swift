@@ -59,8 +59,11 @@ extension ShardGroupMachine {
     -> Output
   {
     if Self.isTooLarge(key: key, operation, rules) { return .tooLarge }
-    let output = key.withUnsafeBytes {
-      shards[shard].keys.perform(operation, on: $0, now: clock, rules: rules)
+    let output = key.withUnsafeBytes { key -> Output in
+      guard joined != nil, case .put(let value) = operation else {
+        return shards[shard].keys.perform(operation, on: key, now: clock, rules: rules)
+      }
+      return .write(.written(version: shards[shard].keys.put(key, keeping: value, now: clock)))
     }
     if listsEvents { note(operation, on: key, output) }
     return output

@@ -29,6 +29,8 @@ package struct ShardGroupMachine: Sendable {
   var scripts = ScriptTexts()
   /// The parts of long commands that are not complete yet.
   package internal(set) var parts = CommandParts()
+  /// The command in parts while it is applied. Not part of the state.
+  private(set) var joined: KeptBuffer?
   package internal(set) var locks = LockTable()
   /// The keyspace notifications that clients have set, as letters of Redis; `nil`: none have.
   package internal(set) var notifications: String?
@@ -156,10 +158,15 @@ package struct ShardGroupMachine: Sendable {
 
   private mutating func apply(_ step: CommandParts.Step, stamp: UInt64) -> Output {
     switch step {
+    case .begin(let lane, let count, let part): parts.begin(part, of: count, in: lane)
     case .add(let lane, let offset, let part): parts.add(part, at: offset, to: lane)
     case .drop(let lane): parts.drop(lane)
     case .finish(let lane, let count):
-      return parts.take(lane, count: count).map { apply($0, stamp: stamp) } ?? .partsMissing
+      guard let payload = parts.take(lane, count: count) else { return .partsMissing }
+      let buffer = KeptBuffer(payload)
+      joined = buffer
+      defer { withExtendedLifetime(buffer) { joined = nil } }
+      return apply(payload, stamp: stamp)
     }
     return .parts
   }

@@ -4,7 +4,7 @@ import RedisCommands
 
 /// Carries out requests with scripts on a ``ScriptStage``, one after the other.
 package struct ScriptRun: Sendable {
-  package internal(set) var stage: ScriptStage
+  package var stage: ScriptStage
   /// Whether nothing more may run on this stage, because a script was ended that had written, or
   /// because there is enough for one entry.
   package private(set) var isOver = false

@@ -19,6 +19,8 @@ package struct ScriptStage: Sendable {
   private var growth = GrowthEstimate(isRetaining: true)
   /// The keys that scripts have only read, if a database evicts by that.
   package private(set) var readKeys: [[UInt8]] = []
+  /// Whether the present script's reads count as uses of their keys.
+  package var isTouching = true
   private static let readKeysMax = 4_096
   /// Whether scripts can use DEBUG.
   private let allowsDebug: Bool
@@ -292,8 +294,11 @@ package struct ScriptStage: Sendable {
     if let reply = machine.replyInstead(of: command, at: time) { return reply }
     guard fits(command) else { return .error(Self.outOfMemory) }
     let reply = machine.perform(command, at: time)
-    if machine.recordsUse, !command.isWrite, command.facts.usesValues {
-      readKeys += command.keys.prefix(max(0, Self.readKeysMax - readKeys.count))
+    if machine.recordsUse, isTouching, command.facts.usesValues {
+      // The entry has the commands that change something. SORT counts as a write.
+      let isRead = !command.isWrite || command.facts.flags.contains(.readsPatterns)
+      let keys = isRead ? Array(command.keys) + machine.patternKeys(of: command) : []
+      readKeys += keys.prefix(max(0, Self.readKeysMax - readKeys.count))
     }
     guard command.isWrite else { return reply }
     for key in command.keys {

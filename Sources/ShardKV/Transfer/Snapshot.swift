@@ -148,6 +148,8 @@ extension ShardGroupMachine {
         writer.u8(SnapshotTag.part.rawValue)
         partBytes = machine.parts.encode(from: partBytes, bytesMax: room, into: &writer)
       }
+      // So that the state can go on joining them.
+      machine.parts = CommandParts()
       while shard < machine.shards.count {
         guard writer.count + 2 * machine.limits.pieceBytesMin <= machine.limits.sectionBytesMax
         else { return }

@@ -50,6 +50,7 @@ extension ShardGroupMachine {
         partBytes = machine.parts.encode(from: partBytes, bytesMax: Self.pieceBytes, into: &writer)
         return (0, writer.bytes)
       }
+      machine.parts = CommandParts()
       guard let next = machine.shards[first...].firstIndex(where: { !$0.isBlank }) else {
         return nil
       }

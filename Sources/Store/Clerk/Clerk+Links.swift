@@ -116,8 +116,14 @@ extension Clerk {
     timeouts.append((request, now.monotonic + settings.attemptTimeout))
     endpoints[index].inFlight += 1
     parties[party]?.pool.began(endpoints[index].backend)
-    FrameCodec.encode(
-      .request(Request(id: request, body: body)), into: &endpoints[index].output)
+    if patience > 0, case .redis(let shard, let work) = body {
+      var head: [UInt8] = []
+      swap(&head, &endpoints[index].output)
+      FrameCodec.encodeHead(request, shard, work: work, into: &head)
+      effects.links += [.send(connection, head), .send(connection, work)]
+    } else {
+      FrameCodec.encode(.request(Request(id: request, body: body)), into: &endpoints[index].output)
+    }
     touch(index)
   }
 

@@ -16,12 +16,14 @@ extension StoreRequest {
       writer.kindOfWork(.transact)
       writer.numberedTransaction(request)
     case .commands, .multiExec, .restore:
+      // Every released program reads the form of level 0. The receiver chooses the form of its log.
+      let isUntouched = keyedCommands?.isTouching == false
+      var entry = entry(isUntouched ? .untouchedKeys : needsHigherLimits ? .largeValues : .zero)
       writer.kindOfWork(.entry)
-      // Every released program reads this form, unless it must refuse the request for its size.
-      // The receiver chooses the form of its log.
-      let entry = entry(needsHigherLimits ? .largeValues : .zero)
-      writer.reserve(entry.count + 10)
-      writer.blob(entry)
+      writer.varint(entry.count)
+      // A long entry has spare capacity, and moving it is faster than filling new memory.
+      entry.insert(contentsOf: writer.bytes, at: 0)
+      return entry
     case .versions(let keys):
       writer.kindOfWork(.versions)
       writer.blobs(keys)
@@ -75,7 +77,7 @@ extension StoreRequest {
     var reader = ByteReader(bytes)
     switch try reader.kindOfWork() {
     case .entry:
-      switch try ShardGroupMachine.decode(try reader.blob("commands")) {
+      switch try ShardGroupMachine.decode(bytes, in: try reader.place("commands")) {
       case .commands(let commands, _): self = .commands(commands)
       case .multiExec(let transaction, _): self = .multiExec(transaction)
       case .restore(let keys): self = .restore(keys)

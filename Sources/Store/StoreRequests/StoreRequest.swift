@@ -103,6 +103,14 @@ package enum StoreRequest: Equatable, Sendable {
     }
   }
 
+  /// The same request of a client whose commands are no uses of their keys.
+  package var untouched: StoreRequest {
+    guard var commands = keyedCommands else { return self }
+    commands.isTouching = false
+    guard case .multiExec(let transaction) = self else { return .commands(commands) }
+    return .multiExec(Transaction(conditions: transaction.conditions, commands: commands))
+  }
+
   package var keys: [[UInt8]] {
     switch self {
     case .commands(let commands): commands.flatMap(\.keys)
@@ -110,6 +118,21 @@ package enum StoreRequest: Equatable, Sendable {
     case .nativeTransaction(let request): request.transaction.keys
     case .versions(let keys), .values(let keys): keys
     case .keyspace, .backup, .restore: []
+    }
+  }
+
+  /// Whether a group of this feature level should get the ``longEntry(_:)``.
+  package func isLong(at level: FeatureLevel) -> Bool {
+    level.allowsLargeValues && keyedCommands?.argumentBytes ?? 0 > LongEntry.bytesMin
+  }
+
+  /// The same bytes as ``entry(_:)``, without copying them.
+  package func longEntry(_ level: FeatureLevel) -> LongEntry {
+    switch self {
+    case .commands(let commands): LongEntry(commands, conditions: nil, rules: level)
+    case .multiExec(let transaction):
+      LongEntry(transaction.commands, conditions: transaction.conditions, rules: level)
+    default: LongEntry(entry(level))
     }
   }
 

@@ -62,9 +62,12 @@ package enum FrameHeader {
   }
 
   /// Completes the header of the last frame in `bytes`, whose JSON document ends at `jsonEnd`.
-  static func complete(_ bytes: inout [UInt8], frameAt start: Int, jsonEnd: Int) {
+  /// - Parameter rest: the end of its tail, which is sent separately.
+  static func complete(
+    _ bytes: inout [UInt8], frameAt start: Int, jsonEnd: Int, rest: [UInt8]? = nil
+  ) {
     let jsonCount = jsonEnd - start - byteCount
-    let tailCount = bytes.count - jsonEnd
+    let tailCount = bytes.count - jsonEnd + (rest?.count ?? 0)
     invariant(
       jsonCount <= FrameLimits.conversation.jsonBytesMax
         && tailCount <= FrameLimits.conversation.tailBytesMax,
@@ -79,7 +82,8 @@ package enum FrameHeader {
       store(UInt32(jsonCount), at: jsonLengthOffset)
       store(UInt32(tailCount), at: tailLengthOffset)
       store(check(read), at: checkOffset)
-      store(checksum(read), at: checksumOffset)
+      let sum = checksum(read)
+      store(rest.map { CRC32C.checksum($0, continuing: sum) } ?? sum, at: checksumOffset)
     }
   }
 

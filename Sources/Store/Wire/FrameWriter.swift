@@ -218,4 +218,12 @@ struct FrameWriter {
     FrameHeader.complete(&bytes, frameAt: start, jsonEnd: jsonEnd)
     swap(&bytes, &buffer)
   }
+
+  /// Ends a frame with one part in its tail, without writing that part.
+  mutating func finishHead(into buffer: inout [UInt8]) {
+    invariant(tailParts.count == 1, "a frame with \(tailParts.count) parts in its tail")
+    bytes.append(0x7D)
+    FrameHeader.complete(&bytes, frameAt: start, jsonEnd: bytes.count, rest: tailParts.first)
+    swap(&bytes, &buffer)
+  }
 }

@@ -48,11 +48,7 @@ extension Request {
       writer.number("group", group.rawValue)
       writer.groupRecord(record)
     case .report, .shardData, .copyShard, .deleteShard: writer.moving(self)
-    case .redis(let shard, let work):
-      writer.open("redis")
-      writer.wide("id", id)
-      writer.number("shard", shard.rawValue)
-      writer.tail("work", work)
+    case .redis(let shard, let work): writer.redis(id, shard, work)
     case .membership(let command):
       writer.open(command.type)
       writer.wide("id", id)
@@ -136,7 +132,36 @@ extension Request.Body {
   }
 }
 
+extension FrameCodec {
+  /// Appends the frame of a request `redis` up to its work, which the caller sends behind it. This
+  /// saves copying long work.
+  package static func encodeHead(
+    _ id: UInt64, _ shard: ShardID, work: [UInt8], into bytes: inout [UInt8]
+  ) {
+    var writer = FrameWriter(.request, takingOver: &bytes, reserving: 128)
+    writer.redis(id, shard, work)
+    writer.finishHead(into: &bytes)
+  }
+
+  /// The fields of a request `redis` whose work is the whole tail; `nil`: it is another request.
+  static func decodeHead(_ frame: FrameBytes) throws(WireError) -> (id: UInt64, shard: ShardID)? {
+    let object = try JSONObject(document: frame)
+    guard case "redis" = try object.word("type"),
+      var place = try? object.object("work").list("tail"), try place.integer() == 0,
+      try place.integer() == frame.tail.count, try place.integer() == nil
+    else { return nil }
+    return (try object.wide("id"), try object.shard("shard"))
+  }
+}
+
 extension FrameWriter {
+  fileprivate mutating func redis(_ id: UInt64, _ shard: ShardID, _ work: [UInt8]) {
+    open("redis")
+    wide("id", id)
+    number("shard", shard.rawValue)
+    tail("work", work)
+  }
+
   fileprivate mutating func read(_ type: StaticString, _ id: UInt64, _ key: [UInt8]) {
     open(type)
     wide("id", id)

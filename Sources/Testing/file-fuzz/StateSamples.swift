@@ -144,7 +144,7 @@ struct StateSamples {
     // A command in parts, and one that stays incomplete.
     let whole = ShardGroupMachine.encode(.commands(commands))
     let steps: [CommandParts.Step] = [
-      .add(.clients, offset: 0, whole[..<9]), .add(.clients, offset: 9, whole[9...]),
+      .begin(.clients, count: whole.count, whole[..<9]), .add(.clients, offset: 9, whole[9...]),
       .finish(.clients, count: whole.count), .drop(.clients), .add(.scripts, offset: 0, long[...]),
     ]
     for step in steps { apply(ShardGroupMachine.encode(.parts(step)), to: 0) }

@@ -94,8 +94,8 @@ package enum ServerSettings {
     Setting(
       "snapshot-bytes", in: "storage", .bytes(1 << 16...1 << 40), value: "N", default: "16777216",
       isReloadable: true,
-      help: "Make a snapshot after this many bytes of journal, if they are at least as many as the "
-        + "last snapshot has; a fifth of that while the disk is nearly full."),
+      help: "Make a snapshot after this many bytes of journal, if they are at least 1.25 times the "
+        + "size of the last snapshot; a fifth of that while the disk is nearly full."),
     Setting(
       "sync", in: "storage", .choice(["thread", "loop"]), value: "WHERE", default: "thread",
       help: "Where the journal is written and synced: thread, so that a slow disk delays neither "

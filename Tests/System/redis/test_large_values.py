@@ -5,7 +5,10 @@ import asyncio
 import contextlib
 import functools
 import multiprocessing
+import pathlib
 import random
+import re
+import statistics
 import subprocess
 import time
 
@@ -16,7 +19,7 @@ from django.core.cache.backends.redis import RedisCache
 
 from bystanders import Bystanders
 from processes import LUA, PATIENCE, wait_for
-from store import Store, shard_of
+from store import Store, shard_of, tag_in
 
 pytestmark = [pytest.mark.alone, pytest.mark.needs(LUA)]
 
@@ -119,6 +122,19 @@ def test_values_and_transactions_at_every_kind_of_node(cluster):
       own.execute_command(*words)
 
 
+def test_one_value_is_written_again_and_again(cluster, size):
+  value = random.Random(1).randbytes(16 * MIB)
+  for name, node in cluster.places("{t}").items():
+    client, waits = cluster.client(node), []
+    cluster.others.take_longest(0)
+    for _ in range(size(2, 20)):
+      client.set("{t}", value)
+      waits.append(cluster.others.take_longest())
+    print(f"SET of 16 MiB at {name}: others wait {statistics.median(waits):.0f} ms (median), "
+          f"at most {max(waits):.0f} ms")
+    assert same(client.get("{t}"), value)
+
+
 def test_values_are_moved_backed_up_and_exported(cluster):
   value, cli = random.Random(1).randbytes(16 * MIB), cluster.store.patient
   quarters = {f"{{t}}:{i}": value[i:] + value[:i] for i in range(4)}
@@ -155,6 +171,29 @@ def test_values_are_moved_backed_up_and_exported(cluster):
   cluster.others.process.kill()
   cli("import", "export.resp")
   compare_and_delete(deletes=False)
+
+
+def test_restore_needs_little_memory(cluster):
+  """Each of its readers has large values, and a list is larger than all its memory."""
+  cluster.others.process.kill()
+  client, value = cluster.client(), random.Random(1).randbytes(16 * MIB)
+  keys = [f"{tag_in(shard, 64)}{number}" for shard in range(0, 64, 8) for number in range(2)]
+  for key in keys:
+    client.set(key, value)
+  for _ in range(14):
+    client.rpush("list", *[value[:64 << 10]] * 256)
+  cluster.store.patient("backup", "backup")
+  client.flushall()
+  with subprocess.Popen([cluster.store.client, "restore", "backup"],
+                        env=cluster.store.environment) as restore:
+    # The resource usage of a child would include the memory of this process.
+    status, most = pathlib.Path(f"/proc/{restore.pid}/status"), 0
+    while restore.poll() is None:
+      most = max([most, *map(int, re.findall(r"VmHWM:\s+(\d+)", status.read_text()))])
+      time.sleep(0.05)
+  print(f"restore has used at most {most >> 10} MiB")
+  assert restore.returncode == 0 and most >> 10 < 200
+  assert client.llen("list") == 14 * 256 and all(client.get(key) == value for key in keys)
 
 
 async def add_bulk(port, count):

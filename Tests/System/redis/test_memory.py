@@ -2,6 +2,7 @@
 replica. With --long the limit is 1 GiB instead of 128 MiB."""
 
 import concurrent.futures
+import functools
 import os
 import pathlib
 import re
@@ -30,14 +31,18 @@ def peak(store, node):
 class Cache:
   """A group of three whose database 1 is a cache."""
 
-  def __init__(self, start_store, limit):
-    self.limit = limit
-    self.store = start_store(groups=1, controllers=1, routing="proxy", memory_max=str(limit))
+  def __init__(self, start_store, limit, groups=1):
+    self.limit, self.nodes = limit, Store.nodes(*range(1, groups + 1))
+    self.store = start_store(groups=groups, controllers=1, routing="proxy", memory_max=str(limit))
     self.store.patient("eviction", "allkeys-lru", "--database", 1)
     wait_for(lambda: self.client().info()["maxmemory_policy"] == "allkeys-lru", 30, "no policy")
 
-  def client(self, database=1):
-    address = self.store.redis_address(self.store.wait_leader(1))
+  def follower(self):
+    leader = self.store.wait_leader(1)
+    return next(node for node in NODES if node != leader)
+
+  def client(self, database=1, node=None):
+    address = self.store.redis_address(node or self.store.wait_leader(1))
     return redis.Redis(*address, db=database, retry=None, socket_timeout=120)
 
   def send(self, commands, depth):
@@ -68,29 +73,44 @@ class Cache:
 
   def readers(self):
     value, client = os.urandom(12 * MIB), self.client(0)
-    client.set("string", value)
 
-    def read():
-      connection = client.connection_pool.make_connection()
-      connection.send_command("GET", "string")
+    def read(node, command, answer):
+      connection = node.connection_pool.make_connection()
+      connection.send_command(command)
       # As over a network, on which all answers together need some seconds.
       time.sleep(1)
-      assert connection.read_response() == value
+      assert connection.read_response() == answer
       connection.disconnect()
 
-    together(*[read] * 24)
+    nodes = client, self.client(0, self.follower())
+    client.set("string", value)
+    together(*[functools.partial(read, node, *asked) for node in nodes
+               for asked in [("GET string", value), ("MGET string none", [value, None])] * 6])
     client.delete("string")
+    value = value[:4 * MIB]
+    client.hset("hash", "field", value)
+    together(*[functools.partial(read, node, *asked) for node in nodes
+               for asked in [("HGET hash field", value), ("HVALS hash", [value])] * 12])
+    client.delete("hash")
+
+  def subscribers(self):
+    """They do not read."""
+    client, message = self.client(), b"x" * 100_000
+    subscribers = [client.pubsub() for _ in range(self.limit // (16 * MIB))]
+    for subscriber in subscribers:
+      subscriber.subscribe("news")
+    self.send([("PUBLISH", "news", message)] * 400, 1)
 
   def script(self):
     with pytest.raises(redis.ResponseError, match="needs more than"):
       self.client().eval("local t = {} for i = 1, 2000 do t[i] = string.rep('x', 1e6) .. i end", 0)
 
-  def check(self):
-    peaks = {node: peak(self.store, node) for node in NODES}
+  def check(self, may_start_over=False):
+    peaks = {node: peak(self.store, node) for node in self.nodes}
     print("\nMiB:", {node: most // MIB for node, most in peaks.items()}, "leader:",
           self.store.wait_leader(1), "keys:", self.client().dbsize())
     assert max(peaks.values()) < self.limit
-    assert "restarts without data" not in self.store.logs()
+    assert may_start_over or "restarts without data" not in self.store.logs()
 
 
 def together(*works):
@@ -104,9 +124,10 @@ def cache(start_store, size):
   return Cache(start_store, size(128, 1024) * MIB)
 
 
-@pytest.mark.parametrize("load", ["pipelines", "larger_values", "large_offsets", "readers"])
+@pytest.mark.parametrize(
+  "load", ["pipelines", "larger_values", "large_offsets", "readers", "subscribers"])
 def test_a_load_stays_below_the_limit(cache, load):
-  if load == "readers":
+  if load in ("readers", "subscribers"):
     cache.write("page", 10_000, 1)
   getattr(cache, load)()
   cache.check()
@@ -144,8 +165,7 @@ def test_a_cache_shrinks_to_a_lower_limit(start_store):
 
 def test_a_follower_that_was_down_needs_no_snapshot(cache):
   cache.write("old", 10_000, 0.5)
-  leader = cache.store.wait_leader(1)
-  follower = next(node for node in NODES if node != leader)
+  leader, follower = cache.store.wait_leader(1), cache.follower()
   before = cache.store.node_status(leader)
   cache.store.kill(follower)
   cache.write("new", 10_000, 1.5)
@@ -158,4 +178,24 @@ def test_a_follower_that_was_down_needs_no_snapshot(cache):
   # Only the leader that it has left knows what it lacks.
   if cache.store.node_status(leader)["term"] == before["term"]:
     assert "restored the leader's snapshot" not in cache.store.logs()
+  cache.check()
+
+
+def test_a_follower_gets_a_snapshot_under_load(cache):
+  """It has no memory for two states, so it starts again without its own."""
+  cache.write("old", 10_000, 1)
+  follower = cache.follower()
+  cache.store.kill(follower)
+  cache.write("new", 100_000, 4, depth=10)
+  together(lambda: cache.store.control("start", follower), cache.pipelines)
+  wait_for(lambda: "restored the leader's snapshot" in cache.store.logs(), 300, "no snapshot")
+  cache.check(may_start_over=True)
+
+
+def test_shards_move_between_caches_under_load(start_store, size):
+  cache = Cache(start_store, size(128, 1024) * MIB, groups=2)
+  cache.write("old", 10_000, 0.6)
+  shards = [shard for shard, owner in enumerate(cache.store.owners()) if owner == 1][:8]
+  together(lambda: [cache.store.move(shard, 2, 300) for shard in shards],
+           lambda: cache.write("old", 10_000, 0.6))
   cache.check()

@@ -11,7 +11,7 @@ struct AnswerBudget: Sendable {
   /// of its connection.
   private static let copies = 5
   /// Clients that do not read must not keep others from their answers until they are disconnected.
-  private static let patience = 10_000 * nanosecondsPerMillisecond
+  private static let timeout = 10_000 * nanosecondsPerMillisecond
 
   private var room = Int.max / 2
   private var waiting = 0
@@ -26,6 +26,9 @@ struct AnswerBudget: Sendable {
     waiting < Self.littleBytes ? .max : max(Self.shortBytes, room / Self.copies)
   }
 
+  /// The size of a part of a long answer, of which there may be dozens at a time.
+  var partBytesMax: Int { max(Self.shortBytes, room / 128) }
+
   /// An answer of this size was made.
   mutating func spend(_ bytes: Int) {
     room -= bytes
@@ -36,7 +39,7 @@ struct AnswerBudget: Sendable {
   /// Whether an answer above ``bytesMax`` must still wait.
   mutating func delays(now: UInt64) -> Bool {
     let since = starvedSince ?? now
-    starvedSince = now < since + Self.patience ? since : nil
+    starvedSince = now < since + Self.timeout ? since : nil
     return starvedSince != nil
   }
 }

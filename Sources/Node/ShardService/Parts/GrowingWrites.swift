@@ -24,13 +24,14 @@ extension ProposedWrite {
       estimate.add(command, machine)
       if case .commands = request, place > 0, estimate.bytes > max(growth, Self.sharedGrowthMax) {
         request = .commands(KeyedCommands(commands.prefix(place)))
+        if !commands.isTouching { request = request.untouched }
         requester.omitted = UInt32(clamping: commands.count - place)
         break
       }
       growth = estimate.bytes
     }
     guard growth >= GrowthEstimate.bytesMin || requester.omitted > 0 else { return nil }
-    self.init(request.entry(level), for: requester)
+    self.init(request, for: requester, level)
     self.growth = growth
   }
 }

@@ -61,7 +61,7 @@ struct OutgoingStreams: Sendable {
         return
       }
       var next = sent.remove(at: place)
-      let part = next.answer.next(next.version, bytesMax: min(Self.partBytes, budget.bytesMax))
+      let part = next.answer.next(next.version, bytesMax: min(Self.partBytes, budget.partBytesMax))
       budget.spend(part.count)
       port.answer(next.requester, part: part, isLast: next.answer.isDone)
       if !next.answer.isDone { sent.append(next) }
@@ -75,12 +75,16 @@ struct OutgoingStreams: Sendable {
   }
 
   /// The encoded ``AnswerPart``; `nil`: the answer is not here, or this is not its next part.
-  mutating func part(_ request: AnswerPartRequest, now: UInt64) -> [UInt8]? {
+  mutating func part(_ request: AnswerPartRequest, _ budget: inout AnswerBudget, now: UInt64)
+    -> [UInt8]?
+  {
     guard var offer = offered.removeValue(forKey: request.ticket) else { return nil }
     if request.number == 0 { return [] }
     defer { offered[request.ticket] = offer }
     if request.number == offer.latest.number + 1, !offer.answer.isDone {
-      let bytes = offer.answer.next(request.version, bytesMax: Self.fetchedPartBytes)
+      let bytes = offer.answer.next(
+        request.version, bytesMax: min(Self.fetchedPartBytes, budget.partBytesMax))
+      budget.spend(bytes.count)
       offer.latest = (
         request.number, AnswerPart(bytes: bytes, isLast: offer.answer.isDone).encoded()
       )

@@ -12,6 +12,8 @@ struct RemoteStreams: Sendable {
   /// How long the other node may fail to send a part, in nanoseconds.
   private static let timeout = 5_000 * nanosecondsPerMillisecond
   private static let pause = 100 * nanosecondsPerMillisecond
+  /// The most parts that are requested from one node at a time.
+  private static let openMax = 4
 
   private struct Fetch: Sendable {
     let requester: Requester
@@ -40,12 +42,17 @@ struct RemoteStreams: Sendable {
 
   /// Requests the next parts, and tells other nodes which answers are no longer needed.
   mutating func ask(_ port: RedisPort, _ clerk: inout Clerk, _ now: Moment) {
+    var open: [String: Int] = [:]
+    for fetch in fetches where fetch.operation != nil { open[fetch.address, default: 0] += 1 }
     for place in fetches.indices where fetches[place].operation == nil {
       let takesPart = port.takesPart(fetches[place].requester)
       if takesPart == nil { fetches[place].request.number = 0 }
       let fetch = fetches[place]
       let rests = fetch.failures.map { now.monotonic < $0.latest + Self.pause } ?? false
-      guard fetch.request.number == 0 || takesPart == true && !rests else { continue }
+      if fetch.request.number > 0 {
+        guard takesPart == true, !rests, open[fetch.address] ?? 0 < Self.openMax else { continue }
+        open[fetch.address, default: 0] += 1
+      }
       fetches[place].operation = clerk.submit(
         .redisAt(address: fetch.address, ShardID(0), work: fetch.request.encoded()),
         for: .remoteStreams,
@@ -59,8 +66,9 @@ struct RemoteStreams: Sendable {
     _ operation: OperationID, _ outcome: ClerkOutcome, _ port: inout RedisPort, now: UInt64
   ) {
     guard let place = fetches.firstIndex(where: { $0.operation == operation }) else { return }
-    var fetch = fetches[place]
-    defer { fetches[place] = fetch }
+    // The others have their turns first.
+    var fetch = fetches.remove(at: place)
+    defer { fetches.append(fetch) }
     fetch.operation = nil
     if case .reply(.redis(let bytes)) = outcome, let part = AnswerPart(encoded: bytes) {
       port.answer(fetch.requester, part: part.bytes, isLast: part.isLast)

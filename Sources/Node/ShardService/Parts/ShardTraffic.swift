@@ -108,7 +108,7 @@ struct ShardTraffic: Sendable {
 
   /// Counts each key with its own value.
   mutating func countReads(_ commands: KeyedCommands, _ outcomes: [CommandOutcome]) {
-    var sizes: [Int] = []
+    var sizes = ValueSizes()
     var answered = KeyedCommands()
     for (place, outcome) in outcomes.enumerated() {
       guard case .reply(let reply) = outcome else { continue }
@@ -131,7 +131,7 @@ struct ShardTraffic: Sendable {
   }
 
   /// - Parameter sizes: for each key of all commands the size of its value.
-  mutating func countReads(_ commands: KeyedCommands, sizes: [Int]) {
+  mutating func countReads(_ commands: KeyedCommands, sizes: ValueSizes) {
     var next = 0
     commands.arguments.withMemory { bytes, places in
       for facts in commands.facts {

@@ -13,6 +13,8 @@ struct WriteBatch: Sendable {
   private var first: Requester?
   /// The clients after the first one.
   private var others: [CommandShare] = []
+  /// How many the last entry had.
+  private var usualCount = 0
 
   private static let commandsMax = 256
   private static let bytesMax = 64 << 10
@@ -27,7 +29,7 @@ struct WriteBatch: Sendable {
   mutating func add(
     _ request: StoreRequest, of requester: Requester, returningValues: Bool = false
   ) -> Bool {
-    guard case .commands(let list) = request, !list.runsScript,
+    guard case .commands(let list) = request, !list.runsScript, list.isTouching,
       returningValues ? list.count <= Self.valuesMax : list.repliesBriefly,
       list.argumentBytes <= Self.shareBytesMax
     else { return false }
@@ -45,6 +47,7 @@ struct WriteBatch: Sendable {
     if first == nil {
       first = requester
     } else {
+      if others.isEmpty { others.reserveCapacity(usualCount) }
       others.append(CommandShare(requester: requester, commands: count))
     }
   }
@@ -62,7 +65,7 @@ struct WriteBatch: Sendable {
     defer {
       commands.removeAll()
       first = nil
-      others = []
+      (usualCount, others) = (others.count, [])
     }
     return ProposedWrite(commands.entry(level), for: requester, others: others)
   }

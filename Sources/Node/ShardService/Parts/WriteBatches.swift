@@ -28,7 +28,7 @@ struct WriteBatches: Sendable {
   ) -> ProposedWrite? {
     if brief.add(request, of: requester) { return brief.isFull ? brief.take(level) : nil }
     guard now >= aloneUntil, returningValues.add(request, of: requester, returningValues: true)
-    else { return ProposedWrite(request.entry(level), for: requester) }
+    else { return ProposedWrite(request, for: requester, level) }
     return returningValues.isFull ? returningValues.take(level) : nil
   }
 
@@ -71,5 +71,14 @@ struct WriteBatches: Sendable {
   mutating func takeBrief(_ level: FeatureLevel) -> ProposedWrite? { brief.take(level) }
   mutating func takeReturningValues(_ level: FeatureLevel) -> ProposedWrite? {
     returningValues.take(level)
+  }
+}
+
+extension ProposedWrite {
+  /// An entry for one request, in a group of this feature level.
+  init(_ request: StoreRequest, for requester: Requester, _ level: FeatureLevel) {
+    let isLong = request.isLong(at: level)
+    self.init(isLong ? [] : request.entry(level), for: requester)
+    if isLong { long = request.longEntry(level) }
   }
 }

@@ -11,6 +11,8 @@ package struct KeyedCommands: Sendable {
   private var flags: CommandDescription.Flags = []
   /// Whether one of the commands runs a script.
   package private(set) var runsScript = false
+  /// Whether they count as uses of their keys, for eviction; `false` after CLIENT NO-TOUCH.
+  package var isTouching = true
 
   package init() {}
 
@@ -67,6 +69,8 @@ package struct KeyedCommands: Sendable {
   package var growsData: Bool { flags.contains(.denyOOM) }
   /// Whether one of the commands may allocate much more than its arguments.
   package var createsData: Bool { flags.contains(.createsData) }
+  /// Whether one of the commands may read keys that it finds by a pattern.
+  package var readsPatterns: Bool { flags.contains(.readsPatterns) }
   /// The size of all arguments in bytes.
   package var argumentBytes: Int {
     arguments.withMemory { _, places in

@@ -125,6 +125,8 @@ package final class CommandDescription: Sendable {
   package enum Creation: String, Sendable {
     /// The offsets in the arguments of SETRANGE, SETBIT and BITFIELD.
     case range, bit, fields
+    /// The string that APPEND extends.
+    case suffix
     /// The size of that key.
     case first, second
     /// The sizes of all keys after the first.
@@ -191,7 +193,10 @@ package final class CommandDescription: Sendable {
     package static let noMulti = Flags(rawValue: 1 << 16)
     /// The command works while a script keeps the server busy.
     package static let allowBusy = Flags(rawValue: 1 << 18)
-    /// The command has a ``Creation``. COMMAND lists neither this flag nor the next.
+    /// The command may read keys that it finds by a pattern. COMMAND lists neither this flag nor
+    /// the next ones.
+    package static let readsPatterns = Flags(rawValue: 1 << 29)
+    /// The command has a ``Creation``.
     package static let createsData = Flags(rawValue: 1 << 30)
     /// For eviction, the command is no use of its keys.
     package static let noTouch = Flags(rawValue: 1 << 31)

@@ -80,6 +80,8 @@ struct CommandEntry {
       level = FeatureLevel(rawValue: UInt8(word.dropFirst(6)) ?? .max)
     } else if word == "returns_values" {
       returnsValues = true
+    } else if word == "reads_patterns" {
+      flags.insert(.readsPatterns)
     } else if word.hasPrefix("creates:") {
       creation = CommandDescription.Creation(rawValue: String(word.dropFirst(8)))
       invariant(creation != nil, "commands.txt: \(word)")

@@ -319,6 +319,7 @@ package final class GroupWatch {
     switch step {
     case .add(let lane, let offset, let part):
       parts[lane] = (offset == 0 ? [] : parts[lane] ?? []) + part
+    case .begin(let lane, _, let part): parts[lane] = Array(part)
     case .drop(let lane): parts[lane] = nil
     case .finish(let lane, let count):
       let whole = parts.removeValue(forKey: lane) ?? []
