@@ -1,0 +1,43 @@
+"""A cache is upgraded: its newer features must not disturb released nodes and clients."""
+
+import os
+import random
+
+import pytest
+import redis
+
+from processes import PATIENCE, Command, wait_for
+from released import unpack, versions
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", versions("level5.py"))
+def test_a_cache_is_upgraded(release, folder, start_store):
+  """Caches exist from feature level 5 on."""
+  old_programs = unpack(release / "programs.tar.xz", folder / "released")
+  store = start_store(groups=1, controllers=1, routing="proxy", programs=old_programs)
+  released = Command(os.path.join(old_programs, "shardkv-cli"), environment=store.environment)
+  released.wait_for("", "eviction", "allkeys-lru")
+  value = random.Random(1).randbytes(3 << 20)
+
+  def use_each_leader():
+    for leader in store.nodes(1):
+      store.cli.wait_for("", "group", "transfer", 1, store.peer(leader))
+      client = redis.Redis(*store.redis_address("g1n1"), single_connection_client=True)
+      client.client_no_touch("ON")
+      assert client.set(leader, value) and client.expire(leader, 1000)
+      assert client.append(leader, "x") and client.mget(leader, "none") == [value + b"x", None]
+
+  store.control("restart", "g1n1")
+  use_each_leader()
+  store.control("restart", "c1", "g1n2", "g1n3")
+  use_each_leader()
+  store.patient("upgrade", "--confirm")
+  store.patient("eviction", "ALLKEYS-LFU")
+  follower = redis.Redis(*store.redis_address("g1n1"))
+  wait_for(lambda: follower.info()["maxmemory_policy"] == "allkeys-lfu", PATIENCE, "no policy")
+  use_each_leader()
+  released.expect(0, "allkeys-lru", "eviction")
+  released.expect(0, "", "status")
+  released.expect(0, "", "put", "key", "value")
+  assert "rebuil" not in store.logs()
