@@ -51,6 +51,32 @@ struct HeldShardTests {
     return records
   }
 
+  /// Wherever a piece ends: also if the end of a collection leaves no room for the next key.
+  @Test func piecesHaveAllKeys() throws {
+    var leader = try UpgradedLeader.make()
+    let (client, text) = (leader.seat.table.redis(1), String(repeating: "x", count: 20_000))
+    for number in 0..<6 {
+      _ = try leader.ask("RPUSH {a}1 \(text)\r\nHSET {a}3 \(number) \(text)", client)
+    }
+    _ = try leader.ask("MSET {a}2 \(text) {a}4 short {a}5 \(text)", client)
+    let machine = leader.seat.table.service.machine
+    let state = try #require(machine.hold(machine.layout.shard(of: Self.keys[0])))
+    var counts: Set<Int> = []
+    for size in stride(from: 1_000, to: 200_000, by: 7_000) {
+      var (held, question) = (HeldShards(pieceBytesMax: size), BackupQuestion(ticket: 7))
+      var answer: BackupAnswer? = held.begin(
+        question, state, machine.group, machine.identity, index: LogIndex(1), now: 0)
+      var keys: Set<[UInt8]> = []
+      while case .piece(let piece)? = answer {
+        keys.formUnion(try Self.records(piece).map(\.key))
+        question.after = piece.next
+        answer = piece.next == nil ? nil : held.answer(question, now: 0)
+      }
+      counts.insert(keys.count { $0.starts(with: "{a}".utf8) })
+    }
+    #expect(counts == [5])
+  }
+
   /// A follower with two long values, and the first piece that it gave of them.
   private static func begin(_ seat: inout Seat) throws -> BackupPiece {
     try seat.follow()

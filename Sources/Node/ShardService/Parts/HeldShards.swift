@@ -119,7 +119,9 @@ struct HeldShards: Sendable {
       let isChanged = question.since.map { element.marks.modified > $0 } ?? true
       let size = element.key.count + (isChanged ? element.value.count : 0)
       guard looksLeft > 0, writer.count == 0 || writer.count + size <= pieceBytesMax else {
-        piece.next = last.map { BackupCursor(key: Array($0), element: nil).bytes }
+        // The piece may have only the end of a collection.
+        piece.next =
+          BackupCursor(key: last.map { Array($0) } ?? start?.key ?? [], element: nil).bytes
         return false
       }
       looksLeft -= 1
