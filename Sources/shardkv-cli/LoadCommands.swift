@@ -97,10 +97,13 @@ extension App {
   ) throws -> ExitCode {
     let old = try levels(of: GroupParty(self, .none)).older(than: level)
     guard old.isEmpty else {
+      // Older versions may know the command, but not this value.
+      let words = [parsed.command] + (level > .eviction ? parsed.operands : [])
+      let typed = words.joined(separator: " ")
       throw Failure(
         .no,
         "\(old.joined(separator: ", ")) \(old.count == 1 ? "runs" : "run") an older version, which "
-          + "does not support '\(parsed.command)'. Nothing was changed: upgrade the controllers "
+          + "does not support '\(typed)'. Nothing was changed: upgrade the controllers "
           + "first ('shardkv-cli upgrade' lists the nodes that are left).")
     }
     switch try reply(.control(command, expected: nil), refusedCode: .no) {

@@ -45,6 +45,7 @@ struct EvictionTests {
     ("SORT list ALPHA GET * STORE out", true),
     ("CLIENT NO-TOUCH ON\r\nSORT list BY * ALPHA", false),
     ("EVAL get,k1 1 k", true), ("CLIENT NO-TOUCH ON\r\nEVAL get,k1 1 k", false),
+    ("CLIENT NO-TOUCH ON\r\nEVAL touch,k1 1 k", true),
   ])
   func onlyCommandsOnValuesAreUses(lines: String, isUse: Bool) throws {
     var leader = try Self.cache()
@@ -62,6 +63,18 @@ struct EvictionTests {
     leader.seat.table.take([leader.seat.mail(.redis(ShardID(0), work: work))])
     try leader.settle()
     #expect(Self.isUsed(&leader) == isUse)
+  }
+
+  @Test func aRenamedKeyKeepsItsFrequency() throws {
+    var leader = try Self.cache()
+    let client = leader.seat.table.redis(2)
+    #expect(try leader.ask("OBJECT FREQ k", client).hasPrefix("-ERR"))
+    leader.seat.table.service.machine.eviction.policies = [0: .allKeysLFU]
+    _ = try leader.ask("SET hot 1" + String(repeating: "\r\nGET hot", count: 300), client)
+    let counts = try ["OBJECT FREQ hot", "RENAME hot new", "OBJECT FREQ new"].compactMap {
+      Int(try leader.ask($0, client).dropFirst().dropLast())
+    }
+    #expect(counts.count == 2 && counts[0] > 7 && counts[1] >= counts[0])
   }
 
   private static let longAgo: UInt16 = 30_000

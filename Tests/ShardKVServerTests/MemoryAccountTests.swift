@@ -43,6 +43,15 @@ struct MemoryAccountTests {
     #expect(cache.dataMax == 210 && !cache.account.holdsWrites && cache.account.level == .enough)
   }
 
+  /// As after FLUSHALL.
+  @Test func keysThatAreFreedInTheBackgroundAreNotLasting() {
+    var store = Process(evicts: false)
+    store.facts.isQuiet = true
+    store.measure(data: 210)
+    store.measure(data: 0, more: 210, after: 0.1)
+    #expect(store.account.mayEverFit(100 << 20))
+  }
+
   /// The process does not become smaller when keys are deleted.
   @Test func aLargeProcessDoesNotLoseAllKeys() {
     var cache = Process(evicts: true)

@@ -30,6 +30,34 @@ struct GrowthEstimateTests {
     #expect(growth(lines) == 300_000)
   }
 
+  @Test func otherWritesCanMakeASource() {
+    let long = String(repeating: "x", count: 5_000)
+    #expect((10_000..<10_100).contains(growth(["SET c \(long)", "BITOP NOT d c", "COPY c e"])))
+    #expect(growth(["RENAME b c", "BITOP NOT d c"]) == 3_000)
+  }
+
+  @Test(arguments: [
+    ("SORT l BY nosort GET *", 14_000), ("SORT l ALPHA BY *", 7_000),
+    ("SORT l ALPHA GET * LIMIT 0 1", 6_000), ("SORT l ALPHA", 0),
+  ])
+  func patternsOfSortFindValues(line: String, bytes: Int) {
+    var group = TestMachine.alone()
+    _ = group.run("SETRANGE a 999 x", "SETRANGE b 2999 x", "RPUSH l a b b none")
+    var estimate = GrowthEstimate(isRetaining: false)
+    estimate.add(keyed(line), group.machine)
+    #expect(estimate.bytes == bytes)
+  }
+
+  /// A string, and a list with one, of 100,000 bytes that are compressed to 1,200.
+  @Test(arguments: [[0], [1, 1]] as [[UInt8]]) func payloadsExpand(head: [UInt8]) throws {
+    let compressed: [UInt8] = [0xC3, 0x44, 0xB0, 0x80, 0, 1, 0x86, 0xA0]
+    let payload = head + compressed + [UInt8](repeating: 0, count: 1_210)
+    let words = ["RESTORE", "k", "0"].map { Array($0.utf8) } + [payload]
+    var estimate = GrowthEstimate(isRetaining: false)
+    estimate.add(try #require(KeyedCommand(words)), TestMachine.alone().machine)
+    #expect(estimate.bytes == 200_000)
+  }
+
   @Test func appendingCopiesALongValueUnlessItHasRoom() {
     var group = TestMachine.alone()
     _ = group.run("SETRANGE a 99999 x")

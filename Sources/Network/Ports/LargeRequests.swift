@@ -42,10 +42,12 @@ package struct LargeRequests: Sendable {
   /// How many more bytes of memory would let the oldest request continue for a while.
   package var lackingBytes: Int { requests.first.map { $0.heldSince == nil ? 0 : $0.bytes } ?? 0 }
 
-  /// Takes the memory that the process can still use, in bytes. A complete request is copied once.
-  /// - Parameter readsOldest: whether the oldest request is read even without memory for it.
-  package mutating func measured(spare: Int, readsOldest: Bool = false) {
-    room = max(0, spare / 2 + total / 2)
+  /// Takes the memory that the process can still use, in bytes.
+  /// - Parameters:
+  ///   - copies: how often a complete request is copied.
+  ///   - readsOldest: whether the oldest request is read even without memory for it.
+  package mutating func measured(spare: Int, copies: Int = 1, readsOldest: Bool = false) {
+    room = max(0, spare / (copies + 1) + total / (copies + 1))
     self.readsOldest = readsOldest
   }
 

@@ -66,6 +66,11 @@ extension RedisPort {
   /// Sends a message that no request has asked for, but not into the middle of a long answer.
   mutating func push(_ bytes: [UInt8], to connection: ConnectionID) {
     guard let client = clients.client(of: connection) else { return send(bytes, connection) }
+    push(bytes, to: client)
+  }
+
+  mutating func push(_ bytes: [UInt8], to client: RedisClient) {
+    let connection = client.connection
     if lostSubscribers.contains(connection) { return }
     if lacksMemoryForAnswers, client.state.isCongested,
       client.unreadMessageBytes > Self.unreadBytesMax

@@ -51,7 +51,7 @@ extension RedisPort {
     case .counts(let kind, let names):
       return .counts(
         names.map { server.topics.subscriberCount(of: Subscription(kind: kind, name: $0)) })
-    case .used: return .counts([])
+    case .used, .lacksMemory: return .counts([])
     }
   }
 

@@ -93,7 +93,7 @@ extension RedisPort {
   private mutating func tell(_ client: RedisClient, _ names: [[UInt8]]?) {
     let target = client.session.tracking?.redirection ?? 0
     if target == 0 || target == client.session.id {
-      return send(Self.message(names, client), client.connection)
+      return push(Self.message(names, client), to: client)
     }
     var message: (ConnectionID, [UInt8])?
     clients.forEach { other in

@@ -244,8 +244,8 @@ package struct RedisPort: Sendable {
   package var requestBytes: Int { clients.heldBytes + clients.large.total }
 
   /// Takes the bytes of memory that large requests can still use, and all waiting input.
-  package mutating func limitRequests(spare: Int, inputMax: Int) {
-    clients.large.measured(spare: spare)
+  package mutating func limitRequests(spare: Int, copies: Int, inputMax: Int) {
+    clients.large.measured(spare: spare, copies: copies)
     clients.inputMax = inputMax
   }
 

@@ -46,6 +46,8 @@ struct MemoryAccount: Sendable {
   /// it was determined.
   private var overhead = 0
   private var overheadAt: UInt64?
+  /// Until then, deleted keys may still be freed in the background.
+  private var freesUntil: UInt64 = 0
   /// Old values in copies of the state, and copies of requests.
   private var temporary = 0
   /// What the data gives up because the allocator's free memory is in pieces that do not fit.
@@ -116,6 +118,7 @@ struct MemoryAccount: Sendable {
     (allowance.limit, allowance.dataMax, allowance.spare) = (space?.limit ?? 0, dataMax, spareBytes)
     (allowance.inputMax, allowance.isRetaining) = (reserve / 8, facts.isRetaining)
     (allowance.answerRoom, allowance.output) = (answerRoom, space?.output ?? 0)
+    allowance.lacking = facts.lacking
     // An answer is in memory up to three times while it is made. Any single value can be read.
     allowance.answerBytesMax = max(Limits.valueBytesMax + (1 << 20), (limit - lasting) / 3)
     return allowance
@@ -147,6 +150,7 @@ struct MemoryAccount: Sendable {
   mutating func measured(_ space: MemorySpace, _ facts: Facts, now: UInt64) {
     if level == .enough { lacksSince = now }
     let hasShrunk = facts.data < self.facts.data
+    if self.facts.data - facts.data > reserve / 8 { freesUntil = now + Self.timeout }
     (self.space, self.facts) = (space, facts)
     releaseReservations()
     correct(by: space, now: now)
@@ -177,7 +181,8 @@ struct MemoryAccount: Sendable {
     if space.isExact {
       let seconds = Double(now - min(now, overheadAt ?? now)) / 1e9
       let risen = overhead + Int(min(seconds, 64) * Double(reserve / 64))
-      overhead = facts.isQuiet || overheadAt == nil ? unknown : min(unknown, risen)
+      let isSettled = facts.isQuiet && now >= freesUntil
+      overhead = isSettled || overheadAt == nil ? unknown : min(unknown, risen)
       overheadAt = now
       // Deleting keys does not lower this sum, so it cannot empty a cache. It makes larger pieces.
       let free = Int(clamping: space.used) - allocated

@@ -63,7 +63,9 @@ extension ShardGroupService {
   mutating func measured(_ allowance: MemoryAllowance) {
     memory = allowance
     answerBudget.measured(room: allowance.answerRoom, waiting: allowance.output)
-    redis.limitRequests(spare: allowance.spare, inputMax: allowance.inputMax)
+    // A follower has a request as it has arrived, as it is forwarded, and as it comes back.
+    redis.limitRequests(
+      spare: allowance.spare, copies: isLeading ? 1 : 2, inputMax: allowance.inputMax)
     redis.lacksMemoryForAnswers = allowance.answerRoom <= 0
     redis.learn(memoryMax: allowance.limit)
     transactions.spareBytes = allowance.spare
@@ -75,7 +77,7 @@ extension ShardGroupService {
     leadership?.hasNoVictims != true && machine.hasCachedKeys
   }
 
-  private var excessData: Int {
+  var excessData: Int {
     machine.evictionPolicies.isEmpty ? 0 : machine.memoryBytes - memory.dataMax
   }
 
@@ -86,7 +88,9 @@ extension ShardGroupService {
     let wanted = migration.wantedEviction?.mapValues { $0.level <= level ? $0 : $0.substitute }
     if let wanted, wanted != machine.evictionPolicies { return [.follow(wanted)] }
     leadership?.hasNoVictims = false
-    guard case let excess = excessData, excess > 0, !machine.isFreeingElements else { return [] }
+    // Running scripts would have to start again if their shards changed.
+    guard case let excess = excessData, excess > 0, !machine.isFreeingElements, !scripts.isRunning
+    else { return [] }
     // A little more, so that not each write is followed by an eviction.
     let bytes = excess + Int(min(memory.limit >> 11, 256 << 10))
     let keys = machine.keysToEvict(bytes: bytes, random: &random)

@@ -78,6 +78,9 @@ extension ShardGroupService {
       notifier.send(to: directory.nodesOfOtherGroups(machine.configuration), &clerk, now)
     }
     if keyUses.areWaiting { keyUses.send(to: directory.otherMembers, &clerk, now) }
+    if memory.lacking > 0, !isLeading, !machine.evictionPolicies.isEmpty {
+      shortage.report(min(memory.lacking, 1 << 30), to: directory.otherMembers, &clerk, now)
+    }
     if !remoteStreams.isEmpty { remoteStreams.ask(redis, &clerk, now) }
     if redis.hasKeysToCheck {
       // These keys may have something although the node has seen no change.
@@ -267,6 +270,7 @@ extension ShardGroupService {
   mutating func finishScripts(_ results: ScriptResults) -> ServiceAction? {
     keyUses.add(machine.noteUse(of: results.readKeys))
     let step = scripts.finished(results)
+    if excessData > 0 { isHurried = true }
     takeScriptEffects()
     for (requester, script) in results.continued { transactions.resume(script, of: requester) }
     for line in results.lines {

@@ -30,6 +30,9 @@ extension ShardGroupService {
           ?? .refused(.invalid("this node does not have this part of a long answer")))
     case .peer(.message(let message), _, _):
       if case .used(let keys) = message { machine.noteUse(of: keys, isReported: true) }
+      if case .lacksMemory(let bytes) = message, isLeading {
+        shortage.note(bytes, now: now.monotonic)
+      }
       return .reply(.redis(redis.execute(message).encoded()))
     case .peer(.store(.backup(let question)), let shard, _):
       if let answer = backups.answer(question, now: now.monotonic) {

@@ -55,6 +55,7 @@ package struct ShardGroupService: NodeService {
   var migration: Migration
   var backups: HeldShards
   var keyUses = KeyUses()
+  var shortage = FollowerShortage()
   var mixedKeys = MixedKeys()
 
   /// Actions that arose outside ``next(_:_:)``.
@@ -192,7 +193,9 @@ package struct ShardGroupService: NodeService {
 
   package var demand: ServiceDemand {
     var demand = ServiceDemand()
-    demand.lackingBytes = redis.large.lackingBytes + transactions.lackingBytes
+    demand.lackingBytes =
+      redis.large.lackingBytes + transactions.lackingBytes
+      + shortage.lackingBytes(now: now.monotonic)
     demand.nextWork = nextWork
     return demand
   }

@@ -62,6 +62,31 @@ package enum RDBPayload {
       && (version <= RDBInput.versionMax || acceptsValkey && version == RDBInput.valkeyVersion)
   }
 
+  /// An upper bound for the bytes that the compressed strings of a payload expand to, found
+  /// without expanding them. Everything counts that looks like the head of such a string.
+  package static func expandedBytes(_ bytes: ArraySlice<UInt8>) -> Int {
+    func length(_ rest: inout ArraySlice<UInt8>) -> Int? {
+      guard let first = rest.popFirst(), first <= 0x80 else { return nil }
+      let count = first == 0x80 ? 4 : Int(first >> 6)
+      defer { rest = rest.dropFirst(count) }
+      return rest.prefix(count).reduce(Int(first & 0x3F)) { $0 << 8 | Int($1) }
+    }
+    // A plain string has only one.
+    let places = bytes.first == 0 ? bytes.indices.prefix(2) : bytes.indices
+    var sum = 0
+    for place in places where bytes[place] == compressedMark {
+      var rest = bytes[(place + 1)...]
+      // Three bytes expand to at most 264, and the first ones are literal.
+      guard let packed = length(&rest), let size = length(&rest), packed <= rest.count,
+        size <= packed * 88, rest.first ?? .max < 32
+      else { continue }
+      sum = min(sum + size, expandedBytesMax)
+    }
+    return sum
+  }
+
+  private static let compressedMark: UInt8 = 0xC3
+
   /// The value in a payload that ``isWhole(_:)``.
   package static func value(
     _ bytes: [UInt8], expandedBytesMax: Int = expandedBytesMax

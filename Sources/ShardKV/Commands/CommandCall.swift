@@ -52,6 +52,10 @@ struct CommandCall {
   var buffer: Unmanaged<KeptBuffer>?
   /// Collects the keys that SORT finds by patterns; `nil`: nobody wants to know.
   var patternKeys: UnsafeMutablePointer<[[UInt8]]>?
+  /// Whether SORT only answers how much memory it would need for their values.
+  var measuresPatterns = false
+  /// For reads outside of the log: a bit for each database that counts the uses of its keys.
+  var countingDatabases = 0
   /// Whether the only key exists, if the command has noted that.
   var isFound: Bool?
   /// The shards of the group, while the command is carried out.
@@ -171,6 +175,9 @@ struct CommandCall {
   /// The keyspace that has, or would have, a key that is no argument.
   func keyspace(named name: [UInt8]) -> Keyspace { shards[layout.shard(of: name).index].keys }
 
+  /// See ``KeyEntry/lastUse``. It differs between replicas, so no entry's result may depend on it.
+  func lastUse(of key: Int) -> UInt16 { keyspace(key).map.find(self[key])?.lastUse ?? 0 }
+
   func exists(_ key: Int) -> Bool { read(key) { _ in true } ?? false }
 
   /// Reads a string; `nil`: the key does not exist. Throws if it contains something else.
@@ -240,6 +247,8 @@ struct CommandCall {
 
   /// Renames a key that exists.
   mutating func rename(_ old: Int, to new: Int) {
+    let lastUse = self.lastUse(of: old)
+    defer { keyspace(new).map.find(self[new])?.lastUse = lastUse }
     guard shard(old) == shard(new) else {
       guard let content = content(of: old) else { return }
       put(new, copy: content)

@@ -59,7 +59,10 @@ extension CommandFunction {
     },
     CommandFunction("object|freq") { call in
       guard call.exists(2) else { return .null }
-      throw CommandError("ERR this server does not count how often keys are used")
+      guard call.countingDatabases >> DatabaseNames.split(Array(call[2])).database & 1 == 1 else {
+        throw CommandError("ERR this server does not count how often keys are used")
+      }
+      return .integer(Int64(UseFrequency(call.lastUse(of: 2), now: call.now).counter))
     },
     CommandFunction("object|idletime") { call in call.exists(2) ? .integer(0) : .null },
     CommandFunction("object|refcount") { call in

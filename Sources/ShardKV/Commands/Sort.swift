@@ -5,6 +5,7 @@ extension CommandFunction {
   static let sorting = [
     CommandFunction("sort", "sort_ro") { call in
       let options = try SortOptions(call)
+      if call.measuresPatterns { return .integer(Int64(try options.patternBytes(call))) }
       let elements = try options.ordered(call)
       guard let key = options.target, call.patternKeys == nil else {
         var reply = BoundedReply(call)
@@ -69,6 +70,15 @@ extension ShardGroupMachine {
     }
     return keys
   }
+
+  /// How many bytes SORT may allocate for the values that its patterns find.
+  func patternBytes(of command: KeyedCommand) -> Int {
+    var call = makeReadingCall(now: clock)
+    call.measuresPatterns = true
+    guard case .integer(let bytes) = call.execute(command, in: nil, replyBytesMax: replyBytesMax)
+    else { return 0 }
+    return Int(bytes)
+  }
 }
 
 /// The arguments of SORT.
@@ -109,9 +119,24 @@ private struct SortOptions {
     }
   }
 
-  /// The elements in their order, as far as LIMIT wants them.
-  func ordered(_ call: CommandCall) throws(CommandError) -> [[UInt8]] {
-    let kind = call.read(1) { $0.marks.kind } ?? .list
+  /// The most bytes of the values that the patterns find, without keeping any of them.
+  func patternBytes(_ call: CommandCall) throws(CommandError) -> Int {
+    guard by != nil || !gets.isEmpty else { return 0 }
+    var (weights, outputs) = (0, [Int]())
+    for element in try elements(call, of: call.read(1) { $0.marks.kind } ?? .list) {
+      if let by { weights += try call.value(by, element)?.count ?? 0 }
+      var bytes = 0
+      for pattern in gets { bytes += try call.value(pattern, element)?.count ?? 0 }
+      outputs.append(bytes)
+    }
+    if (0..<Int64(outputs.count)).contains(count) {
+      outputs = Array(outputs.sorted().suffix(Int(count)))
+    }
+    // The output is collected, and then stored or written.
+    return weights + 2 * outputs.reduce(0, +)
+  }
+
+  private func elements(_ call: CommandCall, of kind: ValueKind) throws(CommandError) -> [[UInt8]] {
     guard let value = try call.sortable(kind) else { return [] }
     var elements: [[UInt8]] = []
     switch kind {
@@ -131,6 +156,13 @@ private struct SortOptions {
         return true
       }
     }
+    return elements
+  }
+
+  /// The elements in their order, as far as LIMIT wants them.
+  func ordered(_ call: CommandCall) throws(CommandError) -> [[UInt8]] {
+    let kind = call.read(1) { $0.marks.kind } ?? .list
+    var elements = try elements(call, of: kind)
     // A BY without a star means that nothing is sorted. The members of a set have no order, so they
     // get one before they are stored.
     let isUnsorted = by.map { !$0.contains(UInt8(ascii: "*")) } ?? false

@@ -57,6 +57,7 @@ extension CommandFunction {
       else { return .bulk([]) }
       let range = Int(part.lowerBound)..<Int(part.upperBound) + 1
       if call.wantsLongAnswer { return call.answer(inParts: [call.text(of: 1, range)]) }
+      if range.count > call.replyBytesMax { return call.refuseReply() }
       return .bulk(try call.readString(1) { Array($0[range]) } ?? [])
     },
     CommandFunction("setrange") { call in

@@ -7,14 +7,17 @@ struct Eviction: Sendable {
   /// Part of the state.
   var policies: EvictionPolicies = [:] {
     didSet {
-      countsUses = policies.values.contains { $0.order == .frequency }
+      countingDatabases = policies.reduce(0) {
+        $0 | ($1.value.order == .frequency ? 1 << $1.key : 0)
+      }
       recordsUse = countsUses || policies.values.contains { $0.order == .recency }
     }
   }
   /// Whether it matters when keys are used.
   private(set) var recordsUse = false
-  /// Whether a database evicts by the frequency of uses.
-  private(set) var countsUses = false
+  /// A bit for each database that evicts by the frequency of uses.
+  private(set) var countingDatabases = 0
+  var countsUses: Bool { countingDatabases != 0 }
   /// Not part of the state.
   var clock = UseClock()
   var random = SeededGenerator(seed: 1)

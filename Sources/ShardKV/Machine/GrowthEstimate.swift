@@ -1,4 +1,5 @@
 import Basics
+import RDB
 import RESP
 import RedisCommands
 import ShardMap
@@ -14,6 +15,8 @@ package struct GrowthEstimate: Sendable {
   private let isRetaining: Bool
   /// The sizes that these commands have given to keys.
   private var sizes: [[UInt8]: Int] = [:]
+  /// Other writes, whose effects on ``sizes`` are only computed if a later command depends on them.
+  private var otherWrites: [KeyedCommand] = []
 
   /// - Parameter isRetaining: whether a copy of the state exists, so that the first change of a
   ///   value copies it.
@@ -22,10 +25,40 @@ package struct GrowthEstimate: Sendable {
   /// Adds the next command. One with invalid arguments allocates nothing.
   package mutating func add(_ command: KeyedCommand, _ machine: ShardGroupMachine) {
     switch command.description.creation {
-    case nil: break
+    case nil: if command.isWrite { otherWrites.append(command) }
+    case .payload?:
+      let arguments = command.arguments
+      guard arguments.count > 3 else { return }
+      let size = RDBPayload.expandedBytes(arguments.bytes[arguments.range(3)])
+      // It is expanded, and then stored.
+      bytes += 2 * size
+      sizes[arguments[1]] = size + arguments.argumentBytes
     case let creation? where creation.extendsString:
       command.withArguments { extend($0, $1, creation, machine) }
-    case let creation?: store(Array(command.keys), creation, machine)
+    case let creation?:
+      for write in otherWrites { note(write, machine) }
+      otherWrites = []
+      store(Array(command.keys), creation, machine)
+      guard command.facts.flags.contains(.readsPatterns) else { return }
+      let found = machine.patternBytes(of: command)
+      bytes += found
+      if let target = Array(command.keys).dropFirst().last {
+        sizes[target, default: 0] += found / 2
+      }
+    }
+  }
+
+  /// A write adds at most its arguments to a key, or moves what its first key has to the second.
+  private mutating func note(_ write: KeyedCommand, _ machine: ShardGroupMachine) {
+    let (keys, name) = (Array(write.keys), write.description.name)
+    let moves =
+      keys.count == 2
+      && (name.hasPrefix("rename") || name.hasSuffix("move") || name.hasSuffix("poplpush"))
+    guard moves || write.growsData else { return }
+    let added =
+      moves ? sizes[keys[0]] ?? machine.memoryBytes(of: keys[0]) : write.arguments.argumentBytes
+    for key in keys.dropFirst(moves ? 1 : 0) {
+      sizes[key] = (sizes[key] ?? machine.memoryBytes(of: key)) + added
     }
   }
 
@@ -65,7 +98,7 @@ package struct GrowthEstimate: Sendable {
       case .sum: sources.reduce(0, +)
       case .largest: sources.max()
       case .smallest: sources.min()
-      case .first, .second, .range, .bit, .fields, .suffix: sources.first
+      case .first, .second, .range, .bit, .fields, .suffix, .payload: sources.first
       }
     bytes += size ?? 0
     sizes[keys[creation == .first ? keys.count - 1 : 0]] = size

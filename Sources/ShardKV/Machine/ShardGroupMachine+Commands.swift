@@ -300,6 +300,7 @@ extension ShardGroupMachine {
     var call = CommandCall(layout, limits, now: now)
     call.ownsAll = ownsAll
     call.salt = salt
+    call.countingDatabases = eviction.countingDatabases
     call.shards = shards
     return call
   }

@@ -294,7 +294,9 @@ package struct ScriptStage: Sendable {
     if let reply = machine.replyInstead(of: command, at: time) { return reply }
     guard fits(command) else { return .error(Self.outOfMemory) }
     let reply = machine.perform(command, at: time)
-    if machine.recordsUse, isTouching, command.facts.usesValues {
+    if machine.recordsUse, command.facts.usesValues,
+      isTouching || command.description.name == "touch"
+    {
       // The entry has the commands that change something. SORT counts as a write.
       let isRead = !command.isWrite || command.facts.flags.contains(.readsPatterns)
       let keys = isRead ? Array(command.keys) + machine.patternKeys(of: command) : []

@@ -12,6 +12,9 @@ package enum MessageRequest: Hashable, Sendable {
   case counts(Subscription.Kind, [[UInt8]])
   /// Clients have read these keys: for replicas of the same group. The answer is empty.
   case used([[UInt8]])
+  /// A large request waits for so many bytes of memory: for the leader of the same group. The
+  /// answer is empty. Programs below feature level 6 refuse this.
+  case lacksMemory(Int)
 }
 
 /// The answer of one node, or of several together.
@@ -63,6 +66,9 @@ extension MessageRequest {
     case .used(let keys):
       writer.u8(4)
       writer.blobs(keys)
+    case .lacksMemory(let bytes):
+      writer.u8(5)
+      writer.varint(bytes)
     }
     return writer.bytes
   }
@@ -83,6 +89,7 @@ extension MessageRequest {
       self = .names(try Self.kind(&reader), matching: try reader.optionalBlob("pattern"))
     case 3: self = .counts(try Self.kind(&reader), try reader.blobs("names"))
     case 4: self = .used(try reader.blobs("keys"))
+    case 5: self = .lacksMemory(try reader.count("bytes", limit: 1 << 30))
     default: throw .malformed(field: "kind of request", offset: reader.offset)
     }
     try reader.finish("request")

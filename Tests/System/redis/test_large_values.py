@@ -192,7 +192,7 @@ def test_restore_needs_little_memory(cluster):
       most = max([most, *map(int, re.findall(r"VmHWM:\s+(\d+)", status.read_text()))])
       time.sleep(0.05)
   print(f"restore has used at most {most >> 10} MiB")
-  assert restore.returncode == 0 and most >> 10 < 200
+  assert restore.returncode == 0 and most >> 10 < 150
   assert client.llen("list") == 14 * 256 and all(client.get(key) == value for key in keys)
 
 

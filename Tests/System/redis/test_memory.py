@@ -101,6 +101,27 @@ class Cache:
       subscriber.subscribe("news")
     self.send([("PUBLISH", "news", message)] * 400, 1)
 
+  def tracking(self):
+    """These clients do not read either."""
+    pool = self.client().connection_pool
+    connections = [pool.make_connection() for _ in range(10)]
+    for connection in connections:
+      connection.send_packed_command([b"HELLO 3\r\nCLIENT TRACKING ON BCAST\r\n"])
+    self.write("n" * 1000, 4000, 0.5)
+
+  def large_values_at_a_follower(self):
+    client = self.client(node=self.follower())
+    for size in (16, 8, 12):
+      self.write(f"churn{size}", 1000, 0.5, depth=1000)
+      assert client.set("large", b"x" * (size * MIB))
+
+  def scripts_that_write(self):
+    def write(name):
+      script = "return redis.call('set', KEYS[1], ARGV[1])"
+      self.send((("EVAL", script, 1, f"{name}:{one}", b"x" * 500_000) for one in range(10)), 1)
+
+    together(*(functools.partial(write, name) for name in range(16)))
+
   def script(self):
     with pytest.raises(redis.ResponseError, match="needs more than"):
       self.client().eval("local t = {} for i = 1, 2000 do t[i] = string.rep('x', 1e6) .. i end", 0)
@@ -125,9 +146,11 @@ def cache(start_store, size):
 
 
 @pytest.mark.parametrize(
-  "load", ["pipelines", "larger_values", "large_offsets", "readers", "subscribers"])
+  "load", ["pipelines", "larger_values", "large_offsets", "readers", "subscribers", "tracking",
+           "large_values_at_a_follower",
+           pytest.param("scripts_that_write", marks=pytest.mark.needs(LUA))])
 def test_a_load_stays_below_the_limit(cache, load):
-  if load in ("readers", "subscribers"):
+  if load not in ("pipelines", "larger_values", "large_offsets"):
     cache.write("page", 10_000, 1)
   getattr(cache, load)()
   cache.check()

@@ -127,6 +127,8 @@ package final class CommandDescription: Sendable {
     case range, bit, fields
     /// The string that APPEND extends.
     case suffix
+    /// What the compressed strings in the payload of RESTORE expand to.
+    case payload
     /// The size of that key.
     case first, second
     /// The sizes of all keys after the first.

@@ -1,0 +1,36 @@
+import Basics
+import Clerk
+import NodeParts
+import ShardMap
+import StoreRequests
+
+/// Lets the leader of a cache evict for large requests that wait for memory at its followers, which
+/// cannot delete keys themselves. Times are monotonic nanoseconds.
+struct FollowerShortage: Sendable {
+  private static let pause = 50 * nanosecondsPerMillisecond
+  /// A report counts for so long.
+  private static let lifetime = 120 * nanosecondsPerMillisecond
+
+  private var nextReport: UInt64 = 0
+  private var reported = (bytes: 0, until: UInt64(0))
+
+  /// On a follower: tells these replicas how many bytes it lacks, if it is time for that.
+  mutating func report(
+    _ bytes: Int, to addresses: @autoclosure () -> [String], _ clerk: inout Clerk, _ now: Moment
+  ) {
+    guard now.monotonic >= nextReport else { return }
+    nextReport = now.monotonic + Self.pause
+    let work = MessageRequest.lacksMemory(bytes).encoded()
+    for address in addresses() {
+      clerk.submit(
+        .redisAt(address: address, ShardID(0), work: work), for: .nobody,
+        deadline: now.monotonic + Self.lifetime * 8, now: now)
+    }
+  }
+
+  /// On a leader: takes a report.
+  mutating func note(_ bytes: Int, now: UInt64) { reported = (bytes, now + Self.lifetime) }
+
+  /// How many bytes a follower lacks now.
+  func lackingBytes(now: UInt64) -> Int { now < reported.until ? reported.bytes : 0 }
+}
