@@ -43,6 +43,16 @@ struct MemoryAccountTests {
     #expect(cache.dataMax == 210 && !cache.account.holdsWrites && cache.account.level == .enough)
   }
 
+  @Test func writesWaitUntilFollowersHaveAppliedEvictions() {
+    var cache = Process(evicts: true)
+    cache.account.noteShortGroup(now: 1)
+    #expect(cache.account.mayRelieveFollowers(now: 2))
+    cache.measure(data: 300, after: 10)
+    cache.measure(data: 200, after: 1)
+    #expect(cache.account.mayRelieveFollowers(now: 12_000_000_000))
+    #expect(!cache.account.mayRelieveFollowers(now: 15_000_000_000))
+  }
+
   /// As after FLUSHALL.
   @Test func keysThatAreFreedInTheBackgroundAreNotLasting() {
     var store = Process(evicts: false)

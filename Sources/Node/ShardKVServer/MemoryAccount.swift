@@ -61,6 +61,8 @@ struct MemoryAccount: Sendable {
   private var reserved = 0
   /// The parts of ``reserved`` that will be in a measurement once an entry is applied.
   private var reservations: [(index: LogIndex, bytes: Int)] = []
+  /// Followers apply evictions later, and replay a log at their own pace.
+  private var relievesUntil: UInt64 = 0
   /// Since when there has been no budget, and nothing was deleted; `nil`: there is some.
   private var stalledSince: UInt64?
 
@@ -75,8 +77,11 @@ struct MemoryAccount: Sendable {
   /// Whether writes that may make the data grow wait, because memory is about to be freed.
   var holdsWrites: Bool { reserved >= budget }
 
-  /// Whether this is a leader that is evicting keys, so that it need not refuse any write.
-  var isEvicting: Bool { facts.evicts && facts.isLeader && facts.data > dataMax }
+  /// Whether this is the leader of a cache whose evictions may soon give its followers room, so
+  /// that it need not refuse any write.
+  func mayRelieveFollowers(now: UInt64) -> Bool {
+    facts.evicts && facts.isLeader && now < relievesUntil
+  }
 
   /// Whether applying entries must wait for a snapshot or comparison that keeps old values.
   var holdsEntries: Bool { budget <= 0 && facts.isRetaining }
@@ -144,6 +149,9 @@ struct MemoryAccount: Sendable {
   /// Reserves memory for an entry that is proposed now, until it is applied and measured.
   mutating func reserve(_ bytes: Int) { reserved += bytes }
 
+  /// Too few replicas of the group have room from now on.
+  mutating func noteShortGroup(now: UInt64) { relievesUntil = now + Self.timeout }
+
   /// A snapshot or comparison has begun.
   mutating func noteRetaining() { facts.isRetaining = true }
 
@@ -156,6 +164,7 @@ struct MemoryAccount: Sendable {
     correct(by: space, now: now)
     adjustPressure(space, now: now)
     budget = min(processRoom, dataRoom + fragmentation + reserve / 8 * 3 - temporary)
+    if facts.data > dataMax { relievesUntil = now + Self.timeout }
     // Eviction must keep up.
     if facts.evicts, facts.isLeader { budget = min(budget, dataMax + reserve / 4 - facts.data) }
     stalledSince = budget > 0 ? nil : hasShrunk ? now : stalledSince ?? now

@@ -63,6 +63,7 @@ extension Node {
     }
     guard raft.groupHasRoom == capacity.disk.isGroupShort else { return }
     capacity.disk.isGroupShort.toggle()
+    if capacity.disk.isGroupShort { capacity.memory.noteShortGroup(now: now.monotonic) }
     effects.events.append(
       capacity.disk.isGroupShort
         ? LogEvent(

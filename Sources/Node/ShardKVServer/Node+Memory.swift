@@ -63,7 +63,8 @@ extension Node {
   /// Whether writes that may make the data grow wait until memory is freed.
   var awaitsMemory: Bool {
     if capacity.memory.holdsWrites { return hasRoom }
-    return capacity.disk.isGroupShort && hasRoom && capacity.memory.isEvicting
+    return capacity.disk.isGroupShort && hasRoom
+      && capacity.memory.mayRelieveFollowers(now: now.monotonic)
   }
 
   /// How many bytes of memory large requests wait for.

@@ -224,7 +224,8 @@ def page():
     yield opened
 
 
-@pytest.mark.slow
+# It measures the time to the first paint.
+@pytest.mark.alone
 def test_each_state_is_readable(page, size):
   for state, (_, banner) in STATES.items():
     page.look(state, banner, all_ways=size(state == "moving", True))
