@@ -97,15 +97,8 @@ package struct ByteReader: Sendable {
   package mutating func raw(count: Int, _ field: String) throws(ByteError) -> [UInt8] {
     let start = offset
     try skip(count, field)
-    return count < [UInt8].largeBytesMin ? Array(bytes[start..<offset]) : copyLarge(start..<offset)
-  }
-
-  @inline(never)
-  private func copyLarge(_ range: Range<Int>) -> [UInt8] {
-    var copy: [UInt8] = []
-    copy.reserveToFill(range.count)
-    copy += bytes[range]
-    return copy
+    if count < [UInt8].largeBytesMin { return Array(bytes[start..<offset]) }
+    return bytes[start..<offset].withUnsafeBytes { [UInt8](large: $0) }
   }
 
   /// Skips a blob of at most `limit` bytes, and returns its position in ``bytes``.

@@ -12,6 +12,14 @@ extension [UInt8] {
     if count >= Self.largeBytesMin { preferHugePages() }
   }
 
+  /// A copy in memory from ``reserveToFill(_:)``.
+  @inline(never)
+  package init(large bytes: UnsafeRawBufferPointer) {
+    self = []
+    reserveToFill(bytes.count)
+    append(contentsOf: bytes)
+  }
+
   private func preferHugePages() {
     withUnsafeBytes { shardkv_prefer_huge_pages($0.baseAddress, capacity) }
   }

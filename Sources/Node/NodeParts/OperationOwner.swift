@@ -1,5 +1,6 @@
 import Basics
 import Clerk
+import ShardMap
 
 /// The part of a node that gets the outcome of an operation of the node's clerk.
 package enum OperationOwner: UInt8, Sendable {
@@ -22,5 +23,15 @@ extension Clerk {
     _ operation: ClerkOperation, for owner: OperationOwner, deadline: UInt64, now: Moment
   ) -> OperationID {
     submit(operation, tag: owner.rawValue, deadline: deadline, now: now)
+  }
+
+  /// Sends an encoded `PeerRequest` to nodes, whose answers are ignored. A node that cannot be
+  /// reached within a second misses it.
+  package mutating func tell(_ addresses: [String], _ work: [UInt8], now: Moment) {
+    for address in addresses {
+      submit(
+        .redisAt(address: address, ShardID(0), work: work), for: .nobody,
+        deadline: now.monotonic + 1_000 * nanosecondsPerMillisecond, now: now)
+    }
   }
 }

@@ -64,7 +64,7 @@ extension CommandCall {
   mutating func answer(
     with elements: ElementRange?, as form: LongText.Form = .array
   ) -> RESPReply {
-    if case .wanted = longAnswer {
+    if wantsLongAnswer {
       if let elements { longAnswer = .found(.texts(elements, form)) }
       return .null
     }

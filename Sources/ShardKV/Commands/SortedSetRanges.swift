@@ -15,7 +15,7 @@ extension CommandFunction {
             ElementRange($0, .scores, ranks, isReversed: question.isReversed, .member)
           })
       }
-      if case .wanted = call.longAnswer, let set {
+      if call.wantsLongAnswer, let set {
         call.longAnswer = .found(
           .scores(ElementRange(set, .scores, ranks, isReversed: question.isReversed)))
         return .null

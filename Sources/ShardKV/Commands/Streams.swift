@@ -29,7 +29,7 @@ extension CommandFunction {
       } else {
         entries = entries.lowerBound..<entries.lowerBound + min(most, entries.count)
       }
-      if case .wanted = call.longAnswer {
+      if call.wantsLongAnswer {
         call.longAnswer = .found(
           .entries(ElementRange(stream, .entries, entries, isReversed: isReversed)))
         return .null

@@ -39,11 +39,7 @@ struct FrameBytes {
 
   func copy(_ range: Range<Int>) -> [UInt8] {
     let part = UnsafeRawBufferPointer(rebasing: bytes[range])
-    guard part.count > 1 << 20 else { return [UInt8](part) }
-    var copy: [UInt8] = []
-    copy.reserveToFill(part.count)
-    copy.append(contentsOf: part)
-    return copy
+    return part.count > 1 << 20 ? [UInt8](large: part) : [UInt8](part)
   }
 
   @inline(__always)

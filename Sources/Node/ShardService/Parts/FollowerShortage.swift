@@ -1,7 +1,6 @@
 import Basics
 import Clerk
 import NodeParts
-import ShardMap
 import StoreRequests
 
 /// Lets the leader of a cache evict for large requests that wait for memory at its followers, which
@@ -20,12 +19,7 @@ struct FollowerShortage: Sendable {
   ) {
     guard now.monotonic >= nextReport else { return }
     nextReport = now.monotonic + Self.pause
-    let work = MessageRequest.lacksMemory(bytes).encoded()
-    for address in addresses() {
-      clerk.submit(
-        .redisAt(address: address, ShardID(0), work: work), for: .nobody,
-        deadline: now.monotonic + Self.lifetime * 8, now: now)
-    }
+    clerk.tell(addresses(), MessageRequest.lacksMemory(bytes).encoded(), now: now)
   }
 
   /// On a leader: takes a report.

@@ -18,9 +18,6 @@ struct Forwarding: Sendable {
     case refused(ActionRefusal)
   }
 
-  /// For the answer to a withdrawal, in nanoseconds.
-  private static let withdrawalTimeout = 1_000 * nanosecondsPerMillisecond
-
   private var clients: [OperationID: Requester] = [:]
   /// Reads that this follower answers itself, because the leader's answer would be too long.
   private var localReads: [Requester] = []
@@ -68,9 +65,7 @@ struct Forwarding: Sendable {
     for operation in operations {
       guard let (address, request) = clerk.withdraw(operation) else { continue }
       // The answer to the attempt tells what has come of it.
-      clerk.submit(
-        .redisAt(address: address, ShardID(0), work: Withdrawal(request: request).encoded()),
-        for: .nobody, deadline: now.monotonic + Self.withdrawalTimeout, now: now)
+      clerk.tell([address], Withdrawal(request: request).encoded(), now: now)
     }
   }
 

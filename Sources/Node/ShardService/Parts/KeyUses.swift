@@ -1,7 +1,6 @@
 import Basics
 import Clerk
 import NodeParts
-import ShardMap
 import StoreRequests
 
 /// Tells the other replicas of the group which keys clients have read here, because any of them may
@@ -10,7 +9,6 @@ struct KeyUses: Sendable {
   /// The rest is not told: a sample is enough to compare keys.
   private static let bytesMax = 64 << 10
   private static let pause = 100 * nanosecondsPerMillisecond
-  private static let timeout = 1_000 * nanosecondsPerMillisecond
 
   private var keys: [[UInt8]] = []
   private var bytes = 0
@@ -37,11 +35,6 @@ struct KeyUses: Sendable {
   mutating func send(to addresses: @autoclosure () -> [String], _ clerk: inout Clerk, _ now: Moment)
   {
     guard let keys = take(now.monotonic) else { return }
-    let work = MessageRequest.used(keys).encoded()
-    for address in addresses() {
-      clerk.submit(
-        .redisAt(address: address, ShardID(0), work: work), for: .nobody,
-        deadline: now.monotonic + Self.timeout, now: now)
-    }
+    clerk.tell(addresses(), MessageRequest.used(keys).encoded(), now: now)
   }
 }
