@@ -128,6 +128,19 @@ struct MemoryAccountTests {
     #expect(cache.dataMax == 210)
   }
 
+  /// The process is 1 MiB too large, which is less than the requests that wait for that reason.
+  @Test(arguments: [true, false]) func aCacheMakesRoomForWritesThatWait(isLeader: Bool) {
+    var cache = Process(evicts: true)
+    (cache.facts.isLeader, cache.facts.requests) = (isLeader, 2 << 20)
+    cache.measure(data: 150, more: 2, free: 87, after: 1)
+    #expect(
+      cache.account.holdsWrites && cache.dataMax > 150 && cache.account.allowance.lacking == 0)
+    cache.measure(data: 150, more: 2, free: 87, after: 0.3)
+    #expect(cache.dataMax < 150 && cache.account.allowance.lacking > 1 << 20)
+    cache.measure(data: 149, more: 2, free: 86, after: 0.1)
+    #expect(!cache.account.holdsWrites && cache.account.allowance.lacking == 0)
+  }
+
   /// Connections, for example. A busy node cannot tell them from copies of requests at first.
   @Test func memoryThatStaysBecomesLasting() {
     var cache = Process(evicts: true)

@@ -33,7 +33,7 @@ package struct MemoryAllowance: Hashable, Sendable {
   package var dataMax = Int.max / 2
   /// What large requests can still take; negative if even the reserve for them is in use.
   package var spare = Int.max / 2
-  /// How much more large requests wait for.
+  /// How much more large requests wait for, or all writes.
   package var lacking = 0
   /// How much the unparsed requests of all clients may take before waiting clients are not read.
   package var inputMax = Int.max / 2

@@ -34,6 +34,10 @@ struct MemoryAccount: Sendable {
   private static let retentionTimeout = 30_000 * nanosecondsPerMillisecond
   /// The time between two increases of ``pressure``, in which the allocator returns memory.
   private static let pressurePause = 50 * nanosecondsPerMillisecond
+  /// The same if the allocator is asked less often, because it has many free blocks.
+  private static let pressurePauseMax = 1_000 * nanosecondsPerMillisecond
+  /// A process that is too large for so long does not become smaller by itself.
+  private static let excessTime = 200 * nanosecondsPerMillisecond
 
   /// The latest measurement; `nil`: none yet, or there is no limit.
   private(set) var space: MemorySpace?
@@ -55,6 +59,10 @@ struct MemoryAccount: Sendable {
   /// What a cache gives up in addition while work waits for the process to become smaller.
   private var pressure = 0
   private var pressureAt: UInt64 = 0
+  /// Since when the process has left no room for writes, although it keeps no old values.
+  private var exceededSince: UInt64?
+  /// By how much it must become smaller, once that has lasted for a while.
+  private var excess = 0
 
   /// How much writes can take until the next measurement, and what they have reserved of it.
   private var budget = Int.max / 2
@@ -123,7 +131,7 @@ struct MemoryAccount: Sendable {
     (allowance.limit, allowance.dataMax, allowance.spare) = (space?.limit ?? 0, dataMax, spareBytes)
     (allowance.inputMax, allowance.isRetaining) = (reserve / 8, facts.isRetaining)
     (allowance.answerRoom, allowance.output) = (answerRoom, space?.output ?? 0)
-    allowance.lacking = facts.lacking
+    allowance.lacking = max(facts.lacking, excess)
     // An answer is in memory up to three times while it is made. Any single value can be read.
     allowance.answerBytesMax = max(Limits.valueBytesMax + (1 << 20), (limit - lasting) / 3)
     return allowance
@@ -162,6 +170,7 @@ struct MemoryAccount: Sendable {
     (self.space, self.facts) = (space, facts)
     releaseReservations()
     correct(by: space, now: now)
+    noteExcess(space, now: now)
     adjustPressure(space, now: now)
     budget = min(processRoom, dataRoom + fragmentation + reserve / 8 * 3 - temporary)
     if facts.data > dataMax { relievesUntil = now + Self.timeout }
@@ -201,12 +210,19 @@ struct MemoryAccount: Sendable {
     temporary = max(0, unknown - overhead)
   }
 
+  /// Requests come back by themselves, but not those that wait for the process to become smaller.
+  private mutating func noteExcess(_ space: MemorySpace, now: UInt64) {
+    let bytes = 1 - processRoom - space.output
+    exceededSince = bytes > 0 && !facts.isRetaining ? exceededSince ?? now : nil
+    excess = exceededSince.map { now >= $0 + Self.excessTime ? bytes : 0 } ?? 0
+  }
+
   /// Large values need whole pages, which small keys only leave when all of them there are gone.
   private mutating func adjustPressure(_ space: MemorySpace, now: UInt64) {
-    let lacking = max(facts.lacking, -processRoom - facts.requests) - space.output
+    let lacking = max(excess, max(facts.lacking, -processRoom - facts.requests) - space.output)
     guard facts.evicts, lacking > 0 else { return pressure = 0 }
-    guard space.isExact, !facts.isRetaining, facts.data <= dataMax + reserve / 16,
-      now >= pressureAt + Self.pressurePause
+    guard !facts.isRetaining, facts.data <= dataMax + reserve / 16,
+      now >= pressureAt + (space.isExact ? Self.pressurePause : Self.pressurePauseMax)
     else { return }
     let step = max(lacking / 2, pressure / 2, reserve / 32)
     pressure = min(limit, pressure + max(0, dataMax - facts.data) + step)

@@ -12,7 +12,7 @@ package enum MessageRequest: Hashable, Sendable {
   case counts(Subscription.Kind, [[UInt8]])
   /// Clients have read these keys: for replicas of the same group. The answer is empty.
   case used([[UInt8]])
-  /// A large request waits for so many bytes of memory: for the leader of the same group. The
+  /// A follower lacks so many bytes of memory: for the leader of the same group. The
   /// answer is empty. Programs below feature level 6 refuse this.
   case lacksMemory(Int)
 }

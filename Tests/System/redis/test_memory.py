@@ -217,7 +217,8 @@ def test_a_follower_gets_a_snapshot_under_load(cache):
 
 def test_shards_move_between_caches_under_load(start_store, size):
   cache = Cache(start_store, size(128, 1024) * MIB, groups=2)
-  cache.write("old", 10_000, 0.6)
+  # Both groups are nearly full.
+  cache.write("old", 10_000, 1.2)
   shards = [shard for shard, owner in enumerate(cache.store.owners()) if owner == 1][:8]
   together(lambda: [cache.store.move(shard, 2, 300) for shard in shards],
            lambda: cache.write("old", 10_000, 0.6))

@@ -3,8 +3,8 @@ import Clerk
 import NodeParts
 import StoreRequests
 
-/// Lets the leader of a cache evict for large requests that wait for memory at its followers, which
-/// cannot delete keys themselves. Times are monotonic nanoseconds.
+/// Lets the leader of a cache evict for followers that lack memory, because they cannot delete keys
+/// themselves. Times are monotonic nanoseconds.
 struct FollowerShortage: Sendable {
   private static let pause = 50 * nanosecondsPerMillisecond
   /// A report counts for so long.
