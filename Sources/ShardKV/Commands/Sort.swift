@@ -7,7 +7,12 @@ extension CommandFunction {
       let options = try SortOptions(call)
       if call.measuresPatterns { return .integer(Int64(try options.patternBytes(call))) }
       let elements = try options.ordered(call)
-      guard let key = options.target, call.patternKeys == nil else {
+      if call.patternKeys != nil {
+        // Only the names are wanted, and the values could take much memory together.
+        for element in elements { _ = try options.output(element, call) }
+        return .null
+      }
+      guard let key = options.target else {
         var reply = BoundedReply(call)
         for element in elements {
           for value in try options.output(element, call) {
