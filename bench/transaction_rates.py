@@ -79,6 +79,8 @@ def requests(own: list[str], other: list[str]) -> dict[str, Callable[[], Request
   return {
     "EXEC on 2 of 20,000 keys": lambda: transaction(random.choice(own), random.choice(other)),
     "EXEC on 2 busy keys": lambda: transaction(own[0], other[1]),
+    # The row before has created these.
+    "MGET of 2 keys": lambda: (f"MGET {own[0]} {other[1]}", 5),
     "MSET of 10 keys": lambda: (f"MSET {pairs(own)} {pairs(other)}", 1),
     "a script that takes a lock and counts": lambda: (
       f'EVAL "{LOCK}" 2 {random.choice(own)} {random.choice(other)} 1',

@@ -49,7 +49,7 @@ struct MemoryStore {
         return .elsewhere
       }
       result = scan(question.shards, after, looks, pattern.map { GlobPattern($0) })
-    case .nativeTransaction, .versions, .values, .backup, .restore: return .elsewhere
+    case .nativeTransaction, .versions, .values, .backup, .restore, .observe: return .elsewhere
     }
     return try StoreResult(encoded: result.encoded())
   }

@@ -24,7 +24,7 @@ struct DepartureScenarios {
   }
 
   @Test func aLockEndsIfItsCoordinatorHasLeft() throws {
-    try three.client(at: 1).begin(["MULTI", "GET \(pair[0])", "GET \(pair[1])", "EXEC"]) { _ in }
+    try three.client(at: 1).begin(["MULTI", "INCR \(pair[0])", "GET \(pair[1])", "EXEC"]) { _ in }
     try three.step { three.hasTransactions(2) }
     three.stop(2)
     try three.lab.run(milliseconds: 4_000)

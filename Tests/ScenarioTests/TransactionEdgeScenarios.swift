@@ -29,7 +29,7 @@ struct TransactionEdgeScenarios {
     let (other, queue) = (try three.keys(of: 1)[0], try three.keys(of: 2)[0])
     let (producer, worker) = (try three.client(at: 1), try three.client(at: node))
     _ = try producer.ask("RPUSH \(queue) job")
-    producer.begin(["MULTI", "GET \(other)", "LLEN \(queue)", "EXEC"]) { _ in }
+    producer.begin(["MULTI", "INCR \(other)", "LLEN \(queue)", "EXEC"]) { _ in }
     try three.step { three.hasTransactions(2) }
     let coordinator = try three.leader(1).host
     three.lab.simulator.pause(coordinator)
@@ -49,8 +49,12 @@ struct TransactionEdgeScenarios {
     let client = try two.client(at: first)
     two.stop(3 - first)
     try two.lab.run(milliseconds: 100)
-    #expect(try client.error(of: "DEL \(a) \(b)").hasPrefix("TRYAGAIN"))
-    for line in ["DEL \(a) \(b)", "UNLINK \(a) \(b)", "FLUSHDB", "FLUSHALL"] {
+    _ = try client.ask("SET \(a) 1")
+    for name in ["DEL", "UNLINK", "MGET"] {
+      #expect(try client.error(of: "\(name) \(a) \(b)").hasPrefix("TRYAGAIN"))
+      #expect(try client.ask("EXISTS \(a)") == .integer(1))
+    }
+    for line in ["FLUSHDB", "FLUSHALL"] {
       _ = try client.ask("SET \(a) 1")
       let error = try client.error(of: line)
       #expect(

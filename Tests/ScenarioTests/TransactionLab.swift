@@ -52,6 +52,21 @@ struct TransactionLab {
     lab.servers(of: groups[group - 1]).contains { $0.node?.hasTransactions == true }
   }
 
+  /// The number of entries in the logs of all groups.
+  func entries() throws -> UInt64 {
+    try (1...groups.count).reduce(0) {
+      $0 + (try leader($1).node?.observation.lastIndex.rawValue ?? 0)
+    }
+  }
+
+  /// Sends requests together, and returns their replies.
+  func pipeline(_ lines: [String], by client: LabRedisClient) throws -> [RESPReply] {
+    var answers: [LabRedisClient.Answer]?
+    client.begin(lines) { answers = $0 }
+    try lab.require("the answers to a pipeline") { answers != nil }
+    return answers?.compactMap { if case .reply(let reply) = $0 { reply } else { nil } } ?? []
+  }
+
   func stop(_ group: Int) { lab.stop(groups[group - 1]) }
   func start(_ group: Int) { lab.start(groups[group - 1]) }
 

@@ -9,7 +9,7 @@ import Wire
 
 struct TransactionManagerTests {
   private var group: Group
-  private var manager = TransactionManager(requestsMax: 1, bugs: [])
+  private var manager = TransactionManager(requestsMax: 1, optimisticReadsMax: 1, bugs: [])
 
   init() throws {
     group = try Group(groups: 2)

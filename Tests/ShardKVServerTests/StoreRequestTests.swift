@@ -52,8 +52,19 @@ struct RemoteWorkTests {
           KeyspaceQuestion(
             topic: .supply(for: try command("BLPOP l 0").arguments), shards: 3..<4)),
         .restore(try RestoredKeys(entry: restored)),
+        .keyspace(KeyspaceQuestion(topic: .census, shards: 3..<3)),
+        .observe(try groupRead(expecting: nil)), .observe(try groupRead(expecting: witness)),
       ]
     }
+  }
+
+  private static let witness = Witness(leadership: .max, configuration: ConfigNumber(3), marks: [8])
+
+  private static func groupRead(expecting witness: Witness?) throws -> GroupRead {
+    var question = GroupRead()
+    (question.keys, question.expected) = ([[97]], witness)
+    if witness == nil { (question.commands, question.shown) = ([try command("GET a")], [[97]]) }
+    return question
   }
 
   private static let ticket = RestoreTicket(
@@ -80,7 +91,10 @@ struct RemoteWorkTests {
     .scanned([[5]], next: ShardGroupMachine.ScanPlace(shard: 3, after: [9])),
     .scanned([], next: ShardGroupMachine.ScanPlace(shard: 4, after: nil)),
     .scanned([], next: nil), .ok, .elsewhere, .backup(.lost), .backup(.busy),
-    .backup(.piece(piece)),
+    .backup(.piece(piece)), .prepared(.busy), .observed(.unchanged), .observed(.tooLong),
+    .observed(.seen(.init(serial: 0, holds: true, replies: [.null], shown: []), witness)),
+    .changes(KeyChanges(keys: [[1]], next: ChangeCursor(leadership: 7, position: 300))),
+    .census([.init(number: 3, keys: 5, withDeadline: 2, meanLifeMilliseconds: 900)]),
   ]
 
   private static let piece = {

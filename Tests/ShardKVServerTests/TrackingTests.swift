@@ -70,4 +70,14 @@ struct TrackingTests {
     #expect(try leader.ask("ACL CAT geo", client).contains("geoadd"))
     #expect(try leader.ask("ACL SETUSER x", client).contains("settings"))
   }
+
+  @Test func aKeyThatIsReadBehindItsOwnWriteIsTracked() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let (reader, writer) = (leader.seat.table.redis(1), leader.seat.table.redis(2))
+    _ = try leader.ask("HELLO 3", reader)
+    _ = try leader.ask("CLIENT TRACKING on NOLOOP", reader)
+    #expect(try leader.ask("SET k v\r\nGET k", reader) == "+OK;$1;v;")
+    _ = try leader.ask("SET k w", writer)
+    #expect(leader.text(reader) == ">2;$10;invalidate;*1;$1;k;")
+  }
 }

@@ -135,7 +135,10 @@ struct PlainStoreTests {
         let later = model.clock + UInt64(random.next(in: 0...9))
         var seen = model
         seen.clock = later
-        let expected = commands.map { Self.outcome(of: $0, group, owners, &seen) }
+        var expected = commands.map { Self.outcome(of: $0, group, owners, &seen) }
+        // Nothing overtakes a command that must be sent again.
+        let end = expected.firstIndex { !$0.isReply }.map { $0 + 1 } ?? expected.count
+        for place in end..<expected.count { expected[place] = .later }
         #expect(groups[group].machine.answer(commands, now: later) == expected)
       }
       let expected = commands.map { Self.outcome(of: $0, group, owners, &model) }

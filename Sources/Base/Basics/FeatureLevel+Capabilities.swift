@@ -111,6 +111,15 @@ extension FeatureLevel {
   package static let untouchedKeys = six
   package var allowsUntouchedKeys: Bool { self >= .untouchedKeys }
 
+  /// Runs of a pipeline that span groups are one transaction, and no command overtakes one whose
+  /// shard is elsewhere.
+  package static let atomicRuns = six
+  package var allowsAtomicRuns: Bool { self >= .atomicRuns }
+
+  /// Leaders tell the nodes of other groups which keys change, for CLIENT TRACKING.
+  package static let remoteTracking = six
+  package var allowsRemoteTracking: Bool { self >= .remoteTracking }
+
   /// A node that stops asks other nodes to close their connections first. This depends on the
   /// programs at both ends of a connection, not on the level of a group.
   package static let stopAnnouncements = six

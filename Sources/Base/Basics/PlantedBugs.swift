@@ -194,6 +194,15 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
   /// The bugs that need entries that are only on the disk.
   package static var inStoredLog: Self { Self(rawValue: 0b111 << 99) }
 
+  /// A read over several groups does not ask them whether its keys have changed meanwhile.
+  package static var readsUnchecked: Self { Self(rawValue: 1 << 102) }
+  /// A script over several groups is finished with replies that were guessed.
+  package static var guessesTrusted: Self { Self(rawValue: 1 << 103) }
+  /// Each group gets its share of a pipeline when it is the turn of its first command.
+  package static var pipelinesReordered: Self { Self(rawValue: 1 << 104) }
+  /// The bugs in what saves rounds between groups.
+  package static var inShortcuts: Self { Self(rawValue: 0b111 << 102) }
+
   /// All planted bugs with their names for `shardkv-sim --bug`.
   package static let named: [(name: String, bug: PlantedBugs)] = [
     ("reply-before-disk", .replyBeforeDisk),
@@ -266,6 +275,9 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
     ("withdrawals-ignored", .withdrawalsIgnored),
     ("level-assumed", .levelAssumed),
     ("departures-unnoticed", .departuresUnnoticed),
+    ("reads-unchecked", .readsUnchecked),
+    ("guesses-trusted", .guessesTrusted),
+    ("pipelines-reordered", .pipelinesReordered),
     ("reads-replaced-entries", .readsReplacedEntries),
     ("replays-uncommitted", .replaysUncommitted),
     ("stored-memberships-forgotten", .storedMembershipsForgotten),

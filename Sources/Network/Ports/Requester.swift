@@ -12,6 +12,8 @@ package struct Requester: Hashable, Sendable {
     case scripts
     /// The two sides of transactions over several groups.
     case coordinator, participant
+    /// Reads over several groups.
+    case reader
   }
 
   package let origin: Origin

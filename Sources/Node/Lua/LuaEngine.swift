@@ -177,12 +177,13 @@ package final class LuaEngine: ScriptEngine {
           functions.run(function, self.state, state, on: stage)
         },
         mustStop: { [stop, batch] in
-          stop.isFor(batch) || stage.pointee.isInterrupted
+          stop.isFor(batch) || stage.pointee.mustEnd()
             || limit.map { Self.processorTime > $0 } ?? false
         })
     }
     // The stage knows what the answer of an interrupted script is.
-    let isInterrupted = stage.isInterrupted && !(state.isStopped && stop.isFor(batch))
+    let isVoid = stage.isInterrupted || status == LuaLibrary.memoryError && stage.isGuessing
+    let isInterrupted = isVoid && !(state.isStopped && stop.isFor(batch))
     let end = isInterrupted ? .finished(.null) : self.end(status, call)
     lua.setTop(main, 0)
     if state.bytes > bytesMax / 4 {
@@ -216,12 +217,7 @@ package final class LuaEngine: ScriptEngine {
     if state.isStopped, !stop.isFor(batch) {
       return .ended(CommandError("ERR Error registering functions: ERR FUNCTION LOAD timeout"))
     }
-    if state.isStopped {
-      return .ended(
-        CommandError(
-          "ERR Script killed by user with SCRIPT KILL, or because it ran for too long. Nothing was "
-            + "changed"))
-    }
+    if state.isStopped { return .ended(.scriptKilled) }
     guard let status else { return .finished(functions.reply(at: -1, state)) }
     guard status != LuaLibrary.memoryError else {
       return .ended(

@@ -12,7 +12,7 @@ package enum OperationOwner: UInt8, Sendable {
 
   // Parts of a shard group's service.
   case forwarding, directory, messages, notifications, remoteStreams, remoteWaits, scriptSearch
-  case transactions, departures
+  case transactions, departures, remoteChanges, census
 }
 
 extension Clerk {

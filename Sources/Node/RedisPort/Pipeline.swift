@@ -104,6 +104,14 @@ struct Pipeline: Sendable {
   var hasTriedAfterClose = false
   /// The position of a read that must be carried out alone, so that its answer can come in parts.
   var longRead: Int?
+  /// The most commands of a run that is one transaction over several groups.
+  var atomicCountMax = Int.max
+
+  /// Whether the present run is such a transaction.
+  var isAtomicRun: Bool {
+    get { commands.isAtomic }
+    set { commands.isAtomic = newValue }
+  }
 
   /// Begins the next group of requests, after ``clear()``.
   mutating func begin(_ number: UInt64) {
@@ -130,7 +138,7 @@ struct Pipeline: Sendable {
     phase = .new
     waitsSince = nil
     if blocked != nil { blocked = nil }
-    (hasWaited, hasTriedAfterClose, longRead) = (false, false, nil)
+    (hasWaited, hasTriedAfterClose, longRead, atomicCountMax) = (false, false, nil, .max)
   }
 
   /// Capacity that is kept for the next group of requests; it costs an idle client a few hundred
@@ -218,7 +226,18 @@ struct Pipeline: Sendable {
 
   @inline(__always)
   var runCommands: KeyedCommands {
-    run.count == commands.count ? commands : KeyedCommands(run.map { commands[$0] })
+    run.count == commands.count ? commands : partialRun()
+  }
+
+  private func partialRun() -> KeyedCommands {
+    var part = KeyedCommands(run.map { commands[$0] })
+    part.isAtomic = isAtomicRun
+    return part
+  }
+
+  /// Selects all open commands that belong, in any order, as a planted bug.
+  mutating func chooseAll(_ belongs: (KeyedCommand) -> Bool) {
+    run = replies.indices.filter { replies[$0] == nil && belongs(commands[$0]) }
   }
 
   /// Replaces the IDs of an XREAD that waits by those after which it has seen nothing.
@@ -337,62 +356,4 @@ struct Pipeline: Sendable {
   }
 
   private static let usualAnswerBytes = 32
-
-  /// The keys of the present or next commands.
-  var keys: [[UInt8]] {
-    switch (stage, tail) {
-    case (.commands, _): run.flatMap { commands[$0].keys }
-    case (.tail, .watch(let keys)): keys
-    case (.tail, .commit(let transaction)): transaction.keys
-    case (.tail, .keyspace), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
-      (.tail, .undivided),
-      (.tail, nil), (.idle, _):
-      []
-    }
-  }
-
-  /// Whether the commands change keys.
-  @inline(__always)
-  var isWrite: Bool {
-    switch (stage, tail) {
-    case (.commands, _):
-      commands.isWrite
-        && (run.count == commands.count || run.contains { commands.facts[$0].isWrite })
-    case (.tail, .commit(let transaction)): transaction.isWrite
-    case (.tail, .keyspace(let command, _)): command.isWrite
-    case (.tail, .watch), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
-      (.tail, .undivided), (.tail, nil),
-      (.idle, _):
-      false
-    }
-  }
-
-  /// Whether the commands of a transaction have no keys, but are carried out with those of a group.
-  var isKeylessTransaction: Bool {
-    guard stage == .tail, case .commit(let transaction)? = tail else { return false }
-    return !transaction.commands.isEmpty && transaction.keys.isEmpty
-  }
-
-  /// Whether one of the commands runs a script.
-  var runsScript: Bool {
-    switch (stage, tail) {
-    case (.commands, _): commands.runsScript && run.contains { commands[$0].runsScript }
-    case (.tail, .commit(let transaction)): transaction.commands.runsScript
-    default: false
-    }
-  }
-
-  /// The request to carry out now; `nil`: only this node can answer it.
-  @inline(__always)
-  var request: StoreRequest? {
-    switch (stage, tail) {
-    case (.commands, _): .commands(runCommands)
-    case (.tail, .watch(let keys)): .versions(keys)
-    case (.tail, .commit(let transaction)): .multiExec(transaction)
-    case (.tail, .keyspace): sweep?.question.map { .keyspace($0) }
-    case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, .undivided),
-      (.tail, nil), (.idle, _):
-      nil
-    }
-  }
 }

@@ -79,15 +79,43 @@ extension RedisPort {
 
   /// A client has left. If a blocking command of it is under way, that must take nothing.
   mutating func withdrawAttempt(of client: RedisClient) {
-    guard case .underWay = client.pipeline.phase, client.pipeline.takesElements else { return }
+    guard case .underWay = client.pipeline.phase else { return }
+    noteAbandoned(client, Requester(.redis, client.connection, request: client.pipeline.number))
+    guard client.pipeline.takesElements else { return }
     client.pipeline.hasTriedAfterClose = true
     blocked.withdrawn.append(client.connection)
+  }
+
+  /// Decides about the next request of a client that has closed its side.
+  /// - Returns: `false` if it was refused.
+  mutating func admitAfterClose(_ client: RedisClient, _ requester: Requester) -> Bool {
+    noteAbandoned(client, requester)
+    if !client.pipeline.takesElements || mayTryAfterClose(client) { return true }
+    fail(client, Self.closed)
+    return false
+  }
+
+  private mutating func noteAbandoned(_ client: RedisClient, _ requester: Requester) {
+    guard servesOtherGroups, client.pipeline.runsScript else { return }
+    abandonedScripts.add(requester, now: now.monotonic)
+  }
+
+  /// Withdraws the scripts that still run long after their clients have left.
+  mutating func withdrawScripts() {
+    while let script = abandonedScripts.takeDue(now: now.monotonic) {
+      if let client = clients.take(script.connection) {
+        let isOver = client.pipeline.number != script.request || client.pipeline.isIdle
+        clients.putBack(client)
+        if isOver { continue }
+      }
+      blocked.withdrawn.append(script.connection)
+    }
   }
 
   /// Decides about the blocking command of a client that has closed its side. It may only have
   /// finished sending, so it gets what this replica can give it at once. A later attempt could take
   /// what has arrived since.
-  func mayTryAfterClose(_ client: RedisClient) -> Bool {
+  private func mayTryAfterClose(_ client: RedisClient) -> Bool {
     defer { client.pipeline.hasTriedAfterClose = true }
     return !client.pipeline.hasTriedAfterClose && client.pipeline.waitsSince == nil
       && client.pipeline.blocked == nil
@@ -97,7 +125,7 @@ extension RedisPort {
 
   package var hasWithdrawn: Bool { !blocked.withdrawn.isEmpty }
 
-  /// The clients that have left while a blocking command of theirs was under way.
+  /// The clients that have left while a blocking command or a script of theirs was under way.
   package mutating func takeWithdrawn() -> [ConnectionID] {
     defer { blocked.withdrawn = [] }
     return blocked.withdrawn

@@ -25,6 +25,7 @@ extension RedisPort {
         if client.pipeline.isEmpty { return nil }
         client.pipeline.stage = .commands
       }
+      if awaitsRemoteChanges, holdForTracking(client) { return nil }
       writeAnswers(of: client)
       if client.pipeline.isIdle { continue }
       switch client.pipeline.phase {
@@ -224,7 +225,7 @@ extension RedisPort {
       pipeline.add(style.bytes(.error(CommandError.arity(command.description.name).text)))
     } else if !server.knowsLevel, !settings.bugs.contains(.levelAssumed) {
       pipeline.tail = .undivided(command, style)
-    } else if !isAtomic(command), let spread = SpreadCommand(command, layout: layout) {
+    } else if !allowsTransactions, let spread = SpreadCommand(command, layout: layout) {
       pipeline.add(spread, style)
     } else if spansShards {
       pipeline.add(command, style, mayBeStale: mayBeStale)
@@ -236,10 +237,9 @@ extension RedisPort {
   /// Whether a command can have keys of any shards.
   var spansShards: Bool { hasOneOwner || server.replica.level.allowsCrossGroupTransactions }
 
-  /// MSET is a transaction, unless the cluster is being upgraded. For the other commands that can
-  /// be divided, clients prefer speed.
-  private func isAtomic(_ command: KeyedCommand) -> Bool {
-    command.growsData && server.replica.level.allowsCrossGroupTransactions && !knowsOlderGroup
+  /// Whether all groups take part in transactions. Otherwise commands are divided if they can be.
+  private var allowsTransactions: Bool {
+    server.replica.level.allowsCrossGroupTransactions && !knowsOlderGroup
   }
 
   /// Clients of Redis Sentinel do not follow redirections, and would ask a former leader forever. A

@@ -7,7 +7,7 @@ import ShardKV
 import StoreRequests
 
 /// Why an action for a client has no result.
-package enum ActionRefusal: Sendable {
+package enum ActionRefusal: Equatable, Sendable {
   /// The action was certainly not carried out, and is repeated, because the leader or the owner of
   /// the shard may change.
   case notNow
@@ -68,7 +68,7 @@ extension RedisPort {
     guard let client = takeWaiting(requester) else { return nil }
     defer { clients.putBack(client) }
     let isSimple =
-      client.pipeline.stage == .commands
+      client.pipeline.stage == .commands && !client.pipeline.isAtomicRun
       && !client.pipeline.commands.facts.contains { $0.keyPlaces.count > 1 }
     return isSimple ? nil : client.pipeline.request
   }
@@ -136,6 +136,12 @@ extension RedisPort {
   /// An action was not carried out.
   package mutating func refused(_ requester: Requester, _ refusal: ActionRefusal) {
     guard let client = takeWaiting(requester) else { return }
+    if client.pipeline.stage == .commands, client.pipeline.isAtomicRun, refusal != .unknown {
+      // The commands for the other groups may be possible.
+      _ = divideAtomicRun(after: [], &client.pipeline)
+      client.pipeline.phase = .new
+      return leave(consume client)
+    }
     switch refusal {
     case .overloaded, .busy, .noRoom, .failed:
       if continueWaiting(client) { return leave(consume client) }
@@ -270,6 +276,7 @@ extension RedisPort {
     guard client.pipeline.stage == .commands, client.pipeline.run.count == outcomes.count else {
       return fail(client, Self.unknown)
     }
+    if client.pipeline.isAtomicRun, divideAtomicRun(after: outcomes, &client.pipeline) { return }
     var isOpen = false
     for (place, outcome) in zip(client.pipeline.run, outcomes) {
       switch outcome {
@@ -285,7 +292,7 @@ extension RedisPort {
         } else {
           client.pipeline.setReply(reply, at: place)
         }
-      case .later: client.pipeline.waitsSince = nil
+      case .later: if !isOpen { client.pipeline.waitsSince = nil }
       case .wrongGroup, .notReady:
         guard settings.routing == .redirect else {
           isOpen = true

@@ -17,16 +17,18 @@ extension RedisPort {
   mutating func submit(_ client: RedisClient) -> Submission {
     let requester = Requester(.redis, client.connection, request: client.pipeline.number)
     if client.pipeline.stage == .tail, case .describe? = client.pipeline.tail {
-      return .action(.report(requester))
+      let countsKeys = servesOtherGroups && client.pipeline.showsKeyCounts
+      return .action(countsKeys ? .reportWithKeys(requester) : .report(requester))
     }
-    choose(&client.pipeline)
+    if client.pipeline.stage == .commands, !servesOtherGroups, blocked.isEmpty {
+      client.pipeline.chooseRun(upTo: nil)
+    } else {
+      choose(&client.pipeline, isTouching: client.session.isTouching)
+    }
     if server.lacksMap || !server.knowsLevel && dependsOnLevel(client.pipeline) {
       return stall(client)
     }
-    if client.state.isFinished, client.pipeline.takesElements, !mayTryAfterClose(client) {
-      fail(client, Self.closed)
-      return .answered
-    }
+    if client.state.isFinished, !admitAfterClose(client, requester) { return .answered }
     if client.pipeline.stage == .tail {
       switch client.pipeline.tail {
       case .keyspace(let command, _)?
@@ -121,24 +123,16 @@ extension RedisPort {
   private static let checkedBytesMin = 1 << 20
   private static let extraBytesMax = 8 << 20
 
-  /// Selects the commands that are carried out together; for a proxy those of one group.
-  func choose(_ pipeline: inout Pipeline) {
+  /// Selects the commands that are carried out together.
+  /// - Parameter isTouching: whether they count as uses of their keys, as locks always do.
+  func choose(_ pipeline: inout Pipeline, isTouching: Bool) {
     switch (pipeline.stage, pipeline.tail) {
     case (.commands, _):
       guard settings.routing == .proxy, !ownsAll, let first = pipeline.firstOpen else {
-        return pipeline.chooseRun(upTo: blocked.isEmpty ? nil : { mayServe($0) })
+        return pipeline.chooseRun(upTo: { mayServe($0) })
       }
-      func owner(_ command: KeyedCommand) -> GroupID {
-        configuration.owner(of: command.keys.first.map { layout.shard(of: $0) } ?? Self.keyless)
-      }
-      func spansGroups(_ command: KeyedCommand, _ group: GroupID) -> Bool {
-        command.facts.keyPlaces.count > 1
-          && command.keys.contains { configuration.owner(of: layout.shard(of: $0)) != group }
-      }
-      let group = owner(first)
-      let isSpanning = spansGroups(first, group)
-      pipeline.chooseRun(
-        upTo: { mayServe($0) }, { owner($0) == group && spansGroups($0, group) == isSpanning })
+      pipeline.isAtomicRun = isTouching && chooseAtomicRun(&pipeline)
+      if !pipeline.isAtomicRun { chooseRun(&pipeline, from: first) }
     case (.tail, .keyspace(let command, _)):
       var sweep = pipeline.sweep ?? KeyspaceSweep(command, database: pipeline.database, layout)
       sweep.question = question(for: command, &sweep)
@@ -147,9 +141,32 @@ extension RedisPort {
     }
   }
 
+  /// Selects the next commands for the group of the first.
+  private func chooseRun(_ pipeline: inout Pipeline, from first: KeyedCommand) {
+    func owner(_ command: KeyedCommand) -> GroupID {
+      configuration.owner(of: command.keys.first.map { layout.shard(of: $0) } ?? Self.keyless)
+    }
+    func spansGroups(_ command: KeyedCommand, _ group: GroupID) -> Bool {
+      command.facts.keyPlaces.count > 1
+        && command.keys.contains { configuration.owner(of: layout.shard(of: $0)) != group }
+    }
+    let group = owner(first)
+    let isSpanning = spansGroups(first, group)
+    func belongs(_ command: KeyedCommand) -> Bool {
+      owner(command) == group && spansGroups(command, group) == isSpanning
+    }
+    if settings.bugs.contains(.pipelinesReordered) { return pipeline.chooseAll(belongs) }
+    pipeline.chooseRun(upTo: { mayServe($0) }, belongs)
+  }
+
   /// The shard that determines the group for the pipeline; `nil`: this node's own group.
   private func shard(of pipeline: Pipeline) -> ShardID? {
     if let question = pipeline.sweep?.question { return ShardID(question.shards.lowerBound) }
+    if pipeline.stage == .commands, let place = pipeline.run.first,
+      let key = pipeline.commands[place].keys.first
+    {
+      return layout.shard(of: key)
+    }
     if let key = pipeline.keys.first { return layout.shard(of: key) }
     return pipeline.runsScript || pipeline.isKeylessTransaction ? Self.keyless : nil
   }

@@ -11,6 +11,24 @@ extension RedisPort {
   /// Whether the node must say which keys change.
   package var tracksKeys: Bool { !server.tracking.clients.isEmpty }
 
+  /// Whether it must also say which keys change in other groups.
+  package var tracksRemoteKeys: Bool { tracksKeys && servesOtherGroups }
+
+  /// From now on the node hears of all changes in other groups, or that it may have missed some.
+  package mutating func noteRemoteChanges() {
+    awaitsRemoteChanges = false
+    retryNow()
+  }
+
+  /// Lets a client wait that would read keys whose changes the node does not hear of yet.
+  /// - Returns: whether it waits.
+  mutating func holdForTracking(_ client: RedisClient) -> Bool {
+    guard client.session.tracking != nil else { return false }
+    if case .underWay = client.pipeline.phase { return false }
+    stall(client, withoutTimeout: true)
+    return true
+  }
+
   /// Call this before the client's request is carried out.
   mutating func track(_ keys: some Sequence<[UInt8]>, readBy client: RedisClient) {
     guard client.session.isTracked, !(client.session.tracking?.isBroadcast ?? true) else { return }
@@ -23,6 +41,7 @@ extension RedisPort {
     if client.session.tracking == nil {
       server.tracking.remove(client.connection)
     } else {
+      if !tracksKeys, servesOtherGroups { awaitsRemoteChanges = true }
       server.tracking.add(client.connection)
     }
   }
@@ -30,23 +49,41 @@ extension RedisPort {
   /// Takes what has happened to keys.
   package mutating func invalidate(_ events: [KeyEvent]) {
     if events.contains(where: { $0.kind == .flushed }) { return invalidateAll() }
-    if events.isEmpty { return }
-    let changed = events.map { ($0.key, server.tracking.takeReaders(of: $0.key)) }
+    invalidate(events.map(\.key))
+  }
+
+  /// Takes the keys that have changed in another group; `nil`: any may have.
+  package mutating func invalidate(remote keys: [[UInt8]]?) {
+    // Otherwise no client has read anything yet.
+    guard !awaitsRemoteChanges else { return }
+    if let keys { invalidate(keys) } else { invalidateAll() }
+  }
+
+  private mutating func invalidate(_ keys: [[UInt8]]) {
+    if keys.isEmpty { return }
+    let changed = keys.map { ($0, server.tracking.takeReaders(of: $0)) }
+    let read = changed.filter { !$1.isEmpty }
     for connection in server.tracking.clients {
       guard let client = clients.take(connection) else { continue }
-      for (key, readers) in changed
+      var known: Set<[UInt8]>?
+      for (key, readers) in client.session.tracking?.isBroadcast == true ? changed : read
       where concerns(key, client, wasRead: readers.contains(connection)) {
         let name = DatabaseNames.split(key).name
-        if !client.invalid.contains(name) { client.invalid.append(name) }
+        if known == nil { known = Set(client.invalid) }
+        if known?.insert(name).inserted == true { client.invalid.append(name) }
       }
       sendInvalidations(to: client)
       clients.putBack(client)
     }
   }
 
-  private func concerns(_ key: [UInt8], _ client: RedisClient, wasRead: Bool) -> Bool {
+  private mutating func concerns(_ key: [UInt8], _ client: RedisClient, wasRead: Bool) -> Bool {
     guard let options = client.session.tracking else { return false }
     if options.ignoresOwn, client.pipeline.isWrite, client.pipeline.keys.contains(key) {
+      // The client may be about to read what it has written, and to keep that.
+      if wasRead, client.pipeline.reads(key) {
+        server.tracking.note(key, readBy: client.connection)
+      }
       return false
     }
     guard options.isBroadcast else { return wasRead }

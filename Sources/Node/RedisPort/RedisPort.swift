@@ -39,6 +39,8 @@ package struct RedisPort: Sendable {
     case ask(Requester, ShardID, request: [UInt8], isWrite: Bool, isLong: Bool)
     /// Report the server's details with ``informed(_:_:)``.
     case report(Requester)
+    /// The same, with the keys of all groups.
+    case reportWithKeys(Requester)
     /// Report how many replicas have everything up to this index of the log, with
     /// ``counted(_:replicas:isFinal:)``.
     case countReplicas(Requester, upTo: UInt64)
@@ -95,6 +97,9 @@ package struct RedisPort: Sendable {
   private var clientIDs: ClientIDs
   var blocked = BlockedClients()
   var keyChecks = KeyChecks()
+  var abandonedScripts = AbandonedScripts()
+  /// Whether clients that have begun to track keys wait for ``noteRemoteChanges()``.
+  package internal(set) var awaitsRemoteChanges = false
   package var lacksMemoryForAnswers = false
   /// Clients that have missed a message for that reason.
   var lostSubscribers: [ConnectionID] = []
@@ -136,6 +141,8 @@ package struct RedisPort: Sendable {
 
   var now: Moment { server.replica.now }
   var layout: ShardLayout { configuration.layout }
+  /// Whether its clients can use keys that another group has.
+  package var servesOtherGroups: Bool { settings.routing == .proxy && !ownsAll }
 
   // Information for the port.
 
@@ -209,6 +216,7 @@ package struct RedisPort: Sendable {
   package mutating func next(_ replica: ReplicaState) -> Action? {
     server.replica = replica
     if !outgoing.isEmpty { return takeOutgoing() }
+    if now.monotonic >= abandonedScripts.deadline { withdrawScripts() }
     if clients.count == 0 {
       stalled = []
       return nil
@@ -268,7 +276,7 @@ package struct RedisPort: Sendable {
   package var hasStalled: Bool { !stalled.isEmpty }
   /// When the clients must be checked again, in monotonic nanoseconds.
   package var deadline: UInt64 {
-    min(clients.deadline, min(blocked.deadline, keyChecks.deadline))
+    min(min(clients.deadline, abandonedScripts.deadline), min(blocked.deadline, keyChecks.deadline))
   }
 
   mutating func makePipelineNumber() -> UInt64 {

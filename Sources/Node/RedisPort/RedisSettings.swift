@@ -74,7 +74,7 @@ extension RedisSettings {
     server.accounts = accounts
     server.wrongPasswordsMax = wrongPasswordsMax
     server.valueBytesMax = sizes.valueBytesMax
-    server.transaction.bytesMax = sizes.commandBytesMax
+    (server.transaction.commandsMax, server.transaction.bytesMax) = (.max, sizes.commandBytesMax)
     server.clientsMax = clients.clientsMax
     server.allowsDebug = allowsDebug
     server.notifications = notifications

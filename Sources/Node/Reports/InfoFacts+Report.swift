@@ -20,18 +20,25 @@ extension InfoFacts {
     if let memory = report.status.memory, let uses = memory.uses {
       memoryUses = (uses.named + [("available", memory.available)]).map { .init($0, bytes: $1) }
     }
-    let used = machine.databases()
-    let (keys, life) = machine.deadlineCounts()
+    databases = machine.census
+    isSnapshotUnderWay = report.isWritingSnapshot
+    disk = report.status.disk.map {
+      Disk(free: $0.free, total: $0.total, reserve: report.diskReserve, room: $0.room.rawValue)
+    }
+  }
+}
+
+extension ShardGroupMachine {
+  /// The databases that have keys in the shards which this group serves.
+  package var census: [InfoFacts.Database] {
+    let used = databases()
+    let (keys, life) = deadlineCounts()
     let others = used.reduce(0) { $0 + $1.withDeadline }
-    databases = used.map { database in
+    return used.map { database in
       .init(
         number: database.number, keys: database.keys,
         withDeadline: database.number == 0 ? keys - others : database.withDeadline,
         meanLifeMilliseconds: database.number == 0 ? life : 0)
-    }
-    isSnapshotUnderWay = report.isWritingSnapshot
-    disk = report.status.disk.map {
-      Disk(free: $0.free, total: $0.total, reserve: report.diskReserve, room: $0.room.rawValue)
     }
   }
 }

@@ -110,7 +110,7 @@ package struct ScriptBatch: Sendable {
         .scripts(run.restoreLibraries(payload, policy, &engine))
       default: .elsewhere
       }
-    case .nativeTransaction, .versions, .values, .backup, .restore: .elsewhere
+    case .nativeTransaction, .versions, .values, .backup, .restore, .observe: .elsewhere
     }
   }
 }

@@ -50,6 +50,8 @@ package struct ScriptScheduler: Sendable {
     let since: UInt64
     /// The last entry that the scripts can see.
     let seen: LogIndex
+    /// Whether it uses this group's keys. Passes of transactions over several groups do not.
+    let usesKeys: Bool
     /// When the thread was told to stop.
     var stoppedAt: UInt64?
   }
@@ -100,12 +102,15 @@ package struct ScriptScheduler: Sendable {
   package init() {}
 
   /// Whether writes of clients must wait.
-  package var isRunning: Bool { running != nil || isInParts }
+  package var isRunning: Bool { running?.usesKeys ?? false || isInParts }
+  /// Whether the thread has a copy of the state.
+  package var retainsState: Bool { hasBatch || isInParts }
+  private var hasBatch: Bool { if case .some = running { true } else { false } }
   /// Whether a batch can begin.
-  package var isReady: Bool { !isRunning && !waiting.isEmpty }
+  package var isReady: Bool { !retainsState && !waiting.isEmpty }
   /// Whether a request waits for an answer.
   package var isBusy: Bool {
-    running != nil || !waiting.isEmpty || !held.isEmpty || !ran.isEmpty || !unconfirmed.isEmpty
+    hasBatch || !waiting.isEmpty || !held.isEmpty || !ran.isEmpty || !unconfirmed.isEmpty
       || !search.isEmpty
   }
 
@@ -193,7 +198,8 @@ package struct ScriptScheduler: Sendable {
     let jobs = Array(waiting.prefix(Self.batchMax))
     waiting.removeFirst(jobs.count)
     defer { nextNumber += 1 }
-    running = Running(number: nextNumber, jobs: jobs, since: now, seen: seen)
+    let usesKeys = jobs.contains { $0.requester.origin != .coordinator }
+    running = Running(number: nextNumber, jobs: jobs, since: now, seen: seen, usesKeys: usesKeys)
     return (nextNumber, jobs)
   }
 

@@ -110,6 +110,8 @@ package struct NodeSettings: Sendable {
   package var shardGroup = MachineLimits()
   /// The most unanswered requests. Above that, a request is refused as overloaded.
   package var requestsMax = 65_536
+  /// How often a read over several groups is tried without locks.
+  package var optimisticReadsMax = 3
   /// The pause between attempts to reach another replica.
   package var reconnectMilliseconds = 20...200
   /// How long a node that was asked to stop waits for active requests.

@@ -21,6 +21,7 @@ extension Node {
       case .redis: service.address(of: requester.connection)
       case .scripts: "a batch of scripts"
       case .coordinator, .participant: "a transaction over several groups"
+      case .reader: "a read over several groups"
       }
     return address ?? "a client that has left"
   }

@@ -159,7 +159,8 @@ extension Node {
     switch requester.origin {
     case .native: break
     case .http: return http.refused(requester, body)
-    case .redis, .scripts, .coordinator, .participant: return tell(.refused(requester, body))
+    case .redis, .scripts, .coordinator, .participant, .reader:
+      return tell(.refused(requester, body))
     }
     guard callers.contains(requester.connection) else { return }
     switch body {

@@ -7,7 +7,10 @@ import ShardMap
 
 /// What only a leader has. It is created when the replica begins to lead, and dropped as a whole.
 struct LeaderState: Sendable {
+  /// A random number that tells this leadership from all others.
+  let number: UInt64
   var traffic: ShardTraffic
+  var changes: ChangeLog
   /// Whether the last search for keys to evict found none.
   var hasNoVictims = false
 }
@@ -16,13 +19,16 @@ struct LeaderState: Sendable {
 extension ShardGroupService {
   mutating func beginLeading(seed: UInt64) {
     leadership = LeaderState(
+      number: seed,
       traffic: ShardTraffic(
-        layout: identity.layout, measures: measures, now: now.monotonic, seed: seed))
+        layout: identity.layout, measures: measures, now: now.monotonic, seed: seed),
+      changes: ChangeLog(leadership: seed))
     transactions.beginLeading(seed: ~seed)
   }
 
   mutating func endLeading() {
     measures = leadership?.traffic.measures ?? measures
+    for node in leadership?.changes.nodes ?? [] { outbox.append(.redirect(node)) }
     leadership = nil
     migration.endLeading()
     transactions.endLeading()

@@ -78,7 +78,10 @@ extension ShardGroupMachine {
   /// Whether this group must coordinate the request, because it has only some of the keys.
   func spansGroups(_ request: StoreRequest, _ level: FeatureLevel) -> Bool {
     guard !ownsAll, level.allowsCrossGroupTransactions else { return false }
-    guard case .commands(let commands) = request else { return isShared(request.keys) }
+    if case .observe = request { return false }
+    guard case .commands(let commands) = request, !commands.isAtomic else {
+      return isShared(request.keys)
+    }
     return commands.facts.contains { $0.keyPlaces.count > 1 }
       && commands.contains { $0.keys.count > 1 && isShared(Array($0.keys)) }
   }
@@ -215,7 +218,7 @@ extension KeyspaceQuestion.Topic {
   fileprivate var readsKeys: Bool {
     switch self {
     case .count, .matching, .scan, .scanFrom, .anyKey, .database, .restoreTicket: true
-    case .flush, .raiseRevisions, .scripts, .notify, .supply: false
+    case .flush, .raiseRevisions, .scripts, .notify, .supply, .census: false
     }
   }
 }

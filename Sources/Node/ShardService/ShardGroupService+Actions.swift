@@ -32,8 +32,7 @@ extension ShardGroupService {
     if !writes.isEmpty, let action = propose(writes.takeServed(level)) { return action }
     if !clockReads.isEmpty, let action = serveClockReads(replica) { return action }
     if let requester = forwarding.takeLocalRead() { return .read(requester) }
-    sendToOtherNodes(&clerk)
-    if redis.tracksKeys { machine.listsEvents = true }
+    if hasWorkForOtherNodes { sendToOtherNodes(&clerk) }
     if scripts.isBusy || !outbox.isEmpty, let action = nextOfScripts(replica, &clerk) {
       return action
     }
@@ -47,6 +46,7 @@ extension ShardGroupService {
     while let wanted = redis.next(replica) {
       if let action = execute(wanted, replica, &clerk) { return action }
     }
+    if redis.awaitsRemoteChanges { continueTracking(&clerk) }
     if redis.hasWithdrawn { withdrawAttempts(&clerk) }
     if messages.isWaiting {
       answer(messages.send(to: directory.otherNodes(machine.configuration), &clerk, now))
@@ -73,7 +73,18 @@ extension ShardGroupService {
     return nil
   }
 
+  /// Checked before each action, where a call would cost more than all of this.
+  @inline(__always)
+  private var hasWorkForOtherNodes: Bool {
+    hasTracking || redis.tracksKeys || notifier.isWaiting || keyUses.areWaiting
+      || memory.lacking > 0 || !remoteStreams.isEmpty || redis.hasKeysToCheck
+      || redis.hasForeignWaits || now.monotonic >= remoteWaits.deadline
+  }
+
+  @inline(never)
   private mutating func sendToOtherNodes(_ clerk: inout Clerk) {
+    if redis.tracksKeys { machine.listsEvents = true }
+    if hasTracking || redis.tracksKeys { continueTracking(&clerk) }
     if notifier.isWaiting {
       notifier.send(to: directory.nodesOfOtherGroups(machine.configuration), &clerk, now)
     }
@@ -124,6 +135,10 @@ extension ShardGroupService {
         answerTimeout: isLong ? ScriptScheduler.longestNanoseconds : nil)
     case .tellNodes(let requester, let request, let own): messages.add(request, own, for: requester)
     case .report(let requester): return .report(requester)
+    case .reportWithKeys(let requester):
+      let waits = census.ask(
+        for: requester, machine.configuration, besides: identity.groupIdentity, &clerk, now)
+      return waits ? nil : .report(requester)
     case .countReplicas(let requester, let index):
       if countsFollowers(replica) {
         return .countReplicas(requester, upTo: LogIndex(rawValue: index))
@@ -281,9 +296,10 @@ extension ShardGroupService {
 
   /// - Returns: whether a script was running.
   mutating func killScript() -> Bool {
+    let wasCoordinated = !scripts.isRunning && transactions.killScript()
     let (wasRunning, step) = scripts.kill(now: now.monotonic)
     if let step { outbox.append(ServiceAction(step)) }
-    return wasRunning
+    return wasRunning || wasCoordinated
   }
 
   mutating func takeScriptEffects() {
@@ -313,7 +329,7 @@ extension ShardGroupService {
       case .propose(let write): return .propose(write)
       case .confirm(let requester): return .read(requester)
       case .readClock: return .readClock
-      case .run(let requester, let command): addScripts(.commands([command]), of: requester)
+      case .run(let requester, let commands): addScripts(.commands(commands), of: requester)
       case .deliver(let requester, let message): take(message, of: requester)
       case .complete(let requester, let completion): complete(requester, completion)
       case .publish(let messages): redis.publish(messages)

@@ -40,7 +40,7 @@ extension ShardGroupService {
       } else {
         answer(reader, now: time)
       }
-    case nil: complete(requester, .result(.ok))
+    case nil: answerPart(requester, context, now: time)
     case .native(.get(let key))?:
       let reply = machine.reply(toReadOf: key)
       if case .value(let value, _, _) = reply {
@@ -61,6 +61,17 @@ extension ShardGroupService {
     return .taken
   }
 
+  /// Answers a confirmed read of one of the service's own parts.
+  private mutating func answerPart(_ requester: Requester, _ context: ReadContext, now: UInt64) {
+    guard let request = transactions.question(of: requester) else {
+      return complete(requester, .result(.ok))
+    }
+    if machine.hasDeadline(of: request.keys, before: context.time) {
+      return clockReads.add(request, of: requester, context)
+    }
+    complete(requester, .result(result(of: request, now: now, bytesMax: .max)))
+  }
+
   /// The locks that a confirmed read must wait for; `nil`: there are none.
   private mutating func locks(before request: ServiceRequest?, of requester: Requester) -> Wait? {
     if settings.bugs.contains(.readsIgnoreLocks) { return nil }
@@ -78,6 +89,7 @@ extension ShardGroupService {
         case .slots: .shards(0..<identity.layout.shardCount, upTo: machine.locks.serial)
         }
       redis.putBack(reader)
+    case nil: wait = .keys(transactions.question(of: requester)?.keys ?? [])
     default: return nil
     }
     return isBlocked(wait) ? wait : nil
@@ -314,6 +326,15 @@ extension ShardGroupService {
     case .values(let keys):
       return machine.values(of: keys, now: now, bytesMax: bytesMax).map { .values($0) }
         ?? .elsewhere
+    case .observe(let question):
+      guard let number = leadership?.number else { return .observed(.changed) }
+      let answer = machine.observe(question, now: now, leadership: number, &counts)
+      if case .seen(let trial, _) = answer, trial.holds {
+        leadership?.traffic.countReads(question.commands, trial.replies.map { .reply($0) })
+        keyUses.add(machine.noteUse(of: question.commands))
+        redis.count(counts)
+      }
+      return .observed(answer)
     // These are answered earlier.
     case .backup: return .backup(.lost)
     case .restore, .nativeTransaction: return .elsewhere

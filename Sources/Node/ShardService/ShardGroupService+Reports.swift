@@ -18,7 +18,7 @@ extension ShardGroupService {
     usage.isCopyingShards = !machine.copies.isEmpty
     (usage.dataBytes, usage.requestBytes) = (machine.memoryBytes, redis.requestBytes)
     usage.partBytes = machine.parts.bytes
-    usage.retainsState = scripts.isRunning || !outgoingStreams.isEmpty || backups.deadline < .max
+    usage.retainsState = scripts.retainsState || !outgoingStreams.isEmpty || backups.deadline < .max
     usage.evicts = evicts
     usage.awaitsCommittedWrites = transactions.awaitsCommittedWrites
     usage.isBusy = isBusy
@@ -75,6 +75,7 @@ extension ShardGroupService {
   func information(_ report: ServerReport, _ replica: ReplicaState) -> InfoFacts {
     var facts = InfoFacts(report, machine, now: replica.now)
     facts.program = settings.redis.program
+    if redis.servesOtherGroups { facts.databases = census.total(with: facts.databases) }
     let acknowledging =
       countsFollowers(replica)
       ? report.followers.count { $0.match.rawValue >= replica.applied }

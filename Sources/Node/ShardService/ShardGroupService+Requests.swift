@@ -77,6 +77,7 @@ extension ShardGroupService {
     where context.awaitsMemory && (request.growsData || request.needsScriptEngine):
       return .wait(.memory)
     case (.taken, .peer(.transaction(let message), _, _)): take(message, of: requester)
+    case (.taken, .peer(.changes(let request), _, _)): take(request, of: requester)
     case (.taken, .peer(.store(let request), _, _)): take(request, of: requester)
     case (.propose, .native(.write)), (.propose, .peer):
       if scripts.isRunning, context.mayWait { return .wait(.data(request, orScripts: true)) }
@@ -123,6 +124,7 @@ extension ShardGroupService {
     // An earlier leader may have begun a transaction at a level that was never committed.
     case .peer(.transaction(.outcome), _, _): .taken
     case .peer(.transaction, _, _) where level.allowsCrossGroupTransactions: .taken
+    case .peer(.changes, _, _): .taken
     case .peer: .reply(ServiceRequest.unreadable)
     case .native:
       .reply(

@@ -142,6 +142,7 @@ extension ShardGroupService {
     }
     let events = machine.takeEvents()
     if redis.tracksKeys { redis.invalidate(events) }
+    if hasTracking, leadership?.changes.isRecording == true { leadership?.changes.add(events) }
     if events.contains(where: { $0.kind == .flushed }) { checkAllAwaited() }
     if redis.hasBlocked { for event in events { wakeClients(waitingFor: event.key) } }
     if !remoteWaits.isEmpty { answerWaits(for: events.map(\.key)) }
@@ -156,6 +157,7 @@ extension ShardGroupService {
 
   private var needsEvents: Bool {
     notifier.inForce.areSent || redis.hasBlocked || redis.tracksKeys || !remoteWaits.isEmpty
+      || hasTracking
   }
 
   private mutating func noteLocks(unlocked keys: [[UInt8]]) {

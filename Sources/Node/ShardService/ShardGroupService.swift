@@ -45,6 +45,8 @@ package struct ShardGroupService: NodeService {
   var outgoingStreams = OutgoingStreams()
   var remoteStreams = RemoteStreams()
   var remoteWaits = RemoteWaits()
+  var remoteChanges = RemoteChanges()
+  var census = KeyCensus()
   var messages = MessageRelay(for: .messages)
   var notifier: KeyspaceNotifier
 
@@ -64,6 +66,8 @@ package struct ShardGroupService: NodeService {
   /// Whether the leader's next step must not wait: no group may be serving a moving shard, or keys
   /// must be evicted.
   var isHurried = false
+  /// Whether keys are tracked for, or at, nodes of other groups. Every turn checks this.
+  var hasTracking = false
   /// Whether ``next(_:_:)`` was called in this turn.
   var hasActed = false
   /// How many shards had not arrived when waiting clients were last continued.
@@ -86,7 +90,9 @@ package struct ShardGroupService: NodeService {
       settings.redis, address: directory.ownAddress, replica: identity.replica,
       group: identity.group, identity: identity.groupIdentity, layout: identity.layout)
     notifier = KeyspaceNotifier(settings.redis.notifications)
-    transactions = TransactionManager(requestsMax: settings.requestsMax, bugs: settings.bugs)
+    transactions = TransactionManager(
+      requestsMax: settings.requestsMax, optimisticReadsMax: settings.optimisticReadsMax,
+      bugs: settings.bugs)
     migration = Migration(identity, Migration.Settings(settings))
     backups = HeldShards(pieceBytesMax: settings.backupPieceBytes)
   }
@@ -165,6 +171,10 @@ package struct ShardGroupService: NodeService {
       if let (place, isSupplied) = remoteWaits.answered(operation, outcome) {
         redis.continueForeignWait(at: place, isSupplied: isSupplied)
       }
+    case .remoteChanges:
+      redis.invalidate(remote: remoteChanges.answered(operation, outcome, now: now.monotonic))
+    case .census:
+      if let client = census.answered(operation, outcome) { outbox.append(.report(client)) }
     case .scriptSearch: scripts.answered(operation, outcome)
     case .transactions: transactions.answered(operation, outcome)
     case .departures: transactions.answeredDeparture(operation, outcome)
@@ -185,7 +195,7 @@ package struct ShardGroupService: NodeService {
     case .scripts:
       scripts.complete(requester, completion, now: now.monotonic)
       takeScriptEffects()
-    case .coordinator, .participant: transactions.complete(requester, completion)
+    case .coordinator, .participant, .reader: transactions.complete(requester, completion)
     }
   }
 
@@ -212,6 +222,7 @@ package struct ShardGroupService: NodeService {
     // With the next tick.
     if redis.hasStalled || !remoteStreams.isEmpty { return 1 }
     time = min(min(time, redis.deadline), min(backups.deadline, remoteWaits.deadline))
+    if hasTracking { time = min(time, trackingDeadline) }
     return max(1, min(time, scripts.deadline))
   }
 

@@ -66,6 +66,15 @@ struct Coordinator: Sendable {
     if case .script(_, let script)? = calls[requester] { script } else { nil }
   }
 
+  /// Ends the script that has run for the longest time.
+  /// - Returns: whether there was one.
+  mutating func killScript() -> Bool {
+    let running = attempts.values.filter(\.runsScript)
+    let oldest = running.min { ($0.begunAt, $0.owner.id) < ($1.begunAt, $1.owner.id) }
+    if let id = oldest?.owner.id { attempts[id]?.kill() }
+    return oldest != nil
+  }
+
   /// Does everything that is possible now.
   mutating func advance(_ machine: ShardGroupMachine, _ context: TransactionContext) {
     while let (call, answer) = answers.popFirst() { take(answer, to: call, machine, context) }
@@ -95,7 +104,7 @@ struct Coordinator: Sendable {
         context.level.hasTransactionTime ? health.groupsWithoutTerms(now: now) : nil
       let attempt = TransactionAttempt(
         jobs, owner: owner, machine.configuration, time: time, groupsWithoutTerms: withoutTerms,
-        bugs: context.bugs)
+        silent: health.silent, context)
       proceed(attempt, machine, context)
     }
   }
@@ -182,7 +191,11 @@ struct Coordinator: Sendable {
     _ context: TransactionContext
   ) {
     let id = attempt.owner.id
-    if withdrawals.contains(attempt.jobs[0]) { attempt.fail(.withdrawn) }
+    let now = context.now.monotonic
+    if withdrawals.contains(attempt.jobs[0], now: now) { attempt.fail(.withdrawn) }
+    if now >= attempt.jobs[0].arrival.monotonic + TransactionJob.lifetime {
+      attempt.fail(.error(Self.tooSlow))
+    }
     // While this group had no shards, the participants may have concluded that it has left.
     if !machine.hasOwnedShard(since: attempt.configuration.number) { attempt.fail(.conflict) }
     var step = attempt.next()
@@ -194,7 +207,7 @@ struct Coordinator: Sendable {
       for (group, part) in parts { send(.prepare(part), .prepare(id, group), to: group, &attempt) }
     case .run(let script):
       attempt.awaited = 1
-      actions.append(.run(calls.add(.script(id, script)), script.command))
+      actions.append(.run(calls.add(.script(id, script)), script.scripts))
     case .commit(let step):
       (attempt.awaited, attempt.isProposed) = (1, true)
       actions.append(.propose(calls.add(.commit(id)), step))
@@ -207,7 +220,7 @@ struct Coordinator: Sendable {
       actions.append(.answer(attempt.jobs[0].requester, .result(result)))
       unlock(&attempt)
     case .abort(let failure):
-      repeatOrFail(attempt, failure, now: context.now.monotonic)
+      repeatOrFail(attempt, failure, now: now)
       unlock(&attempt)
     }
     keep(attempt)
@@ -272,9 +285,9 @@ struct Coordinator: Sendable {
   private mutating func repeatOrFail(
     _ attempt: TransactionAttempt, _ failure: TransactionFailure, now: UInt64
   ) {
-    var culprit = failure == .conflict || attempt.jobs.count > 1 ? nil : 0
+    var culprit = failure.isPassing || attempt.jobs.count > 1 ? nil : 0
     if case .error(_, let command?) = failure { culprit = attempt.job(ofCommand: command) }
-    if failure == .conflict { counts.conflicts += 1 }
+    if failure.isPassing { counts.conflicts += 1 }
     var again: [TransactionJob] = []
     for (place, var job) in attempt.jobs.enumerated() {
       if place == culprit {
@@ -282,20 +295,26 @@ struct Coordinator: Sendable {
         continue
       }
       // Alone, each job shows whether it is to blame.
-      if failure != .conflict, culprit == nil { job.isAlone = true }
+      if !failure.isPassing, culprit == nil { job.isAlone = true }
+      if attempt.hasOverreached { job.speculates = false }
+      job.failingSince = failure == .conflict ? job.failingSince ?? attempt.begunAt : nil
       job.notBefore = now + (job.attempts == 0 ? 0 : 250_000 << min(job.attempts, 7))
       job.attempts += 1
       if attempt.validity.isEmpty { job.earliestTime = attempt.validity.from }
-      if job.transaction.commands.runsScript { job.foundGroups = attempt.groups }
+      if job.transaction.commands.runsScript { job.foundGroups = attempt.certainGroups }
       again.append(job)
     }
     queue.putBack(again)
   }
 
   private mutating func fail(_ job: TransactionJob, _ failure: TransactionFailure) {
-    if failure != .withdrawn { counts.failed += 1 }
+    if failure != .withdrawn, !job.isPipeline { counts.failed += 1 }
     actions.append(.answer(job.requester, job.answer(failure)))
   }
+
+  private static let tooSlow = CommandError(
+    "ERR a transaction over several groups was ended after a minute. Give the keys a common tag in "
+      + "braces, such as {user1}:name. Nothing was changed")
 
   // Decisions.
 

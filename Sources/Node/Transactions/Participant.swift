@@ -166,12 +166,11 @@ struct Participant: Sendable {
     if case let lacking = lackingBytes(bytes, for: owner.id, capacity), lacking > 0 {
       let mayWait = now < waiter.since + Self.memoryTimeout
       if mayWait { lackingBytes = max(lackingBytes, lacking) }
-      return keep(waiter, mayWait, or: .refused(.noRoom))
+      return mayWait ? keep(waiter) : .refused(.noRoom)
     }
     let mayWait = now < waiter.since + Self.timeout
-    let refusal = TransactionAnswer.result(.prepared(.refused))
     if capacity.room == .sought || capacity.room == .awaited, grows {
-      return keep(waiter, mayWait, or: refusal)
+      return mayWait ? keep(waiter) : refusal(of: preparation, machine, capacity)
     }
     let isPaused = now < pausedUntil && machine.locks.locks[owner.id] == nil
     switch machine.standing(of: preparation.keys, for: owner) {
@@ -182,15 +181,30 @@ struct Participant: Sendable {
       let lock = LockStep.lock(owner, keys: preparation.keys, time: time(of: preparation, context))
       actions.append(.propose(calls.add(.lock(waiter)), lock))
       return nil
-    case .free, .awaited: return keep(waiter, mayWait, or: refusal)
-    case .refused: return refusal
+    case .free, .awaited:
+      return mayWait ? keep(waiter) : refusal(of: preparation, machine, capacity)
+    case .refused: return refusal(of: preparation, machine, capacity)
     }
   }
 
-  private mutating func keep(
-    _ waiter: Waiter, _ mayWait: Bool, or refusal: TransactionAnswer
-  ) -> TransactionAnswer? {
-    guard mayWait else { return refusal }
+  /// Tells the coordinator whether waiting helps.
+  private func refusal(
+    of preparation: Preparation, _ machine: ShardGroupMachine, _ capacity: Capacity
+  )
+    -> TransactionAnswer
+  {
+    func isStuck(_ key: [UInt8]) -> Bool {
+      let delay = machine.locks.holderID(of: key).flatMap { delays[$0] }
+      return delay != nil && delay != .coordinatorSays(.open)
+    }
+    let isBusy =
+      preparation.terms != nil && capacity.room != .sought
+      && machine.standing(of: preparation.keys) == .served
+      && (delays.isEmpty || !preparation.keys.contains(where: isStuck))
+    return .result(.prepared(isBusy ? .busy : .refused))
+  }
+
+  private mutating func keep(_ waiter: Waiter) -> TransactionAnswer? {
     waiters.append(waiter)
     return nil
   }

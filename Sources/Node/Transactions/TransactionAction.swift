@@ -6,15 +6,18 @@ import ShardMap
 import StoreRequests
 import Wire
 
-/// What a ``Coordinator`` or a ``Participant`` needs from its service. The answer to an action with
-/// a requester of their own goes to their `take(_:for:)`.
+/// What ``Coordinator``, ``Participant`` and ``OptimisticReads`` need from their service.
+/// The answer to an action with a requester of their own goes to their `take(_:for:)`.
 enum TransactionAction: Sendable {
   /// Ask the leader of a group, which may be this one.
   case send(Requester, GroupID, GroupRecord, TransactionMessage)
   case propose(Requester, LockStep)
   /// Confirm that this replica leads, and that its state is not outdated.
   case confirm(Requester)
-  case run(Requester, KeyedCommand)
+  /// Run a pass with these scripts in their thread.
+  case run(Requester, KeyedCommands)
+  /// Read at the leader of a group, which may be this one.
+  case observe(Requester, GroupID, GroupRecord, GroupRead)
   case answer(Requester, TransactionAnswer)
   case publish([ChannelMessage])
 }

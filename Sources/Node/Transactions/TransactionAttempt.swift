@@ -19,12 +19,11 @@ struct TransactionAttempt: Sendable {
     case abort(TransactionFailure)
   }
 
-  /// A script needs a round for each of its calls.
-  static let roundsMax = 1_000
-
   let owner: LockOwner
   let jobs: [TransactionJob]
   let configuration: Configuration
+  /// When it began, in monotonic nanoseconds.
+  let begunAt: UInt64
   private let commands: KeyedCommands
   /// When it began, in milliseconds since 1970. All groups run its commands at this time.
   private let time: UInt64
@@ -44,7 +43,9 @@ struct TransactionAttempt: Sendable {
   private var holds = true
   private var shown: [[UInt8]: FoundKey] = [:]
   private(set) var messages: [ChannelMessage] = []
-  var failure: TransactionFailure?
+  private var failure: TransactionFailure?
+  /// Whether a step that may not be needed has made it fail.
+  private(set) var hasOverreached = false
   /// How many answers it waits for.
   var awaited = 0
   /// Whether the commit was proposed, and whether the jobs are answered or waiting again.
@@ -53,20 +54,24 @@ struct TransactionAttempt: Sendable {
 
   init(
     _ jobs: [TransactionJob], owner: LockOwner, _ configuration: Configuration, time: UInt64,
-    groupsWithoutTerms: Set<GroupID>?, bugs: PlantedBugs
+    groupsWithoutTerms: Set<GroupID>?, silent: Set<GroupID>, _ context: TransactionContext
   ) {
     self.jobs = jobs
     self.owner = owner
     self.configuration = configuration
     self.time = time
     self.groupsWithoutTerms = groupsWithoutTerms
-    self.bugs = bugs
+    (bugs, begunAt) = (context.bugs, context.now.monotonic)
     groups = jobs[0].groups(in: configuration)
     commands =
       jobs.count == 1
       ? jobs[0].transaction.commands : KeyedCommands(jobs.flatMap(\.transaction.commands))
-    planner = TransactionPlanner(configuration)
+    planner = TransactionPlanner(
+      configuration, speculates: jobs.allSatisfy(\.speculates), avoiding: silent)
   }
+
+  /// The groups that its next attempt will need, too.
+  var certainGroups: Set<GroupID> { planner.certainGroups }
 
   /// What to do when all answers are there.
   mutating func next() -> Step {
@@ -81,13 +86,12 @@ struct TransactionAttempt: Sendable {
       if bugs.contains(.refusalsForgotten) { return .finish(.nativeTransaction(.refused(found))) }
       return .commit(.commit(owner.id, [], LockStep.SessionNote(native, .refused)))
     }
-    let mayWait = if case .commands = job.request { true } else { false }
-    planner.advance(commands, mayWait: mayWait)
+    let needsThread = commands.runsScript
+    if !needsThread, !planner.hasMissing { planner.advance(commands, mayWait: job.isOfCommands) }
     if let error = planner.error { return .abort(.error(error)) }
-    let (missing, done) = (planner.missing, planner.replies.count)
-    if missing.isEmpty, done < commands.count {
-      let seed = owner.id.number &+ UInt64(done)
-      return .run(ScriptContinuation(commands[done], planner, time: time, seed: seed))
+    let missing = planner.missing
+    if missing.isEmpty, planner.replies.count < commands.count {
+      return .run(ScriptContinuation(commands, planner, time: time, seed: owner.id.number))
     }
     if rounds == 0 || !missing.isEmpty { return prepare(missing) }
     if case .versions = job.request { return .finish(results[0]) }
@@ -98,7 +102,6 @@ struct TransactionAttempt: Sendable {
   }
 
   private mutating func prepare(_ missing: [GroupID: KeyedCommands]) -> Step {
-    guard rounds < Self.roundsMax else { return .abort(.error(Self.tooManyRounds)) }
     var parts: [GroupID: Preparation] = [:]
     let (blank, writes) = (Preparation(owner: owner), planner.writes)
     for (group, commands) in missing.sorted(by: { $0.key < $1.key }) {
@@ -108,7 +111,7 @@ struct TransactionAttempt: Sendable {
     }
     if rounds == 0 {
       let job = jobs[0]
-      for key in jobs.flatMap({ $0.transaction.commands.flatMap(\.keys) }) {
+      for key in commands.flatMap(\.keys) {
         parts[planner.owner(of: key), default: blank].keys.append(key)
       }
       for condition in job.transaction.conditions {
@@ -116,17 +119,25 @@ struct TransactionAttempt: Sendable {
       }
       for key in job.shown { parts[planner.owner(of: key), default: blank].shown.append(key) }
     }
-    let showsValues = if case .versions = jobs[0].request { false } else { true }
+    let replyBytesMax =
+      jobs.allSatisfy(\.isPipeline)
+      ? min(jobs.count * GroupRead.runReplyBytesMax, GroupRead.replyBytesMax)
+      : Limits.commandBytesMax
     var list = parts.sorted { $0.key < $1.key }
     for (place, (group, part)) in list.enumerated() {
       guard configuration.groups[group] != nil else { return .abort(.conflict) }
-      guard Self.fit(part.writes, part.commands) else { return .abort(.error(Self.tooLong)) }
+      guard Self.fit(part.writes, part.commands) else {
+        refuse(.tooLong)
+        return next()
+      }
       var seen: Set<[UInt8]> = []
       let isLax = bugs.contains(.readKeysUnlocked) && !part.keys.isEmpty
       let keys = part.keys + (isLax ? [] : part.conditions.map(\.key) + part.shown)
       list[place].value.keys = keys.filter { seen.insert($0).inserted }
-      list[place].value.showsValues = showsValues
-      if takesTerms(group) { list[place].value.terms = Preparation.Terms(time: time) }
+      list[place].value.showsValues = jobs[0].showsValues
+      if takesTerms(group) {
+        list[place].value.terms = Preparation.Terms(time: time, replyBytesMax: replyBytesMax)
+      }
       if keys.contains(where: { $0.count > Limits.keyBytesMax }) {
         return .abort(.error(.keyTooLong))
       }
@@ -177,7 +188,7 @@ struct TransactionAttempt: Sendable {
       }
     }
     let bytes = writes.reduce(0) { $0 + $1.commands.argumentBytes }
-    guard bytes <= Limits.commandBytesMax else { return .abort(.error(Self.tooLong)) }
+    guard bytes <= Limits.commandBytesMax else { return .abort(.tooLong) }
     return .commit(.commit(owner.id, writes, note))
   }
 
@@ -190,13 +201,6 @@ struct TransactionAttempt: Sendable {
   private static func fit(_ one: KeyedCommands, _ other: KeyedCommands) -> Bool {
     one.argumentBytes + other.argumentBytes <= Limits.commandBytesMax
   }
-
-  private static let tooLong = CommandError(
-    "ERR a transaction over several groups may write \(Limits.commandBytesMax) bytes, and its "
-      + "answers may have as many. Nothing was changed")
-  private static let tooManyRounds = CommandError(
-    "ERR scripts with keys of several groups may call \(roundsMax) commands in one transaction. "
-      + "Give the keys a common tag in braces, such as {user1}:name. Nothing was changed")
 
   // Answers.
 
@@ -211,14 +215,14 @@ struct TransactionAttempt: Sendable {
       if let found = trial.validity { validity.formIntersection(found) }
       let hasReplies = trial.holds && !announced.isOpen
       if !isSame || hasReplies && !planner.learn(trial.replies, from: group) { fail(.conflict) }
-    case .result(.prepared(.tooLong)): fail(.error(Self.tooLong))
-    case .result(.prepared(.refused)):
+    case .result(.prepared(.tooLong)): refuse(.tooLong)
+    case .result(.prepared(let refusal)):
       if serials[group] == 0 { serials[group] = nil }
-      fail(.conflict)
-    case .refused(.noRoom): fail(.noRoom)
+      fail(refusal == .busy ? .busy : .conflict)
+    case .refused(.noRoom): refuse(.noRoom)
     case .refused(let refusal) where refusal.isAnswerOfOlderProgram:
       serials[group] = nil
-      fail(takesTerms(group) ? .conflict : .needsUpgrade)
+      if takesTerms(group) { fail(.conflict) } else { refuse(.needsUpgrade) }
     case .result, .refused, .unanswered, .resumed: fail(.conflict)
     }
   }
@@ -230,7 +234,7 @@ struct TransactionAttempt: Sendable {
     case .resumed(let script):
       planner = script.planner
       messages += script.messages
-      if let error = script.error { fail(.error(error, command: place)) }
+      if let (error, place) = script.failure { fail(.error(error, command: place)) }
     case .result(let result):
       guard case .error(let text, _)? = result.replies.first else { return fail(.conflict) }
       fail(.error(CommandError(text: text), command: place))
@@ -239,7 +243,22 @@ struct TransactionAttempt: Sendable {
   }
 
   mutating func fail(_ failure: TransactionFailure) {
-    if self.failure == nil || self.failure == .conflict { self.failure = failure }
+    if self.failure == nil || self.failure == .busy || self.failure == .conflict && failure != .busy
+    {
+      self.failure = failure
+    }
+  }
+
+  /// Whether it has a script that has not finished.
+  var runsScript: Bool { !isOver && commands.runsScript && planner.replies.count < commands.count }
+
+  /// SCRIPT KILL.
+  mutating func kill() { fail(.error(.scriptKilled, command: planner.replies.count)) }
+
+  /// A round cannot be tried. That is final only if all its steps are needed.
+  private mutating func refuse(_ failure: TransactionFailure) {
+    hasOverreached = planner.isSpeculating
+    fail(hasOverreached ? .busy : failure)
   }
 
   /// The position of the job to which a command belongs.

@@ -10,17 +10,19 @@ import ShardMap
 import StoreRequests
 import Wire
 
-/// The transactions over several groups that a leader takes part in: connects its ``Coordinator``
-/// and its ``Participant`` to the other groups. Times are monotonic nanoseconds.
+/// The transactions over several groups that a leader takes part in: connects its ``Coordinator``,
+/// its ``Participant`` and its ``OptimisticReads`` to the other groups. Times are monotonic
+/// nanoseconds.
 package struct TransactionManager: Sendable {
   /// What transactions need from their service. Results for their own requesters go to
   /// ``complete(_:_:)``.
   package enum Action: Sendable {
     case propose(ProposedWrite)
-    /// Confirm that this replica leads, and that its state is not outdated.
+    /// Confirm that this replica leads, and that its state is not outdated. Then answer
+    /// ``question(of:)``, if there is one.
     case confirm(Requester)
-    /// Run the script of ``script(of:)``, and pass it to ``resume(_:of:)``.
-    case run(Requester, KeyedCommand)
+    /// Run ``script(of:)``, which needs these scripts, and pass it to ``resume(_:of:)``.
+    case run(Requester, KeyedCommands)
     /// A message for this group itself: treat it as one from another.
     case deliver(Requester, TransactionMessage)
     case complete(Requester, Completion)
@@ -48,6 +50,7 @@ package struct TransactionManager: Sendable {
   private let bugs: PlantedBugs
   private var coordinator = Coordinator()
   private var participant = Participant()
+  private var reads: OptimisticReads
   private var departures = DepartureCheck()
   /// The group's clock in milliseconds since 1970, and the turn in which it was read.
   private var clock = (time: UInt64(0), readAt: UInt64.max)
@@ -58,7 +61,9 @@ package struct TransactionManager: Sendable {
   /// Whether there may be something to do. Every turn checks this.
   package private(set) var isActive = false
 
-  package init(requestsMax: Int, bugs: PlantedBugs) {
+  /// - Parameter optimisticReadsMax: how often a read is tried without locks.
+  package init(requestsMax: Int, optimisticReadsMax: Int, bugs: PlantedBugs) {
+    reads = OptimisticReads(triesMax: optimisticReadsMax)
     self.requestsMax = requestsMax
     self.bugs = bugs
   }
@@ -66,13 +71,15 @@ package struct TransactionManager: Sendable {
   // Facts.
 
   /// Whether a client waits for an answer, or keys are still to be unlocked.
-  package var isBusy: Bool { coordinator.isBusy }
+  package var isBusy: Bool { coordinator.isBusy || reads.isBusy }
   /// How many more bytes of memory a transaction waits for.
   package var lackingBytes: Int { participant.lackingBytes }
   /// Whether keys stay locked until a committed transaction's writes have arrived.
   package var awaitsCommittedWrites: Bool { participant.awaitsWrites }
   /// Whether ``next(_:_:_:_:)`` has an action even without a deadline.
-  package var hasActions: Bool { !coordinator.actions.isEmpty || !participant.actions.isEmpty }
+  package var hasActions: Bool {
+    !coordinator.actions.isEmpty || !participant.actions.isEmpty || !reads.actions.isEmpty
+  }
 
   package func hasOverdueLock(in shard: ShardID) -> Bool {
     participant.overdueShards.contains(shard)
@@ -82,7 +89,8 @@ package struct TransactionManager: Sendable {
   package func deadline(_ locks: borrowing LockTable, now: UInt64) -> UInt64 {
     guard isActive else { return .max }
     return min(
-      min(coordinator.deadline(locks), participant.deadline(locks, now: now)), departureDeadline)
+      min(coordinator.deadline(locks), participant.deadline(locks, now: now)),
+      min(reads.deadline, departureDeadline))
   }
 
   private var departureDeadline: UInt64 {
@@ -107,8 +115,9 @@ package struct TransactionManager: Sendable {
   package mutating func coordinate(_ request: StoreRequest, of requester: Requester, now: Moment)
     -> Bool
   {
-    guard coordinator.waitingCount < requestsMax else { return false }
-    coordinator.add(TransactionJob(request, of: requester, now: now))
+    guard coordinator.waitingCount + reads.count < requestsMax else { return false }
+    let job = TransactionJob(request, of: requester, now: now)
+    if !reads.add(job) { coordinator.add(job) }
     isActive = true
     return true
   }
@@ -137,6 +146,10 @@ package struct TransactionManager: Sendable {
     coordinator.withdrawals.add(request, on: connection, now: now)
   }
 
+  /// SCRIPT KILL, for a script that may be between two rounds.
+  /// - Returns: whether there was one.
+  package mutating func killScript() -> Bool { coordinator.killScript() }
+
   // Results.
 
   /// Takes the result of an action of the coordinator or the participant.
@@ -144,13 +157,18 @@ package struct TransactionManager: Sendable {
     switch completion {
     case .result(let result): take(.result(result), for: requester)
     case .reply(.refused(let refusal)): take(.refused(refusal), for: requester)
-    case .reply: take(.refused(.notReady), for: requester)
+    case .reply(let body): take(Self.answer(.reply(body)), for: requester)
     }
   }
 
   /// What the thread for scripts must continue for the coordinator; `nil`: nothing any more.
   package func script(of requester: Requester) -> ScriptContinuation? {
     coordinator.script(of: requester)
+  }
+
+  /// What this group must answer to a confirmed read of its own; `nil`: only that it is confirmed.
+  package func question(of requester: Requester) -> StoreRequest? {
+    requester.origin == .reader ? reads.question(of: requester).map { .observe($0) } : nil
   }
 
   package mutating func resume(_ script: ScriptContinuation, of requester: Requester) {
@@ -160,17 +178,19 @@ package struct TransactionManager: Sendable {
   /// Takes the answer of another group.
   package mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) {
     guard let requester = asked.removeValue(forKey: operation) else { return }
-    let answer: TransactionAnswer =
-      switch outcome {
-      case .reply(.redis(let bytes)):
-        (try? StoreResult(encoded: bytes)).map { .result($0) } ?? .refused(.notReady)
-      case .reply(.refused(let refusal)): .refused(refusal)
-      case .failed(let error) where error.code == .noRoom: .refused(.noRoom)
-      case .failed(let error) where error.needsUpgrade: .refused(.invalid(Reason(error.message)))
-      case .reply: .refused(.notReady)
-      case .failed: .unanswered
-      }
-    take(answer, for: requester)
+    take(Self.answer(outcome), for: requester)
+  }
+
+  private static func answer(_ outcome: ClerkOutcome) -> TransactionAnswer {
+    switch outcome {
+    case .reply(.redis(let bytes)):
+      (try? StoreResult(encoded: bytes)).map { .result($0) } ?? .refused(.notReady)
+    case .reply(.refused(let refusal)): .refused(refusal)
+    case .failed(let error) where error.code == .noRoom: .refused(.noRoom)
+    case .failed(let error) where error.needsUpgrade: .refused(.invalid(Reason(error.message)))
+    case .reply: .refused(.notReady)
+    case .failed: .unanswered
+    }
   }
 
   /// Takes an answer to the question whether a silent group has left.
@@ -180,10 +200,10 @@ package struct TransactionManager: Sendable {
 
   private mutating func take(_ answer: TransactionAnswer, for requester: Requester) {
     isActive = true
-    if requester.origin == .coordinator {
-      coordinator.take(answer, for: requester)
-    } else {
-      participant.take(answer, for: requester)
+    switch requester.origin {
+    case .coordinator: coordinator.take(answer, for: requester)
+    case .reader: reads.take(answer, for: requester)
+    default: participant.take(answer, for: requester)
     }
   }
 
@@ -216,12 +236,14 @@ package struct TransactionManager: Sendable {
         switch action {
         case .answer, .publish: actions.append(action)
         case .propose(let requester, _): actions.append(.answer(requester, .refused(.notReady)))
-        case .send, .confirm, .run: break
+        case .send, .confirm, .run, .observe: break
         }
       }
     }
     dropEntries(&coordinator.actions)
     dropEntries(&participant.actions)
+    dropEntries(&reads.actions)
+    reads.abandon()
     coordinator.abandon(bugs)
     participant.abandon()
     departures = DepartureCheck()
@@ -236,7 +258,9 @@ package struct TransactionManager: Sendable {
   ) -> Action? {
     let now = replica.now.monotonic
     while true {
-      while let action = coordinator.actions.popFirst() ?? participant.actions.popFirst() {
+      while let action = coordinator.actions.popFirst() ?? participant.actions.popFirst()
+        ?? reads.actions.popFirst()
+      {
         if let action = execute(action, machine, replica, facts.level, &clerk) { return action }
       }
       guard replica.isLeader, deadline(machine.locks, now: now) <= now else { break }
@@ -244,7 +268,7 @@ package struct TransactionManager: Sendable {
       advance(machine, replica, facts, &clerk)
     }
     isActive =
-      coordinator.isBusy || participant.isBusy
+      isBusy || participant.isBusy
       || replica.isLeader && !(machine.locks.isEmpty && machine.locks.decisions.isEmpty)
     return nil
   }
@@ -256,6 +280,8 @@ package struct TransactionManager: Sendable {
       now: replica.now, clock: clock.time, level: facts.level,
       holdsRequests: replica.holdsRequests || replica.isDraining, givenUp: facts.givenUp, bugs: bugs
     )
+    reads.advance(machine, context)
+    while let job = reads.handedOn.popFirst() { coordinator.add(job) }
     coordinator.advance(machine, context)
     let capacity = Participant.Capacity(
       room: replica.room, spareBytes: spareBytes, areScriptsRunning: facts.areScriptsRunning)
@@ -281,22 +307,37 @@ package struct TransactionManager: Sendable {
       if group == machine.group, record.identity == machine.identity {
         return replica.isLeader ? .deliver(requester, message) : nil
       }
-      let bytes = message.encoded()
-      let timeout = Self.answerTimeout + clerk.extraTimeout(forBytes: bytes.count)
-      let operation = clerk.submit(
-        .toGroup(group, record, .redis(ShardID(0), work: bytes)), for: .transactions,
-        deadline: replica.now.monotonic + timeout, now: replica.now)
-      asked[operation] = requester
+      ask(group, record, ShardID(0), message.encoded(), for: requester, &clerk, replica.now)
+      return nil
+    case .observe(let requester, let group, let record, let question):
+      if group == machine.group, record.identity == machine.identity {
+        return replica.isLeader ? .confirm(requester) : nil
+      }
+      let shard = machine.layout.shard(of: question.keys.first ?? [])
+      ask(
+        group, record, shard, StoreRequest.observe(question).encoded(), for: requester, &clerk,
+        replica.now)
       return nil
     case .propose(let requester, let step):
       return .propose(ProposedWrite(step.entry(level), for: requester))
     case .confirm(let requester): return .confirm(requester)
-    case .run(let requester, let command): return .run(requester, command)
+    case .run(let requester, let scripts): return .run(requester, scripts)
     case .answer(let requester, .result(let result)): return .complete(requester, .result(result))
     case .answer(let requester, .refused(let refusal)):
       return .complete(requester, .refused(refusal))
     case .answer(_, .resumed), .answer(_, .unanswered): return nil
     case .publish(let messages): return .publish(messages)
     }
+  }
+
+  private mutating func ask(
+    _ group: GroupID, _ record: GroupRecord, _ shard: ShardID, _ work: [UInt8],
+    for requester: Requester, _ clerk: inout Clerk, _ now: Moment
+  ) {
+    let timeout = Self.answerTimeout + clerk.extraTimeout(forBytes: work.count)
+    let operation = clerk.submit(
+      .toGroup(group, record, .redis(shard, work: work)), for: .transactions,
+      deadline: now.monotonic + timeout, now: now)
+    asked[operation] = requester
   }
 }

@@ -4,8 +4,6 @@ import ShardMap
 /// The jobs of a coordinator that wait for an attempt. Those that are ready together become one
 /// batch, so that busy keys are locked once for many clients.
 struct TransactionQueue: Sendable {
-  /// How long a job gets new attempts, in nanoseconds.
-  static let timeout = 2_000 * nanosecondsPerMillisecond
   /// After this time later jobs no longer overtake one that waits for the same keys.
   private static let fairAfter = 50 * nanosecondsPerMillisecond
   /// The most attempts that are under way for the same groups. With one limit for all, a slow group
@@ -13,7 +11,7 @@ struct TransactionQueue: Sendable {
   private static let attemptsMax = 32
   private static let batchBytesMax = 256 << 10
   private static let batchMax = 128
-  /// The calls of scripts need rounds of their own, during which all keys stay locked.
+  /// Scripts may need rounds of their own, during which all keys stay locked.
   private static let scriptsMax = 16
 
   private struct Batch {
@@ -42,6 +40,7 @@ struct TransactionQueue: Sendable {
 
   mutating func add(_ job: TransactionJob) {
     jobs.append(job)
+    jobs[jobs.count - 1].claimKeys()
     deadline = 0
   }
 
@@ -77,12 +76,15 @@ struct TransactionQueue: Sendable {
     var reserved: Set<[UInt8]> = []
     deadline = .max
     for job in jobs {
-      let (end, isWithdrawn) = (job.arrival.monotonic + Self.timeout, withdrawals.contains(job))
+      let missing = silent.isEmpty ? [] : silent.intersection(job.groups(in: configuration))
+      // Time in a queue that advances does not count.
+      let since = missing.isEmpty && underWay != nil ? job.failingSince : job.arrival.monotonic
+      let end = min(job.end, since.map { $0 + TransactionJob.patience } ?? .max)
+      let isWithdrawn = withdrawals.contains(job, now: now)
       guard now < end, !isWithdrawn else {
-        taken.failed.append((job, isWithdrawn ? .withdrawn : .conflict))
+        taken.failed.append((job, isWithdrawn ? .withdrawn : since == nil ? .busy : .conflict))
         continue
       }
-      let missing = silent.isEmpty ? [] : silent.intersection(job.groups(in: configuration))
       if underWay != nil, missing.isEmpty, now >= job.notBefore,
         job.claims.isDisjoint(with: claimed), job.claims.isDisjoint(with: reserved),
         let place = Self.add(job, to: &batches, &counts, places, configuration)

@@ -3,7 +3,8 @@ import Links
 import Ports
 
 /// The clients that have left lately, and the requests that other nodes have withdrawn for theirs.
-/// A blocking command of these must take nothing, wherever it has waited in the meantime.
+/// A blocking command of these must take nothing, wherever it has waited in the meantime, and
+/// a long script must end.
 struct Withdrawals: Sendable {
   private struct Key: Hashable, Sendable {
     let connection: ConnectionID
@@ -13,6 +14,8 @@ struct Withdrawals: Sendable {
 
   /// Longer than a request can wait at a leader, in nanoseconds.
   private static let lifetime = 10_000 * nanosecondsPerMillisecond
+  /// Shorter scripts are finished, because their clients may have closed only their own sides.
+  private static let shortTime = 1_000 * nanosecondsPerMillisecond
   private static let countMax = 65_536
 
   private var keys: Set<Key> = []
@@ -28,8 +31,11 @@ struct Withdrawals: Sendable {
     if keys.insert(key).inserted { oldestFirst.append((key, now + Self.lifetime)) }
   }
 
-  func contains(_ job: TransactionJob) -> Bool {
-    guard job.mayWait, !keys.isEmpty else { return false }
+  func contains(_ job: TransactionJob, now: UInt64) -> Bool {
+    guard !keys.isEmpty else { return false }
+    let isLong =
+      job.transaction.commands.runsScript && now >= job.arrival.monotonic + Self.shortTime
+    guard job.mayWait || isLong else { return false }
     return [nil, job.requester.request].contains {
       keys.contains(Key(connection: job.requester.connection, request: $0))
     }

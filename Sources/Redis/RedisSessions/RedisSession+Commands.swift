@@ -161,7 +161,8 @@ extension RedisSession {
         try options.check(after: tracking)
         guard facts.seesAllKeys else {
           throw CommandError(
-            "ERR keys can only be tracked where one group has all of them, or without a proxy")
+            "ERR keys can be tracked at the nodes of a store; with several groups, when the "
+              + "upgrade is confirmed")
         }
         options.add(prefixesOf: tracking)
         tracking = options

@@ -18,12 +18,14 @@ extension RedisSession {
   ) throws(CommandError) {
     let limits = settings.transaction
     // After a refusal the transaction cannot be carried out, so later commands are not kept.
-    guard let queued = open, !queued.isBroken else { return }
+    guard open?.isBroken == false, let count = open?.queue.count, let bytes = open?.bytes else {
+      return
+    }
     let cost = arguments.cost
-    guard queued.queue.count < limits.commandsMax else {
+    guard count < limits.commandsMax else {
       throw CommandError("ERR a transaction has at most \(limits.commandsMax) commands")
     }
-    guard queued.bytes + cost <= limits.bytesMax else {
+    guard bytes + cost <= limits.bytesMax else {
       throw CommandError("ERR the arguments of a transaction have at most \(limits.bytesMax) bytes")
     }
     let isForAll =
@@ -45,8 +47,13 @@ extension RedisSession {
     open?.bytes += cost
   }
 
-  /// The bytes of the commands since MULTI, where each argument counts 16 more.
-  package var queuedBytes: Int { open?.bytes ?? 0 }
+  /// About how many bytes of memory the commands since MULTI take.
+  package var queuedBytes: Int {
+    open.map { $0.bytes + $0.queue.count * Self.queuedUpkeepBytes } ?? 0
+  }
+
+  /// A queued command has two allocations of its own.
+  private static var queuedUpkeepBytes: Int { 128 }
 
   /// Drops the commands since MULTI, because there is no memory for more. EXEC will fail.
   package mutating func abandonTransaction() {

@@ -24,6 +24,8 @@ struct Keyspace: Sendable {
   private(set) var firstDeadline = UInt64.max
   /// The feature level that a program needs to read the keys.
   private(set) var level = FeatureLevel.zero
+  /// The highest revision that a key had when this process removed it. Not part of the state.
+  private(set) var newestRemoved: UInt64 = 0
   /// The changes since another group began to copy the shard.
   var lending: Lending?
 
@@ -223,7 +225,7 @@ struct Keyspace: Sendable {
       runs = RunStore()
       hasWaste = false
       firstDeadline = .max
-      lending = nil
+      (lending, newestRemoved) = (nil, changes)
     }
     return [map, index, runs.map].filter { !$0.isEmpty } + (lending?.maps ?? [])
   }
@@ -255,6 +257,7 @@ struct Keyspace: Sendable {
   }
 
   mutating func noteRemoval(of key: [UInt8], _ number: UInt64, after old: EntryMarks) {
+    newestRemoved = max(newestRemoved, old.modified)
     note(ByteMap.Changed(oldDeadline: old.deadline), of: key)
     lending?.note(key, number, after: old.modified, isRemoval: true)
   }

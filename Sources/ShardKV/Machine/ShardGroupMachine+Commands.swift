@@ -67,9 +67,9 @@ extension ShardGroupMachine {
       let arguments = CallArguments(bytes, places, facts.positions)
       let place = place(of: facts, arguments, spansShards: spansShards)
       guard case .served(let home) = place else {
-        if case .shared = place { break }
         outcomes.append(place.outcome)
-        continue
+        // Later commands must not overtake one that is sent again.
+        if place.outcome.isReply { continue } else { break }
       }
       if budget.isSpent { break }
       let reply = call.execute(facts, arguments, in: home, replyBytesMax: budget.left)
@@ -195,10 +195,10 @@ extension ShardGroupMachine {
       let arguments = CallArguments(bytes, places, facts.positions)
       let place = place(of: facts, arguments, spansShards: spansShards)
       guard case .served(let home) = place else {
-        // Later commands may have the same keys, and must not overtake this one.
+        // Later commands must not overtake one that is sent again.
         if case .shared = place { break }
         outcomes.append(place.outcome)
-        continue
+        if place.outcome.isReply || !rules.allowsAtomicRuns { continue } else { break }
       }
       if locksOut(facts.keyPlaces.lazy.map { Array(arguments[$0]) }) { break }
       call.place = places[facts.positions.lowerBound].range.lowerBound

@@ -1,45 +1,105 @@
 import Basics
+import RESP
 import RedisCommands
 
-/// A script in a transaction over several groups. It runs from its beginning again and again, each
-/// time with the replies to more of its calls.
+/// A pass of a ``TransactionPlanner`` that runs in the thread for scripts, because its commands
+/// include scripts or take long. Each pass runs the unfinished scripts from their beginning.
 package struct ScriptContinuation: Sendable {
-  package let command: KeyedCommand
+  /// All commands of the transaction.
+  let commands: KeyedCommands
   package internal(set) var planner: TransactionPlanner
-  /// The script sees this time and these random numbers in each run.
+  /// Each script sees this time and the same random numbers in each pass.
   let time: UInt64
-  let seed: UInt64
-  /// What the script has published, once it has finished.
+  private let seed: UInt64
+  /// What the scripts that are finished by this pass have published.
   package internal(set) var messages: [ChannelMessage] = []
-  /// Why the script was ended from outside, so that nothing of it counts.
-  package internal(set) var error: CommandError?
+  /// Why the script at this position was ended, so that nothing of the transaction counts.
+  package internal(set) var failure: (error: CommandError, place: Int)?
 
   /// - Parameter time: in milliseconds since 1970.
-  package init(_ command: KeyedCommand, _ planner: TransactionPlanner, time: UInt64, seed: UInt64) {
-    self.command = command
+  package init(
+    _ commands: KeyedCommands, _ planner: TransactionPlanner, time: UInt64, seed: UInt64
+  ) {
+    self.commands = commands
     self.planner = planner
     self.time = time
     self.seed = seed
   }
+
+  /// The scripts that the pass may run.
+  package var scripts: KeyedCommands {
+    KeyedCommands(commands.dropFirst(planner.replies.count).lazy.filter(\.runsScript))
+  }
+
+  fileprivate func seed(at place: Int) -> UInt64 { seed &+ UInt64(place) }
 }
 
 extension ScriptRun {
-  /// Runs the script until it ends or lacks a reply. It does not use the keys of this stage.
+  /// Carries out the commands until they are finished or lack replies. They do not use the keys of
+  /// this stage.
   package mutating func resume(
     _ script: inout ScriptContinuation, _ engine: inout some ScriptEngine
   ) {
-    script.planner.rewind()
-    script.planner.isInScript = true
-    defer { script.planner.isInScript = false }
-    var own = ScriptRun(stage.stage(for: script))
-    let outcome = own.runScript(script.command, &engine)
-    script.planner = own.stage.planner ?? script.planner
-    guard case .reply(let reply) = outcome else { return }
+    script.planner.beginPass(isBesideLoop: true)
+    for place in script.planner.replies.count..<script.commands.count {
+      let command = script.commands[place]
+      let goesOn =
+        command.runsScript
+        ? resume(&script, at: place, &engine) : script.planner.advance(command, mayWait: false)
+      if !goesOn { break }
+    }
+    script.planner.endPass(of: script.commands)
+  }
+
+  /// - Returns: whether the pass can go on.
+  private mutating func resume(
+    _ script: inout ScriptContinuation, at place: Int, _ engine: inout some ScriptEngine
+  ) -> Bool {
+    let command = script.commands[place]
+    var own = ScriptRun(stage.withoutKeys(time: script.time, seed: script.seed(at: place)))
+    script.planner.beginScript(command)
+    // With a second reference to the planner, each script would copy all steps.
+    own.stage.planner = script.planner
+    script.planner = TransactionPlanner(script.planner.configuration, speculates: false)
+    let outcome = own.runScript(command, &engine)
+    if let planner = own.stage.planner.take() { script.planner = planner }
+    script.planner.endScript()
+    guard case .reply(let reply) = outcome else { return false }
+    if stage.machine.bugs.contains(.guessesTrusted) { script.planner.trustGuesses() }
+    guard script.planner.isCertain || own.wasStopped else {
+      return !own.isOver && !script.planner.pass.isExhausted
+    }
     counts = (counts.finished + own.counts.finished, counts.ended + own.counts.ended)
     for text in own.stage.texts { stage.add(text) }
     for line in own.stage.lines { stage.log(Array(line.text.utf8), isWarning: line.isWarning) }
-    if own.isOver, case .error(let text, _) = reply { script.error = CommandError(text: text) }
+    if own.isOver, case .error(let text, _) = reply {
+      script.failure = (CommandError(text: text), place)
+      return false
+    }
     script.planner.finish(with: reply)
-    script.messages = own.stage.published
+    script.messages += own.stage.published
+    return true
+  }
+}
+
+extension ScriptStage {
+  /// So many looks of the engine are about a million of its instructions.
+  private static var idleLooksMax: Int { 100 }
+
+  /// Whether the present script has got a reply that may be wrong, so that nothing of it counts.
+  package var isGuessing: Bool { planner?.pass.isGuessing ?? false }
+
+  /// The same as ``isInterrupted``, for the engine to ask now and then. After a wrong guess, a
+  /// script might never end.
+  package mutating func mustEnd() -> Bool {
+    idleLooks += 1
+    if idleLooks > Self.idleLooksMax, !isInterrupted, isGuessing { _ = interrupt(.otherGroups) }
+    return isInterrupted
+  }
+
+  mutating func rehearse(_ command: KeyedCommand) -> RESPReply {
+    idleLooks = 0
+    if case .reply(let reply)? = planner?.execute(command, mayWait: false) { return reply }
+    return interrupt(.otherGroups)
   }
 }

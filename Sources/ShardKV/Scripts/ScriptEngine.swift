@@ -47,3 +47,10 @@ package protocol ScriptEngine {
   /// The error if the text is no valid script.
   mutating func check(_ text: [UInt8]) -> CommandError?
 }
+
+extension CommandError {
+  /// The answer of a script that was ended from outside.
+  package static let scriptKilled = CommandError(
+    "ERR Script killed by user with SCRIPT KILL, or because it ran for too long. Nothing was "
+      + "changed")
+}

@@ -13,6 +13,9 @@ package struct ScriptRun: Sendable {
   /// another group.
   package private(set) var needsOtherGroups = false
 
+  /// Whether a script was ended from outside.
+  private(set) var wasStopped = false
+
   /// How many scripts have run to their end, and how many were ended.
   package internal(set) var counts = (finished: 0, ended: 0)
 
@@ -33,8 +36,7 @@ package struct ScriptRun: Sendable {
       // A later command is the first when it is sent again.
       needsOtherGroups = place == 0 && stage.obstacle == .otherGroups
       // Later commands must not overtake one that is sent again.
-      isOver = isOver || stage.writtenBytes > Self.entryBytes || outcome == .notReady
-      isOver = isOver || outcome == .later
+      isOver = isOver || stage.writtenBytes > Self.entryBytes || !outcome.isReply
       return outcome
     }
   }
@@ -176,7 +178,7 @@ package struct ScriptRun: Sendable {
       stage.cut(to: mark)
       return .reply(stage.refusal.map { .error($0.text) } ?? reply)
     case .ended(let error):
-      isOver = true
+      (isOver, wasStopped) = (true, true)
       counts.ended += 1
       stage.cut(to: mark)
       return .reply(.error(error.text))

@@ -24,7 +24,7 @@ package struct ScriptStage: Sendable {
   private static let readKeysMax = 4_096
   /// Whether scripts can use DEBUG.
   private let allowsDebug: Bool
-  private var random: SeededGenerator
+  var random: SeededGenerator
 
   /// The shards that scripts have used, as they were before.
   private var used: [Int: ScriptWrites.Used] = [:]
@@ -36,7 +36,7 @@ package struct ScriptStage: Sendable {
   /// Whether the present script may only read.
   package var isReadOnly = false
   /// The database that the present script has selected.
-  private var database = 0
+  private(set) var database = 0
   /// Whether the present script has called a command that writes.
   private var hasWritten = false
   /// Why the present script must end, although the engine would continue.
@@ -46,7 +46,9 @@ package struct ScriptStage: Sendable {
   /// Why the present script must run again later; `nil`: it need not.
   private(set) var obstacle: Obstacle?
   /// Carries out all commands on keys, if they belong to a transaction over several groups.
-  private(set) var planner: TransactionPlanner?
+  var planner: TransactionPlanner?
+  /// How often the engine has asked ``mustEnd()`` since the last call of a command.
+  var idleLooks = 0
 
   enum Obstacle {
     /// It needs a locked key, or a shard whose data has not arrived yet.
@@ -71,12 +73,12 @@ package struct ScriptStage: Sendable {
     self.random = random
   }
 
-  /// Another stage with the same scripts, on which all keys are elsewhere.
-  func stage(for script: ScriptContinuation) -> ScriptStage {
+  /// Another stage with the same scripts, for a ``planner``.
+  func withoutKeys(time: UInt64, seed: UInt64) -> ScriptStage {
     var stage = ScriptStage(
       machine, level: machine.rules, time: 0, refusesGrowth: refusesGrowth,
-      allowsDebug: allowsDebug, random: SeededGenerator(seed: script.seed))
-    (stage.time, stage.planner) = (script.time, script.planner)
+      allowsDebug: allowsDebug, random: SeededGenerator(seed: seed))
+    stage.time = time
     return stage
   }
 
@@ -213,7 +215,7 @@ package struct ScriptStage: Sendable {
     do throws(CommandError) {
       let (stored, arguments) = try description.stored(arguments, in: database)
       if let command = KeyedCommand(stored, stored.keys(in: arguments)) {
-        if planner != nil { return rehearse(command) }
+        if case .some = planner { return rehearse(command) }
         let reply = execute(command, placeOf: place(of: Array(command.keys)))
         if case .error(let text, .tooLong) = reply { excess = text }
         return reply
@@ -249,7 +251,7 @@ package struct ScriptStage: Sendable {
         + (CommandTable.isUnserved(arguments) ? " \(CommandTable.unservedNote)" : ""))
   }
 
-  private static let notAllowed = "ERR This Redis command is not allowed from script"
+  static let notAllowed = "ERR This Redis command is not allowed from script"
   private static let outOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
 
   private func refusal(of description: CommandDescription, argumentCount: Int) -> String? {
@@ -330,13 +332,8 @@ package struct ScriptStage: Sendable {
     return place
   }
 
-  private mutating func rehearse(_ command: KeyedCommand) -> RESPReply {
-    if case .reply(let reply)? = planner?.execute(command, mayWait: false) { return reply }
-    return interrupt(.otherGroups)
-  }
-
   /// Ends the present script, which will run again.
-  private mutating func interrupt(_ obstacle: Obstacle) -> RESPReply {
+  mutating func interrupt(_ obstacle: Obstacle) -> RESPReply {
     let error = CommandError("TRYAGAIN the keys are not here yet")
     (self.obstacle, refusal) = (obstacle, error)
     return .error(error.text)
@@ -355,41 +352,8 @@ package struct ScriptStage: Sendable {
 
   /// Notes that scripts use a shard.
   /// - Returns: the number of its changes.
-  private mutating func use(_ shard: Int) -> UInt64 {
+  mutating func use(_ shard: Int) -> UInt64 {
     if used[shard] == nil { used[shard] = machine.use(of: shard) }
     return machine.shards[shard].keys.changes
   }
-
-  private mutating func answer(_ command: KeyspaceCommand) -> RESPReply {
-    guard machine.ownsAll, planner == nil else {
-      return .error("ERR a script can only search all keys if one group has all of them")
-    }
-    guard machine.locks.isEmpty else { return interrupt(.notReady) }
-    for shard in machine.shards.indices { _ = use(shard) }
-    switch command {
-    case .count: return .integer(Int64(machine.keyCount(database: database)))
-    case .anyKey:
-      return machine.randomKey(database: database, now: time, random: &random).map { .bulk($0) }
-        ?? .null
-    case .matching(let pattern): return keys(matching: pattern).map { .array($0) } ?? Self.tooMany
-    // Nothing changes meanwhile, so the first answer can have all keys.
-    case .scan(let options):
-      let (found, next) = machine.scan(
-        from: .init(), looks: .max, pattern: options.pattern.map { GlobPattern($0) },
-        database: database, kind: options.type, now: time)
-      return next == nil ? .array([.bulk("0"), .array(found.map { .bulk($0) })]) : Self.tooMany
-    case .flush, .swap, .countInSlot, .inSlot, .statistics, .scripts, .functionCounts,
-      .notify:
-      return .error(Self.notAllowed)
-    }
-  }
-
-  private func keys(matching pattern: [UInt8]) -> [RESPReply]? {
-    machine.keys(
-      matching: GlobPattern(pattern), database: database, now: time,
-      bytesMax: machine.replyBytesMax
-    ).map { $0.map { .bulk($0) } }
-  }
-
-  private static let tooMany = RESPReply.error("ERR the names of all keys are too long together")
 }

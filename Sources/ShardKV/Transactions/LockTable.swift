@@ -94,6 +94,7 @@ package struct LockTable: Sendable {
   var isBlank: Bool { serial == 0 && decisions.isEmpty }
 
   func holder(of key: [UInt8]) -> Lock? { holders[key].flatMap { locks[$0] } }
+  package func holderID(of key: [UInt8]) -> TransactionID? { holders[key] }
   func isLocked(_ key: [UInt8]) -> Bool { holders[key] != nil }
   func hasLocks(in shard: Int) -> Bool { !isEmpty && counts[shard] != nil }
   func hasLocks(in shards: Range<Int>) -> Bool { counts.keys.contains { shards.contains($0) } }

@@ -26,10 +26,15 @@ package struct Preparation: Equatable, Sendable {
     /// The size of the commands that a later request will bring. The group agrees only if it has
     /// the memory for them.
     package var announcedBytes: Int
+    /// The most bytes of the replies.
+    package var replyBytesMax: Int
 
-    package init(time: UInt64, announcedBytes: Int = 0) {
+    package init(
+      time: UInt64, announcedBytes: Int = 0, replyBytesMax: Int = Limits.commandBytesMax
+    ) {
       self.time = time
       self.announcedBytes = announcedBytes
+      self.replyBytesMax = replyBytesMax
     }
   }
 
@@ -47,6 +52,9 @@ package enum Prepared: Hashable, Sendable {
   case locked(DryRun)
   /// An older transaction has one of the keys, or the group does not serve it now.
   case refused
+  /// The same if nothing has failed, so that the keys will be free. Only a request with
+  /// ``Preparation/terms`` gets this answer.
+  case busy
   /// The replies would be too long together.
   case tooLong
 
@@ -103,8 +111,9 @@ extension ShardGroupMachine {
   package func standing(of keys: [[UInt8]], for owner: LockOwner) -> LockStanding {
     var standing = LockStanding.held
     for key in keys {
-      let holder = locks.holder(of: key)?.owner
-      if holder?.id == owner.id { continue }
+      let id = locks.holderID(of: key)
+      if id == owner.id { continue }
+      let holder = id.flatMap { locks.locks[$0]?.owner }
       let shard = layout.shard(of: key)
       let isKept = bugs.contains(.lockedWhenFrozen) && shards[shard.index].status == .bePulling
       if let holder {
@@ -138,7 +147,9 @@ extension ShardGroupMachine {
     guard trial.holds, !preparation.commands.isEmpty else { return .locked(trial) }
     var copy = self
     copy.listsEvents = false
-    var (count, left) = (0, limits.replyBytesMax)
+    var (count, left) = (
+      WriteCounts(), min(limits.replyBytesMax, preparation.terms?.replyBytesMax ?? .max)
+    )
     for command in preparation.writes { _ = copy.perform(command, under: lock, writes: &count) }
     for command in preparation.commands {
       let reply = copy.perform(command, under: lock, writes: &count)
@@ -157,8 +168,7 @@ extension ShardGroupMachine {
   }
 
   private func areLocked(_ commands: KeyedCommands, by lock: LockTable.Lock) -> Bool {
-    commands.allSatisfy { command in
-      !command.runsScript && command.keys.allSatisfy { locks.holder(of: $0)?.serial == lock.serial }
-    }
+    !commands.runsScript
+      && commands.allSatisfy { $0.keys.allSatisfy { locks.holderID(of: $0) == lock.owner.id } }
   }
 }

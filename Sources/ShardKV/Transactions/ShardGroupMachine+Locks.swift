@@ -138,7 +138,7 @@ extension ShardGroupMachine {
     }
     // A late copy of a request may have locked the keys again after the commands were carried out.
     if lock.serial == serial || bugs.contains(.prepareRepeated) {
-      var count = 0
+      var count = WriteCounts()
       for command in commands where command.keys.allSatisfy(hasData) {
         _ = perform(command, under: lock, writes: &count)
       }
@@ -156,11 +156,23 @@ extension ShardGroupMachine {
   /// Carries out a command whose result depends only on its keys, its lock, and the number of
   /// writes before it.
   mutating func perform(
-    _ command: KeyedCommand, under lock: LockTable.Lock, writes count: inout Int
+    _ command: KeyedCommand, under lock: LockTable.Lock, writes count: inout WriteCounts
   ) -> RESPReply {
     let entryRules = rules
     rules = lock.rules
-    defer { (rules, count) = (entryRules, count + (command.isWrite ? 1 : 0)) }
-    return perform(command, at: lock.time, seed: lock.owner.id.number &+ UInt64(count))
+    defer { rules = entryRules }
+    // Otherwise each write that a planner inserts would change all later pops.
+    let isPop = lock.rules.hasTransactionTime && command.description.name == "spop"
+    let seed = lock.owner.id.number &+ (isPop ? count.pops : count.all)
+    if command.isWrite { count.all += 1 }
+    if isPop { count.pops += 1 }
+    return perform(command, at: lock.time, seed: seed)
   }
+}
+
+/// The writes of a transaction so far, from which its commands get their random numbers.
+struct WriteCounts {
+  fileprivate var all: UInt64 = 0
+  /// Those that choose at random.
+  fileprivate var pops: UInt64 = 0
 }

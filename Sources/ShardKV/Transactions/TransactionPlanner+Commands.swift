@@ -14,11 +14,12 @@ extension TransactionPlanner {
   }
 
   private mutating func divide(_ command: KeyedCommand) -> Progress {
+    if command.facts.keyPlaces.count == 1 { return reply(to: command).map { .reply($0) } ?? .asked }
     let (keys, name) = (Array(command.keys), command.description.name)
     guard let first = keys.first else { return .reply(Self.withoutKeys(command)) }
     let group = owner(of: first)
     if keys.allSatisfy({ owner(of: $0) == group }) {
-      return ask(command).map { .reply($0) } ?? .asked
+      return reply(to: command).map { .reply($0) } ?? .asked
     }
     if command.keys.isUneven, !command.description.hasMovableKeys {
       return .reply(.error(CommandError.arity(name).text))
@@ -28,10 +29,10 @@ extension TransactionPlanner {
       return .reply(.error(CommandError.tooLong.text))
     }
     if let spread = SpreadCommand(command, layout: configuration.layout) {
-      let replies = spread.parts.map { ask($0) }.compactMap(\.self)
+      let replies = spread.parts.map { self.reply(to: $0) }.compactMap(\.self)
       return replies.count == spread.parts.count ? .reply(spread.join(replies)) : .asked
     }
-    let reply: RESPReply? =
+    let found: RESPReply? =
       switch name {
       case "msetnx": setIfAbsent(command)
       case "lmove", "blmove", "rpoplpush", "brpoplpush": moveElement(command)
@@ -39,25 +40,31 @@ extension TransactionPlanner {
       case "blpop", "brpop", "lmpop", "blmpop": popFirst(command, counting: "LLEN")
       case "bzpopmin", "bzpopmax", "zmpop", "bzmpop": popFirst(command, counting: "ZCARD")
       case "xread", "xreadgroup": readStreams(command)
+      case "rename", "renamenx", "copy": passOn(command)
       default: carryOutOnCopies(command)
       }
-    return reply.map { .reply($0) } ?? .waits
+    return found.map { .reply($0) } ?? .waits
+  }
+
+  /// The next steps depend on this reply only in a script.
+  private mutating func reply(to command: KeyedCommand) -> RESPReply? {
+    pass.scriptStart == nil ? ask(command) : need(command)
   }
 
   /// The reply if no key exists, which is an error if the arguments are invalid.
-  private static func withoutKeys(_ command: KeyedCommand) -> RESPReply {
+  static func withoutKeys(_ command: KeyedCommand) -> RESPReply {
     var nothing = ScratchStore()
     return nothing.run(command, now: 0)
   }
 
   /// The replies to the same command on each key; `nil`: one is missing.
-  private mutating func ask(_ name: String, ofEach keys: [[UInt8]]) -> [RESPReply]? {
-    let replies = keys.map { ask(name, $0) }.compactMap(\.self)
+  mutating func need(_ name: String, ofEach keys: [[UInt8]]) -> [RESPReply]? {
+    let replies = keys.map { need(name, $0) }.compactMap(\.self)
     return replies.count == keys.count ? replies : nil
   }
 
   private mutating func setIfAbsent(_ command: KeyedCommand) -> RESPReply? {
-    guard let found = ask("EXISTS", ofEach: Array(command.keys)) else { return nil }
+    guard let found = need("EXISTS", ofEach: Array(command.keys)) else { return nil }
     guard found.allSatisfy({ $0 == .integer(0) }) else {
       return found.first(where: \.isError) ?? .integer(0)
     }
@@ -75,8 +82,8 @@ extension TransactionPlanner {
     let namesEnds = command.description.name.hasSuffix("move")
     let isFromLeft = namesEnds && arguments.isWord("LEFT", at: 3)
     let isToLeft = !namesEnds || arguments.isWord("LEFT", at: 4)
-    let end = ask("LINDEX", source, Array((isFromLeft ? "0" : "-1").utf8))
-    guard let length = ask("LLEN", target), let end else { return nil }
+    let end = need("LINDEX", source, Array((isFromLeft ? "0" : "-1").utf8))
+    guard let length = need("LLEN", target), let end else { return nil }
     guard case .bulk(let element) = end else { return end.isError ? end : nothing }
     if length.isError { return length }
     tell(isFromLeft ? "LPOP" : "RPOP", source)
@@ -87,8 +94,8 @@ extension TransactionPlanner {
   private mutating func moveMember(
     _ member: [UInt8], from source: [UInt8], to target: [UInt8]
   ) -> RESPReply? {
-    let isMember = ask("SISMEMBER", source, member)
-    guard let counts = ask("SCARD", ofEach: [source, target]), let isMember else { return nil }
+    let isMember = need("SISMEMBER", source, member)
+    guard let counts = need("SCARD", ofEach: [source, target]), let isMember else { return nil }
     if counts[0] == .integer(0) { return .integer(0) }
     if let error = counts.first(where: \.isError) { return error }
     if isMember == .integer(1) {
@@ -102,12 +109,12 @@ extension TransactionPlanner {
   private mutating func popFirst(_ command: KeyedCommand, counting name: String) -> RESPReply? {
     let nothing = Self.withoutKeys(command)
     if nothing.isError { return nothing }
-    guard let counts = ask(name, ofEach: Array(command.keys)) else { return nil }
+    guard let counts = need(name, ofEach: Array(command.keys)) else { return nil }
     guard let first = counts.firstIndex(where: { $0 != .integer(0) }) else { return nothing }
     if counts[first].isError { return counts[first] }
     var arguments = Array(command.arguments)
     for place in command.keys.places { arguments[place] = command.keys[first] }
-    return KeyedCommand(arguments).map { ask($0) } ?? nothing
+    return KeyedCommand(arguments).map { need($0) } ?? nothing
   }
 
   /// XREAD and XREADGROUP, stream by stream.
@@ -116,7 +123,7 @@ extension TransactionPlanner {
     let (arguments, start) = (command.arguments, cursor)
     let head = Array(arguments[..<options.keys.lowerBound])
     let replies = options.keys.map { place in
-      KeyedCommand(head + [arguments[place], arguments[options.id(place)]]).flatMap { ask($0) }
+      KeyedCommand(head + [arguments[place], arguments[options.id(place)]]).flatMap { need($0) }
     }
     var (found, ids): ([RESPReply.Pair], [RESPReply]) = ([], [])
     guard !replies.contains(nil) else { return nil }
@@ -128,47 +135,5 @@ extension TransactionPlanner {
       return reply
     }
     return !found.isEmpty ? .table(found) : ids.isEmpty ? .nullArray : .push(ids)
-  }
-
-  /// Any other command: fetches its keys, carries it out here, and sends back what has changed.
-  private mutating func carryOutOnCopies(_ command: KeyedCommand) -> RESPReply? {
-    var seen: Set<[UInt8]> = []
-    let keys = command.keys.filter { seen.insert($0).inserted }
-    let deadlines = ask("PEXPIRETIME", ofEach: keys)
-    guard let payloads = ask("DUMP", ofEach: keys), let deadlines else { return nil }
-    // The groups have decided which keys exist, so none may expire here.
-    let now: UInt64 = 1
-    var store = ScratchStore(hasAllKeys: false)
-    func run(_ words: [[UInt8]]) -> RESPReply {
-      KeyedCommand(words).map { store.run($0, now: now) } ?? .null
-    }
-    let options = ["REPLACE", "ABSTTL"].map { Array($0.utf8) }
-    for (key, (payload, deadline)) in zip(keys, zip(payloads, deadlines)) {
-      if payload.isError { return payload }
-      guard case .bulk(let bytes) = payload else { continue }
-      let restored = run([Array("RESTORE".utf8), key, Self.text(deadline), bytes] + options)
-      if restored.isError { return restored }
-    }
-    let before = keys.map { store.revision(of: $0, now: now) }
-    let (reply, start) = (store.run(command, now: now), cursor)
-    guard command.isWrite else { return reply }
-    for (key, revision) in zip(keys, before) where store.revision(of: key, now: now) != revision {
-      switch run([Array("DUMP".utf8), key]) {
-      case .bulk(let bytes):
-        let deadline = Self.text(run([Array("PEXPIRETIME".utf8), key]))
-        tell("RESTORE", key, deadline, bytes, options[0], options[1])
-      case .error(let text, _):
-        undo(from: start)
-        return .error(text)
-      default: tell("DEL", key)
-      }
-    }
-    return reply
-  }
-
-  /// The reply of PEXPIRETIME as an argument of RESTORE.
-  private static func text(_ deadline: RESPReply) -> [UInt8] {
-    guard case .integer(let time) = deadline, time > 0 else { return [UInt8(ascii: "0")] }
-    return Array(String(time).utf8)
   }
 }

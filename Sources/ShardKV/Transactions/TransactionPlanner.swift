@@ -7,7 +7,9 @@ import ShardMap
 /// having any key itself.
 ///
 /// It turns each command into steps, which have keys of one group. Their replies are missing at
-/// first. When the groups have told them, the commands are carried out again, and get further.
+/// first. When the groups have told them, the next *pass* carries the commands out again, and gets
+/// further. Where a pass needs a missing reply it goes on with a guess, so that one round tries
+/// many steps. Only a pass without guesses finishes a command.
 package struct TransactionPlanner: Sendable {
   struct Step: Sendable {
     let group: GroupID
@@ -17,6 +19,10 @@ package struct TransactionPlanner: Sendable {
     var isUndone = false
     /// Whether its command has gone on without the reply, which therefore must not be an error.
     var mustSucceed = false
+    /// Whether it follows a guess, so that the transaction may not need it.
+    var isSpeculative = false
+    /// Whether a pass has used its reply.
+    var isSeen = false
 
     var isMissing: Bool { reply == nil && !isUndone }
   }
@@ -30,36 +36,75 @@ package struct TransactionPlanner: Sendable {
     case waits
   }
 
+  /// The state of one pass through the unfinished commands.
+  struct Pass: Sendable {
+    /// Whether it runs in the thread for scripts, where it may take long.
+    var isBesideLoop = false
+    /// Whether all its commands so far are finished.
+    var isWhole = true
+    var isGuessing = false
+    /// Whether it may add no more steps.
+    var isExhausted = false
+    /// The first step of the present script; `nil`: the command is no script.
+    var scriptStart: Int?
+  }
+
+  /// The most steps of one script, which bounds its memory.
+  package static let scriptStepsMax = 250_000
+
   let configuration: Configuration
+  /// No guess leads to a step for these groups, which do not answer.
+  private let avoided: Set<GroupID>
+  /// `nil`: a pass ends at the first missing reply that it needs.
+  private var guesses: ReplyGuesses?
   private var steps: [Step] = []
   /// The position of the next step.
   private(set) var cursor = 0
   /// The number of steps that belong to finished commands.
   private var settled = 0
+  private(set) var pass = Pass()
   /// The replies of the finished commands.
   package private(set) var replies: [RESPReply] = []
   /// Why the whole transaction must fail: a write has failed on which a reply relies, or the reply
   /// to a command is too long.
   package private(set) var error: CommandError?
-  /// Whether the present command is called by a script, which may call others when it runs again.
-  var isInScript = false
 
-  package init(_ configuration: Configuration) { self.configuration = configuration }
+  package init(
+    _ configuration: Configuration, speculates: Bool, avoiding avoided: Set<GroupID> = []
+  ) {
+    self.configuration = configuration
+    self.avoided = avoided
+    guesses = speculates ? ReplyGuesses() : nil
+  }
 
   package func owner(of key: [UInt8]) -> GroupID {
     configuration.owner(of: configuration.layout.shard(of: key))
   }
 
+  // Rounds.
+
+  package var hasMissing: Bool { steps.contains(where: \.isMissing) }
+
+  /// Whether some of the missing steps may not be needed.
+  package var isSpeculating: Bool { steps.contains { $0.isMissing && $0.isSpeculative } }
+
+  /// The groups of the steps that no guess has led to.
+  package var certainGroups: Set<GroupID> {
+    Set(steps.lazy.filter { !$0.isSpeculative }.map(\.group))
+  }
+
   /// The steps without a reply, by group.
-  package var missing: [GroupID: KeyedCommands] { commands(steps.filter(\.isMissing)) }
+  package var missing: [GroupID: KeyedCommands] { commands(where: \.isMissing) }
 
   /// The steps with a reply that may change keys, by group.
   package var writes: [GroupID: KeyedCommands] {
-    commands(steps.filter { $0.reply != nil && $0.command.isWrite && !$0.isUndone })
+    commands { $0.reply != nil && $0.command.isWrite && !$0.isUndone }
   }
 
-  private func commands(_ steps: [Step]) -> [GroupID: KeyedCommands] {
-    steps.reduce(into: [:]) { $0[$1.group, default: []].append($1.command) }
+  private func commands(where isMeant: (Step) -> Bool) -> [GroupID: KeyedCommands] {
+    var found: [GroupID: KeyedCommands] = [:]
+    for step in steps where isMeant(step) { found[step.group, default: []].append(step.command) }
+    return found
   }
 
   /// Takes a group's replies to its ``missing`` steps; `false`: their number is wrong.
@@ -67,50 +112,109 @@ package struct TransactionPlanner: Sendable {
     let places = steps.indices.filter { steps[$0].group == group && steps[$0].isMissing }
     for (place, reply) in zip(places, replies) {
       steps[place].reply = reply
-      if steps[place].mustSucceed, case .error(let text, _) = reply {
-        error = CommandError(text: text)
-      }
+      if !steps[place].isSpeculative { checkSuccess(place) }
     }
     return places.count == replies.count
   }
 
-  /// Carries out the unfinished commands as far as possible, up to the first script.
-  /// - Parameter mayWait: whether the client can wait for elements: not in a transaction.
-  package mutating func advance(_ commands: KeyedCommands, mayWait: Bool) {
-    rewind()
-    var isWhole = true
-    for command in commands.dropFirst(replies.count) {
-      if command.runsScript { return }
-      switch execute(command, mayWait: mayWait) {
-      case .reply(.error(let text, .tooLong)):
-        error = CommandError(text: text)
-        return
-      case .reply(let reply): if isWhole { finish(with: reply) }
-      case .asked: isWhole = false
-      case .waits: return
-      }
-    }
+  private mutating func checkSuccess(_ place: Int) {
+    guard steps[place].mustSucceed, case .error(let text, _)? = steps[place].reply else { return }
+    error = CommandError(text: text)
   }
 
-  /// Returns to the beginning of the first unfinished command.
-  mutating func rewind() { cursor = settled }
+  // Passes. None may begin while replies are missing.
 
+  /// Carries out the unfinished commands as far as possible. If no reply is missing afterwards and
+  /// a command is unfinished, a ``ScriptContinuation`` must go on.
+  /// - Parameter mayWait: whether the client can wait for elements: not in a transaction.
+  package mutating func advance(_ commands: KeyedCommands, mayWait: Bool) {
+    beginPass(isBesideLoop: false)
+    for place in replies.count..<commands.count {
+      guard !commands.facts[place].runsScript, advance(commands[place], mayWait: mayWait) else {
+        break
+      }
+    }
+    endPass(of: commands)
+  }
+
+  mutating func beginPass(isBesideLoop: Bool) {
+    (cursor, pass) = (settled, Pass(isBesideLoop: isBesideLoop))
+    guesses?.beginPass()
+  }
+
+  mutating func endPass(of commands: KeyedCommands) {
+    if replies.count == commands.count { steps.removeLast(steps.count - settled) }
+  }
+
+  /// Carries out a command that is no script.
+  /// - Returns: whether the pass can go on.
+  mutating func advance(_ command: KeyedCommand, mayWait: Bool) -> Bool {
+    guesses?.begin(command)
+    switch execute(command, mayWait: mayWait) {
+    case .reply(.error(let text, .tooLong)):
+      if isCertain { error = CommandError(text: text) }
+      return false
+    case .reply(let reply): finish(with: reply)
+    case .asked: pass.isWhole = false
+    case .waits: return false
+    }
+    return !pass.isExhausted
+  }
+
+  /// Whether the present command has got only true replies, and all before it are finished.
+  var isCertain: Bool { pass.isWhole && !pass.isGuessing }
+
+  /// The present command has this reply, which counts if it ``isCertain``.
   mutating func finish(with reply: RESPReply) {
-    if isInScript { steps.removeLast(steps.count - cursor) }
+    guard isCertain else { return }
     replies.append(reply)
     settled = cursor
   }
 
+  mutating func beginScript(_ command: KeyedCommand) {
+    guesses?.begin(command)
+    pass.scriptStart = cursor
+  }
+
+  mutating func endScript() { pass.scriptStart = nil }
+
+  /// Takes the guesses of this pass for the truth, as a planted bug.
+  mutating func trustGuesses() { pass.isGuessing = false }
+
+  /// Ends the pass at the present command, whose next steps would be too costly for a guess.
+  mutating func exhaust() { pass.isExhausted = true }
+
+  // Steps.
+
   /// Nothing of the present command is written, from this step on.
   mutating func undo(from first: Int) {
+    guard !pass.isGuessing else { return exhaust() }
+    // Later steps were tried on what these had written.
+    if steps[first..<cursor].contains(where: { !$0.isUndone }) { dropRest() }
     for place in first..<cursor { steps[place].isUndone = true }
   }
 
   /// The reply to a command with keys of one group; `nil`: it is missing.
-  mutating func ask(_ command: KeyedCommand) -> RESPReply? { step(command, mustSucceed: false) }
+  mutating func ask(_ command: KeyedCommand) -> RESPReply? {
+    step(command, mustSucceed: false).flatMap { steps[$0].reply }
+  }
 
-  mutating func ask(_ name: String, _ arguments: [UInt8]...) -> RESPReply? {
-    KeyedCommand([Array(name.utf8)] + arguments).flatMap { ask($0) }
+  /// The same for a reply on which the next steps depend. It may be a guess.
+  mutating func need(_ command: KeyedCommand) -> RESPReply? {
+    guard let place = step(command, mustSucceed: false) else { return nil }
+    if pass.scriptStart != nil, command.isWrite { guesses?.note(write: command) }
+    guard let reply = steps[place].reply else {
+      let guess = guesses?.guess(command)
+      if guess != nil { pass.isGuessing = true }
+      return guess
+    }
+    if !steps[place].isSeen { guesses?.learn(reply, to: command) }
+    steps[place].isSeen = true
+    return reply
+  }
+
+  mutating func need(_ name: String, _ arguments: [UInt8]...) -> RESPReply? {
+    KeyedCommand([Array(name.utf8)] + arguments).flatMap { need($0) }
   }
 
   /// Adds a write whose reply is not needed. Its group tries it before the commit like any other
@@ -121,16 +225,51 @@ package struct TransactionPlanner: Sendable {
     }
   }
 
-  private mutating func step(_ command: KeyedCommand, mustSucceed: Bool) -> RESPReply? {
-    if isInScript, cursor < steps.count, steps[cursor].command != command {
-      steps.removeLast(steps.count - cursor)
+  /// - Returns: the position of the step; `nil`: the pass must end without it.
+  private mutating func step(_ command: KeyedCommand, mustSucceed: Bool) -> Int? {
+    if let start = pass.scriptStart, cursor - start >= Self.scriptStepsMax {
+      if isCertain { error = Self.tooManySteps }
+      exhaust()
     }
-    if cursor == steps.count {
+    if pass.isExhausted { return nil }
+    // A script may behave differently although it gets the same replies.
+    if cursor < steps.count, steps[cursor].isSpeculative || pass.scriptStart != nil,
+      steps[cursor].command != command
+    {
+      dropRest()
+    }
+    if cursor < steps.count {
+      (steps[cursor].isSpeculative, steps[cursor].mustSucceed) = (false, mustSucceed)
+      checkSuccess(cursor)
+    } else {
+      let group = owner(of: command.keys.first ?? [])
+      if pass.isGuessing, !maySpeculate(on: command, at: group) {
+        exhaust()
+        return nil
+      }
       steps.append(
-        Step(group: owner(of: command.keys.first ?? []), command: command, mustSucceed: mustSucceed)
-      )
+        Step(
+          group: group, command: command, mustSucceed: mustSucceed, isSpeculative: pass.isGuessing))
     }
     cursor += 1
-    return steps[cursor - 1].reply
+    return cursor - 1
   }
+
+  /// A step that may not be needed must not make the transaction fail.
+  private func maySpeculate(on command: KeyedCommand, at group: GroupID) -> Bool {
+    group != .none && !avoided.contains(group)
+      && command.facts.keyPlaces.allSatisfy {
+        command.arguments.range($0).count <= Limits.keyBytesMax
+      }
+  }
+
+  private mutating func dropRest() {
+    guard cursor < steps.count else { return }
+    guesses?.keep(steps[cursor...])
+    steps.removeLast(steps.count - cursor)
+  }
+
+  private static let tooManySteps = CommandError(
+    "ERR a script with keys of several groups may call \(scriptStepsMax) commands. Give the keys a "
+      + "common tag in braces, such as {user1}:name. Nothing was changed")
 }

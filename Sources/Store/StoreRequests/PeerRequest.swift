@@ -9,6 +9,7 @@ package enum PeerRequest: Sendable {
   case message(MessageRequest)
   case answerPart(AnswerPartRequest)
   case withdrawal(Withdrawal)
+  case changes(ChangesRequest)
 
   /// The first byte of every request.
   static let dialect: UInt8 = 1
@@ -20,20 +21,21 @@ package enum PeerRequest: Sendable {
     case prepare = 8, resolve, outcome
     case answerPart = 11
     /// Programs below level 6 answer that they cannot read these.
-    case prepareWithTerms = 12, withdrawal
+    case prepareWithTerms = 12, withdrawal, atomicRun, observe, changes
   }
 
   /// Throws if the kind is unknown, or its fields are invalid.
   package init(encoded bytes: [UInt8]) throws(ByteError) {
     var reader = ByteReader(bytes)
     switch try reader.kindOfWork() {
-    case .entry, .versions, .keyspace, .backup, .transact, .values:
+    case .entry, .versions, .keyspace, .backup, .transact, .values, .atomicRun, .observe:
       self = .store(try StoreRequest(encoded: bytes))
     case .prepare, .prepareWithTerms, .resolve, .outcome:
       self = .transaction(try TransactionMessage(encoded: bytes))
     case .message: self = .message(try MessageRequest(encoded: bytes))
     case .answerPart: self = .answerPart(try AnswerPartRequest(encoded: bytes))
     case .withdrawal: self = .withdrawal(try Withdrawal(encoded: bytes))
+    case .changes: self = .changes(try ChangesRequest(encoded: bytes))
     }
   }
 
@@ -44,6 +46,7 @@ package enum PeerRequest: Sendable {
     case .message(let request): request.encoded()
     case .answerPart(let request): request.encoded()
     case .withdrawal(let withdrawal): withdrawal.encoded()
+    case .changes(let request): request.encoded()
     }
   }
 
@@ -51,7 +54,7 @@ package enum PeerRequest: Sendable {
   package var right: Right {
     switch self {
     case .store(let request): request.right
-    case .transaction, .message, .answerPart, .withdrawal: .administer
+    case .transaction, .message, .answerPart, .withdrawal, .changes: .administer
     }
   }
 }

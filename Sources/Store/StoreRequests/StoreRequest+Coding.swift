@@ -19,7 +19,7 @@ extension StoreRequest {
       // Every released program reads the form of level 0. The receiver chooses the form of its log.
       let isUntouched = keyedCommands?.isTouching == false
       var entry = entry(isUntouched ? .untouchedKeys : needsHigherLimits ? .largeValues : .zero)
-      writer.kindOfWork(.entry)
+      writer.kindOfWork(keyedCommands?.isAtomic == true ? .atomicRun : .entry)
       writer.varint(entry.count)
       // A long entry has spare capacity, and moving it is faster than filling new memory.
       entry.insert(contentsOf: writer.bytes, at: 0)
@@ -31,41 +31,10 @@ extension StoreRequest {
       writer.kindOfWork(.keyspace)
       writer.varint(question.shards.lowerBound)
       writer.varint(question.shards.upperBound)
-      switch question.topic {
-      case .count: writer.u8(1)
-      case .matching(let pattern):
-        writer.u8(2)
-        writer.blob(pattern)
-      case .scan(let after, let looks, let pattern):
-        writer.u8(3)
-        writer.optional(after)
-        writer.varint(looks)
-        writer.optional(pattern)
-      case .anyKey: writer.u8(4)
-      case .flush: writer.u8(5)
-      case .scanFrom(let cursor, let looks, let pattern):
-        writer.u8(6)
-        writer.u64(cursor)
-        writer.varint(looks)
-        writer.optional(pattern)
-      case .restoreTicket: writer.u8(7)
-      case .raiseRevisions(let least):
-        writer.u8(8)
-        writer.varint(least)
-      case .scripts(let command):
-        writer.u8(9)
-        writer.scriptCommand(command)
-      case .notify(let letters):
-        writer.u8(10)
-        writer.text(letters)
-      case .database(let number, let question):
-        writer.u8(11)
-        writer.varint(number)
-        writer.databaseQuestion(question)
-      case .supply(let command):
-        writer.u8(12)
-        writer.blobs(Array(command))
-      }
+      writer.topic(question.topic)
+    case .observe(let question):
+      writer.kindOfWork(.observe)
+      writer.groupRead(question)
     case .backup(let question):
       writer.kindOfWork(.backup)
       question.write(into: &writer)
@@ -83,6 +52,14 @@ extension StoreRequest {
       case .restore(let keys): self = .restore(keys)
       default: throw .malformed(field: "commands", offset: reader.offset)
       }
+    case .atomicRun:
+      let place = try reader.place("commands")
+      guard case .commands(var commands, _) = try ShardGroupMachine.decode(bytes, in: place),
+        !commands.isBlocking
+      else { throw .malformed(field: "commands", offset: reader.offset) }
+      commands.isAtomic = true
+      self = .commands(commands)
+    case .observe: self = .observe(try reader.groupRead())
     case .versions: self = .versions(try reader.blobs("keys"))
     case .keyspace:
       let start = try reader.count("first shard", limit: ShardLayout.shardCountMax)
@@ -122,6 +99,7 @@ extension StoreRequest {
     case 9: return .scripts(try reader.scriptCommand())
     case 10: return .notify(try reader.text("notifications"))
     case 12: return .supply(for: RESPRequest(try reader.blobs("command")))
+    case 13: return .census
     case 11:
       let number = try reader.count("database", limit: DatabaseNames.count - 1)
       return .database(number, try reader.databaseQuestion())
@@ -131,6 +109,45 @@ extension StoreRequest {
 }
 
 extension ByteWriter {
+  fileprivate mutating func topic(_ topic: KeyspaceQuestion.Topic) {
+    switch topic {
+    case .count: u8(1)
+    case .matching(let pattern):
+      u8(2)
+      blob(pattern)
+    case .scan(let after, let looks, let pattern):
+      u8(3)
+      optional(after)
+      varint(looks)
+      optional(pattern)
+    case .anyKey: u8(4)
+    case .flush: u8(5)
+    case .scanFrom(let cursor, let looks, let pattern):
+      u8(6)
+      u64(cursor)
+      varint(looks)
+      optional(pattern)
+    case .restoreTicket: u8(7)
+    case .raiseRevisions(let least):
+      u8(8)
+      varint(least)
+    case .scripts(let command):
+      u8(9)
+      scriptCommand(command)
+    case .notify(let letters):
+      u8(10)
+      text(letters)
+    case .database(let number, let question):
+      u8(11)
+      varint(number)
+      databaseQuestion(question)
+    case .supply(let command):
+      u8(12)
+      blobs(Array(command))
+    case .census: u8(13)
+    }
+  }
+
   fileprivate mutating func databaseQuestion(_ question: KeyspaceQuestion.DatabaseQuestion) {
     switch question {
     case .count: u8(1)

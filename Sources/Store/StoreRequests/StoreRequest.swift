@@ -23,12 +23,14 @@ package enum StoreRequest: Equatable, Sendable {
   indirect case backup(BackupQuestion)
   /// Writes keys from a backup.
   indirect case restore(RestoredKeys)
+  /// A group's share of a read over several groups.
+  indirect case observe(GroupRead)
 
   package var isWrite: Bool {
     switch self {
     case .commands(let commands): commands.isWrite
     case .multiExec(let transaction): transaction.isWrite
-    case .versions, .values, .backup: false
+    case .versions, .values, .backup, .observe: false
     case .keyspace(let question): question.topic.isWrite
     case .nativeTransaction, .restore: true
     }
@@ -40,7 +42,7 @@ package enum StoreRequest: Equatable, Sendable {
     case .commands(let commands): commands.runsScript
     case .multiExec(let transaction): transaction.commands.runsScript
     case .keyspace(let question): question.topic.needsScriptEngine
-    case .nativeTransaction, .versions, .values, .backup, .restore: false
+    case .nativeTransaction, .versions, .values, .backup, .restore, .observe: false
     }
   }
 
@@ -66,7 +68,7 @@ package enum StoreRequest: Equatable, Sendable {
     case .commands(let commands): commands.growsData
     case .multiExec(let transaction): transaction.growsData
     case .nativeTransaction(let request): request.transaction.growsData
-    case .versions, .values, .keyspace, .backup: false
+    case .versions, .values, .keyspace, .backup, .observe: false
     case .restore: true
     }
   }
@@ -80,6 +82,7 @@ package enum StoreRequest: Equatable, Sendable {
     case .versions, .values, .backup: .zero
     case .restore(let keys): keys.level
     case .nativeTransaction: .nativeTransactions
+    case .observe: .crossGroupTransactions
     }
   }
 
@@ -90,7 +93,7 @@ package enum StoreRequest: Equatable, Sendable {
     case .multiExec(let transaction): transaction.size.needsLargeValues
     case .nativeTransaction(let request): request.transaction.size.needsLargeValues
     case .restore(let keys): keys.level.allowsLargeValues
-    case .versions, .values, .keyspace, .backup: false
+    case .versions, .values, .keyspace, .backup, .observe: false
     }
   }
 
@@ -99,7 +102,7 @@ package enum StoreRequest: Equatable, Sendable {
     switch self {
     case .commands(let commands): commands
     case .multiExec(let transaction): transaction.commands
-    case .nativeTransaction, .versions, .values, .keyspace, .backup, .restore: nil
+    case .nativeTransaction, .versions, .values, .keyspace, .backup, .restore, .observe: nil
     }
   }
 
@@ -117,6 +120,7 @@ package enum StoreRequest: Equatable, Sendable {
     case .multiExec(let transaction): transaction.keys
     case .nativeTransaction(let request): request.transaction.keys
     case .versions(let keys), .values(let keys): keys
+    case .observe(let question): question.keys
     case .keyspace, .backup, .restore: []
     }
   }
@@ -158,7 +162,7 @@ package enum StoreRequest: Equatable, Sendable {
       case .database(let number, .swap(let other)): command = .swapDatabases(number, other)
       default: command = .flush(0..<0)
       }
-    case .versions, .values, .backup: command = .commands([])
+    case .versions, .values, .backup, .observe: command = .commands([])
     }
     return ShardGroupMachine.encode(command, rules: level)
   }
@@ -191,6 +195,9 @@ package struct KeyspaceQuestion: Equatable, Sendable {
     /// Whether a client with this blocking command could get something now. If not, the leader
     /// answers when it could, or after half a second.
     case supply(for: RESPRequest)
+    /// The number of keys in each database, in all shards that the group serves. Programs below
+    /// feature level 6 cannot read this.
+    case census
 
     fileprivate var isWrite: Bool {
       switch self {

@@ -34,6 +34,9 @@ package enum StoreResult: Hashable, Sendable {
   case longAnswer(ticket: UInt64, address: String)
   case prepared(Prepared)
   case outcome(TransactionState)
+  indirect case observed(Observed)
+  indirect case changes(KeyChanges)
+  case census([InfoFacts.Database])
 
   private static let backupKind: UInt8 = 12
 
@@ -97,8 +100,7 @@ extension StoreResult {
     case .scannedFrom(let keys, let next):
       writer.u8(10)
       writer.blobs(keys)
-      // 0 begins a scan, and never continues one.
-      writer.u64(next ?? 0)
+      writer.u64(next ?? 0)  // 0 begins a scan, and never continues one.
     case .cursorLost: writer.u8(11)
     case .backup(let answer):
       writer.u8(Self.backupKind)
@@ -123,6 +125,15 @@ extension StoreResult {
       writer.u8(19)
       writer.u64(ticket)
       writer.text(address)
+    case .observed(let answer):
+      writer.u8(20)
+      writer.observed(answer)
+    case .changes(let changes):
+      writer.u8(21)
+      changes.write(into: &writer)
+    case .census(let databases):
+      writer.u8(22)
+      writer.census(databases)
     }
     return writer.bytes
   }
@@ -177,7 +188,7 @@ extension StoreResult {
     case 18: self = .outcome(TransactionState(rawValue: try reader.u8("outcome")) ?? .notOver)
     case 19:
       self = .longAnswer(ticket: try reader.u64("ticket"), address: try reader.text("address"))
-    default: throw .malformed(field: "kind of result", offset: reader.offset)
+    case let kind: self = try reader.newerResult(kind)
     }
     try reader.finish("result")
   }
@@ -202,7 +213,35 @@ extension StoreResult {
   }
 }
 
+extension ByteReader {
+  /// Reads a result that only programs of feature level 6 ask for.
+  fileprivate mutating func newerResult(_ kind: UInt8) throws(ByteError) -> StoreResult {
+    switch kind {
+    case 20: return .observed(try observed())
+    case 21: return .changes(try KeyChanges(from: &self))
+    case 22:
+      var databases: [InfoFacts.Database] = []
+      for _ in 0..<(try count("number of databases", limit: DatabaseNames.count)) {
+        databases.append(
+          InfoFacts.Database(
+            number: try count("database"), keys: try count("keys"), withDeadline: try count("keys"),
+            meanLifeMilliseconds: try varint("time to live")))
+      }
+      return .census(databases)
+    default: throw .malformed(field: "kind of result", offset: offset)
+    }
+  }
+}
+
 extension ByteWriter {
+  fileprivate mutating func census(_ databases: [InfoFacts.Database]) {
+    varint(databases.count)
+    for database in databases {
+      for number in [database.number, database.keys, database.withDeadline] { varint(number) }
+      varint(database.meanLifeMilliseconds)
+    }
+  }
+
   fileprivate mutating func versions(_ versions: [UInt64?]) {
     varint(versions.count)
     for version in versions {

@@ -29,6 +29,7 @@ package enum TransactionMessage: Equatable, Sendable {
       guard let terms = preparation.terms else { break }
       writer.varint(terms.time)
       writer.varint(terms.announcedBytes)
+      writer.varint(terms.replyBytesMax)
     case .resolve(let id, let serial, let commands):
       writer.kindOfWork(.resolve)
       writer.transactionID(id)
@@ -57,7 +58,8 @@ package enum TransactionMessage: Equatable, Sendable {
       if kind == .prepareWithTerms {
         preparation.terms = Preparation.Terms(
           time: try reader.varint("time"),
-          announcedBytes: try reader.count("announced bytes", limit: Limits.commandBytesMax))
+          announcedBytes: try reader.count("announced bytes", limit: Limits.commandBytesMax),
+          replyBytesMax: try reader.count("bytes of replies"))
       }
       self = .prepare(preparation)
     case .resolve:
@@ -88,6 +90,7 @@ extension ByteWriter {
     switch answer {
     case .refused: u8(0)
     case .tooLong: u8(1)
+    case .busy: u8(6)
     case .locked(let trial):
       // Only a request with terms gets a validity.
       u8((trial.holds ? 2 : 3) + (trial.validity == nil ? 0 : 2))
@@ -106,6 +109,7 @@ extension ByteReader {
   mutating func prepared() throws(ByteError) -> Prepared {
     let kind = try u8("answer")
     if kind < 2 { return kind == 0 ? .refused : .tooLong }
+    if kind == 6 { return .busy }
     guard kind < 6 else { throw .malformed(field: "answer", offset: offset - 1) }
     var trial = Prepared.DryRun(
       serial: try varint("serial number"), holds: kind % 2 == 0, replies: [], shown: try foundKeys()

@@ -93,6 +93,13 @@ class Cache:
                for asked in [("HGET hash field", value), ("HVALS hash", [value])] * 12])
     client.delete("hash")
 
+  def sorting(self):
+    client = self.client(0)
+    client.set("weight", b"x" * 100_000)
+    client.rpush("names", *["weight"] * 3000)
+    with pytest.raises(redis.ResponseError, match="would be longer"):
+      client.execute_command("SORT_RO names BY nosort GET *")
+
   def subscribers(self):
     """They do not read."""
     client, message = self.client(), b"x" * 100_000
@@ -147,7 +154,7 @@ def cache(start_store, size):
 
 @pytest.mark.parametrize(
   "load", ["pipelines", "larger_values", "large_offsets", "readers", "subscribers", "tracking",
-           "large_values_at_a_follower",
+           "sorting", "large_values_at_a_follower",
            pytest.param("scripts_that_write", marks=pytest.mark.needs(LUA))])
 def test_a_load_stays_below_the_limit(cache, load):
   if load not in ("pipelines", "larger_values", "large_offsets"):
@@ -204,15 +211,27 @@ def test_a_follower_that_was_down_needs_no_snapshot(cache):
   cache.check()
 
 
-def test_a_follower_gets_a_snapshot_under_load(cache):
+def test_a_follower_gets_a_snapshot_under_load(cache, size):
   """It has no memory for two states, so it starts again without its own."""
   cache.write("old", 10_000, 1)
   follower = cache.follower()
   cache.store.kill(follower)
-  cache.write("new", 100_000, 4, depth=10)
+  # More than the leader keeps of its log, which depends on the size of the data.
+  cache.write("new", 100_000, size(4, 6), depth=10)
   together(lambda: cache.store.control("start", follower), cache.pipelines)
   wait_for(lambda: "restored the leader's snapshot" in cache.store.logs(), 300, "no snapshot")
   cache.check(may_start_over=True)
+
+
+def test_pipelines_over_two_groups(start_store, size):
+  cache = Cache(start_store, size(128, 1024) * MIB, groups=2)
+  cache.write("page", 100_000, 1.2, depth=10)
+  count = cache.client().dbsize()
+  together(*[lambda: cache.send((("GET", f"page:{one}") for one in range(300)), 300)] * 24)
+  assert cache.client().dbsize() > 0.95 * count
+  together(*(lambda name=name: cache.send(
+    (("SETRANGE", f"{name}:{one}", 60_000, "x") for one in range(500)), 500) for name in range(8)))
+  cache.check()
 
 
 def test_shards_move_between_caches_under_load(start_store, size):

@@ -9,6 +9,7 @@ QUICK = {
   "vote-not-durable": 60, "match-from-sent": 60, "read-before-own-term": 60, "changes-unfenced": 60,
   "removed-leader-goes-on": 60, "swaps-deadlock": 60, "versions-reset": 60,
   "withdrawals-ignored": 8, "level-assumed": 8, "departures-unnoticed": 8,
+  "reads-unchecked": 8, "guesses-trusted": 8, "pipelines-reordered": 8,
   "reads-replaced-entries": 60, "replays-uncommitted": 60, "stored-memberships-forgotten": 60,
 }
 

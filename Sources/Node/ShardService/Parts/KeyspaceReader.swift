@@ -1,6 +1,7 @@
 import Basics
 import RESP
 import RedisCommands
+import Reports
 import ShardKV
 import ShardMap
 import StoreRequests
@@ -57,6 +58,7 @@ struct KeyspaceReader: Sendable {
       guard shards.count == 1 else { return .elsewhere }
       let ticket = machine.restoreTicket(for: ShardID(shards.lowerBound), nonce: random.next())
       return ticket.map { .restore(.ticket($0)) } ?? .elsewhere
+    case .census: return .census(machine.census)
     // These are no reads.
     case .flush, .raiseRevisions, .notify, .supply, .database(_, .flush), .database(_, .swap):
       return .elsewhere

@@ -85,7 +85,7 @@ struct ShardTraffic: Sendable {
       meter.countWrite(shard: shard.index, bytes: keys.bytes)
       measures.countWrite(shard, bytes: keys.bytes)
     case .nativeTransaction(let request): countWrites(request.transaction.commands)
-    case .versions, .values, .keyspace, .backup: break
+    case .versions, .values, .keyspace, .backup, .observe: break
     }
   }
 

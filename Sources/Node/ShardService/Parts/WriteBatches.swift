@@ -56,7 +56,7 @@ struct WriteBatches: Sendable {
       return batch.take(level)
     case .multiExec(let transaction): serveNext(behind: transaction.commands, &port)
     case .nativeTransaction(let request): serveNext(behind: request.transaction.commands, &port)
-    case .commands, .versions, .values, .keyspace, .backup, .restore: break
+    case .commands, .versions, .values, .keyspace, .backup, .restore, .observe: break
     }
     return nil
   }

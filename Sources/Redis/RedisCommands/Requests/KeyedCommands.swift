@@ -13,6 +13,9 @@ package struct KeyedCommands: Sendable {
   package private(set) var runsScript = false
   /// Whether they count as uses of their keys, for eviction; `false` after CLIENT NO-TOUCH.
   package var isTouching = true
+  /// Whether they are carried out as one transaction if several groups have their keys. Not part of
+  /// an entry.
+  package var isAtomic = false
 
   package init() {}
 
@@ -58,7 +61,7 @@ package struct KeyedCommands: Sendable {
     arguments = RESPRequest([], [], 0..<0)
     facts.removeAll(keepingUpTo: count)
     flags = []
-    runsScript = false
+    (runsScript, isAtomic) = (false, false)
   }
 
   /// Whether one of the commands must pass the leader's log.

@@ -7,7 +7,8 @@ import ShardKVServer
 
 /// An engine for scripts of a few words, in place of Lua. Commands are separated by `;` and their
 /// words by `,`. The last command gives the answer. `k1` is the first key and `a1` the first
-/// argument. `if k1 a1` ends the script with 0 unless the key contains the argument.
+/// argument. `if k1 a1` ends the script with 0 unless the key contains the argument, and
+/// `unless k1` if the key is missing. `each,del,k1` calls a command for each member of a set.
 package struct PlainEngine: ScriptEngine {
   package init() {}
 
@@ -26,6 +27,12 @@ package struct PlainEngine: ScriptEngine {
         let expected = words[2]
         words = [Array("get".utf8), words[1]]
         guard stage.call(words) == .bulk(expected) else { return .finished(.integer(0)) }
+      } else if words.first == Array("unless".utf8), words.count == 2 {
+        if stage.call([Array("get".utf8), words[1]]) == .null { return .finished(.integer(0)) }
+      } else if words.first == Array("each".utf8), words.count == 3 {
+        reply = stage.call([Array("smembers".utf8), words[2]])
+        guard case .set(let members) = reply else { break }
+        reply = .array(members.map { stage.call([words[1], $0.bulkBytes ?? []]) })
       } else {
         reply = stage.call(words)
         if reply.isError { break }

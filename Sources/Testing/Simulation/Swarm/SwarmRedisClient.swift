@@ -18,10 +18,16 @@ final class SwarmRedisClient {
   /// Sends commands together, each as words with spaces between them.
   /// - Parameter then: gets the reply to the last one; `nil`: the connection has ended.
   func send(_ lines: [String], then: @escaping (RESPReply?) -> Void = { _ in }) {
+    exchange(lines) { then($0?.last) }
+  }
+
+  /// The same with all replies.
+  private func exchange(_ lines: [String], then: @escaping ([RESPReply]?) -> Void) {
+    var replies: [RESPReply] = []
     for (place, line) in lines.enumerated() {
       process.submit(line.split(separator: " ").map { Array($0.utf8) }, to: address) { answer in
-        guard place == lines.count - 1 else { return }
-        if case .reply(let reply) = answer { then(reply) } else { then(nil) }
+        if case .reply(let reply) = answer { replies.append(reply) }
+        if place == lines.count - 1 { then(replies.count == lines.count ? replies : nil) }
       }
     }
     simulator.wake(host)
@@ -29,13 +35,13 @@ final class SwarmRedisClient {
 
   /// Sends commands again and again, until the client leaves or its connection ends.
   func `repeat`(
-    _ lines: @escaping () -> [String], each: @escaping (RESPReply) -> Void = { _ in }
+    _ lines: @escaping () -> [String], all: @escaping ([RESPReply]) -> Void = { _ in }
   ) {
     isRepeating = true
-    send(lines()) { [self] reply in
-      guard let reply, isRepeating else { return }
-      each(reply)
-      self.repeat(lines, each: each)
+    exchange(lines()) { [self] replies in
+      guard let replies, isRepeating else { return }
+      all(replies)
+      self.repeat(lines, all: all)
     }
   }
 

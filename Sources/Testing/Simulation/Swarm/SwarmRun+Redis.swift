@@ -22,6 +22,7 @@ extension SwarmRun {
     guard holders.count > 1, simulator.failure == nil else { return }
     holders.swapAt(0, generator.next(in: holders.indices))
     leaveWorkers(holders, &generator)
+    if simulator.failure == nil { sendPipelines(holders, &generator) }
     if simulator.failure == nil { askEmptyNode(holders, &generator) }
     if simulator.failure == nil, holders.count > 2 { retireGroup(holders, &generator) }
   }
@@ -46,13 +47,54 @@ extension SwarmRun {
     }
   }
 
+  /// A pipeline counts keys up in their order, and others read them backwards, while a shard moves
+  /// away and back. Nobody may see a later write without the earlier ones.
+  private func sendPipelines(_ holders: [Holder], _ generator: inout SeededGenerator) {
+    let keys = (0..<6).map { key("order\($0)", of: holders[$0 % holders.count]) }
+    let clients = (0..<3).map { _ in
+      client(of: holders[generator.next(in: holders.indices)].group, &generator)
+    }
+    var (count, hasFailed) = (0, false)
+    clients[0].repeat(
+      {
+        count += 1
+        return keys.map { "SET \($0) \(count)" }
+      }, all: { if $0.contains(where: \.isError) { hasFailed = true } })
+    var wrong: [Int]?
+    for reader in clients.dropFirst() {
+      reader.repeat(
+        { keys.reversed().map { "GET \($0)" } },
+        all: { replies in
+          let numbers = replies.filter { !$0.isError }.map {
+            Int(String(decoding: $0.bulkBytes ?? [], as: UTF8.self)) ?? 0
+          }
+          if numbers != numbers.sorted() { wrong = numbers }
+        })
+    }
+    pass(milliseconds: generator.next(in: 50...200))
+    for group in generator.chance(0.5) ? [holders[1].group, holders[0].group] : [] {
+      administrator.insist(on: [.move(holders[0].shards[0], to: group)]) {}
+      wait("the move to group \(group)", nil) { [self] in
+        !administrator.isBusy
+          && heldShards().filter { $0.shards.contains(holders[0].shards[0]) }.map(\.group) == [
+            group
+          ]
+      }
+    }
+    for client in clients { client.leave() }
+    // A write that has failed leaves its key behind the others.
+    if let wrong, !hasFailed, simulator.failure == nil {
+      simulator.fail(.wrongResult, "a pipeline has read \(wrong), from its last key to its first")
+    }
+  }
+
   /// A new node gets MSETs before its group has sent it the log. Nobody may see half of one.
   private func askEmptyNode(_ holders: [Holder], _ generator: inout SeededGenerator) {
     let pair = holders.prefix(2).map { key("pair", of: $0) }
     guard let position = cluster.plan.groups.firstIndex(where: { $0.id == holders[0].group })
     else { return }
     let reader = client(of: holders[1].group, &generator)
-    reader.repeat({ Self.reading(pair) }, each: { [unowned self] in checkEqual($0, pair) })
+    reader.repeat({ Self.reading(pair) }, all: { [unowned self] in checkEqual($0.last, pair) })
     let joiner = cluster.addJoiner(to: position)
     simulator.start(joiner.host)
     pass(milliseconds: 100)

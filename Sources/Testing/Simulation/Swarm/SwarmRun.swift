@@ -125,6 +125,8 @@ package final class SwarmRun {
     settings.scrubMilliseconds = UInt64(options.scrubPause)
     if options.keepsTwoSnapshots { settings.folderFactor = .infinity }
     settings.redis.routing = .proxy
+    // Otherwise few reads would meet faults while they have locks.
+    settings.optimisticReadsMax = options.freezesCoordinators ? 0 : Int(options.seed % 4)
     settings.bugs = options.bugs
     return settings
   }

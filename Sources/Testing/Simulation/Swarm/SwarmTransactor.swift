@@ -62,7 +62,7 @@ final class SwarmTransactor: SwarmUser {
     }
     let (promise, known) = (promised.take(), fresh.take())
     let (operation, read): (ClerkOperation, Reader) =
-      switch generator.next(in: 0..<10) {
+      switch generator.next(in: 0..<(options.freezesCoordinators ? 10 : 14)) {
       case _ where promise != nil: append(promise ?? "", &record)
       case _ where onlyReads: values(keys)
       case 0...7 where options.freezesCoordinators: append(keys[0], &record)
@@ -72,6 +72,9 @@ final class SwarmTransactor: SwarmUser {
       case 5: script(keys, &record)
       case 6: values(keys)
       case 7: append(keys[0], &record)
+      case 10: exec(keys, &record, isPipeline: true)
+      case 11: readMany(keys)
+      case 12...13 where options.upgradePause == 0: useGroupOfKeys()
       default: get(keys[0])
       }
     let place = notes.history.transactions.count
@@ -123,12 +126,57 @@ final class SwarmTransactor: SwarmUser {
     text.starts(with: "TRYAGAIN".utf8) || text.starts(with: "OOM".utf8) || options.upgradePause > 0
   }
 
-  private func exec(_ keys: [String], _ record: inout Record) -> (ClerkOperation, Reader) {
+  /// The replies to independent commands; `nil`: none was carried out.
+  private func replies(_ body: Reply.Body) -> [RESPReply]? {
+    guard let replies = Self.result(body)?.replies, let first = replies.first else { return nil }
+    if case .error(let text, _) = first, isRefusal(text) { return nil }
+    return replies
+  }
+
+  private func readMany(_ keys: [String]) -> (ClerkOperation, Reader) {
+    guard let command = KeyedCommand((["MGET"] + keys).map { Array($0.utf8) }) else {
+      return get(keys[0])
+    }
+    let read: Reader = { [unowned self] body, record in
+      guard let replies = replies(body) else { return true }
+      guard case .array(let values) = replies[0] else { return false }
+      record.reads = zip(keys, values).map { ($0, Self.text($1.bulkBytes)) }
+      return values.count == keys.count
+    }
+    return (redis(.commands([command])), read)
+  }
+
+  /// Sets, deletes or reads three keys that are always the same.
+  private func useGroupOfKeys() -> (ClerkOperation, Reader) {
+    let name = ["MSET", "MSET", "DEL", "UNLINK", "EXISTS", "TOUCH", "MGET", "MGET"][
+      generator.next(in: 0..<8)]
+    let words = ["Asame", "Bsame", "Csame"].flatMap {
+      name == "MSET" ? [$0, "\(number).\(count)"] : [$0]
+    }
+    let commands = KeyedCommands(
+      [KeyedCommand(([name] + words).map { Array($0.utf8) })].compactMap(\.self))
+    let read: Reader = { [unowned self] body, _ in
+      switch replies(body)?.first {
+      case .array(let values)?: Set(values).count == 1
+      case .integer(let found)?: found == 0 || found == 3
+      case let other: other == nil || other == .ok
+      }
+    }
+    return (redis(.commands(commands)), read)
+  }
+
+  /// - Parameter isPipeline: whether the commands are a run of a pipeline instead of an EXEC.
+  private func exec(_ keys: [String], _ record: inout Record, isPipeline: Bool = false)
+    -> (ClerkOperation, Reader)
+  {
     record.appended = keys.filter { _ in generator.chance(0.6) }
     let lines =
       record.appended.map { Self.words("APPEND", $0, record.token) }
       + keys.map { Self.words("GET", $0) }
     let transaction = Transaction(commands: lines.compactMap { KeyedCommand($0) })
+    if isPipeline, options.upgradePause == 0, record.appended.count < 2 {
+      return pipeline(transaction.commands, reading: keys)
+    }
     let read: Reader = { [unowned self] body, record in
       guard case .multiExec(let outcome)? = Self.result(body) else { return false }
       guard case .result(.applied(let replies)) = outcome else {
@@ -144,10 +192,32 @@ final class SwarmTransactor: SwarmUser {
     return (redis(.multiExec(transaction)), read)
   }
 
+  /// A group that has all keys may carry out only the first commands. So the run writes at most one
+  /// key; otherwise an unknown outcome could hide a part.
+  private func pipeline(_ commands: KeyedCommands, reading keys: [String])
+    -> (ClerkOperation, Reader)
+  {
+    var commands = commands
+    commands.isAtomic = true
+    let read: Reader = { [unowned self, count = commands.count] body, record in
+      guard let replies = replies(body) else {
+        record.fate = .aborted
+        return true
+      }
+      let values = replies.dropFirst(record.appended.count)
+      record.reads = zip(keys, values).map { ($0, Self.text($1.bulkBytes)) }
+      return replies.count <= count && !replies.contains(where: \.isError)
+    }
+    return (redis(.commands(commands)), read)
+  }
+
   /// Appends to the first two keys; the script names only one of them in advance.
   private func script(_ keys: [String], _ record: inout Record) -> (ClerkOperation, Reader) {
     record.appended = Array(keys.prefix(2))
-    let text = "append,k1,a1;append,a2,a1;get,a2"
+    // With the guess that the first key is missing, the second form makes other calls.
+    let text =
+      generator.chance(0.5)
+      ? "append,k1,a1;append,a2,a1;get,a2" : "append,k1,a1;unless,k1;append,a2,a1;get,a2"
     let command = KeyedCommand(Self.words("EVAL", text, "1", keys[0], record.token, keys[1]))
     // Before level 5, a script keeps what it has written before it meets a key of another shard.
     guard let command, options.upgradePause == 0 else { return exec(keys, &record) }
@@ -228,7 +298,7 @@ final class SwarmTransactor: SwarmUser {
 }
 
 extension RESPReply {
-  fileprivate var bulkBytes: [UInt8]? { if case .bulk(let bytes) = self { bytes } else { nil } }
+  var bulkBytes: [UInt8]? { if case .bulk(let bytes) = self { bytes } else { nil } }
 }
 
 extension SwarmRun {
