@@ -9,7 +9,7 @@ import Testing
 struct GroupReadTests {
   private var group = TestMachine.alone()
 
-  private func observe(_ question: GroupRead, leadership: UInt64 = 1) -> Observed {
+  private func observe(_ question: GroupRead, leadership: UInt64 = 1) -> GroupReadAnswer {
     var counts = KeyCounts()
     return group.machine.observe(
       question, now: group.machine.clock, leadership: leadership, &counts)

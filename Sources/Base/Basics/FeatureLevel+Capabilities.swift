@@ -116,6 +116,10 @@ extension FeatureLevel {
   package static let atomicRuns = six
   package var allowsAtomicRuns: Bool { self >= .atomicRuns }
 
+  /// In a transaction over several groups, other writes do not change what SPOP chooses.
+  package static let independentPops = six
+  package var hasIndependentPops: Bool { self >= .independentPops }
+
   /// Leaders tell the nodes of other groups which keys change, for CLIENT TRACKING.
   package static let remoteTracking = six
   package var allowsRemoteTracking: Bool { self >= .remoteTracking }

@@ -45,7 +45,7 @@ package struct Witness: Hashable, Sendable {
 }
 
 /// The answer to a ``GroupRead``.
-package enum Observed: Hashable, Sendable {
+package enum GroupReadAnswer: Hashable, Sendable {
   case seen(Prepared.DryRun, Witness)
   case unchanged
   /// A key has changed, or the group does not serve it.
@@ -62,7 +62,7 @@ extension ShardGroupMachine {
   ///   - counts: what the commands have found is added to it.
   package func observe(
     _ question: GroupRead, now: UInt64, leadership: UInt64, _ counts: inout KeyCounts
-  ) -> Observed {
+  ) -> GroupReadAnswer {
     guard standing(of: question.keys) == .served else { return .changed }
     if let expected = question.expected {
       let isSame =
@@ -97,7 +97,7 @@ extension ShardGroupMachine {
   private func read(
     _ question: GroupRead, into trial: inout Prepared.DryRun, now: UInt64,
     _ counts: inout KeyCounts
-  ) -> Observed? {
+  ) -> GroupReadAnswer? {
     let commands = question.commands
     let bytesMax = question.isRun ? GroupRead.runReplyBytesMax : GroupRead.replyBytesMax
     if commands.isWrite, commands.contains(where: { $0.isWrite && !findsNothing($0) }) {

@@ -162,7 +162,7 @@ extension ShardGroupMachine {
     rules = lock.rules
     defer { rules = entryRules }
     // Otherwise each write that a planner inserts would change all later pops.
-    let isPop = lock.rules.hasTransactionTime && command.description.name == "spop"
+    let isPop = lock.rules.hasIndependentPops && command.description.name == "spop"
     let seed = lock.owner.id.number &+ (isPop ? count.pops : count.all)
     if command.isWrite { count.all += 1 }
     if isPop { count.pops += 1 }

@@ -17,7 +17,7 @@ extension ByteWriter {
     commandList(question.commands)
   }
 
-  mutating func observed(_ answer: Observed) {
+  mutating func observed(_ answer: GroupReadAnswer) {
     switch answer {
     case .seen(let trial, let found):
       u8(0)
@@ -55,7 +55,7 @@ extension ByteReader {
     return question
   }
 
-  mutating func observed() throws(ByteError) -> Observed {
+  mutating func observed() throws(ByteError) -> GroupReadAnswer {
     switch try u8("answer") {
     case 0:
       guard case .locked(let trial) = try prepared() else { break }

@@ -34,7 +34,7 @@ package enum StoreResult: Hashable, Sendable {
   case longAnswer(ticket: UInt64, address: String)
   case prepared(Prepared)
   case outcome(TransactionState)
-  indirect case observed(Observed)
+  indirect case observed(GroupReadAnswer)
   indirect case changes(KeyChanges)
   case census([InfoFacts.Database])
 
