@@ -100,6 +100,21 @@ struct TransactionEdgeScenarios {
     #expect(try client.ask("DBSIZE") == .integer(3))
   }
 
+  @Test func aForwardedWriteWaitsForMemoryAsLongAsAnother() throws {
+    let two = try TransactionLab(groups: 2)
+    try two.measure(2, used: 90, of: 96, free: 70)
+    var replies: [RESPReply] = []
+    for node in [1, 2] {
+      try two.client(at: node).begin("SET \(try two.keys(of: 2)[node]) 1") {
+        if case .reply(let reply) = $0 { replies.append(reply) }
+      }
+    }
+    try two.lab.run(milliseconds: 8_000)
+    #expect(replies.isEmpty)
+    try two.measure(2, used: 20, of: 96)
+    #expect(replies == [.ok, .ok])
+  }
+
   @Test func aGroupAgreesToLargeWritesBeforeTheCommit() throws {
     let two = try TransactionLab(groups: 2)
     let (source, target) = (try two.keys(of: 1)[0], try two.keys(of: 2)[0])

@@ -77,10 +77,11 @@ struct TransactionLab {
     try #require(isDone())
   }
 
-  /// Gives a group's leader a measurement of its memory, in MiB.
-  func measure(_ group: Int, used: UInt64, of limit: UInt64) throws {
+  /// Gives a group's leader a measurement of its memory, in MiB. `free`: the allocator's share.
+  func measure(_ group: Int, used: UInt64, of limit: UInt64, free: UInt64 = 0) throws {
     let host = try leader(group).host
-    host.inbox.append(.memorySpace(MemorySpace(used: used << 20, limit: limit << 20)))
+    let space = MemorySpace(used: used << 20, limit: limit << 20, allocated: (used - free) << 20)
+    host.inbox.append(.memorySpace(space))
     lab.simulator.wake(host)
     try lab.run(milliseconds: 500)
   }

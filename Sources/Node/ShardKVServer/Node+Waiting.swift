@@ -57,7 +57,13 @@ extension Node {
   }
 
   private mutating func giveUp(_ request: ServiceRequest, of requester: Requester, _ wait: Wait) {
-    if case .data(_, orScripts: true) = wait, raft.role == .leader {
+    // These end by themselves, so they must not use up the time limit of the sender.
+    let isPassing =
+      switch wait {
+      case .data(_, orScripts: true), .memory: true
+      default: false
+      }
+    if isPassing, raft.role == .leader {
       tell(.writeTimedOut(requester, request))
     } else if case .reply(let answer)? = service.admitAnywhere(
       request, LocalContext(applied: applied))
