@@ -13,8 +13,9 @@ enum SnapshotWatch {
   /// - Parameter last: what it showed after the previous turn; `nil` if it has just started.
   /// - Returns: a description of the violation, or `nil`.
   static func problem(of seen: NodeObservation, after last: NodeObservation?) -> String? {
+    // Entries that were given up earlier, while the disk was nearly full, do not come back.
     guard let last, let sent = last.sending, seen.sending == sent,
-      seen.firstIndex > last.firstIndex, seen.firstIndex > sent.next,
+      last.firstIndex <= sent.next, seen.firstIndex > sent.next,
       seen.snapshotIndex.rawValue - sent.rawValue <= entriesKept
     else { return nil }
     return "trimmed its log up to \(seen.firstIndex) while sending the snapshot at \(sent)"
