@@ -81,6 +81,12 @@ struct MemoryLimitTests {
     seat.table.sendAndStop([try seat.mail(4, term: 1, .snapshot(chunk))])
     let isStartedOver = if case .rebuild? = seat.table.stop { true } else { false }
     #expect(isStartedOver == isShort)
+    if isShort { return }
+    // The leader's state turns out to be larger than this one.
+    let full = NodeInput.memorySpace(MemorySpace(used: 6 << 19, limit: 6 << 19))
+    let next = SnapshotChunk(metadata: metadata, section: 1, bytes: [1], isLast: false, round: 0)
+    seat.table.sendAndStop([full, try seat.mail(4, term: 1, .snapshot(next))])
+    guard case .rebuild? = seat.table.stop else { throw CommandError("it has not started over") }
   }
 
   /// Of disk and memory one that has room does not make up for the other.

@@ -49,7 +49,7 @@ package enum ServiceEvent: Sendable {
   indirect case scriptsFinished(ScriptResults)
   /// Whether what scripts have written is still being proposed in parts.
   case scriptWrites(areInParts: Bool)
-  /// A native write has waited for scripts for too long, and needs an answer.
+  /// A native write has waited for scripts or memory for too long, and needs an answer.
   indirect case writeTimedOut(Requester, ServiceRequest)
 }
 

@@ -121,6 +121,9 @@ struct MemoryAccount: Sendable {
     space.map { min($0.outputMax - $0.output, processRoom - reserve / 8) } ?? .max / 2
   }
 
+  /// Whether the process has only the margin for work that has begun.
+  var isProcessFull: Bool { processRoom <= 0 }
+
   /// Whether a second state fits beside the present one.
   var fitsSecondState: Bool { dataRoom >= facts.data + overhead }
 

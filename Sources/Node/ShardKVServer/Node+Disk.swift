@@ -198,8 +198,8 @@ extension Node {
   }
 
   private mutating func passOn(_ chunk: SnapshotChunk) {
+    if chunk.section == 0 ? hasNoMemoryForTwoStates : isOutgrownBySnapshot { return startOver() }
     if chunk.section == 0 {
-      if hasNoMemoryForTwoStates { return startOver() }
       switch disk.writing {
       case .none: break
       case .own: effects.rarePaths.insert(.ownSnapshotAbandoned)
