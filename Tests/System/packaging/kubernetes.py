@@ -57,8 +57,10 @@ class Kubernetes:
     with open(f"{self.root}/etc/resolv.conf", "w", encoding="ascii") as file:
       file.write(f"nameserver {GATEWAY}\nsearch {DOMAIN} svc.cluster.local cluster.local\n"
                  "options ndots:5\n")
-    for command in ("link add pods type bridge", f"address add {GATEWAY}/16 dev pods",
-                    "link set pods up"):
+    # A bridge without an address of its own takes the lowest one of its ports. When that pod ended,
+    # the others would send their packets for this machine to nobody for some seconds.
+    for command in ("link add pods address 02:00:00:00:00:01 type bridge",
+                    f"address add {GATEWAY}/16 dev pods", "link set pods up"):
       subprocess.run(["ip", *command.split()], check=True)
     self.names = NameServer(GATEWAY)
     self.names.start()
