@@ -27,6 +27,14 @@ struct LargeRequestsTests {
     #expect(changes() == [2, 3])
   }
 
+  /// Otherwise a cache would go on evicting until the request is answered.
+  @Test mutating func aRequestThatHasArrivedLacksNothing() {
+    large.measured(spare: 0)
+    large.note(12 << 20, of: Self.client(1), isComplete: true)
+    #expect(changes() == [-1] && large.lackingBytes == 0)
+    #expect(large.starved(now: 10_000_000_000).isEmpty)
+  }
+
   @Test mutating func clientsStarveOnlyWhileNoRequestEnds() {
     large.measured(spare: 8 << 20)
     for number: UInt64 in 1...3 { large.note(3 << 20, of: Self.client(number)) }

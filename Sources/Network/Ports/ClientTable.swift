@@ -134,7 +134,8 @@ package struct ClientTable<Client: PortClient>: Sendable {
   @inline(__always)
   private mutating func countBytes(of client: Client) {
     if client.state.isLarge || client.requestBytes > LargeRequests.bytesMin {
-      client.state.isLarge = large.note(client.requestBytes, of: client.connection)
+      client.state.isLarge = large.note(
+        client.requestBytes, of: client.connection, isComplete: !client.isIdle)
       if !client.state.isLarge { client.state.isHeld = false }
     }
     let held = client.state.isLarge ? 0 : client.heldBytes

@@ -23,6 +23,10 @@ package struct LargeRequests: Sendable {
     var bytes: Int
     /// Since when the client is not read; `nil`: it is.
     var heldSince: UInt64?
+    /// Whether it is being carried out, so that it does not need to be read any more.
+    var isComplete = false
+
+    var waitsSince: UInt64? { isComplete ? nil : heldSince }
   }
 
   /// The oldest first.
@@ -40,7 +44,7 @@ package struct LargeRequests: Sendable {
   package var isEmpty: Bool { requests.isEmpty }
 
   /// How many more bytes of memory would let the oldest request continue for a while.
-  package var lackingBytes: Int { requests.first.map { $0.heldSince == nil ? 0 : $0.bytes } ?? 0 }
+  package var lackingBytes: Int { requests.first.map { $0.waitsSince == nil ? 0 : $0.bytes } ?? 0 }
 
   /// Takes the memory that the process can still use, in bytes.
   /// - Parameters:
@@ -52,20 +56,23 @@ package struct LargeRequests: Sendable {
   }
 
   /// Notes the present size of a client's request; 0 if it has none.
+  /// - Parameter isComplete: whether the client waits for its answer.
   /// - Returns: whether it is large.
   @discardableResult
-  package mutating func note(_ bytes: Int, of connection: ConnectionID) -> Bool {
+  package mutating func note(_ bytes: Int, of connection: ConnectionID, isComplete: Bool = false)
+    -> Bool
+  {
     let isLarge = bytes > Self.bytesMin
     guard let place = requests.firstIndex(where: { $0.connection == connection }) else {
       if isLarge {
-        requests.append(Request(connection: connection, bytes: bytes))
+        requests.append(Request(connection: connection, bytes: bytes, isComplete: isComplete))
         total += bytes
       }
       return isLarge
     }
     total += (isLarge ? bytes : 0) - requests[place].bytes
     if isLarge {
-      requests[place].bytes = bytes
+      (requests[place].bytes, requests[place].isComplete) = (bytes, isComplete)
     } else {
       if requests.remove(at: place).heldSince == nil { progress.isNew = true }
     }
@@ -91,7 +98,7 @@ package struct LargeRequests: Sendable {
   /// The clients whose requests must be refused, because they cannot wait any longer.
   package func starved(now: UInt64) -> [ConnectionID] {
     requests.indices.compactMap { place in
-      guard let since = requests[place].heldSince,
+      guard let since = requests[place].waitsSince,
         place >= Self.countMax || now >= max(since, progress.at) + Self.timeout
       else { return nil }
       return requests[place].connection
