@@ -83,8 +83,9 @@ let package = Package(
       program(
         "shardkv-cli",
         [
-          "Access", "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "Daemon", "EventLoop",
-          "KVClient", "KeyFiles", "LoadGenerator", "RDB", "RESP", "RedisCommands", "ShardKV",
+          "Access", "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "Cuts", "Daemon",
+          "EventLoop", "KVClient", "KeyFiles", "LoadGenerator", "RDB", "RESP", "RedisCommands",
+          "ShardKV",
           "ShardMap", "StoreRequests", "TLS", "Wire",
         ], .none),
       program(
@@ -136,6 +137,7 @@ let package = Package(
           ]),
         target("ClusterView", ["Basics", "Clerk", "Raft", "ShardMap", "Wire"], .none),
         target("Backup", ["Basics", "Checksums", "ShardKV", "ShardMap", "Wire"]),
+        target("Cuts", ["Basics", "Clerk", "ShardKV", "ShardMap", "StoreRequests", "Wire"]),
         target(
           "KeyFiles",
           [
@@ -298,8 +300,10 @@ let package = Package(
         target(
           "Simulation",
           [
-            "Basics", "Checksums", "Clerk", "ControllerService", "Journal", "Links", "NodeParts",
-            "RESP", "Raft", "RedisCommands", "RedisPort", "ReplicaRecovery", "Scripts", "Services",
+            "Backup", "Basics", "Checksums", "Clerk", "ControllerService", "Cuts", "Journal",
+            "Links",
+            "NodeParts", "RESP", "Raft", "RedisCommands", "RedisPort", "ReplicaRecovery", "Scripts",
+            "Services",
             "Sessions", "ShardKV", "ShardKVServer", "ShardMap", "ShardService", "StoreRequests",
             "Wire",
           ]),
@@ -430,7 +434,7 @@ let package = Package(
       tests(
         "CLITests",
         [
-          "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "KVClient", "KeyFiles",
+          "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "Cuts", "KVClient", "KeyFiles",
           "LoadGenerator", "RDB", "RESP", "Raft", "RedisCommands", "RedisPort", "Sessions",
           "ShardKV", "ShardMap", "Simulation", "StoreRequests", "Wire", "shardkv-cli",
         ]),

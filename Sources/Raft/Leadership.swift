@@ -19,6 +19,8 @@ struct Leadership: Sendable {
   /// Whether the leader has elected itself alone, so that nothing may be sent before its disk has
   /// the election.
   var isHeld = false
+  /// See ``RaftNode/pausesCommits``.
+  var pausesCommits = false
   /// Whether something has happened that may require messages: a proposal, an acknowledgement or a
   /// read.
   var isDue = false

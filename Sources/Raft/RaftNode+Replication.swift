@@ -270,6 +270,16 @@ extension RaftNode {
     leadership.isDue = true
   }
 
+  /// Whether this leader commits nothing for now, so that no write takes effect. It goes on
+  /// replicating and confirming reads. The pause ends with the leadership.
+  package var pausesCommits: Bool { leadership.pausesCommits }
+
+  package mutating func pauseCommits(_ isPaused: Bool) {
+    guard standing == .leader else { return }
+    leadership.pausesCommits = isPaused
+    advanceCommit()
+  }
+
   /// Commits what a quorum has, if it is of this term. For an entry of an older term, a majority of
   /// copies proves nothing (Raft §5.4.2, Figure 8).
   mutating func advanceCommit() {
@@ -283,7 +293,7 @@ extension RaftNode {
       return leadership.peers[position].match.rawValue
     }
     let index = LogIndex(reached)
-    guard index > commitIndex else { return }
+    guard index > commitIndex, !leadership.pausesCommits else { return }
     if index >= leadership.termStart || settings.bugs.contains(.commitOldTermByCounting) {
       commit(upTo: index)
       leadership.isDue = true

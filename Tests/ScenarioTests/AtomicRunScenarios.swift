@@ -42,6 +42,24 @@ struct AtomicRunScenarios {
     #expect(written <= 5 && read == 0)
   }
 
+  /// The lock, the commit, the other group's writes, and the end of the decision.
+  @Test func theCoordinatorNeedsNoLockOfItsOwn() throws {
+    let count = try entries { () throws in
+      #expect(try client.ask("MSET \(keys[0]) 1 \(keys[1]) 1") == .ok)
+      try two.lab.run(milliseconds: 200)
+    }
+    #expect(count == 4)
+  }
+
+  @Test func aPlainWriteWaitsForALongScriptWithoutAnError() throws {
+    two.lab.simulator.timing.background = 3_000_000_000...3_000_000_000
+    client.begin("EVAL incr,k2;incr,k1 2 \(keys[0]) \(keys[1])") { _ in }
+    try two.step { two.hasTransactions(2) }
+    let start = two.lab.seconds
+    #expect(try two.client(at: 2).error(of: "INCR \(keys[1])") == "")
+    #expect(two.lab.seconds - start > 2)
+  }
+
   @Test func eachCommandOfAPipelineGetsItsOwnAnswerIfAGroupHasNoMemory() throws {
     try two.measure(2, used: 95, of: 96)
     let replies = try two.pipeline(keys.prefix(6).map { "SET \($0) 1" }, by: client)

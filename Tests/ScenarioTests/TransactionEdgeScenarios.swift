@@ -50,17 +50,12 @@ struct TransactionEdgeScenarios {
     two.stop(3 - first)
     try two.lab.run(milliseconds: 100)
     _ = try client.ask("SET \(a) 1")
-    for name in ["DEL", "UNLINK", "MGET"] {
-      #expect(try client.error(of: "\(name) \(a) \(b)").hasPrefix("TRYAGAIN"))
+    for line in ["DEL", "UNLINK", "MGET"].map({ "\($0) \(a) \(b)" }) + ["FLUSHDB", "FLUSHALL"] {
+      #expect(try client.error(of: line).hasPrefix("TRYAGAIN"))
       #expect(try client.ask("EXISTS \(a)") == .integer(1))
     }
-    for line in ["FLUSHDB", "FLUSHALL"] {
-      _ = try client.ask("SET \(a) 1")
-      let error = try client.error(of: line)
-      #expect(
-        error.hasPrefix("ERR partly carried out") && !error.contains("was changed"), "\(error)")
-      #expect(try client.ask("EXISTS \(a)") == .integer(0))
-    }
+    let error = try client.error(of: "FUNCTION FLUSH")
+    #expect(error.hasPrefix("ERR partly carried out") && !error.contains("was changed"), "\(error)")
   }
 
   @Test func aScriptForAGroupThatIsDownFailsAsSoonAsACommand() throws {

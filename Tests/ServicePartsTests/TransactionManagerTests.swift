@@ -48,8 +48,16 @@ struct TransactionManagerTests {
     #expect(taken == [true, false])
   }
 
-  @Test mutating func ownKeysAreLockedWhileTheOtherGroupIsAsked() throws {
+  @Test mutating func ownKeysOfASmallTransactionAreNotLocked() throws {
     _ = manager.coordinate(try request("MSET a 1 b 2"), of: client(1), now: group.now)
+    let (completions, tags) = (run(), group.operations().map(\.tag))
+    #expect(completions.isEmpty && tags == [OperationOwner.transactions.rawValue])
+    #expect(!group.machine.isLocked([bytes("b")]))
+  }
+
+  @Test mutating func ownKeysOfALargeTransactionAreLockedWhileTheOtherGroupIsAsked() throws {
+    let write = try request("MSET a 1 b " + String(repeating: "x", count: 300_000))
+    _ = manager.coordinate(write, of: client(1), now: group.now)
     let (completions, tags) = (run(), group.operations().map(\.tag))
     #expect(completions.isEmpty && tags == [OperationOwner.transactions.rawValue])
     #expect(group.machine.isLocked([bytes("b")]))

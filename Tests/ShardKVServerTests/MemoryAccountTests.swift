@@ -43,6 +43,16 @@ struct MemoryAccountTests {
     #expect(cache.dataMax == 210 && !cache.account.holdsWrites && cache.account.level == .enough)
   }
 
+  @Test func aFollowerWithASnapshotKeepsRoomForALargeEntry() {
+    var cache = Process(evicts: true)
+    cache.measure(data: 210)
+    (cache.facts.isLeader, cache.facts.isRetaining) = (false, true)
+    cache.measure(data: 210, more: 4)
+    #expect(!cache.account.holdsEntries)
+    cache.measure(data: 210, more: 14)
+    #expect(cache.account.holdsEntries)
+  }
+
   @Test func writesWaitUntilFollowersHaveAppliedEvictions() {
     var cache = Process(evicts: true)
     cache.account.noteShortGroup(now: 1)
@@ -139,6 +149,15 @@ struct MemoryAccountTests {
     #expect(cache.dataMax < 150 && cache.account.allowance.lacking > 1 << 20)
     cache.measure(data: 149, more: 2, free: 86, after: 0.1)
     #expect(!cache.account.holdsWrites && cache.account.allowance.lacking == 0)
+  }
+
+  @Test func aProcessGetsTimeToShrinkAfterALargeEviction() {
+    var cache = Process(evicts: true)
+    cache.facts.isLeader = false
+    for _ in 0..<2 { cache.measure(data: 400, after: 0.3) }
+    #expect(cache.account.allowance.lacking > 150 << 20)
+    cache.measure(data: 200, free: 200, after: 0.01)
+    #expect(cache.account.allowance.lacking == 0 && cache.account.trimming == .urgent)
   }
 
   /// Connections, for example. A busy node cannot tell them from copies of requests at first.

@@ -121,6 +121,22 @@ struct SwarmTests {
     #expect(result.totals["configurations"] ?? 0 > 30)
   }
 
+  /// The leader's last write is torn, and the only follower that has those entries is damaged.
+  @Test func aGroupWaitsForAnOperatorIfOnlyADamagedLogIsLongEnough() {
+    let result = SwarmRun(SwarmOptions(seed: 981_677, seconds: 60)).run()
+    #expect(result.failure == nil && result.totals[.groupsLeftInDoubt] == 1)
+  }
+
+  @Test func backupsAndFlushesAreChecked() {
+    var totals = SwarmTotals()
+    for seed in 6...11 as ClosedRange<UInt64> {
+      let result = SwarmRun(SwarmOptions(seed: seed, seconds: 8, focus: .transactions)).run()
+      #expect(result.failure == nil, "seed \(seed)")
+      for count in [SwarmCount.checkedBackups, .flushes] { totals[count] += result.totals[count] }
+    }
+    #expect(totals[.checkedBackups] > 0 && totals[.flushes] > 0)
+  }
+
   @Test func countsAreCarriedByTheirNames() {
     var totals = SwarmTotals(values: Array(1...SwarmTotals.names.count))
     totals.add(totals)

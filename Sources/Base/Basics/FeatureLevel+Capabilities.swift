@@ -116,6 +116,14 @@ extension FeatureLevel {
   package static let atomicRuns = six
   package var allowsAtomicRuns: Bool { self >= .atomicRuns }
 
+  /// FLUSHALL and FLUSHDB are transactions that lock whole shards.
+  package static let atomicFlushes = six
+  package var allowsAtomicFlushes: Bool { self >= .atomicFlushes }
+
+  /// A commit checks that the coordinator's own keys are unchanged, instead of an earlier lock.
+  package static let optimisticCommits = six
+  package var allowsOptimisticCommits: Bool { self >= .optimisticCommits }
+
   /// In a transaction over several groups, other writes do not change what SPOP chooses.
   package static let independentPops = six
   package var hasIndependentPops: Bool { self >= .independentPops }

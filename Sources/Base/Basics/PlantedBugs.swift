@@ -200,8 +200,16 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
   package static var guessesTrusted: Self { Self(rawValue: 1 << 103) }
   /// Each group gets its share of a pipeline when it is the turn of its first command.
   package static var pipelinesReordered: Self { Self(rawValue: 1 << 104) }
-  /// The bugs in what saves rounds between groups.
-  package static var inShortcuts: Self { Self(rawValue: 0b111 << 102) }
+  /// A coordinator commits without a lock although its own keys have changed since the trial.
+  package static var commitsUnchecked: Self { Self(rawValue: 1 << 105) }
+  /// The lock of a flush does not keep clients from its keys.
+  package static var flushesUnlocked: Self { Self(rawValue: 1 << 106) }
+  /// Leaders go on committing while a backup takes its cut.
+  package static var cutsUnpaused: Self { Self(rawValue: 1 << 107) }
+  /// A cut lacks the committed writes that have not reached their groups.
+  package static var cutsWithoutDecisions: Self { Self(rawValue: 1 << 108) }
+  /// The bugs in what lets many groups behave like one.
+  package static var inManyGroups: Self { Self(rawValue: 0b111_1111 << 102) }
 
   /// All planted bugs with their names for `shardkv-sim --bug`.
   package static let named: [(name: String, bug: PlantedBugs)] = [
@@ -278,6 +286,10 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
     ("reads-unchecked", .readsUnchecked),
     ("guesses-trusted", .guessesTrusted),
     ("pipelines-reordered", .pipelinesReordered),
+    ("commits-unchecked", .commitsUnchecked),
+    ("flushes-unlocked", .flushesUnlocked),
+    ("cuts-unpaused", .cutsUnpaused),
+    ("cuts-without-decisions", .cutsWithoutDecisions),
     ("reads-replaced-entries", .readsReplacedEntries),
     ("replays-uncommitted", .replaysUncommitted),
     ("stored-memberships-forgotten", .storedMembershipsForgotten),

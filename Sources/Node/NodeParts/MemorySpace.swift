@@ -29,6 +29,8 @@ package struct MemorySpace: Hashable, Sendable {
 package struct MemoryAllowance: Hashable, Sendable {
   /// The limit of the process.
   package var limit: UInt64 = 0
+  /// The memory of keys and values when the process was measured.
+  package var data = 0
   /// The memory of keys and values above which a cache evicts.
   package var dataMax = Int.max / 2
   /// What large requests can still take; negative if even the reserve for them is in use.

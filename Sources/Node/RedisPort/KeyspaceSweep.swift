@@ -33,6 +33,8 @@ struct KeyspaceSweep: Sendable {
   }
 
   var form = Form.newest
+  /// Whether a flush may be one transaction. Groups below feature level 6 refuse that.
+  var mayBeAtomic = true
   /// The database that the client has selected.
   let database: Int
 
@@ -145,6 +147,7 @@ extension RedisPort {
       while end < sweep.end, owner(end) == owner(sweep.next) { end += 1 }
     }
     guard sweep.next < end, let topic = topic(of: command, sweep) else { return nil }
+    if case .flushEverywhere = topic { end = sweep.end }
     return KeyspaceQuestion(topic: topic, shards: sweep.next..<end)
   }
 
@@ -161,6 +164,10 @@ extension RedisPort {
     case .scan(let options): topic(of: options, sweep)
     case .count: asksOfDatabase(sweep) ? .database(sweep.database, .count) : .count
     case .anyKey: asksOfDatabase(sweep) ? .database(sweep.database, .anyKey) : .anyKey
+    case .flush(let isAll)
+    where sweep.mayBeAtomic && settings.routing == .proxy
+      && server.replica.level.allowsAtomicFlushes:
+      .flushEverywhere(database: isAll ? nil : sweep.database)
     case .flush(let isAll):
       !isAll && asksOfDatabase(sweep) ? .database(sweep.database, .flush) : .flush
     case .swap(let one, let other): .database(one, .swap(with: other))
@@ -295,6 +302,12 @@ extension RedisPort {
   /// The leader does not understand the question.
   /// - Returns: whether the next request will have the form of a released version.
   func asksAsReleased(_ client: RedisClient) -> Bool {
+    if case .flushEverywhere? = client.pipeline.sweep?.question?.topic {
+      client.pipeline.sweep?.question = nil
+      client.pipeline.sweep?.mayBeAtomic = false
+      client.pipeline.phase = .new
+      return true
+    }
     let form: KeyspaceSweep.Form
     switch client.pipeline.sweep?.question?.topic {
     case .scanFrom?: form = .withoutCursors

@@ -220,7 +220,7 @@ extension RedisPort {
   mutating func stall(_ client: RedisClient, withoutTimeout: Bool = false) -> Submission {
     if continueWaiting(client) { return .waits }
     var since = now.monotonic
-    if !withoutTimeout, let before = client.pipeline.waitsSince { since = before }
+    if !withoutTimeout, let before = client.pipeline.waitsSince { since = max(before, slowLocksAt) }
     let timeout = settings.timeoutMilliseconds * nanosecondsPerMillisecond
     guard now.monotonic < since + timeout else {
       let isUnknowing = !replica.isLeader && !replica.isCaughtUp

@@ -108,6 +108,9 @@ package struct RedisPort: Sendable {
   var stalled: [ConnectionID] = []
   /// When to check these clients again, in monotonic nanoseconds.
   private var nextRetry: UInt64 = 0
+  /// When locks were last known to be held by work that advances, in monotonic nanoseconds. Until
+  /// then, waiting does not count towards a client's time limit.
+  package var slowLocksAt: UInt64 = 0
   /// How many more requests may start in this turn.
   var requestsLeft = 0
   var bytesLeft = 0

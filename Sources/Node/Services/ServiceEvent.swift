@@ -83,6 +83,8 @@ package struct ServiceDemand: Sendable {
   package var nextWork = UInt64.max
   /// How many bytes of memory its large requests wait for.
   package var lackingBytes = 0
+  /// Whether the leader must commit nothing from the end of this turn on.
+  package var pausesCommits = false
 
   package init() {}
 }

@@ -91,8 +91,9 @@ struct MemoryAccount: Sendable {
     facts.evicts && facts.isLeader && now < relievesUntil
   }
 
-  /// Whether applying entries must wait for a snapshot or comparison that keeps old values.
-  var holdsEntries: Bool { budget <= 0 && facts.isRetaining }
+  /// Whether applying entries must wait for a snapshot or comparison that keeps old values. Unlike
+  /// a leader, a follower does not know what its next entry needs, so it expects a large one.
+  var holdsEntries: Bool { facts.isRetaining && budget <= min(reserve / 4, Limits.valueBytesMax) }
 
   /// Whether no shards of other groups are copied here, because they would use what is left for
   /// clients.
@@ -134,7 +135,7 @@ struct MemoryAccount: Sendable {
     (allowance.limit, allowance.dataMax, allowance.spare) = (space?.limit ?? 0, dataMax, spareBytes)
     (allowance.inputMax, allowance.isRetaining) = (reserve / 8, facts.isRetaining)
     (allowance.answerRoom, allowance.output) = (answerRoom, space?.output ?? 0)
-    allowance.lacking = max(facts.lacking, excess)
+    (allowance.data, allowance.lacking) = (facts.data, max(facts.lacking, excess))
     // An answer is in memory up to three times while it is made. Any single value can be read.
     allowance.answerBytesMax = max(Limits.valueBytesMax + (1 << 20), (limit - lasting) / 3)
     return allowance
@@ -169,7 +170,10 @@ struct MemoryAccount: Sendable {
   mutating func measured(_ space: MemorySpace, _ facts: Facts, now: UInt64) {
     if level == .enough { lacksSince = now }
     let hasShrunk = facts.data < self.facts.data
-    if self.facts.data - facts.data > reserve / 8 { freesUntil = now + Self.timeout }
+    if self.facts.data - facts.data > reserve / 8 {
+      // The allocator has not had the time to return that memory.
+      (freesUntil, exceededSince) = (now + Self.timeout, nil)
+    }
     (self.space, self.facts) = (space, facts)
     releaseReservations()
     correct(by: space, now: now)

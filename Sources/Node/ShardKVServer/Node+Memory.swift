@@ -87,16 +87,17 @@ extension Node {
     guard let space = capacity.memory.space, !capacity.memory.fitsSecondState else { return false }
     // Without much data here, something else uses the memory, and would use it again after a
     // restart.
-    let data = service.usage.shards.reduce(0) { $0 + $1.bytes }
-    return UInt64(data) > space.limit / 8
+    return storedBytes > space.limit / 8
   }
 
   /// Whether the snapshot that is being restored has used up the memory. The leader's state can be
   /// much larger than that of a replica which has been away.
   var isOutgrownBySnapshot: Bool {
     guard let space = capacity.memory.space, capacity.memory.isProcessFull else { return false }
-    return UInt64(service.usage.shards.reduce(0) { $0 + $1.bytes }) > space.limit / 32
+    return storedBytes > space.limit / 32
   }
+
+  private var storedBytes: UInt64 { UInt64(service.usage.shards.reduce(0) { $0 + $1.bytes }) }
 
   /// Ends this process, so that the next one begins without a state and then gets the leader's.
   /// Otherwise the system would kill it at each start.

@@ -126,6 +126,7 @@ package struct Node: Sendable {
     flushJournal()
     drain()
     demand = service.demand
+    if demand.pausesCommits != raft.pausesCommits { raft.pauseCommits(demand.pausesCommits) }
     schedule.nextTurn = deadline(afterUpkeep: isUpkeepDue)
     outbox.flush(into: &effects.links)
     callers.flush(into: &effects.links, now: now.monotonic)

@@ -11,6 +11,7 @@ struct LeaderState: Sendable {
   let number: UInt64
   var traffic: ShardTraffic
   var changes: ChangeLog
+  var pause = CommitPause()
   /// Whether the last search for keys to evict found none.
   var hasNoVictims = false
 }
@@ -75,6 +76,7 @@ extension ShardGroupService {
     redis.lacksMemoryForAnswers = allowance.answerRoom <= 0
     redis.learn(memoryMax: allowance.limit)
     transactions.spareBytes = allowance.spare
+    cuts.measured(allowance, now: now.monotonic)
     if isLeading, excessData > 0 { isHurried = true }
   }
 

@@ -75,8 +75,10 @@ extension ShardGroupMachine {
     return .propose(isLong ? [] : request.entry(level), grows: request.growsData)
   }
 
-  /// Whether this group must coordinate the request, because it has only some of the keys.
+  /// Whether this group must coordinate the request, because it has only some of the keys. A
+  /// flush needs its lock in any case.
   func spansGroups(_ request: StoreRequest, _ level: FeatureLevel) -> Bool {
+    if request.flushesEverywhere { return true }
     guard !ownsAll, level.allowsCrossGroupTransactions else { return false }
     if case .observe = request { return false }
     guard case .commands(let commands) = request, !commands.isAtomic else {
@@ -218,7 +220,7 @@ extension KeyspaceQuestion.Topic {
   fileprivate var readsKeys: Bool {
     switch self {
     case .count, .matching, .scan, .scanFrom, .anyKey, .database, .restoreTicket: true
-    case .flush, .raiseRevisions, .scripts, .notify, .supply, .census: false
+    case .flush, .flushEverywhere, .raiseRevisions, .scripts, .notify, .supply, .census: false
     }
   }
 }

@@ -90,7 +90,7 @@ extension ShardGroupService {
     }
     if keyUses.areWaiting { keyUses.send(to: directory.otherMembers, &clerk, now) }
     if memory.lacking > 0, !isLeading, !machine.evictionPolicies.isEmpty {
-      shortage.report(min(memory.lacking, 1 << 30), to: directory.otherMembers, &clerk, now)
+      shortage.report(memory, to: directory.otherMembers, &clerk, now)
     }
     if !remoteStreams.isEmpty { remoteStreams.ask(redis, &clerk, now) }
     if redis.hasKeysToCheck {
@@ -324,6 +324,7 @@ extension ShardGroupService {
     var facts = TransactionManager.Facts()
     (facts.level, facts.givenUp) = (level, migration.givenUp)
     facts.areScriptsRunning = scripts.isRunning
+    if replica.isLeader, transactions.isSlow(machine.locks) { redis.slowLocksAt = now.monotonic }
     while let action = transactions.next(machine, replica, facts, &clerk) {
       switch action {
       case .propose(let write): return .propose(write)

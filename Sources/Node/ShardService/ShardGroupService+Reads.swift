@@ -51,6 +51,8 @@ extension ShardGroupService {
     case .native(.getAnywhere(let key))?: return .reply(machine.reply(toReadOf: key))
     case .peer(.store(.backup(let question)), let shard, _)?:
       return .reply(beginBackup(question, of: shard, applied: context.applied, isOlder: false))
+    case .peer(.cut(let request), _, _)?:
+      return .reply(.redis(answer(request, applied: context.applied).encoded()))
     case .peer(.store(let request), _, _)?:
       guard machine.hasDeadline(of: request.keys, before: context.time) else {
         return .reply(answer(request, context.form, now: time))
@@ -252,30 +254,6 @@ extension ShardGroupService {
       return .redis(
         StoreResult.longAnswer(ticket: ticket, address: directory.ownPeerAddress).encoded())
     }
-  }
-
-  /// Holds the present state of a shard for a backup.
-  /// - Parameter isOlder: whether the state may be older than the request.
-  mutating func beginBackup(
-    _ question: BackupQuestion, of shard: ShardID, applied: LogIndex, isOlder: Bool
-  ) -> Reply.Body {
-    guard let state = machine.hold(shard) else { return machine.refusal(of: shard) }
-    let answer = backups.begin(
-      question, state, identity.group, identity.groupIdentity, index: applied, isOlder: isOlder,
-      now: now.monotonic)
-    return reply(answer, of: shard)
-  }
-
-  mutating func reply(_ answer: BackupAnswer, of shard: ShardID) -> Reply.Body {
-    guard case .piece(var piece) = answer else {
-      return .redis(StoreResult.backup(answer).encoded())
-    }
-    if piece.next == nil {
-      measures.noteBackup(of: shard, at: now.wall)
-      leadership?.traffic.measures.noteBackup(of: shard, at: now.wall)
-    }
-    piece.isOfLeader = isLeading
-    return .redis(StoreResult.backup(.piece(piece)).encoded())
   }
 
   // All readers.

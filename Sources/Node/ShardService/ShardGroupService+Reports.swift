@@ -18,7 +18,8 @@ extension ShardGroupService {
     usage.isCopyingShards = !machine.copies.isEmpty
     (usage.dataBytes, usage.requestBytes) = (machine.memoryBytes, redis.requestBytes)
     usage.partBytes = machine.parts.bytes
-    usage.retainsState = scripts.retainsState || !outgoingStreams.isEmpty || backups.deadline < .max
+    usage.retainsState =
+      scripts.retainsState || !outgoingStreams.isEmpty || backups.deadline < .max || !cuts.isEmpty
     usage.evicts = evicts
     usage.awaitsCommittedWrites = transactions.awaitsCommittedWrites
     usage.isBusy = isBusy

@@ -30,17 +30,17 @@ extension ShardGroupService {
           ?? .refused(.invalid("this node does not have this part of a long answer")))
     case .peer(.message(let message), _, _):
       if case .used(let keys) = message { machine.noteUse(of: keys, isReported: true) }
-      if case .lacksMemory(let bytes) = message, isLeading {
-        shortage.note(bytes, now: now.monotonic)
+      if case .lacksMemory(let bytes, let data) = message, isLeading {
+        shortage.note(bytes, data: data, now: now.monotonic)
       }
       return .reply(.redis(redis.execute(message).encoded()))
     case .peer(.store(.backup(let question)), let shard, _):
-      if let answer = backups.answer(question, now: now.monotonic) {
-        return .reply(reply(answer, of: shard))
-      }
+      if let answer = continueBackup(question, of: shard) { return .reply(answer) }
       if !context.hasLeader, question.takesOlder {
         return .reply(beginBackup(question, of: shard, applied: context.applied, isOlder: true))
       }
+    case .peer(.cut(let request), _, _) where !request.needsLeader:
+      return .reply(.redis(answer(request, applied: context.applied).encoded()))
     default: break
     }
     // A group that has left and stops has no next leader, for which the client could wait.
@@ -123,8 +123,12 @@ extension ShardGroupService {
       machine.admit(request, at: shard, bytes: bytes, level: level, sizes: settings.redis.sizes)
     // An earlier leader may have begun a transaction at a level that was never committed.
     case .peer(.transaction(.outcome), _, _): .taken
+    case .peer(.transaction(.prepare(let preparation)), _, _)
+    where preparation.scope != nil && !level.allowsAtomicFlushes:
+      .reply(ServiceRequest.unreadable)
     case .peer(.transaction, _, _) where level.allowsCrossGroupTransactions: .taken
     case .peer(.changes, _, _): .taken
+    case .peer(.cut, _, _): .read
     case .peer: .reply(ServiceRequest.unreadable)
     case .native:
       .reply(

@@ -162,7 +162,10 @@ extension ShardGroupService {
 
   private mutating func noteLocks(unlocked keys: [[UInt8]]) {
     transactions.noteLocks()
-    guard !keys.isEmpty else { return }
+    let hasFlushEnded = isFlushLocked && machine.locks.flush == nil
+    isFlushLocked = machine.locks.flush != nil
+    if hasFlushEnded { checkAllAwaited() }
+    guard !keys.isEmpty || hasFlushEnded else { return }
     redis.retryNow()
     // Their last attempts may have failed because of the lock.
     if redis.hasBlocked { for key in keys { wakeClients(waitingFor: key) } }
@@ -197,6 +200,7 @@ extension ShardGroupService {
   package mutating func install(_ restored: any Sendable) -> any Sendable {
     let old = exchange(&machine, for: restored)
     if redis.clientCount > 0 { refreshMap() }
+    isFlushLocked = machine.locks.flush != nil
     // Any key may have changed.
     machine.listsEvents = needsEvents
     if redis.tracksKeys { redis.invalidateAll() }
@@ -205,8 +209,8 @@ extension ShardGroupService {
   }
 
   package mutating func takeDiscarded() -> [any Sendable] {
-    guard machine.hasDiscarded || backups.hasDiscarded else { return [] }
-    return machine.takeDiscarded() + backups.takeDiscarded()
+    guard machine.hasDiscarded || backups.hasDiscarded || cuts.hasDiscarded else { return [] }
+    return machine.takeDiscarded() + backups.takeDiscarded() + cuts.takeDiscarded()
   }
 
   package func pieces() -> (format: Int, any DigestCapture) {

@@ -56,6 +56,7 @@ package struct ShardGroupService: NodeService {
   var transactions: TransactionManager
   var migration: Migration
   var backups: HeldShards
+  var cuts = HeldCuts()
   var keyUses = KeyUses()
   var shortage = FollowerShortage()
   var mixedKeys = MixedKeys()
@@ -68,6 +69,10 @@ package struct ShardGroupService: NodeService {
   var isHurried = false
   /// Whether keys are tracked for, or at, nodes of other groups. Every turn checks this.
   var hasTracking = false
+  /// Whether backups may have paused the commits, or have states here. Every turn checks this.
+  var hasCuts = false
+  /// Whether a flush had its lock after the last entry that changed locks.
+  var isFlushLocked = false
   /// Whether ``next(_:_:)`` was called in this turn.
   var hasActed = false
   /// How many shards had not arrived when waiting clients were last continued.
@@ -106,6 +111,7 @@ package struct ShardGroupService: NodeService {
     machine.rules = level
     transactions.beginTurn()
     backups.expire(now: now.monotonic)
+    if hasCuts { expireCuts() }
     leadership?.traffic.advance(to: now.monotonic)
     redis.beginTurn(now)
     if !outgoingStreams.isEmpty { outgoingStreams.send(&redis, &answerBudget, now: now.monotonic) }
@@ -205,8 +211,9 @@ package struct ShardGroupService: NodeService {
     var demand = ServiceDemand()
     demand.lackingBytes =
       redis.large.lackingBytes + transactions.lackingBytes
-      + shortage.lackingBytes(now: now.monotonic)
+      + shortage.lackingBytes(data: machine.memoryBytes, now: now.monotonic)
     demand.nextWork = nextWork
+    demand.pausesCommits = hasCuts && pausesCommits
     return demand
   }
 
@@ -223,6 +230,7 @@ package struct ShardGroupService: NodeService {
     if redis.hasStalled || !remoteStreams.isEmpty { return 1 }
     time = min(min(time, redis.deadline), min(backups.deadline, remoteWaits.deadline))
     if hasTracking { time = min(time, trackingDeadline) }
+    if hasCuts { time = min(time, cutDeadline) }
     return max(1, min(time, scripts.deadline))
   }
 

@@ -98,7 +98,7 @@ struct Coordinator: Sendable {
         continue
       }
       let id = TransactionID(coordinator: machine.group, number: random.next())
-      let owner = LockOwner(id: id, record: record, began: jobs[0].arrival.wall)
+      let owner = LockOwner(id: id, record: record.forPeers, began: jobs[0].arrival.wall)
       let time = jobs.reduce(max(context.clock, machine.clock)) { max($0, $1.earliestTime) }
       let withoutTerms =
         context.level.hasTransactionTime ? health.groupsWithoutTerms(now: now) : nil
@@ -202,6 +202,8 @@ struct Coordinator: Sendable {
     if case .prepare(let parts) = step, parts.contains(where: { health.silent.contains($0.0) }) {
       step = .abort(.conflict)
     }
+    // The scripts would not see its writes, and would have to start again.
+    if case .commit = step, attempt.isOptimistic, context.areScriptsRunning { step = .abort(.busy) }
     switch step {
     case .prepare(let parts):
       for (group, part) in parts { send(.prepare(part), .prepare(id, group), to: group, &attempt) }
@@ -247,6 +249,9 @@ struct Coordinator: Sendable {
       answer(attempt, outcome)
       if !attempt.messages.isEmpty { actions.append(.publish(attempt.messages)) }
       unlock(&attempt, except: attempt.owner.id.coordinator, decision, context.bugs)
+    case .refused(.notReady) where attempt.isOptimistic:
+      repeatOrFail(attempt, .busy, now: context.now.monotonic)
+      unlock(&attempt)
     case .refused(let refusal):
       for job in attempt.jobs { actions.append(.answer(job.requester, .refused(refusal))) }
       // Then the participants ask the next leader.

@@ -19,7 +19,7 @@ package struct LockReport: Sendable {
 
   /// For how many milliseconds a key has been locked; 0: it is not.
   package func age(of key: [UInt8]) -> UInt64 {
-    table.locks.values.first { $0.keys.contains(key) }.map(age) ?? 0
+    table.holder(of: key).map(age) ?? 0
   }
 
   private func age(of lock: LockTable.Lock) -> UInt64 { max(time, lock.lockedAt) - lock.lockedAt }
@@ -35,13 +35,19 @@ package struct LockReport: Sendable {
   }
 
   func notice(_ delays: [TransactionID: Participant.Delay]) -> String? {
-    guard let lock = oldest, age(of: lock) >= Self.noticeAge, let key = lock.keys.first else {
-      return nil
+    guard let lock = oldest, age(of: lock) >= Self.noticeAge else { return nil }
+    let reason = Self.reason(delays[lock.owner.id], coordinator: lock.owner.id.coordinator)
+    return "\(Self.subject(of: lock)) for \(age(of: lock) / 1_000) s, and their clients wait. "
+      + (lock.isCommitted ? "It is deleting them." : reason)
+  }
+
+  private static func subject(of lock: LockTable.Lock) -> String {
+    guard let key = lock.keys.first else {
+      return lock.scope?.database.map { "FLUSHDB has locked the keys of database \($0)" }
+        ?? "FLUSHALL has locked all keys"
     }
     let others = lock.keys.count > 1 ? " and \(lock.keys.count - 1) more" : ""
-    return "A transaction has locked the key \(shown(key))\(others) for "
-      + "\(age(of: lock) / 1_000) s, and their clients wait. "
-      + Self.reason(delays[lock.owner.id], coordinator: lock.owner.id.coordinator)
+    return "A transaction has locked the key \(shown(key))\(others)"
   }
 
   private static func reason(_ delay: Participant.Delay?, coordinator group: GroupID) -> String {

@@ -12,7 +12,8 @@ import Wire
 /// true together between the two rounds. Other requests go on as transactions.
 struct OptimisticReads: Sendable {
   private struct Read: Sendable {
-    var job: TransactionJob
+    let jobs: [TransactionJob]
+    let commands: KeyedCommands
     let configuration: Configuration
     var planner: TransactionPlanner
     var keys: [GroupID: [[UInt8]]] = [:]
@@ -23,6 +24,9 @@ struct OptimisticReads: Sendable {
     var isChecking = false
     var awaited = 0
     var setback: Setback?
+
+    /// Only a job that is alone has more than commands.
+    var job: TransactionJob { jobs[0] }
   }
 
   /// Why a read has no result, from the most harmless reason on.
@@ -38,6 +42,9 @@ struct OptimisticReads: Sendable {
 
   /// The pause after a group has not answered, in nanoseconds.
   private static let pause = 10 * nanosecondsPerMillisecond
+
+  /// The most bytes of the commands that several clients share a read for.
+  private static let batchBytesMax = 4 << 10
 
   /// How often a read finds its keys changed before it locks them.
   private let triesMax: Int
@@ -79,20 +86,43 @@ struct OptimisticReads: Sendable {
       Self.take(answer, from: call.group, into: &read)
       if read.awaited > 0 { reads[call.read] = read } else { proceed(read, context) }
     }
-    let all = waiting
-    waiting = []
-    for job in all {
-      if job.notBefore > context.now.monotonic {
-        waiting.append(job)
-      } else {
-        begin(job, machine.configuration)
-      }
+    let due = waiting.filter { $0.notBefore <= context.now.monotonic }
+    waiting.removeAll { $0.notBefore <= context.now.monotonic }
+    for batch in Self.batches(of: due, machine.configuration) {
+      begin(batch, machine.configuration)
     }
   }
 
-  private mutating func begin(_ job: TransactionJob, _ configuration: Configuration) {
+  /// Joins short jobs for the same groups, so that they share the messages.
+  private static func batches(of jobs: [TransactionJob], _ configuration: Configuration)
+    -> [[TransactionJob]]
+  {
+    guard jobs.count > 1 else { return jobs.map { [$0] } }
+    var batches: [[TransactionJob]] = []
+    var open: [Set<GroupID>: (place: Int, bytes: Int)] = [:]
+    for job in jobs {
+      let bytes = job.transaction.commands.argumentBytes
+      guard job.maySharePlainRead, bytes <= batchBytesMax else {
+        batches.append([job])
+        continue
+      }
+      let shards = job.transaction.keys.lazy.map { configuration.layout.shard(of: $0) }
+      let groups = Set(shards.map { configuration.owner(of: $0) })
+      if let (place, before) = open[groups], before + bytes <= batchBytesMax {
+        batches[place].append(job)
+        open[groups] = (place, before + bytes)
+      } else {
+        open[groups] = (batches.count, bytes)
+        batches.append([job])
+      }
+    }
+    return batches
+  }
+
+  private mutating func begin(_ jobs: [TransactionJob], _ configuration: Configuration) {
+    let (job, all) = (jobs[0], jobs.commands)
     var planner = TransactionPlanner(configuration, speculates: false)
-    planner.advance(job.transaction.commands, mayWait: job.isOfCommands)
+    planner.advance(all, mayWait: job.isOfCommands)
     var parts: [GroupID: GroupRead] = [:]
     for (group, commands) in planner.missing.sorted(by: { $0.key < $1.key }) {
       parts[group, default: GroupRead()].commands = commands
@@ -103,18 +133,18 @@ struct OptimisticReads: Sendable {
       parts[planner.owner(of: condition.key), default: GroupRead()].conditions.append(condition)
     }
     for key in job.shown { parts[planner.owner(of: key), default: GroupRead()].shown.append(key) }
-    var read = Read(job: job, configuration: configuration, planner: planner)
+    var read = Read(jobs: jobs, commands: all, configuration: configuration, planner: planner)
     let questions = parts.sorted { $0.key < $1.key }.map { group, part in
       var part = part
       part.keys += part.conditions.map(\.key) + part.shown
-      (part.showsValues, part.isRun) = (job.showsValues, job.isPipeline)
+      (part.showsValues, part.isRun) = (job.showsValues, job.isPipeline || jobs.count > 1)
       read.keys[group] = part.keys
       return (group, part)
     }
     let isPossible = questions.allSatisfy { group, part in
       configuration.groups[group] != nil && part.keys.allSatisfy { $0.count <= Limits.keyBytesMax }
     }
-    guard isPossible, !questions.isEmpty else { return handedOn.append(job) }
+    guard isPossible, !questions.isEmpty else { return divideOrHandOn(jobs) }
     ask(questions, for: read)
   }
 
@@ -153,7 +183,7 @@ struct OptimisticReads: Sendable {
 
   /// Continues when all groups have answered.
   private mutating func proceed(_ read: consuming Read, _ context: TransactionContext) {
-    if let setback = read.setback { return repeatOrHandOn(read.job, setback, context) }
+    if let setback = read.setback { return repeatOrHandOn(read.jobs, setback, context) }
     if read.isChecking { return finish(read) }
     guard read.holds else {
       return actions.append(.answer(read.job.requester, .result(.multiExec(.result(.changed)))))
@@ -161,13 +191,13 @@ struct OptimisticReads: Sendable {
     // WATCH of several keys is the same as WATCH of one after the other.
     if case .versions = read.job.request { return finish(read) }
     // One group has let a key expire whose deadline another one has not reached.
-    if read.validity.isEmpty { return repeatOrHandOn(read.job, .changed, context) }
-    let commands = read.job.transaction.commands
+    if read.validity.isEmpty { return repeatOrHandOn(read.jobs, .changed, context) }
+    let commands = read.commands
     read.planner.advance(commands, mayWait: read.job.isOfCommands)
     let bytes = read.planner.replies.reduce(0) { $0 + ReplyBudget.bytes(of: $1) }
     guard read.planner.replies.count == commands.count, read.planner.error == nil,
       !read.planner.hasMissing, bytes <= Limits.commandBytesMax
-    else { return handedOn.append(read.job) }
+    else { return divideOrHandOn(read.jobs) }
     if context.bugs.contains(.readsUnchecked) { return finish(read) }
     read.isChecking = true
     let questions = read.witnesses.sorted { $0.key < $1.key }.map { [keys = read.keys] in
@@ -180,14 +210,25 @@ struct OptimisticReads: Sendable {
 
   private mutating func finish(_ read: Read) {
     let found = read.job.shown.compactMap { read.shown[$0] }
-    let result = read.job.result(read.planner.replies[...], found)
-    actions.append(.answer(read.job.requester, .result(result)))
+    for (job, result) in zip(read.jobs, read.jobs.results(read.planner.replies, found)) {
+      actions.append(.answer(job.requester, .result(result)))
+    }
+  }
+
+  /// Lets the jobs of a batch start again, each alone. A job that was alone needs a transaction.
+  private mutating func divideOrHandOn(_ jobs: [TransactionJob]) {
+    guard jobs.count > 1 else { return handedOn.append(jobs[0]) }
+    for var job in jobs {
+      job.sharesReads = false
+      waiting.append(job)
+    }
   }
 
   private mutating func repeatOrHandOn(
-    _ job: TransactionJob, _ setback: Setback, _ context: TransactionContext
+    _ jobs: [TransactionJob], _ setback: Setback, _ context: TransactionContext
   ) {
-    var job = job
+    guard jobs.count == 1 else { return divideOrHandOn(jobs) }
+    var job = jobs[0]
     switch setback {
     case .changed where job.changedReads + 1 < triesMax:
       job.changedReads += 1
@@ -205,7 +246,8 @@ struct OptimisticReads: Sendable {
 
   /// This replica no longer leads.
   mutating func abandon() {
-    let jobs = waiting + reads.sorted { $0.key < $1.key }.map(\.value.job) + handedOn.removeAll()
+    let jobs =
+      waiting + reads.sorted { $0.key < $1.key }.flatMap(\.value.jobs) + handedOn.removeAll()
     for job in jobs { actions.append(.answer(job.requester, .refused(.notReady))) }
     (waiting, reads, answers) = ([], [:], Queue())
     _ = calls.removeAll()

@@ -13,8 +13,6 @@ struct Participant: Sendable {
     let room: ReplicaState.Room
     /// How many more bytes of memory the process can use before writes are refused.
     let spareBytes: Int
-    /// Scripts run on a copy of the state, which must show all locks.
-    let areScriptsRunning: Bool
   }
 
   /// Why a lock is overdue.
@@ -34,6 +32,8 @@ struct Participant: Sendable {
     case lock(Waiter)
     case question(TransactionID)
     case unlock(TransactionID)
+    /// Deletes the next keys of a committed flush.
+    case delete
   }
 
   /// How long a transaction waits for younger ones. All times are in nanoseconds.
@@ -67,6 +67,10 @@ struct Participant: Sendable {
   private(set) var overdueShards: Set<ShardID> = []
   private var nextLook: UInt64 = 0
   private var pausedUntil: UInt64 = 0
+  /// When a committed flush may delete its next keys.
+  private var nextDeletion: UInt64 = 0
+  /// Whether a flush waits until there are no locks.
+  private var isDraining = false
   /// Whether a waiter may be able to continue.
   private var hasNews = false
   var actions = Queue<TransactionAction>()
@@ -77,7 +81,8 @@ struct Participant: Sendable {
   /// When ``advance(_:_:_:)`` has something to do, in monotonic nanoseconds.
   func deadline(_ locks: borrowing LockTable, now: UInt64) -> UInt64 {
     if hasNews { return 0 }
-    let next = locks.isEmpty && seen.isEmpty ? .max : nextLook
+    var next = locks.isEmpty && seen.isEmpty ? .max : nextLook
+    if locks.flush?.isCommitted == true { next = min(next, nextDeletion) }
     return waiters.isEmpty ? next : min(next, now + 1)
   }
 
@@ -107,6 +112,8 @@ struct Participant: Sendable {
       delays[id] = .coordinatorIsSilent
       asked.remove(id)
     case (.unlock(let id)?, _): asked.remove(id)
+    case (.delete?, .result): nextDeletion = 0
+    case (.delete?, _): nextDeletion = nextLook
     case (nil, _): break
     }
   }
@@ -122,6 +129,11 @@ struct Participant: Sendable {
     delays.values.contains {
       $0 == .coordinatorSays(.committed) || $0 == .coordinatorSays(.notOver)
     }
+  }
+
+  /// Whether there are overdue locks, and their coordinators still work on all of them.
+  var areCoordinatorsWorking: Bool {
+    !delays.isEmpty && delays.values.allSatisfy { $0 == .coordinatorSays(.open) }
   }
 
   var hasSilentCoordinator: Bool { !delays.isEmpty && delays.values.contains(.coordinatorIsSilent) }
@@ -140,11 +152,15 @@ struct Participant: Sendable {
     _ machine: ShardGroupMachine, _ context: TransactionContext, _ capacity: Capacity
   ) {
     if context.now.monotonic >= nextLook { watchLocks(machine, context) }
+    if let flush = machine.locks.flush, flush.isCommitted, context.now.monotonic >= nextDeletion {
+      nextDeletion = .max
+      actions.append(.propose(calls.add(.delete), .resolve(flush.owner.id, serial: 0, [])))
+    }
     guard hasNews else { return }
     (hasNews, lackingBytes) = (false, 0)
     if !agreed.isEmpty { agreed = agreed.filter { machine.locks.locks[$0.key] != nil } }
     let all = waiters
-    waiters = []
+    (waiters, isDraining) = ([], all.contains { $0.preparation.scope != nil })
     for waiter in all {
       if let answer = serve(waiter, machine, context, capacity) {
         actions.append(.answer(waiter.requester, answer))
@@ -172,13 +188,20 @@ struct Participant: Sendable {
     if capacity.room == .sought || capacity.room == .awaited, grows {
       return mayWait ? keep(waiter) : refusal(of: preparation, machine, capacity)
     }
-    let isPaused = now < pausedUntil && machine.locks.locks[owner.id] == nil
-    switch machine.standing(of: preparation.keys, for: owner) {
+    let isNew = machine.locks.locks[owner.id] == nil
+    let isPaused = now < pausedUntil && isNew
+    switch machine.standing(of: preparation) {
     case .held:
       if bytes > LargeRequests.certainBytes { agreed[owner.id] = bytes }
       return .result(.prepared(machine.tryOut(preparation)))
-    case .free where !isPaused && !context.holdsRequests && !capacity.areScriptsRunning:
-      let lock = LockStep.lock(owner, keys: preparation.keys, time: time(of: preparation, context))
+    // It must not wait, because the flush may wait for its locks in another group.
+    case _ where isDraining && isNew && preparation.scope == nil:
+      return refusal(of: preparation, machine, capacity)
+    case .free where !isPaused && !context.holdsRequests && !context.areScriptsRunning:
+      if preparation.isUnlocked { return .result(.prepared(machine.tryOutUnlocked(preparation))) }
+      let lock: LockStep =
+        preparation.scope.map { .lockShards(owner, $0) }
+        ?? .lock(owner, keys: preparation.keys, time: time(of: preparation, context))
       actions.append(.propose(calls.add(.lock(waiter)), lock))
       return nil
     case .free, .awaited:
@@ -190,17 +213,20 @@ struct Participant: Sendable {
   /// Tells the coordinator whether waiting helps.
   private func refusal(
     of preparation: Preparation, _ machine: ShardGroupMachine, _ capacity: Capacity
-  )
-    -> TransactionAnswer
-  {
-    func isStuck(_ key: [UInt8]) -> Bool {
-      let delay = machine.locks.holderID(of: key).flatMap { delays[$0] }
+  ) -> TransactionAnswer {
+    func isStuck(_ holder: TransactionID?) -> Bool {
+      let delay = holder.flatMap { delays[$0] }
       return delay != nil && delay != .coordinatorSays(.open)
     }
     let isBusy =
-      preparation.terms != nil && capacity.room != .sought
-      && machine.standing(of: preparation.keys) == .served
-      && (delays.isEmpty || !preparation.keys.contains(where: isStuck))
+      if let scope = preparation.scope {
+        scope.shards.allSatisfy(machine.canServe) && !delays.keys.contains(where: isStuck)
+      } else {
+        preparation.terms != nil && capacity.room != .sought
+          && machine.standing(of: preparation.keys) == .served
+          && (delays.isEmpty
+            || !preparation.keys.contains { isStuck(machine.locks.holderID(of: $0)) })
+      }
     return .result(.prepared(isBusy ? .busy : .refused))
   }
 
@@ -237,13 +263,15 @@ struct Participant: Sendable {
     nextLook = now + Self.pause
     let before = seen
     (seen, overdueShards) = ([:], [])
-    if !delays.isEmpty { delays = delays.filter { machine.locks.locks[$0.key] != nil } }
+    if !delays.isEmpty {
+      delays = delays.filter { machine.locks.locks[$0.key]?.isCommitted == false }
+    }
     for lock in machine.locks.locks.values.sorted(by: { $0.serial < $1.serial }) {
       let (id, since) = (lock.owner.id, before[lock.owner.id] ?? now)
       seen[id] = since
       guard now >= since + Self.overdueAfter else { continue }
-      overdueShards.formUnion(lock.keys.map { machine.layout.shard(of: $0) })
-      guard asked.insert(id).inserted else { continue }
+      overdueShards.formUnion(lock.shards(in: machine.layout))
+      guard !lock.isCommitted, asked.insert(id).inserted else { continue }
       if context.givenUp.contains(lock.owner.record.identity) {
         unlock(id)
       } else {
@@ -258,6 +286,6 @@ struct Participant: Sendable {
     for case .lock(let waiter) in calls.removeAll() { waiters.append(waiter) }
     for waiter in waiters { actions.append(.answer(waiter.requester, .refused(.notReady))) }
     (waiters, seen, asked, overdueShards, hasNews) = ([], [:], [], [], false)
-    (delays, agreed, lackingBytes) = ([:], [:], 0)
+    (delays, agreed, lackingBytes, nextDeletion) = ([:], [:], 0, 0)
   }
 }

@@ -40,6 +40,8 @@ struct TransactionAttempt: Sendable {
   private var rounds = 0
   /// The groups that may have locks, with their serial numbers; 0: not known.
   private(set) var serials: [GroupID: UInt64] = [:]
+  /// `nil`: the coordinator's own keys are locked like all others.
+  private var ownTrials: OwnTrials?
   private var holds = true
   private var shown: [[UInt8]: FoundKey] = [:]
   private(set) var messages: [ChannelMessage] = []
@@ -63,19 +65,35 @@ struct TransactionAttempt: Sendable {
     self.groupsWithoutTerms = groupsWithoutTerms
     (bugs, begunAt) = (context.bugs, context.now.monotonic)
     groups = jobs[0].groups(in: configuration)
-    commands =
-      jobs.count == 1
-      ? jobs[0].transaction.commands : KeyedCommands(jobs.flatMap(\.transaction.commands))
+    commands = jobs.commands
     planner = TransactionPlanner(
       configuration, speculates: jobs.allSatisfy(\.speculates), avoiding: silent)
+    if context.level.allowsOptimisticCommits, jobs.allSatisfy(\.mayCommitUnlocked),
+      commands.argumentBytes <= OwnTrials.bytesMax, takesTerms(owner.id.coordinator)
+    {
+      ownTrials = OwnTrials()
+    }
   }
+
+  /// Whether it relies on keys that are not locked. Then only its commit gives a final result.
+  var isOptimistic: Bool { ownTrials?.isEmpty == false }
 
   /// The groups that its next attempt will need, too.
   var certainGroups: Set<GroupID> { planner.certainGroups }
 
   /// What to do when all answers are there.
   mutating func next() -> Step {
+    let step = decide()
+    guard case .abort(let failure) = step, ownTrials != nil else { return step }
+    switch failure {
+    case .error, .tooLong: return .abort(.busy)
+    case .conflict, .busy, .noRoom, .needsUpgrade, .withdrawn: return step
+    }
+  }
+
+  private mutating func decide() -> Step {
     if let failure { return .abort(failure) }
+    if let scopes = jobs[0].flushScopes(in: configuration) { return flush(scopes) }
     announced.isOpen = false
     // One group may have removed a key whose deadline another one has not reached. The next attempt
     // has a later time.
@@ -84,7 +102,7 @@ struct TransactionAttempt: Sendable {
     guard holds else {
       guard let native = job.numbered else { return .finish(.multiExec(.result(.changed))) }
       if bugs.contains(.refusalsForgotten) { return .finish(.nativeTransaction(.refused(found))) }
-      return .commit(.commit(owner.id, [], LockStep.SessionNote(native, .refused)))
+      return commit([], LockStep.SessionNote(native, .refused))
     }
     let needsThread = commands.runsScript
     if !needsThread, !planner.hasMissing { planner.advance(commands, mayWait: job.isOfCommands) }
@@ -99,6 +117,20 @@ struct TransactionAttempt: Sendable {
       return .finish(results[0])
     }
     return commit()
+  }
+
+  /// A flush has one round and no commands: its locks say what it deletes.
+  private mutating func flush(_ scopes: [GroupID: FlushScope]) -> Step {
+    let members = scopes.keys.sorted()
+    guard rounds == 0 else { return commit(members.compactMap { writes([], of: $0) }, nil) }
+    rounds = 1
+    for group in members { serials[group] = 0 }
+    return .prepare(
+      members.map { group in
+        var part = Preparation(owner: owner)
+        part.scope = scopes[group]
+        return (group, part)
+      })
   }
 
   private mutating func prepare(_ missing: [GroupID: KeyedCommands]) -> Step {
@@ -128,8 +160,10 @@ struct TransactionAttempt: Sendable {
       guard configuration.groups[group] != nil else { return .abort(.conflict) }
       guard Self.fit(part.writes, part.commands) else {
         refuse(.tooLong)
-        return next()
+        return decide()
       }
+      if isUnlocked(group), part.bytes > OwnTrials.bytesMax { return .abort(.busy) }
+      list[place].value.isUnlocked = isUnlocked(group)
       var seen: Set<[UInt8]> = []
       let isLax = bugs.contains(.readKeysUnlocked) && !part.keys.isEmpty
       let keys = part.keys + (isLax ? [] : part.conditions.map(\.key) + part.shown)
@@ -147,10 +181,14 @@ struct TransactionAttempt: Sendable {
     if !announced.isOpen { rounds += 1 }
     let requests = announced.isOpen ? announcements : list.map { ($0.key, $0.value) }
     for (group, _) in requests where serials[group] == nil {
-      serials[group] = 0
+      if !isUnlocked(group) { serials[group] = 0 }
       groups.insert(group)
     }
     return requests.isEmpty ? commit() : .prepare(requests)
+  }
+
+  private func isUnlocked(_ group: GroupID) -> Bool {
+    ownTrials != nil && group == owner.id.coordinator
   }
 
   func takesTerms(_ group: GroupID) -> Bool { groupsWithoutTerms?.contains(group) == false }
@@ -177,19 +215,24 @@ struct TransactionAttempt: Sendable {
     var note: LockStep.SessionNote?
     if let native = jobs[0].numbered {
       // None of its commands may fail.
-      if error != nil {
-        return .commit(.commit(owner.id, [], LockStep.SessionNote(native, .failed)))
-      }
+      if error != nil { return commit([], LockStep.SessionNote(native, .failed)) }
       note = LockStep.SessionNote(native, native.answersVersion ? .version : .revision)
     }
-    let writes = planner.writes.sorted { $0.key < $1.key }.compactMap { group, commands in
-      configuration.groups[group].map {
-        GroupWrites(group: group, record: $0, serial: serials[group] ?? 0, commands: commands)
-      }
+    let all = planner.writes.sorted { $0.key < $1.key }.compactMap { writes($0.value, of: $0.key) }
+    let bytes = all.reduce(0) { $0 + $1.commands.argumentBytes }
+    return bytes <= Limits.commandBytesMax ? commit(all, note) : .abort(.tooLong)
+  }
+
+  private func commit(_ writes: [GroupWrites], _ note: LockStep.SessionNote?) -> Step {
+    guard let ownTrials, isOptimistic else { return .commit(.commit(owner.id, writes, note)) }
+    return .commit(ownTrials.commit(owner.id, writes, note, time: time))
+  }
+
+  private func writes(_ commands: KeyedCommands, of group: GroupID) -> GroupWrites? {
+    configuration.groups[group].map {
+      GroupWrites(
+        group: group, record: $0.forPeers, serial: serials[group] ?? 0, commands: commands)
     }
-    let bytes = writes.reduce(0) { $0 + $1.commands.argumentBytes }
-    guard bytes <= Limits.commandBytesMax else { return .abort(.tooLong) }
-    return .commit(.commit(owner.id, writes, note))
   }
 
   /// Each group has checked only its own replies.
@@ -208,8 +251,12 @@ struct TransactionAttempt: Sendable {
     switch answer {
     case .result(.prepared(.locked(let trial))):
       // With another number the group has lost the locks of earlier rounds.
-      let isSame = serials[group] == 0 || serials[group] == trial.serial
-      serials[group] = trial.serial
+      let isSame = serials[group] ?? 0 == 0 || serials[group] == trial.serial
+      if let found = trial.conditions {
+        if ownTrials?.add(found) != true { fail(.busy) }
+      } else {
+        serials[group] = trial.serial
+      }
       holds = holds && trial.holds
       for key in trial.shown { shown[key.key] = key }
       if let found = trial.validity { validity.formIntersection(found) }
@@ -278,14 +325,7 @@ struct TransactionAttempt: Sendable {
   }
 
   /// The results of the jobs, unless the only one is that of a native client.
-  private var results: [StoreResult] {
-    var rest = planner.replies[...]
-    return jobs.map { job in
-      let count = job.transaction.commands.count
-      defer { rest = rest.dropFirst(count) }
-      return job.result(rest.prefix(count), found)
-    }
-  }
+  private var results: [StoreResult] { jobs.results(planner.replies, found) }
 
   /// The results of the jobs when the entry with the commit has this answer.
   func results(after answer: TransactAnswer) -> [StoreResult] {
@@ -305,5 +345,14 @@ extension Refusal {
     case .invalid, .wrongGroup: true
     default: false
     }
+  }
+}
+
+extension GroupRecord {
+  /// The record without the addresses for clients, which each replica would read with each entry.
+  var forPeers: GroupRecord {
+    GroupRecord(
+      identity: identity, membershipIndex: membershipIndex,
+      replicas: replicas.map { ReplicaAddress(id: $0.id, peer: $0.peer) })
   }
 }

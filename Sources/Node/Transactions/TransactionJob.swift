@@ -39,6 +39,8 @@ struct TransactionJob: Sendable {
   var speculates = true
   /// How often its keys have changed while they were read without locks.
   var changedReads = 0
+  /// Whether such a read may be that of other jobs, too.
+  var sharesReads = true
   /// The keys that are known in advance, after ``claimKeys()``.
   private var keys: Set<[UInt8]> = []
   /// What no other attempt of the coordinator may have at the same time: the keys, or the name of a
@@ -62,6 +64,7 @@ struct TransactionJob: Sendable {
     }
     isAlone = !shown.isEmpty || !transaction.conditions.isEmpty || transaction.commands.isBlocking
     if case .nativeTransaction = request { isAlone = true }
+    if request.flushesEverywhere { isAlone = true }
   }
 
   /// Prepares it for the queue of a coordinator.
@@ -83,14 +86,40 @@ struct TransactionJob: Sendable {
   var isPipeline: Bool { isOfCommands && transaction.commands.isAtomic }
 
   /// Whether it may turn out to change nothing, and needs no entry then.
-  var mayOnlyRead: Bool { numbered == nil && !transaction.isWrite || mayWait }
+  var mayOnlyRead: Bool {
+    numbered == nil && !transaction.isWrite && !request.flushesEverywhere || mayWait
+  }
+
+  /// Whether it only has commands that any other job's read can carry out for it.
+  var maySharePlainRead: Bool {
+    sharesReads && !isAlone && isOfCommands && request.keyedCommands?.isTouching == true
+      && !transaction.commands.runsScript
+  }
+
+  /// Whether its first attempt may leave the coordinator's own keys unlocked. A script would lose
+  /// too much by a conflict, and an answer without a commit would rest on an unconfirmed state.
+  var mayCommitUnlocked: Bool {
+    attempts == 0 && shown.isEmpty && transaction.conditions.isEmpty
+      && !transaction.commands.runsScript && !request.flushesEverywhere
+  }
+
+  /// What it deletes in each group; `nil`: it is no flush.
+  func flushScopes(in configuration: Configuration) -> [GroupID: FlushScope]? {
+    guard case .keyspace(let question) = request,
+      case .flushEverywhere(let database) = question.topic
+    else { return nil }
+    let shards = configuration.shards.indices.map { ShardID($0) }
+    return Dictionary(grouping: shards) { configuration.owner(of: $0) }
+      .filter { $0.key != .none }.mapValues { FlushScope(database: database, shards: $0) }
+  }
 
   /// Whether the answer needs the values of the ``shown`` keys.
   var showsValues: Bool { if case .versions = request { false } else { true } }
 
   /// The groups that it is known to need.
   func groups(in configuration: Configuration) -> Set<GroupID> {
-    foundGroups.filter { configuration.groups[$0] != nil }
+    if let scopes = flushScopes(in: configuration) { return Set(scopes.keys) }
+    return foundGroups.filter { configuration.groups[$0] != nil }
       .union(keys.lazy.map { configuration.owner(of: configuration.layout.shard(of: $0)) })
   }
 
@@ -112,6 +141,7 @@ struct TransactionJob: Sendable {
         replies.map { .reply($0) } + repeatElement(.later, count: commands.count - replies.count))
     case .versions: .versions(found.map { $0.version == 0 ? nil : $0.revision })
     case .values: .values(found)
+    case .keyspace: .ok
     default: .multiExec(.result(.applied(Array(replies))))
     }
   }
@@ -139,6 +169,7 @@ struct TransactionJob: Sendable {
     case (.commands(let commands), _):
       let replies = transaction.commands.map { _ in RESPReply.error(error.text) }
       return .result(result(replies.prefix(commands.count), []))
+    case (.keyspace, .conflict): return .result(.scripts(.error(error.text)))
     case (.multiExec, .busy): return .result(.multiExec(.notReady))
     case (.multiExec, _): return .result(.multiExec(.result(.failed(error))))
     // The clerk of the client or of the other node tries again while it has time.
@@ -160,6 +191,23 @@ struct TransactionJob: Sendable {
   private static let needsUpgrade = CommandError(
     "ERR keys of several groups can be used together when all nodes are upgraded and the upgrade "
       + "is confirmed: 'shardkv-cli upgrade' shows what to do. Nothing was changed")
+}
+
+extension [TransactionJob] {
+  /// The commands of a batch, in the order of its jobs.
+  var commands: KeyedCommands {
+    count == 1 ? self[0].transaction.commands : KeyedCommands(flatMap(\.transaction.commands))
+  }
+
+  /// Divides the replies to these ``commands`` among the jobs.
+  func results(_ replies: [RESPReply], _ found: [FoundKey]) -> [StoreResult] {
+    var rest = replies[...]
+    return map { job in
+      let count = job.transaction.commands.count
+      defer { rest = rest.dropFirst(count) }
+      return job.result(rest.prefix(count), found)
+    }
+  }
 }
 
 /// Why an attempt is aborted.

@@ -81,6 +81,11 @@ package struct TransactionManager: Sendable {
     !coordinator.actions.isEmpty || !participant.actions.isEmpty || !reads.actions.isEmpty
   }
 
+  /// Whether keys have been locked for some time although nothing has failed.
+  package func isSlow(_ locks: borrowing LockTable) -> Bool {
+    locks.flush?.isCommitted == true || participant.areCoordinatorsWorking
+  }
+
   package func hasOverdueLock(in shard: ShardID) -> Bool {
     participant.overdueShards.contains(shard)
   }
@@ -278,13 +283,12 @@ package struct TransactionManager: Sendable {
   ) {
     let context = TransactionContext(
       now: replica.now, clock: clock.time, level: facts.level,
-      holdsRequests: replica.holdsRequests || replica.isDraining, givenUp: facts.givenUp, bugs: bugs
-    )
+      holdsRequests: replica.holdsRequests || replica.isDraining,
+      areScriptsRunning: facts.areScriptsRunning, givenUp: facts.givenUp, bugs: bugs)
     reads.advance(machine, context)
     while let job = reads.handedOn.popFirst() { coordinator.add(job) }
     coordinator.advance(machine, context)
-    let capacity = Participant.Capacity(
-      room: replica.room, spareBytes: spareBytes, areScriptsRunning: facts.areScriptsRunning)
+    let capacity = Participant.Capacity(room: replica.room, spareBytes: spareBytes)
     participant.advance(machine, context, capacity)
     guard departureDeadline <= replica.now.monotonic else { return }
     let present =

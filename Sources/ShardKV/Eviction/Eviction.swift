@@ -68,6 +68,7 @@ extension ShardGroupMachine {
     case .nativeTransaction(let request): noteUse(of: request.transaction.commands)
     case .scripted(let writes): noteUse(of: writes.commands)
     case .locks(.lock(_, let keys, _)): _ = noteUse(of: keys)
+    case .locks(.commitUnlocked(_, let part, _, _)): _ = noteUse(of: part.conditions.map(\.key))
     default: break
     }
   }

@@ -109,6 +109,8 @@ extension ShardGroupMachine {
     case lockAtTime = 34
     case writes = 35
     case firstPart = 36
+    case lockShards = 37
+    case commitUnlocked = 38
 
     /// The feature level that a program needs to read the command, unless the entry names it.
     var level: FeatureLevel {
@@ -127,6 +129,8 @@ extension ShardGroupMachine {
       case .lockAtTime: .transactionTime
       case .writes: .sharedNativeWrites
       case .firstPart: .announcedParts
+      case .lockShards: .atomicFlushes
+      case .commitUnlocked: .optimisticCommits
       default: .zero
       }
     }
@@ -304,7 +308,7 @@ extension ShardGroupMachine {
     case .follow: command = .follow(try reader.evictionPolicies())
     case .evict: command = .evict(try reader.evictedKeys())
     case .part, .firstPart, .finishParts, .dropParts: command = .parts(try reader.step(tag))
-    case .lock, .lockAtTime, .commit, .resolve, .forget:
+    case .lock, .lockAtTime, .lockShards, .commit, .commitUnlocked, .resolve, .forget:
       command = .locks(try reader.lockStep(tag, level))
     }
     try reader.finish("command")

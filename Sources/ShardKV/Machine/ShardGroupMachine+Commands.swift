@@ -261,12 +261,16 @@ extension ShardGroupMachine {
 
   /// - Returns: whether this group serves all of these shards.
   mutating func flush(_ range: Range<Int>) -> Bool {
+    flush(shards: range.clamped(to: shards.indices).filter(isServed))
+    return areServed(range)
+  }
+
+  mutating func flush(shards indexes: [Int]) {
     if listsEvents { events.append(KeyEvent(.flushed, "flush", [])) }
-    for index in range.clamped(to: shards.indices) where isServed(index) {
+    for index in indexes {
       discarded += shards[index].keys.removeAll()
       noteDeadline(index)
     }
-    return areServed(range)
   }
 
   func holds(_ conditions: [KeyCondition], now: UInt64) -> Bool {

@@ -5,7 +5,7 @@ import RedisCommands
 /// Numbered databases, whose keys have longer names (``DatabaseNames``).
 extension ShardGroupMachine {
   /// The most keys that one entry deletes, so that no replica is busy for long.
-  private static var deletedMax: Int { 10_000 }
+  static var deletedMax: Int { 10_000 }
   /// The most keys that SWAPDB exchanges, which must be one step, and their size.
   private static var swappedMax: Int { 50_000 }
   private static var swappedBytesMax: Int { 64 << 20 }
@@ -74,7 +74,8 @@ extension ShardGroupMachine {
     areServed(range) ? flush(database, range, max: Self.deletedMax) : nil
   }
 
-  private mutating func flush(_ database: Int, _ range: Range<Int>, max: Int) -> Int {
+  /// - Returns: how many keys of the database are left.
+  mutating func flush(_ database: Int, _ range: some Sequence<Int>, max: Int) -> Int {
     if listsEvents { events.append(KeyEvent(.flushed, "flush", [])) }
     var (room, left) = (max, 0)
     for shard in range {

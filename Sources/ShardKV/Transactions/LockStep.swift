@@ -8,9 +8,14 @@ package enum LockStep: Equatable, Sendable {
   /// Locks all of these keys, or none. `time`: when the commands run, in milliseconds since 1970;
   /// `nil`: at the time of the first lock.
   case lock(LockOwner, keys: [[UInt8]], time: UInt64? = nil)
+  /// Locks whole shards for FLUSHALL or FLUSHDB. Resolving the lock deletes their keys.
+  case lockShards(LockOwner, FlushScope)
   /// At the coordinator: carries out this group's writes, stores those of the others, and unlocks.
   case commit(TransactionID, [GroupWrites], SessionNote?)
-  /// Unlocks. Before that it carries out the commands, if the lock has this serial number.
+  /// The same without an earlier lock. The writes are those of the other groups.
+  case commitUnlocked(TransactionID, UnlockedPart, [GroupWrites], SessionNote?)
+  /// Unlocks. Before that it carries out the commands, if the lock has this serial number. For a
+  /// committed flush, it deletes the next keys.
   case resolve(TransactionID, serial: UInt64, KeyedCommands)
   /// At the coordinator: these groups have carried out their writes.
   case forget([Confirmation])
@@ -83,16 +88,19 @@ extension ByteWriter {
       lockOwner(owner)
       arguments(keys)
       if let time { varint(time) }
+    case .lockShards(let owner, let scope):
+      u8(Tag.lockShards.rawValue)
+      lockOwner(owner)
+      flushScope(scope)
     case .commit(let id, let writes, let note):
       u8(Tag.commit.rawValue)
-      transactionID(id)
-      groupWrites(writes)
-      u8(note == nil ? 0 : 1)
-      guard let note else { return }
-      writeID(note.id)
-      shardID(note.home)
-      u8(note.answer.rawValue)
-      blob(note.key)
+      decision(id, writes, note)
+    case .commitUnlocked(let id, let part, let others, let note):
+      u8(Tag.commitUnlocked.rawValue)
+      decision(id, others, note)
+      varint(part.time)
+      conditions(part.conditions)
+      commandList(part.commands)
     case .resolve(let id, let serial, let commands):
       u8(Tag.resolve.rawValue)
       transactionID(id)
@@ -106,6 +114,19 @@ extension ByteWriter {
         groupID(confirmation.group)
       }
     }
+  }
+
+  private mutating func decision(
+    _ id: TransactionID, _ writes: [GroupWrites], _ note: LockStep.SessionNote?
+  ) {
+    transactionID(id)
+    groupWrites(writes)
+    u8(note == nil ? 0 : 1)
+    guard let note else { return }
+    writeID(note.id)
+    shardID(note.home)
+    u8(note.answer.rawValue)
+    blob(note.key)
   }
 
   package mutating func transactionID(_ id: TransactionID) {
@@ -144,9 +165,14 @@ extension ByteReader {
     case .lock: return .lock(try lockOwner(), keys: try arguments())
     case .lockAtTime:
       return .lock(try lockOwner(), keys: try arguments(), time: try lowerHalf("time"))
-    case .commit:
+    case .lockShards: return .lockShards(try lockOwner(), try flushScope())
+    case .commit, .commitUnlocked:
       let (id, writes) = (try transactionID(), try groupWrites(level))
-      return .commit(id, writes, try u8("session") == 1 ? try LockStep.SessionNote(&self) : nil)
+      let note = try u8("session") == 1 ? try LockStep.SessionNote(&self) : nil
+      guard tag == .commitUnlocked else { return .commit(id, writes, note) }
+      let part = UnlockedPart(
+        time: try lowerHalf("time"), conditions: try conditions(), commands: try commandList(level))
+      return .commitUnlocked(id, part, writes, note)
     case .resolve:
       return .resolve(
         try transactionID(), serial: try varint("serial number"), try commandList(level))

@@ -72,6 +72,14 @@ package struct LockTable: Sendable {
     /// The rules that the commands follow, also if the group is upgraded before they are resolved.
     fileprivate(set) var rules: FeatureLevel
     package fileprivate(set) var keys: [[UInt8]] = []
+    /// What a flush has locked instead of ``keys``.
+    package fileprivate(set) var scope: FlushScope?
+    /// Whether it is that of a flush which has begun to delete its keys.
+    package fileprivate(set) var isCommitted = false
+
+    package func shards(in layout: ShardLayout) -> [ShardID] {
+      scope?.shards ?? keys.map { layout.shard(of: $0) }
+    }
   }
 
   package private(set) var locks: [TransactionID: Lock] = [:]
@@ -83,6 +91,8 @@ package struct LockTable: Sendable {
   /// Whether no key is locked. Every request checks this.
   package private(set) var isEmpty = true
   private var holders: [[UInt8]: TransactionID] = [:]
+  /// There is one at a time.
+  private var flushID: TransactionID?
   /// How many keys of a shard are locked; no entry: none.
   private var counts: [Int: Int] = [:]
   /// The same for locks of levels at which no key of such a shard expires.
@@ -93,9 +103,16 @@ package struct LockTable: Sendable {
   /// Whether this group has never taken part in a transaction.
   var isBlank: Bool { serial == 0 && decisions.isEmpty }
 
-  func holder(of key: [UInt8]) -> Lock? { holders[key].flatMap { locks[$0] } }
-  package func holderID(of key: [UInt8]) -> TransactionID? { holders[key] }
-  func isLocked(_ key: [UInt8]) -> Bool { holders[key] != nil }
+  /// The lock of a flush.
+  package var flush: Lock? { flushID.flatMap { locks[$0] } }
+
+  package func holder(of key: [UInt8]) -> Lock? { holderID(of: key).flatMap { locks[$0] } }
+
+  package func holderID(of key: [UInt8]) -> TransactionID? {
+    holders[key] ?? (flush?.scope?.concerns(key) == true ? flushID : nil)
+  }
+
+  func isLocked(_ key: [UInt8]) -> Bool { holderID(of: key) != nil }
   func hasLocks(in shard: Int) -> Bool { !isEmpty && counts[shard] != nil }
   func hasLocks(in shards: Range<Int>) -> Bool { counts.keys.contains { shards.contains($0) } }
 
@@ -129,6 +146,27 @@ package struct LockTable: Sendable {
     isEmpty = false
   }
 
+  /// Locks whole shards for a flush. No key of them expires meanwhile, because each would have to
+  /// be checked.
+  mutating func add(_ scope: FlushScope, for owner: LockOwner, clock: UInt64, rules: FeatureLevel) {
+    serial += 1
+    add(
+      Lock(
+        owner: owner, serial: serial, time: clock, lockedAt: clock, checkedAt: clock, rules: rules,
+        scope: scope))
+  }
+
+  private mutating func add(_ flush: Lock) {
+    for shard in flush.scope?.shards ?? [] {
+      counts[shard.index, default: 0] += 1
+      pausingCounts[shard.index, default: 0] += 1
+    }
+    (locks[flush.owner.id], flushID, isEmpty) = (flush, flush.owner.id, false)
+  }
+
+  /// Keeps the lock of a flush until all its keys are deleted.
+  mutating func commit(_ id: TransactionID) { locks[id]?.isCommitted = true }
+
   mutating func remove(_ id: TransactionID, _ layout: ShardLayout) -> Lock? {
     guard let lock = locks.removeValue(forKey: id) else { return nil }
     func lowered(_ count: Int?) -> Int? { count.flatMap { $0 > 1 ? $0 - 1 : nil } }
@@ -138,6 +176,11 @@ package struct LockTable: Sendable {
       counts[shard] = lowered(counts[shard])
       if !lock.rules.expiresBesideLocks { pausingCounts[shard] = lowered(pausingCounts[shard]) }
     }
+    for shard in lock.scope?.shards ?? [] {
+      counts[shard.index] = lowered(counts[shard.index])
+      pausingCounts[shard.index] = lowered(pausingCounts[shard.index])
+    }
+    if flushID == id { flushID = nil }
     isEmpty = locks.isEmpty
     return lock
   }
@@ -175,6 +218,10 @@ extension LockTable {
       writer.varint(lock.lockedAt)
       writer.varint(lock.checkedAt)
     }
+    if let flush, let scope = flush.scope {
+      writer.flushScope(scope)
+      writer.u8(flush.isCommitted ? 1 : 0)
+    }
     return writer.bytes
   }
 
@@ -194,6 +241,8 @@ extension LockTable {
       decide(try reader.transactionID(), try reader.groupWrites(.newest))
     }
     let hasDetails = reader.remaining > 0
+    // Only the lock of a flush has no keys.
+    var flush: Lock?
     for (var lock, keys) in found {
       if hasDetails {
         lock.rules = FeatureLevel(rawValue: try reader.u8("rules of a lock"))
@@ -203,7 +252,14 @@ extension LockTable {
       guard locks[lock.owner.id] == nil, !keys.contains(where: isLocked) else {
         throw .malformed(field: "lock", offset: reader.offset)
       }
-      if !keys.isEmpty { add(keys, to: &lock, layout) }
+      if keys.isEmpty { flush = lock } else { add(keys, to: &lock, layout) }
+    }
+    if var flush, reader.remaining > 0 {
+      let scope = try reader.flushScope()
+      (flush.scope, flush.isCommitted) = (scope, try reader.u8("state of a flush") == 1)
+      guard locks[flush.owner.id] == nil, scope.shards.allSatisfy({ $0.index < layout.shardCount })
+      else { throw .malformed(field: "lock", offset: reader.offset) }
+      add(flush)
     }
     try reader.finish("locks")
   }

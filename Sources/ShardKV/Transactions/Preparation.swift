@@ -19,6 +19,11 @@ package struct Preparation: Equatable, Sendable {
   package var showsValues = false
   /// `nil`: for programs that do not know these terms.
   package var terms: Terms?
+  /// What a flush locks instead of ``keys``.
+  package var scope: FlushScope?
+  /// Whether the commands are tried without a lock, for an ``UnlockedPart``. It is only asked of
+  /// the coordinator's own group.
+  package var isUnlocked = false
 
   package struct Terms: Equatable, Sendable {
     /// When the commands run, in milliseconds since 1970.
@@ -53,7 +58,7 @@ package enum Prepared: Hashable, Sendable {
   /// An older transaction has one of the keys, or the group does not serve it now.
   case refused
   /// The same if nothing has failed, so that the keys will be free. Only a request with
-  /// ``Preparation/terms`` gets this answer.
+  /// ``Preparation/terms`` or a ``Preparation/scope`` gets this answer.
   case busy
   /// The replies would be too long together.
   case tooLong
@@ -67,6 +72,8 @@ package enum Prepared: Hashable, Sendable {
     package var shown: [FoundKey]
     /// `nil`: the group has not taken over the time of the ``Preparation/terms``.
     package var validity: Validity?
+    /// The state of each key; `nil`: they are locked. It is not sent to other nodes.
+    package var conditions: [KeyCondition]?
 
     package init(serial: UInt64, holds: Bool, replies: [RESPReply], shown: [FoundKey]) {
       self.serial = serial
@@ -108,16 +115,21 @@ package enum LockStanding: Sendable {
 }
 
 extension ShardGroupMachine {
+  package func standing(of preparation: Preparation) -> LockStanding {
+    preparation.scope.map { standing(of: $0, for: preparation.owner) }
+      ?? standing(of: preparation.keys, for: preparation.owner)
+  }
+
   package func standing(of keys: [[UInt8]], for owner: LockOwner) -> LockStanding {
     var standing = LockStanding.held
     for key in keys {
       let id = locks.holderID(of: key)
       if id == owner.id { continue }
-      let holder = id.flatMap { locks.locks[$0]?.owner }
+      let holder = id.flatMap { locks.locks[$0] }
       let shard = layout.shard(of: key)
       let isKept = bugs.contains(.lockedWhenFrozen) && shards[shard.index].status == .bePulling
       if let holder {
-        guard owner.isOlder(than: holder) else { return .refused }
+        guard holder.scope == nil, owner.isOlder(than: holder.owner) else { return .refused }
         standing = .awaited
       } else if canServe(shard) || isKept {
         if standing == .held { standing = .free }

@@ -11,6 +11,7 @@ extension ShardGroupMachine {
   @inline(__always)
   package func isLocked(_ keys: @autoclosure () -> some Sequence<[UInt8]>) -> Bool {
     !locks.isEmpty && keys().contains { locks.isLocked($0) }
+      && !(bugs.contains(.flushesUnlocked) && locks.keyCount == 0)
   }
 
   /// The same for a write that is being applied.
@@ -22,7 +23,7 @@ extension ShardGroupMachine {
   /// Whether a lock with this serial number or a lower one has a key of these shards.
   package func hasLocks(in shards: Range<Int>, upTo serial: UInt64) -> Bool {
     locks.locks.values.contains { lock in
-      lock.serial <= serial && lock.keys.contains { shards.contains(layout.shard(of: $0).index) }
+      lock.serial <= serial && lock.shards(in: layout).contains { shards.contains($0.index) }
     }
   }
 
@@ -54,7 +55,10 @@ extension ShardGroupMachine {
   mutating func apply(_ step: LockStep) -> Output {
     switch step {
     case .lock(let owner, let keys, let time): lock(keys, for: owner, time: time ?? clock)
+    case .lockShards(let owner, let scope): lock(scope, for: owner)
     case .commit(let id, let writes, let note): return commit(id, writes, note)
+    case .commitUnlocked(let id, let part, let others, let note):
+      return commit(id, part, others, note)
     case .resolve(let id, let serial, let commands):
       return .resolved(unlocked: resolve(id, serial: serial, commands))
     case .forget(let confirmations):
@@ -63,7 +67,7 @@ extension ShardGroupMachine {
     return .resolved(unlocked: [])
   }
 
-  private mutating func lock(_ keys: [[UInt8]], for owner: LockOwner, time: UInt64) {
+  mutating func lock(_ keys: [[UInt8]], for owner: LockOwner, time: UInt64) {
     guard standing(of: keys, for: owner) == .free || bugs.contains(.locksUncheckedWhenApplied),
       !keys.isEmpty
     else { return }
@@ -90,7 +94,7 @@ extension ShardGroupMachine {
     shards[shard].keys.firstDeadline(now: clock, except: locks.isLocked)
   }
 
-  private mutating func commit(
+  mutating func commit(
     _ id: TransactionID, _ writes: [GroupWrites], _ note: LockStep.SessionNote?
   ) -> Output {
     let (own, lock) = (writes.first { $0.group == group }, locks.locks[id])
@@ -129,9 +133,13 @@ extension ShardGroupMachine {
   }
 
   /// - Returns: the keys that were unlocked.
-  private mutating func resolve(
+  mutating func resolve(
     _ id: TransactionID, serial: UInt64, _ commands: KeyedCommands
   ) -> [[UInt8]] {
+    if let lock = locks.flush, lock.owner.id == id, let scope = lock.scope {
+      resolveFlush(lock, scope, serial: serial)
+      return []
+    }
     guard let lock = locks.remove(id, layout) else {
       if bugs.contains(.resolveRepeated) { for next in commands { _ = perform(next, at: clock) } }
       return []
@@ -139,7 +147,8 @@ extension ShardGroupMachine {
     // A late copy of a request may have locked the keys again after the commands were carried out.
     if lock.serial == serial || bugs.contains(.prepareRepeated) {
       var count = WriteCounts()
-      for command in commands where command.keys.allSatisfy(hasData) {
+      for command in commands
+      where command.keys.allSatisfy({ hasData(layout.shard(of: $0).index) }) {
         _ = perform(command, under: lock, writes: &count)
       }
     }
@@ -148,10 +157,7 @@ extension ShardGroupMachine {
   }
 
   /// A frozen shard is deleted despite its locks if its next owner was given up.
-  private func hasData(of key: [UInt8]) -> Bool {
-    let shard = layout.shard(of: key).index
-    return isServed(shard) || shards[shard].status == .bePulling
-  }
+  func hasData(_ shard: Int) -> Bool { isServed(shard) || shards[shard].status == .bePulling }
 
   /// Carries out a command whose result depends only on its keys, its lock, and the number of
   /// writes before it.

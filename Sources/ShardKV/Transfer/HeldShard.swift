@@ -7,7 +7,7 @@ package struct HeldShard: Sendable {
   private let map: ByteMap
   private let runs: RunStore
   /// The change number of the shard.
-  package let changes: UInt64
+  package internal(set) var changes: UInt64
   /// The replicated clock, in milliseconds since 1970.
   package let clock: UInt64
   /// The feature level that a program needs to read the keys.

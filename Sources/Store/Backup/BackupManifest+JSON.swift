@@ -28,6 +28,7 @@ extension BackupManifest {
       ("ended", .count(ended)), ("program", .string(program)), ("keys", .integer(keys)),
       ("bytes", .integer(bytes)), ("fileBytes", .integer(fileBytes)),
     ]
+    if isOfOneMoment { lines.append(("oneMoment", .bool(true))) }
     var text = "{\n"
     for line in lines { text += "\(JSON.string(line.name).text):\(line.value.text),\n" }
     text += "\"shards\":[\n" + shards.map(\.document.text).joined(separator: ",\n") + "\n],\n"
@@ -114,6 +115,7 @@ extension BackupManifest {
       configurationMadeAt: try object.counter64("configurationMadeAt"),
       began: try object.counter64("began"), ended: try object.counter64("ended"),
       program: try object.text("program"), shards: shards)
+    isOfOneMoment = object.has("oneMoment") ? try object.flag("oneMoment") : false
     guard object.has("scripts") else { return }
     var texts = try object.list("scripts")
     while let next = try texts.object() { scripts.append(try Self.script(next)) }

@@ -80,6 +80,8 @@ package struct BackupManifest: Hashable, Sendable {
   package var program: String
   /// All shards by number.
   package var shards: [ShardBackup]
+  /// Whether all shards are as they were at the same moment.
+  package var isOfOneMoment = false
   /// Scripts that Redis clients can run by SHA-1.
   package var scripts: [[UInt8]] = []
 

@@ -15,14 +15,18 @@ package struct BackupQuestion: Hashable, Sendable {
   /// Whether a replica without a leader may send what it has applied, which may be older than what
   /// was acknowledged. Then everything is sent, whatever ``since`` says.
   package var takesOlder: Bool
+  /// The ticket of the ``CutRequest`` whose state is wanted; `nil`: the present one.
+  package var cut: UInt64?
 
   package init(
-    ticket: UInt64, after: [UInt8]? = nil, since: UInt64? = nil, takesOlder: Bool = false
+    ticket: UInt64, after: [UInt8]? = nil, since: UInt64? = nil, takesOlder: Bool = false,
+    cut: UInt64? = nil
   ) {
     self.ticket = ticket
     self.after = after
     self.since = takesOlder ? nil : since
     self.takesOlder = takesOlder
+    self.cut = cut
   }
 
   func write(into writer: inout ByteWriter) {
@@ -31,6 +35,7 @@ package struct BackupQuestion: Hashable, Sendable {
     // Programs below feature level 5 take 2 for 0, and ask their leader.
     writer.u8(takesOlder ? 2 : since == nil ? 0 : 1)
     if let since { writer.varint(since) }
+    if let cut { writer.u64(cut) }
   }
 
   init(from reader: inout ByteReader) throws(ByteError) {
@@ -39,6 +44,7 @@ package struct BackupQuestion: Hashable, Sendable {
     let kind = try reader.u8("kind of backup")
     since = kind == 1 ? try reader.varint("number of changes") : nil
     takesOlder = kind == 2
+    cut = reader.isAtEnd ? nil : try reader.u64("cut")
   }
 }
 

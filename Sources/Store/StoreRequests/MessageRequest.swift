@@ -12,9 +12,9 @@ package enum MessageRequest: Hashable, Sendable {
   case counts(Subscription.Kind, [[UInt8]])
   /// Clients have read these keys: for replicas of the same group. The answer is empty.
   case used([[UInt8]])
-  /// A follower lacks so many bytes of memory: for the leader of the same group. The
-  /// answer is empty. Programs below feature level 6 refuse this.
-  case lacksMemory(Int)
+  /// A follower lacks so many bytes of memory while its keys and values take `data` bytes: for the
+  /// leader of the same group. The answer is empty. Programs below feature level 6 refuse this.
+  case lacksMemory(Int, data: Int)
 }
 
 /// The answer of one node, or of several together.
@@ -66,9 +66,10 @@ extension MessageRequest {
     case .used(let keys):
       writer.u8(4)
       writer.blobs(keys)
-    case .lacksMemory(let bytes):
+    case .lacksMemory(let bytes, let data):
       writer.u8(5)
       writer.varint(bytes)
+      writer.varint(data)
     }
     return writer.bytes
   }
@@ -89,7 +90,9 @@ extension MessageRequest {
       self = .names(try Self.kind(&reader), matching: try reader.optionalBlob("pattern"))
     case 3: self = .counts(try Self.kind(&reader), try reader.blobs("names"))
     case 4: self = .used(try reader.blobs("keys"))
-    case 5: self = .lacksMemory(try reader.count("bytes", limit: 1 << 30))
+    case 5:
+      let bytes = try reader.count("bytes", limit: 1 << 30)
+      self = .lacksMemory(bytes, data: try reader.count("bytes of data", limit: 1 << 60))
     default: throw .malformed(field: "kind of request", offset: reader.offset)
     }
     try reader.finish("request")

@@ -10,6 +10,7 @@ package enum PeerRequest: Sendable {
   case answerPart(AnswerPartRequest)
   case withdrawal(Withdrawal)
   case changes(ChangesRequest)
+  case cut(CutRequest)
 
   /// The first byte of every request.
   static let dialect: UInt8 = 1
@@ -21,7 +22,7 @@ package enum PeerRequest: Sendable {
     case prepare = 8, resolve, outcome
     case answerPart = 11
     /// Programs below level 6 answer that they cannot read these.
-    case prepareWithTerms = 12, withdrawal, atomicRun, observe, changes
+    case prepareWithTerms = 12, withdrawal, atomicRun, observe, changes, prepareFlush, cut
   }
 
   /// Throws if the kind is unknown, or its fields are invalid.
@@ -30,12 +31,13 @@ package enum PeerRequest: Sendable {
     switch try reader.kindOfWork() {
     case .entry, .versions, .keyspace, .backup, .transact, .values, .atomicRun, .observe:
       self = .store(try StoreRequest(encoded: bytes))
-    case .prepare, .prepareWithTerms, .resolve, .outcome:
+    case .prepare, .prepareWithTerms, .prepareFlush, .resolve, .outcome:
       self = .transaction(try TransactionMessage(encoded: bytes))
     case .message: self = .message(try MessageRequest(encoded: bytes))
     case .answerPart: self = .answerPart(try AnswerPartRequest(encoded: bytes))
     case .withdrawal: self = .withdrawal(try Withdrawal(encoded: bytes))
     case .changes: self = .changes(try ChangesRequest(encoded: bytes))
+    case .cut: self = .cut(try CutRequest(encoded: bytes))
     }
   }
 
@@ -47,6 +49,7 @@ package enum PeerRequest: Sendable {
     case .answerPart(let request): request.encoded()
     case .withdrawal(let withdrawal): withdrawal.encoded()
     case .changes(let request): request.encoded()
+    case .cut(let request): request.encoded()
     }
   }
 
@@ -54,6 +57,7 @@ package enum PeerRequest: Sendable {
   package var right: Right {
     switch self {
     case .store(let request): request.right
+    case .cut: .read
     case .transaction, .message, .answerPart, .withdrawal, .changes: .administer
     }
   }

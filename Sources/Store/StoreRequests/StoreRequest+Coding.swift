@@ -100,6 +100,9 @@ extension StoreRequest {
     case 10: return .notify(try reader.text("notifications"))
     case 12: return .supply(for: RESPRequest(try reader.blobs("command")))
     case 13: return .census
+    case 14:
+      let number = try reader.count("database", limit: DatabaseNames.count)
+      return .flushEverywhere(database: number == 0 ? nil : number - 1)
     case 11:
       let number = try reader.count("database", limit: DatabaseNames.count - 1)
       return .database(number, try reader.databaseQuestion())
@@ -145,6 +148,9 @@ extension ByteWriter {
       u8(12)
       blobs(Array(command))
     case .census: u8(13)
+    case .flushEverywhere(let database):
+      u8(14)
+      varint(database.map { $0 + 1 } ?? 0)
     }
   }
 

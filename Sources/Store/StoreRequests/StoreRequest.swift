@@ -51,11 +51,19 @@ package enum StoreRequest: Equatable, Sendable {
     if case .keyspace(let question) = self, case .supply = question.topic { true } else { false }
   }
 
+  /// Whether it is FLUSHALL or FLUSHDB as a transaction.
+  package var flushesEverywhere: Bool {
+    guard case .keyspace(let question) = self, case .flushEverywhere = question.topic else {
+      return false
+    }
+    return true
+  }
+
   /// The right that a client needs.
   package var right: Right {
     if case .keyspace(let question) = self {
       switch question.topic {
-      case .flush, .notify, .database(_, .flush): return .administer
+      case .flush, .flushEverywhere, .notify, .database(_, .flush): return .administer
       default: break
       }
     }
@@ -198,10 +206,15 @@ package struct KeyspaceQuestion: Equatable, Sendable {
     /// The number of keys in each database, in all shards that the group serves. Programs below
     /// feature level 6 cannot read this.
     case census
+    /// Deletes the keys of a database, or of all with `nil`, in all groups at one moment. Programs
+    /// below feature level 6 cannot read this.
+    case flushEverywhere(database: Int?)
 
     fileprivate var isWrite: Bool {
       switch self {
-      case .flush, .raiseRevisions, .notify, .database(_, .flush), .database(_, .swap): true
+      case .flush, .flushEverywhere, .raiseRevisions, .notify, .database(_, .flush),
+        .database(_, .swap):
+        true
       case .scripts(let command): command.isWrite
       default: false
       }
@@ -224,6 +237,7 @@ package struct KeyspaceQuestion: Equatable, Sendable {
       case .database: .databases
       case .supply: .collections
       case .restoreTicket: .restores
+      case .flushEverywhere: .atomicFlushes
       default: .zero
       }
     }

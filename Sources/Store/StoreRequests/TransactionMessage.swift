@@ -18,8 +18,13 @@ package enum TransactionMessage: Equatable, Sendable {
     var writer = ByteWriter()
     switch self {
     case .prepare(let preparation):
-      writer.kindOfWork(preparation.terms == nil ? .prepare : .prepareWithTerms)
+      let kind: PeerRequest.Kind = preparation.terms == nil ? .prepare : .prepareWithTerms
+      writer.kindOfWork(preparation.scope == nil ? kind : .prepareFlush)
       writer.lockOwner(preparation.owner)
+      if let scope = preparation.scope {
+        writer.flushScope(scope)
+        break
+      }
       writer.blobs(preparation.keys)
       writer.conditions(preparation.conditions)
       writer.blobs(preparation.shown)
@@ -61,6 +66,10 @@ package enum TransactionMessage: Equatable, Sendable {
           announcedBytes: try reader.count("announced bytes", limit: Limits.commandBytesMax),
           replyBytesMax: try reader.count("bytes of replies"))
       }
+      self = .prepare(preparation)
+    case .prepareFlush:
+      var preparation = Preparation(owner: try reader.lockOwner())
+      preparation.scope = try reader.flushScope()
       self = .prepare(preparation)
     case .resolve:
       self = .resolve(

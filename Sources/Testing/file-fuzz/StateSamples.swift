@@ -157,6 +157,11 @@ struct StateSamples {
       .resolve(id, serial: 0, commands),
       .commit(id, [writes], nil),
       .forget([LockStep.Confirmation(id, GroupID(3))]),
+      .commitUnlocked(
+        id, UnlockedPart(time: 9, conditions: [KeyCondition(key: [48], .absent)], commands: []),
+        [writes], nil),
+      .lockShards(Self.lockOwner, FlushScope(database: 3, shards: [ShardID(0)])),
+      .resolve(id, serial: 0, []),
     ]
     for step in lockSteps { apply(step.entry(.newest), to: 0) }
   }
@@ -244,18 +249,30 @@ struct StateSamples {
       question(.database(0, .count)), question(.database(1, .matching([42]))),
       question(.database(2, .scan(cursor: 9, looks: 1, pattern: nil, kind: [104]))),
       question(.database(3, .flush)), question(.database(4, .swap(with: 5))),
+      question(.flushEverywhere(database: 2)),
       .backup(BackupQuestion(ticket: 1, after: [7], since: 8)),
+      .backup(BackupQuestion(ticket: 1, cut: 2)),
     ].map { (work: StoreRequest) in work.encoded() }
       + [try? StoreRequest.restore(RestoredKeys(entry: restored)).encoded()].compactMap(\.self)
       + transactionMessages.map { $0.encoded() }
+      + cutSteps.map { CutRequest(ticket: 1, $0).encoded() }
   }()
+
+  private static var cutSteps: [CutRequest.Step] {
+    let writes = PendingWrites(
+      lockOwner.id, group: GroupID(2), serial: 1, commands: KeyedCommands(commands))
+    return [.pause(milliseconds: 30), .capture(pause: 9), .complete([writes]), .keep, .release]
+  }
 
   private static var transactionMessages: [TransactionMessage] {
     var preparation = Preparation(owner: lockOwner)
     (preparation.keys, preparation.commands) = ([[48], []], KeyedCommands(commands))
     preparation.conditions = [KeyCondition(key: [48], revision: 3)]
+    var flush = Preparation(owner: lockOwner)
+    flush.scope = FlushScope(database: nil, shards: [ShardID(0), ShardID(2)])
     return [
-      .prepare(preparation), .resolve(lockOwner.id, serial: 2, preparation.commands),
+      .prepare(flush), .prepare(preparation),
+      .resolve(lockOwner.id, serial: 2, preparation.commands),
       .outcome(lockOwner.id, for: GroupID(2)),
     ]
   }

@@ -22,6 +22,14 @@ let backupCommand = Command(
         "Save the shards that can be read, and name the others, instead of failing when a group is "
         + "unavailable."),
     Flag(
+      "one-moment",
+      help: "Fail if the shards cannot be saved as they were at one moment, instead of warning."),
+    Flag(
+      "shard-by-shard",
+      help:
+        "Save each shard as it is when its turn comes. This reads from followers, needs less "
+        + "memory and pauses no writes, but the backup can contain a part of a transaction."),
+    Flag(
       "keep", value: "N",
       help:
         "Afterwards, delete the oldest backups of this cluster beside DIR until N are left. "
@@ -32,8 +40,8 @@ let backupCommand = Command(
         + "slowly while clients write."),
   ],
   details: """
-    Each shard is saved as it was at one moment, with versions and deadlines. The moments differ, so
-    a backup can contain a part of a transaction on keys of several shards.
+    All keys are saved as they were at one moment, with versions and deadlines; for that, writes
+    pause for some milliseconds. If it is not possible, the command warns and goes shard by shard.
     DIR contains a backup once manifest.json exists. Only the owner of DIR can read it.
     '-' writes the same files to standard output as a tar archive. 'backup verify' reads every byte
     and names damaged files.
@@ -64,18 +72,16 @@ extension App {
 
     let output = try path == "-" ? .archive : Self.newFolder(path, after: before)
     let began = clients.now
-    let isPartial = parsed.isOn("available")
-    let patience = parsed.isGiven("timeout") ? timeout : Self.backupPatience
     var run = BackupRun(
       BackupID(rawValue: .random(in: 1 ... .max)), configuration, before: before, rate: rate,
-      patience: isPartial ? min(patience, Self.availablePatience) : patience,
-      isPartial: isPartial, seed: .random(in: .min ... .max))
+      patience: backupPatience, isPartial: parsed.isOn("available"),
+      seed: .random(in: .min ... .max))
     for (address, status) in replicas {
       run.note(
         address, leads: status.role == .leader, applied: status.appliedIndex.rawValue)
     }
     do {
-      try execute(&run, output)
+      try readShards(&run, into: output)
       var manifest = BackupManifest(
         backup: run.backup, base: before?.newest.backup, cluster: cluster,
         layout: configuration.layout, configuration: configuration.number,
@@ -87,6 +93,7 @@ extension App {
           shard.recoveries = configuration.record(of: shard.group)?.recoveries ?? 0
           return shard
         })
+      manifest.isOfOneMoment = run.cut != nil
       let missing = Set(manifest.shards.lazy.filter(\.isMissing).map(\.shard))
       manifest.scripts = scripts(configuration, without: missing)
       try output.finish(manifest)
@@ -106,6 +113,22 @@ extension App {
     return .done
   }
 
+  /// Executes the run at one moment if that is possible and wanted.
+  private func readShards(_ run: inout BackupRun, into output: BackupOutput) throws(Failure) {
+    if !parsed.isOn("shard-by-shard") {
+      let policy = CutPolicy(
+        patience: backupPatience, isPartial: parsed.isOn("available"), now: clients.now.monotonic)
+      guard let reason = try executeAtOneMoment(&run, output, policy) else { return }
+      if parsed.isOn("one-moment") {
+        throw Failure(.unavailable, "cannot save all shards at one moment: \(reason)")
+      }
+      Console.message(
+        "Warning: \(reason). So the shards are saved at different moments, and the backup can "
+          + "contain a part of a transaction.")
+    }
+    try execute(&run, output)
+  }
+
   /// The destination: a folder or `-`.
   private func backupPath() throws(Failure) -> String {
     guard parsed.operands.count == 1, let path = parsed.operands.first, path != "verify" else {
@@ -116,6 +139,10 @@ extension App {
         .usage,
         "--incremental needs the folder of the last backup: back up to that folder, then send its "
           + "new subfolder with 'tar'")
+    }
+    for flag in ["shard-by-shard", "available"] where parsed.isOn(flag) && parsed.isOn("one-moment")
+    {
+      throw Failure(.usage, "--one-moment and --\(flag) exclude each other")
     }
     if path == "-", Console.isTerminal {
       throw Failure(
@@ -143,8 +170,10 @@ extension App {
     return .folder(folder)
   }
 
-  /// How long a shard may deliver nothing, such as while a group has no leader.
-  private static let backupPatience = 60_000 * nanosecondsPerMillisecond
-  /// The same with --available. Longer than an election.
-  private static let availablePatience = 5_000 * nanosecondsPerMillisecond
+  /// How long a shard may deliver nothing, such as while a group has no leader, in nanoseconds.
+  private var backupPatience: UInt64 {
+    let patience = parsed.isGiven("timeout") ? timeout : 60_000 * nanosecondsPerMillisecond
+    // Longer than an election.
+    return parsed.isOn("available") ? min(patience, 5_000 * nanosecondsPerMillisecond) : patience
+  }
 }

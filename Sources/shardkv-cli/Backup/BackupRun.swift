@@ -1,6 +1,7 @@
 import Backup
 import Basics
 import Clerk
+import Cuts
 import ShardMap
 import StoreRequests
 import Wire
@@ -45,6 +46,10 @@ struct BackupRun {
   let backup: BackupID
   /// The newest known one.
   var configuration: Configuration
+  /// `nil`: each shard is read as it is when its turn comes.
+  var cut: ConsistentCut?
+  /// Why the ``cut`` cannot be read to its end; `nil`: it can.
+  private(set) var lossOfCut: String?
   private let before: BackupChain?
   /// Bytes per second; 0: slow down only while clients write.
   private let rate: UInt64
@@ -110,18 +115,14 @@ struct BackupRun {
         fetches.append(Fetch(fetch: fetch))
         nextShard += 1
       }
-      if isPartial { expectLess(now: now) }
+      if isPartial, cut == nil { expectLess(now: now) }
     } while fetches.isEmpty && nextShard < shardCount
     guard paidUntil <= now else { return [] }
     var questions: [Question] = []
     for place in fetches.indices where !fetches[place].isAsked && fetches[place].notBefore <= now {
       let shard = fetches[place].fetch.shard
       guard now - min(now, fetches[place].failingSince ?? now) < patience else {
-        throw Failure(
-          .unavailable,
-          "cannot read shard \(shard): \(fetches[place].problem)\n"
-            + "'shardkv-cli status' shows which nodes are up. 'backup --available' saves the "
-            + "shards that can be read.")
+        throw Failure(.unavailable, Self.unreadable(shard, fetches[place].problem))
       }
       if fetches[place].fetch.replica == nil, !begin(place, now: now) { continue }
       guard let address = fetches[place].fetch.replica, let request = fetches[place].fetch.request
@@ -130,6 +131,12 @@ struct BackupRun {
       questions.append(Question(shard: shard, address: address, request: request))
     }
     return questions
+  }
+
+  /// The message for a shard that has been unavailable for too long.
+  static func unreadable(_ shard: ShardID, _ problem: String) -> String {
+    "cannot read shard \(shard): \(problem)\n'shardkv-cli status' shows which nodes are up. "
+      + "'backup --available' saves the shards that can be read."
   }
 
   private func owner(_ fetch: Fetch) -> GroupID { configuration.owner(of: fetch.fetch.shard) }
@@ -158,6 +165,12 @@ struct BackupRun {
   }
 
   private mutating func begin(_ place: Int, now: UInt64) -> Bool {
+    if let cut {
+      let address = cut.holders[fetches[place].fetch.shard.index]
+      fetches[place].fetch.begin(
+        at: address, ticket: random.next(), takesOlder: false, cut: cut.ticket)
+      return true
+    }
     let group = owner(fetches[place])
     let addresses = configuration.record(of: group)?.peerAddresses ?? []
     let takesOlder = expectations[group] == .olderState
@@ -186,6 +199,7 @@ struct BackupRun {
       }
       switch answer {
       case .piece(let piece): return try take(piece, at: place, now: now)
+      case .lost where cut != nil: lossOfCut = "\(address) no longer keeps its state"
       case .lost:
         fetches[place].losses += 1
         guard fetches[place].losses < Self.lossesMax else {
@@ -195,6 +209,9 @@ struct BackupRun {
               + "the servers have too little memory to keep it for the backup")
         }
         startOver(place, "\(address) no longer keeps the shard for this backup", now: now)
+      // Only other backups can keep a node busy, and they may take as long as this one.
+      case .busy where cut != nil && (fetches[place].failingSince ?? now) + patience / 2 < now:
+        lossOfCut = "\(address) is already sending as many shards as it can"
       case .busy:
         choice.failed(address, now: now)
         startOver(place, "\(address) is already sending as many shards as it can", now: now)
@@ -204,6 +221,9 @@ struct BackupRun {
         .no,
         "\(address) refuses: \(reason)\n'backup' needs this version of the program on every "
           + "node; 'shardkv-cli upgrade' shows which nodes are older.", because: reason.code)
+    case .failed(let error) where cut != nil: lossOfCut = error.message
+    case .reply(.refused(let refusal)) where cut != nil:
+      lossOfCut = "\(address) refuses: \(refusal)"
     case .reply(.refused(let refusal)):
       if case .wrongGroup = refusal { wantsConfiguration = true }
       choice.failed(address, now: now)

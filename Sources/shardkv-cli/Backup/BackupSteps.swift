@@ -3,17 +3,28 @@ import Basics
 import Clerk
 import EventLoop
 import Glibc
+import KVClient
 import ShardMap
 import Wire
 
 extension App {
-  /// Executes a run until all shards are done.
+  /// How often the nodes are told that a cut is still needed, in nanoseconds.
+  private static let reminderPause = 5_000 * nanosecondsPerMillisecond
+
+  /// Executes a run until all shards are done, or its cut is lost.
   func execute(_ run: inout BackupRun, _ output: BackupOutput) throws(Failure) {
     var waiting: [OperationID: ShardID] = [:]
     var refresh: OperationID?
     var line = ProgressLine()
     defer { line.clear() }
-    while !run.isDone {
+    var remindAt = clients.now.monotonic + Self.reminderPause
+    while !run.isDone, run.lossOfCut == nil {
+      if clients.now.monotonic >= remindAt {
+        remindAt = clients.now.monotonic + Self.reminderPause
+        for operation in run.cut?.operations(.keep) ?? [] {
+          _ = clients.submit(operation, timeout: BackupRun.questionNanoseconds)
+        }
+      }
       for question in try run.takeQuestions(now: clients.now.monotonic) {
         let operation = ClerkOperation.redisAt(
           address: question.address, question.shard, work: question.request.encoded())
@@ -23,7 +34,7 @@ extension App {
       if run.wantsConfiguration, refresh == nil {
         refresh = clients.submit(.query(nil), timeout: timeout)
       }
-      for end in clients.turn(until: run.deadline) {
+      for end in try turnOfBackup(until: run.deadline) {
         if end.operation == refresh {
           refresh = nil
           run.learn(clients.configuration ?? run.configuration)
@@ -35,8 +46,14 @@ extension App {
       line.show(clients.now.monotonic) {
         "\(sized(run.bytes)) read, \(fixed(run.share * 100, 0)) % of the shards"
       }
-      if !clients.takeSignals().isEmpty { throw Failure(.interrupted, "interrupted") }
     }
+  }
+
+  /// Waits for outcomes, at most until this monotonic time. Throws after a signal.
+  func turnOfBackup(until deadline: UInt64) throws(Failure) -> [Clients.Finished] {
+    let finished = clients.turn(until: deadline)
+    guard clients.takeSignals().isEmpty else { throw Failure(.interrupted, "interrupted") }
+    return finished
   }
 
   /// Asks the replicas of all groups for their status, which also contains the cluster's id.
@@ -109,7 +126,7 @@ extension App {
         "bytes": .integer(manifest.bytes), "entries": .integer(manifest.entries),
         "removed": .integer(manifest.removed), "fileBytes": .integer(manifest.fileBytes),
         "seconds": .number(seconds), "missing": manifest.missingShards,
-        "older": manifest.olderShards,
+        "older": manifest.olderShards, "oneMoment": .bool(manifest.isOfOneMoment),
       ])
       if path == nil { Console.message(document.text) } else { Console.line(document.text) }
       return
@@ -158,6 +175,7 @@ extension App {
           "backups": .integer(chain.volumes.count), "keys": .integer(newest.keys),
           "bytes": .integer(newest.bytes), "began": .count(newest.began),
           "missing": newest.missingShards, "older": newest.olderShards,
+          "oneMoment": .bool(newest.isOfOneMoment),
         ]), [summary] + Self.gaps(of: newest))
       return .done
     } catch {

@@ -36,10 +36,12 @@ struct ShardFetch {
   /// - Parameters:
   ///   - ticket: unique for each attempt.
   ///   - takesOlder: accepts a replica that may lack the last changes.
-  mutating func begin(at address: String, ticket: UInt64, takesOlder: Bool) {
+  ///   - cut: the ticket of the cut that has the shard; `nil`: its present state is read.
+  mutating func begin(at address: String, ticket: UInt64, takesOlder: Bool, cut: UInt64? = nil) {
     replica = address
     question = BackupQuestion(
-      ticket: ticket, since: before?.newest.shards[shard.index].changes, takesOlder: takesOlder)
+      ticket: ticket, since: before?.newest.shards[shard.index].changes, takesOlder: takesOlder,
+      cut: cut)
     part = nil
     result = nil
     difference = before.map { BackupDifference(from: $0.entries(of: shard)) }

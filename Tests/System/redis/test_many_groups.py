@@ -76,6 +76,22 @@ def test_commands_on_several_keys_are_atomic(store):
       assert {reader.exists(*KEYS), reader.touch(*KEYS)} <= {0, len(KEYS)}
 
 
+@pytest.mark.parametrize("command", ["FLUSHALL", "FLUSHDB"])
+def test_a_flush_leaves_no_part_of_a_transaction(store, command):
+  writer, remover, reader = (connect(store, f"g{group}n1") for group in (1, 2, 3))
+  with Load(lambda: writer.mset(dict.fromkeys(KEYS, 1)), lambda: remover.execute_command(command),
+            pause=0.002):
+    assert {reader.exists(*KEYS) for _ in range(500)} == {0, len(KEYS)}
+
+
+@pytest.mark.needs(LUA)
+def test_the_calls_of_a_script_have_a_limit(store):
+  script = "for i = 1, 250001 do redis.call('SET', KEYS[1 + i % 2], 1) end"
+  with pytest.raises(redis.ResponseError, match="may call 250000 commands"):
+    connect(store).eval(script, 2, store.tag_of(1), store.tag_of(2))
+  assert connect(store).dbsize() == 0
+
+
 @pytest.mark.needs(LUA, "redis-server")
 def test_scripts_visit_many_keys_with_few_entries(store, start_redis):
   def entries():

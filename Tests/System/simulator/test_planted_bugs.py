@@ -10,6 +10,7 @@ QUICK = {
   "removed-leader-goes-on": 60, "swaps-deadlock": 60, "versions-reset": 60,
   "withdrawals-ignored": 8, "level-assumed": 8, "departures-unnoticed": 8,
   "reads-unchecked": 8, "guesses-trusted": 8, "pipelines-reordered": 8,
+  "commits-unchecked": 8, "flushes-unlocked": 8, "cuts-unpaused": 8, "cuts-without-decisions": 8,
   "reads-replaced-entries": 60, "replays-uncommitted": 60, "stored-memberships-forgotten": 60,
 }
 

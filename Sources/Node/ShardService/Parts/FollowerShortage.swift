@@ -11,20 +11,27 @@ struct FollowerShortage: Sendable {
   private static let lifetime = 120 * nanosecondsPerMillisecond
 
   private var nextReport: UInt64 = 0
-  private var reported = (bytes: 0, until: UInt64(0))
+  private var reported = (bytes: 0, data: 0, until: UInt64(0))
 
   /// On a follower: tells these replicas how many bytes it lacks, if it is time for that.
   mutating func report(
-    _ bytes: Int, to addresses: @autoclosure () -> [String], _ clerk: inout Clerk, _ now: Moment
+    _ memory: MemoryAllowance, to addresses: @autoclosure () -> [String], _ clerk: inout Clerk,
+    _ now: Moment
   ) {
     guard now.monotonic >= nextReport else { return }
     nextReport = now.monotonic + Self.pause
-    clerk.tell(addresses(), MessageRequest.lacksMemory(bytes).encoded(), now: now)
+    let request = MessageRequest.lacksMemory(min(memory.lacking, 1 << 30), data: memory.data)
+    clerk.tell(addresses(), request.encoded(), now: now)
   }
 
   /// On a leader: takes a report.
-  mutating func note(_ bytes: Int, now: UInt64) { reported = (bytes, now + Self.lifetime) }
+  mutating func note(_ bytes: Int, data: Int, now: UInt64) {
+    reported = (bytes, data, now + Self.lifetime)
+  }
 
-  /// How many bytes a follower lacks now.
-  func lackingBytes(now: UInt64) -> Int { now < reported.until ? reported.bytes : 0 }
+  /// How many bytes a follower will still lack when it has applied the evictions that have left the
+  /// leader with `data` bytes of keys and values.
+  func lackingBytes(data: Int, now: UInt64) -> Int {
+    now < reported.until ? max(0, reported.bytes - max(0, reported.data - data)) : 0
+  }
 }

@@ -340,6 +340,9 @@ package final class GroupWatch {
       repeatedChunks += 1
     }
     if case .locks(.lock(let owner, _, _)) = command, owner.id.coordinator == group { didLock?() }
+    if case .locks(.lockShards(let owner, _)) = command, owner.id.coordinator == group {
+      didLock?()
+    }
     if case .evict(let keys) = command { evictedKeys += keys.count }
     if case .stage = command { copies.begun += 1 }
     if case .unstage = command { copies.givenUp += 1 }

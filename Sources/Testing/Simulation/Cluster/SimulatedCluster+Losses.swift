@@ -14,9 +14,11 @@ extension SimulatedCluster {
 
   /// Whether a replica's disk may have forgotten something. Of a replica that is down: whether it
   /// would find this when it starts.
-  func isInDoubt(_ replica: Replica) -> Bool {
-    if let node = replica.node { return node.observation.trust.cause != nil }
-    return recovery(of: replica)?.state.trust.cause != nil
+  func isInDoubt(_ replica: Replica) -> Bool { doubt(of: replica) != nil }
+
+  private func doubt(of replica: Replica) -> Trust.Cause? {
+    if let node = replica.node { return node.observation.trust.cause }
+    return recovery(of: replica)?.state.trust.cause
   }
 
   /// Whether a replica is running or could be started.
@@ -38,6 +40,22 @@ extension SimulatedCluster {
       !membership.voters.isEmpty && !Quorum.holds(membership) { trusted.contains($0) }
         && !(membership.voters + membership.outgoing).allSatisfy { present.contains($0) }
     }
+  }
+
+  /// Whether a group needs all votes, and the only replica that would get them cannot campaign: its
+  /// log is damaged, and still the longest. The others may have lost these entries in a power cut
+  /// after they were committed, so only an operator may decide to continue without them.
+  func hasOnlyDamagedCandidate(_ position: Int) -> Bool {
+    let members = intactMembers(of: position).filter(canStart)
+    let trusted = members.filter { !isInDoubt($0) }.map(\.member.id)
+    guard !Quorum.holds(watches[position].memberships.current, agrees: trusted.contains) else {
+      return false
+    }
+    func end(_ replica: Replica) -> (Term, LogIndex) {
+      durableLog(of: replica).map { ($0.last.term, $0.last.index) } ?? (.zero, .zero)
+    }
+    let candidates = members.filter { doubt(of: $0) != .damage }
+    return members.contains { member in candidates.allSatisfy { end($0) < end(member) } }
   }
 
   /// Whether any other replica of the group counts this one as a member.

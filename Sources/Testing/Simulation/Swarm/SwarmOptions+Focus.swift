@@ -8,7 +8,7 @@ extension SwarmOptions {
 
     /// The focus with which to search for a planted bug; `nil`: it needs none.
     package init?(toFind bug: PlantedBugs) {
-      if PlantedBugs.inTransactions.union([.aroundTransactions, .inShortcuts]).contains(bug) {
+      if PlantedBugs.inTransactions.union([.aroundTransactions, .inManyGroups]).contains(bug) {
         self = .transactions
       } else if PlantedBugs.inStoredLog.contains(bug) {
         self = .storedLog

@@ -30,11 +30,12 @@ package final class SwarmRun {
   private var operators: [SwarmOperator] = []
   private var rival: SwarmRival?
   private var upgrader: SwarmUpgrader?
+  private var backups: SwarmBackups?
   /// What the run counts itself.
   var counters = SwarmTotals()
   var simulator: Simulator { cluster.simulator }
   private var users: [SwarmUser] {
-    let others: [SwarmUser?] = [administrator, rival, upgrader]
+    let others: [SwarmUser?] = [administrator, rival, upgrader, backups]
     return clients + transactors + operators + others.compactMap { $0 }
   }
 
@@ -76,6 +77,9 @@ package final class SwarmRun {
         SwarmTransactor(
           number: number + 1, cluster: cluster, options: options, notes: transactions,
           generator: generator.fork()))
+    }
+    if options.transactors > 0, !options.freezesCoordinators {
+      backups = SwarmBackups(cluster, options, notes: transactions, generator: generator.fork())
     }
   }
 
@@ -144,6 +148,7 @@ package final class SwarmRun {
       for person in operators { person.begin() }
       rival?.begin()
       upgrader?.begin()
+      backups?.begin()
     }
     let end = UInt64(options.seconds) * 1_000_000_000
     simulator.run(until: end * 3 / 4)
@@ -163,8 +168,9 @@ package final class SwarmRun {
   /// to do.
   private func rest() {
     let isChanging = options.healsCore && !operatorsRest()
-    if cluster.plan.groups.indices.contains(where: cluster.isStuck) {
-      simulator.trace("a group lacks a voter for good, and another voter is in doubt")
+    let positions = cluster.plan.groups.indices
+    if positions.contains(where: { cluster.isStuck($0) || cluster.hasOnlyDamagedCandidate($0) }) {
+      simulator.trace("a group lacks a voter or its data for good, and another voter is in doubt")
       counters[.groupsLeftInDoubt] += 1
       for client in clients { client.giveUp() }
       return

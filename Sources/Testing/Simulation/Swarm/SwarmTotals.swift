@@ -33,6 +33,8 @@ package enum SwarmCount: Int, CaseIterable, Sendable {
   case upgradedGroups, transactions
   /// Committed operations on the keys of transactions over several groups.
   case checkedTransactions
+  /// Backups of one moment whose keys were checked, and flushes that were acknowledged.
+  case checkedBackups, flushes
   /// Faults that were aimed at such transactions, and requests about them that arrived twice.
   case struckTransactions, repeatedRequests
   /// Redis clients that left while they waited for elements, nodes that were asked before they had

@@ -13,6 +13,8 @@ final class SwarmTransactor: SwarmUser {
   /// The history that all of these clients share.
   final class Notes {
     var history = AppendHistory()
+    /// That of the ``SwarmTransactor/linkedKeys``.
+    var linked = History()
   }
 
   private typealias Record = AppendHistory.Transaction
@@ -20,7 +22,7 @@ final class SwarmTransactor: SwarmUser {
   private typealias Reader = (Reply.Body, inout Record) -> Bool
 
   private let number: Int
-  private let notes: Notes
+  let notes: Notes
   private var count = 0
   /// The last value that the client has read from each key: a good guess for a condition.
   private var seen: [String: String] = [:]
@@ -61,8 +63,15 @@ final class SwarmTransactor: SwarmUser {
       all.remove(at: generator.next(in: 0..<all.count))
     }
     let (promise, known) = (promised.take(), fresh.take())
+    if promise == nil, !options.freezesCoordinators, options.upgradePause == 0,
+      generator.chance(0.2)
+    {
+      return useLinkedKeys(client: number, value: Array(record.token.utf8)) { [unowned self] in
+        begin()
+      }
+    }
     let (operation, read): (ClerkOperation, Reader) =
-      switch generator.next(in: 0..<(options.freezesCoordinators ? 10 : 14)) {
+      switch generator.next(in: 0..<(options.freezesCoordinators ? 10 : 12)) {
       case _ where promise != nil: append(promise ?? "", &record)
       case _ where onlyReads: values(keys)
       case 0...7 where options.freezesCoordinators: append(keys[0], &record)
@@ -74,7 +83,6 @@ final class SwarmTransactor: SwarmUser {
       case 7: append(keys[0], &record)
       case 10: exec(keys, &record, isPipeline: true)
       case 11: readMany(keys)
-      case 12...13 where options.upgradePause == 0: useGroupOfKeys()
       default: get(keys[0])
       }
     let place = notes.history.transactions.count
@@ -111,7 +119,7 @@ final class SwarmTransactor: SwarmUser {
     String(decoding: bytes ?? [], as: UTF8.self)
   }
 
-  private static func result(_ body: Reply.Body) -> StoreResult? {
+  static func result(_ body: Reply.Body) -> StoreResult? {
     if case .redis(let bytes) = body { try? StoreResult(encoded: bytes) } else { nil }
   }
 
@@ -127,7 +135,7 @@ final class SwarmTransactor: SwarmUser {
   }
 
   /// The replies to independent commands; `nil`: none was carried out.
-  private func replies(_ body: Reply.Body) -> [RESPReply]? {
+  func replies(_ body: Reply.Body) -> [RESPReply]? {
     guard let replies = Self.result(body)?.replies, let first = replies.first else { return nil }
     if case .error(let text, _) = first, isRefusal(text) { return nil }
     return replies
@@ -144,25 +152,6 @@ final class SwarmTransactor: SwarmUser {
       return values.count == keys.count
     }
     return (redis(.commands([command])), read)
-  }
-
-  /// Sets, deletes or reads three keys that are always the same.
-  private func useGroupOfKeys() -> (ClerkOperation, Reader) {
-    let name = ["MSET", "MSET", "DEL", "UNLINK", "EXISTS", "TOUCH", "MGET", "MGET"][
-      generator.next(in: 0..<8)]
-    let words = ["Asame", "Bsame", "Csame"].flatMap {
-      name == "MSET" ? [$0, "\(number).\(count)"] : [$0]
-    }
-    let commands = KeyedCommands(
-      [KeyedCommand(([name] + words).map { Array($0.utf8) })].compactMap(\.self))
-    let read: Reader = { [unowned self] body, _ in
-      switch replies(body)?.first {
-      case .array(let values)?: Set(values).count == 1
-      case .integer(let found)?: found == 0 || found == 3
-      case let other: other == nil || other == .ok
-      }
-    }
-    return (redis(.commands(commands)), read)
   }
 
   /// - Parameter isPipeline: whether the commands are a run of a pipeline instead of an EXEC.
@@ -316,6 +305,9 @@ extension SwarmRun {
     wait("the keys of transactions", nil) { [self] in final.count == options.transactionKeys }
     if simulator.failure == nil, let problem = transactions.history.problem(final: final) {
       simulator.fail(.wrongResult, problem)
+    }
+    if simulator.failure == nil, let failure = transactions.linked.check() {
+      simulator.fail(.wrongResult, "the linked keys: \(failure)")
     }
   }
 }
