@@ -31,6 +31,8 @@ extension App {
         let id = clients.submit(operation, timeout: BackupRun.questionNanoseconds)
         waiting[id] = question.shard
       }
+      // The last shards may just have been left out, and then no outcome would end the wait.
+      if run.isDone { return }
       if run.wantsConfiguration, refresh == nil {
         refresh = clients.submit(.query(nil), timeout: timeout)
       }
