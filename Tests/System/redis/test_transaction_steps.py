@@ -15,6 +15,8 @@ from processes import wait_for
 BALANCE = 1_000
 COORDINATOR, PARTICIPANT = GROUPS = 1, 2
 STEPS = ("participant-locks", "commit-proposed", "committed", "resolved")
+# With so many bytes of commands, the coordinator locks its own keys, too.
+LARGE_BYTES = 300_000
 
 
 class Leaders:
@@ -41,11 +43,11 @@ class Leaders:
     state = self.store.node_status(self.nodes[group])
     return int(state["lastIndex"]) > int(state["commitIndex"])
 
-  def conditions(self):
+  def conditions(self, is_large):
     """For each step: the group that must not commit, and how to see that the step is reached."""
     own, other = GROUPS
     return [
-      (other, lambda: self.most("locked_keys", own) and self.has_proposed(other)),
+      (other, lambda: bool(self.most("locked_keys", own)) == is_large and self.has_proposed(other)),
       (own, lambda: self.most("locked_keys", other) and self.has_proposed(own)),
       (other, lambda: self.most("decisions", own) and self.has_proposed(other)),
       (own, lambda: not self.most("locked_keys", other)),
@@ -56,10 +58,13 @@ class Leaders:
     return redis.Redis(*address, retry=None, socket_timeout=120)
 
 
-def transfer(client, accounts):
+def transfer(client, accounts, is_large):
   """Returns by how much the second account may have grown, by what the client is told."""
+  pipeline = client.pipeline().decr(accounts[0]).incr(accounts[1])
+  if is_large:
+    pipeline.set(f"{accounts[0]}receipt", bytes(LARGE_BYTES))
   try:
-    client.pipeline().decr(accounts[0]).incr(accounts[1]).execute()
+    pipeline.execute()
   except (redis.ConnectionError, redis.WatchError):
     return [0, 1]
   except redis.RedisError as error:
@@ -68,7 +73,7 @@ def transfer(client, accounts):
   return [1]
 
 
-def strike(store, step, victims):
+def strike(store, step, victims, is_large):
   accounts, leaders = [store.tag_of(group) for group in GROUPS], Leaders(store)
   client = leaders.client()
   client.mset(dict.fromkeys(accounts, BALANCE))
@@ -77,8 +82,9 @@ def strike(store, step, victims):
   with concurrent.futures.ThreadPoolExecutor() as pool:
     try:
       leaders.hold(PARTICIPANT)
-      answer = pool.submit(transfer, client, accounts)
-      for name, (group, is_reached) in zip(STEPS[: step + 1], leaders.conditions(), strict=False):
+      answer = pool.submit(transfer, client, accounts, is_large)
+      for name, (group, is_reached) in zip(
+        STEPS[: step + 1], leaders.conditions(is_large), strict=False):
         leaders.hold(group)
         wait_for(is_reached, 5, f"the step {name} is not reached", 0.002)
       store.kill(*doomed)
@@ -99,7 +105,8 @@ def strike(store, step, victims):
 
 @pytest.mark.quiet
 @pytest.mark.parametrize("step", STEPS)
-def test_leaders_are_killed_at_a_step(start_store, step):
+@pytest.mark.parametrize("is_large", [False, True], ids=["small", "large"])
+def test_leaders_are_killed_at_a_step(start_store, step, is_large):
   store = start_store(routing="proxy", controllers=1)
   for victims in ([COORDINATOR], [PARTICIPANT], GROUPS):
-    strike(store, STEPS.index(step), victims)
+    strike(store, STEPS.index(step), victims, is_large)

@@ -19,6 +19,15 @@ extension SwarmTransactor {
       "MSET", "MSET", "MSET", "DEL", "UNLINK", "FLUSHDB", "EXISTS", "TOUCH", "MGET", "MGET",
     ]
     let name = names[generator.next(in: names.indices)]
+    // A flush shows a fault only if the keys exist, and are read before all groups have done it.
+    let steps = name == "FLUSHDB" ? ["MSET", name, "MGET"] : [name]
+    send(steps[...], client: number, value: value, then: then)
+  }
+
+  private func send(
+    _ names: ArraySlice<String>, client number: Int, value: [UInt8], then: @escaping () -> Void
+  ) {
+    guard let name = names.first else { return then() }
     let words = Self.linkedKeys.flatMap { name == "MSET" ? [$0, value] : [$0] }
     let flush = KeyspaceQuestion(topic: .flushEverywhere(database: Self.database), shards: 0..<1)
     let request: StoreRequest =
@@ -29,7 +38,7 @@ extension SwarmTransactor {
     let call = cluster.simulator.now
     ask(.redis(shard, work: request.encoded(), isWrite: request.isWrite)) { [unowned self] in
       note($0, of: name, RegisterOperation(client: number, call: call, input: input))
-      then()
+      send(names.dropFirst(), client: number, value: value, then: then)
     }
   }
 
