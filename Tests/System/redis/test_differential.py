@@ -240,16 +240,13 @@ def short(data: bytes, most: int = 400) -> str:
   return repr(data) if len(data) <= most else f"{data[:most]!r}… ({len(data)} bytes)"
 
 
-@pytest.mark.slow
-@pytest.mark.needs(LUA)
-@pytest.mark.shapes(asked="leader")
-def test_random_commands_are_answered_as_by_redis(shape, start_redis, size, seed):
+def compare(addresses, start_redis, requests, seed, is_cluster=False):
   # Redis must keep no records that we do not.
   redis = start_redis("--slowlog-log-slower-than", -1, "--latency-tracking", "no",
-                      cluster=shape.routing == "redirect")
+                      cluster=is_cluster)
   total = number = attempts = 0
-  while total < size(10_000, 250_000):
-    comparison = Comparison(shape.addresses, redis.address)
+  while total < requests:
+    comparison = Comparison(addresses, redis.address)
     try:
       comparison.play(seed, number)
     except Unavailable as problem:
@@ -262,3 +259,18 @@ def test_random_commands_are_answered_as_by_redis(shape, start_redis, size, seed
         print(f"{client}: {shown(request)}  →  {short(answer, 60)}")
       pytest.fail(f"round {number} of seed {seed}: {difference}")
     total, number, attempts = total + comparison.total, number + 1, 0
+
+
+@pytest.mark.slow
+@pytest.mark.needs(LUA)
+@pytest.mark.shapes(asked="leader")
+def test_random_commands_are_answered_as_by_redis(shape, start_redis, size, seed):
+  compare(shape.addresses, start_redis, size(10_000, 250_000), seed, shape.routing == "redirect")
+
+
+@pytest.mark.slow
+@pytest.mark.needs(LUA)
+def test_five_groups_answer_as_one_redis(start_store, start_redis, size, seed):
+  store = start_store(groups=5, routing="proxy", controllers=1, replicas=1)
+  addresses = [store.redis_address(f"g{group}n1") for group in range(1, 6)]
+  compare(addresses, start_redis, size(6_000, 100_000), seed)
