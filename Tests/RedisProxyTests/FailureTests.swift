@@ -110,7 +110,8 @@ struct FailureTests {
     proxy.turn(.connected(connection))
     #expect(proxy.text(sent: connection) == "*1;$4;PING;")
     proxy.nodes = ProxyHarness.nodes([0...5460, 5461...16_383, nil])
-    proxy.pass(milliseconds: 3_000)
+    // Long before the time limit for the PING.
+    proxy.pass(milliseconds: 800)
     #expect(proxy.text(sent: connection) == "")
     #expect(try proxy.taken(by: 1) == ["SET a 1"])
   }

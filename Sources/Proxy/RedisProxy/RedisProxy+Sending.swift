@@ -188,6 +188,10 @@ extension RedisProxy {
     let everyone = upstreams.everyone
     for upstream in everyone {
       let idle = now - min(now, upstream.activeAt)
+      // An outdated answer of some node may have led here, to a master that has been replaced.
+      if !upstream.isReady, !upstream.calls.isEmpty, idle > Upstream.silence {
+        cluster.doubt(now: now, pause: Self.checkInterval)
+      }
       switch upstream.phase {
       case .connecting:
         if now - min(now, upstream.openedAt) > timeouts.connect {
