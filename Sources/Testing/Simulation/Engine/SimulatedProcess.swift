@@ -42,7 +42,9 @@ package struct HostClock: Sendable {
   }
 
   private func gain(at time: UInt64) -> Int64 {
-    gained + Int64((time - min(time, driftsSince)) / 1_000_000) * driftPPM
+    // Without the rest, a slow clock would step back once in each millisecond.
+    let (whole, rest) = (time - min(time, driftsSince)).quotientAndRemainder(dividingBy: 1_000_000)
+    return gained + Int64(whole) * driftPPM + Int64(rest) * driftPPM / 1_000_000
   }
 
   package func moment(at time: UInt64) -> Moment {
