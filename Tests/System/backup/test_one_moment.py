@@ -16,6 +16,7 @@ import redis
 import reader
 from load import Load
 from loads import fill
+from processes import wait_for
 from store import tag_in
 
 GROUPS, SHARDS, BALANCE = (1, 2, 3, 4), 16, 1000
@@ -93,8 +94,7 @@ def test_a_backup_starts_again_when_a_leader_fails(start_store):
   fill(store, [tag_in(shard, 8) for shard in range(8)], 6000, 1024)
   leader = store.wait_leader(store.owner(7))
   process = store.cli.start("backup", "backup", "--rate", "1MiB")
-  while not (os.path.isdir("backup") and os.listdir("backup")) and process.poll() is None:
-    time.sleep(0.02)
+  wait_for(lambda: os.path.isdir("backup") and os.listdir("backup"), 60, "the backup has no file")
   store.kill(leader)
   said = process.communicate()[0]
   assert process.returncode == 0 and "Starting again" in said, said
