@@ -112,6 +112,17 @@ struct MemoryAccountTests {
     #expect(store.account.level == .low)
   }
 
+  @Test func writesWaitForTheMemoryOfASnapshotThatHasJustEnded() {
+    var cache = Process(evicts: true)
+    cache.facts.isRetaining = true
+    cache.measure(data: 150, more: 99)
+    cache.facts.isRetaining = false
+    cache.measure(data: 150, more: 99, after: 10)
+    #expect(cache.account.level == .enough && cache.account.holdsWrites)
+    cache.measure(data: 150, more: 99, after: 4)
+    #expect(cache.account.level == .low)
+  }
+
   @Test func aReservationLastsUntilItsEntryIsAppliedAndMeasured() {
     var store = Process(evicts: false)
     store.measure(data: 200)

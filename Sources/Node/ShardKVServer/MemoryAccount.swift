@@ -71,7 +71,7 @@ struct MemoryAccount: Sendable {
   private var reservations: [(index: LogIndex, bytes: Int)] = []
   /// Followers apply evictions later, and replay a log at their own pace.
   private var relievesUntil: UInt64 = 0
-  /// Since when there has been no budget, and nothing was deleted; `nil`: there is some.
+  /// Since when there has been no budget, and nothing was freed; `nil`: there is some.
   private var stalledSince: UInt64?
 
   private var limit: Int { space.map { Int(min($0.limit, 1 << 60)) } ?? .max / 2 }
@@ -169,7 +169,8 @@ struct MemoryAccount: Sendable {
 
   mutating func measured(_ space: MemorySpace, _ facts: Facts, now: UInt64) {
     if level == .enough { lacksSince = now }
-    let hasShrunk = facts.data < self.facts.data
+    // The old values of a snapshot are freed a moment after its end.
+    let isFreeing = facts.data < self.facts.data || self.facts.isRetaining && !facts.isRetaining
     if self.facts.data - facts.data > reserve / 8 {
       // The allocator has not had the time to return that memory.
       (freesUntil, exceededSince) = (now + Self.timeout, nil)
@@ -183,7 +184,7 @@ struct MemoryAccount: Sendable {
     if facts.data > dataMax { relievesUntil = now + Self.timeout }
     // Eviction must keep up.
     if facts.evicts, facts.isLeader { budget = min(budget, dataMax + reserve / 4 - facts.data) }
-    stalledSince = budget > 0 ? nil : hasShrunk ? now : stalledSince ?? now
+    stalledSince = budget > 0 ? nil : isFreeing ? now : stalledSince ?? now
     let isStalled = hasStalled(for: facts.isRetaining ? Self.retentionTimeout : Self.timeout, now)
     // Some slack, so that the level does not change with each measurement.
     let room = dataRoom + (facts.evicts ? reserve / 2 : 0) - (level == .enough ? 0 : reserve / 10)
