@@ -32,6 +32,24 @@ struct FlushScenarios {
     #expect(Set(replies[2]) == [.integer(0), .integer(3)])
   }
 
+  @Test(arguments: ["FLUSHALL", "FLUSHDB"])
+  func flushesWithoutAPauseLeaveTimeForTransactions(flush: String) throws {
+    let three = try TransactionLab(groups: 3)
+    let keys = try (1...2).map { try three.keys(of: $0)[0] }
+    let lines = [flush, flush, flush, "MSET \(keys[0]) 1 \(keys[1]) 1"]
+    var replies: [[RESPReply]] = lines.map { _ in [] }
+    func send(_ place: Int, by client: LabRedisClient) {
+      client.begin(lines[place]) {
+        if case .reply(let reply) = $0 { replies[place].append(reply) }
+        three.lab.simulator.after(0) { send(place, by: client) }
+      }
+    }
+    for place in lines.indices { send(place, by: try three.client(at: 1 + place % 3)) }
+    try three.lab.require("many flushes") { replies[..<3].allSatisfy { $0.count > 20 } }
+    #expect(Set(replies.joined()) == [.ok])
+    #expect(replies[3].count > 30)
+  }
+
   @Test func nothingIsDeletedWhileAGroupIsDown() throws {
     let two = try TransactionLab(groups: 2)
     let (client, key) = (try two.client(at: 1), try two.keys(of: 1)[0])

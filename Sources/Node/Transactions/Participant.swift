@@ -69,8 +69,9 @@ struct Participant: Sendable {
   private var pausedUntil: UInt64 = 0
   /// When a committed flush may delete its next keys.
   private var nextDeletion: UInt64 = 0
-  /// Whether a flush waits until there are no locks.
-  private var isDraining = false
+  /// The flush that is next, and waits until there are no locks.
+  private var nextFlush: TransactionID?
+  private var pacing = FlushPacing()
   /// Whether a waiter may be able to continue.
   private var hasNews = false
   var actions = Queue<TransactionAction>()
@@ -156,11 +157,16 @@ struct Participant: Sendable {
       nextDeletion = .max
       actions.append(.propose(calls.add(.delete), .resolve(flush.owner.id, serial: 0, [])))
     }
+    pacing.note(isLocked: machine.locks.flush != nil, now: context.now.monotonic)
     guard hasNews else { return }
     (hasNews, lackingBytes) = (false, 0)
     if !agreed.isEmpty { agreed = agreed.filter { machine.locks.locks[$0.key] != nil } }
     let all = waiters
-    (waiters, isDraining) = ([], all.contains { $0.preparation.scope != nil })
+    waiters = []
+    // All groups choose the oldest, so that flushes seldom abort each other.
+    let flushes = all.lazy.map(\.preparation).filter { $0.scope != nil }.map(\.owner)
+    let oldest = flushes.min { $0.isOlder(than: $1) }
+    nextFlush = pacing.allowsFlush(now: context.now.monotonic) ? oldest?.id : nil
     for waiter in all {
       if let answer = serve(waiter, machine, context, capacity) {
         actions.append(.answer(waiter.requester, answer))
@@ -189,13 +195,15 @@ struct Participant: Sendable {
       return mayWait ? keep(waiter) : refusal(of: preparation, machine, capacity)
     }
     let isNew = machine.locks.locks[owner.id] == nil
-    let isPaused = now < pausedUntil && isNew
+    let (isFlush, isDraining) = (preparation.scope != nil, nextFlush != nil)
+    let isPaused = isNew && (now < pausedUntil || isFlush && nextFlush != owner.id)
+    if isNew, !isFlush, isDraining || machine.locks.flush != nil { pacing.noteRefusal(now: now) }
     switch machine.standing(of: preparation) {
     case .held:
       if bytes > LargeRequests.certainBytes { agreed[owner.id] = bytes }
       return .result(.prepared(machine.tryOut(preparation)))
     // It must not wait, because the flush may wait for its locks in another group.
-    case _ where isDraining && isNew && preparation.scope == nil:
+    case _ where isDraining && isNew && !isFlush:
       return refusal(of: preparation, machine, capacity)
     case .free where !isPaused && !context.holdsRequests && !context.areScriptsRunning:
       if preparation.isUnlocked { return .result(.prepared(machine.tryOutUnlocked(preparation))) }
