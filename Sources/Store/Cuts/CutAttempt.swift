@@ -25,6 +25,8 @@ package enum CutFailure: Error, Equatable, Sendable {
   /// A pause has ended too early, or could not begin.
   case missed
   case noMemory(GroupID)
+  /// The group's leader keeps as many states as it may.
+  case tooMany(GroupID)
   /// The group's leader runs a program that does not know cuts.
   case olderProgram(GroupID)
   /// A node has refused the request for good.
@@ -142,6 +144,7 @@ package struct CutAttempt: Sendable {
     case .reply(.redis(let bytes)):
       guard let answer = try? CutAnswer(encoded: bytes), answer != .again else { throw .missed }
       guard answer != .noMemory else { throw .noMemory(group) }
+      guard answer != .tooMany else { throw .tooMany(group) }
       return answer
     case .reply(.refused(.invalid(let reason))):
       throw reason.code == .unreadable || reason.code == nil

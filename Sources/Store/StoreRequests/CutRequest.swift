@@ -19,6 +19,8 @@ package struct CutRequest: Equatable, Sendable {
   }
 
   package static let pauseMillisecondsMax = 250
+  /// The most states that a node keeps at the same time.
+  package static let heldMax = 4
 
   /// A random number, new for each attempt.
   package let ticket: UInt64
@@ -83,6 +85,8 @@ package enum CutAnswer: Equatable, Sendable {
   case again
   /// The node cannot keep a state besides the present one.
   case noMemory
+  /// The node keeps ``CutRequest/heldMax`` states already.
+  case tooMany
 
   package func encoded() -> [UInt8] {
     var writer = ByteWriter()
@@ -101,6 +105,7 @@ package enum CutAnswer: Equatable, Sendable {
     case .done: writer.u8(3)
     case .again: writer.u8(4)
     case .noMemory: writer.u8(5)
+    case .tooMany: writer.u8(6)
     }
     return writer.bytes
   }
@@ -122,6 +127,7 @@ package enum CutAnswer: Equatable, Sendable {
     case 3: self = .done
     case 4: self = .again
     case 5: self = .noMemory
+    case 6: self = .tooMany
     default: throw .malformed(field: "answer", offset: 0)
     }
     try reader.finish("answer")

@@ -36,8 +36,8 @@ let backupCommand = Command(
         + "Incremental ones count. Backups that a remaining one needs stay."),
     Flag(
       "rate", value: "BYTES",
-      help: "Read at most this much per second, such as 50MiB. Default: as fast as possible, but "
-        + "slowly while clients write."),
+      help: "Read at most this much per second, such as 50MiB; at least 1MiB. Default: as fast as "
+        + "possible, but slowly while clients write."),
   ],
   details: """
     All keys are saved as they were at one moment, with versions and deadlines; for that, writes

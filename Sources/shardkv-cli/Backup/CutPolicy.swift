@@ -1,5 +1,6 @@
 import Basics
 import Cuts
+import StoreRequests
 
 /// Decides how often, and with which pauses, a backup tries to get all shards at one moment. Times
 /// are monotonic nanoseconds.
@@ -54,6 +55,10 @@ struct CutPolicy {
       }
     case .noMemory(let group):
       return .giveUp("the leader of group \(group) has too little free memory")
+    case .tooMany(let group):
+      return .giveUp(
+        "the leader of group \(group) serves \(CutRequest.heldMax) other backups; one that was "
+          + "killed counts for another minute")
     case .olderProgram(let group):
       return .giveUp("the leader of group \(group) runs an earlier version")
     case .refused(let reason): return .giveUp("a node refuses: \(reason)")

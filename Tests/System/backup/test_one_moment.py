@@ -109,3 +109,14 @@ def test_a_backup_says_when_its_shards_have_different_moments(start_store):
   store.cli.expect(0, "different moments", "backup", "rest", "--available", "--timeout", "1s")
   store.cli.expect(UNAVAILABLE, "cannot read shard", "backup", "none", "--timeout", "1s")
   assert not is_of_one_moment(store, "plain") and not is_of_one_moment(store, "rest")
+
+
+def test_a_fifth_backup_is_told_of_the_other_four(start_store):
+  store = start_store(controllers=1, replicas=1, groups=1, shards=8)
+  fill(store, [tag_in(shard, 8) for shard in range(8)], 8000, 1024)
+  for name in "abcd":
+    process = store.cli.start("backup", name, "--rate", "1MiB", "--one-moment")
+    wait_for(lambda name=name: os.path.isdir(name) and os.listdir(name), 60, "no file")
+    process.kill()
+    process.communicate()
+  store.cli.expect(UNAVAILABLE, "serves 4 other backups", "backup", "e", "--one-moment")

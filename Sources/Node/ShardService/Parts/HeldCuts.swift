@@ -21,7 +21,6 @@ struct HeldCuts: Sendable {
     var until: UInt64
   }
 
-  private static let countMax = 4
   /// The most bytes of decisions in a cut, which must fit into one answer.
   private static let decisionBytesMax = 16 << 20
   /// How long a state waits to be completed.
@@ -40,7 +39,8 @@ struct HeldCuts: Sendable {
 
   /// Why no state can be captured now; `nil`: one can.
   func refusal(now: UInt64) -> CutAnswer? {
-    isTight || now < refusesUntil || held.count >= Self.countMax ? .noMemory : nil
+    if isTight || now < refusesUntil { return .noMemory }
+    return held.count >= CutRequest.heldMax ? .tooMany : nil
   }
 
   /// The answer to a repeated request for a state; `nil`: it has not been captured.
