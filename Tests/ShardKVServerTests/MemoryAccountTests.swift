@@ -106,7 +106,7 @@ struct MemoryAccountTests {
     var store = Process(evicts: false)
     store.facts.isRetaining = isRetaining
     store.measure(data: 150, more: 99)
-    store.measure(data: 150, more: 99, after: isRetaining ? 29 : 3)
+    store.measure(data: 150, more: 99, after: isRetaining ? 30 + 18 - 1 : 3)
     #expect(store.account.level == .enough)
     store.measure(data: 150, more: 99, after: 1)
     #expect(store.account.level == .low)

@@ -29,9 +29,8 @@ struct MemoryAccount: Sendable {
     var lastIndex = LogIndex.zero
   }
 
-  /// How long writes wait while nothing frees memory, and how long for a snapshot.
+  /// How long writes wait while nothing frees memory.
   private static let timeout = LargeRequests.timeout
-  private static let retentionTimeout = 30_000 * nanosecondsPerMillisecond
   /// The time between two increases of ``pressure``, in which the allocator returns memory.
   private static let pressurePause = 50 * nanosecondsPerMillisecond
   /// The same if the allocator is asked less often, because it has many free blocks.
@@ -79,6 +78,10 @@ struct MemoryAccount: Sendable {
   private var lasting: Int { facts.data + overhead + fragmentation }
   /// How much the process can still grow, with a margin for work that has begun.
   private var processRoom: Int { limit - reserve / 8 * 3 - Int(clamping: space?.used ?? 0) }
+  /// How long writes wait for a snapshot: 30 s, and its time at 8 MiB a second on a busy machine.
+  private var retentionTimeout: UInt64 {
+    UInt64(30 + facts.data >> 23) * 1_000 * nanosecondsPerMillisecond
+  }
 
   // Decisions.
 
@@ -185,7 +188,7 @@ struct MemoryAccount: Sendable {
     // Eviction must keep up.
     if facts.evicts, facts.isLeader { budget = min(budget, dataMax + reserve / 4 - facts.data) }
     stalledSince = budget > 0 ? nil : isFreeing ? now : stalledSince ?? now
-    let isStalled = hasStalled(for: facts.isRetaining ? Self.retentionTimeout : Self.timeout, now)
+    let isStalled = hasStalled(for: facts.isRetaining ? retentionTimeout : Self.timeout, now)
     // Some slack, so that the level does not change with each measurement.
     let room = dataRoom + (facts.evicts ? reserve / 2 : 0) - (level == .enough ? 0 : reserve / 10)
     level = isStalled || room < 0 && !(facts.evicts && facts.isLeader) ? .low : .enough
