@@ -56,6 +56,11 @@ struct SwarmTests {
     #expect(result.totals[.slowFollowers] == (isPlanted ? 0 : 1))
   }
 
+  @Test func aFollowerIsSlowedAfterAShardHasMovedLate() {
+    let result = SwarmRun(SwarmOptions(seed: 1_100_137, seconds: 20, focus: .transactions)).run()
+    #expect(result.failure == nil && result.totals[.slowFollowers] == 1)
+  }
+
   @Test func nodesEvictAndRunShortOfMemoryUnderFaults() {
     var totals = SwarmTotals()
     for seed in 1...20 as ClosedRange<UInt64> where totals[.evictedKeys] == 0 {

@@ -33,24 +33,38 @@ extension SwarmRun {
         voters.contains($0.member.id) && $0.host.isUp && $0.host.index != leader.host.index
       }
       guard others.count >= 2, others.count == voters.count - 1 else { continue }
-      return slow(others[0], of: group, by: SteadyWriter(cluster, shard: shard))
+      if slow(others[0], of: group, writing: shard) { return }
+      let groups = cluster.plan.groups.dropFirst().map(\.id)
+      wait("rest after a late move", nil) { [self] in cluster.disagreement(among: groups) == nil }
+      if simulator.failure == nil { slowFollower() }
+      return
     }
   }
 
+  /// - Returns: `false` if the shard has moved away before the group has got a snapshot. The
+  ///   controllers follow a change of weights only after a while.
   private func slow(
-    _ follower: SimulatedCluster.Replica, of group: GroupID, by writer: SteadyWriter
-  ) {
+    _ follower: SimulatedCluster.Replica, of group: GroupID, writing shard: ShardID
+  ) -> Bool {
+    let writer = SteadyWriter(cluster, shard: shard)
     var leader: (any SimulatedNode)? { cluster.leader(of: group)?.node }
     simulator.trace("\(follower.host.name) is down, and will be slow")
     simulator.crash(follower.host, losesUnsynced: false, silently: false)
     let had = leader?.observation.lastIndex ?? .zero
     var stateBytes: UInt64 = 0
+    var hasMoved = false
     writer.begin()
     defer { writer.end() }
     wait("a snapshot that \(follower.host.name) needs", nil) {
       stateBytes = leader?.snapshotBytes ?? 0
-      return stateBytes >= SteadyWriter.allBytes
-        && leader?.observation.firstIndex ?? .zero > had.next
+      hasMoved = leader?.shardReports().contains { $0.shard == shard && $0.isOwned } == false
+      return hasMoved
+        || stateBytes >= SteadyWriter.allBytes
+          && leader?.observation.firstIndex ?? .zero > had.next
+    }
+    if hasMoved {
+      simulator.start(follower.host)
+      return false
     }
 
     let transfer = (stateBytes / UInt64(options.sectionBytes) + 1) * Self.followerDelay
@@ -70,6 +84,7 @@ extension SwarmRun {
     }
     simulator.changeNetwork { $0.setExtraLatency(0, of: follower.host.index) }
     if simulator.failure == nil { counters[.slowFollowers] += 1 }
+    return true
   }
 }
 
