@@ -5,6 +5,7 @@ import contextlib
 import glob
 import os
 import re
+import select
 import signal
 import socket
 import subprocess
@@ -150,11 +151,22 @@ def kill_all_in(folder: str | os.PathLike[str]) -> None:
       process = int(link.split("/")[2])
       with contextlib.suppress(OSError):
         if process != os.getpid() and f"{os.readlink(link)}/".startswith(f"{folder}/"):
-          os.kill(process, signal.SIGKILL)
+          kill_and_wait(process)
           found = True
     return found
 
   wait_for(lambda: not kill(), PATIENCE, f"processes in {folder} do not end")
+
+
+def kill_and_wait(process: int) -> None:
+  """Returns when all its threads have ended. /proc shows no folder of it once the first has, while
+  the others still keep its files open."""
+  with open(os.pidfd_open(process), "rb", buffering=0) as handle:
+    signal.pidfd_send_signal(handle.fileno(), signal.SIGKILL)
+    ended = select.poll()
+    ended.register(handle, select.POLLIN)
+    if not ended.poll(PATIENCE * 1000):
+      raise Wrong(f"process {process} does not end")
 
 
 def is_listening(port: int) -> bool:
