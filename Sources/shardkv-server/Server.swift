@@ -260,7 +260,7 @@ struct Server: ~Copyable {
     if node.memoryTrimming != .none {
       memory.giveBack(now, isUrgent: node.memoryTrimming == .urgent)
     }
-    guard let use = memory.measure(now) else { return }
+    guard let use = memory.measure(now, isFull: node.isProcessFull) else { return }
     var space = MemorySpace(used: use.used, limit: use.limit, allocated: use.allocated)
     (space.isExact, space.output) = (use.isExact, loop.pendingBytes)
     inputs.append(.memorySpace(space))

@@ -43,6 +43,16 @@ struct MemoryAccountTests {
     #expect(cache.dataMax == 210 && !cache.account.holdsWrites && cache.account.level == .enough)
   }
 
+  @Test func aCacheMakesRoomForReadsOfTheLog() {
+    var cache = Process(evicts: true)
+    cache.measure(data: 210, free: 22)
+    #expect(cache.dataMax == 210 && !cache.account.holdsWrites)
+    #expect(cache.account.fitsLogReads(8 << 20) && !cache.account.fitsLogReads(16 << 20))
+    cache.facts.logReads = 16 << 20
+    cache.measure(data: 210, free: 22, after: 1)
+    #expect(cache.dataMax < 210 && cache.account.holdsWrites)
+  }
+
   @Test func aFollowerWithASnapshotKeepsRoomForALargeEntry() {
     var cache = Process(evicts: true)
     cache.measure(data: 210)

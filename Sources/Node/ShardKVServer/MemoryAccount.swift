@@ -25,6 +25,8 @@ struct MemoryAccount: Sendable {
     var isQuiet = true
     /// How much more the oldest large request waits for.
     var lacking = 0
+    /// What the reads of the log need that wait or are under way.
+    var logReads = 0
     var applied = LogIndex.zero
     var lastIndex = LogIndex.zero
   }
@@ -77,7 +79,11 @@ struct MemoryAccount: Sendable {
   private var reserve: Int { Int(min(space?.reserve ?? 0, 1 << 57)) }
   private var lasting: Int { facts.data + overhead + fragmentation }
   /// How much the process can still grow, with a margin for work that has begun.
-  private var processRoom: Int { limit - reserve / 8 * 3 - Int(clamping: space?.used ?? 0) }
+  private var processRoom: Int { limit - margin - Int(clamping: space?.used ?? 0) }
+  private var margin: Int { max(reserve / 8 * 3, margin(forLogReads: facts.logReads)) }
+  /// It includes the messages that are made of the entries, and is limited so that it cannot empty
+  /// a small cache.
+  private func margin(forLogReads bytes: Int) -> Int { min(reserve / 4 + bytes, reserve) }
   /// How long writes wait for a snapshot: 30 s, and its time at 8 MiB a second on a busy machine.
   private var retentionTimeout: UInt64 {
     UInt64(30 + facts.data >> 23) * 1_000 * nanosecondsPerMillisecond
@@ -118,6 +124,11 @@ struct MemoryAccount: Sendable {
   func lackingBytes(lasting: Int, atOnce: Int) -> Int {
     let room = dataRoom + (facts.evicts ? reserve / 2 : 0)
     return reserved + max(lasting - room, atOnce - processRoom)
+  }
+
+  /// Whether the process has room for reads of the log that need so many bytes, so many times over.
+  func fitsLogReads(_ bytes: Int, times: Int = 1) -> Bool {
+    processRoom + margin - reserved >= times * margin(forLogReads: bytes)
   }
 
   /// How much answers can still take. They leave a part of the reserve for writes.

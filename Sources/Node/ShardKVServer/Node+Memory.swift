@@ -19,10 +19,15 @@ extension Node {
       + usage.partBytes
     (facts.isLeader, facts.isRetaining) = (raft.role == .leader, isRetaining)
     (facts.applied, facts.lastIndex, facts.lacking) = (applied, raft.lastIndex, lackingBytes)
+    facts.logReads = logReadBytes
     facts.isQuiet =
       applied == raft.lastIndex && !isRetaining && !usage.retainsState && disk.flight == nil
       && space.output == 0 && usage.partBytes == 0
     capacity.memory.measured(space, facts, now: now.monotonic)
+    effects.background += disk.logReadQueue.takeDue(
+      fits: capacity.memory.fitsLogReads(facts.logReads), isRetaining: facts.isRetaining,
+      now: now.monotonic
+    ).map { .read($0) }
     raft.bufferBytesMax = max(2 << 20, Int(clamping: space.reserve / 8))
     let spare = capacity.memory.spareBytes
     callers.large.measured(spare: spare, readsOldest: usage.awaitsCommittedWrites)
@@ -74,10 +79,15 @@ extension Node {
   }
 
   /// Whether work waits for the next measurement of the memory.
-  package var awaitsMeasurement: Bool { capacity.memory.holdsWrites && hasRoom || lackingBytes > 0 }
+  package var awaitsMeasurement: Bool {
+    capacity.memory.holdsWrites && hasRoom || lackingBytes > 0 || !disk.logReadQueue.isEmpty
+  }
 
   /// How many bytes of memory answers can still take; not positive if there are none.
   package var answerRoom: Int { capacity.memory.answerRoom }
+
+  /// Whether the process has only the margin for work that has begun.
+  package var isProcessFull: Bool { capacity.memory.isProcessFull }
 
   package var memoryTrimming: MemoryTrimming { capacity.memory.trimming }
 
@@ -93,7 +103,7 @@ extension Node {
   /// Whether the snapshot that is being restored has used up the memory. The leader's state can be
   /// much larger than that of a replica which has been away.
   var isOutgrownBySnapshot: Bool {
-    guard let space = capacity.memory.space, capacity.memory.isProcessFull else { return false }
+    guard let space = capacity.memory.space, isProcessFull else { return false }
     return storedBytes > space.limit / 32
   }
 

@@ -8,9 +8,19 @@ extension Node {
   mutating func orderEntries(_ wanted: WantedEntries) {
     guard !capacity.disk.isLost, let read = disk.journal.readEntries(from: wanted.first.index)
     else { return failedToRead(wanted, "its files are gone") }
-    if disk.logReads[read] == nil { effects.background.append(.read(read)) }
+    let isOrdered = disk.logReads[read] != nil
     disk.logReads[read, default: []].append(NodeDisk.LogRead(wanted: wanted, term: raft.term))
+    guard !isOrdered else { return }
+    // The last measurement may not show what the previous read has left behind.
+    if capacity.memory.fitsLogReads(logReadBytes, times: 2) {
+      effects.background.append(.read(read))
+    } else {
+      disk.logReadQueue.append(read)
+    }
   }
+
+  /// The memory that the ordered reads will need: a segment is there twice while it is decoded.
+  var logReadBytes: Int { disk.logReads.keys.reduce(0) { $0 + 2 * $1.count } }
 
   /// - Returns: whether the read was one of the log.
   mutating func segmentRead(_ read: FileRead, _ bytes: [UInt8]) -> Bool {

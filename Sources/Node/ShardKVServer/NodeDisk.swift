@@ -44,6 +44,7 @@ struct NodeDisk: Sendable {
   var ordered: [FileRead: [WantedSection]] = [:]
   /// The entries that Raft waits for, in the same way.
   var logReads: [FileRead: [LogRead]] = [:]
+  var logReadQueue = LogReadQueue()
 
   /// A request for entries, and the term in which it was made.
   struct LogRead: Sendable {

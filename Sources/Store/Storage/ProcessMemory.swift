@@ -70,14 +70,17 @@ package struct ProcessMemory: Sendable {
   /// Whether the keys take at least 1 MiB more or less than at the last measurement.
   package var hasChanged: Bool { abs(shardkv_blocks_used() - keyBytes) >= 1 << 20 }
 
-  /// `nil`: there is no limit, or the system does not report the use.
-  package mutating func measure(_ now: UInt64) -> Measurement? {
+  /// - Parameter isFull: whether the process must not grow, so that freed memory is returned
+  ///   however long that takes.
+  /// - Returns: `nil` if there is no limit, or the system does not report the use.
+  package mutating func measure(_ now: UInt64, isFull: Bool = false) -> Measurement? {
     keyBytes = shardkv_blocks_used()
     guard let limit = limit(now), var used = Self.used else { return nil }
     // A follower cannot wait until it needs the memory: it must apply whatever its leader had room
     // for.
     let expected = UInt64(clamping: keyBytes + otherBytes) + (keptBytes ?? 0)
-    if used > limit / 2, used > expected + limit / 32 {
+    if used > limit / 2, used > expected + limit / (isFull ? 64 : 32) {
+      if isFull { trimming = SlowCall() }
       giveBack(now, isUrgent: true)
       if keptBytes == nil { used = Self.used ?? used }
     }

@@ -6,6 +6,7 @@ import functools
 import os
 import pathlib
 import re
+import signal
 import time
 
 import pytest
@@ -133,6 +134,11 @@ class Cache:
     with pytest.raises(redis.ResponseError, match="needs more than"):
       self.client().eval("local t = {} for i = 1, 2000 do t[i] = string.rep('x', 1e6) .. i end", 0)
 
+  def await_catch_up(self, follower):
+    last = int(self.store.node_status(self.store.wait_leader(1))["lastIndex"])
+    wait_for(lambda: int(self.store.node_status(follower)["appliedIndex"]) >= last, 120,
+             "the follower does not catch up")
+
   def check(self, may_start_over=False):
     peaks = {node: peak(self.store, node) for node in self.nodes}
     print("\nMiB:", {node: most // MIB for node, most in peaks.items()}, "leader:",
@@ -202,12 +208,25 @@ def test_a_follower_that_was_down_needs_no_snapshot(cache):
   status = cache.store.node_status(leader)
   assert int(status["snapshotIndex"]) > int(before["lastIndex"])
   cache.store.control("start", follower)
-  wait_for(
-    lambda: int(cache.store.node_status(follower)["appliedIndex"]) >= int(status["lastIndex"]), 120,
-    "the follower does not catch up")
+  cache.await_catch_up(follower)
   # Only the leader that it has left knows what it lacks.
   if cache.store.node_status(leader)["term"] == before["term"]:
     assert "restored the leader's snapshot" not in cache.store.logs()
+  cache.check()
+
+
+@pytest.mark.parametrize("depth", [1, 10])
+def test_a_follower_that_lags_applies_larger_values(cache, depth):
+  """Its leader evicts without hearing of its shortage. Pipelines make the segments longer that the
+  leader must read for it."""
+  cache.write("small", 500, 0.9, depth=1000)
+  follower = cache.follower()
+  os.kill(cache.store.process(follower), signal.SIGSTOP)
+  try:
+    cache.write("large", 1_000_000, 0.5, depth)
+  finally:
+    os.kill(cache.store.process(follower), signal.SIGCONT)
+  cache.await_catch_up(follower)
   cache.check()
 
 
