@@ -92,6 +92,26 @@ struct AtomicRunScenarios {
     #expect(count <= 7)
   }
 
+  /// Each script increments the same keys of both groups, so it must find them all equal.
+  @Test func undeclaredKeysAreAtomicWithRedirects() throws {
+    let two = try TransactionLab(groups: 2, redirects: true)
+    let keys = try (1...2).map { try two.keys(of: $0) }
+    let counters = keys.flatMap { $0.dropFirst() }
+    var replies: [RESPReply] = []
+    for group in 1...2 {
+      let line = "SADD \(keys[group - 1][0]) " + counters.joined(separator: " ")
+      #expect(try two.client(at: group).ask(line) == .integer(6))
+    }
+    for number in 0..<20 {
+      try two.client(at: 1 + number % 2).begin("EVAL each,incr,k1 1 \(keys[number % 2][0])") {
+        if case .reply(let reply) = $0 { replies.append(reply) }
+      }
+    }
+    try two.lab.require("all scripts") { replies.count == 20 }
+    let expected = (1...20).map { count in RESPReply.array(counters.map { _ in .integer(count) }) }
+    #expect(Set(replies) == Set(expected))
+  }
+
   /// The guess that the key is missing leads to the other group, which is down.
   @Test func aWrongGuessDoesNotFailAScript() throws {
     let three = try TransactionLab(groups: 3)

@@ -8,16 +8,18 @@ import Wire
 
 @testable import Simulation
 
-/// Groups with Redis ports and routing `proxy`, each with two shards.
+/// Groups with Redis ports, each with two shards. The routing is `proxy` by default.
 struct TransactionLab {
   let lab: LabCluster
   let groups: [GroupID]
 
   /// - Parameter replicas: in each group. With one, a group's steps happen in a known order.
-  init(groups count: Int, replicas: Int = 1, level: FeatureLevel = .newest) throws {
+  init(
+    groups count: Int, replicas: Int = 1, level: FeatureLevel = .newest, redirects: Bool = false
+  ) throws {
     let groups = (1...count).map { GroupID(UInt32($0)) }
     lab = try LabCluster.with(groups: groups, shards: 2 * count) {
-      ($0.redis, $0.programLevel, $0.controllers) = (.proxy, level, 1)
+      ($0.redis, $0.programLevel, $0.controllers) = (redirects ? .redirect : .proxy, level, 1)
       $0.groups = groups.map { ($0, replicas) }
     }
     self.groups = groups
