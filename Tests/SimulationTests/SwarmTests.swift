@@ -61,6 +61,10 @@ struct SwarmTests {
     #expect(result.failure == nil && result.totals[.slowFollowers] == 1)
   }
 
+  @Test func aGroupThatHasNotBegunKeepsAllReplicasInTheCore() {
+    #expect(SwarmRun(SwarmOptions(seed: 1_210_332, seconds: 20)).run().failure == nil)
+  }
+
   @Test func nodesEvictAndRunShortOfMemoryUnderFaults() {
     var totals = SwarmTotals()
     for seed in 1...20 as ClosedRange<UInt64> where totals[.evictedKeys] == 0 {

@@ -22,9 +22,9 @@ extension Nemesis {
     calm()
     var isInCore = simulator.hosts.map { !cluster.isReplica($0.index) }
     for group in cluster.plan.groups.indices {
-      // A group with a replica in doubt may need all of its replicas.
+      // A group with a replica in doubt may need all of its replicas, and so does a new one.
       let members = cluster.intactMembers(of: group).filter(cluster.canStart)
-      if members.contains(where: cluster.isInDoubt) {
+      if members.contains(where: cluster.isInDoubt) || cluster.watches[group].furthest == .zero {
         for replica in members { isInCore[replica.host.index] = true }
         continue
       }
