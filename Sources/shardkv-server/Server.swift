@@ -152,7 +152,7 @@ struct Server: ~Copyable {
     }
   }
 
-  /// A turn that takes longer is reported to the node.
+  /// Work that takes longer is reported to the node.
   private static var busyNanoseconds: UInt64 { 100 * nanosecondsPerMillisecond }
 
   private static var signalAdvice: String {
@@ -212,6 +212,11 @@ struct Server: ~Copyable {
       deadline = min(node.nextDeadline, measureAt, stopAt ?? .max, isWatching ? lookAtRoomAt : .max)
     }
     loop.poll(until: deadline, into: &links)
+    let now = loop.wokeAt
+    let hasChanged =
+      writtenBytes >= Self.lookAtRoomBytes || memory.hasChanged
+      || abs(loop.pendingBytes - measuredOutput) >= Self.lookAtRoomBytes
+    let room = now >= lookAtRoomAt || hasChanged ? measureRoom(now) : []
     encryption.tellFailures(of: loop, log)
     tellRefusals()
     for number in loop.takeSignals() {
@@ -233,13 +238,7 @@ struct Server: ~Copyable {
     // Threads' results precede the messages of this wait.
     inputs += storage.takeResults()
     inputs += scripts.takeResults()
-    let now = loop.wokeAt
-    let hasChanged =
-      writtenBytes >= Self.lookAtRoomBytes || memory.hasChanged
-      || abs(loop.pendingBytes - measuredOutput) >= Self.lookAtRoomBytes
-    if now >= lookAtRoomAt || hasChanged {
-      measureRoom(now)
-    }
+    if !room.isEmpty { inputs += room }
     for link in links { inputs.append(.link(link)) }
     if now >= measureAt {
       measureAt = now + Self.measureNanoseconds
@@ -252,22 +251,36 @@ struct Server: ~Copyable {
     links.removeEach()
   }
 
-  /// Reports the free disk space and memory.
-  private mutating func measureRoom(_ now: UInt64) {
+  /// Measures the free disk space and memory. It may poll again, so take signals and the results of
+  /// threads afterwards.
+  private mutating func measureRoom(_ now: UInt64) -> [NodeInput] {
     lookedAtRoomAt = now
     (writtenBytes, measuredOutput) = (0, loop.pendingBytes)
-    if let space = storage.space() { inputs.append(.diskSpace(space)) }
-    if node.memoryTrimming != .none {
-      memory.giveBack(now, isUrgent: node.memoryTrimming == .urgent)
-    }
-    guard let use = memory.measure(now, isFull: node.isProcessFull) else { return }
+    let disk: [NodeInput] = storage.space().map { [.diskSpace($0)] } ?? []
+    guard let use = measureMemory(now) else { return disk }
     var space = MemorySpace(used: use.used, limit: use.limit, allocated: use.allocated)
-    (space.isExact, space.output) = (use.isExact, loop.pendingBytes)
-    inputs.append(.memorySpace(space))
+    (space.isExact, space.isTrimmed, space.output) = (use.isExact, use.isTrimmed, loop.pendingBytes)
     // Clients that read are slowed down long before any connection is closed.
     loop.limits.outputSoftMax = max(
       64 << 10, min(LoopLimits.store.outputSoftMax, node.answerRoom / 16))
     loop.limits.outputTotalMax = 2 * space.outputMax
+    return disk + [.memorySpace(space)]
+  }
+
+  /// With millions of free blocks this takes longer than followers wait for a heartbeat.
+  private mutating func measureMemory(_ now: UInt64) -> ProcessMemory.Measurement? {
+    heartbeats.begin(now)
+    if node.memoryTrimming != .none {
+      memory.giveBack(now, isUrgent: node.memoryTrimming == .urgent)
+    }
+    let use = memory.measure(now, isFull: node.isProcessFull)
+    heartbeats.end()
+    if case let end = Loop.monotonic(), end > now + Self.busyNanoseconds {
+      inputs.append(.wasBusy(end - now))
+      // Without what has arrived in the meantime, the other replicas would seem silent.
+      loop.poll(until: 0, into: &links)
+    }
+    return use
   }
 
   private mutating func openLatePort() {

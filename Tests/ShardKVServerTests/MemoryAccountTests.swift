@@ -10,6 +10,7 @@ struct MemoryAccountTests {
   private struct Process {
     var account = MemoryAccount()
     var facts = MemoryAccount.Facts()
+    var isOnlyTrimmed = false
     private var now: UInt64 = 1
 
     /// A leader whose program takes 6 MiB.
@@ -23,8 +24,9 @@ struct MemoryAccountTests {
       now += UInt64(seconds * 1e9)
       facts.data = data << 20
       let allocated = UInt64(6 + data + more) << 20
-      let space = MemorySpace(
+      var space = MemorySpace(
         used: allocated + UInt64(free) << 20, limit: 256 << 20, allocated: allocated)
+      (space.isExact, space.isTrimmed) = (!isOnlyTrimmed, isOnlyTrimmed)
       account.measured(space, facts, now: now)
     }
 
@@ -145,8 +147,10 @@ struct MemoryAccountTests {
     #expect(!store.account.holdsWrites)
   }
 
-  @Test func aCacheEvictsMoreAndMoreForALargeRequest() {
+  @Test(arguments: [false, true]) func aCacheEvictsMoreAndMoreForALargeRequest(isOnlyTrimmed: Bool)
+  {
     var cache = Process(evicts: true)
+    cache.isOnlyTrimmed = isOnlyTrimmed
     cache.facts.lacking = 8 << 20
     var sizes = [210]
     for _ in 0..<4 {

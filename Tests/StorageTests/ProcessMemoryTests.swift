@@ -50,4 +50,20 @@ struct ProcessMemoryTests {
     var none = ProcessMemory(limit: 0)
     #expect(none.measure(1) == nil)
   }
+
+  @Test(arguments: [true, false])
+  func slowCountsTakeOnlyAPartOfTheTime(isTrimming: Bool) {
+    let millisecond: UInt64 = 1_000_000
+    var (pacing, now, counts) = (AllocatorPacing(), millisecond, 0)
+    while now < 100_000 * millisecond {
+      now += 2 * millisecond
+      if isTrimming, pacing.mayTrim(isUrgent: true, now: now) {
+        pacing.lastTrim = now - millisecond..<now
+      }
+      guard pacing.mayCount(isNearLimit: true, now: now) else { continue }
+      pacing.lastCount = now..<now + 100 * millisecond
+      (now, counts) = (pacing.lastCount.upperBound, counts + 1)
+    }
+    #expect(counts == (isTrimming ? 91 : 20))
+  }
 }

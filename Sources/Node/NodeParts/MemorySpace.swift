@@ -8,6 +8,9 @@ package struct MemorySpace: Hashable, Sendable {
   package var allocated: UInt64
   /// `false`: ``allocated`` is an earlier measurement, corrected only by the changes of the keys.
   package var isExact = true
+  /// Whether the allocator has just returned its free memory, so that ``used`` shows what the
+  /// deletes so far have achieved.
+  package var isTrimmed = false
   /// The bytes that wait to be sent on connections.
   package var output = 0
 

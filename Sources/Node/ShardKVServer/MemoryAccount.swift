@@ -244,7 +244,8 @@ struct MemoryAccount: Sendable {
     let lacking = max(excess, max(facts.lacking, -processRoom - facts.requests) - space.output)
     guard facts.evicts, lacking > 0 else { return pressure = 0 }
     guard !facts.isRetaining, facts.data <= dataMax + reserve / 16,
-      now >= pressureAt + (space.isExact ? Self.pressurePause : Self.pressurePauseMax)
+      now >= pressureAt
+        + (space.isExact || space.isTrimmed ? Self.pressurePause : Self.pressurePauseMax)
     else { return }
     let step = max(lacking / 2, pressure / 2, reserve / 32)
     pressure = min(limit, pressure + max(0, dataMax - facts.data) + step)

@@ -17,6 +17,8 @@ package struct ProcessMemory: Sendable {
     package let allocated: UInt64
     /// `false`: `allocated` is an earlier value, corrected by the changes of the keys.
     package let isExact: Bool
+    /// Whether free memory was returned to the system since the last measurement.
+    package let isTrimmed: Bool
   }
 
   /// Bytes; 0: no limit.
@@ -31,28 +33,9 @@ package struct ProcessMemory: Sendable {
   /// The free memory that the allocator could not return, or less if it was used since; `nil`: it
   /// was just asked to.
   private var keptBytes: UInt64? = 0
-  private var counting = SlowCall()
-  private var trimming = SlowCall()
+  private var pacing = AllocatorPacing()
 
   private static let lookNanoseconds: UInt64 = 1_000 * nanosecondsPerMillisecond
-
-  /// A call that blocks all allocations, so that it may only take a part of the time.
-  private struct SlowCall: Sendable {
-    private var end: UInt64 = 0
-    private var duration: UInt64 = 0
-
-    /// Makes the call unless the last one was less than `factor` times its duration ago, or less
-    /// than `factor` milliseconds.
-    /// - Returns: whether it did.
-    mutating func make(factor: UInt64, _ now: UInt64, _ call: () -> Void) -> Bool {
-      guard now >= end + factor * max(duration, nanosecondsPerMillisecond) else { return false }
-      let begin = Loop.monotonic()
-      call()
-      end = Loop.monotonic()
-      duration = end - begin
-      return true
-    }
-  }
 
   /// - Parameter limit: a limit besides those of the system; 0: none at all.
   package init(limit: UInt64?) { given = limit }
@@ -80,30 +63,33 @@ package struct ProcessMemory: Sendable {
     // for.
     let expected = UInt64(clamping: keyBytes + otherBytes) + (keptBytes ?? 0)
     if used > limit / 2, used > expected + limit / (isFull ? 64 : 32) {
-      if isFull { trimming = SlowCall() }
-      giveBack(now, isUrgent: true)
+      if isFull { trim() } else { giveBack(now, isUrgent: true) }
       if keptBytes == nil { used = Self.used ?? used }
     }
-    // Far below the limit, nothing depends on how much of the memory is free.
-    let keyBytes = keyBytes
-    var otherBytes = otherBytes
-    defer { self.otherBytes = otherBytes }
-    let isExact = counting.make(factor: used < limit / 2 ? 1_000 : 50, now) {
+    let isExact = pacing.mayCount(isNearLimit: used >= limit / 2, now: now)
+    if isExact {
+      let begin = Loop.monotonic()
       otherBytes = Int(clamping: allocatedBytes()) - keyBytes - shardkv_blocks_spare()
+      pacing.lastCount = begin..<Loop.monotonic()
     }
     let allocated = min(used, UInt64(clamping: keyBytes + otherBytes))
+    let isTrimmed = keptBytes == nil
     keptBytes = min(keptBytes ?? .max, used - allocated)
-    return Measurement(used: used, limit: limit, allocated: allocated, isExact: isExact)
+    return Measurement(
+      used: used, limit: limit, allocated: allocated, isExact: isExact, isTrimmed: isTrimmed)
   }
 
   /// Returns freed memory to the system: in a tenth of the time if clients wait for that, otherwise
   /// at most once a second.
   package mutating func giveBack(_ now: UInt64, isUrgent: Bool) {
-    let isDone = trimming.make(factor: isUrgent ? 10 : 1_000, now) {
-      shardkv_blocks_drop_spare()
-      giveFreeMemoryBack()
-    }
-    if isDone { (counting, keptBytes) = (SlowCall(), nil) }
+    if pacing.mayTrim(isUrgent: isUrgent, now: now) { trim() }
+  }
+
+  private mutating func trim() {
+    let begin = Loop.monotonic()
+    shardkv_blocks_drop_spare()
+    giveFreeMemoryBack()
+    (pacing.lastTrim, keptBytes) = (begin..<Loop.monotonic(), nil)
   }
 
   /// Bytes of anonymous, unshared memory.
