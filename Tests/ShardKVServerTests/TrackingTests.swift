@@ -26,6 +26,18 @@ struct TrackingTests {
     #expect(leader.text(reader) == "")
   }
 
+  @Test func theClientThatFillsTheTableIsToldToForgetAll() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let reader = leader.seat.table.redis(1)
+    _ = try leader.ask("HELLO 3\r\nCLIENT TRACKING on", reader)
+    var heard = ""
+    for batch in 0...40 {
+      let keys = (0..<5_000).map { "\(batch):\($0)" }
+      heard += try leader.ask("EXISTS " + keys.joined(separator: " "), reader)
+    }
+    #expect(heard == String(repeating: ":0;", count: 40) + ">2;$10;invalidate;_;:0;")
+  }
+
   @Test func clientsChooseWhatTheyHear() throws {
     var leader = try UpgradedLeader.make(isProxy: true)
     let (one, two) = (leader.seat.table.redis(1), leader.seat.table.redis(2))

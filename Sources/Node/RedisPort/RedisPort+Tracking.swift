@@ -32,7 +32,6 @@ extension RedisPort {
   /// Call this before the client's request is carried out.
   mutating func track(_ keys: some Sequence<[UInt8]>, readBy client: RedisClient) {
     guard client.session.isTracked, !(client.session.tracking?.isBroadcast ?? true) else { return }
-    if server.tracking.isFull { invalidateAll() }
     for key in keys { server.tracking.note(key, readBy: client.connection) }
   }
 

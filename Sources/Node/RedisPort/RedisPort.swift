@@ -292,6 +292,8 @@ package struct RedisPort: Sendable {
   /// Returns what must be done on connections, and the new log lines.
   package mutating func flush(into links: inout [LinkEffect], _ events: inout [LogEvent]) {
     if !lostSubscribers.isEmpty { closeLostSubscribers() }
+    // Not when a key is noted: its reader is taken out then, and would not be told.
+    if server.tracking.isFull { invalidateAll() }
     clients.flush(into: &links, now: now.monotonic)
     if !self.events.isEmpty {
       events += self.events
