@@ -226,6 +226,8 @@ extension RedisPort {
       let isUnknowing = !replica.isLeader && !replica.isCaughtUp
       if isUnknowing, answersHere(client.pipeline, client.session) {
         fail(client, Self.loading)
+      } else if replica.leader != nil, configuration.owner(of: Self.keyless) == .none {
+        fail(client, Self.noGroup)
       } else {
         fail(client, replica.leader == nil ? Self.noLeader : Self.notReady)
       }

@@ -18,6 +18,11 @@ extension RedisPort {
       "TRYAGAIN the keys are moving to another group, or a transaction has locked them; nothing "
         + "was changed")
   }
+  static var noGroup: CommandError {
+    CommandError(
+      "CLUSTERDOWN Hash slot not served: this node knows of no group that has joined the cluster; "
+        + "see 'shardkv-cli status'")
+  }
   static var overloaded: CommandError {
     CommandError("TRYAGAIN this server has too many waiting requests; nothing was changed")
   }

@@ -56,7 +56,8 @@ extension ImportParser {
     return nil
   }
 
-  private static let replacing = ["set", "setex", "psetex", "restore", "del", "unlink"]
+  private static let storing = ["set", "setex", "psetex", "restore"]
+  private static let replacing = storing + ["del", "unlink"]
   private static let expiring = ["expire", "pexpire", "expireat", "pexpireat", "persist"]
 
   /// `nil`: the command selected a database, has a library, or belongs to an unfinished collection.
@@ -92,13 +93,14 @@ extension ImportParser {
       return nil
     } else if builds {
       if try collections.isLate(command, key) {
-        return ImportItem(place: commands, command: command)
+        return ImportItem(place: commands, command: command, storesKey: false)
       }
       _ = try collections.run(command, on: key, now: now)
       return ImportItem(place: commands, command: command, isFirstOfMany: true)
     }
     let isOver = try Self.checked(arguments, now: now).isOver
-    return ImportItem(place: commands, command: command, isOver: isOver)
+    return ImportItem(
+      place: commands, command: command, isOver: isOver, storesKey: Self.storing.contains(name))
   }
 
   /// The most bytes of all libraries in a file, which is more than a group can store.

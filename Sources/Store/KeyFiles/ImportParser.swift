@@ -16,6 +16,8 @@ package struct ImportItem {
   var isFirstOfMany = false
   /// Whether the command's expiry time is over, so that it would delete the key.
   var isOver = false
+  /// `false`: the command deletes a key, or changes one that an earlier command has stored.
+  var storesKey = true
 
   /// An estimate that includes overhead.
   var bytes: Int { 64 + command.arguments.cost }

@@ -25,7 +25,7 @@ package struct ImportQueue {
   /// Bytes waiting and under way.
   package private(set) var bytes = 0
   private(set) var count = 0
-  /// Stored keys.
+  /// Stored keys. One that the file replaces counts again.
   package private(set) var doneCount = 0
   /// The first command in the file that the store refused.
   package private(set) var refusal: (place: Int, reason: String)?
@@ -81,7 +81,7 @@ package struct ImportQueue {
       count -= 1
       if case .error(let text, _) = reply {
         if item.place < refusal?.place ?? .max { refusal = (item.place, reason(text)) }
-      } else {
+      } else if item.storesKey {
         doneCount += 1
       }
     }

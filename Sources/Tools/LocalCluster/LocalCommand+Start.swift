@@ -39,7 +39,12 @@ extension LocalCommand {
       try stay(lock)
     } catch {
       guard error.code == .interrupted else { throw error }
-      try interrupted()
+      try stopOwnNodes()
+      // That is how service managers and container engines ask for a regular stop.
+      if patience.received == SIGTERM, !command.isOn("detach") { return }
+      var stopped = Failure(.interrupted, "interrupted")
+      stopped.isLogged = true
+      throw stopped
     }
   }
 
@@ -118,18 +123,13 @@ extension LocalCommand {
     say("stopped by '\(caller.command) down'")
   }
 
-  private func interrupted() throws(Failure) {
-    var stopped = Failure(.interrupted, "interrupted")
-    stopped.isLogged = true
+  private func stopOwnNodes() throws(Failure) {
     patience.heedNothing()
     // Another `up` has taken over the nodes.
-    if let other = attached, other.id != getpid(), other.stat != nil {
-      throw stopped
-    }
+    if let other = attached, other.id != getpid(), other.stat != nil { return }
     say("\nStopping every node (the data stays in \(folder.path)) ...")
     try folder.stop(folder.nodeFolders, patience)
     try Files.delete(folder.file("attached"))
-    throw stopped
   }
 
   /// The `up` process of the cluster, which may have ended.

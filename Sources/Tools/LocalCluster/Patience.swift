@@ -6,6 +6,8 @@ final class Patience {
   private var watched = sigset_t()
   /// The signal mask before this object, for child processes.
   private(set) var inherited = sigset_t()
+  /// The signal that has ended a wait; `nil`: none has.
+  private(set) var received: Int32?
   /// The time between polls.
   private static let nap = timespec(tv_sec: 0, tv_nsec: 20_000_000)
 
@@ -40,7 +42,12 @@ final class Patience {
   func signal() -> Int32 {
     while true {
       let number = sigwaitinfo(&watched, nil)
-      if number == SIGCHLD { reap() } else if number > 0 { return number }
+      if number == SIGCHLD {
+        reap()
+      } else if number > 0 {
+        received = number
+        return number
+      }
     }
   }
 
@@ -57,7 +64,9 @@ final class Patience {
   func nap() throws(Failure) {
     var span = Self.nap
     let number = sigtimedwait(&watched, nil, &span)
-    if number > 0, number != SIGCHLD { throw Failure(.interrupted, "interrupted") }
+    guard number > 0, number != SIGCHLD else { return }
+    received = number
+    throw Failure(.interrupted, "interrupted")
   }
 
   /// Collects ended child processes.

@@ -3,9 +3,13 @@
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 
-from processes import PATIENCE, SERVER, wait_for
+import pytest
+
+from processes import PATIENCE, SERVER, is_listening, wait_for
+from resp import Connection
 
 KEYS = [f"key{number}" for number in range(50)]
 
@@ -125,3 +129,35 @@ def test_changes_that_cannot_be_made_are_refused(start_store):
   cli.expect(69, "Group 1 has lost its majority", "status", "--check")
   store.control("start", "g1n1", "g1n2")
   store.patient("health")
+
+
+def test_import_counts_keys_and_not_commands(start_store):
+  store = start_store(groups=1, controllers=1)
+  # The set is stored before its later members arrive.
+  lines = ["DEL set", "SADD set a", *(f"SET k{number} v" for number in range(40)),
+           "EXPIRE k1 1000", "SADD set b", "SADD set c"]
+  text = "".join(
+    f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
+    for words in map(str.split, lines))
+  store.patient.expect(0, "41 keys imported", "import", given=text)
+
+
+@pytest.mark.parametrize("number, code", [(signal.SIGTERM, 0), (signal.SIGHUP, 130)])
+def test_only_sigterm_is_a_regular_end_of_a_local_cluster(start_store, number, code):
+  store = start_store(groups=1, controllers=1)
+  process = store.control.start("up", log="up.log")
+  wait_for(lambda: "Ctrl-C stops" in pathlib.Path("up.log").read_text(), 60, "it does not attach")
+  process.send_signal(number)
+  assert process.wait(60) == code
+  assert not is_listening(store.port("g1n1"))
+
+
+def test_redis_clients_learn_that_no_group_has_joined(ports):
+  controller, replica, port = (next(ports) for _ in range(3))
+  for group, own, more in ((0, controller, ""), (1, replica, f"+{port}")):
+    SERVER.start(
+      "run", "--create", f"--data=data{group}", "--cluster=shop", f"--group={group}",
+      f"--members=127.0.0.1:{own}{more}", f"--self=127.0.0.1:{own}", "--redis-routing=proxy",
+      f"--controllers=127.0.0.1:{controller}", log=f"{group}.log")
+  wait_for(lambda: is_listening(port), 60, "no Redis port")
+  assert b"no group that has joined" in Connection(("127.0.0.1", port)).ask("GET", "a").content
