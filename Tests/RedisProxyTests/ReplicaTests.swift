@@ -128,4 +128,16 @@ struct ReplicaTests {
     let portKinds = Set(proxy.addresses.keys.filter { !old.contains($0) }.map(\.portKind))
     #expect(portKinds == [.secureProxyBackends, .secureProxyChecks])
   }
+
+  @Test func aReplicaThatLosesItsMasterGetsNoMoreReads() throws {
+    var (proxy, client) = try begin()
+    for link in ["connected", "connect"] {
+      proxy.pass(milliseconds: 1_000)
+      proxy.ask(client, "GET a")
+      #expect(try proxy.taken(by: 3) == ["ROLE", "GET a"])
+      try proxy.answer(3, "*5;$5;slave;$1;h;:7002;$\(link.count);\(link);:9;$3;old;")
+    }
+    #expect(proxy.text(sent: client) == "$3;old;")
+    #expect(try proxy.taken(by: 2) == ["GET a"])
+  }
 }

@@ -119,6 +119,7 @@ extension RedisProxy {
     let call = upstream.calls[0]
     upstream.calls.removeFirst()
     pendingBytes -= Int(call.length)
+    if call.flags.contains(.asksRole) { return take(role: bytes[range], of: upstream) }
     upstream.tally.answers &+= 1
     upstream.tally.firstByte.record(nanoseconds: now.monotonic - min(now.monotonic, call.since))
     if call.flags.contains(.asksNumber) {

@@ -67,6 +67,27 @@ extension RedisProxy {
 
   private static var avoidedNanoseconds: UInt64 { 1_000 * nanosecondsPerMillisecond }
 
+  /// A replica that has lost its master goes on answering reads, and tells only those who ask.
+  mutating func askRoleIfDue(of upstream: Upstream) {
+    guard upstream.isReady, upstreams.isShared(upstream),
+      now.monotonic >= upstream.roleAskedAt + Self.roleInterval
+    else { return }
+    upstream.roleAskedAt = now.monotonic
+    let bytes: [UInt8] = RESPRequest([Array("ROLE".utf8)]).bytes
+    let call = Call(requester: .nobody, slot: 0, flags: .asksRole, since: now.monotonic)
+    send(call, bytes, 0..<bytes.count, on: upstream)
+  }
+
+  private static var roleInterval: UInt64 { 1_000 * nanosecondsPerMillisecond }
+
+  /// Takes the answer to ``askRoleIfDue(of:)``. If it is bad, the master gets the reads behind it.
+  @inline(never)
+  mutating func take(role: ArraySlice<UInt8>, of upstream: Upstream) {
+    guard !Self.isInSync(role: role) else { return }
+    avoid(upstream)
+    lose(upstream, .stale, "this replica is not in sync with its master")
+  }
+
   /// The requests after the login on a connection for reads.
   static let replicaGreeting = ["READONLY", "ROLE"].map { RESPRequest([Array($0.utf8)]) }
 

@@ -216,6 +216,7 @@ extension RedisProxy {
         }
       case .closed: break
       }
+      if upstream.master != nil { askRoleIfDue(of: upstream) }
     }
     checkAt = everyone.isEmpty ? .max : now + Self.checkInterval
     arrangeSubscriptions()

@@ -60,5 +60,7 @@ struct Call: Sendable {
     static let asksNumber = Flags(rawValue: 1 << 11)
     /// A replica may answer the call's first attempt.
     static let fitsReplica = Flags(rawValue: 1 << 12)
+    /// ROLE, which tells the proxy whether a replica is still connected to its master.
+    static let asksRole = Flags(rawValue: 1 << 13)
   }
 }

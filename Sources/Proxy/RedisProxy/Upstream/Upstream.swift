@@ -65,6 +65,8 @@ final class Upstream: @unchecked Sendable {
   @exclusivity(unchecked) var feed: Feed?
   /// The node's number for the connection, as CLIENT UNBLOCK needs it; `nil`: unknown.
   @exclusivity(unchecked) var number: Int64?
+  /// When a replica was last sent ROLE, in monotonic nanoseconds.
+  @exclusivity(unchecked) var roleAskedAt: UInt64
   /// Whether all clients shared the connection until a long answer arrived. It ends with its last
   /// call.
   @exclusivity(unchecked) var isRelieved = false
@@ -88,6 +90,7 @@ final class Upstream: @unchecked Sendable {
     self.address = address
     self.version = version
     openedAt = now
+    roleAskedAt = now
     activeAt = now
     replies = ReplyCutter(bytesMax: answerBytesMax)
   }
