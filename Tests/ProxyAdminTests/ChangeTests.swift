@@ -109,7 +109,7 @@ struct ChangeTests {
 
   /// A page of a foreign site can have the browser of somebody send requests to here.
   @Test mutating func pagesOfForeignSitesChangeNothing() {
-    port = Port { $0.hosts = ["Proxy.example"] }
+    port = Port { $0.hosts = ["Proxy.example."] }
     let drain = "POST /backends/10.0.0.1:80/drain"
     for (host, origin) in [
       ("127.0.0.1:9900", "http://evil.example"), ("127.0.0.1:9900", "null"),

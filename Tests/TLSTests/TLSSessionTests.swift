@@ -107,7 +107,9 @@ struct TLSSessionTests {
   }
 
   @Test func addressesAreVerifiedLikeNames() throws {
-    for (name, isRight) in [("127.0.0.1", true), ("127.0.0.2", false), ("db1", true)] {
+    for (name, isRight) in [
+      ("127.0.0.1", true), ("127.0.0.2", false), ("db1", true), ("db1.", true),
+    ] {
       var pair = try Pair(certificates.server("db1"), certificates.client(), name: name)
       pair.talk()
       #expect(pair.client.isReady == isRight, "\(name)")

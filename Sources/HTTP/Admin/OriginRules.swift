@@ -13,7 +13,8 @@ package struct OriginRules: Sendable {
   ///   - hosts: names by which the server may be called, besides `localhost` and all IP addresses.
   ///   - setting: what people add names to, as they write it.
   package init(hosts: [String], setting: String) {
-    self.hosts = Set(["localhost"] + hosts.map { $0.lowercased() })
+    self.hosts = Set(
+      ["localhost"] + hosts.map { $0.dropLast($0.hasSuffix(".") ? 1 : 0).lowercased() })
     self.setting = setting
   }
 

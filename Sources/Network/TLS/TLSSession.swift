@@ -61,7 +61,8 @@ package final class TLSSession {
     library.sessions.setBuffers(session, received, sealed)
     self.context = context
     self.peer = peer
-    self.name = name
+    // A final dot is only for the resolver: certificates and SNI have none (RFC 6066, section 3).
+    self.name = name.map { $0.hasSuffix(".") ? String($0.dropLast()) : $0 }
     self.session = session
     self.received = received
     self.sealed = sealed
