@@ -10,12 +10,14 @@ struct GivenProxy<Mode: ProxyMode>: Sendable {
   let effective: EffectiveSettings
   let process: ProcessSettings
   let settings: Mode.Worker.Settings
+  let warnings: [String]
 
   /// Throws with all mistakes in the settings.
   init(_ source: inout SettingsSource) throws(Failure) {
     var reading = try source.reading()
     process = ProcessSettings(&reading)
     settings = Mode.settings(&reading)
+    warnings = reading.warnings
     effective = try reading.settled()
   }
 

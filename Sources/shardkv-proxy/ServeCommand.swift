@@ -18,10 +18,12 @@ func serve<Mode: ProxyMode>(_ mode: Mode.Type, _ command: ParsedCommand) throws(
   let certificates = try ProxyCertificates(given)
   if command.isOn("test") {
     try certificates.check()
+    for warning in given.warnings { EventLog.put("warning: \(warning)\n", on: STDERR_FILENO) }
     EventLog.put("The settings are valid.\n", on: STDOUT_FILENO)
     return
   }
   let log = try EventLog(given.effective)
+  for warning in given.warnings { log.write(.warning, warning) }
   var limits = LoopLimits()
   // Health checks have their own deadlines.
   limits.connectTimeout = 5_000 * nanosecondsPerMillisecond

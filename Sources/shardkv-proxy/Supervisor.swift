@@ -234,6 +234,7 @@ extension Supervisor {
       admin.facts.settingsReadAt = Loop.now().wall
       portNotices = sockets.notices(new)
       admin.facts.reloadProblem = nil
+      for warning in new.warnings { log.write(.warning, warning) }
       if changes.isEmpty { log.write(.info, "\(cause), but no setting is different") }
       for change in changes {
         log.write(

@@ -180,4 +180,22 @@ struct HealthStateTests {
       #expect(state.isHealthy == healthy, "step \(step)")
     }
   }
+
+  @Test(arguments: [true, false])
+  func noBackendGetsManyTurnsInARowAfterTheWeightsHaveShrunk(isByFailure: Bool) {
+    for turns in [1, 2, 50] {
+      var pool = BackendPool()
+      let weight: UInt16 = isByFailure ? 1 : 100
+      pool.update([
+        Backend("a:1", weight: 100), Backend("b:1", weight: weight), Backend("c:1", weight: weight),
+      ])
+      for _ in 0..<turns { _ = pool.choose(now: 1) }
+      if isByFailure {
+        pool.observe(BackendAddress("a:1"), isHealthy: false)
+      } else {
+        for peer in pool.peers { pool.setWeight(peer.address, 1) }
+      }
+      #expect(Set((0..<5).map { _ in pool.choose(now: 1) }).count == (isByFailure ? 2 : 3))
+    }
+  }
 }

@@ -188,7 +188,7 @@ struct HTTPOptionsTests {
       connect-timeout = "1m"
       """
     ).workers
-    #expect(workers.pools.map(\.stickyCookie) == ["at", "at-my_api"])
+    #expect(workers.pools.map(\.stickyCookie?.name) == ["at", "at-my_api"])
     #expect(workers.pools.map(\.retriesOn) == [[502, 503], []])
     #expect(workers.pools.map(\.check?.weightField) == ["X-Weight", "X-Weight"])
     #expect(workers.pools[1].balance == .hash(.query("User")))
@@ -201,6 +201,10 @@ struct HTTPOptionsTests {
 
   @Test(arguments: [
     (["--sticky-cookie", "a; Secure"], "write only a name"),
+    (
+      ["--sticky-cookie=a", "--sticky-cookie-same-site=none", "--sticky-cookie-secure=never"],
+      "SameSite=None without Secure"
+    ),
     (["--retry-on", "200"], "retry-on '200': write a status from 400 to 599"),
     (["--hash-key", "query:"], "query:NAME"),
     (["--health-weight-header", "W", "--health-interval", "0"], "without health checks"),

@@ -116,6 +116,23 @@ package struct BackendPool: Sendable {
     primary.pick(policy, choice) ?? backup.pick(policy, choice)
   }
 
+  /// The backend that a hash policy chooses for this key while no backend is full; `nil`: the key
+  /// does not decide.
+  package mutating func owner(
+    of key: [UInt8], now: UInt64, excluding tried: [BackendAddress]
+  ) -> BackendAddress? {
+    let choice = Choice(now: now, key: key, ignoresFailures: isOnly, excluding: tried)
+    return primary.peers.contains(where: choice.allowsWithRoom)
+      ? primary.owner(policy, choice) : backup.owner(policy, choice)
+  }
+
+  /// Chooses this backend whatever its weight and failures; `false`: it is full or unknown.
+  package mutating func chooseIfRoom(_ address: BackendAddress, now: UInt64) -> Bool {
+    guard peer(address)?.hasRoom == true else { return false }
+    change(address) { $0.wasChosen(now) }
+    return true
+  }
+
   /// A request to `address` begins.
   package mutating func began(_ address: BackendAddress) { change(address) { $0.began() } }
 
@@ -186,6 +203,7 @@ package struct BackendPool: Sendable {
   ) -> Bool {
     var isChanged = false
     change(address) { isChanged = $0.health.observe(isHealthy, thresholds) }
+    if isChanged { countAnew() }
     return isChanged
   }
 
@@ -219,6 +237,12 @@ package struct BackendPool: Sendable {
     return primary.peers.contains(where: isFull) || backup.peers.contains(where: isFull)
   }
 
+  /// Whether any healthy and enabled backend is below its limit of active requests.
+  package var hasRoom: Bool {
+    func hasRoom(_ peer: Peer) -> Bool { peer.hasRoom && peer.keepsSessions }
+    return primary.peers.contains(where: hasRoom) || backup.peers.contains(where: hasRoom)
+  }
+
   /// Whether failures are ignored now, because all other backends are unavailable.
   package func ignoresFailures(now: UInt64) -> Bool {
     isOnly
@@ -236,6 +260,8 @@ package struct BackendPool: Sendable {
 
   private mutating func countAnew() {
     choosable = primary.peers.count { $0.mayBeChosen } + backup.peers.count { $0.mayBeChosen }
+    primary.rescaleBalances()
+    backup.rescaleBalances()
   }
 
   private mutating func take(_ address: BackendAddress, now: UInt64) -> Bool {

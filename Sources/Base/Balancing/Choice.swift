@@ -26,4 +26,9 @@ package struct Choice: Sendable {
     peer.isAvailable(now, isOnly: ignoresFailures)
       && (tried.isEmpty || !tried.contains(peer.address))
   }
+
+  /// Whether the peer is allowed, now or when one of its active requests has ended.
+  func allowsWithRoom(_ peer: Peer) -> Bool {
+    allows(peer) || peer.isFull(now, isOnly: ignoresFailures) && !tried.contains(peer.address)
+  }
 }

@@ -61,6 +61,10 @@ package struct Peer: Sendable {
   /// Whether operators allow it to be chosen: it is neither drained nor disabled.
   package var mayBeChosen: Bool { weight > 0 && health.isEnabled && !limits.isDown }
 
+  /// Whether clients whose sessions it has stay with it. Neither a suspension nor the weight 0
+  /// sends them away.
+  package var keepsSessions: Bool { health.isHealthy && health.isEnabled && !limits.isDown }
+
   /// Whether it has failed too often, even if it can be probed now.
   package var isFailed: Bool { limits.maxFails > 0 && fails >= limits.maxFails }
 
@@ -68,7 +72,8 @@ package struct Peer: Sendable {
     now > checked && now - checked > limits.failTimeout
   }
 
-  private var hasRoom: Bool {
+  /// Whether it is below ``PeerLimits/maxConnections``.
+  package var hasRoom: Bool {
     limits.maxConnections == 0 || inFlight + reserved < limits.maxConnections
   }
 

@@ -8,11 +8,36 @@ struct Tier: Sendable {
   private var turns: WeightedTurns
   /// Only for ``BackendPool/Policy/consistentHash``; `nil` until a choice needs it.
   private var ring: KetamaRing?
+  /// The sum of the weights that take turns, at the last ``rescaleBalances()``.
+  private var totalWeight: Int = 0
 
   init(turns: WeightedTurns) { self.turns = turns }
 
   /// Call this after a change of peers or weights.
   mutating func forgetRing() { ring = nil }
+
+  /// Call this after a change of weights or health. Balances are as large as the sum of the
+  /// weights, so with a smaller sum one peer would need many turns in a row to use up its own.
+  mutating func rescaleBalances() {
+    let total: Int = peers.reduce(0) { $0 + ($1.keepsSessions ? $1.weight : 0) }
+    for index in peers.indices where total < totalWeight {
+      let scaled: Double = Double(peers[index].currentWeight) * Double(total) / Double(totalWeight)
+      peers[index].currentWeight = Int(scaled.rounded())
+    }
+    totalWeight = total
+  }
+
+  /// The peer that a hash policy chooses while no peer is full; `nil`: the key does not decide.
+  mutating func owner(_ policy: BackendPool.Policy, _ choice: Choice) -> BackendAddress? {
+    let index: Int? =
+      switch policy {
+      case .hash: NginxHash.owner(peers, choice, where: choice.allowsWithRoom)
+      case .consistentHash:
+        NginxHash.owner(peers, on: currentRing(), choice, where: choice.allowsWithRoom)
+      default: nil
+      }
+    return index.map { peers[$0].address }
+  }
 
   /// The next peer by the policy; `nil`: none is available.
   mutating func pick(_ policy: BackendPool.Policy, _ choice: Choice) -> BackendAddress? {
@@ -32,11 +57,16 @@ struct Tier: Sendable {
       index = turns.pick(&peers, choice, atRandom: policy == .random)
     case .hash: index = NginxHash.pick(&peers, choice)
     case .consistentHash:
-      let ring = self.ring ?? makeRing()
-      self.ring = ring
+      let ring = currentRing()
       index = NginxHash.pickConsistently(&peers, ring: ring, choice)
     }
     return index.map { peers[$0].address }
+  }
+
+  private mutating func currentRing() -> KetamaRing {
+    let ring: KetamaRing = self.ring ?? makeRing()
+    self.ring = ring
+    return ring
   }
 
   private func makeRing() -> KetamaRing {

@@ -66,7 +66,7 @@ extension ArraySlice<UInt8> {
   }
 
   /// Compares letters of ASCII in either case.
-  func isEqual(ignoringCase text: some Collection<UInt8>) -> Bool {
+  package func isEqual(ignoringCase text: some Collection<UInt8>) -> Bool {
     count == text.count && zip(self, text).allSatisfy { $0.lowercased == $1.lowercased }
   }
 

@@ -35,7 +35,10 @@ extension Exchange {
   }
 
   /// Whether no request behind this one in the queue can get a backend while this one cannot.
-  var acceptsAnyBackend: Bool { tries.failed.isEmpty && route.sticky == nil }
+  /// A cookie leads to backends that take no other requests.
+  var acceptsAnyBackend: Bool {
+    tries.failed.isEmpty && route.destination.cookie == nil && route.key.isEmpty
+  }
 
   /// - Returns: `nil` if the request has to wait for room at a backend.
   private func attempt(_ shared: inout HTTPWorkerState) -> Step? {

@@ -105,6 +105,7 @@ extension Exchange {
     case .another:
       blame(failed, &shared)
       tries.failed.append(failed.backend.address)
+      if !failed.isOpen, failed.backend.address == route.sticky { tries.isStickyUnreachable = true }
       stage = .connecting
       let step = begin(&shared)
       if case .refused = step { return step }

@@ -97,10 +97,10 @@ extension Exchange {
     closesClient = !keepsAlive || !isComplete || shared.isDraining || endsWithConnection
     var added = try head.fieldsToAdd(for: version, closes: closesClient, wall: shared.now.wall)
     if let cookie = route.destination.cookie, let address = tries.last?.address,
-      address != route.sticky
+      address != route.sticky, !keepsCookie(in: shared.backends.pools[route.pool])
     {
-      let isSecure = shared.settings.forwarding.clientsUseTLS
-      try added.append("Set-Cookie", cookie.field(for: address, isSecure: isSecure))
+      let usesTLS = shared.settings.forwarding.clientsUseTLS || sent.isReportedAsHTTPS
+      try cookie.set(to: address, usesTLS: usesTLS, for: head, in: &added)
     }
     response.pass(
       head, adding: added, framing: isTunnel ? head.framing : framing, isForHEAD: isForHEAD)
@@ -114,6 +114,13 @@ extension Exchange {
     backend.count(status: status)
     backend.counts.firstByte.record(nanoseconds: took)
     if isTunnel { openTunnel(&shared) }
+  }
+
+  /// Whether the client returns to the backend of its cookie, although another one has answered.
+  private func keepsCookie(in pool: HTTPBackends.Pool) -> Bool {
+    // Without health checks, nothing else would ever show that the backend is gone.
+    if pool.settings.check == nil, tries.isStickyUnreachable { return false }
+    return pool.stickyBackend(of: route, []) != nil
   }
 
   /// How long to keep the connection: a little less than the backend says, so that no request

@@ -14,6 +14,8 @@ struct Tries: Sendable {
   /// Whether a backend was already blamed for this request. A request that fails everywhere is
   /// probably itself at fault, and must not get all backends suspended.
   var isCounted = false
+  /// Whether the backend that the request's cookie names could not be connected to.
+  var isStickyUnreachable = false
   var lastFailure: FailureReason?
   /// The reason of the latest failure in words.
   var problem: String?
@@ -66,7 +68,7 @@ final class Exchange: @unchecked Sendable {
     case tunnel
   }
 
-  let route: RoutedRequest
+  @exclusivity(unchecked) var route: RoutedRequest
   /// The request as backends get it.
   let sent: ForwardedRequest
   let version: HTTPVersion
@@ -258,16 +260,7 @@ final class Exchange: @unchecked Sendable {
   ///   - address: the client's address and port.
   ///   - problem: the code of the error that the proxy answered with.
   func record(of address: String, problem: String?, _ now: Moment) -> AccessRecord {
-    var record = AccessRecord()
-    if let client = route.speaksFor {
-      record.client = client
-      record.proxy = address
-    } else {
-      record.client = address
-    }
-    record.method = sent.head.method
-    record.target = String(decoding: sent.head.target.bytes, as: UTF8.self)
-    record.host = sent.head.fields["Host"] ?? ""
+    var record = AccessRecord(sent.head, from: address, speaksFor: route.speaksFor)
     record.status = status
     record.backend = tries.last?.address
     record.attempts = figures.attempts

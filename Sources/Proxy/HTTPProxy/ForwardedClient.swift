@@ -10,7 +10,8 @@ extension HTTPFields {
   func client(behind trusted: [AddressRange]) -> String? {
     let nodes =
       contains("X-Forwarded-For")
-      ? elements(of: "X-Forwarded-For") : elements(of: "Forwarded").map(Self.node)
+      ? elements(of: "X-Forwarded-For")
+      : elements(of: "Forwarded").map { Self.parameter("for", of: $0) }
     var client: String?
     for node in nodes.reversed() {
       guard let address = Self.address(of: String(decoding: node, as: UTF8.self)) else { break }
@@ -20,13 +21,24 @@ extension HTTPFields {
     return client
   }
 
-  /// The value of `for` in one element, such as `for="[2001:db8::1]:4711";proto=https`; empty if
-  /// there is none.
-  private static func node(of element: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+  /// Whether the first proxy says that its client uses TLS.
+  var reportsHTTPS: Bool {
+    let schemes: [ArraySlice<UInt8>] =
+      elements(of: "X-Forwarded-Proto").prefix(1)
+      + elements(of: "Forwarded").prefix(1).map { Self.parameter("proto", of: $0) }
+    return schemes.contains {
+      $0.isEqual(ignoringCase: "https".utf8) || $0.isEqual(ignoringCase: "wss".utf8)
+    }
+  }
+
+  /// The value of a parameter in one element, such as `for="[2001:db8::1]:4711";proto=https`; empty
+  /// if there is none.
+  private static func parameter(_ name: String, of element: ArraySlice<UInt8>) -> ArraySlice<UInt8>
+  {
     for pair in element.split(separator: UInt8(ascii: ";")) {
       let pair = pair.drop { $0 == 0x20 || $0 == 0x09 }
       guard let mark = pair.firstIndex(of: UInt8(ascii: "=")),
-        String(decoding: pair[..<mark], as: UTF8.self).lowercased() == "for"
+        String(decoding: pair[..<mark], as: UTF8.self).lowercased() == name
       else { continue }
       let value = pair[(mark + 1)...]
       return value.first == UInt8(ascii: "\"") ? value.dropFirst().dropLast() : value

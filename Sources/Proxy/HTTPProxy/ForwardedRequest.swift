@@ -98,6 +98,9 @@ struct ForwardedRequest: Sendable {
     self.isTrusted = isTrusted
   }
 
+  /// Whether a trusted proxy says that its client uses TLS.
+  var isReportedAsHTTPS: Bool { isTrusted && head.fields.reportsHTTPS }
+
   /// - Parameter host: replaces the `Host` that the client sent; `nil`: keeps it.
   func write(to writer: inout HTTPWriter, host: String?) {
     guard let host else {

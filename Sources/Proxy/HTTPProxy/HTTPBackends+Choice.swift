@@ -41,9 +41,12 @@ extension HTTPBackends {
     for request: RoutedRequest, _ tried: [BackendAddress], _ fallback: Fallback, _ now: UInt64
   ) -> Chosen {
     let (pool, waits) = (request.pool, fallback == .wait)
-    // Another backend would not have the client's session.
-    if waits, let sticky = request.sticky, !tried.contains(sticky),
-      pools[pool].choices.isFull(sticky, now: now)
+    if request.stickyPlace != nil, let sticky = pools[pool].stickyBackend(of: request, tried) {
+      if pools[pool].choices.chooseIfRoom(sticky, now: now) { return begin(at: sticky, pool: pool) }
+      if waits { return .full }
+    } else if !request.key.isEmpty, waits, !pools[pool].limited.isEmpty,
+      let owner = pools[pool].hashedBackend(of: request, tried, now: now),
+      pools[pool].choices.isFull(owner, now: now)
     {
       return .full
     }
@@ -55,6 +58,10 @@ extension HTTPBackends {
       return waits && pools[pool].choices.hasFull(now: now, excluding: tried, countsFailed: true)
         ? .full : .unavailable
     }
+    return begin(at: address, pool: pool)
+  }
+
+  private mutating func begin(at address: BackendAddress, pool: Int) -> Chosen {
     pools[pool].choices.began(address)
     if let known = pools[pool].member(at: address) { return .backend(known) }
     let backend = HTTPBackend(
@@ -70,14 +77,13 @@ extension HTTPBackends {
     // A request to a backend without a known address would have to wait, so the others go first.
     if !pools[pool].unresolved.isEmpty {
       let address = pools[pool].choices.choose(
-        now: now, key: request.key, preferring: request.sticky,
-        excluding: tried + pools[pool].unresolved, isRetry: !tried.isEmpty,
-        sparesFailed: sparesFailed)
+        now: now, key: request.key, excluding: tried + pools[pool].unresolved,
+        isRetry: !tried.isEmpty, sparesFailed: sparesFailed)
       if address != nil || sparesFailed { return address }
     }
     return pools[pool].choices.choose(
-      now: now, key: request.key, preferring: request.sticky, excluding: tried,
-      isRetry: !tried.isEmpty, sparesFailed: sparesFailed)
+      now: now, key: request.key, excluding: tried, isRetry: !tried.isEmpty,
+      sparesFailed: sparesFailed)
   }
 
   /// - Returns: whether the backend is suspended from now on, which the other workers should know.
@@ -109,15 +115,22 @@ extension HTTPBackends {
   /// - Parameter queue: the pool's waiting requests, the oldest first.
   mutating func claim(for queue: [Exchange], pool: Int, now: UInt64) {
     let choices = pools[pool].choices
-    let usable = pools[pool].limited.map(\.address).filter { address in
+    let healthy = pools[pool].limited.map(\.address).filter {
+      choices.peer($0)?.keepsSessions == true
+    }
+    let usable = healthy.filter { address in
       !pools[pool].unresolved.contains(address)
         && (choices.isFull(address, now: now) || choices.peer(address)?.isAvailable(now) == true)
     }
     var claims: [BackendAddress: UInt64] = [:]
     for exchange in queue {
-      if claims.count == usable.count { break }
-      var wanted = usable.filter { !exchange.tries.failed.contains($0) }
-      if let sticky = exchange.route.sticky, wanted.contains(sticky) { wanted = [sticky] }
+      let (request, tried) = (exchange.route, exchange.tries.failed)
+      if claims.count == (request.destination.cookie == nil ? usable : healthy).count { break }
+      let only =
+        pools[pool].stickyBackend(of: request, tried)
+        ?? pools[pool].hashedBackend(of: request, tried, now: now)
+      let wanted =
+        only == nil ? usable.filter { !tried.contains($0) } : healthy.filter { $0 == only }
       for address in wanted where claims[address] == nil { claims[address] = exchange.beganAt }
     }
     let isChanged = share.occupancy.access {
@@ -150,6 +163,21 @@ extension HTTPBackends {
 }
 
 extension HTTPBackends.Pool {
+  /// The backend that the request's cookie names; `nil`: there is none, or it cannot be used.
+  func stickyBackend(of request: RoutedRequest, _ tried: [BackendAddress]) -> BackendAddress? {
+    guard let sticky = request.sticky, !tried.contains(sticky), !unresolved.contains(sticky),
+      choices.peer(sticky)?.keepsSessions == true
+    else { return nil }
+    return sticky
+  }
+
+  /// The backend that the request's key belongs to, even if it is full; `nil`: any will do.
+  mutating func hashedBackend(
+    of request: RoutedRequest, _ tried: [BackendAddress], now: UInt64
+  ) -> BackendAddress? {
+    choices.owner(of: request.key, now: now, excluding: tried + unresolved)
+  }
+
   /// Tells the choices how much room the backends have for a request that arrived at this time.
   mutating func reserve(by occupancy: Occupancy, _ index: Int, _ worker: Int, arrivedAt: UInt64) {
     for backend in limited {

@@ -63,9 +63,10 @@ struct HTTPBackends: Sendable {
 
   init(share: WorkerShare) { self.share = share }
 
-  /// Applies new pools. A pool with the same name keeps its statistics, and active requests at
-  /// removed backends continue.
+  /// Applies new pools. A pool with the same name, or a renamed one, keeps its statistics, and
+  /// active requests at removed backends continue.
   mutating func update(_ settings: [PoolSettings], effects: inout WorkerEffects) {
+    for new in settings { adoptName(of: new, among: settings) }
     for index in pools.indices
     where !settings.contains(where: { $0.name == pools[index].settings.name }) {
       pools[index].settings.backends = []
@@ -85,6 +86,21 @@ struct HTTPBackends: Sendable {
       pools[index].settings = new
       refresh(index, effects: &effects)
     }
+  }
+
+  /// A new pool with the backends of a removed one takes its place, so that the active requests
+  /// still count against their limits.
+  private mutating func adoptName(of new: PoolSettings, among settings: [PoolSettings]) {
+    let namesake: Int? = index(ofPool: new.name)
+    if let namesake, places.contains(namesake) { return }
+    let addresses: Set<BackendAddress> = Set(new.backends.map(\.address))
+    let renamed: Int? = places.first { index in
+      !settings.contains { $0.name == pools[index].settings.name }
+        && Set(pools[index].settings.backends.map(\.address)) == addresses
+    }
+    guard let renamed else { return }
+    if let namesake { pools[namesake].settings.name = pools[renamed].settings.name }
+    pools[renamed].settings.name = new.name
   }
 
   private mutating func refresh(_ index: Int, effects: inout WorkerEffects) {

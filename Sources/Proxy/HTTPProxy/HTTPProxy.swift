@@ -31,7 +31,7 @@ package struct HTTPProxy: ProxyWorker {
     for input in inputs {
       switch input {
       case .link(let link): handle(link)
-      case .settings(let settings): shared.take(settings)
+      case .settings(let settings): adopt(settings)
       case .order(let order):
         shared.backends.take(order, now: now.monotonic)
         shared.queues.wake()
@@ -51,6 +51,15 @@ package struct HTTPProxy: ProxyWorker {
     var effects = WorkerEffects()
     swap(&effects, &shared.effects)
     return effects
+  }
+
+  private mutating func adopt(_ settings: HTTPProxySettings) {
+    shared.take(settings)
+    for exchange in shared.queues.pools.joined() {
+      guard let client = clients[exchange.client] else { continue }
+      client.reroute(&shared)
+      settle(client)
+    }
   }
 
   package mutating func resolved(_ name: ResolvedName, outdated: [ConnectionID]) {
@@ -127,7 +136,7 @@ package struct HTTPProxy: ProxyWorker {
           guard let client = clients[exchange.client] else { continue }
           client.continueAfter(step, &shared)
           settle(client)
-        } else if exchange.acceptsAnyBackend {
+        } else if exchange.acceptsAnyBackend || !shared.backends.pools[pool].choices.hasRoom {
           break
         } else {
           place += 1

@@ -4,24 +4,6 @@ import HTTP
 import Links
 import Proxy
 
-/// A request and the pool that gets it.
-struct RoutedRequest: Sendable {
-  let client: ConnectionID
-  let destination: RouteDestination
-  /// The value that is hashed to choose a backend, if the pool uses hashing.
-  let key: [UInt8]
-  /// The address of the client that a trusted proxy sent this request for; `nil`: the sender itself
-  /// is the client.
-  var speaksFor: String?
-  /// See ``StickyCookie/place(of:)``. An address here would need a stricter alignment, which makes
-  /// each exchange slower to allocate.
-  var stickyPlace: Int?
-
-  var pool: Int { destination.pool }
-  /// The backend that the request's cookie names.
-  var sticky: BackendAddress? { stickyPlace.flatMap { destination.cookie?.backends[$0] } }
-}
-
 /// One connection of a client, with its active request. Requests are handled one after the other.
 ///
 /// This is a class, because each event of a client or its backend would copy a value, or look it up
@@ -42,6 +24,7 @@ final class HTTPProxyClient: @unchecked Sendable {
   @exclusivity(unchecked) private var isFinished = false
   /// Whether it did so in the middle of a response, so that it has probably left.
   @exclusivity(unchecked) private var mayHaveLeft = false
+  @exclusivity(unchecked) private var presence = PresenceCheck()
   /// When the latest bytes of the client arrived, or the proxy began to read from it again, in
   /// monotonic nanoseconds.
   @exclusivity(unchecked) private var heardAt: UInt64
@@ -106,7 +89,9 @@ final class HTTPProxyClient: @unchecked Sendable {
       return
     }
     if let exchange {
-      guard shared.now.monotonic < heardAt + exchange.timeouts.halfClose else {
+      guard shared.now.monotonic < heardAt + exchange.timeouts.halfClose,
+        !presence.isNeeded(for: exchange)
+      else {
         return close(aborts: exchange.endsWithConnection, &shared)
       }
       if case .answering = exchange.stage { mayHaveLeft = true }
@@ -147,7 +132,10 @@ final class HTTPProxyClient: @unchecked Sendable {
     guard let exchange, exchange.backend === backend else { return }
     switch link {
     case .connected: exchange.connected(&shared)
-    case .received(_, let bytes): take(exchange.receive(bytes, &shared), &shared)
+    case .received(_, let bytes):
+      // After its response the connection may be kept, so it must have the whole request.
+      if presence.deadline != .max { endPresenceCheck(&shared) }
+      take(exchange.receive(bytes, &shared), &shared)
     case .finished:
       take(exchange.finished(&shared), &shared)
       if isFinished, self.exchange?.backend?.isFinished ?? false { endTunnel(&shared) }
@@ -178,7 +166,9 @@ final class HTTPProxyClient: @unchecked Sendable {
         if isFinished { return close(&shared) }
         break
       }
-      exchange?.flushRequest(&shared)
+      if let exchange, !presence.holdsBack(exchange, now: shared.now.monotonic) {
+        exchange.flushRequest(&shared)
+      }
     } catch {
       refuse(error, &shared)
     }
@@ -192,6 +182,14 @@ final class HTTPProxyClient: @unchecked Sendable {
     // Read on while a request is incomplete, but not while one only waits for its turn.
     let waits = isCongested || exchange.map { !$0.takesParts } ?? false
     pause(waits && parser.bufferedBytes > Self.waitingBytesMax, &shared)
+    if isPaused, let exchange, !exchange.isComplete, case .queued = exchange.stage {
+      presence.wasPaused = true
+    }
+  }
+
+  private func endPresenceCheck(_ shared: inout HTTPWorkerState) {
+    presence = PresenceCheck()
+    exchange?.flushRequest(&shared)
   }
 
   /// Whether the next part of a request can be handled. A client that does not read gets no further
@@ -222,31 +220,49 @@ final class HTTPProxyClient: @unchecked Sendable {
   private func begin(
     _ head: consuming HTTPRequestHead, _ shared: inout HTTPWorkerState
   ) throws(HTTPError) {
-    guard let place = try shared.routes.route(for: head) else {
-      throw HTTPError(status: 404, code: "noRoute", message: "no pool serves this host and path")
-    }
-    let destination = shared.destinations[place]
-    if head.framing != .none { try parser.limitBody(of: head, to: destination.bodyBytesMax) }
     let isTrusted = shared.settings.forwarding.trusts(host)
     let speaksFor =
       isTrusted ? head.fields.client(behind: shared.settings.forwarding.trustedProxies) : nil
-    let key = shared.backends.pools[destination.pool].settings.balance.key(
-      of: head, from: speaksFor ?? host)
-    let stickyPlace = destination.cookie?.place(of: head)
+    let route: RoutedRequest
+    do throws(HTTPError) {
+      route = try RoutedRequest(head, of: id, from: host, speaksFor: speaksFor, shared)
+      if head.framing != .none {
+        try parser.limitBody(of: head, to: route.destination.bodyBytesMax)
+      }
+    } catch {
+      return refuse(error, head: copy head, speaksFor: speaksFor, &shared)
+    }
     let sent = try ForwardedRequest(
       head, from: &forwarding, isTrusted: isTrusted,
       sendsVia: shared.settings.forwarding.sendsVia)
-    if let speaksFor, shared.isCrowded(speaksFor) { throw .tooManyConnections }
+    if let speaksFor, shared.isCrowded(speaksFor) {
+      return refuse(.tooManyConnections, head: sent.head, speaksFor: speaksFor, &shared)
+    }
     requests += 1
     let now = shared.now.monotonic
     let reuse = shared.settings.limits.clientReuse
     let isLast = !reuse.allowsMore(after: requests, openedAt: acceptedAt, now: now)
-    let route = RoutedRequest(
-      client: id, destination: destination, key: key, speaksFor: speaksFor, stickyPlace: stickyPlace
-    )
     let exchange = Exchange(sent, route, isLast: isLast, now: now)
     self.exchange = exchange
     take(exchange.begin(&shared), &shared)
+  }
+
+  /// Moves a queued request to the route that new settings give it, or refuses it as they would.
+  func reroute(_ shared: inout HTTPWorkerState) {
+    guard let exchange, case .queued = exchange.stage else { return }
+    do throws(HTTPError) {
+      let route = try RoutedRequest(
+        exchange.sent.head, of: id, from: host, speaksFor: exchange.route.speaksFor, shared)
+      // An earlier attempt may have read a part of the body.
+      if !exchange.isComplete, exchange.figures.attempts == 0 {
+        try parser.limitBody(of: exchange.sent.head, to: route.destination.bodyBytesMax)
+      }
+      shared.queues.remove(exchange)
+      exchange.route = route
+      shared.queues.add(exchange)
+    } catch {
+      continueAfter(.refused(exchange.refusal(instead: error, shared)), &shared)
+    }
   }
 
   // MARK: Responses
@@ -276,7 +292,15 @@ final class HTTPProxyClient: @unchecked Sendable {
   }
 
   /// Sends an error that the proxy makes itself.
-  func refuse(_ error: HTTPError, _ shared: inout HTTPWorkerState) {
+  ///
+  /// - Parameter head: that of a request which has no exchange yet.
+  func refuse(
+    _ error: HTTPError, head: HTTPRequestHead? = nil, speaksFor: String? = nil,
+    _ shared: inout HTTPWorkerState
+  ) {
+    if exchange == nil {
+      shared.record(AccessRecord(head, from: address, speaksFor: speaksFor), refusedWith: error)
+    }
     // A response that has begun can only end with the connection.
     if case .answering? = exchange?.stage {
       exchange?.abandon(&shared)
@@ -286,7 +310,7 @@ final class HTTPProxyClient: @unchecked Sendable {
     let keepsAlive = exchange.map { $0.isComplete && $0.keepsAlive } ?? false
     var writer = HTTPWriter()
     writer.write(
-      error.dated(shared.now), isForHEAD: exchange?.isForHEAD ?? false,
+      error.dated(shared.now), isForHEAD: exchange?.isForHEAD ?? (head?.method == "HEAD"),
       keepsAlive: keepsAlive && !shared.isDraining)
     shared.send(writer.takeBytes(), on: id)
     shared.refusals[error.status, default: 0] += 1
@@ -301,6 +325,7 @@ final class HTTPProxyClient: @unchecked Sendable {
   /// - Parameter problem: the code of the error that the proxy answered with.
   private func record(problem: String? = nil, _ shared: inout HTTPWorkerState) {
     guard let exchange = exchange.take() else { return }
+    presence = PresenceCheck()
     if let host = exchange.route.speaksFor { shared.counts.leave(host) }
     guard shared.settings.recordsRequests else { return }
     shared.effects.records.append(exchange.record(of: address, problem: problem, shared.now))
@@ -320,7 +345,8 @@ final class HTTPProxyClient: @unchecked Sendable {
     let timeouts = shared.settings.timeouts
     let deadline: UInt64
     if let exchange {
-      deadline = min(exchange.deadline(isClientCongested: isCongested), leftAt)
+      deadline = min(
+        exchange.deadline(isClientCongested: isCongested), min(leftAt, presence.deadline))
     } else if isBetweenRequests {
       let drain = min(shared.idleGrace, timeouts.keepAlive)
       deadline = since + (shared.isDraining ? drain : timeouts.keepAlive)
@@ -342,6 +368,8 @@ final class HTTPProxyClient: @unchecked Sendable {
   func timedOut(_ shared: inout HTTPWorkerState) {
     if leftAt <= shared.now.monotonic {
       close(aborts: exchange?.endsWithConnection ?? false, &shared)
+    } else if presence.deadline <= shared.now.monotonic {
+      endPresenceCheck(&shared)
     } else if let step = exchange?.timedOut(&shared) {
       continueAfter(step, &shared)
     } else if parser.isBetweenRequests {

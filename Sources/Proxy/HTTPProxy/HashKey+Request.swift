@@ -30,11 +30,13 @@ extension HashKey {
 }
 
 extension HTTPTarget {
-  /// The value of the first argument of the query with this name; empty if there is none. It is not
-  /// decoded, as in nginx, so both choose the same backend.
+  /// The value of the first argument of the query with this name, in any letter case; empty if
+  /// there is none. It is not decoded, as in nginx, so both choose the same backend.
   fileprivate func argument(_ name: String) -> [UInt8] {
     let start = Array(name.utf8) + [UInt8(ascii: "=")]
-    let pair = query?.split(separator: UInt8(ascii: "&")).first { $0.starts(with: start) }
+    let pair = query?.split(separator: UInt8(ascii: "&")).first {
+      $0.prefix(start.count).isEqual(ignoringCase: start)
+    }
     return Array(pair?.dropFirst(start.count) ?? [])
   }
 }
@@ -42,7 +44,9 @@ extension HTTPTarget {
 extension HTTPFields {
   /// The value of the first cookie with this name, without surrounding quotes (RFC 6265, section
   /// 4.2.1). Names are case-sensitive. Empty if there is none.
-  func cookie(_ name: String) -> [UInt8] {
+  ///
+  /// - Parameter isWanted: other values are skipped.
+  func cookie(_ name: String, where isWanted: ([UInt8]) -> Bool = { _ in true }) -> [UInt8] {
     let start = Array(name.utf8) + [UInt8(ascii: "=")]
     for line in values(of: "Cookie") {
       for cookie in line.split(separator: UInt8(ascii: ";")) {
@@ -54,7 +58,7 @@ extension HTTPFields {
         if value.count > 1, value.first == quote, value.last == quote {
           value = value.dropFirst().dropLast()
         }
-        return Array(value)
+        if case let bytes = Array(value), isWanted(bytes) { return bytes }
       }
     }
     return []

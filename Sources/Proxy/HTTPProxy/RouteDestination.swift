@@ -23,7 +23,7 @@ final class RouteDestination: Sendable {
       bodyBytesMax = own.bodyBytesMax ?? bodyBytesMax
     }
     self.pool = index
-    cookie = pool.stickyCookie.map { StickyCookie(name: $0, pool.backends) }
+    cookie = pool.stickyCookie.map { StickyCookie($0, pool.backends) }
     self.timeouts = timeouts
     self.bodyBytesMax = bodyBytesMax
   }

@@ -18,8 +18,8 @@ extension AccessRecord {
       add("method", .string(method))
       add("target", .string(target))
       add("host", .string(host))
-      add("status", .integer(status))
     }
+    if !method.isEmpty || status != 0 { add("status", .integer(status)) }
     if let backend { add("backend", .string(backend.text)) }
     add("attempts", .integer(attempts))
     add("received_bytes", .integer(receivedBytes))

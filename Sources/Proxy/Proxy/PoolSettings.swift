@@ -11,8 +11,8 @@ package struct PoolSettings: Hashable, Sendable {
   package var failsOn: [Int] = []
   /// Response statuses after which GET and HEAD are tried at another backend, such as 503.
   package var retriesOn: [Int] = []
-  /// The name of the cookie that keeps a client at its backend; `nil`: the proxy sets none.
-  package var stickyCookie: String?
+  /// The cookie that keeps a client at its backend; `nil`: the proxy sets none.
+  package var stickyCookie: CookieSettings?
   package var overrides = RequestOverrides()
   /// The health checks; `nil`: only failed requests show that a backend is down.
   package var check: CheckSettings? = CheckSettings()
@@ -24,6 +24,17 @@ package struct PoolSettings: Hashable, Sendable {
     self.name = name
     self.backends = backends
   }
+}
+
+/// The name and attributes of a sticky cookie.
+package struct CookieSettings: Hashable, Sendable {
+  package var name: String
+  /// The value of `SameSite`; `nil`: the cookie has no such attribute.
+  package var sameSite: String?
+  /// Whether it has `Secure`; `nil`: if the client uses TLS.
+  package var isSecure: Bool?
+
+  package init(name: String) { self.name = name }
 }
 
 /// The timeouts, in nanoseconds, and the body limit of one HTTP pool or route; `nil`: the more

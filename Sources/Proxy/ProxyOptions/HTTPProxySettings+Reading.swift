@@ -10,6 +10,7 @@ extension HTTPProxySettings {
     let settings = reading.settings
     self.init(pools: PoolReader.pools(&reading))
     routes = reading.routes(to: pools)
+    reading.warnOfSharedCookies(pools, routes)
     timeouts = HTTPProxyTimeouts(settings)
     limits = HTTPProxyLimits(settings)
     forwarding.trustedProxies = reading.settings.ranges("trusted-proxies")
@@ -44,7 +45,7 @@ extension HTTPProxyLimits {
     messages.lineBytesMax = settings.integer("line-bytes") ?? messages.lineBytesMax
     messages.fieldBytesMax = settings.integer("field-bytes") ?? messages.fieldBytesMax
     messages.fieldsMax = settings.integer("fields") ?? messages.fieldsMax
-    messages.bodyBytesMax = settings.integer("body-bytes") ?? messages.bodyBytesMax
+    messages.bodyBytesMax = settings.bodyBytesMax ?? messages.bodyBytesMax
     keptBodyBytesMax = settings.integer("kept-body-bytes") ?? keptBodyBytesMax
     queuedMax = settings.integer("queued-requests") ?? queuedMax
     clientReuse.requestsMax = settings.integer("keep-alive-requests") ?? 0
@@ -78,6 +79,7 @@ extension SettingsReading {
       if !route.path.hasPrefix("/") {
         complain(item.origin(of: "path"), "path '\(route.path)': a path begins with /")
       }
+      warnOfPattern(route.path, item.origin(of: "path"))
       if route.host.contains(where: { ":/ ".contains($0) }) {
         complain(
           item.origin(of: "host"),
@@ -90,6 +92,7 @@ extension SettingsReading {
       if routes.contains(where: { $0.host == route.host && $0.path == route.path }) {
         complain(item.origin, "another route has the same host and path: delete one")
       }
+      warnOfSpelling(route, after: routes, item.origin)
       routes.append(route)
     }
     // Backends that belong to no pool get the requests that match no route.

@@ -30,7 +30,7 @@ package enum HTTPTable {
   private static let proxy =
     [
       SharedTable.mode("http"),
-      balance, hashKey, stickyCookie, failOn, retryOn,
+      balance, hashKey, stickyCookie, cookieSameSite, cookieSecure, failOn, retryOn,
       Setting(
         "backend-as-host", in: "proxy", .toggle,
         help: "Send the backend's address in the Host field, instead of the host that the client "
@@ -61,7 +61,20 @@ package enum HTTPTable {
   private static let stickyCookie = Setting(
     "sticky-cookie", in: "proxy", .text, value: "NAME", example: "backend",
     help: "Set a cookie with this name, which keeps a client at its backend for as long as that "
-      + "works. A pool that has no name of its own for it uses NAME-POOL. Default: no cookie.")
+      + "is healthy; off: none. A pool that has no name of its own for it uses NAME-POOL. Default: "
+      + "no cookie.")
+
+  private static let cookieSameSite: Setting = Setting(
+    "sticky-cookie-same-site", in: "proxy", .choice(["off", "Lax", "Strict", "None"]),
+    default: "off", example: "Lax",
+    help: "The SameSite attribute of the sticky cookie; off: it has none. Pages that other sites "
+      + "embed need None.")
+
+  private static let cookieSecure: Setting = Setting(
+    "sticky-cookie-secure", in: "proxy", .choice(["auto", "always", "never"]), default: "auto",
+    example: "always",
+    help: "When the sticky cookie has the Secure attribute; auto: if the client uses TLS, to this "
+      + "proxy or to a trusted one, and with SameSite=None.")
 
   private static let retryOn = Setting(
     "retry-on", in: "proxy", .texts("STATUS"), example: "502,503,504",
@@ -135,7 +148,7 @@ package enum HTTPTable {
       help: "Most header fields in one message."),
     Setting(
       "body-bytes", in: "limits", .bytes(0...1 << 50), example: "10MiB",
-      help: "Largest request body. Default: no limit."),
+      help: "Largest request body; 0: no limit. Default: no limit."),
     Setting(
       "kept-body-bytes", in: "limits", .bytes(0...64 << 20), default: "64KiB",
       help: "How much of a request body the proxy keeps, so that it can send the request to "
@@ -219,7 +232,7 @@ package enum HTTPTable {
     Setting(
       "weight", in: "backends", .count(0...65_535), default: "1",
       help: "The backend's share of the requests, relative to the others; 0: it gets no new "
-        + "requests."),
+        + "clients."),
     Setting(
       "backup", in: "backends", .toggle,
       help: "Use this backend only while no other is available."),
@@ -248,7 +261,8 @@ package enum HTTPTable {
         help: "The servers that get the requests of this pool."
       ).also("backend"),
     ]
-    + ([balance, hashKey, stickyCookie, failOn, retryOn] + health).map { $0.moved(to: "pools") }
+    + ([balance, hashKey, stickyCookie, cookieSameSite, cookieSecure, failOn, retryOn] + health).map
+  { $0.moved(to: "pools") }
     + overrides(in: "pools", fallback: "as in [timeouts] or [limits]")
 
   private static let route =

@@ -38,10 +38,12 @@ package enum PoolReader {
       if !item.isGiven("sticky-cookie") {
         // Pools behind one host name would overwrite each other's cookie.
         let suffix = String(name.map { isToken(String($0)) ? $0 : "_" })
-        pool.stickyCookie = pool.stickyCookie.map { "\($0)-\(suffix)" }
+        pool.stickyCookie?.name += "-\(suffix)"
       }
+      reading.warnOfUnused(item, by: [pool])
       pools.append(pool)
     }
+    reading.warnOfUnused(settings, by: pools)
     let isTold = settings.isUnreadable("backends") || settings.isUnreadable("pools")
     if pools.isEmpty, !isTold {
       reading.complain(
@@ -67,7 +69,7 @@ package enum PoolReader {
     pool.balance = balance(source(of: "balance"), key: source(of: "hash-key"), &reading)
     pool.failsOn = statuses("fail-on", of: source(of: "fail-on"), &reading)
     pool.retriesOn = statuses("retry-on", of: source(of: "retry-on"), &reading)
-    pool.stickyCookie = token("sticky-cookie", of: source(of: "sticky-cookie"), &reading)
+    pool.stickyCookie = cookie(source, &reading)
     pool.sendsBackendAsHost = all.isOn("backend-as-host")
     pool.check = check(all, path: source(of: "health-path"), &reading)
     pool.check?.host = host(of: source(of: "health-host"), &reading)
@@ -141,6 +143,27 @@ package enum PoolReader {
     case "consistent-hash": return .consistentHash(key ?? .address)
     default: return .weighted
     }
+  }
+
+  /// - Parameter source: the settings in which one with this name is looked up.
+  private static func cookie(
+    _ source: (String) -> EffectiveSettings, _ reading: inout SettingsReading
+  ) -> CookieSettings? {
+    guard let name = token("sticky-cookie", of: source("sticky-cookie"), &reading),
+      !["off", "false", "no", "none"].contains(name.lowercased())
+    else { return nil }
+    var cookie = CookieSettings(name: name)
+    let (sameSite, secure) = ("sticky-cookie-same-site", "sticky-cookie-secure")
+    cookie.sameSite = source(sameSite)[sameSite].flatMap { $0 == "off" ? nil : $0 }
+    cookie.isSecure = source(secure)[secure].flatMap { ["always": true, "never": false][$0] }
+    guard cookie.sameSite == "None" else { return cookie }
+    if cookie.isSecure == false {
+      reading.complain(
+        source(secure).origin(of: secure),
+        "browsers ignore a cookie that has SameSite=None without Secure: remove \(secure)")
+    }
+    cookie.isSecure = true
+    return cookie
   }
 
   private static func statuses(
@@ -228,8 +251,13 @@ extension RequestOverrides {
     answer = settings.nanoseconds("answer-timeout")
     tunnel = settings.nanoseconds("tunnel-timeout")
     tries = settings.nanoseconds("tries-timeout")
-    bodyBytesMax = settings.integer("body-bytes")
+    bodyBytesMax = settings.bodyBytesMax
   }
+}
+
+extension EffectiveSettings {
+  /// The limit that `body-bytes` sets; `nil`: it is not given.
+  var bodyBytesMax: Int? { integer("body-bytes").map { $0 == 0 ? .max : $0 } }
 }
 
 extension HashKey {

@@ -4,6 +4,8 @@ package struct SettingsReading: Sendable {
   /// See ``EffectiveSettings/isUnreadable(_:)``.
   package let settings: EffectiveSettings
   private var problems: [SettingsProblem] = []
+  /// Settings that are valid but hardly do what was meant, each with its place.
+  package private(set) var warnings: [String] = []
   private var ofFile: [TextProblem]
   private let file: String
 
@@ -25,6 +27,12 @@ package struct SettingsReading: Sendable {
     let place = isInFile ? file : "\(origin == .fallback ? .command(.operands) : origin)"
     let problem = SettingsProblem(place: place, message: message, isInFile: isInFile)
     if !problems.contains(problem) { problems.append(problem) }
+  }
+
+  /// Adds a warning, unless the same one is there already.
+  package mutating func warn(_ origin: SettingOrigin, _ message: String) {
+    let warning: String = "\(origin): \(message)"
+    if !warnings.contains(warning) { warnings.append(warning) }
   }
 
   /// The settings. Throws if there are mistakes.

@@ -55,7 +55,7 @@ struct HashKeyTests {
 
   @Test(arguments: [
     ("/?id=1", "1"), ("/?a=2&id=1&id=3", "1"), ("/?xid=2&id&id=a=b", "a=b"), ("/id=1", ""),
-    ("/?id=a%20b+%zz", "a%20b+%zz"), ("/?ID=1", ""), ("/?&&=", ""), ("/?", ""),
+    ("/?id=a%20b+%zz", "a%20b+%zz"), ("/?ID=1", "1"), ("/?&&=", ""), ("/?", ""),
   ])
   func arguments(target: String, value: String) throws {
     #expect(try text(.query("id"), target: target) == value)

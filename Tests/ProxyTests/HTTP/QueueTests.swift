@@ -157,7 +157,7 @@ struct QueueTests {
   }
 
   @Test func aClientWithACookieWaitsForItsOwnBackendAndHoldsUpNobody() throws {
-    var stage = makeStage(backends: 2) { $0.pools[0].stickyCookie = "at" }
+    var stage = makeStage(backends: 2) { $0.pools[0].stickyCookie = CookieSettings(name: "at") }
     let client = stage.ask(get(0))
     let own = stage.accept().id
     stage.send(HTTPStage.ok, on: own)
@@ -170,5 +170,66 @@ struct QueueTests {
     for backend in [other, other, own, own] { stage.send(HTTPStage.ok, on: backend) }
     #expect(stage.records.map(\.target) == ["/0", "/1", "/2", "/own", "/own"])
     #expect(stage.records.map(\.backend) == [a, b, b, a, a])
+  }
+
+  @Test(arguments: [Balance.hash(.target), .consistentHash(.target)])
+  func aKeyWaitsForItsOwnBackendAndHoldsUpNobody(balance: Balance) {
+    var stage = makeStage(backends: 2) { $0.pools[0].balance = balance }
+    for _ in 0..<2 { _ = stage.ask(get(0)) }
+    #expect(stage.opened.count == 1)
+    let own = stage.accept().id
+    for number in 1...20 { _ = stage.ask(get(number)) }
+    let other = stage.accept().id
+    stage.send(HTTPStage.ok, on: other)
+    #expect(stage.text(on: other).hasPrefix("GET /"))
+    stage.send(HTTPStage.ok, on: own)
+    #expect(stage.text(on: own).hasPrefix("GET /0 "))
+  }
+
+  @Test(arguments: [true, false])
+  func waitingRequestsFollowTheirPool(isOnlyRenamed: Bool) {
+    var settings = HTTPProxySettings(pools: [])
+    var stage = makeStage { settings = $0 }
+    for number in 0..<3 { _ = stage.ask(get(number)) }
+    let old = stage.accept().id
+    settings.pools[0].name = "green"
+    if !isOnlyRenamed {
+      settings.pools[0].backends = [Backend(b)]
+      settings.pools[0].backends[0].limits.maxConnections = 1
+    }
+    stage.tell(.settings(settings))
+    #expect(stage.opened.map(\.address) == (isOnlyRenamed ? [a] : [a, b]))
+    let new = stage.accept().id
+    for backend in [old, new, new] { stage.send(HTTPStage.ok, on: backend) }
+    #expect(stage.records.map { "\($0.target) \($0.status)" } == ["/0 200", "/1 200", "/2 200"])
+  }
+
+  @Test(arguments: ["left", "stays", "is answered early"])
+  func aLargeRequestIsOnlyCompletedForAClientThatIsThere(fate: String) {
+    var stage = makeStage()
+    _ = stage.ask(get(0))
+    let backend = stage.accept().id
+    let body = String(repeating: "x", count: 20_000)
+    let client = stage.ask("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 20003\r\n\r\n" + body)
+    stage.wait(milliseconds: 1_000)
+    stage.send(HTTPStage.ok, on: backend)
+    stage.send("end", on: client)
+    if fate == "left" { stage.tell(.link(.finished(client))) }
+    if fate == "is answered early" { stage.send(HTTPStage.ok, on: backend) }
+    stage.wait(milliseconds: 2)
+    #expect(stage.text(on: backend).hasSuffix("end") == (fate != "left"))
+    #expect(stage.aborted == (fate == "left" ? [backend] : []))
+  }
+
+  @Test(arguments: [("/other", 404), ("/", 413)])
+  func newSettingsCanRefuseAWaitingRequest(path: String, status: Int) {
+    var settings = HTTPProxySettings(pools: [])
+    var stage = makeStage { settings = $0 }
+    _ = stage.ask(get(0))
+    _ = stage.ask("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nhello")
+    settings.routes = [Route(path: path, pool: "web")]
+    settings.limits.messages.bodyBytesMax = 2
+    stage.tell(.settings(settings), .report)
+    #expect(stage.records.map(\.status) == [status] && stage.report?.queued == 0)
   }
 }

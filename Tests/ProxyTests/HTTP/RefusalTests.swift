@@ -1,4 +1,5 @@
 import Balancing
+import Basics
 import Proxy
 import Testing
 
@@ -159,5 +160,24 @@ struct RefusalTests {
     stage.wait(milliseconds: 200)
     #expect(stage.hasEnded(idle))
     #expect(stage.isDrained)
+  }
+
+  @Test(arguments: [
+    ("GET /api HTTP/1.1\r\nHost a", 400, ""), ("GET /%zz HTTP/1.1\r\nHost: a", 400, "/%zz"),
+    ("GET /other HTTP/1.1\r\nHost: a", 404, "/other"),
+    ("PUT /api HTTP/1.1\r\nHost: a\r\nContent-Length: 11", 413, "/api"),
+    ("GET /\(String(repeating: "x", count: 40)) HTTP/1.1", 414, ""),
+    ("GET /api HTTP/1.1\r\nA: 1\r\nB: 2\r\nC: 3", 431, ""),
+  ])
+  func refusalsAreInTheAccessLog(head: String, status: Int, target: String) {
+    var stage = HTTPStage("10.0.0.1:80") { settings in
+      settings.routes = [Route(path: "/api", pool: "web")]
+      settings.limits.messages.bodyBytesMax = 10
+      settings.limits.messages.lineBytesMax = 40
+      settings.limits.messages.fieldsMax = 2
+    }
+    _ = stage.ask(head + "\r\n\r\n")
+    #expect(stage.records.map(\.target) == [target])
+    #expect(stage.records.first?.json(time: "").text.contains("\"status\":\(status)") == true)
   }
 }

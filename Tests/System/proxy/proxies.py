@@ -242,7 +242,8 @@ def haproxy(settings: Settings, port: int, backends: list[int], _folder: str) ->
     return words
 
   servers = "\n".join(server(number, backend) for number, backend in enumerate(backends))
-  cookie = f"  cookie {settings.sticky_cookie} insert indirect\n" if settings.sticky_cookie else ""
+  name, argument = settings.sticky_cookie, settings.hashed_argument
+  cookie = f"  cookie {name} insert indirect nocache\n" if name else ""
   forwarded = "" if settings.trusts else "  http-request del-header X-Forwarded-For\n"
   text = f"""global
   nbthread {settings.workers}
@@ -266,7 +267,7 @@ frontend clients
 {forwarded}  option forwardfor
   default_backend all
 backend all
-  balance roundrobin
+  balance {f'url_param {argument}' if argument else 'roundrobin'}
   retry-on conn-failure empty-response {' '.join(map(str, settings.retries_on))}
   http-request disable-l7-retry if METH_POST
 {cookie}{servers}

@@ -170,11 +170,54 @@ def test_a_cookie_keeps_a_client_at_its_backend_while_that_works(stage):
   assert pair == homes[number]
 
 
+@case(Settings(sticky_cookie="at", first_byte_timeout=1), backends=2, nginx=False, haproxy=True,
+      in_pieces=False)
+def test_a_slow_request_moves_no_session(stage):
+  client, home = stage.ask(request())
+  home.send(response("Content-Length: 0", "Cache-Control: public"))
+  got = stage.response(client)
+  assert ("cache-control", "private") in [(name.lower(), value) for name, value in got.fields]
+  cookie = "Cookie: " + got.value("Set-Cookie").split(";")[0]
+  client.send(request(POST, "Content-Length: 0", cookie))
+  stage.backend().request()
+  assert stage.response(client).status == 504
+  client, wire = stage.send(get("/", cookie)), stage.backend()
+  wire.request()
+  wire.send(OK)
+  got = stage.response(client)
+  assert wire.number == home.number
+  assert not got.value("Set-Cookie") and not got.value("Cache-Control")
+
+
+@case(Settings(hashed_argument="user", backend_requests_max=1), backends=2, nginx=False,
+      haproxy=True, in_pieces=False)
+def test_a_hashed_request_waits_for_its_backend(stage):
+  first, home = stage.ask(get("/?user=ann"))
+  second = stage.send(get("/?user=ann"))
+  stage.expect_no_request(0.3)
+  stage.finish(first, home)
+  wire, _ = stage.request()
+  assert wire.number == home.number
+  stage.finish(second, wire)
+
+
+@pytest.mark.parametrize("length", [20_000, 100_000])
+@case(Settings(backend_requests_max=1), nginx=False, in_pieces=False)
+def test_no_backend_gets_all_of_a_request_whose_client_has_left_the_queue(stage, length):
+  first, wire = stage.ask(request())
+  second = stage.send(request(POST, f"Content-Length: {length}", body=b"a" * length))
+  time.sleep(0.5)
+  second.close()
+  stage.finish(first, wire)
+  with pytest.raises(Failed):
+    stage.request()
+
+
 @case(Settings(hashed_argument="user"), backends=3)
 def test_an_argument_of_the_query_is_hashed(stage):
   homes = collections.defaultdict(set)
   for user in ("ann", "bob", "c%20d", "eve", "fay", "gus"):
-    for query in (f"user={user}", f"xuser=1&user={user}&user=2"):
+    for query in (f"user={user}", f"xuser=1&user={user}&user=2", f"USER={user}"):
       client, wire = stage.ask(get(f"/?{query}"))
       # The body makes the comparison see which backend it was.
       wire.send(response("Content-Length: 1", body=str(wire.number).encode()))
