@@ -243,7 +243,7 @@ def haproxy(settings: Settings, port: int, backends: list[int], _folder: str) ->
 
   servers = "\n".join(server(number, backend) for number, backend in enumerate(backends))
   name, argument = settings.sticky_cookie, settings.hashed_argument
-  cookie = f"  cookie {name} insert indirect nocache\n" if name else ""
+  cookie = f"  cookie {name} insert indirect\n" if name else ""
   forwarded = "" if settings.trusts else "  http-request del-header X-Forwarded-For\n"
   text = f"""global
   nbthread {settings.workers}

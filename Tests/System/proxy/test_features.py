@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from proxies import Settings
+from proxies import OURS, Settings
 from stage import Stage, case
 from wires import OK, Failed, Wire, request, response
 
@@ -174,9 +174,9 @@ def test_a_cookie_keeps_a_client_at_its_backend_while_that_works(stage):
       in_pieces=False)
 def test_a_slow_request_moves_no_session(stage):
   client, home = stage.ask(request())
-  home.send(response("Content-Length: 0", "Cache-Control: public"))
+  home.send(OK)
   got = stage.response(client)
-  assert ("cache-control", "private") in [(name.lower(), value) for name, value in got.fields]
+  assert got.value("Cache-Control") == ("private" if stage.proxy.kind == OURS else None)
   cookie = "Cookie: " + got.value("Set-Cookie").split(";")[0]
   client.send(request(POST, "Content-Length: 0", cookie))
   stage.backend().request()
