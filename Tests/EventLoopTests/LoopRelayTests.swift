@@ -1,3 +1,4 @@
+import Basics
 import EventLoop
 import Links
 import Testing
@@ -50,6 +51,21 @@ struct LoopRelayTests {
     pair.run {
       $0.clientInputs.congestions == [true, false] && $0.serverInputs.bytes.count == 16 << 20
     }
+  }
+
+  @Test func aPauseMakesTheReadsOfOtherClientsShort() throws {
+    var limits = LoopLimits()
+    limits.shortReadTime = 60_000 * nanosecondsPerMillisecond
+    var pair = try LoopPair(limits)
+    let accepted = try pair.connect()
+    let other = ConnectionID(PortKind(rawValue: 0), 2)
+    _ = try pair.connect(other)
+    pair.server.perform([.pause(accepted)])
+    pair.client.perform([.send(other, pattern(1 << 20))])
+    pair.run { $0.serverInputs.byteCount == 1 << 20 }
+    let sizes = pair.serverInputs.map { [$0].byteCount }.filter { $0 > 0 }
+    #expect(sizes[0] <= 17 << 10 && sizes.allSatisfy { $0 <= 60 << 10 })
+    #expect(pair.serverInputs.bytes == pattern(1 << 20))
   }
 
   /// In whatever pieces it comes, and whether or not it is handed on as it was read.

@@ -163,6 +163,18 @@ struct MemoryAccountTests {
     #expect(cache.dataMax == 210)
   }
 
+  /// Only a new low is progress, or other writes could keep a request waiting for ever.
+  @Test func evictionsForALargeRequestAreProgressAndStopNoOtherWrite() {
+    var cache = Process(evicts: true)
+    cache.measure(data: 210)
+    cache.facts.lacking = 40 << 20
+    for (data, isProgress) in [(209, true), (209, false), (210, false), (209, false), (205, true)] {
+      cache.measure(data: data, free: 210 - data, after: 0.1)
+      #expect(cache.account.requestAllowance.isFreeing == isProgress)
+      #expect(cache.dataMax < 200 && !cache.account.holdsWrites)
+    }
+  }
+
   /// The process is 1 MiB too large, which is less than the requests that wait for that reason.
   @Test(arguments: [true, false]) func aCacheMakesRoomForWritesThatWait(isLeader: Bool) {
     var cache = Process(evicts: true)

@@ -291,7 +291,7 @@ enum Samples {
         version: 1, cluster: ClusterID(rawValue: 0xC1), group: GroupID(3),
         identity: GroupIdentity(rawValue: 9), replica: second,
         incarnation: Incarnation(rawValue: 0xF1), level: .one)),
-    .dismissal(reason: "another folder"), .stopping,
+    .dismissal(reason: "another folder"), .stopping, .queued,
     .goodbye(reason: "too many \"connections\""),
     .goodbye(reason: Reason("who is there?", .loginRequired)),
   ]

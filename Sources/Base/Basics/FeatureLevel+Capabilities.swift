@@ -103,6 +103,15 @@ extension FeatureLevel {
   /// The eviction policies `volatile-lru`, `volatile-random`, `allkeys-lfu` and `volatile-lfu`.
   package static let allEvictionPolicies = six
 
+  /// A forwarded EXEC that has waited for memory or scripts may be answered like a single command
+  /// that must be sent again, without using up its time limit.
+  package static let delayedTransactions = six
+  package var repeatsDelayedTransactions: Bool { self >= .delayedTransactions }
+
+  /// A node tells native clients that their requests wait to be read.
+  package static let queueNotices = six
+  package var takesQueueNotices: Bool { self >= .queueNotices }
+
   /// The first part of a long command tells its size.
   package static let announcedParts = six
   package var announcesParts: Bool { self >= .announcedParts }

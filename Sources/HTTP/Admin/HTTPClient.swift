@@ -22,6 +22,7 @@ final class HTTPClient<Resource: HTTPResource>: PortClient, @unchecked Sendable 
   /// A request counts until it is answered, even if its body is not kept, so that its time counts.
   var heldBytes: Int { parser.bufferedBytes + (request.map { $0.body.count + 1 } ?? 0) }
   var requestBytes: Int { isWaiting ? bodyBytes : request?.body.count ?? 0 }
+  var memoryBytes: Int { parser.bufferedBytes + requestBytes }
   var isIdle: Bool { !isWaiting }
   /// A client has as long for the first head as others have for a login.
   var isLoggedIn: Bool { requestCount > 0 }

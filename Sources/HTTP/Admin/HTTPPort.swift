@@ -132,9 +132,11 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
     set { clients.heldBytes = newValue }
   }
   /// The budget for large requests.
-  package var large: LargeRequests {
-    get { clients.large }
-    set { clients.large = newValue }
+  package var large: LargeRequests { clients.large }
+  /// About how many bytes of memory all requests take.
+  package var requestBytes: Int { clients.requestBytes }
+  package mutating func limitRequests(to allowance: RequestAllowance) {
+    clients.limitRequests(to: allowance)
   }
   package var isEmpty: Bool { clients.count == 0 }
   /// Whether a client is connected and waits for the answer to this request.

@@ -40,6 +40,8 @@ final class Connection {
   @exclusivity(unchecked) var isCongested = false
   /// Whether the deciding side has paused reading.
   @exclusivity(unchecked) var isHeld = false
+  /// Whether the last read has filled its buffer.
+  @exclusivity(unchecked) var hasMore = false
   /// Whether the other side has ended its direction, so that nothing more is read.
   @exclusivity(unchecked) var isFinished = false
   /// How many of the next reads are expected to return many bytes.
@@ -113,6 +115,8 @@ final class Listener {
   /// How many connections were accepted here and are not closed yet.
   @exclusivity(unchecked) var accepted = 0
   var nextConnection: UInt64 = 1
+  /// The end of ``LoopLimits/shortReadTime``, in monotonic nanoseconds.
+  var shortReadsUntil: UInt64 = 0
   /// The clients that were accepted while addresses had a limit.
   var hosts = ClientCounts()
 

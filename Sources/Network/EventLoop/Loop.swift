@@ -13,6 +13,8 @@ import TLS
 /// ``flush()``.
 package final class Loop {
   @exclusivity(unchecked) package var limits: LoopLimits
+  /// The latest end of ``LoopLimits/shortReadTime`` among all ports.
+  @exclusivity(unchecked) var shortReadsUntil: UInt64 = 0
   let epoll: Int32
   let pool = BlockPool()
   private let events: UnsafeMutablePointer<epoll_event>

@@ -87,6 +87,10 @@ extension Loop {
   private func hold(_ id: ConnectionID, _ isHeld: Bool) {
     guard let connection = connections[id], connection.phase == .open else { return }
     connection.isHeld = isHeld
+    if isHeld, limits.shortReadTime > 0 {
+      shortReadsUntil = wokeAt + limits.shortReadTime
+      connection.listener?.shortReadsUntil = shortReadsUntil
+    }
     watch(connection)
   }
 
@@ -204,9 +208,12 @@ extension Loop {
   /// Makes one system call and reports the bytes. Returns their number, or a negative value.
   private func read(_ connection: Connection) -> Int {
     if connection.largeReads > 0 { return readMuch(connection) }
-    let count = retrying {
-      recv(connection.descriptor, readBuffer.baseAddress, readBuffer.count, 0)
+    var size = readBuffer.count
+    if wokeAt < shortReadsUntil, wokeAt < connection.listener?.shortReadsUntil ?? 0 {
+      size = connection.hasMore ? LoopLimits.shortReadBytes.next : LoopLimits.shortReadBytes.first
     }
+    let count = retrying { recv(connection.descriptor, readBuffer.baseAddress, size, 0) }
+    connection.hasMore = count == size
     if limits.passesLargeReads, count >= LoopLimits.largeBytesMin, connection.encryption == nil {
       connection.largeReads = Connection.largeReadsMax
     }

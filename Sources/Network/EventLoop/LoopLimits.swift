@@ -38,6 +38,9 @@ package struct LoopLimits: Sendable {
   /// Whether large pieces are passed on in the arrays into which they were read, which have more
   /// memory than they need. For callers that send them on at once and do not keep them.
   package var passesLargeReads = false
+  /// For how long the connections of a port are read in small pieces after one of them was paused,
+  /// so that many clients cannot fill the memory before they are paused, too.
+  package var shortReadTime: UInt64 = 0
   /// For how long nothing is accepted after the system had no descriptor or memory for a
   /// connection.
   package var acceptPause: UInt64 = 100 * nanosecondsPerMillisecond
@@ -47,11 +50,15 @@ package struct LoopLimits: Sendable {
   package static var store: LoopLimits {
     var limits = LoopLimits()
     limits.sparesLongestSend = true
+    limits.shortReadTime = 1_000 * nanosecondsPerMillisecond
     return limits
   }
 
   /// The most bytes read from one connection in one turn.
   static let readBytesMax = 256 << 10
+  /// The same during ``shortReadTime``: at first enough for a record of TLS, and more for a
+  /// connection whose last read has left bytes.
+  static let shortReadBytes = (first: 17 << 10, next: 60 << 10)
   /// From this size on, a separate system call or array is cheaper than a copy.
   static let largeBytesMin = 16 << 10
   /// This many bytes of a large read are reported separately.

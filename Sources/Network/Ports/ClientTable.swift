@@ -41,9 +41,10 @@ package struct ClientTable<Client: PortClient>: Sendable {
   /// what it holds for them elsewhere.
   package var heldBytes = 0
   /// Above so many ``heldBytes``, clients that wait for an answer are not read.
-  package var inputMax = Int.max
+  private var inputMax = Int.max
   /// Large requests have a budget of their own, and are not in ``heldBytes``.
-  package var large = LargeRequests()
+  package private(set) var large = LargeRequests()
+  private var admission = AdmissionQueue()
 
   package init(_ limits: ClientLimits) { self.limits = limits }
 
@@ -54,6 +55,16 @@ package struct ClientTable<Client: PortClient>: Sendable {
   package var deadline: UInt64 { count > 0 ? nextCheck : .max }
   /// Whether a client waits for an answer.
   package var isBusy: Bool { clients.contains { $0.map { !$0.isIdle } ?? false } }
+
+  /// About how many bytes of memory all requests take.
+  package var requestBytes: Int { max(heldBytes + large.total, admission.total) }
+
+  /// - Parameter copies: how often a complete large request is copied.
+  package mutating func limitRequests(to allowance: RequestAllowance, copies: Int = 1) {
+    large.measured(spare: allowance.spare, copies: copies)
+    if allowance.isFreeing { large.noteProgress() }
+    (inputMax, admission.budget) = (allowance.inputMax, allowance.budget)
+  }
 
   // Events.
 
@@ -133,14 +144,25 @@ package struct ClientTable<Client: PortClient>: Sendable {
 
   @inline(__always)
   private mutating func countBytes(of client: Client) {
+    if client.state.isCounted || client.memoryBytes > AdmissionQueue.bytesMin {
+      countRequest(of: client)
+    }
+    let held = client.state.isLarge ? 0 : client.heldBytes
+    heldBytes += held - client.state.countedBytes
+    client.state.countedBytes = held
+  }
+
+  @inline(never)
+  private mutating func countRequest(of client: Client) {
     if client.state.isLarge || client.requestBytes > LargeRequests.bytesMin {
       client.state.isLarge = large.note(
         client.requestBytes, of: client.connection, isComplete: !client.isIdle)
       if !client.state.isLarge { client.state.isHeld = false }
     }
-    let held = client.state.isLarge ? 0 : client.heldBytes
-    heldBytes += held - client.state.countedBytes
-    client.state.countedBytes = held
+    client.state.isCounted = client.memoryBytes > AdmissionQueue.bytesMin
+    client.state.isQueued = admission.note(
+      client.memoryBytes, of: client.connection,
+      isComplete: !client.isIdle && !client.state.isCongested, isLarge: client.state.isLarge)
   }
 
   /// Closes the connection of a client that was taken out, and removes it.
@@ -156,6 +178,7 @@ package struct ClientTable<Client: PortClient>: Sendable {
     freePlaces.append(place)
     heldBytes -= client.state.countedBytes
     if client.state.isLarge { large.note(0, of: client.connection) }
+    if client.state.isCounted { admission.note(0, of: client.connection) }
     let host = client.state.host
     if let count = perAddress[host] { perAddress[host] = count > 1 ? count - 1 : nil }
   }
@@ -184,10 +207,11 @@ package struct ClientTable<Client: PortClient>: Sendable {
     let held = client.heldBytes
     let isFull =
       held > limits.inputBytesMax || held > 0 && heldBytes > min(limits.inputTotalMax / 2, inputMax)
+    let lacksMemory = client.state.isHeld || client.state.isQueued
     // Read on while a request is incomplete, but not while one only waits for its turn.
     let isWaiting =
-      !client.isIdle || client.state.isReady || client.state.isCongested || client.state.isHeld
-    let holds = isFull && isWaiting || client.state.isFinished || client.state.isHeld
+      !client.isIdle || client.state.isReady || client.state.isCongested || lacksMemory
+    let holds = isFull && isWaiting || client.state.isFinished || lacksMemory
     if holds != client.state.isPaused {
       client.state.isPaused = holds
       links.append(holds ? .pause(client.connection) : .resume(client.connection))
@@ -258,7 +282,7 @@ package struct ClientTable<Client: PortClient>: Sendable {
     }
     let isIdle =
       limits.idleMilliseconds > 0 && client.isIdle && !client.isListening && !state.isCongested
-      && isOver(state.lastRequestAt, limits.idleMilliseconds)
+      && !state.isQueued && isOver(state.lastRequestAt, limits.idleMilliseconds)
     return isIdle ? "it was idle for too long" : nil
   }
 
@@ -286,6 +310,13 @@ package struct ClientTable<Client: PortClient>: Sendable {
       for (connection, isHeld) in large.takeChanges(now: now) {
         guard let client = client(of: connection) else { continue }
         client.state.isHeld = isHeld
+        updatePause(of: client, now)
+      }
+    }
+    if admission.hasWaiters {
+      for connection in admission.admit(besides: large, now: now) {
+        guard let client = client(of: connection) else { continue }
+        client.state.isQueued = false
         updatePause(of: client, now)
       }
     }

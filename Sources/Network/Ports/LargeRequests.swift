@@ -55,6 +55,14 @@ package struct LargeRequests: Sendable {
     self.readsOldest = readsOldest
   }
 
+  /// Memory is being freed for the waiting requests, so their time limit begins again.
+  package mutating func noteProgress() { progress.isNew = true }
+
+  /// Whether the rest of this client's request is not read for lack of memory.
+  func awaitsMemory(_ connection: ConnectionID) -> Bool {
+    requests.contains { $0.connection == connection && $0.waitsSince != nil }
+  }
+
   /// Notes the present size of a client's request; 0 if it has none.
   /// - Parameter isComplete: whether the client waits for its answer.
   /// - Returns: whether it is large.

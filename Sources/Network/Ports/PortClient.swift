@@ -11,6 +11,8 @@ package protocol PortClient: AnyObject, Sendable {
   var heldBytes: Int { get }
   /// The bytes of the request that is being read or carried out.
   var requestBytes: Int { get }
+  /// ``heldBytes`` and ``requestBytes`` together, each byte counted once.
+  var memoryBytes: Int { get }
   /// Whether every request of the client is answered, so that the next one can start.
   var isIdle: Bool { get }
   var isLoggedIn: Bool { get }
@@ -45,6 +47,9 @@ package struct ClientState: Sendable {
   /// Whether the client has a large request, and whether that must wait; see ``LargeRequests``.
   var isLarge = false
   var isHeld = false
+  /// Whether the ``AdmissionQueue`` counts the client, and whether the client waits there.
+  var isCounted = false
+  var isQueued = false
   /// The held bytes at the last count.
   var countedBytes = 0
 
@@ -68,6 +73,7 @@ package struct ClientState: Sendable {
 
 extension PortClient {
   package var requestBytes: Int { heldBytes }
+  package var memoryBytes: Int { heldBytes }
   package var connection: ConnectionID { state.connection }
   package var from: String { state.from }
 }

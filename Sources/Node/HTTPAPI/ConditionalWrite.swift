@@ -62,7 +62,10 @@ struct ConditionalWrite: Sendable {
       switch try? StoreResult(encoded: bytes) {
       case .multiExec(.result(.applied))?:
         return .response(isDelete ? Response(204) : KeyRequest.written(version: version + 1))
-      case .multiExec?, .elsewhere?: return try again()
+      case .commands([.later])? where attempts >= Self.attemptsMax:
+        throw .unavailable(
+          "unavailable", "the key's group waits for memory or scripts: nothing was done")
+      case .multiExec?, .elsewhere?, .commands([.later])?: return try again()
       default: throw KeyRequest.badAnswer
       }
     case .reply: throw KeyRequest.badAnswer

@@ -97,9 +97,11 @@ package struct HTTPAPI: Sendable {
   }
 
   /// The budget for large requests.
-  package var large: LargeRequests {
-    get { port.large }
-    set { port.large = newValue }
+  package var large: LargeRequests { port.large }
+  /// About how many bytes of memory all requests take.
+  package var requestBytes: Int { port.requestBytes }
+  package mutating func limitRequests(to allowance: RequestAllowance) {
+    port.limitRequests(to: allowance)
   }
 
   /// Whether ``next(_:_:)`` may have something to do.

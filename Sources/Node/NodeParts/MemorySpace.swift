@@ -1,3 +1,5 @@
+import Ports
+
 /// How much memory a process uses, and how much it may use, in bytes.
 package struct MemorySpace: Hashable, Sendable {
   /// Memory of the process itself, without cached files that the system can drop.
@@ -36,12 +38,10 @@ package struct MemoryAllowance: Hashable, Sendable {
   package var data = 0
   /// The memory of keys and values above which a cache evicts.
   package var dataMax = Int.max / 2
-  /// What large requests can still take; negative if even the reserve for them is in use.
-  package var spare = Int.max / 2
+  /// For each port.
+  package var requests = RequestAllowance()
   /// How much more large requests wait for, or all writes.
   package var lacking = 0
-  /// How much the unparsed requests of all clients may take before waiting clients are not read.
-  package var inputMax = Int.max / 2
   /// What answers can still take, and what those take that wait to be sent.
   package var answerRoom = Int.max / 2
   package var output = 0

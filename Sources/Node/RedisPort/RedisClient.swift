@@ -47,6 +47,7 @@ final class RedisClient: PortClient, @unchecked Sendable {
 
   var heldBytes: Int { parser.bufferedBytes }
   var requestBytes: Int { parser.argumentBytes + session.queuedBytes + pipeline.bytes }
+  var memoryBytes: Int { parser.bufferedBytes + session.queuedBytes + pipeline.bytes }
   var isIdle: Bool { pipeline.isIdle }
   var isLoggedIn: Bool { session.isAuthenticated }
   var isListening: Bool { subscriptions != nil }

@@ -113,6 +113,7 @@ extension RedisPort {
 
   private mutating func receive(_ request: RESPRequest, of client: RedisClient) {
     let cost = count(request, of: client)
+    let queuedBytes = client.session.queuedBytes
     let step = client.session.receive(request, server)
     if let command = client.session.administration { noteAdministration(command, of: client) }
     switch step.action {
@@ -147,6 +148,7 @@ extension RedisPort {
       if client.session.isTracked {
         track(transaction.commands.filter { !$0.isWrite }.flatMap(\.keys), readBy: client)
       }
+      client.pipeline.bytes += queuedBytes
       client.pipeline.tail = .commit(transaction)
     case .describe: client.pipeline.tail = .describe(.request(request))
     }

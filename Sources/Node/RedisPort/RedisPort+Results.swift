@@ -210,7 +210,11 @@ extension RedisPort {
     information.channels = server.topics.count(.channel)
     information.patterns = server.topics.count(.pattern)
     var others: [ClientDescription] = []
-    clients.forEach { others.append($0.session.description($0.link(at: now.monotonic))) }
+    information.trackingClients = client.session.tracking == nil ? 0 : 1
+    clients.forEach {
+      others.append($0.session.description($0.link(at: now.monotonic)))
+      if $0.session.tracking != nil { information.trackingClients += 1 }
+    }
     information.subscribers =
       others.count { $0.kind == .pubsub } + (client.subscriptions == nil ? 0 : 1)
     return ServerDetails(
@@ -252,6 +256,7 @@ extension RedisPort {
       finishTail(client.session.finishWatch(.success(versions)), of: client)
     case (.tail, .commit, .multiExec(.result(let result))): finish(result, of: client)
     case (.tail, .commit, .multiExec(.notReady)): stall(client)
+    case (.tail, .commit, .commands([.later])): stall(client, withoutTimeout: true)
     case (.tail, .commit, .multiExec), (.tail, .watch, .elsewhere):
       if settings.routing == .proxy { stall(client) } else { redirect(client) }
     case (.tail, .keyspace(let command, _), let result):

@@ -252,12 +252,11 @@ package struct RedisPort: Sendable {
   package var large: LargeRequests { clients.large }
 
   /// About how many bytes of memory the requests of clients take.
-  package var requestBytes: Int { clients.heldBytes + clients.large.total }
+  package var requestBytes: Int { clients.requestBytes }
 
-  /// Takes the bytes of memory that large requests can still use, and all waiting input.
-  package mutating func limitRequests(spare: Int, copies: Int, inputMax: Int) {
-    clients.large.measured(spare: spare, copies: copies)
-    clients.inputMax = inputMax
+  /// - Parameter copies: how often a complete large request is copied.
+  package mutating func limitRequests(to allowance: RequestAllowance, copies: Int) {
+    clients.limitRequests(to: allowance, copies: copies)
   }
 
   package var clientCount: Int { clients.count }

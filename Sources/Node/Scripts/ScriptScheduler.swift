@@ -155,8 +155,13 @@ package struct ScriptScheduler: Sendable {
 
   /// The answer to another node's write that has waited for scripts, and was not carried out. Until
   /// the scripts take too long, that node sends it again.
-  package func answer(toDelayed request: StoreRequest, now: UInt64) -> Completion {
+  package func answer(toDelayed request: StoreRequest, from level: FeatureLevel, now: UInt64)
+    -> Completion
+  {
     if refusesWrites(now) { return .result(request.result(refusedBy: .scriptBusy)) }
+    if case .multiExec = request, level.repeatsDelayedTransactions {
+      return .result(.commands([.later]))
+    }
     guard case .commands(let commands) = request else { return .refused(.notReady) }
     return .result(.commands(commands.map { _ in .later }))
   }

@@ -50,7 +50,7 @@ package enum ServiceEvent: Sendable {
   /// Whether what scripts have written is still being proposed in parts.
   case scriptWrites(areInParts: Bool)
   /// A native write has waited for scripts or memory for too long, and needs an answer.
-  indirect case writeTimedOut(Requester, ServiceRequest)
+  indirect case writeTimedOut(Requester, ServiceRequest, sender: FeatureLevel)
 }
 
 /// What a service needs from its node.

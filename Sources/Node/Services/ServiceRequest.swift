@@ -42,6 +42,15 @@ package enum ServiceRequest: Sendable {
     }
   }
 
+  /// About how many bytes a write of a client has; 0 for other requests.
+  package var writtenBytes: Int {
+    switch self {
+    case .native(.write(_, _, let operation)): operation.byteCount
+    case .peer(.store(let request), _, let bytes) where request.isWrite: bytes
+    default: 0
+    }
+  }
+
   /// Whether any replica of a shard group may answer, after it has asked its leader for the index
   /// that it must have applied.
   package var isForAnyReplica: Bool {

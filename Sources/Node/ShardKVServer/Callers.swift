@@ -30,6 +30,11 @@ struct AcceptedLink: Sendable {
   var heedsStopping = false
   /// Whether a large frame is arriving, which ``Callers/large`` counts.
   var isLarge = false
+  /// Whether the queue for admission counts the frame that is arriving, and whether it waits there.
+  var isCounted = false
+  var isQueued = false
+  /// The newest feature level that both programs know.
+  var level = FeatureLevel.zero
   /// Requests on this connection that are not answered yet.
   var openRequests = 0
   /// Set when the other side has ended its direction: the connection closes when everything is
@@ -53,7 +58,9 @@ struct Callers: Sendable {
   private var links: [ConnectionID: AcceptedLink] = [:]
   private var nextCheck: UInt64 = 0
   /// The memory of large frames that are arriving.
-  var large = LargeRequests()
+  private(set) var large = LargeRequests()
+  private var admission = AdmissionQueue()
+  private var nextQueueNotice: UInt64 = 0
   /// Connections that do not take what was sent, and those that have enough for this turn.
   private var congested: Set<ConnectionID> = []
   private var filled: Set<ConnectionID> = []
@@ -65,8 +72,12 @@ struct Callers: Sendable {
   init(timeout: UInt64) { self.timeout = timeout }
 
   var count: Int { links.count }
-  /// When to look for expired connections.
-  var deadline: UInt64 { links.isEmpty ? .max : nextCheck }
+  /// When to look for expired connections, or to tell clients that they wait.
+  var deadline: UInt64 {
+    links.isEmpty ? .max : admission.hasWaiters ? min(nextCheck, nextQueueNotice) : nextCheck
+  }
+  /// About how many bytes of memory the frames take that are arriving.
+  var requestBytes: Int { max(large.total, admission.total) }
 
   subscript(connection: ConnectionID) -> AcceptedLink? { links[connection] }
 
@@ -95,15 +106,18 @@ struct Callers: Sendable {
 
   mutating func remove(_ connection: ConnectionID) {
     if links.removeValue(forKey: connection)?.isLarge == true { large.note(0, of: connection) }
+    admission.note(0, of: connection)
     congested.remove(connection)
   }
 
   mutating func greeted(
     _ connection: ConnectionID, as standing: AcceptedLink.Standing, _ login: Login,
-    _ answers: AnswerForm, heedsStopping: Bool
+    _ hello: Hello, ownLevel: FeatureLevel
   ) {
-    links[connection]?.heedsStopping = heedsStopping
-    links[connection]?.answers = answers
+    let level = min(hello.level, ownLevel)
+    links[connection]?.heedsStopping = hello.takesParts && level.announcesStops
+    links[connection]?.answers = AnswerForm(hello)
+    links[connection]?.level = level
     links[connection]?.login = login
     links[connection]?.decoder.limits = .conversation
     links[connection]?.standing = standing
@@ -138,14 +152,28 @@ struct Callers: Sendable {
   }
 
   /// Counts the incomplete frame of a client, after its complete ones were taken.
-  /// - Returns: whether a large frame has ended, so that the connection must be read again.
-  mutating func countInput(on connection: ConnectionID) -> Bool {
-    guard let (bytes, wasLarge) = withLink(connection, { ($0.decoder.bufferedBytes, $0.isLarge) }),
-      wasLarge || bytes > LargeRequests.bytesMin, links[connection]?.isClient == true
-    else { return false }
-    let isLarge = large.note(bytes, of: connection)
-    links[connection]?.isLarge = isLarge
-    return !isLarge
+  /// - Returns: whether the connection must be paused or resumed; `nil`: neither.
+  mutating func countInput(on connection: ConnectionID) -> LinkEffect? {
+    guard
+      let (bytes, wasCounted) = withLink(connection, { ($0.decoder.bufferedBytes, $0.isCounted) }),
+      wasCounted || bytes > AdmissionQueue.bytesMin, var link = links[connection], link.isClient
+    else { return nil }
+    let (wasLarge, wasQueued) = (link.isLarge, link.isQueued)
+    link.isCounted = bytes > AdmissionQueue.bytesMin
+    link.isLarge = large.note(bytes, of: connection)
+    // Other nodes are few, and their next messages may end transactions.
+    link.isQueued =
+      !link.heedsStopping && admission.note(bytes, of: connection, isLarge: link.isLarge)
+    links[connection] = link
+    if link.isQueued { return .pause(connection) }
+    return wasQueued || wasLarge && !link.isLarge ? .resume(connection) : nil
+  }
+
+  /// - Parameter readsOldest: whether the oldest large frame is read even without memory for it.
+  mutating func limitRequests(to allowance: RequestAllowance, readsOldest: Bool) {
+    large.measured(spare: allowance.spare, readsOldest: readsOldest)
+    if allowance.isFreeing { large.noteProgress() }
+    admission.budget = allowance.budget
   }
 
   /// Skips the large request that is arriving; `false`: that is not possible.
@@ -187,8 +215,23 @@ struct Callers: Sendable {
   /// Ends a turn, and returns which connections must be read, or no longer.
   mutating func flush(into effects: inout [LinkEffect], now: UInt64) {
     if !filled.isEmpty { filled = [] }
+    if admission.hasWaiters { advanceQueue(into: &effects, now: now) }
     if large.isEmpty { return }
     effects += large.takeChanges(now: now).map { $1 ? .pause($0) : .resume($0) }
+  }
+
+  /// Much shorter than the time after which a clerk leaves a silent node.
+  private static let queueNoticePause = 250 * nanosecondsPerMillisecond
+
+  private mutating func advanceQueue(into effects: inout [LinkEffect], now: UInt64) {
+    for connection in admission.admit(besides: large, now: now) {
+      links[connection]?.isQueued = false
+      effects.append(.resume(connection))
+    }
+    guard now >= nextQueueNotice else { return }
+    nextQueueNotice = now + Self.queueNoticePause
+    let waiting = links.filter { $0.value.isQueued && $0.value.level.takesQueueNotices }
+    effects += waiting.keys.sorted().map { .send($0, FrameCodec.encode(.queued)) }
   }
 
   /// Counts a request, and returns who has sent it; `nil`: the caller is no client.

@@ -1,4 +1,5 @@
 import Basics
+import Ports
 import Raft
 import ShardKV
 
@@ -32,7 +33,7 @@ struct LongProposals: Sendable {
   private var queues: [[Command]] = Lane.allCases.map { _ in [] }
   /// For each lane its entries that may not be applied yet.
   private var entries: [[LogIndex]] = Lane.allCases.map { _ in [] }
-  /// When an entry was last proposed, in monotonic nanoseconds.
+  /// When an entry was last proposed, or memory freed for one, in monotonic nanoseconds.
   private var progressAt: UInt64 = 0
   private(set) var count = 0
   /// How many more bytes of memory the next command of a client waits for.
@@ -45,6 +46,14 @@ struct LongProposals: Sendable {
 
   /// The size of all commands.
   var bytes: Int { queues.joined().reduce(0) { $0 + $1.count } }
+
+  /// The size of the commands of native clients and other nodes, without large ones.
+  var nativeBytes: Int {
+    queues.joined().reduce(0) {
+      $1.proposal.requester.origin == .native && $1.count <= LargeRequests.bytesMin
+        ? $0 + $1.count : $0
+    }
+  }
 
   mutating func add(_ command: Command, to lane: Lane) {
     queues[Int(lane.rawValue)].append(command)
@@ -65,6 +74,9 @@ struct LongProposals: Sendable {
 
   /// Since when a command has waited while nothing was proposed, in monotonic nanoseconds.
   func stallBegin(of command: Command) -> UInt64 { max(progressAt, command.proposal.since) }
+
+  /// Memory is being freed for the waiting commands, so their time limit begins again.
+  mutating func noteProgress(now: UInt64) { progressAt = now }
 
   /// Notes an entry with so many more bytes of the first command.
   mutating func proposed(

@@ -64,6 +64,12 @@ struct MemoryAccount: Sendable {
   private var exceededSince: UInt64?
   /// By how much it must become smaller, once that has lasted for a while.
   private var excess = 0
+  /// Follows ``dataMax`` down a little more slowly than keys are evicted, so that other writes
+  /// continue under ``pressure``, which can last for seconds.
+  private var writeCeiling = Int.max / 2
+  /// The least data since large requests began to wait, and whether that is the latest measurement.
+  private var lowestData = 0
+  private var isFreeingForRequests = false
 
   /// How much writes can take until the next measurement, and what they have reserved of it.
   private var budget = Int.max / 2
@@ -144,10 +150,17 @@ struct MemoryAccount: Sendable {
 
   private var dataMax: Int { max(0, facts.data + dataRoom - reserve / 4 - pressure) }
 
+  var requestAllowance: RequestAllowance {
+    var allowance = RequestAllowance()
+    (allowance.spare, allowance.inputMax) = (spareBytes, reserve / 8)
+    allowance.isFreeing = isFreeingForRequests
+    return allowance
+  }
+
   var allowance: MemoryAllowance {
     var allowance = MemoryAllowance()
-    (allowance.limit, allowance.dataMax, allowance.spare) = (space?.limit ?? 0, dataMax, spareBytes)
-    (allowance.inputMax, allowance.isRetaining) = (reserve / 8, facts.isRetaining)
+    (allowance.limit, allowance.dataMax) = (space?.limit ?? 0, dataMax)
+    (allowance.requests, allowance.isRetaining) = (requestAllowance, facts.isRetaining)
     (allowance.answerRoom, allowance.output) = (answerRoom, space?.output ?? 0)
     (allowance.data, allowance.lacking) = (facts.data, max(facts.lacking, excess))
     // An answer is in memory up to three times while it is made. Any single value can be read.
@@ -189,7 +202,11 @@ struct MemoryAccount: Sendable {
       // The allocator has not had the time to return that memory.
       (freesUntil, exceededSince) = (now + Self.timeout, nil)
     }
+    let freed = max(0, self.facts.data - facts.data)
     (self.space, self.facts) = (space, facts)
+    // A new low, so that a request which can never fit does not wait for ever beside other writes.
+    isFreeingForRequests = facts.evicts && facts.lacking > 0 && facts.data < lowestData - (64 << 10)
+    if isFreeingForRequests || facts.lacking == 0 { lowestData = facts.data }
     releaseReservations()
     correct(by: space, now: now)
     noteExcess(space, now: now)
@@ -197,7 +214,11 @@ struct MemoryAccount: Sendable {
     budget = min(processRoom, dataRoom + fragmentation + reserve / 8 * 3 - temporary)
     if facts.data > dataMax { relievesUntil = now + Self.timeout }
     // Eviction must keep up.
-    if facts.evicts, facts.isLeader { budget = min(budget, dataMax + reserve / 4 - facts.data) }
+    writeCeiling = max(
+      dataMax, min(facts.data + dataRoom - reserve / 4, writeCeiling - freed / 8 * 7))
+    if facts.evicts, facts.isLeader {
+      budget = min(budget, writeCeiling + reserve / 4 - facts.data)
+    }
     stalledSince = budget > 0 ? nil : isFreeing ? now : stalledSince ?? now
     let isStalled = hasStalled(for: facts.isRetaining ? retentionTimeout : Self.timeout, now)
     // Some slack, so that the level does not change with each measurement.

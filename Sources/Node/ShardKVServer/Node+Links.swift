@@ -66,7 +66,7 @@ extension Node {
       while let message = try callers.nextMessage(on: connection) {
         handle(message, on: connection)
       }
-      if callers.countInput(on: connection) { effects.links.append(.resume(connection)) }
+      if let effect = callers.countInput(on: connection) { effects.links.append(effect) }
     } catch {
       effects.rarePaths.insert(.frameDamaged)
       close(connection, "\(error)")
@@ -115,8 +115,8 @@ extension Node {
         noteStranger(caller)
       }
       callers.greeted(
-        connection, as: hello.replica.map { .peer($0) } ?? .client, login, AnswerForm(hello),
-        heedsStopping: hello.takesParts && min(hello.level, settings.level).announcesStops)
+        connection, as: hello.replica.map { .peer($0) } ?? .client, login, hello,
+        ownLevel: settings.level)
       outbox.send(
         .welcome(
           Welcome(

@@ -15,7 +15,7 @@ extension Node {
     (facts.data, facts.log, facts.evicts) = (usage.dataBytes, raft.bytesInMemory, usage.evicts)
     // Long proposals share the memory of their requests.
     facts.requests =
-      max(usage.requestBytes, waiters.long.bytes) + callers.large.total + http.large.total
+      max(usage.requestBytes, waiters.long.bytes) + callers.requestBytes + http.requestBytes
       + usage.partBytes
     (facts.isLeader, facts.isRetaining) = (raft.role == .leader, isRetaining)
     (facts.applied, facts.lastIndex, facts.lacking) = (applied, raft.lastIndex, lackingBytes)
@@ -29,9 +29,10 @@ extension Node {
       now: now.monotonic
     ).map { .read($0) }
     raft.bufferBytesMax = max(2 << 20, Int(clamping: space.reserve / 8))
-    let spare = capacity.memory.spareBytes
-    callers.large.measured(spare: spare, readsOldest: usage.awaitsCommittedWrites)
-    http.large.measured(spare: spare)
+    let allowance = capacity.memory.requestAllowance
+    callers.limitRequests(to: allowance, readsOldest: usage.awaitsCommittedWrites)
+    http.limitRequests(to: allowance)
+    if allowance.isFreeing { waiters.long.noteProgress(now: now.monotonic) }
     tell(.memoryMeasured(capacity.memory.allowance))
     if case let isShort = capacity.memory.isShort(now: now.monotonic), isShort != capacity.isShort {
       capacity.isShort = isShort

@@ -102,6 +102,9 @@ extension Node {
       effects.rarePaths.insert(.overloaded)
       return reply(requester, .refused(.overloaded))
     }
+    if waiters.long.count + waiters.blocked.count > 0, isCrowded(for: request) {
+      return giveUp(request, of: requester, .memory)
+    }
     if case .native(.report) = request { backgroundRequests.hurry() }
     let admission = service.admit(request, of: requester, admissionContext, &random)
     execute(admission, request, of: requester)

@@ -25,6 +25,16 @@ extension Node {
   /// Whether another request may wait.
   var mayWait: Bool { raft.role == .leader && waiters.blocked.count < settings.requestsMax }
 
+  /// Whether a write must wait at its sender, because those that wait here take too much memory.
+  /// Large ones were only read because there is memory for them.
+  func isCrowded(for request: ServiceRequest) -> Bool {
+    let sizes = AdmissionQueue.bytesMin...LargeRequests.bytesMin
+    guard sizes.contains(request.writtenBytes) else { return false }
+    let blocked = waiters.blocked.compactMap { $0.reader.request?.writtenBytes }.filter(
+      sizes.contains)
+    return blocked.reduce(waiters.long.nativeBytes, +) > capacity.memory.requestAllowance.budget
+  }
+
   mutating func block(_ request: ServiceRequest, of requester: Requester, by wait: Wait) {
     if case .memory = wait { effects.rarePaths.insert(.awaitedMemory) }
     let reader = Reader(requester: requester, request: request)
@@ -56,7 +66,7 @@ extension Node {
     if case .memory = wait { awaitsMemory } else { service.isBlocked(wait) }
   }
 
-  private mutating func giveUp(_ request: ServiceRequest, of requester: Requester, _ wait: Wait) {
+  mutating func giveUp(_ request: ServiceRequest, of requester: Requester, _ wait: Wait) {
     // These end by themselves, so they must not use up the time limit of the sender.
     let isPassing =
       switch wait {
@@ -64,7 +74,8 @@ extension Node {
       default: false
       }
     if isPassing, raft.role == .leader {
-      tell(.writeTimedOut(requester, request))
+      let level = callers[requester.connection]?.level ?? .zero
+      tell(.writeTimedOut(requester, request, sender: level))
     } else if case .reply(let answer)? = service.admitAnywhere(
       request, LocalContext(applied: applied))
     {

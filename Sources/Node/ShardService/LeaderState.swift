@@ -71,11 +71,10 @@ extension ShardGroupService {
     memory = allowance
     answerBudget.measured(room: allowance.answerRoom, waiting: allowance.output)
     // A follower has a request as it has arrived, as it is forwarded, and as it comes back.
-    redis.limitRequests(
-      spare: allowance.spare, copies: isLeading ? 1 : 2, inputMax: allowance.inputMax)
+    redis.limitRequests(to: allowance.requests, copies: isLeading ? 1 : 2)
     redis.lacksMemoryForAnswers = allowance.answerRoom <= 0
     redis.learn(memoryMax: allowance.limit)
-    transactions.spareBytes = allowance.spare
+    transactions.spareBytes = allowance.requests.spare
     cuts.measured(allowance, now: now.monotonic)
     if isLeading, excessData > 0 { isHurried = true }
   }

@@ -278,7 +278,7 @@ extension ShardGroupService {
       number: number, tasks, on: machine, after: proposed, level: level, time: time,
       refusesGrowth: refusesGrowth, allowsDebug: settings.redis.allowsDebug,
       random: SeededGenerator(seed: random.next()))
-    batch.spareBytes = memory.spare
+    batch.spareBytes = memory.requests.spare
     return batch
   }
 

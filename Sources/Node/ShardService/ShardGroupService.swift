@@ -152,9 +152,10 @@ package struct ShardGroupService: NodeService {
       return .scripts(.run(beginScripts(after: proposed, time: time, refusesGrowth: refusesGrowth)))
     case .scriptsFinished(let results): return finishScripts(results)
     case .scriptWrites(let areInParts): scripts.isInParts = areInParts
-    case .writeTimedOut(let requester, .peer(.store(let request), _, _)):
-      return .reply(requester, scripts.answer(toDelayed: request, now: now.monotonic).reply)
-    case .writeTimedOut(let requester, _): return .reply(requester, .refused(.notReady))
+    case .writeTimedOut(let requester, .peer(.store(let request), _, _), let level):
+      return .reply(
+        requester, scripts.answer(toDelayed: request, from: level, now: now.monotonic).reply)
+    case .writeTimedOut(let requester, _, _): return .reply(requester, .refused(.notReady))
     }
     return nil
   }

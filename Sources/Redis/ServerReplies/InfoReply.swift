@@ -91,7 +91,7 @@ package struct InfoReply {
     [
       ("connected_clients", "\(facts.connectedClients)"), ("cluster_connections", "0"),
       ("maxclients", "\(settings.clientsMax)"), ("blocked_clients", "\(facts.blockedClients)"),
-      ("tracking_clients", "0"), ("pubsub_clients", "\(facts.subscribers)"),
+      ("tracking_clients", "\(facts.trackingClients)"), ("pubsub_clients", "\(facts.subscribers)"),
       ("watching_clients", "\(facts.watchingClients)"),
       ("clients_in_multi", "\(facts.transactionClients)"),
       ("paused_reason", facts.pausedReason),

@@ -49,11 +49,14 @@ extension Clerk {
     let ticket = enter(.queued, id)
     if endpoints[index].connection == nil { connect(index) }
     if isOpen(index), endpoints[index].queue.isEmpty,
+      endpoints[index].large.windowQueue.isEmpty,
       endpoints[index].inFlight < settings.requestsPerLinkMax
     {
       return send(ticket, party, on: index)
     }
     endpoints[index].queue.append((ticket, party))
+    // It must not take the room in the window for which others have waited.
+    if !endpoints[index].large.windowQueue.isEmpty { touch(index) }
   }
 
   mutating func connect(_ index: Int) {
@@ -98,6 +101,10 @@ extension Clerk {
     if patience > 0, sendsLargeRequest(on: index) {
       return endpoints[index].large.queue.append((ticket, party))
     }
+    let needsWindow = work.needsWindow
+    if needsWindow, !hasRoomInWindow(on: index) {
+      return endpoints[index].large.windowQueue.append((ticket, party))
+    }
     let write = stamp(id)
     guard let body = work.body(write, at: operations[id]?.shard) else {
       return fail(id, .outcomeUnknown, "the request lost its number")
@@ -110,6 +117,7 @@ extension Clerk {
       endpoints[index].large.request = request
       endpoints[index].large.requestDeadline = now.monotonic + patience
     }
+    if needsWindow { endpoints[index].large.window.append((request, work.byteCount)) }
     operations[id]?.attempts += 1
     operations[id]?.lastEndpoint = endpoints[index].address
     enter(.inFlight(request), id)
@@ -189,6 +197,11 @@ extension Clerk {
     while position < touched.count {
       let index = touched[position]
       position += 1
+      while !endpoints[index].large.windowQueue.isEmpty, isOpen(index), hasRoomInWindow(on: index),
+        let (ticket, party) = endpoints[index].large.windowQueue.popFirst()
+      {
+        send(ticket, party, on: index)
+      }
       while isOpen(index), endpoints[index].inFlight < settings.requestsPerLinkMax,
         let (ticket, party) = endpoints[index].queue.popFirst()
       {
@@ -259,6 +272,8 @@ extension Clerk {
     case .reply(let reply) where endpoints[index].welcome != nil:
       handle(reply, connection, index)
     case .stopping where endpoints[index].welcome != nil: retire(index, "is stopping")
+    case .queued where endpoints[index].welcome != nil:
+      endpoints[index].large.receivedAt = now.monotonic
     case .goodbye(let reason):
       let isStranger = endpoints[index].welcome == nil
       if isStranger { turnedAway = reason.at(endpoints[index].address) }
@@ -275,7 +290,9 @@ extension Clerk {
     connections[connection] = nil
     if !isClosed { effects.links.append(.close(connection)) }
     let requests = attempts.keys { $0.connection == connection && !$0.isLate }
-    let queued = endpoints[index].queue.removeAll() + endpoints[index].large.queue.removeAll()
+    let queued =
+      endpoints[index].queue.removeAll() + endpoints[index].large.queue.removeAll()
+      + endpoints[index].large.windowQueue.removeAll()
     let address = endpoints[index].address
     var fresh = ServerLink(address: address, backend: endpoints[index].backend)
     fresh.party = endpoints[index].party

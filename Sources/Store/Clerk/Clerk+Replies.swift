@@ -54,7 +54,7 @@ extension Clerk {
     endpoints[index].inFlight -= 1
     parties[party]?.pool.ended(
       endpoints[index].backend, outcome, now: now.monotonic, took: took)
-    if !endpoints[index].queue.isEmpty || !endpoints[index].large.queue.isEmpty
+    if !endpoints[index].queue.isEmpty || endpoints[index].large.hasQueued
       || endpoints[index].retirement != nil
     {
       touch(index)

@@ -8,6 +8,12 @@ struct LargeTraffic {
   /// A message with more bytes is large.
   static let bytesMin = (1 << 20) + (128 << 10)
 
+  /// Requests with more bytes count in the window, unless they are large.
+  static let countedBytesMin = 16 << 10
+  /// Further such requests wait while the open ones have so many bytes, because they would only
+  /// fill the memory of the server.
+  static let windowBytes = 2 << 20
+
   /// How much longer than usual the answer to a request of so many bytes may take, in nanoseconds:
   /// the leader may wait for memory, and the network may carry only 4 MiB a second.
   static func extraTimeout(forBytes count: Int) -> UInt64 {
@@ -18,10 +24,16 @@ struct LargeTraffic {
   var request: UInt64?
   /// Until when that request excuses late answers, in monotonic nanoseconds.
   var requestDeadline: UInt64 = 0
-  /// When bytes of a large answer last arrived, in monotonic nanoseconds; 0: never.
+  /// When bytes of a large answer or ``WireMessage/queued`` last arrived, in monotonic nanoseconds;
+  /// 0: never.
   var receivedAt: UInt64 = 0
   /// Large requests that wait for the answer to the open one.
   var queue = Queue<(ticket: Ticket, party: Party)>()
+  /// The requests in the window, which may have ended, and those that wait for room in it.
+  var window: [(request: UInt64, bytes: Int)] = []
+  var windowQueue = Queue<(ticket: Ticket, party: Party)>()
+
+  var hasQueued: Bool { !queue.isEmpty || !windowQueue.isEmpty }
 }
 
 extension Clerk {
@@ -36,6 +48,12 @@ extension Clerk {
 
   func sendsLargeRequest(on index: Int) -> Bool {
     endpoints[index].large.request.flatMap { attempts[$0] }.map { !$0.isLate } ?? false
+  }
+
+  mutating func hasRoomInWindow(on index: Int) -> Bool {
+    let open = endpoints[index].large.window.filter { attempts[$0.request]?.isLate == false }
+    endpoints[index].large.window = open
+    return open.reduce(0) { $0 + $1.bytes } < LargeTraffic.windowBytes
   }
 
   /// Whether answers may be late because of a large message.
@@ -56,6 +74,16 @@ extension Pending.Work {
       .user(.toGroup(_, _, .redis(_, let work))):
       work.count
     default: 0
+    }
+  }
+
+  /// Whether it counts in the window of its connection. Messages among nodes do not, since the open
+  /// requests may wait for them.
+  var needsWindow: Bool {
+    switch self {
+    case .user(.write), .user(.transact), .user(.redis):
+      (LargeTraffic.countedBytesMin...LargeTraffic.bytesMin).contains(byteCount)
+    default: false
     }
   }
 

@@ -174,7 +174,7 @@ struct ServerLink {
     self.backend = backend
   }
 
-  var isIdle: Bool { queue.isEmpty && large.queue.isEmpty && inFlight == 0 && output.isEmpty }
+  var isIdle: Bool { queue.isEmpty && !large.hasQueued && inFlight == 0 && output.isEmpty }
 }
 
 /// The session for exactly-once writes to a shard or the controllers.

@@ -20,6 +20,7 @@ package enum FrameCodec {
     case .goodbye(let reason): part("goodbye", reason, &bytes)
     case .dismissal(let reason): part("dismissal", Reason(reason), &bytes)
     case .stopping: part("stopping", "this node is stopping", &bytes)
+    case .queued: part("queued", "the request waits for memory", &bytes)
     }
   }
 
@@ -45,6 +46,7 @@ package enum FrameCodec {
       case "goodbye": return .goodbye(reason: reason)
       case "dismissal": return .dismissal(reason: reason.text)
       case "stopping": return .stopping
+      case "queued": return .queued
       case let word: throw .unknownType(word.description)
       }
     case .raft:

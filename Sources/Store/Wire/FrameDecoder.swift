@@ -110,8 +110,12 @@ package struct FrameDecoder: Sendable {
       return nil
     }
     offset += end
-    // An idle connection must not keep the memory of a large frame.
-    if end > Self.largeBytes { (buffer, offset) = (Array(buffer[offset...]), 0) }
+    // An idle connection must not keep the memory of its last frames.
+    if offset == buffer.count {
+      (buffer, offset) = ([], 0)
+    } else if end > Self.largeBytes {
+      (buffer, offset) = (Array(buffer[offset...]), 0)
+    }
     return message
   }
 

@@ -44,7 +44,7 @@ class Cache:
 
   def client(self, database=1, node=None):
     address = self.store.redis_address(node or self.store.wait_leader(1))
-    return redis.Redis(*address, db=database, retry=None, socket_timeout=120)
+    return redis.Redis(*address, db=database, retry=None, socket_timeout=120, max_connections=1000)
 
   def send(self, commands, depth):
     """No command may be refused. A busy machine can cause an election, and so other errors."""
@@ -123,6 +123,34 @@ class Cache:
       self.write(f"churn{size}", 1000, 0.5, depth=1000)
       assert client.set("large", b"x" * (size * MIB))
 
+  def many_writers(self, node=None, clients=100, size=1_000_000):
+    """Each request is too small to count as a large one, and all begin at once."""
+    client, value = self.client(node=node), b"x" * size
+
+    def write(name):
+      for number in range(max(3, self.limit // (clients * size))):
+        assert client.set(f"writer{name}:{number}", value)
+
+    together(*(functools.partial(write, name) for name in range(clients)))
+
+  def many_writers_at_a_follower(self):
+    self.many_writers(self.follower())
+
+  def very_many_writers(self):
+    self.many_writers(clients=800, size=200_000)
+
+  def many_http_writers(self):
+    self.store.patient("eviction", "allkeys-lru")
+    leader, value = self.store.wait_leader(1), b"x" * 1_000_000
+    together(*(functools.partial(self.store.http, leader, f"/v1/kv/{name}", value)
+               for name in range(100)))
+
+  def many_native_writers(self):
+    self.store.patient("eviction", "allkeys-lru")
+    said = self.store.cli("bench", "--clients", 100, "--seconds", 3, "--data-size", 1_000_000,
+                          "--mix", "put=100")
+    assert "0 errors, 0 with unknown outcome" in said
+
   def scripts_that_write(self):
     def write(name):
       script = "return redis.call('set', KEYS[1], ARGV[1])"
@@ -160,7 +188,8 @@ def cache(start_store, size):
 
 @pytest.mark.parametrize(
   "load", ["pipelines", "larger_values", "large_offsets", "readers", "subscribers", "tracking",
-           "sorting", "large_values_at_a_follower",
+           "sorting", "large_values_at_a_follower", "many_writers", "many_writers_at_a_follower",
+           "very_many_writers", "many_http_writers", "many_native_writers",
            pytest.param("scripts_that_write", marks=pytest.mark.needs(LUA))])
 def test_a_load_stays_below_the_limit(cache, load):
   if load not in ("pipelines", "larger_values", "large_offsets"):
@@ -184,6 +213,60 @@ def test_large_offsets_fill_a_database_that_keeps_its_keys(cache):
   stored = [answer for answer in answers if answer == 8 * MIB + 1]
   assert all(isinstance(one, redis.OutOfMemoryError) for one in answers[len(stored):])
   assert len(stored) * 8 * MIB > cache.limit / 2
+  cache.check()
+
+
+def test_slow_clients_do_not_stop_other_writers(cache):
+  """They have sent more than the node reads without a queue, and then nothing."""
+  pool = cache.client().connection_pool
+  slow = [pool.make_connection() for _ in range(200)]
+  for connection in slow:
+    connection.send_packed_command([b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$999999\r\n" + b"x" * 99_999])
+  cache.many_writers(clients=10)
+  cache.check()
+
+
+def test_large_values_replace_tiny_ones(cache):
+  """They need whole pages, so the cache evicts for longer than a request would otherwise wait."""
+  cache.write("tiny", 60, 0.8, depth=2000)
+  leader, follower = cache.client(), cache.client(node=cache.follower())
+  is_done = False
+
+  def large():
+    nonlocal is_done
+    try:
+      for number in range(4):
+        assert leader.set(f"large{number}", b"x" * 8_000_000)
+    finally:
+      is_done = True
+
+  def transactions():
+    longest = 0
+    while not is_done:
+      begin = time.monotonic()
+      assert follower.pipeline().set("one", 1).set("other", 2).execute() == [True, True]
+      longest = max(longest, time.monotonic() - begin)
+    print(f"\nThe longest transaction took {longest:.1f} s")
+
+  together(large, transactions)
+  cache.check()
+
+
+def test_a_paused_follower_returns_beside_many_writers(cache):
+  cache.write("page", 10_000, 1)
+  follower = cache.store.process(cache.follower())
+
+  def pause():
+    for _ in range(2):
+      os.kill(follower, signal.SIGSTOP)
+      time.sleep(3)
+      os.kill(follower, signal.SIGCONT)
+      time.sleep(2)
+
+  with concurrent.futures.ThreadPoolExecutor(1) as thread:
+    pausing = thread.submit(pause)
+    while not pausing.done():
+      cache.many_writers(clients=8)
   cache.check()
 
 

@@ -107,7 +107,7 @@ struct HeldCuts: Sendable {
 
   /// Drops everything before clients have to wait for the memory.
   mutating func measured(_ allowance: MemoryAllowance, now: UInt64) {
-    isTight = allowance.spare < Int(clamping: allowance.limit / 32)
+    isTight = allowance.requests.spare < Int(clamping: allowance.limit / 32)
     guard isTight, !held.isEmpty else { return }
     refusesUntil = now + Self.completionTime
     drop { _ in true }

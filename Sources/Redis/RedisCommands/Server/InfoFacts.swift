@@ -11,6 +11,8 @@ package struct InfoFacts: Hashable, Sendable {
   package var pausedReason = "none"
   /// Clients that wait in a blocking command.
   package var blockedClients = 0
+  /// Clients with CLIENT TRACKING ON.
+  package var trackingClients = 0
   /// Clients with a subscription, and different names with subscribers.
   package var subscribers = 0
   package var channels = 0

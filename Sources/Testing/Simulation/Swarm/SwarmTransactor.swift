@@ -167,6 +167,10 @@ final class SwarmTransactor: SwarmUser {
       return pipeline(transaction.commands, reading: keys)
     }
     let read: Reader = { [unowned self] body, record in
+      if Self.result(body) == .commands([.later]) {
+        record.fate = .aborted
+        return true
+      }
       guard case .multiExec(let outcome)? = Self.result(body) else { return false }
       guard case .result(.applied(let replies)) = outcome else {
         record.fate = .aborted
