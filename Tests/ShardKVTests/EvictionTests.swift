@@ -133,6 +133,22 @@ struct EvictionTests {
     #expect(wanted..<wanted + valueBytes + 100 ~= before - group.machine.memoryBytes)
   }
 
+  /// Each eviction needs only one key.
+  @Test(arguments: [0, 1]) func aNewCacheGrowsBesideAFullOne(new: Int) {
+    var random = SeededGenerator(seed: 9)
+    var group = group([0: .allKeysLRU, 1: .allKeysLRU], [1 - new: 1_000])
+    let limit = group.machine.memoryBytes
+    var lost = 0
+    for number in 0..<300 {
+      _ = group.run("SET \(String(decoding: name(new, number), as: UTF8.self)) x")
+      let keys = group.machine.keysToEvict(
+        bytes: group.machine.memoryBytes - limit, random: &random)
+      lost += keys.count { DatabaseNames.split($0.key).database == new }
+      group.apply(.evict(keys))
+    }
+    #expect(10...100 ~= lost && group.machine.memoryBytes <= limit)
+  }
+
   @Test(arguments: EvictionPolicy.allCases) func volatileKeysAreOnlyThoseWithADeadline(
     policy: EvictionPolicy
   ) {

@@ -62,16 +62,19 @@ extension ShardGroupMachine {
       let mean = Double(sample.bytes) / Double(sample.candidates.count)
       samples.append((sample, mean * Double(database.keys)))
     }
-    // Each database gives up a share that corresponds to its size.
+    // Each database gives up a share that corresponds to its size, and the largest one the rest.
+    samples.sort { $0.weight < $1.weight }
     var weights = samples.reduce(0) { $0 + $1.weight }
     var left = bytes
     var chosen: [EvictedKey] = []
-    for (sample, weight) in samples {
+    for (place, (sample, weight)) in samples.enumerated() {
       let end = left - Int((Double(max(0, left)) * min(1, weight / weights)).rounded(.up))
       weights = max(1, weights - weight)
       let count = min(Self.evictedMax, max(1, sample.candidates.count / Self.sampledPerKey))
-      for one in sample.candidates.sorted(by: { $0.rank < $1.rank }).prefix(count) where left > end
-      {
+      for one in sample.candidates.sorted(by: { $0.rank < $1.rank }).prefix(count) {
+        // A share is often less than one key, and rounding it up would empty a small database.
+        guard left > end, place == samples.count - 1 || random.next(in: 0..<one.bytes) < left - end
+        else { break }
         chosen.append(EvictedKey(key: Array(one.entry.key), revision: one.entry.marks.modified))
         left -= one.bytes
       }
