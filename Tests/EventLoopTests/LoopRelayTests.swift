@@ -64,7 +64,7 @@ struct LoopRelayTests {
     pair.client.perform([.send(other, pattern(1 << 20))])
     pair.run { $0.serverInputs.byteCount == 1 << 20 }
     let sizes = pair.serverInputs.map { [$0].byteCount }.filter { $0 > 0 }
-    #expect(sizes[0] <= 17 << 10 && sizes.allSatisfy { $0 <= 60 << 10 })
+    #expect(sizes[0] <= 17 << 10 && sizes[1] <= 34 << 10 && sizes.contains { $0 > 34 << 10 })
     #expect(pair.serverInputs.bytes == pattern(1 << 20))
   }
 

@@ -32,6 +32,8 @@ struct CommandTests {
     #expect(command.command == "cli" && command["dir"] == "x")
     #expect(command.operands == ["get", "--help", "--", "-k", "--dir", "y"])
     #expect(try parse("cli").operands.isEmpty)
+    let later = try parse("cli", "--dir", "x", "status")
+    #expect(later["dir"] == "x" && later.operands == ["status"])
   }
 
   /// SHARDKV_CONTROLLERS are addresses to the nodes, and nobody wants to delete by a variable.

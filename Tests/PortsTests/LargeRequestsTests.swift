@@ -27,6 +27,15 @@ struct LargeRequestsTests {
     #expect(changes() == [2, 3])
   }
 
+  /// Otherwise three values that fit one after the other would wait for each other.
+  @Test mutating func theOldestNeedsNoMemoryForCopiesOfTheOthers() {
+    large.measured(spare: 100 << 20, copies: 2)
+    for number: UInt64 in 1...3 { large.note(12 << 20, of: Self.client(number)) }
+    #expect(changes() == [-2, -3])
+    large.note(16 << 20, of: Self.client(1))
+    #expect(changes() == [])
+  }
+
   /// Otherwise a cache would go on evicting until the request is answered.
   @Test mutating func aRequestThatHasArrivedLacksNothing() {
     large.measured(spare: 0)

@@ -186,6 +186,9 @@ struct MemoryAccountTests {
     #expect(cache.dataMax < 150 && cache.account.allowance.lacking > 1 << 20)
     cache.measure(data: 149, more: 2, free: 86, after: 0.1)
     #expect(!cache.account.holdsWrites && cache.account.allowance.lacking == 0)
+    // The writes that have waited use up that room at once.
+    cache.measure(data: 150, more: 2, free: 87, after: 0.01)
+    #expect(cache.dataMax < 150)
   }
 
   @Test func aProcessGetsTimeToShrinkAfterALargeEviction() {

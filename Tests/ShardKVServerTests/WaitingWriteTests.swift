@@ -77,7 +77,7 @@ struct WaitingWriteTests {
       send(.commands(Self.set(bytes: 1_000_000)), id: id, on: caller)
     }
     send(.commands(Self.set(bytes: 1)), id: 6, on: caller)
-    #expect(try answers(on: caller) == [Self.later, Self.later])
-    #expect(leader.seat.table.node.waiters.blocked.count == 4)
+    #expect(try answers(on: caller) == [Self.later, Self.later, Self.later])
+    #expect(leader.seat.table.node.waiters.blocked.count == 3)
   }
 }

@@ -40,8 +40,8 @@ final class Connection {
   @exclusivity(unchecked) var isCongested = false
   /// Whether the deciding side has paused reading.
   @exclusivity(unchecked) var isHeld = false
-  /// Whether the last read has filled its buffer.
-  @exclusivity(unchecked) var hasMore = false
+  /// The most bytes of the next short read.
+  @exclusivity(unchecked) var shortReadBytes = LoopLimits.shortReadBytes
   /// Whether the other side has ended its direction, so that nothing more is read.
   @exclusivity(unchecked) var isFinished = false
   /// How many of the next reads are expected to return many bytes.

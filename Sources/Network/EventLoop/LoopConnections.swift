@@ -88,6 +88,7 @@ extension Loop {
     guard let connection = connections[id], connection.phase == .open else { return }
     connection.isHeld = isHeld
     if isHeld, limits.shortReadTime > 0 {
+      connection.shortReadBytes = LoopLimits.shortReadBytes
       shortReadsUntil = wokeAt + limits.shortReadTime
       connection.listener?.shortReadsUntil = shortReadsUntil
     }
@@ -208,12 +209,10 @@ extension Loop {
   /// Makes one system call and reports the bytes. Returns their number, or a negative value.
   private func read(_ connection: Connection) -> Int {
     if connection.largeReads > 0 { return readMuch(connection) }
-    var size = readBuffer.count
-    if wokeAt < shortReadsUntil, wokeAt < connection.listener?.shortReadsUntil ?? 0 {
-      size = connection.hasMore ? LoopLimits.shortReadBytes.next : LoopLimits.shortReadBytes.first
-    }
+    let isShort = wokeAt < shortReadsUntil && wokeAt < connection.listener?.shortReadsUntil ?? 0
+    let size = isShort ? min(connection.shortReadBytes, readBuffer.count) : readBuffer.count
     let count = retrying { recv(connection.descriptor, readBuffer.baseAddress, size, 0) }
-    connection.hasMore = count == size
+    if isShort { connection.shortReadBytes = count == size ? 2 * size : LoopLimits.shortReadBytes }
     if limits.passesLargeReads, count >= LoopLimits.largeBytesMin, connection.encryption == nil {
       connection.largeReads = Connection.largeReadsMax
     }

@@ -56,9 +56,9 @@ package struct LoopLimits: Sendable {
 
   /// The most bytes read from one connection in one turn.
   static let readBytesMax = 256 << 10
-  /// The same during ``shortReadTime``: at first enough for a record of TLS, and more for a
-  /// connection whose last read has left bytes.
-  static let shortReadBytes = (first: 17 << 10, next: 60 << 10)
+  /// The same during ``shortReadTime``, enough for a record of TLS. It doubles with each read that
+  /// leaves bytes, until the connection is paused.
+  static let shortReadBytes = 17 << 10
   /// From this size on, a separate system call or array is cheaper than a copy.
   static let largeBytesMin = 16 << 10
   /// This many bytes of a large read are reported separately.

@@ -40,7 +40,7 @@ package struct ClientTable<Client: PortClient>: Sendable {
   /// The bytes of all clients' requests that are incomplete or have not started. The port can add
   /// what it holds for them elsewhere.
   package var heldBytes = 0
-  /// Above so many ``heldBytes``, clients that wait for an answer are not read.
+  /// Above so many ``heldBytes``, clients that wait for an answer are not read, unless blocked.
   private var inputMax = Int.max
   /// Large requests have a budget of their own, and are not in ``heldBytes``.
   package private(set) var large = LargeRequests()
@@ -51,8 +51,8 @@ package struct ClientTable<Client: PortClient>: Sendable {
   package var count: Int { places.count }
   /// Whether some client can continue at once.
   package var hasReady: Bool { count > 0 && !ready.isEmpty }
-  /// When to call ``takeOverdue(now:)`` again, in monotonic nanoseconds.
-  package var deadline: UInt64 { count > 0 ? nextCheck : .max }
+  /// When to call ``takeOverdue(now:)`` and ``flush(into:now:)`` again, in monotonic nanoseconds.
+  package var deadline: UInt64 { count > 0 ? min(nextCheck, admission.deadline) : .max }
   /// Whether a client waits for an answer.
   package var isBusy: Bool { clients.contains { $0.map { !$0.isIdle } ?? false } }
 
@@ -63,7 +63,7 @@ package struct ClientTable<Client: PortClient>: Sendable {
   package mutating func limitRequests(to allowance: RequestAllowance, copies: Int = 1) {
     large.measured(spare: allowance.spare, copies: copies)
     if allowance.isFreeing { large.noteProgress() }
-    (inputMax, admission.budget) = (allowance.inputMax, allowance.budget)
+    (inputMax, admission.allowance) = (allowance.inputMax, allowance)
   }
 
   // Events.
@@ -139,6 +139,8 @@ package struct ClientTable<Client: PortClient>: Sendable {
   package mutating func putBack(_ client: consuming Client) {
     guard let place = places[client.connection] else { return }
     countBytes(of: client)
+    // It is not settled while it is blocked, and only reading shows whether it has left.
+    if client.state.isPaused, client.isBlocked { updateReading(of: client) }
     clients[place] = consume client
   }
 
@@ -160,9 +162,10 @@ package struct ClientTable<Client: PortClient>: Sendable {
       if !client.state.isLarge { client.state.isHeld = false }
     }
     client.state.isCounted = client.memoryBytes > AdmissionQueue.bytesMin
+    let stage: AdmissionQueue.Stage =
+      client.isBlocked ? .blocked : client.isIdle || client.state.isCongested ? .client : .node
     client.state.isQueued = admission.note(
-      client.memoryBytes, of: client.connection,
-      isComplete: !client.isIdle && !client.state.isCongested, isLarge: client.state.isLarge)
+      client.memoryBytes, of: client.connection, at: stage, isLarge: client.state.isLarge)
   }
 
   /// Closes the connection of a client that was taken out, and removes it.
@@ -202,11 +205,15 @@ package struct ClientTable<Client: PortClient>: Sendable {
     return true
   }
 
-  @inline(__always)
-  private mutating func updatePause(of client: Client, _ now: UInt64) {
+  /// Pauses or resumes reading from a client.
+  /// - Returns: whether its next request waits for something else than its own bytes.
+  @inline(__always) @discardableResult
+  private mutating func updateReading(of client: Client) -> Bool {
     let held = client.heldBytes
     let isFull =
-      held > limits.inputBytesMax || held > 0 && heldBytes > min(limits.inputTotalMax / 2, inputMax)
+      held > limits.inputBytesMax
+      || held > 0
+        && (heldBytes > limits.inputTotalMax / 2 || heldBytes > inputMax && !client.isBlocked)
     let lacksMemory = client.state.isHeld || client.state.isQueued
     // Read on while a request is incomplete, but not while one only waits for its turn.
     let isWaiting =
@@ -216,7 +223,12 @@ package struct ClientTable<Client: PortClient>: Sendable {
       client.state.isPaused = holds
       links.append(holds ? .pause(client.connection) : .resume(client.connection))
     }
-    if isWaiting || held == 0 {
+    return isWaiting
+  }
+
+  @inline(__always)
+  private mutating func updatePause(of client: Client, _ now: UInt64) {
+    if updateReading(of: client) || client.heldBytes == 0 {
       // The latest bytes may also be incomplete; that shows when they are read.
       if !client.state.isReady { client.state.partial = nil }
     } else if client.state.partial == nil {

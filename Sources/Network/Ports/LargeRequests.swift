@@ -33,8 +33,9 @@ package struct LargeRequests: Sendable {
   private var requests: [Request] = []
   /// The bytes of all large requests.
   package private(set) var total = 0
-  /// The most bytes of all, by the last measurement of the memory.
-  private var room = Int.max
+  /// The memory for all and their copies, by the last measurement.
+  private var capacity = Int.max
+  private var copies = 1
   private var readsOldest = false
   /// Whether a request has ended since the last ``takeChanges(now:)``, and when one did before.
   private var progress = (isNew: false, at: UInt64(0))
@@ -51,8 +52,7 @@ package struct LargeRequests: Sendable {
   ///   - copies: how often a complete request is copied.
   ///   - readsOldest: whether the oldest request is read even without memory for it.
   package mutating func measured(spare: Int, copies: Int = 1, readsOldest: Bool = false) {
-    room = max(0, spare / (copies + 1) + total / (copies + 1))
-    self.readsOldest = readsOldest
+    (capacity, self.copies, self.readsOldest) = (max(0, spare + total), copies, readsOldest)
   }
 
   /// Memory is being freed for the waiting requests, so their time limit begins again.
@@ -88,8 +88,13 @@ package struct LargeRequests: Sendable {
   }
 
   private func mayRead(_ place: Int) -> Bool {
-    if place == 0 { return total < room || readsOldest || requests[0].bytes <= Self.certainBytes }
-    return place < Self.countMax && total < room && total - requests[0].bytes < Self.sharedBytesMax
+    let oldest = requests[0].bytes
+    // The others are not copied before it has ended.
+    if place == 0 {
+      return total + copies * oldest < capacity || readsOldest || oldest <= Self.certainBytes
+    }
+    return place < Self.countMax && total < capacity / (copies + 1)
+      && total - oldest < Self.sharedBytesMax
   }
 
   /// The clients that must no longer be read, or be read again.

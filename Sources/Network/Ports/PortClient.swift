@@ -15,6 +15,8 @@ package protocol PortClient: AnyObject, Sendable {
   var memoryBytes: Int { get }
   /// Whether every request of the client is answered, so that the next one can start.
   var isIdle: Bool { get }
+  /// Whether its request waits for what other clients do, perhaps for ever.
+  var isBlocked: Bool { get }
   var isLoggedIn: Bool { get }
   /// Whether the client waits for messages, and may send nothing forever.
   var isListening: Bool { get }
@@ -74,6 +76,7 @@ package struct ClientState: Sendable {
 extension PortClient {
   package var requestBytes: Int { heldBytes }
   package var memoryBytes: Int { heldBytes }
+  package var isBlocked: Bool { false }
   package var connection: ConnectionID { state.connection }
   package var from: String { state.from }
 }

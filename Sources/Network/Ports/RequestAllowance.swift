@@ -6,10 +6,12 @@ package struct RequestAllowance: Hashable, Sendable {
   package var inputMax: Int = .max / 2
   /// Whether memory is being freed for the requests that wait, so that they are not refused.
   package var isFreeing: Bool = false
+  /// Whether the process must not grow.
+  package var isFull: Bool = false
 
   package init() {}
 
   /// The budget of an ``AdmissionQueue``, which uses up to twice as much for requests that are
   /// copied up to three times.
-  package var budget: Int { max(inputMax, spare / 8) }
+  package var budget: Int { max(inputMax / 2, spare / 8) }
 }

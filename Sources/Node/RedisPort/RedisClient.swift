@@ -49,6 +49,7 @@ final class RedisClient: PortClient, @unchecked Sendable {
   var requestBytes: Int { parser.argumentBytes + session.queuedBytes + pipeline.bytes }
   var memoryBytes: Int { parser.bufferedBytes + session.queuedBytes + pipeline.bytes }
   var isIdle: Bool { pipeline.isIdle }
+  var isBlocked: Bool { pipeline.blocked != nil }
   var isLoggedIn: Bool { session.isAuthenticated }
   var isListening: Bool { subscriptions != nil }
 
@@ -58,7 +59,7 @@ final class RedisClient: PortClient, @unchecked Sendable {
     link.ageSeconds = Int64((now - state.openedAt) / 1_000_000_000)
     link.idleSeconds = Int64((now - state.lastRequestAt) / 1_000_000_000)
     link.inputBytes = parser.bufferedBytes
-    link.isBlocked = pipeline.blocked != nil
+    link.isBlocked = isBlocked
     if let names = subscriptions?.names {
       link.channels = names.count(.channel)
       link.patterns = names.count(.pattern)

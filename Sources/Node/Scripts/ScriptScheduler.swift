@@ -89,6 +89,7 @@ package struct ScriptScheduler: Sendable {
   /// No batch has the number 0.
   private var nextNumber: UInt64 = 1
   private var search = ScriptSearch()
+  private var large = LargeScripts()
   /// Writes of other clients that wait for the end of the batch.
   private var held = Queue<ProposedWrite>()
   /// Whether the thread does not answer, so that no script can run.
@@ -111,7 +112,13 @@ package struct ScriptScheduler: Sendable {
   /// Whether a request waits for an answer.
   package var isBusy: Bool {
     hasBatch || !waiting.isEmpty || !held.isEmpty || !ran.isEmpty || !unconfirmed.isEmpty
-      || !search.isEmpty
+      || !search.isEmpty || !large.isEmpty
+  }
+  /// How many more bytes of memory a script with large arguments waits for.
+  package var lackingBytes: Int { large.lackingBytes }
+  private var hasLargeJob: Bool {
+    waiting.contains(where: \.isLarge) || running?.jobs.contains(where: \.isLarge) == true
+      || unconfirmed.values.contains { $0.jobs.contains(where: \.isLarge) }
   }
 
   /// When to look at the running scripts again.
@@ -144,7 +151,18 @@ package struct ScriptScheduler: Sendable {
     if !hasEngine, request.needsScriptEngine { return refuse([job], .scriptsOff) }
     if refusesWrites(now) { return refuse([job], .scriptBusy) }
     if machine.configuration.groups.count > 1, search.begin(for: job, machine) { return }
+    if job.isLarge, machine.hasCachedKeys, large.holds(job, isBehindOther: hasLargeJob, now: now) {
+      return
+    }
     waiting.append(job)
+  }
+
+  /// Takes a measurement of the memory.
+  package mutating func measured(_ memory: MemoryAllowance, now: UInt64) {
+    let isBehindOther = !large.isEmpty && hasLargeJob
+    if let job = large.measured(memory, isBehindOther: isBehindOther, now: now) {
+      waiting.append(job)
+    }
   }
 
   /// Keeps a write of Redis clients while ``isRunning``, or refuses it.
@@ -311,7 +329,8 @@ package struct ScriptScheduler: Sendable {
 
   /// This replica no longer leads: refuses everything that was certainly not carried out.
   private mutating func abandon() {
-    let jobs = waiting + ran.flatMap(\.answered) + (running?.jobs ?? []) + search.abandon()
+    let jobs =
+      waiting + ran.flatMap(\.answered) + (running?.jobs ?? []) + search.abandon() + large.abandon()
     (waiting, ran, running) = ([], [], nil)
     for requester in jobs.map(\.requester) + held.removeAll().flatMap(\.requesters) {
       effects.append(.complete(requester, .refused(.notReady)))

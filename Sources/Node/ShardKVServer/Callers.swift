@@ -72,10 +72,8 @@ struct Callers: Sendable {
   init(timeout: UInt64) { self.timeout = timeout }
 
   var count: Int { links.count }
-  /// When to look for expired connections, or to tell clients that they wait.
-  var deadline: UInt64 {
-    links.isEmpty ? .max : admission.hasWaiters ? min(nextCheck, nextQueueNotice) : nextCheck
-  }
+  /// When to look for expired connections, or at the clients that wait to be read.
+  var deadline: UInt64 { links.isEmpty ? .max : min(nextCheck, admission.deadline) }
   /// About how many bytes of memory the frames take that are arriving.
   var requestBytes: Int { max(large.total, admission.total) }
 
@@ -173,7 +171,7 @@ struct Callers: Sendable {
   mutating func limitRequests(to allowance: RequestAllowance, readsOldest: Bool) {
     large.measured(spare: allowance.spare, readsOldest: readsOldest)
     if allowance.isFreeing { large.noteProgress() }
-    admission.budget = allowance.budget
+    admission.allowance = allowance
   }
 
   /// Skips the large request that is arriving; `false`: that is not possible.

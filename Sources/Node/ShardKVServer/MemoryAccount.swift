@@ -64,6 +64,8 @@ struct MemoryAccount: Sendable {
   private var exceededSince: UInt64?
   /// By how much it must become smaller, once that has lasted for a while.
   private var excess = 0
+  /// Until then a new excess counts at once, because it continues the last one.
+  private var excessLastsUntil: UInt64 = 0
   /// Follows ``dataMax`` down a little more slowly than keys are evicted, so that other writes
   /// continue under ``pressure``, which can last for seconds.
   private var writeCeiling = Int.max / 2
@@ -153,7 +155,7 @@ struct MemoryAccount: Sendable {
   var requestAllowance: RequestAllowance {
     var allowance = RequestAllowance()
     (allowance.spare, allowance.inputMax) = (spareBytes, reserve / 8)
-    allowance.isFreeing = isFreeingForRequests
+    (allowance.isFreeing, allowance.isFull) = (isFreeingForRequests, isProcessFull)
     return allowance
   }
 
@@ -200,7 +202,7 @@ struct MemoryAccount: Sendable {
     let isFreeing = facts.data < self.facts.data || self.facts.isRetaining && !facts.isRetaining
     if self.facts.data - facts.data > reserve / 8 {
       // The allocator has not had the time to return that memory.
-      (freesUntil, exceededSince) = (now + Self.timeout, nil)
+      (freesUntil, exceededSince, excessLastsUntil) = (now + Self.timeout, nil, 0)
     }
     let freed = max(0, self.facts.data - facts.data)
     (self.space, self.facts) = (space, facts)
@@ -257,7 +259,9 @@ struct MemoryAccount: Sendable {
   private mutating func noteExcess(_ space: MemorySpace, now: UInt64) {
     let bytes = 1 - processRoom - space.output
     exceededSince = bytes > 0 && !facts.isRetaining ? exceededSince ?? now : nil
-    excess = exceededSince.map { now >= $0 + Self.excessTime ? bytes : 0 } ?? 0
+    let hasLasted = exceededSince.map { now >= $0 + Self.excessTime || now < excessLastsUntil }
+    excess = hasLasted == true ? bytes : 0
+    if excess > 0 { excessLastsUntil = now + Self.excessTime }
   }
 
   /// Large values need whole pages, which small keys only leave when all of them there are gone.

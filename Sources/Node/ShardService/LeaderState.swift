@@ -75,6 +75,7 @@ extension ShardGroupService {
     redis.lacksMemoryForAnswers = allowance.answerRoom <= 0
     redis.learn(memoryMax: allowance.limit)
     transactions.spareBytes = allowance.requests.spare
+    scripts.measured(allowance, now: now.monotonic)
     cuts.measured(allowance, now: now.monotonic)
     if isLeading, excessData > 0 { isHurried = true }
   }

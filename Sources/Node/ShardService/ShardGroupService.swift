@@ -211,7 +211,7 @@ package struct ShardGroupService: NodeService {
   package var demand: ServiceDemand {
     var demand = ServiceDemand()
     demand.lackingBytes =
-      redis.large.lackingBytes + transactions.lackingBytes
+      redis.large.lackingBytes + transactions.lackingBytes + scripts.lackingBytes
       + shortage.lackingBytes(data: machine.memoryBytes, now: now.monotonic)
     demand.nextWork = nextWork
     demand.pausesCommits = hasCuts && pausesCommits

@@ -126,12 +126,17 @@ package struct RequestParser: Sendable {
 
   private static let rewoundBytesMax = 1 << 10
 
-  /// Frees the buffer of an idle connection.
+  /// Frees what was read of the buffer, if that is all or much: the next bytes may come late.
   private mutating func releaseMemory() {
-    guard offset == buffer.count, offset > 0 else { return }
-    buffer = []
+    if offset == buffer.count, offset > 0 {
+      buffer = []
+    } else if offset > max(8 << 10, buffer.count / 2) {
+      buffer = Array(buffer[offset...])
+    } else {
+      return
+    }
+    scanned -= offset
     offset = 0
-    scanned = 0
     scan.clear()
   }
 

@@ -103,9 +103,9 @@ package enum LocalCommands {
     Flag(name, short: short, value: value, default: fallback, variable: variable, help: help)
   }
 
-  /// Adds `up` if there is no command. After `cli`, all arguments are for `shardkv-cli`.
-  static func completed(_ arguments: [String]) -> [String] {
-    var place = 0
+  /// The position after the flags at `start` that choose the cluster.
+  private static func endOfClusterFlags(in arguments: [String], from start: Int) -> Int {
+    var place = start
     while place < arguments.count,
       let flag = [folderFlag, portFlag].first(where: {
         arguments[place].split(separator: "=").first.map(String.init) == "--\($0.name)"
@@ -113,13 +113,21 @@ package enum LocalCommands {
     {
       place += arguments[place] == "--\(flag.name)" ? 2 : 1
     }
+    return place
+  }
+
+  /// Adds `up` if there is no command. After `cli` and the flags that choose the cluster, all
+  /// arguments are for `shardkv-cli`.
+  static func completed(_ arguments: [String]) -> [String] {
+    let place = endOfClusterFlags(in: arguments, from: 0)
     // The last flag has no value.
     guard place < arguments.count else {
       return place == arguments.count ? arguments + ["up"] : arguments
     }
     var completed = arguments
     if arguments[place] == "cli" {
-      completed.insert("--", at: place + 1)
+      let end = endOfClusterFlags(in: arguments, from: place + 1)
+      if end <= arguments.count { completed.insert("--", at: end) }
     } else if arguments[place].hasPrefix("-"), !["-h", "--help"].contains(arguments[place]) {
       completed.insert("up", at: place)
     }

@@ -123,6 +123,11 @@ class Cache:
       self.write(f"churn{size}", 1000, 0.5, depth=1000)
       assert client.set("large", b"x" * (size * MIB))
 
+  def scripts_with_large_arguments(self):
+    client, value = self.client(), b"x" * (4 * MIB)
+    script = "return redis.call('set', KEYS[1], ARGV[1])"
+    together(*(functools.partial(client.eval, script, 1, name, value) for name in range(8)))
+
   def many_writers(self, node=None, clients=100, size=1_000_000):
     """Each request is too small to count as a large one, and all begin at once."""
     client, value = self.client(node=node), b"x" * size
@@ -139,6 +144,21 @@ class Cache:
   def very_many_writers(self):
     self.many_writers(clients=800, size=200_000)
 
+  def many_pipelines(self, node=None):
+    pool, value = self.client(node=node).connection_pool, b"x" * 1000
+    connections = [pool.make_connection() for _ in range(200)]
+
+    def write(name, connection):
+      commands = [("SET", f"{name}:{number}", value) for number in range(300)]
+      connection.send_packed_command([b"".join(connection.pack_commands(commands))])
+      for _ in commands:
+        assert connection.read_response() == b"OK"
+
+    together(*(functools.partial(write, *one) for one in enumerate(connections)))
+
+  def many_pipelines_at_a_follower(self):
+    self.many_pipelines(self.follower())
+
   def many_http_writers(self):
     self.store.patient("eviction", "allkeys-lru")
     leader, value = self.store.wait_leader(1), b"x" * 1_000_000
@@ -148,7 +168,7 @@ class Cache:
   def many_native_writers(self):
     self.store.patient("eviction", "allkeys-lru")
     said = self.store.cli("bench", "--clients", 100, "--seconds", 3, "--data-size", 1_000_000,
-                          "--mix", "put=100")
+                          "--mix", "put=100", "--timeout", "60s")
     assert "0 errors, 0 with unknown outcome" in said
 
   def scripts_that_write(self):
@@ -189,8 +209,10 @@ def cache(start_store, size):
 @pytest.mark.parametrize(
   "load", ["pipelines", "larger_values", "large_offsets", "readers", "subscribers", "tracking",
            "sorting", "large_values_at_a_follower", "many_writers", "many_writers_at_a_follower",
-           "very_many_writers", "many_http_writers", "many_native_writers",
-           pytest.param("scripts_that_write", marks=pytest.mark.needs(LUA))])
+           "very_many_writers", "many_http_writers", "many_native_writers", "many_pipelines",
+           "many_pipelines_at_a_follower",
+           *(pytest.param(load, marks=pytest.mark.needs(LUA))
+             for load in ("scripts_that_write", "scripts_with_large_arguments"))])
 def test_a_load_stays_below_the_limit(cache, load):
   if load not in ("pipelines", "larger_values", "large_offsets"):
     cache.write("page", 10_000, 1)
@@ -223,6 +245,29 @@ def test_slow_clients_do_not_stop_other_writers(cache):
   for connection in slow:
     connection.send_packed_command([b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$999999\r\n" + b"x" * 99_999])
   cache.many_writers(clients=10)
+  cache.check()
+
+
+@pytest.mark.parametrize("blocks_first", [False, True])
+def test_blocked_clients_stop_nobody_and_take_nothing_after_they_have_left(cache, blocks_first):
+  cache.write("page", 10_000, 1)
+  client, commands = cache.client(), [("SET", "result", b"x" * 200_000), ("BLPOP", "jobs", 0)]
+  workers = [client.connection_pool.make_connection() for _ in range(100)]
+  for worker in workers:
+    worker.send_packed_command(worker.pack_commands(commands[::-1] if blocks_first else commands))
+  wait_for(lambda: client.info()["blocked_clients"] == 100, 30, "not all workers wait")
+  assert client.set("other", b"x" * 100_000)
+  for worker in workers:
+    worker.disconnect()
+  wait_for(lambda: client.info()["blocked_clients"] == 0, 30, "workers that have left still wait")
+  cache.check()
+
+
+def test_large_values_at_a_follower_do_not_wait_for_each_other(cache):
+  """Their copies take half of a small node, so few other keys remain."""
+  cache.write("page", 10_000, 1)
+  client, value = cache.client(node=cache.follower()), b"x" * (16 * MIB)
+  together(*(functools.partial(client.set, f"large{name}", value) for name in range(3)))
   cache.check()
 
 
