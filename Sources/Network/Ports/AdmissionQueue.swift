@@ -134,8 +134,11 @@ package struct AdmissionQueue: Sendable {
   }
 
   private mutating func findStalled(besides large: LargeRequests) {
-    // The order does not matter. Requests of a full process get longer, as the next adds to them.
-    for (connection, old) in requests where old.state == .unlimited || old.state == .admitted {
+    // In a full process requests get more time, because the next ones would add to them.
+    for connection in requests.keys.sorted() {
+      guard let old = requests[connection], old.state == .unlimited || old.state == .admitted else {
+        continue
+      }
       var new: Request = old
       new.quietChecks += 1
       if old.state == .admitted { new.checks += 1 }
