@@ -65,6 +65,10 @@ struct SwarmTests {
     #expect(SwarmRun(SwarmOptions(seed: 1_210_332, seconds: 20)).run().failure == nil)
   }
 
+  @Test func aNewReplicaKnowsItsGroupAfterAllFirstMembersHaveLeft() {
+    #expect(SwarmRun(SwarmOptions(seed: 1_610_583, seconds: 60)).run().failure == nil)
+  }
+
   @Test func nodesEvictAndRunShortOfMemoryUnderFaults() {
     var totals = SwarmTotals()
     for seed in 1...20 as ClosedRange<UInt64> where totals[.evictedKeys] == 0 {

@@ -85,9 +85,12 @@ extension SimulatedCluster {
   /// empty volume. Nobody else helps it.
   func startSuccessor(of lost: Replica) {
     let new = addJoiner(to: lost.group)
-    let home = GroupPlaces(
-      members: plan.groups[lost.group].members.map(\.peer), own: lost.member.peer,
-      silenceMin: 3_000)
+    var known = plan.groups[lost.group].members.map(\.peer)
+    // If nothing runs at the first addresses any more, an operator must have updated the settings.
+    if !replicas.contains(where: { known.contains($0.member.peer) && $0.host.isIntact }) {
+      known = intactMembers(of: lost.group).map(\.member.peer) + [lost.member.peer]
+    }
+    let home = GroupPlaces(members: known, own: lost.member.peer, silenceMin: 3_000)
     places[new.host.index] = home
     places[lost.host.index] = home
     lost.host.hasSuccessor = true
