@@ -114,6 +114,18 @@ struct MemoryAccountTests {
     #expect(store.account.level == .enough && store.account.report?.available == 18 << 20)
   }
 
+  /// The old values of a snapshot leave free memory between the keys, which the next ones reuse.
+  @Test func overwritingDuringSnapshotsMakesNoNodeRefuse() {
+    var store = Process(evicts: false)
+    store.measure(data: 215)
+    store.facts.isRetaining = true
+    for _ in 0..<30 { store.measure(data: 215, more: 10, after: 1) }
+    #expect(store.account.level == .enough && store.account.report?.available == 3 << 20)
+    store.facts.isRetaining = false
+    store.measure(data: 215, free: 22, after: 0.1)
+    #expect(store.account.level == .enough && !store.account.holdsWrites)
+  }
+
   @Test(arguments: [false, true]) func writesDoNotWaitForever(isRetaining: Bool) {
     var store = Process(evicts: false)
     store.facts.isRetaining = isRetaining

@@ -55,7 +55,7 @@ struct MemoryAccount: Sendable {
   private var freesUntil: UInt64 = 0
   /// Old values in copies of the state, and copies of requests.
   private var temporary = 0
-  /// What the data gives up because the allocator's free memory is in pieces that do not fit.
+  /// What a cache gives up because the allocator's free memory is in pieces that do not fit.
   private var fragmentation = 0
   /// What a cache gives up in addition while work waits for the process to become smaller.
   private var pressure = 0
@@ -241,6 +241,8 @@ struct MemoryAccount: Sendable {
   private mutating func correct(by space: MemorySpace, now: UInt64) {
     let allocated = Int(clamping: space.allocated)
     let unknown = max(0, allocated - facts.data - facts.log - facts.requests - space.output)
+    // Old values can be there in each measurement for minutes, so that time does not count.
+    if facts.isRetaining, overheadAt != nil { overheadAt = now }
     if space.isExact {
       let seconds = Double(now - min(now, overheadAt ?? now)) / 1e9
       let risen = overhead + Int(min(seconds, 64) * Double(reserve / 64))
@@ -250,7 +252,7 @@ struct MemoryAccount: Sendable {
       // Deleting keys does not lower this sum, so it cannot empty a cache. It makes larger pieces.
       let free = Int(clamping: space.used) - allocated
       let heap = facts.data + overhead + free
-      fragmentation = min(free, 2 * max(0, heap - (limit - reserve / 2)))
+      fragmentation = facts.evicts ? min(free, 2 * max(0, heap - (limit - reserve / 2))) : 0
     }
     temporary = max(0, unknown - overhead)
   }
