@@ -248,15 +248,12 @@ extension RedisPort {
 
   private mutating func take(_ result: StoreResult, for client: RedisClient) {
     client.pipeline.phase = .new
-    if client.pipeline.stage == .commands, case .commands(let outcomes) = result {
-      return take(outcomes[...], for: client)
-    }
+    if case .commands(let outcomes) = result { return take(outcomes[...], for: client) }
     switch (client.pipeline.stage, client.pipeline.tail, result) {
     case (.tail, .watch, .versions(let versions)):
       finishTail(client.session.finishWatch(.success(versions)), of: client)
     case (.tail, .commit, .multiExec(.result(let result))): finish(result, of: client)
     case (.tail, .commit, .multiExec(.notReady)): stall(client)
-    case (.tail, .commit, .commands([.later])): stall(client, withoutTimeout: true)
     case (.tail, .commit, .multiExec), (.tail, .watch, .elsewhere):
       if settings.routing == .proxy { stall(client) } else { redirect(client) }
     case (.tail, .keyspace(let command, _), let result):
@@ -279,7 +276,12 @@ extension RedisPort {
   /// Assigns the answers to their commands, and repeats the commands whose keys have moved.
   private mutating func take(_ outcomes: ArraySlice<CommandOutcome>, for client: RedisClient) {
     guard client.pipeline.stage == .commands, client.pipeline.run.count == outcomes.count else {
-      return fail(client, Self.unknown)
+      // This is how a leader sends back a transaction that has waited for memory or a script.
+      guard case .commit? = client.pipeline.tail, outcomes == [.later] else {
+        return fail(client, Self.unknown)
+      }
+      stall(client, withoutTimeout: true)
+      return
     }
     if client.pipeline.isAtomicRun, divideAtomicRun(after: outcomes, &client.pipeline) { return }
     var isOpen = false

@@ -31,7 +31,7 @@ struct OptimisticReads: Sendable {
 
   /// Why a read has no result, from the most harmless reason on.
   private enum Setback: Comparable, Sendable {
-    case changed, needsLocks, tooLong, unanswered
+    case changed, needsLocks, tooLong, notReady, unanswered
   }
 
   private struct Call: Sendable {
@@ -174,7 +174,8 @@ struct OptimisticReads: Sendable {
     case .result(.observed(.unchanged)) where read.isChecking: return
     case .result(.observed(.changed)): setback = .changed
     case .result(.observed(.tooLong)): setback = .tooLong
-    case .unanswered, .refused(.notReady), .refused(.wrongLeader): setback = .unanswered
+    case .refused(.notReady): setback = .notReady
+    case .unanswered, .refused(.wrongLeader): setback = .unanswered
     // Among these are the programs that do not know the question.
     case .result, .refused, .resumed: setback = .needsLocks
     }
@@ -229,17 +230,19 @@ struct OptimisticReads: Sendable {
   ) {
     guard jobs.count == 1 else { return divideOrHandOn(jobs) }
     var job = jobs[0]
+    let isPatient: Bool = context.now.monotonic < job.arrival.monotonic + TransactionJob.patience
     switch setback {
     case .changed where job.changedReads + 1 < triesMax:
       job.changedReads += 1
       waiting.append(job)
     case .tooLong where job.isPipeline:
       actions.append(.answer(job.requester, job.answer(.tooLong)))
-    case .changed, .needsLocks, .tooLong: handedOn.append(job)
     // A transaction would keep the keys of the other groups locked while it waits for this one.
-    case .unanswered where context.now.monotonic < job.arrival.monotonic + TransactionJob.patience:
+    case .notReady where isPatient, .unanswered where isPatient:
       job.notBefore = context.now.monotonic + Self.pause
       waiting.append(job)
+    // Only a transaction learns whether locked keys are just busy.
+    case .changed, .needsLocks, .tooLong, .notReady: handedOn.append(job)
     case .unanswered: actions.append(.answer(job.requester, job.answer(.conflict)))
     }
   }

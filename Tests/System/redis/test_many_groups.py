@@ -3,6 +3,7 @@
 import concurrent.futures
 import itertools
 import socket
+import time
 
 import pytest
 import redis
@@ -127,6 +128,33 @@ def test_busy_keys_give_no_errors(store):
   with concurrent.futures.ThreadPoolExecutor(60) as threads:
     list(threads.map(work, range(120)))
   assert set(connect(store).hvals(pair[0])) == {b"60"}
+
+
+def beside_a_slow_script(store, keys, work):
+  """The script has the keys for longer than a request waits for a group that has failed."""
+  client, script = connect(store), "if redis.call('GET', KEYS[1]) == 'on' then while 1 do end end"
+  client.mset(dict.fromkeys(keys, "on"))
+  with concurrent.futures.ThreadPoolExecutor(2) as threads:
+    running = threads.submit(client.eval, script, len(keys), *keys)
+    time.sleep(0.5)
+    waiting = threads.submit(work)
+    time.sleep(3)
+    client.script_kill()
+    assert "killed" in str(running.exception())
+    return waiting.result()
+
+
+@pytest.mark.needs(LUA)
+def test_a_read_waits_for_keys_that_stay_busy(store):
+  keys = [store.tag_of(1), store.tag_of(2)]
+  assert beside_a_slow_script(store, keys, lambda: connect(store).mget(keys)) == [b"on", b"on"]
+
+
+@pytest.mark.needs(LUA)
+def test_a_forwarded_transaction_waits_for_a_script(store):
+  key = store.tag_of(1)
+  transaction = connect(store, "g2n1").pipeline().set(key, "off")
+  assert beside_a_slow_script(store, [key], transaction.execute) == [True]
 
 
 def test_a_transaction_has_as_many_commands_as_fit(store):
