@@ -45,6 +45,9 @@ struct Server: ~Copyable {
   private var writtenBytes = 0
   /// The bytes that waited to be sent at that time.
   private var measuredOutput = 0
+  private var checkReadersAt: UInt64 = 0
+  /// How long a client may read nothing while the node needs the memory of its answers.
+  private static let stalledReaderNanoseconds: UInt64 = 2_000 * nanosecondsPerMillisecond
   /// The time between such reports: while clients wait for memory, after writes, and on an idle
   /// node.
   private static var awaitedLookNanoseconds: UInt64 { 2 * nanosecondsPerMillisecond }
@@ -264,6 +267,10 @@ struct Server: ~Copyable {
     loop.limits.outputSoftMax = max(
       64 << 10, min(LoopLimits.store.outputSoftMax, node.answerRoom / 16))
     loop.limits.outputTotalMax = 2 * space.outputMax
+    if now >= checkReadersAt, node.awaitsReaders {
+      checkReadersAt = now + Self.stalledReaderNanoseconds / 10
+      loop.closeStalledReaders(bytesMin: 64 << 10, duration: Self.stalledReaderNanoseconds)
+    }
     return disk + [.memorySpace(space)]
   }
 

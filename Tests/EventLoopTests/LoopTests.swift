@@ -121,6 +121,22 @@ struct LoopTests {
     for raw in raws { raw.close() }
   }
 
+  @Test func onlyConnectionsThatTakeNothingCountAsStalled() throws {
+    var pair = try LoopPair()
+    let raws = [RawSocket(port: pair.port), RawSocket(port: pair.port)]
+    pair.run { $0.serverInputs.accepted.count == 2 }
+    let ids = pair.serverInputs.accepted
+    pair.server.perform([.send(ids[0], pattern(24 << 20)), .send(ids[1], [1])])
+    pair.server.flush()
+    pair.server.closeStalledReaders(bytesMin: 1 << 10, duration: 3_600_000_000_000)
+    pair.server.poll(until: 0, into: &pair.serverInputs)
+    #expect(pair.serverInputs.closed.isEmpty)
+    pair.server.closeStalledReaders(bytesMin: 1 << 10, duration: 0)
+    pair.server.poll(until: 0, into: &pair.serverInputs)
+    #expect(pair.serverInputs.closed == [ids[0]])
+    for raw in raws { raw.close() }
+  }
+
   @Test func aClosedConnectionStillDeliversWhatWasSentBefore() throws {
     var pair = try LoopPair()
     let accepted = try pair.connect()

@@ -44,6 +44,15 @@ struct LargeRequestsTests {
     #expect(large.starved(now: 10_000_000_000).isEmpty)
   }
 
+  @Test mutating func theOthersAskForMemoryIfTheOldestClientIsSlow() {
+    large.measured(spare: 8 << 20)
+    for number: UInt64 in 1...3 { large.note(3 << 20, of: Self.client(number)) }
+    #expect(changes() == [-2, -3] && large.lackingBytes == 0)
+    #expect(changes(second: 1) == [] && large.lackingBytes >> 20 == 10)
+    large.measured(spare: 10 << 20)
+    #expect(changes(second: 2) == [2, 3] && large.lackingBytes == 0)
+  }
+
   @Test mutating func clientsStarveOnlyWhileNoRequestEnds() {
     large.measured(spare: 8 << 20)
     for number: UInt64 in 1...3 { large.note(3 << 20, of: Self.client(number)) }

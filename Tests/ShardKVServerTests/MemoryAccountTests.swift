@@ -75,6 +75,24 @@ struct MemoryAccountTests {
     #expect(!cache.account.mayRelieveFollowers(now: 15_000_000_000))
   }
 
+  @Test func writesWaitUntilFollowersHaveAppliedDeletes() {
+    var store = Process(evicts: false)
+    store.measure(data: 219)
+    store.account.noteShortGroup(now: 1)
+    #expect(!store.account.mayRelieveFollowers(now: 2))
+    store.measure(data: 150)
+    #expect(store.account.mayRelieveFollowers(now: 2))
+    #expect(!store.account.mayRelieveFollowers(now: 2_000_000_000))
+  }
+
+  @Test func clientsThatDoNotReadGiveWayBeforeWritesAreRefused() {
+    var store = Process(evicts: false)
+    store.measure(data: 200, more: 40)
+    #expect(store.account.holdsWrites && !store.account.awaitsReaders(now: 2))
+    store.measure(data: 199, more: 41, after: 1)
+    #expect(store.account.awaitsReaders(now: 1_000_000_001) && store.account.level == .enough)
+  }
+
   /// As after FLUSHALL.
   @Test func keysThatAreFreedInTheBackgroundAreNotLasting() {
     var store = Process(evicts: false)

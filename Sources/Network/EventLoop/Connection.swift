@@ -36,6 +36,8 @@ final class Connection {
   @exclusivity(unchecked) var interest: UInt32 = 0
   /// Whether the socket accepted fewer bytes than offered; epoll reports when there is space.
   @exclusivity(unchecked) var isFull = false
+  /// When the socket last accepted bytes, in monotonic nanoseconds.
+  @exclusivity(unchecked) var sentAt: UInt64 = 0
   /// Whether more bytes wait than one connection should have.
   @exclusivity(unchecked) var isCongested = false
   /// Whether the deciding side has paused reading.

@@ -61,7 +61,7 @@ extension Loop {
         to: connection.descriptor, followedBy: bytes, pool: pool)
       pendingBytes += connection.output.count - before
       if error != 0 { return fail(connection, "sending: \(text(of: error))") }
-      connection.isFull = !connection.output.isEmpty
+      (connection.isFull, connection.sentAt) = (!connection.output.isEmpty, wokeAt)
     } else {
       connection.output.append(bytes, pool: pool)
       pendingBytes += bytes.count
@@ -113,6 +113,23 @@ extension Loop {
     }
   }
 
+  /// Closes the accepted connections on which more than `bytesMin` wait, and whose other side has
+  /// read nothing for `duration` nanoseconds. Each of them costs a system call.
+  package func closeStalledReaders(bytesMin: Int, duration: UInt64) {
+    func holdsMuch(_ connection: Connection) -> Bool {
+      connection.isAccepted && connection.waitingBytes > bytesMin
+    }
+    for connection in connections.values.filter(holdsMuch) {
+      // Epoll only reports space in a socket when there is much of it.
+      connection.isFull = false
+      send(connection)
+      guard holdsMuch(connection), wokeAt >= connection.sentAt + duration else { continue }
+      fail(
+        connection, "it does not read its answers, and other clients wait for their memory",
+        fault: .overfull)
+    }
+  }
+
   func markDirty(_ connection: Connection) {
     if connection.isDirty { return }
     connection.isDirty = true
@@ -131,6 +148,7 @@ extension Loop {
     pendingBytes -= before - connection.output.count
     if error != 0 { return fail(connection, "sending: \(text(of: error))") }
     let waiting = connection.output.count
+    if waiting < before { connection.sentAt = wokeAt }
     if waiting > limits.outputHardMax + connection.longestSend {
       return fail(
         connection, "it does not read its answers: \(waiting) bytes are waiting", fault: .overfull)

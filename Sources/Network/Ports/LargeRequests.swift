@@ -39,13 +39,25 @@ package struct LargeRequests: Sendable {
   private var readsOldest = false
   /// Whether a request has ended since the last ``takeChanges(now:)``, and when one did before.
   private var progress = (isNew: false, at: UInt64(0))
+  /// Since when others have waited for the client of the oldest request, and whether that is so
+  /// long that they need memory of their own.
+  private var delay: (since: UInt64, isLong: Bool)?
 
   package init() {}
 
   package var isEmpty: Bool { requests.isEmpty }
 
-  /// How many more bytes of memory would let the oldest request continue for a while.
-  package var lackingBytes: Int { requests.first.map { $0.waitsSince == nil ? 0 : $0.bytes } ?? 0 }
+  /// How many more bytes of memory would let the oldest request continue for a while, or the others
+  /// if its client is slow.
+  package var lackingBytes: Int {
+    guard let oldest = requests.first else { return 0 }
+    if oldest.waitsSince != nil { return oldest.bytes }
+    guard delay?.isLong == true, areOthersWaiting, total - oldest.bytes < Self.sharedBytesMax
+    else { return 0 }
+    return max(0, (copies + 1) * (total + 1) - capacity)
+  }
+
+  private var areOthersWaiting: Bool { requests.dropFirst().contains { $0.waitsSince != nil } }
 
   /// Takes the memory that the process can still use, in bytes.
   /// - Parameters:
@@ -83,6 +95,7 @@ package struct LargeRequests: Sendable {
       (requests[place].bytes, requests[place].isComplete) = (bytes, isComplete)
     } else {
       if requests.remove(at: place).heldSince == nil { progress.isNew = true }
+      if place == 0 { delay = nil }
     }
     return isLarge
   }
@@ -104,6 +117,12 @@ package struct LargeRequests: Sendable {
     for place in requests.indices where mayRead(place) == (requests[place].heldSince != nil) {
       requests[place].heldSince = requests[place].heldSince == nil ? now : nil
       changes.append((requests[place].connection, requests[place].heldSince != nil))
+    }
+    if requests.first?.isComplete == false, delay != nil || areOthersWaiting {
+      let since: UInt64 = delay?.since ?? now
+      delay = (since, now >= since + Self.timeout / 4)
+    } else {
+      delay = nil
     }
     return changes
   }

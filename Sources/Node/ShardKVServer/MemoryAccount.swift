@@ -78,10 +78,12 @@ struct MemoryAccount: Sendable {
   private var reserved = 0
   /// The parts of ``reserved`` that will be in a measurement once an entry is applied.
   private var reservations: [(index: LogIndex, bytes: Int)] = []
-  /// Followers apply evictions later, and replay a log at their own pace.
+  /// Followers apply evictions and deletes later, and replay a log at their own pace.
   private var relievesUntil: UInt64 = 0
   /// Since when there has been no budget, and nothing was freed; `nil`: there is some.
   private var stalledSince: UInt64?
+  /// Since when there has been neither a budget nor a snapshot or comparison, whatever was freed.
+  private var heldSince: UInt64?
 
   private var limit: Int { space.map { Int(min($0.limit, 1 << 60)) } ?? .max / 2 }
   private var reserve: Int { Int(min(space?.reserve ?? 0, 1 << 57)) }
@@ -102,10 +104,17 @@ struct MemoryAccount: Sendable {
   /// Whether writes that may make the data grow wait, because memory is about to be freed.
   var holdsWrites: Bool { reserved >= budget }
 
-  /// Whether this is the leader of a cache whose evictions may soon give its followers room, so
-  /// that it need not refuse any write.
-  func mayRelieveFollowers(now: UInt64) -> Bool {
-    facts.evicts && facts.isLeader && now < relievesUntil
+  /// Whether this is a leader whose evictions or deletes may soon give its followers room, so that
+  /// it need not refuse any write.
+  func mayRelieveFollowers(now: UInt64) -> Bool { facts.isLeader && now < relievesUntil }
+
+  /// Whether this much data is so much less than at the last measurement that writes may fit again.
+  func isMuchLess(_ data: Int) -> Bool { facts.data - data > reserve / 64 }
+
+  /// Whether memory is short, and answers that wait to be sent may be the reason.
+  func awaitsReaders(now: UInt64) -> Bool {
+    isProcessFull && space?.output ?? 0 > reserve
+      || heldSince.map { now >= $0 + Self.timeout / 4 } ?? false
   }
 
   /// Whether applying entries must wait for a snapshot or comparison that keeps old values. Unlike
@@ -191,7 +200,9 @@ struct MemoryAccount: Sendable {
   mutating func reserve(_ bytes: Int) { reserved += bytes }
 
   /// Too few replicas of the group have room from now on.
-  mutating func noteShortGroup(now: UInt64) { relievesUntil = now + Self.timeout }
+  mutating func noteShortGroup(now: UInt64) {
+    if facts.evicts { relievesUntil = now + Self.timeout }
+  }
 
   /// A snapshot or comparison has begun.
   mutating func noteRetaining() { facts.isRetaining = true }
@@ -204,6 +215,9 @@ struct MemoryAccount: Sendable {
       // The allocator has not had the time to return that memory.
       (freesUntil, exceededSince, excessLastsUntil) = (now + Self.timeout, nil, 0)
     }
+    // A cache without any key that it may delete has nothing more to give.
+    if self.facts.evicts, !facts.evicts { relievesUntil = 0 }
+    if isMuchLess(facts.data) { relievesUntil = max(relievesUntil, now + Self.timeout / 4) }
     let freed = max(0, self.facts.data - facts.data)
     (self.space, self.facts) = (space, facts)
     // A new low, so that a request which can never fit does not wait for ever beside other writes.
@@ -214,7 +228,7 @@ struct MemoryAccount: Sendable {
     noteExcess(space, now: now)
     adjustPressure(space, now: now)
     budget = min(processRoom, dataRoom + fragmentation + reserve / 8 * 3 - temporary)
-    if facts.data > dataMax { relievesUntil = now + Self.timeout }
+    if facts.evicts, facts.data > dataMax { relievesUntil = now + Self.timeout }
     // Eviction must keep up.
     writeCeiling = max(
       dataMax, min(facts.data + dataRoom - reserve / 4, writeCeiling - freed / 8 * 7))
@@ -222,6 +236,7 @@ struct MemoryAccount: Sendable {
       budget = min(budget, writeCeiling + reserve / 4 - facts.data)
     }
     stalledSince = budget > 0 ? nil : isFreeing ? now : stalledSince ?? now
+    heldSince = budget > 0 || facts.isRetaining ? nil : heldSince ?? now
     let isStalled = hasStalled(for: facts.isRetaining ? retentionTimeout : Self.timeout, now)
     // Some slack, so that the level does not change with each measurement.
     let room = dataRoom + (facts.evicts ? reserve / 2 : 0) - (level == .enough ? 0 : reserve / 10)

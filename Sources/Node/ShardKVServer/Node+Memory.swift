@@ -44,6 +44,16 @@ extension Node {
     if let event = capacity.memory.event(after: before) { effects.events.append(event) }
   }
 
+  /// Takes note of deletes at once while writes are refused, because their clients expect that the
+  /// next write is accepted.
+  @inline(never)
+  mutating func noteDeletes() {
+    guard var space = capacity.memory.space, capacity.memory.isMuchLess(service.usage.dataBytes)
+    else { return }
+    (space.isExact, space.isTrimmed) = (false, false)
+    measured(space)
+  }
+
   /// Whether a snapshot or a comparison keeps a state besides the present one.
   private var isRetaining: Bool {
     if case .none = disk.writing { comparison.hashing != nil } else { true }
@@ -89,6 +99,9 @@ extension Node {
 
   /// Whether the process has only the margin for work that has begun.
   package var isProcessFull: Bool { capacity.memory.isProcessFull }
+
+  /// Whether the node needs the memory of answers that clients have not read.
+  package var awaitsReaders: Bool { capacity.memory.awaitsReaders(now: now.monotonic) }
 
   package var memoryTrimming: MemoryTrimming { capacity.memory.trimming }
 

@@ -175,6 +175,7 @@ package struct Node: Sendable {
         apply(entry)
         if !waiters.locked.isEmpty { serveLockedReads() }
       }
+      if !ready.committed.isEmpty, refusesGrowth { noteDeletes() }
       // Nothing else here changes the membership.
       if !ready.entries.isEmpty || !ready.committed.isEmpty { followMembership() }
       for outcome in ready.reads { finishRead(outcome) }
