@@ -80,11 +80,12 @@ def test_clients_that_do_not_read_do_not_stop_writers(start_store):
   assert "are refused" not in cache.store.logs()
 
 
-def test_a_cache_makes_room_for_transactions_that_stay_open(cache):
+def test_a_cache_makes_room_for_transactions_that_stay_open(cache, size):
+  """Together they stay below the 64 MiB that a port reads besides the oldest large request."""
   cache.write("page", 10_000, 1)
-  client, size = cache.client(), cache.limit // 400
+  client, value = cache.client(), b"x" * size(330_000, 1_400_000)
   connections = [client.connection_pool.make_connection() for _ in range(10)]
-  commands = [("MULTI",), *[("SET", "key", b"x" * size)] * 5]
+  commands = [("MULTI",), *[("SET", "key", value)] * 5]
 
   def queue(connection):
     connection.send_packed_command(connection.pack_commands(commands))
