@@ -65,8 +65,10 @@ struct SwarmTests {
     #expect(SwarmRun(SwarmOptions(seed: 1_210_332, seconds: 20)).run().failure == nil)
   }
 
-  @Test func aNewReplicaKnowsItsGroupAfterAllFirstMembersHaveLeft() {
-    #expect(SwarmRun(SwarmOptions(seed: 1_610_583, seconds: 60)).run().failure == nil)
+  /// They leave before its start, or while it waits.
+  @Test(arguments: [1_610_583, 1_630_858] as [UInt64])
+  func aNewReplicaKnowsItsGroupAfterAllFirstMembersHaveLeft(seed: UInt64) {
+    #expect(SwarmRun(SwarmOptions(seed: seed, seconds: 60)).run().failure == nil)
   }
 
   @Test func nodesEvictAndRunShortOfMemoryUnderFaults() {

@@ -87,7 +87,7 @@ extension SimulatedCluster {
     let new = addJoiner(to: lost.group)
     var known = plan.groups[lost.group].members.map(\.peer)
     // If nothing runs at the first addresses any more, an operator must have updated the settings.
-    if !replicas.contains(where: { known.contains($0.member.peer) && $0.host.isIntact }) {
+    if !hasIntactReplica(at: known) {
       known = intactMembers(of: lost.group).map(\.member.peer) + [lost.member.peer]
     }
     let home = GroupPlaces(members: known, own: lost.member.peer, silenceMin: 3_000)
@@ -97,6 +97,23 @@ extension SimulatedCluster {
     successors[new.host.index] = lost.member.id
     changesOpen[lost.group, default: 0] += 1
     simulator.start(new.host)
+  }
+
+  /// Restarts the waiting successors with present addresses if all that they know have been retired
+  /// since their start, as an operator would.
+  func updateSuccessors() {
+    for replica in replicas where successors[replica.host.index] != nil {
+      guard let old = places[replica.host.index], !hasIntactReplica(at: old.members) else {
+        continue
+      }
+      places[replica.host.index]?.members = intactMembers(of: replica.group).map(\.member.peer)
+      simulator.crash(replica.host, losesUnsynced: false, silently: false)
+      simulator.start(replica.host)
+    }
+  }
+
+  private func hasIntactReplica(at addresses: [String]) -> Bool {
+    replicas.contains { addresses.contains($0.member.peer) && $0.host.isIntact }
   }
 
   /// Notes which successors no longer change their groups, because these have no lost replica any

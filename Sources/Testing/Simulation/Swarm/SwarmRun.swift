@@ -219,6 +219,7 @@ package final class SwarmRun {
     var isDone = false
     person.finish { isDone = true }
     wait("changes of replicas to be finished", nil, patience: .max / 2) { isDone }
+    cluster.updateSuccessors()
     wait("new replicas to replace lost ones by themselves", nil) { [self] in
       !cluster.replicas.contains {
         $0.host.isWiped && cluster.successors.values.contains($0.member.id)
