@@ -106,10 +106,13 @@ def test_a_full_cache_refuses_no_write(request, start_store, size, seed, library
   hits = hit_rate(library, store.redis_address("g1n1"), pages, stored, seed)
   leader = redis.Redis(*store.redis_address(store.wait_leader(1)))
   assert leader.info()["evicted_keys"] > 0
-  print(f"\n{policy}, scale {scale}: shardkv {hits:.1%} hits, {leader.dbsize()} keys")
+  keys = leader.dbsize()
+  print(f"\n{policy}, scale {scale}: shardkv {hits:.1%} hits, {keys} keys")
   if request.config.option.long:
     store.control("clean")
     peer = request.getfixturevalue("start_redis")(
       "--maxmemory", f"{limit}mb", "--maxmemory-policy", policy)
-    hits = hit_rate(library, peer.address, pages, stored, seed)
-    print(f"redis-server {hits:.1%} hits, {redis.Redis(*peer.address).dbsize()} keys")
+    peer_hits = hit_rate(library, peer.address, pages, stored, seed)
+    peer_keys = redis.Redis(*peer.address).dbsize()
+    print(f"redis-server {peer_hits:.1%} hits, {peer_keys} keys")
+    assert keys >= 0.75 * peer_keys and abs(hits - peer_hits) <= 0.05
