@@ -54,6 +54,7 @@ enum RedisMode: ProxyMode {
     let ofAnswers = bounds.parkedBytesMax + bounds.answerBytesMax
     limits.outputHardMax = limits.outputSoftMax + max(ofRequests, ofAnswers)
     limits.outputTotalMax += limits.outputHardMax
+    limits.readAheadMax = 256 << 20
     return limits
   }
 

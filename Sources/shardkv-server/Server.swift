@@ -43,8 +43,8 @@ struct Server: ~Copyable {
   /// When the free disk space and memory were last reported, and the bytes written since then.
   private var lookedAtRoomAt: UInt64 = 0
   private var writtenBytes = 0
-  /// The bytes that waited to be sent at that time.
-  private var measuredOutput = 0
+  /// The bytes that waited to be sent, or were read ahead, at that time.
+  private var measuredBuffers = 0
   private var checkReadersAt: UInt64 = 0
   /// How long a client may read nothing while the node needs the memory of its answers.
   private static let stalledReaderNanoseconds: UInt64 = 2_000 * nanosecondsPerMillisecond
@@ -218,7 +218,7 @@ struct Server: ~Copyable {
     let now = loop.wokeAt
     let hasChanged =
       writtenBytes >= Self.lookAtRoomBytes || memory.hasChanged
-      || abs(loop.pendingBytes - measuredOutput) >= Self.lookAtRoomBytes
+      || abs(loop.pendingBytes + loop.readAheadBytes - measuredBuffers) >= Self.lookAtRoomBytes
     let room = now >= lookAtRoomAt || hasChanged ? measureRoom(now) : []
     encryption.tellFailures(of: loop, log)
     tellRefusals()
@@ -258,11 +258,13 @@ struct Server: ~Copyable {
   /// threads afterwards.
   private mutating func measureRoom(_ now: UInt64) -> [NodeInput] {
     lookedAtRoomAt = now
-    (writtenBytes, measuredOutput) = (0, loop.pendingBytes)
+    (writtenBytes, measuredBuffers) = (0, loop.pendingBytes + loop.readAheadBytes)
     let disk: [NodeInput] = storage.space().map { [.diskSpace($0)] } ?? []
     guard let use = measureMemory(now) else { return disk }
     var space = MemorySpace(used: use.used, limit: use.limit, allocated: use.allocated)
     (space.isExact, space.isTrimmed, space.output) = (use.isExact, use.isTrimmed, loop.pendingBytes)
+    space.input = loop.readAheadBytes
+    loop.limits.readAheadMax = space.inputMax
     // Clients that read are slowed down long before any connection is closed.
     loop.limits.outputSoftMax = max(
       64 << 10, min(LoopLimits.store.outputSoftMax, node.answerRoom / 16))

@@ -141,6 +141,22 @@ struct TLSLoopTests {
     #expect(pair.client.loop.pendingBytes == 0)
   }
 
+  @Test func whatWasReadAheadIsDecrypted() throws {
+    var limits = LoopLimits()
+    (limits.outputSoftMax, limits.readAheadMax) = (1 << 20, 64 << 20)
+    var pair = try pair(limits)
+    let accepted = try pair.connect()
+    let large = [UInt8](repeating: 7, count: 16 << 20)
+    pair.client.loop.perform([.pause(Self.opened)])
+    pair.server.loop.perform([.send(accepted, large)])
+    pair.run { $0.server.congestions == [true] }
+    pair.client.loop.perform([.send(Self.opened, large)])
+    pair.run { $0.server.loop.readAheadBytes > large.count }
+    pair.client.loop.perform([.resume(Self.opened)])
+    pair.run { $0.server.byteCount == large.count }
+    #expect(pair.server.bytes == large)
+  }
+
   @Test func aStreamThatIsCutIsNoEnd() throws {
     var pair = try pair()
     let accepted = try pair.connect()

@@ -40,6 +40,7 @@ final class Connection {
   @exclusivity(unchecked) var sentAt: UInt64 = 0
   /// Whether more bytes wait than one connection should have.
   @exclusivity(unchecked) var isCongested = false
+  @exclusivity(unchecked) var readAhead = ReadAhead()
   /// Whether the deciding side has paused reading.
   @exclusivity(unchecked) var isHeld = false
   /// The most bytes of the next short read.
@@ -93,14 +94,19 @@ final class Connection {
     self.listener = listener
   }
 
+  /// Whether the socket of an open connection is read.
+  private var isRead: Bool {
+    if isFinished { return false }
+    // No more requests are reported of a client that does not read its answers.
+    if isCongested, isAccepted { return readAhead.socket == .stalled }
+    return !isHeld && readAhead.count == 0
+  }
+
   var wantedInterest: UInt32 {
     switch phase {
     case .connecting: EPOLLOUT.rawValue
     case .handshake: EPOLLIN.rawValue | (isFull ? EPOLLOUT.rawValue : 0)
-    case .open:
-      // A client that does not read its answers cannot send more requests.
-      (isCongested && isAccepted || isHeld || isFinished ? 0 : EPOLLIN.rawValue)
-        | (isFull ? EPOLLOUT.rawValue : 0)
+    case .open: (isRead ? EPOLLIN.rawValue : 0) | (isFull ? EPOLLOUT.rawValue : 0)
     case .draining: EPOLLOUT.rawValue
     case .lingering: EPOLLIN.rawValue
     case .closed: 0

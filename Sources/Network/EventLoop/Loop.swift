@@ -50,6 +50,11 @@ package final class Loop {
   @exclusivity(unchecked) package internal(set) var admittedCount = 0
   /// How many bytes wait on all connections.
   @exclusivity(unchecked) package internal(set) var pendingBytes = 0
+  /// How many bytes were read ahead on all connections, and on which; see ``ReadAhead``.
+  @exclusivity(unchecked) package internal(set) var readAheadBytes = 0
+  @exclusivity(unchecked) var backlogged: [Connection] = []
+  /// When to check whether the clients of congested connections read.
+  @exclusivity(unchecked) var stalls = Timeouts()
   /// Events outside of a poll, which the next one reports.
   @exclusivity(unchecked) var reports: [LinkInput] = []
   /// When the last wait in ``poll(until:into:)`` ended, in monotonic nanoseconds.
@@ -111,6 +116,7 @@ package final class Loop {
     inputBudget = limits.inputPerTurnMax
     handleEvents(Int(count))
     expire()
+    if readAheadBytes > 0 { reportBacklogs() }
     if inputs.isEmpty {
       swap(&inputs, &reports)
     } else {
@@ -122,7 +128,7 @@ package final class Loop {
   /// Milliseconds until the earliest deadline, rounded up, so that no wait is too short and must be
   /// repeated; -1: forever.
   private func wait(_ deadline: UInt64?) -> Int32 {
-    if !reports.isEmpty { return 0 }
+    if !reports.isEmpty || readAheadBytes > 0 && hasReadyBacklog { return 0 }
     connecting.skip { $0.phase != .connecting }
     closing.skip { $0.phase == .closed }
     handshakes.skip { $0.phase != .handshake }
@@ -130,6 +136,7 @@ package final class Loop {
     if let first = connecting.first { earliest = min(earliest, first) }
     if let first = handshakes.first { earliest = min(earliest, first) }
     if let first = closing.first { earliest = min(earliest, first) }
+    if let first = stalls.first { earliest = min(earliest, first) }
     if let acceptAgainAt { earliest = min(earliest, acceptAgainAt) }
     if earliest == .max { return -1 }
     let now = Self.monotonic()
@@ -167,12 +174,14 @@ package final class Loop {
   }
 
   private func expire() {
-    if connecting.first == nil, handshakes.first == nil, closing.first == nil, acceptAgainAt == nil
+    if connecting.first == nil, handshakes.first == nil, closing.first == nil, stalls.first == nil,
+      acceptAgainAt == nil
     {
       return
     }
     let now = Self.monotonic()
     expireHandshakes(now: now)
+    expireStalls(now: now)
     while let connection = connecting.popDue(now: now) {
       // An earlier deadline was that of a previous address.
       if connection.phase == .connecting, connection.connectDeadline <= now {

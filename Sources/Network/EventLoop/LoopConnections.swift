@@ -158,10 +158,13 @@ extension Loop {
       // Half the limit, so that the state does not change back and forth.
       let isCongested =
         waiting > (connection.isCongested ? limits.outputSoftMax / 2 : limits.outputSoftMax)
-      if isCongested != connection.isCongested {
-        reports.append(.congested(connection.id, isCongested))
+      if isCongested || connection.isCongested {
+        if isCongested != connection.isCongested {
+          reports.append(.congested(connection.id, isCongested))
+        }
+        connection.isCongested = isCongested
+        if connection.isAccepted { watchReading(of: connection, hasSent: waiting < before) }
       }
-      connection.isCongested = isCongested
     }
     if waiting == 0, connection.phase == .draining || connection.ending == .wanted,
       connection.phase != .handshake
@@ -175,7 +178,7 @@ extension Loop {
     watch(connection)
   }
 
-  private func watch(_ connection: Connection) {
+  func watch(_ connection: Connection) {
     let wanted = connection.wantedInterest
     if wanted == connection.interest { return }
     connection.interest = wanted
@@ -192,6 +195,11 @@ extension Loop {
     if events & EPOLLOUT.rawValue != 0 {
       connection.isFull = false
       send(connection)
+    }
+    if connection.readAhead.socket == .stalled || connection.readAhead.count > 0,
+      connection.phase == .open
+    {
+      return readAhead(connection, isBroken: isBroken)
     }
     // Epoll would report a broken connection forever if it were not read.
     let isRead = connection.interest & EPOLLIN.rawValue != 0

@@ -9,6 +9,12 @@ package struct LoopLimits: Sendable {
   /// are always read, because this side decides what is sent there, and unread acknowledgements
   /// would stop a group.
   package var outputSoftMax = 8 << 20
+  /// How many bytes are still read, and reported later, from such connections whose clients have
+  /// stopped reading, all together; `nil`: the protocol has no clients that only read once they
+  /// have sent everything.
+  package var readAheadMax: Int?
+  /// A client that sends more than that is closed if it then reads nothing for so long.
+  package var readAheadTimeout: UInt64 = 10_000 * nanosecondsPerMillisecond
   /// If more bytes wait on a connection, it is closed.
   package var outputHardMax = 32 << 20
   /// Whether the longest piece that was sent since a connection's queue was empty does not count

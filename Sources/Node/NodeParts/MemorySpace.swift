@@ -15,6 +15,8 @@ package struct MemorySpace: Hashable, Sendable {
   package var isTrimmed = false
   /// The bytes that wait to be sent on connections.
   package var output = 0
+  /// The bytes that were read from clients which do not read their answers, and are passed on later.
+  package var input = 0
 
   package init(used: UInt64, limit: UInt64, allocated: UInt64? = nil) {
     self.used = used
@@ -28,6 +30,14 @@ package struct MemorySpace: Hashable, Sendable {
 
   /// The ``output`` above which long answers wait, however much memory is free.
   package var outputMax: Int { Int(clamping: max(128 << 20, limit / 8)) }
+
+  /// The most ``input``: a quarter of the limit, as far as the process still leaves 5/8 of the
+  /// reserve, so that writes continue.
+  package var inputMax: Int {
+    min(
+      Int(clamping: limit / 4), Int(clamping: limit - reserve / 8 * 5) - Int(clamping: used) + input
+    )
+  }
 }
 
 /// What the parts of a service may take from the memory of their node, in bytes.

@@ -16,7 +16,7 @@ extension Node {
     // Long proposals share the memory of their requests.
     facts.requests =
       max(usage.requestBytes, waiters.long.bytes) + callers.requestBytes + http.requestBytes
-      + usage.partBytes
+      + usage.partBytes + space.input
     (facts.isLeader, facts.isRetaining) = (raft.role == .leader, isRetaining)
     (facts.applied, facts.lastIndex, facts.lacking) = (applied, raft.lastIndex, lackingBytes)
     facts.logReads = logReadBytes

@@ -9,6 +9,7 @@ import signal
 import time
 
 import pytest
+import redis
 
 from load import Load
 from processes import PATIENCE, PROXY, Command, Program, wait_for
@@ -94,6 +95,18 @@ def test_reloads_upgrades_and_the_end_cost_busy_clients_nothing(backend, ports):
   assert proxy.process.wait(PATIENCE) == 0
   os.kill(last, signal.SIGQUIT)
   wait_for(lambda: not proxy.running(), 20, "a proxy without clients does not end after SIGQUIT")
+
+
+def test_a_pipeline_may_be_sent_before_any_answer_is_read(backend, ports):
+  """As redis-py does."""
+  with Proxy(ports, backend.endpoints[0]) as proxy:
+    proxy.look(backend)
+    client = redis.Redis("127.0.0.1", proxy.port, password="clients", protocol=2, retry=None,
+                         socket_timeout=PATIENCE)
+    values, pipeline = [os.urandom(10_000) for _ in range(5_000)], client.pipeline(False)
+    for value in values:
+      pipeline.set("piped", value).get("piped")
+    assert pipeline.execute() == [answer for value in values for answer in (True, value)]
 
 
 @pytest.mark.quiet

@@ -80,6 +80,28 @@ def test_clients_that_do_not_read_do_not_stop_writers(start_store):
   assert "are refused" not in cache.store.logs()
 
 
+@pytest.mark.parametrize("place", ["leader", "follower"])
+def test_a_pipeline_may_be_sent_before_any_answer_is_read(cache, size, place):
+  """As redis-py does. One that is too long for that ends with a reason instead of waiting."""
+  client = cache.client(node=cache.follower() if place == "follower" else None)
+
+  def exchange(count, length):
+    values = [os.urandom(length) for _ in range(count)]
+    pipeline = client.pipeline(transaction=False)
+    for value in values:
+      pipeline.set("key", value).get("key")
+    assert pipeline.execute() == [answer for value in values for answer in (True, value)]
+
+  exchange(size(300, 2_000), 100_000)
+  exchange(25_000, 1_000)
+  cache.write("page", 10_000, 1)
+  exchange(100, 100_000)
+  with pytest.raises(redis.ConnectionError):
+    exchange(cache.limit // 200_000, 100_000)
+  assert "send shorter pipelines" in cache.store.logs()
+  cache.check()
+
+
 def test_a_cache_makes_room_for_transactions_that_stay_open(cache, size):
   """Together they stay below the 64 MiB that a port reads besides the oldest large request."""
   cache.write("page", 10_000, 1)
