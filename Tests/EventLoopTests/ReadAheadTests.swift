@@ -3,7 +3,7 @@ import Links
 import Testing
 
 /// The client sends more than the kernel takes, while it does not read as many bytes of the server.
-@Suite struct ReadAheadTests {
+struct ReadAheadTests {
   private let client = ConnectionID(PortKind(rawValue: 0), 1)
   private let requests = pattern(24 << 20)
 

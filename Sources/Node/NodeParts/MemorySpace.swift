@@ -15,7 +15,7 @@ package struct MemorySpace: Hashable, Sendable {
   package var isTrimmed = false
   /// The bytes that wait to be sent on connections.
   package var output = 0
-  /// The bytes that were read from clients which do not read their answers, and are passed on later.
+  /// The bytes that were read ahead from clients which do not read their answers.
   package var input = 0
 
   package init(used: UInt64, limit: UInt64, allocated: UInt64? = nil) {
