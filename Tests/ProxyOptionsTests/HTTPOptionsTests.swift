@@ -205,6 +205,7 @@ struct HTTPOptionsTests {
       ["--sticky-cookie=a", "--sticky-cookie-same-site=none", "--sticky-cookie-secure=never"],
       "SameSite=None without Secure"
     ),
+    (["--sticky-cookie=__host-a", "--sticky-cookie-secure=never"], "__Host- without Secure"),
     (["--retry-on", "200"], "retry-on '200': write a status from 400 to 599"),
     (["--hash-key", "query:"], "query:NAME"),
     (["--health-weight-header", "W", "--health-interval", "0"], "without health checks"),

@@ -41,7 +41,9 @@ struct ForwardingFields: Sendable {
   func add(to fields: inout HTTPFields) throws(HTTPError) {
     let host = fields["Host"] ?? ""
     try add("X-Forwarded-For", client, to: &fields)
-    if !fields.contains(.xForwardedProto) { try fields.append("X-Forwarded-Proto", scheme) }
+    if !fields.contains(.xForwardedProto) {
+      try fields.append("X-Forwarded-Proto", fields.reportsHTTPS ? "https" : scheme)
+    }
     if !fields.contains(.xForwardedHost), !host.isEmpty {
       try fields.append("X-Forwarded-Host", host)
     }

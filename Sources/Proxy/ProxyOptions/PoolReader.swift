@@ -156,11 +156,14 @@ package enum PoolReader {
     let (sameSite, secure) = ("sticky-cookie-same-site", "sticky-cookie-secure")
     cookie.sameSite = source(sameSite)[sameSite].flatMap { $0 == "off" ? nil : $0 }
     cookie.isSecure = source(secure)[secure].flatMap { ["always": true, "never": false][$0] }
-    guard cookie.sameSite == "None" else { return cookie }
+    let prefix: String? = ["__Host-", "__Secure-"].first {
+      name.lowercased().hasPrefix($0.lowercased())
+    }
+    guard let reason = cookie.sameSite == "None" ? "SameSite=None" : prefix else { return cookie }
     if cookie.isSecure == false {
       reading.complain(
         source(secure).origin(of: secure),
-        "browsers ignore a cookie that has SameSite=None without Secure: remove \(secure)")
+        "browsers ignore a cookie that has \(reason) without Secure: remove \(secure)")
     }
     cookie.isSecure = true
     return cookie

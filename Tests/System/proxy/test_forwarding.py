@@ -127,6 +127,12 @@ def test_forwarded_fields_of_trusted_proxies_are_kept(stage):
   assert first == "for=192.0.2.1;proto=https" and "for=127.0.0.1" in rest.lower().replace('"', "")
 
 
+@case(Settings(trusts=True), nginx=False)
+def test_the_scheme_in_forwarded_is_passed_on_in_both_fields(stage):
+  seen, _ = stage.exchange(request("GET / HTTP/1.1", CLAIMS[3]))
+  assert seen.value("X-Forwarded-Proto") == "https"
+
+
 @case(nginx=False)
 def test_via_is_appended(stage):
   seen, _ = stage.exchange(request("GET / HTTP/1.1", "Via: 1.0 fred"))
