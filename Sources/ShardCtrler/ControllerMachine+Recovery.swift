@@ -29,6 +29,11 @@ extension ControllerMachine {
     where directory.newest(group)?.identity != record.identity {
       return .register(group, record)
     }
+    // Groups that have left may be gone, and then do not register themselves.
+    for (group, record) in next.departed.sorted(by: { $0.key < $1.key })
+    where directory.record(group, record.identity) == nil {
+      return .register(group, record)
+    }
     let id = WriteID(session: issueSession(nonce: nonce), sequence: 1, firstUnanswered: 1)
     return level.tracksServedGroups ? .restore(id, next) : .change(id, next)
   }

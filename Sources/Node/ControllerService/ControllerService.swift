@@ -27,6 +27,7 @@ package struct ControllerService: NodeService {
     layout = identity.layout
     bugs = settings.bugs
     machine = ControllerMachine(layout: identity.layout)
+    if settings.places != nil { lost.origin = .automatic }
   }
 
   package var isBehind: Bool {
@@ -37,7 +38,7 @@ package struct ControllerService: NodeService {
   package mutating func handle(_ event: ServiceEvent) -> ServiceAction? {
     switch event {
     case .levelChanged(let new): level = new
-    case .replacesLostControllers: lost.isRebuilt = true
+    case .replacesLostControllers: lost.origin = .rebuilt
     case .endedLeading: lost.endLeading()
     default: break
     }
@@ -230,11 +231,14 @@ package struct ControllerService: NodeService {
   package var configurationNumber: ConfigNumber { machine.current.number }
 
   package func report(to status: inout NodeStatus) {
-    guard lost.isLearning(machine) else { return }
-    status.notices.append(
-      NodeStatus.Notice(
-        "controllers",
-        "These controllers replace lost ones, and get the configurations from the groups. This "
-          + "takes some seconds after the groups have reached them."))
+    if case .refused(.invalid(let reason))? = lost.obstacle(machine) {
+      status.notices.append(NodeStatus.Notice("controllers", "\(reason)."))
+    } else if lost.isLearning(machine), lost.origin == .rebuilt || lost.obstacle(machine) != nil {
+      status.notices.append(
+        NodeStatus.Notice(
+          "controllers",
+          "These controllers replace lost ones, and get the configurations from the groups. This "
+            + "takes some seconds after the groups have reached them."))
+    }
   }
 }

@@ -20,14 +20,27 @@ struct LostConfigurations: Sendable {
 
   /// Whether the controllers have not decided yet how to continue.
   var isBehind = false
-  /// Whether the controllers were created to replace lost ones, and may learn everything from the
-  /// groups.
-  var isRebuilt = false
+  var origin: Origin = .initialized
   var findings: [GroupFinding] = []
 
-  /// How long controllers that replace lost ones wait for the first group, in nanoseconds. Until
-  /// then they do not say that there is none.
-  private static let firstGroupNanoseconds = 10_000 * nanosecondsPerMillisecond
+  /// How the controllers' folders were created.
+  enum Origin: Sendable {
+    /// By an operator, for a new cluster.
+    case initialized
+    /// By `run --create`, which does the same for a new cluster and after all folders were lost.
+    case automatic
+    /// By an operator, to replace lost ones.
+    case rebuilt
+
+    /// How long to wait for the first group, in nanoseconds. Until then the controllers do not say
+    /// that there is none. It is short if it may delay the start of a new cluster.
+    fileprivate var firstGroupTime: UInt64 {
+      (self == .rebuilt ? 10_000 : 2_000) * nanosecondsPerMillisecond
+    }
+  }
+
+  /// Whether the controllers may learn everything from the groups.
+  private var mayReplaceOthers: Bool { origin != .initialized }
   /// When this leader began to wait for a group.
   private var awaitedSince: UInt64?
   private var hasWaited = false
@@ -85,26 +98,27 @@ struct LostConfigurations: Sendable {
 
   /// Controllers without any configuration may belong to another cluster with the same name.
   private func canLearn(_ machine: ControllerMachine) -> Bool {
-    !isContradicted && (isRebuilt || machine.current.number > .zero)
+    !isContradicted && (mayReplaceOthers || machine.current.number > .zero)
   }
 
-  /// Whether these controllers replace lost ones, and may not know yet what groups there are.
+  /// Whether these controllers may replace lost ones, and may not know yet what groups there are.
   func isLearning(_ machine: ControllerMachine) -> Bool {
-    isRebuilt && (isBehind || !hasWaited && machine.current.number == .zero)
+    let awaitsGroups: Bool = !hasWaited || !ahead.isEmpty && !isContradicted
+    return mayReplaceOthers && (isBehind || awaitsGroups && machine.current.number == .zero)
   }
 
   private mutating func awaitFirstGroup(now: UInt64) {
-    guard isRebuilt, !hasWaited else { return }
+    guard mayReplaceOthers, !hasWaited else { return }
     let since = awaitedSince ?? now
     awaitedSince = since
-    hasWaited = now >= since + Self.firstGroupNanoseconds
+    hasWaited = now >= since + origin.firstGroupTime
   }
 
   /// When to check whether to begin, in monotonic nanoseconds.
   var nextLook: UInt64 {
     let begin = ahead.isEmpty ? .max : aheadSince.map { $0 + pause } ?? 1
-    guard isRebuilt, !hasWaited else { return begin }
-    return min(begin, awaitedSince.map { $0 + Self.firstGroupNanoseconds } ?? 1)
+    guard mayReplaceOthers, !hasWaited else { return begin }
+    return min(begin, awaitedSince.map { $0 + origin.firstGroupTime } ?? 1)
   }
 
   private var pause: UInt64 {
@@ -134,7 +148,7 @@ struct LostConfigurations: Sendable {
   /// This replica no longer leads, so the next leader must notice missing configurations itself.
   mutating func endLeading() {
     if isBehind, !isByReports { return }
-    self = LostConfigurations(isRebuilt: isRebuilt, findings: findings)
+    self = LostConfigurations(origin: origin, findings: findings)
   }
 
   // Taking missing configurations back.
@@ -183,7 +197,7 @@ struct LostConfigurations: Sendable {
       // The configuration from which one controller was recovered is final, whatever the groups
       // know.
       if isByReports, let contradiction = contradiction(machine) {
-        self = LostConfigurations(isRebuilt: isRebuilt, findings: findings, ahead: ahead)
+        self = LostConfigurations(origin: origin, findings: findings, ahead: ahead)
         isContradicted = true
         aheadSince = leader.now.monotonic
         findings.append(.warning(contradiction))
@@ -197,6 +211,9 @@ struct LostConfigurations: Sendable {
     {
       switch command {
       case .change, .restore: tries = 0
+      // Nobody waits for a group that has left and has not reported.
+      case .register(let group, _) where known.values.allSatisfy({ $0.groups[group] == nil }):
+        heard.insert(group)
       default: break
       }
       return command
@@ -242,13 +259,14 @@ struct LostConfigurations: Sendable {
           "no answer in time from group \(names). If it knows later configurations than \(last), "
             + "it cannot follow the next ones"))
     }
-    self = LostConfigurations(isRebuilt: isRebuilt, findings: findings)
+    self = LostConfigurations(origin: origin, findings: findings)
   }
 
   init(
-    isRebuilt: Bool = false, findings: [GroupFinding] = [], ahead: [GroupID: ConfigNumber] = [:]
+    origin: Origin = .initialized, findings: [GroupFinding] = [],
+    ahead: [GroupID: ConfigNumber] = [:]
   ) {
-    self.isRebuilt = isRebuilt
+    self.origin = origin
     self.findings = findings
     self.ahead = ahead
   }

@@ -252,7 +252,8 @@ extension ClusterView {
     guard view.silent.count == view.replicas.count else { return "" }
     let rescue =
       view.group == .none
-      ? "create new controllers with 'shardkv-server init --rebuild'"
+      ? "create new controllers with 'shardkv-server init --rebuild', or with 'run --create' after "
+        + "stopping all and emptying all folders"
       : "'shardkv-cli leave \(view.group) --give-up-data' lets its shards start empty"
     return " If all folders are lost for good, \(rescue): see docs/guides/disaster-recovery.md."
   }
