@@ -8,8 +8,8 @@ import ShardMap
 import Wire
 
 let backupCommand = Command(
-  "backup", operands: "[verify] DIR|-", count: 1...2,
-  summary: "Back up all keys while clients keep working, or verify a backup.",
+  "backup", operands: "[verify|list] DIR|-", count: 1...2,
+  summary: "Back up all keys while clients keep working, or verify or list backups.",
   flags: [
     Flag(
       "incremental",
@@ -44,11 +44,12 @@ let backupCommand = Command(
     pause for some milliseconds. If it is not possible, the command warns and goes shard by shard.
     DIR contains a backup once manifest.json exists. Only the owner of DIR can read it.
     '-' writes the same files to standard output as a tar archive. 'backup verify' reads every byte
-    and names damaged files.
+    and names damaged files. 'backup list' shows the backups in a folder, the newest last.
     Examples: shardkv-cli backup /backups/monday
               shardkv-cli backup /backups/monday --incremental
               shardkv-cli backup - | ssh store 'cat > monday.tar'
               shardkv-cli backup verify /backups/monday
+              shardkv-cli backup list /backups
     More: docs/guides/backups.md
     """)
 
@@ -56,6 +57,7 @@ extension App {
   func backup() throws -> ExitCode {
     let operands = parsed.operands
     if operands.count == 2, operands[0] == "verify" { return try verifyBackup(operands[1]) }
+    if operands.count == 2, operands[0] == "list" { return try listBackups(in: operands[1]) }
     let path = try backupPath()
     let isIncremental = parsed.isOn("incremental")
     // At a lower rate, replicas would discard the shard between requests.
@@ -107,7 +109,12 @@ extension App {
       throw Failure(error.code, "\(error.message)\nThe archive is incomplete: delete it.")
     }
     if let keep {
-      let deleted = try OldBackupFolders(beside: path).delete(of: cluster, keeping: keep)
+      let deleted = try OldBackupFolders(beside: path).delete(keeping: keep) { backup in
+        // An empty cluster that was made again must not push out the backups that it needs.
+        guard backup.cluster == cluster else { return false }
+        return backup.configuration == configuration.number
+          ? backup.configurationMadeAt == configuration.madeAt : (try? hasMade(backup)) == true
+      }
       if !deleted.isEmpty { Console.message("Deleted \(deleted.joined(separator: ", ")).") }
     }
     return .done
@@ -132,7 +139,7 @@ extension App {
   /// The destination: a folder or `-`.
   private func backupPath() throws(Failure) -> String {
     guard parsed.operands.count == 1, let path = parsed.operands.first, path != "verify" else {
-      throw Failure(.usage, "usage: backup DIR|-, or backup verify DIR|-")
+      throw Failure(.usage, "usage: backup DIR|-, backup verify DIR|-, or backup list DIR")
     }
     if path == "-", parsed.isOn("incremental") {
       throw Failure(

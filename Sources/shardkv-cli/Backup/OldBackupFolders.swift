@@ -2,7 +2,6 @@ import Daemon
 import Backup
 import Basics
 import Glibc
-import ShardMap
 
 /// Deletes older backups after a new one, for `backup --keep`.
 struct OldBackupFolders {
@@ -24,10 +23,12 @@ struct OldBackupFolders {
 
   /// Keeps the newest `count` backups of the cluster and the full ones that they need. Folders with
   /// other files remain.
+  /// - Parameter isOwn: whether a backup is of this cluster.
   /// - Returns: the paths of the deleted folders.
-  func delete(of cluster: ClusterID, keeping count: Int) throws(Failure) -> [String] {
+  func delete(keeping count: Int, where isOwn: (BackupManifest) -> Bool) throws(Failure) -> [String]
+  {
     let folders = (Files.names(in: parent + "/") ?? []).compactMap { name in
-      Self.isFolder("\(parent)/\(name)") ? read(name, of: cluster) : nil
+      Self.isFolder("\(parent)/\(name)") ? read(name, isOwn) : nil
     }
     let old = OldBackups.superfluous(among: folders, keeping: count, and: current)
     for name in old { try Self.delete("\(parent)/\(name)") }
@@ -35,9 +36,9 @@ struct OldBackupFolders {
   }
 
   /// `nil`: the folder has no complete backup of this cluster.
-  private func read(_ name: String, of cluster: ClusterID) -> OldBackups.Folder? {
+  private func read(_ name: String, _ isOwn: (BackupManifest) -> Bool) -> OldBackups.Folder? {
     guard let found = try? BackupStore.open("\(parent)/\(name)"),
-      found.chain.newest.cluster == cluster
+      isOwn(found.chain.newest)
     else { return nil }
     return OldBackups.Folder(name: name, ended: found.chain.volumes.map(\.manifest.ended))
   }

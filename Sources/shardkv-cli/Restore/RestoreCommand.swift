@@ -69,7 +69,7 @@ extension App {
     for line in Self.gaps(of: chain.newest) { Console.message(line) }
     let configuration = try configurationWithGroups()
     let (cluster, _) = try survey(configuration)
-    try refuseNamesake(of: chain.newest, cluster)
+    try warnOfNamesake(of: chain.newest, cluster)
 
     let name = RestoreName(
       backup: chain.newest.backup, cluster: cluster, prefix: prefix, isReplacing: isReplacing,
@@ -126,22 +126,23 @@ extension App {
     }
   }
 
-  /// Refuses a new cluster with the old cluster's name. The old clients would connect to it, and it
-  /// would not recognize their repeated writes.
-  private func refuseNamesake(of backup: BackupManifest, _ cluster: ClusterID) throws(Failure) {
-    guard cluster == backup.cluster else { return }
+  /// Whether a backup with this cluster's name is of this cluster, and not of an earlier one.
+  func hasMade(_ backup: BackupManifest) throws(Failure) -> Bool {
     // If the configuration was deleted, the answer is a later one; if it never existed, an earlier
     // one.
     let then = try configuration(backup.configuration)
-    let isSame =
-      then.number == backup.configuration
+    return then.number == backup.configuration
       ? then.madeAt == backup.configurationMadeAt : then.number > backup.configuration
-    guard !isSame else { return }
-    throw Failure(
-      .no,
-      "this is a new cluster with the name of the one in the backup (\(cluster)). Clients of the "
-        + "old cluster could connect to it, and writes that they repeat would be applied twice.\n"
-        + "Create the new cluster with another name ('shardkv-server init --cluster NAME').")
+  }
+
+  /// Clients of the old cluster can connect to a new one with its name, which does not recognize
+  /// their repeated writes. They only repeat a write until its time limit.
+  private func warnOfNamesake(of backup: BackupManifest, _ cluster: ClusterID) throws(Failure) {
+    guard cluster == backup.cluster, try !hasMade(backup) else { return }
+    Console.message(
+      "This is a new cluster with the name of the one in the backup. A native client that has "
+        + "been repeating a write since before \(UniversalTime(milliseconds: backup.ended).text) "
+        + "could have it applied twice: restart clients whose time limit is that long.")
   }
 
   /// Raises the revisions of new changes above all those of the old cluster, including the time

@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import json
 import os
 import pathlib
 import random
@@ -103,6 +104,24 @@ def test_gnu_tar_can_pack_a_backup_in_each_format(store):
   for way in ways:
     run("tar", "-cf", "backup.tar", *way)
     store.cli("backup", "verify", "backup.tar")
+
+
+def test_backups_are_listed_by_their_time(store):
+  os.mkdir("all")
+  store.cli.expect(0, "contains no backups", "backup", "list", "all")
+  run("tar", "-cf", "all/older.tar", "backup")
+  store.patient("backup", "all/newer")
+  shutil.copytree("all/newer", "all/cut", ignore=shutil.ignore_patterns("manifest.json"))
+  pathlib.Path("all/notes").write_text("no backup")
+  os.mkfifo("all/pipe.tar")
+  said = store.cli.expect(0, "all/cut is unfinished or damaged", "backup", "list", "all/")
+  assert "notes" not in said
+  listed = json.loads(store.cli("backup", "list", "all", "--json"))["backups"]
+  assert [(one["path"], one["backups"]) for one in listed] == [
+    ("all/older.tar", 2), ("all/newer", 1)]
+  for path in ("backup", "all/older.tar"):
+    store.cli.expect(0, f"\n{path} ", "backup", "list", path)
+  store.cli.expect(74, "cannot read", "backup", "list", "none")
 
 
 def test_an_unfinished_incremental_backup_is_named_and_replaced(store):

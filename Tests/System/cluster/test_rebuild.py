@@ -1,6 +1,7 @@
 """All controllers are lost for good while clients write. New ones that are made like the first ones
 are refused; those of docs/guides/disaster-recovery.md learn from the groups."""
 
+import os
 import time
 
 import bench
@@ -25,7 +26,7 @@ def test_controllers_are_rebuilt_from_the_groups(ports, size):
     replace_controllers()
     cli.wait_for(
       "'shardkv-server init --rebuild'", "join", f"1={cluster.members(1)}", succeeds=False)
-    assert cluster.cli.attempt("status", "--check")[0] != 0
+    cluster.cli.wait_for("not the controllers that the group", "status", "--check", succeeds=False)
 
     replace_controllers("--rebuild")
     cli.wait_for("", "status", "--check")
@@ -33,3 +34,23 @@ def test_controllers_are_rebuilt_from_the_groups(ports, size):
     cli("policy", "weighted", "--wait")
     assert not lines - set(cli("export").splitlines())
     clients.finish()
+
+
+def test_a_cluster_that_is_made_again_keeps_and_restores_the_backups_of_its_name(ports):
+  os.mkdir("backups")
+  with Cluster(ports, groups=1, replicas=1) as cluster:
+    cli = cluster.patient
+    cluster.join()
+    cli("put", "greeting", "hello")
+    cli("backup", "backups/old")
+    for group in (0, 1):
+      for node in cluster.groups[group]:
+        node.lose()
+    for group in (0, 1):
+      cluster.create(group)
+    cluster.join()
+    for name in ("empty1", "empty2"):
+      cli("backup", f"backups/{name}", "--keep=1")
+    assert sorted(os.listdir("backups")) == ["empty2", "old"]
+    cli.expect(0, "new cluster with the name", "restore", "backups/old", "--progress=progress")
+    assert cli("get", "greeting").strip() == "hello"
