@@ -48,7 +48,7 @@ struct NodeEncryption {
   func secure(_ loop: Loop) {
     let entrances: [(PortKind, TLSContext?, [UInt8])] = [
       (.node, nodes, FrameCodec.encode(.goodbye(reason: Reason(Self.advice)))),
-      (.redis, redis, Array("-ERR this port accepts only TLS: use 'redis-cli --tls'\r\n".utf8)),
+      (.redis, redis, Self.redisRefusal), (.sentinel, redis, Self.redisRefusal),
       (.http, http, Self.badRequest),
     ]
     for (portKind, context, refusal) in entrances {
@@ -82,6 +82,9 @@ struct NodeEncryption {
 
   private static let advice =
     "this node accepts only TLS: use 'shardkv-cli --tls', or configure [tls] for a node"
+
+  private static let redisRefusal: [UInt8] = Array(
+    "-ERR this port accepts only TLS: use 'redis-cli --tls'\r\n".utf8)
 
   private static let badRequest: [UInt8] = {
     let text = "This port accepts only HTTPS.\n"

@@ -13,7 +13,7 @@ extension RedisSettings {
   init(_ settings: EffectiveSettings) throws(UsageError) {
     self.init()
     routing = settings["redis-routing"].flatMap { Routing(rawValue: $0) } ?? routing
-    accounts.password = try settings.secret("redis-password-file")
+    accounts.password = try settings.secret("redis-password-file", or: "SHARDKV_REDIS_PASSWORD")
     accounts.users = try settings.users(
       beside: accounts.password == nil ? nil : "redis-password-file"
     ) { file, setting throws(UsageError) in
@@ -31,6 +31,8 @@ extension RedisSettings {
     allowsDebug = settings.isOn("redis-debug")
     runsScripts = settings["redis-scripts"] != "off"
     masterName = settings["redis-master-name"] ?? masterName
+    sentinelOffset = settings.integer("redis-sentinel-offset").map { UInt16($0) }
+    try checkSentinel(settings)
     if let letters = settings["redis-notify"] {
       guard let known = KeyNotifications(letters) else {
         throw UsageError(
@@ -41,12 +43,35 @@ extension RedisSettings {
     }
     program = .ofThisProcess()
   }
+
+  private func checkSentinel(_ settings: EffectiveSettings) throws(UsageError) {
+    guard let offset = sentinelOffset else { return }
+    if masterName.isEmpty || masterName.contains(where: \.isWhitespace) {
+      throw UsageError("redis-master-name must be one word, because clients split events at spaces")
+    }
+    guard let redis = settings["redis-listen"].flatMap({ Endpoint($0) }) else { return }
+    let port: UInt16 = try Self.sentinelPort(above: Int(redis.port), by: offset)
+    for name in ["listen", "http-listen"]
+    where settings[name].flatMap({ Endpoint($0) })?.port == port {
+      throw UsageError("--redis-sentinel-offset \(offset) gives the port of --\(name), \(port)")
+    }
+  }
+
+  /// Throws if there is no such port.
+  static func sentinelPort(above redis: Int, by offset: UInt16) throws(UsageError) -> UInt16 {
+    if let port = UInt16(exactly: redis + Int(offset)) { return port }
+    throw UsageError(
+      "--redis-sentinel-offset \(offset) is too large for the Redis port \(redis): no port is "
+        + "above 65535")
+  }
 }
 
 extension EffectiveSettings {
-  /// The first line of the file that a setting names.
-  func secret(_ name: String) throws(UsageError) -> [UInt8]? {
-    guard let file = self[name] else { return nil }
+  /// The first line of the file that a setting names, or else of an environment variable.
+  func secret(_ name: String, or variable: String) throws(UsageError) -> [UInt8]? {
+    guard let file = self[name] else {
+      return try Secret.read(variable: variable, "password", "shardkv-server")
+    }
     return try Secret.read(file, "password", of: name, "shardkv-server")
   }
 }

@@ -151,7 +151,8 @@ private func fit(
   settings.http.clients.table.clientsMax = httpMax
   // The loop accepts some more, to answer them with an error.
   let http = servesHTTP ? httpMax + 16 : 0
-  let left = max(16, descriptors - min(settings.connectionsMax, 1_024) - http - 64)
+  let ports = settings.redis.sentinelOffset == nil ? 1 : 2
+  let left = max(16, (descriptors - min(settings.connectionsMax, 1_024) - http - 64) / ports)
   guard settings.redis.clients.clientsMax > left else { return }
   log.write(
     .warning,
@@ -203,6 +204,9 @@ private func listen(
   var text = entrance.text
   if let redis = try listenForRedis(loop, given["redis-listen"], own, identity, settings) {
     text += " redis \(redis.text)"
+    if let sentinel = try listenForSentinel(loop, above: redis, settings.redis) {
+      text += " sentinel \(sentinel.text)"
+    }
   }
   guard let endpoint = given["http-listen"] else { return (text, nil) }
   // A replica can serve its group without the HTTP port, so a failure there does not stop it.
@@ -263,15 +267,36 @@ private func listenForRedis(
       "the folder contains no Redis port, so other nodes could not redirect Redis clients here: "
         + "create it with HOST:PORT+REDISPORT")
   }
-  // The loop accepts some more than the node serves, so that the node can answer them with an
-  // error.
-  var limits = PortLimits(
-    acceptedMax: settings.redis.clients.clientsMax + 16, refusal: RedisSettings.fullHouse)
-  limits.crowdRefusal = RedisSettings.crowd
+  let limits = PortLimits(forRedis: settings.redis)
   return try listen(loop, endpoint, for: .redis, limits, flag: "redis-listen")
 }
 
+/// Opens the port for clients of Sentinel; `nil`: there is none.
+private func listenForSentinel(_ loop: Loop, above redis: Entrance, _ settings: RedisSettings)
+  throws(Failure) -> Entrance?
+{
+  guard let offset = settings.sentinelOffset, let colon = redis.text.lastIndex(of: ":"),
+    let below = Int(redis.text[colon...].dropFirst())
+  else { return nil }
+  let port: UInt16
+  do {
+    port = try RedisSettings.sentinelPort(above: below, by: offset)
+  } catch {
+    throw Failure(.configuration, "\(error)")
+  }
+  return try listen(
+    loop, "\(redis.text[...colon])\(port)", for: .sentinel, PortLimits(forRedis: settings),
+    flag: "redis-sentinel-offset")
+}
+
 extension PortLimits {
+  /// The loop accepts some more than the node serves, so that the node can answer them with an
+  /// error.
+  fileprivate init(forRedis settings: RedisSettings) {
+    self.init(acceptedMax: settings.clients.clientsMax + 16, refusal: RedisSettings.fullHouse)
+    crowdRefusal = RedisSettings.crowd
+  }
+
   fileprivate init(forHTTP settings: HTTPSettings) {
     self.init(
       acceptedMax: settings.clients.table.clientsMax + 16, refusal: HTTPClientLimits.fullHouse)

@@ -85,7 +85,7 @@ struct Server: ~Copyable {
   private mutating func restrictPorts() {
     var rules = AddressRules(
       allowed: given.ranges("allow"), perAddressMax: given.integer("connections-per-address"))
-    for portKind in [PortKind.redis, .http] { loop.restrict(portKind, to: rules) }
+    for portKind in [PortKind.redis, .sentinel, .http] { loop.restrict(portKind, to: rules) }
     if !rules.isForAll {
       let hosts = node.knownHosts
       rules.exempt = hosts.compactMap { AddressRange($0) }

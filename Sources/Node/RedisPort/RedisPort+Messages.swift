@@ -20,7 +20,7 @@ extension RedisPort {
       subscribe(client, kind, names)
       return .answered
     case .unsubscribe(let kind, let names):
-      unsubscribe(client, kind, names)
+      finishTail(server.topics.unsubscribe(client, kind, names), of: client)
       return .answered
     case .publish(let message):
       let count = deliver(message, from: client)
@@ -94,7 +94,7 @@ extension RedisPort {
     let view = SentinelView(server.map, server.settings)
     guard let leader = view.leader else { return }
     if let old = server.master, old.host != leader.host || old.port != leader.port {
-      deliver([view.switched(from: old, to: leader)])
+      deliver(view.switched(from: old, to: leader))
     }
     server.master = leader
   }
@@ -146,104 +146,21 @@ extension RedisPort {
     return count
   }
 
-  // Subscriptions. Their confirmations are sent even if replies are switched off.
-
   private mutating func subscribe(
     _ client: RedisClient, _ kind: Subscription.Kind, _ names: [[UInt8]]
   ) {
-    let cost = names.reduce(0) { $0 + Topics.bytes(of: $1) }
     let share =
       server.settings.memoryMax == 0 ? .max : Int(clamping: server.settings.memoryMax / 16)
-    if (client.subscriptions?.bytes ?? 0) + cost > min(settings.subscriptionBytesMax, share / 4) {
-      return fail(client, CommandError("ERR this client has too many subscriptions"))
+    do throws(CommandError) {
+      let confirmations = try server.topics.subscribe(
+        client, kind, names, bytesMax: min(settings.subscriptionBytesMax, share / 4),
+        totalMax: min(settings.subscriptionBytesTotalMax, share))
+      finishTail(confirmations, of: client)
+    } catch {
+      fail(client, error)
     }
-    if server.topics.bytes + cost > min(settings.subscriptionBytesTotalMax, share) {
-      return fail(
-        client, CommandError("ERR the clients of this server have too many subscriptions"))
-    }
-    var own = takeSubscriptions(of: client)
-    var writer = ReplyWriter(version: client.session.version)
-    for name in names {
-      let subscription = Subscription(kind: kind, name: name)
-      if own.names.insert(subscription) {
-        own.bytes += Topics.bytes(of: name)
-        server.topics.add(subscription, of: client.connection)
-      }
-      writer.confirm("subscribe", kind, name, own.names)
-    }
-    finish(client, own, writer)
-  }
-
-  private mutating func unsubscribe(
-    _ client: RedisClient, _ kind: Subscription.Kind, _ names: [[UInt8]]
-  ) {
-    var own = takeSubscriptions(of: client)
-    var writer = ReplyWriter(version: client.session.version)
-    let ended = names.isEmpty ? own.names.names(kind) : names
-    if ended.isEmpty { writer.confirm("unsubscribe", kind, nil, own.names) }
-    for name in ended {
-      let subscription = Subscription(kind: kind, name: name)
-      if own.names.remove(subscription) {
-        own.bytes -= Topics.bytes(of: name)
-        server.topics.remove(subscription, of: client.connection)
-      }
-      writer.confirm("unsubscribe", kind, name, own.names)
-    }
-    finish(client, own, writer)
-  }
-
-  /// Takes them out, so that they are changed in place.
-  private func takeSubscriptions(of client: RedisClient) -> ClientSubscriptions {
-    defer { client.subscriptions = nil }
-    return client.subscriptions ?? ClientSubscriptions()
-  }
-
-  private mutating func finish(
-    _ client: RedisClient, _ own: ClientSubscriptions, _ writer: ReplyWriter
-  ) {
-    client.session.isSubscribed = own.names.count > 0
-    client.subscriptions = client.session.isSubscribed ? own : nil
-    finishTail(writer.bytes, of: client)
   }
 
   /// Ends all subscriptions of a client without an answer.
-  mutating func endSubscriptions(of client: RedisClient) {
-    guard let own = client.subscriptions else { return }
-    for subscription in own.names.all {
-      server.topics.remove(subscription, of: client.connection)
-    }
-    client.subscriptions = nil
-    client.session.isSubscribed = false
-  }
-}
-
-extension ReplyWriter {
-  /// Confirms that a subscription has begun or ended, with the number of the client's
-  /// subscriptions. Those to shard channels are counted separately.
-  fileprivate mutating func confirm(
-    _ action: String, _ kind: Subscription.Kind, _ name: [UInt8]?, _ names: SubscriptionSet
-  ) {
-    push(count: 3)
-    bulk(Array((kind.letter + action).utf8))
-    if let name { bulk(name) } else { null() }
-    let count =
-      kind == .shardChannel
-      ? names.count(.shardChannel) : names.count(.channel) + names.count(.pattern)
-    integer(Int64(count))
-  }
-}
-
-extension ChannelMessage {
-  /// The message as subscribers get it in the second version of the protocol. In the third only the
-  /// first byte differs.
-  fileprivate func bytes(for subscription: Subscription) -> [UInt8] {
-    var writer = ReplyWriter(version: .two)
-    let isPattern = subscription.kind == .pattern
-    writer.array(count: isPattern ? 4 : 3)
-    writer.bulk(Array((subscription.kind.letter + "message").utf8))
-    if isPattern { writer.bulk(subscription.name) }
-    writer.bulk(channel.name)
-    writer.bulk(text)
-    return writer.bytes
-  }
+  mutating func endSubscriptions(of client: RedisClient) { server.topics.remove(client) }
 }

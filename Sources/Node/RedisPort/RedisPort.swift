@@ -312,20 +312,12 @@ package struct RedisPort: Sendable {
   private mutating func accept(_ connection: ConnectionID, _ from: String) {
     counters.connections += 1
     let state = ClientState(connection, from: from, openedAt: now.monotonic)
-    if !isOfThisMachine(state.host), !settings.accounts.asksForLogin {
-      let reason =
-        "-DENIED this server has no password, so it only serves clients on its own "
-        + "machine: start it with --redis-password-file to serve others\r\n"
-      return refuse(connection, Array(reason.utf8))
+    if let line = settings.refusal(of: state.host, excess: clients.excess(from: state.host)) {
+      return refuse(connection, line)
     }
-    switch clients.excess(from: state.host) {
-    case .clients: refuse(connection, RedisSettings.fullHouse)
-    case .clientsOfAddress: refuse(connection, RedisSettings.fullAddress)
-    case nil:
-      let session = RedisSession(id: clientIDs.next(at: now.wall), settings: server.settings)
-      let limits = settings.requestLimits(isLoggedIn: session.isAuthenticated)
-      clients.add(RedisClient(state, to: address, session: session, limits))
-    }
+    let session = RedisSession(id: clientIDs.next(at: now.wall), settings: server.settings)
+    let limits = settings.requestLimits(isLoggedIn: session.isAuthenticated)
+    clients.add(RedisClient(state, to: address, session: session, limits))
   }
 
   private mutating func refuse(_ connection: ConnectionID, _ line: [UInt8]) {

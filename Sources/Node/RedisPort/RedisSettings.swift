@@ -26,6 +26,8 @@ package struct RedisSettings: Sendable {
   package var notifications = KeyNotifications()
   /// The name of the cluster for clients of Redis Sentinel.
   package var masterName = "mymaster"
+  /// How far each node's port for these clients is above its Redis port; `nil`: there is none.
+  package var sentinelOffset: UInt16?
   package var program = ProgramFacts()
 
   package var clients = ClientLimits()
@@ -88,12 +90,23 @@ extension RedisSettings {
     return .known(argumentBytesMax: sizes.valueBytesMax, requestBytesMax: sizes.commandBytesMax)
   }
 
+  /// The answer to a new client that is not served; `nil`: it is.
+  func refusal(of host: String, excess: ClientTable<RedisClient>.Excess?) -> [UInt8]? {
+    if !isOfThisMachine(host), !accounts.asksForLogin {
+      let reason =
+        "-DENIED this server has no password, so it only serves clients on its own "
+        + "machine: start it with --redis-password-file to serve others\r\n"
+      return Array(reason.utf8)
+    }
+    return excess.map { $0 == .clients ? Self.fullHouse : Self.fullAddress }
+  }
+
   /// The answer to a client above `--redis-clients-max`.
   package static let fullHouse = fullHouse(
     "this server already has as many clients as --redis-clients-max allows")
 
   /// The answer to a client above `--redis-clients-per-address-max`.
-  static let fullAddress = fullHouse(
+  private static let fullAddress = fullHouse(
     "your address already has as many clients as --redis-clients-per-address-max allows")
 
   /// The answer to a client above `--connections-per-address`, which counts the connections of an

@@ -13,6 +13,8 @@ import Wire
 package enum ServiceEvent: Sendable {
   /// An event on the connection of a Redis client.
   case link(LinkInput)
+  /// The same at the port for Sentinel.
+  case sentinelLink(LinkInput)
   /// Nothing from a higher feature level may be proposed.
   case levelChanged(FeatureLevel)
   /// Settings that only apply from the start keep their values.

@@ -16,6 +16,7 @@ extension Node {
     if case .name(_, let name, let problem) = link { return tellOfName(name, problem) }
     switch link.connection.portKind {
     case .redis: tell(.link(link))
+    case .sentinel: tell(.sentinelLink(link))
     case .http: http.handle(link)
     case .clerk: clerkInputs.append(link)
     case .peers: handlePeer(link)

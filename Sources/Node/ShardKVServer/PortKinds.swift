@@ -12,4 +12,6 @@ extension PortKind {
   package static let peers = PortKind(rawValue: 3)
   /// Connections to other groups, opened by this node's clerk.
   package static let clerk = PortKind(rawValue: 4)
+  /// Connections from clients of Redis Sentinel.
+  package static let sentinel = PortKind(rawValue: 6)
 }

@@ -36,12 +36,13 @@ extension ShardGroupService {
     if scripts.isBusy || !outbox.isEmpty, let action = nextOfScripts(replica, &clerk) {
       return action
     }
-    let hasClients = redis.clientCount > 0
+    let hasClients = redis.clientCount > 0 || sentinel.isActive
     if hasClients || isWatchDue, directory.note(replica) { return .report(nil) }
     directory.ask(&clerk, machine.configuration, now, onlyOthers: !hasClients)
     if hasClients {
       noteArrivals()
       refreshMap()
+      if sentinel.isActive { sentinel.serve(now) }
     }
     while let wanted = redis.next(replica) {
       if let action = execute(wanted, replica, &clerk) { return action }
@@ -243,7 +244,9 @@ extension ShardGroupService {
     if machine.configuration.number != redis.configuration.number {
       redis.learn(machine.configuration)
     }
-    redis.learn(directory.refresh(machine.configuration), address: directory.ownAddress)
+    let map = directory.refresh(machine.configuration)
+    redis.learn(map, address: directory.ownAddress)
+    sentinel.learn(map)
     redis.knowsOlderGroup = directory.knowsOlderGroup(in: machine.configuration)
   }
 

@@ -36,6 +36,7 @@ package struct ShardGroupService: NodeService {
 
   // Redis clients.
   var redis: RedisPort
+  var sentinel: SentinelPort
   var directory: ClusterDirectory
   var writes = WriteBatches()
   var clockReads = ClockReads()
@@ -94,6 +95,7 @@ package struct ShardGroupService: NodeService {
     redis = RedisPort(
       settings.redis, address: directory.ownAddress, replica: identity.replica,
       group: identity.group, identity: identity.groupIdentity, layout: identity.layout)
+    sentinel = SentinelPort(settings.redis, address: directory.ownAddress)
     notifier = KeyspaceNotifier(settings.redis.notifications)
     transactions = TransactionManager(
       requestsMax: settings.requestsMax, optimisticReadsMax: settings.optimisticReadsMax,
@@ -125,6 +127,7 @@ package struct ShardGroupService: NodeService {
       // The IDs of clients depend on the other nodes.
       if case .accepted = link { refreshMap() }
       redis.handle(link)
+    case .sentinelLink(let link): sentinel.handle(link, now: now.monotonic)
     case .levelChanged(let new):
       // Leaders of released versions may have mixed up more keys until now.
       if new > level { mixedKeys = MixedKeys() }
@@ -133,6 +136,7 @@ package struct ShardGroupService: NodeService {
       settings = new
       migration.settings = Migration.Settings(new)
       redis.change(new.redis)
+      sentinel.change(new.redis)
     case .beganLeading(let seed): beginLeading(seed: seed)
     case .endedLeading: endLeading()
     case .mustCatchUp(let isCertain): migration.catchUp(isCertain: isCertain, now: now.monotonic)
@@ -227,6 +231,10 @@ package struct ShardGroupService: NodeService {
       if isLeading { time = transactions.deadline(machine.locks, now: now.monotonic) }
       if time == 0 || transactions.hasActions { return 0 }
     }
+    if sentinel.isActive {
+      time = min(time, sentinel.deadline)
+      if time == 0 { return 0 }
+    }
     // With the next tick.
     if redis.hasStalled || !remoteStreams.isEmpty { return 1 }
     time = min(min(time, redis.deadline), min(backups.deadline, remoteWaits.deadline))
@@ -251,6 +259,7 @@ package struct ShardGroupService: NodeService {
 
   package mutating func flush(into links: inout [LinkEffect], _ events: inout [LogEvent]) {
     redis.flush(into: &links, &events)
+    if sentinel.isActive { sentinel.flush(into: &links, &events) }
   }
 }
 

@@ -84,15 +84,15 @@ extension RedisSession {
           + "protocol version at the same time")
     }
     if let version = hello.version { self.version = version }
-    return .map([
-      .init(.bulk("server"), .bulk("redis")),
-      .init(.bulk("version"), .bulk(settings.redisVersion)),
-      .init(.bulk("proto"), .integer(Int64(version.rawValue))),
-      .init(.bulk("id"), .integer(id)),
-      .init(.bulk("mode"), .bulk(settings.isCluster ? "cluster" : "standalone")),
-      .init(.bulk("role"), .bulk(facts.takesWrites ? "master" : "replica")),
-      .init(.bulk("modules"), .array([])),
-    ])
+    var fields: [(String, RESPReply)] = [
+      ("server", .bulk("redis")), ("version", .bulk(settings.redisVersion)),
+      ("proto", .integer(Int64(version.rawValue))), ("id", .integer(id)),
+      ("mode", .bulk(settings.mode)),
+    ]
+    if settings.sentinelOffset == nil {
+      fields.append(("role", .bulk(facts.takesWrites ? "master" : "replica")))
+    }
+    return .map((fields + [("modules", .array([]))]).map { .init(.bulk($0.0), $0.1) })
   }
 
   private mutating func execute(_ command: ClientCommand, _ facts: some ServerFacts) -> Decided {

@@ -5,19 +5,22 @@ import RedisCommands
 /// a sentinel.
 package struct SentinelView {
   private let map: ClusterMap
-  private let name: String
-  /// Whether nodes redirect clients to the leader with the key, as in a Redis Cluster.
-  private let redirects: Bool
+  private let settings: RedisServerSettings
 
   package init(_ map: ClusterMap, _ settings: RedisServerSettings) {
     self.map = map
-    name = settings.masterName
-    redirects = settings.isCluster
+    self.settings = settings
   }
 
-  /// The only group; if every node serves all keys, the first one of several.
+  private var name: String { settings.masterName }
+  /// Whether nodes redirect clients to the leader with the key, as in a Redis Cluster.
+  private var redirects: Bool { settings.isCluster }
+
+  /// The only group; if every node serves all keys, the first one of several that has not failed.
   private var group: ClusterMap.Group? {
-    redirects && map.groups.count > 1 ? nil : map.groups.first { !$0.nodes.isEmpty }
+    if redirects, map.groups.count > 1 { return nil }
+    return map.groups.first { $0.primary.map { $0.health != .fail } ?? false }
+      ?? map.groups.first { !$0.nodes.isEmpty }
   }
 
   /// The leader that clients should write to; `nil`: there is none at the moment.
@@ -26,15 +29,23 @@ package struct SentinelView {
     return group.nodes[place].health == .fail ? nil : group.nodes[place]
   }
 
-  /// Nodes that also answer reads. A follower that redirects clients does not.
+  /// Nodes that also answer reads. A follower that redirects clients does not. The others call
+  /// themselves masters, which some libraries refuse, so the port for Sentinel lists none.
   private var replicas: [ClusterMap.Node] {
-    guard !redirects, let master = group?.primary else { return [] }
+    guard !redirects, settings.sentinelOffset == nil, let master = group?.primary else { return [] }
     return map.groups.flatMap(\.nodes).filter { $0.id != master.id }
   }
 
-  /// The other nodes, all of which answer these questions.
-  private var sentinels: [ClusterMap.Node] {
-    map.groups.flatMap(\.nodes).filter { $0.id != map.own }
+  /// The other nodes, with the ports at which they answer these questions.
+  var sentinels: [ClusterMap.Node] {
+    map.groups.flatMap(\.nodes).compactMap { node in
+      var sentinel = node
+      guard node.id != map.own,
+        let port = UInt16(exactly: Int(node.port) + Int(settings.sentinelOffset ?? 0))
+      else { return nil }
+      sentinel.port = port
+      return sentinel
+    }
   }
 
   package func reply(_ question: SentinelQuestion) -> RESPReply {
@@ -102,20 +113,72 @@ package struct SentinelView {
     return .map((fields + others).map { .init(.bulk($0.0), .bulk($0.1)) })
   }
 
-  /// Whether the group can elect a leader.
+  /// Whether the group can elect a leader. Only a leader knows which of its nodes work.
   private func quorum(of group: ClusterMap.Group) -> RESPReply {
-    let usable = group.nodes.count { $0.health != .fail }
-    return usable > group.nodes.count / 2
+    let usable = leader == nil ? 1 : group.nodes.count { $0.health != .fail }
+    return leader != nil && usable > group.nodes.count / 2
       ? .simple("OK \(usable) usable Sentinels. Quorum and failover authorization can be reached")
       : .error(
         "NOQUORUM \(usable) usable Sentinels. Not enough available Sentinels to reach the majority "
           + "and authorize a failover")
   }
 
-  /// What clients of Sentinel hear when another node has become the leader.
-  package func switched(from old: ClusterMap.Node, to new: ClusterMap.Node) -> ChannelMessage {
+  /// The answer to ROLE at the port for Sentinel.
+  package var role: RESPReply {
+    .array([.bulk("sentinel"), .array(group == nil ? [] : [.bulk(name)])])
+  }
+
+  /// The answer to INFO there, with the sections of these names.
+  package func information(_ names: [[UInt8]], _ program: ProgramFacts) -> RESPReply {
+    let wanted: Set<String> = Set(names.map(option))
+    let isAll: Bool = names.isEmpty || !wanted.isDisjoint(with: ["default", "all", "everything"])
+    var sections: [[String]] = []
+    if isAll || wanted.contains("server") {
+      sections.append([
+        "# Server", "redis_version:\(settings.redisVersion)", "shardkv_version:\(program.version)",
+        "redis_mode:\(settings.mode)", "process_id:\(program.processID)", "run_id:\(program.runID)",
+        "tcp_port:\(Int(settings.port) + Int(settings.sentinelOffset ?? 0))",
+      ])
+    }
+    if isAll || wanted.contains("sentinel") {
+      let masters: [String] = [group?.primary].compactMap { $0 }.map { master in
+        "master0:name=\(name),status=\(leader == nil ? "odown" : "ok"),"
+          + "address=\(master.host):\(master.port),slaves=\(replicas.count),"
+          + "sentinels=\(sentinels.count + 1)"
+      }
+      sections.append(
+        ["# Sentinel", "sentinel_masters:\(masters.count)", "sentinel_tilt:0"] + masters)
+    }
+    let texts: [String] = sections.map { $0.map { $0 + "\r\n" }.joined() }
+    return .text(Array(texts.joined(separator: "\r\n").utf8))
+  }
+
+  // Events.
+
+  /// What clients hear when another node has become the leader. Some libraries only listen for the
+  /// second message, with which Redis Sentinel makes the former master a replica.
+  package func switched(from old: ClusterMap.Node, to new: ClusterMap.Node) -> [ChannelMessage] {
+    [
+      Self.event("+switch-master", "\(name) \(old.host) \(old.port) \(new.host) \(new.port)"),
+      event("+slave", "slave \(old.host):\(old.port)", old, of: new),
+    ]
+  }
+
+  /// An event about the master.
+  func event(_ channel: String, _ master: ClusterMap.Node) -> ChannelMessage {
+    Self.event(channel, "master \(name) \(master.host) \(master.port)")
+  }
+
+  /// An event about another node, whose `title` is its role and name.
+  func event(
+    _ channel: String, _ title: String, _ node: ClusterMap.Node, of master: ClusterMap.Node
+  ) -> ChannelMessage {
+    Self.event(
+      channel, "\(title) \(node.host) \(node.port) @ \(name) \(master.host) \(master.port)")
+  }
+
+  private static func event(_ channel: String, _ text: String) -> ChannelMessage {
     ChannelMessage(
-      channel: Subscription(kind: .channel, name: Array("+switch-master".utf8)),
-      text: Array("\(name) \(old.host) \(old.port) \(new.host) \(new.port)".utf8))
+      channel: Subscription(kind: .channel, name: Array(channel.utf8)), text: Array(text.utf8))
   }
 }

@@ -144,7 +144,8 @@ package enum ServerSettings {
       "node-password-file", in: "access", .secretFile, example: "/etc/shardkv/node-password",
       help:
         "File whose first line is the password with which nodes log in to each other, the same on "
-        + "all nodes. Only its owner may be able to read it, unless it belongs to root."),
+        + "all nodes. Only its owner may be able to read it, unless it belongs to root. If not "
+        + "set, the variable SHARDKV_NODE_PASSWORD can hold the password."),
     Setting(
       "require-login", in: "access", .toggle, isReloadable: true,
       help:
@@ -168,7 +169,8 @@ package enum ServerSettings {
       help: "File whose first line is the password of Redis clients, with all rights. Without a "
         + "password and without users, only clients on this machine are served. Only its owner "
         + "may be able to read the file, unless it belongs to root. SIGHUP reads it again; the "
-        + "old password works for 5 more minutes."),
+        + "old password works for 5 more minutes. If not set, the variable SHARDKV_REDIS_PASSWORD "
+        + "can hold the password."),
     Setting(
       "redis-clients-max", in: "redis", .count(1...1_000_000), default: "10000",
       help: "Redis clients that can be connected at the same time."),
@@ -194,6 +196,11 @@ package enum ServerSettings {
       "redis-master-name", in: "redis", .text, value: "NAME", default: "mymaster",
       help: "The name under which clients of Redis Sentinel find the leader. All servers need the "
         + "same setting."),
+    Setting(
+      "redis-sentinel-offset", in: "redis", .count(1...65_534), example: "20000",
+      help: "Open a port for clients of Redis Sentinel, this far above the port for Redis clients: "
+        + "20000 gives 26379 for 6379. If not set, there is none. All servers need the same "
+        + "setting."),
     Setting(
       "redis-debug", in: "redis", .toggle,
       help: "Allow the command DEBUG, which the tests of Redis clients use."),

@@ -1,5 +1,5 @@
 """redis-py finds the leader of a group as it finds a master with Redis Sentinel, and the next one
-after the first was killed."""
+after the first was killed. The port for Sentinel answers as Redis Sentinel does."""
 
 import asyncio
 import contextlib
@@ -9,7 +9,8 @@ import redis
 import redis.asyncio.sentinel
 import redis.sentinel
 
-from processes import PATIENCE, wait_for
+from processes import PATIENCE, SERVER, wait_for
+from resp import OK, Connection, Reply
 
 NAME = "shop"
 
@@ -70,3 +71,98 @@ def test_the_next_master_is_found_and_announced(store):
     return words[:1] + words[3:] == [NAME, master[0], str(master[1])]
 
   wait_for(is_announced, PATIENCE, f"no message names {master}")
+
+
+def sentinel_port(store, node):
+  return "127.0.0.1", store.redis_address(node)[1] + 100
+
+
+def test_the_port_for_sentinel_is_only_a_sentinel(start_store):
+  store = start_store(groups=1, routing="proxy", redis_sentinel_offset="100", redis_password="word")
+  address = sentinel_port(store, "g1n1")
+  stranger = Connection(address, PATIENCE)
+  for command in (("INFO",), ("ROLE",), ("SENTINEL", "MASTERS"), ("SUBSCRIBE", "+sdown")):
+    assert stranger.ask(*command).content.startswith(b"NOAUTH")
+  assert stranger.ask("AUTH", "wrong").content.startswith(b"WRONGPASS")
+  assert stranger.ask("AUTH", "word") == OK
+  for command in (("GET", "k"), ("MULTI",), ("PUBLISH", "a", "b"), ("RESET",)):
+    assert stranger.ask(*command).content.startswith(b"ERR unknown command")
+  assert b"does not serve" in stranger.ask("CLIENT", "LIST").content
+  assert b"too many" in stranger.ask("SUBSCRIBE", *range(200)).content
+  assert stranger.ask_all([("PING",)] * 5_000) == [Reply("+", b"PONG")] * 5_000
+  for protocol in (2, 3):
+    client = redis.Redis(*address, password="word", protocol=protocol)
+    assert client.info("server")["redis_mode"] == "sentinel"
+    assert client.info()["master0"]["sentinels"] == 3
+    assert client.execute_command("ROLE") == [b"sentinel", [b"mymaster"]]
+    assert client.sentinel_slaves("mymaster") == []
+    assert {one["port"] for one in client.sentinel_sentinels("mymaster")} == {
+      address[1] + 1, address[1] + 2}
+  assert Reply("$", b"sentinel") in stranger.ask("HELLO").content
+  data = redis.Redis(*store.redis_address("g1n1"), password="word")
+  assert data.info()["redis_mode"] == "standalone" and len(data.sentinel_slaves("mymaster")) == 2
+  assert "wrong password" in store.logs()
+  del store.environment["SHARDKV_REDIS_PASSWORD"]
+  store.bounce("g1n2", seconds=0)
+  assert store.connect("g1n2").ask("GET", "k").content.startswith(b"NOAUTH")
+
+
+def test_a_group_that_works_is_named_while_the_first_has_no_majority(start_store):
+  store = start_store(groups=2, controllers=1, routing="proxy", redis_sentinel_offset="100")
+  first = store.owner(0)
+  leader = store.wait_leader(first)
+  survivor, follower = (node for node in store.nodes(first) if node != leader)
+  store.kill(leader, follower)
+  working = [store.redis_address(node) for node in store.nodes(3 - first)]
+  for node in (survivor, f"g{3 - first}n1"):
+    ask = redis.Redis(*sentinel_port(store, node)).sentinel_get_master_addr_by_name
+    wait_for(lambda ask=ask: ("127.0.0.1", ask("mymaster", True)[1]) in working, PATIENCE,
+             f"{node} names no node that works", 0.2)
+
+
+def test_the_last_node_of_a_group_has_no_quorum(store):
+  leader = store.wait_leader(1)
+  survivor, follower = (node for node in store.nodes(1) if node != leader)
+  client = store.connect(survivor)
+  assert client.ask("SENTINEL", "CKQUORUM", NAME).content.startswith(b"OK 3")
+  store.kill(leader, follower)
+  wait_for(lambda: client.ask("SENTINEL", "CKQUORUM", NAME).content.startswith(b"NOQUORUM"),
+           PATIENCE, "it has a quorum", 0.2)
+
+
+def test_settings_that_cannot_work_fail_the_check():
+  check = SERVER.plus("run", "-t", "--redis-listen=127.0.0.1:6379", "--redis-sentinel-offset")
+  check.expect(0, "valid", 20000)
+  for text, *words in (("too large", 60000), ("one word", 1, "--redis-master-name=my master"),
+                       ("port of --http-listen", 1, "--http-listen=127.0.0.1:6380")):
+    check.wait_for(text, *words, succeeds=False)
+  check.wait_for("1 to 512 bytes", 1, succeeds=False, SHARDKV_REDIS_PASSWORD="")
+
+
+def test_its_subscribers_hear_only_of_leaders(start_store):
+  """Lettuce subscribes to `*`, and node-redis listens for `+slave` instead of `+switch-master`."""
+  store = start_store(groups=1, routing="proxy", redis_sentinel_offset="100")
+  leader = store.wait_fresh_leader(1)
+  follower = next(node for node in store.nodes(1) if node != leader)
+  assert store.connect(follower).ask("SET", "key", 1) == OK
+  listeners = [redis.Redis(*address, protocol=protocol).pubsub() for address, protocol in (
+    (sentinel_port(store, follower), 2), (sentinel_port(store, follower), 3),
+    (store.redis_address(follower), 2))]
+  for listener in listeners:
+    listener.psubscribe("*")
+    assert listener.get_message(timeout=PATIENCE)
+  assert store.connect(follower).ask("PUBLISH", "news", "text") == Reply(":", 1)
+  assert listeners[2].get_message(timeout=PATIENCE)["channel"] == b"news"
+  store.kill(leader)
+  for listener in listeners:
+    channels = []
+    while b"+slave" not in channels:
+      channels.append(listener.get_message(timeout=PATIENCE)["channel"])
+    assert channels[-2] == b"+switch-master" and set(channels[:-2]) <= {b"+sdown", b"-sdown"}
+
+
+def test_an_offset_beyond_the_last_port_is_refused(ports):
+  address = f"127.0.0.1:{next(ports)}"
+  SERVER("init", "--data=node", "--cluster=c", "--group=1", f"--members={address}+{next(ports)}")
+  SERVER.expect(78, "is too large", "run", "--data=node", f"--controllers=127.0.0.1:{next(ports)}",
+                "--redis-sentinel-offset=65000")

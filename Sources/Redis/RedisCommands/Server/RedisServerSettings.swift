@@ -23,6 +23,8 @@ package struct RedisServerSettings: Hashable, Sendable {
   package var notifications = KeyNotifications()
   /// The name of the cluster for clients of Redis Sentinel.
   package var masterName = "mymaster"
+  /// For clients at the port for Sentinel: how far it is above ``port``; `nil` for all others.
+  package var sentinelOffset: UInt16?
   /// The databases that delete keys when memory runs out.
   package var eviction: EvictionPolicies = [:]
   /// The memory that the server may use, in bytes; 0: unknown.
@@ -30,6 +32,11 @@ package struct RedisServerSettings: Hashable, Sendable {
   package var transaction = TransactionLimits()
 
   package init() {}
+
+  /// The kind of server that HELLO and INFO report.
+  package var mode: String {
+    sentinelOffset != nil ? "sentinel" : isCluster ? "cluster" : "standalone"
+  }
 
   /// The settings of Redis for eviction, as they apply to one database. Without a policy there is
   /// no `maxmemory`, because nothing would be deleted.
