@@ -57,8 +57,13 @@ for library in libssl.so.3:libssl3 libcrypto.so.3:libssl3 liblua5.1.so.0:liblua5
   [[ -n $path ]] || missing "${library%:*}" "${library#*:}"
   opened+=("$path")
 done
+owners=(ca-certificates)
 while read -r library; do
   install -D "$library" "$root$library"
+  # dpkg knows a file under /lib or under /usr/lib, but not under both.
+  file=$(realpath "$library")
+  owner=$(dpkg-query --search "$file" 2>/dev/null || dpkg-query --search "${file#/usr}")
+  owners+=("${owner%%: *}")
 done < <(ldd "$root"/usr/bin/* "${opened[@]}" | grep -o '/[^ ]*\.so[^ ]*' | grep -v ':$' | sort -u &&
   printf '%s\n' "${opened[@]}")
 
@@ -71,6 +76,19 @@ while read -r authority; do
   if [[ $authority == "$mozilla"/*.crt && -e $authority ]]; then awk 1 "$authority"; fi
 done < <(dpkg-query --listfiles ca-certificates | LC_ALL=C sort) >"$root$certificates"
 [[ -s $root$certificates ]] || missing "$mozilla" ca-certificates
+
+# The licenses, and the list of packages where scanners look for it.
+mkdir -p "$root"/{usr/share,var/lib/dpkg}
+cp --recursive --dereference /usr/share/common-licenses "$root/usr/share/"
+cp --dereference /etc/os-release /etc/debian_version "$root/etc/"
+install -D "$work/package/usr/share/doc/shardkv/copyright" "$root/usr/share/doc/shardkv/copyright"
+dpkg-deb --field "$package" | sed '1a Status: install ok installed' >"$root/var/lib/dpkg/status"
+while read -r owner; do
+  install -D "/usr/share/doc/${owner%:*}/copyright" "$root/usr/share/doc/${owner%:*}/copyright"
+  echo && dpkg-query --status "$owner"
+done < <(printf '%s\n' "${owners[@]}" | LC_ALL=C sort -u) >>"$root/var/lib/dpkg/status"
+find "$root/usr/share/doc" -type f -exec chmod 644 {} +
+
 echo 'shardkv:x:65532:65532::/data:/sbin/nologin' >"$root/etc/passwd"
 echo 'shardkv:x:65532:' >"$root/etc/group"
 echo 'hosts: files dns' >"$root/etc/nsswitch.conf"

@@ -1,5 +1,4 @@
-# Group 1, which stores keys. To add group 2:
-#   sed 's/g1/g2/g; s/"1"/"2"/' group-1.yaml > group-2.yaml && kubectl apply -f group-2.yaml
+# Group 1, which stores keys once it has joined. docs/guides/containers.md has the commands.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -13,10 +12,14 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: shardkv-g1
+  labels: { app: shardkv }
 spec:
   serviceName: shardkv
   replicas: 3 # Never change it here: see "What not to do" in docs/guides/containers.md.
-  podManagementPolicy: Parallel
+  podManagementPolicy: Parallel # No pod is ready without a majority.
+  updateStrategy: # A rolling update would delete a pod while another is down: run roll-out.sh.
+    type: OnDelete
+    rollingUpdate: null
   selector:
     matchLabels: { app: shardkv, group: g1 }
   template:
@@ -91,43 +94,3 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: { storage: 10Gi } # At least 3 times the size of the data.
----
-# Gives the group its share of the keys. It may run again: then it changes nothing.
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: shardkv-g1-join
-spec:
-  ttlSecondsAfterFinished: 300
-  backoffLimit: 20
-  template:
-    spec:
-      restartPolicy: OnFailure
-      automountServiceAccountToken: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile: { type: RuntimeDefault }
-      containers:
-        - name: join
-          image: shardkv:0.3
-          command: [shardkv-cli, join]
-          args:
-            - $(GROUP)=shardkv-g1-0.shardkv:7100,shardkv-g1-1.shardkv:7100,shardkv-g1-2.shardkv:7100
-            - --wait
-            - --timeout=1m
-          env:
-            - { name: GROUP, value: "1" }
-          envFrom:
-            - configMapRef: { name: shardkv }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
-          volumeMounts:
-            - { name: passwords, mountPath: /run/secrets/shardkv, readOnly: true }
-      volumes:
-        - name: passwords
-          secret: { secretName: shardkv, defaultMode: 0440 }

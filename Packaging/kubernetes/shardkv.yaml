@@ -3,7 +3,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: shardkv
-data: # Options of shardkv-server and shardkv-cli. Restart the pods after a change.
+data: # Options of shardkv-server and shardkv-cli. They apply to pods that start after a change.
   SHARDKV_CLUSTER: shop # Never change it.
   SHARDKV_CONTROLLERS: shardkv-c-0.shardkv:7100,shardkv-c-1.shardkv:7100,shardkv-c-2.shardkv:7100
   SHARDKV_ENDPOINTS: shardkv-c-0.shardkv:7100,shardkv-c-1.shardkv:7100,shardkv-c-2.shardkv:7100
@@ -52,10 +52,14 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: shardkv-c
+  labels: { app: shardkv }
 spec:
   serviceName: shardkv
   replicas: 3 # Never change it here: see "What not to do" in docs/guides/containers.md.
-  podManagementPolicy: Parallel
+  podManagementPolicy: Parallel # No pod is ready without a majority.
+  updateStrategy: # A rolling update would delete a pod while another is down: run roll-out.sh.
+    type: OnDelete
+    rollingUpdate: null
   selector:
     matchLabels: { app: shardkv, group: c }
   template:

@@ -4,13 +4,15 @@ with a read-only root folder and without capabilities."""
 import os
 import pathlib
 import re
+import shutil
+import tempfile
 
 import pytest
 
 import artifacts
 from hosts import isolated
 from pages import blocks
-from processes import ROOT, Command
+from processes import ROOT, SERVER, Command
 
 pytestmark = artifacts.shared
 
@@ -45,7 +47,6 @@ if [ "$1" = run ]; then
 fi
 exec podman "$@"
 """,
-  "sudo": '#!/bin/sh\nexec "$@"\n',
 }
 
 
@@ -68,7 +69,7 @@ def follow_guide(image):
   start = Command("bash", "-euc", blocks(PAGE, heading="Docker: one container")[0])
   os.symlink(image, "shardkv-0-image-amd64.tar")
   tag = min(re.findall(r"shardkv:\S+", docker("load", "--quiet", "--input", image)), key=len)
-  for path in [pathlib.Path(ROOT, PAGE), *pathlib.Path(ROOT).glob("Packaging/[ck]*/*.yaml")]:
+  for path in [pathlib.Path(ROOT, PAGE), *pathlib.Path(ROOT).glob("Packaging/[ck]*/**/*.yaml")]:
     named = set(re.findall(r"\bshardkv:\d+\.[\d.]+\b", path.read_text()))
     assert named <= {tag}, f"{path} names {named}, but this is {tag}"
   code, said = docker.attempt("run", "--rm", tag, "--version")
@@ -103,3 +104,27 @@ def test_the_image_trusts_only_the_authorities_of_mozilla(image):
   trusted = certificates(
     f"tar -xOf {image} layer.tar | tar -xO ./etc/ssl/certs/ca-certificates.crt")
   assert trusted and not trusted - certificates("cat /usr/share/ca-certificates/mozilla/*.crt")
+
+
+def test_the_image_names_its_packages_and_has_their_licenses(image):
+  Command("bash", "-euc")(f"tar -xOf {image} layer.tar | tar -x")
+  packages = Command("dpkg-query", "--admindir=var/lib/dpkg", "-Wf", "${Package} ")().split()
+  assert {"shardkv", "libc6", "libssl3", "liblua5.1-0", "ca-certificates"} <= set(packages)
+  for package in packages:
+    assert "opyright" in pathlib.Path(f"usr/share/doc/{package}/copyright").read_text()
+  assert os.path.exists("usr/share/common-licenses/Apache-2.0") and os.path.exists("etc/os-release")
+
+
+@pytest.mark.root
+@pytest.mark.needs("unshare", "setpriv")
+def test_a_rootless_container_accepts_a_password_file_of_root():
+  """There it belongs to nobody, whose files are refused elsewhere."""
+  with tempfile.TemporaryDirectory(dir="/tmp") as folder:
+    os.chmod(folder, 0o755)
+    path = pathlib.Path(folder, "password")
+    path.write_text(PASSWORD)
+    path.chmod(0o444)
+    check = [shutil.copy(SERVER.words[0], folder), "run", "-t", "--redis-password-file", path]
+    Command("setpriv", "--reuid=1234", "unshare", "--map-root-user").expect(0, "valid", *check)
+    os.chown(path, 65534, 65534)
+    Command().expect(78, "other users can read", *check)

@@ -1,149 +1,202 @@
-"""Runs the pods of Packaging/kubernetes in network namespaces, with a name server that knows only
-those that run. While clients append, every pod is restarted with a new address, all are killed at
-once, and two lose their volumes: nothing may be lost, and the cluster must heal by itself."""
+"""Follows docs/guides/containers.md with a real control plane of Kubernetes, and real nodes in the
+pods. While clients append, the cluster grows and shrinks, is upgraded while a pod is down, is
+killed, and loses volumes. Then come the disasters that need a recovery or a backup."""
 
 import functools
 import glob
+import json
 import os
+import pathlib
 import re
+import shutil
 import signal
+import time
 
 import pytest
 
 import artifacts
+import control_plane
 from hosts import isolated
-from kubernetes import Kubernetes, Pod
-from processes import PATIENCE, ROOT, Command, Wrong, run, wait_for
+from kubelet import Kubelet
+from pages import blocks
+from processes import PATIENCE, ROOT, Command, wait_for
 from resp import Connection
 
 MANIFESTS = f"{ROOT}/Packaging/kubernetes"
 # The old replica is given up after a minute of silence.
-HEAL_SECONDS = 180
+HEAL_SECONDS = 300
+kubectl, shell = Command("kubectl"), Command("timeout", HEAL_SECONDS, "bash", "-euc")
+client = kubectl.plus("exec", "shardkv-c-0", "--", "shardkv-cli")
 
 
-class Cluster:
-  """Three controllers and three replicas of group 1."""
-
-  def __init__(self, image: str, folder: str) -> None:
-    self.kubernetes = Kubernetes(glob.glob(f"{MANIFESTS}/*.yaml"), image, folder)
-    self.write_password("first")
-    self.group = self.kubernetes.stateful_set("shardkv-g1")
-    self.controllers = self.kubernetes.stateful_set("shardkv-c")
-    self.pods = [*self.controllers, *self.group]
-    self.join = self.job("Job", "shardkv-g1-join")
-
-  def write_password(self, password: str) -> None:
-    self.kubernetes.write_secret("shardkv", **{"password": password, "node-password": "nodes"})
-
-  def job(self, kind: str, name: str) -> Pod:
-    spec = self.kubernetes.objects[kind, name]["spec"]
-    spec = spec["jobTemplate"]["spec"] if kind == "CronJob" else spec
-    return Pod(self.kubernetes, name, spec["template"]["spec"])
-
-  def start(self) -> None:
-    for pod in self.pods:
-      pod.start()
-
-  def wait_healthy(self) -> None:
-    """As `kubectl exec` would ask, from a pod that always runs."""
-    last = [""]
-
-    def is_healthy() -> bool:
-      try:
-        last[0] = self.join.run("shardkv-cli", "status", "--check")
-      except Wrong as problem:
-        last[0] = str(problem)
-        return False
-      return True
-
-    wait_for(is_healthy, PATIENCE, lambda: f"the cluster is not healthy: {last[0]}", 1)
-
-  def restart_each(self) -> None:
-    """As an upgrade does it: the last one first, the next when this one is ready."""
-    for pod in reversed(self.pods):
-      pod.stop()
-      pod.start()
-      pod.wait_ready()
-
-  def kill_all(self) -> None:
-    for pod in self.pods:
-      pod.end(signal.SIGKILL)
-    for pod in self.pods:
-      pod.thread.join(PATIENCE)
-    self.start()
-
-  def lose_volumes(self, *pods: Pod) -> None:
-    """The pods are killed, and begin with nothing."""
-    for pod in pods:
-      pod.stop(signal.SIGKILL)
-      pod.lose_volume()
-      pod.start()
-    for pod in pods:
-      pod.wait_ready(HEAL_SECONDS)
-
-  def add_group(self) -> None:
-    """By the command at the head of group-1.yaml."""
-    path = f"{MANIFESTS}/group-1.yaml"
-    with open(path, encoding="utf-8") as file:
-      command = re.search(r"sed '([^']+)'", file.read())
-    assert command
-    self.kubernetes.apply(run("sed", command[1], path))
-    for pod in self.kubernetes.stateful_set("shardkv-g2"):
-      pod.start()
-      self.pods.append(pod)
-    self.job("Job", "shardkv-g2-join").complete()
-
-  def change_password(self) -> None:
-    """Redis clients log in with the new one while nothing restarts."""
-    self.write_password("second")
-
-    def is_known(pod: Pod) -> bool:
-      client = Connection((pod.address, 6379))
-      try:
-        client.ask("AUTH", "second")
-        return client.ask("GET", "greeting").content == b"hello"
-      finally:
-        client.close()
-
-    for pod in self.group:
-      wait_for(functools.partial(is_known, pod), PATIENCE,
-               f"{pod.name} does not read its new password", 0.5)
+def commands(phrase: str, **changes: str) -> str:
+  """The first block of the page with this phrase."""
+  block = next(one for one in blocks("docs/guides/containers.md") if phrase in one)
+  for old, new in changes.items():
+    block = block.replace(old, new)
+  return block
 
 
-def live(image):
-  cluster = Cluster(image, os.getcwd())
-  cluster.start()
-  for _ in range(2):
-    cluster.join.complete()
-  cluster.wait_healthy()
-  cluster.join.run("shardkv-cli", "put", "greeting", "hello")
-  clients = cluster.job("Job", "shardkv-g1-join")
-  clients.name = "clients"
-  bench = clients.open("shardkv-cli", "bench", "--mix=append=100", "--verify", "--clients=8",
-                       "--rate=500", "--seconds=3600", "--timeout=60s")
-  cluster.add_group()
-  cluster.restart_each()
-  cluster.wait_healthy()
-  cluster.kill_all()
-  cluster.wait_healthy()
-  cluster.lose_volumes(cluster.controllers[1], cluster.group[1])
-  cluster.wait_healthy()
-  backup = cluster.job("CronJob", "shardkv-backup")
-  backup.complete()
-  backup.run("shardkv-cli", "backup", "verify", f"/data/{backup.name}")
-  cluster.change_password()
+def follow(phrase: str, **changes: str) -> str:
+  print(f"{time.strftime('%T')} {phrase}")
+  return shell.expect(0, "", commands(phrase, **changes))
+
+
+def wait_healthy() -> None:
+  shell("./roll-out.sh")
+  client.wait_for("", "status", "--check")
+
+
+def edit(old: str, new: str) -> None:
+  for path in pathlib.Path().glob("**/*.yaml"):
+    path.write_text(path.read_text().replace(old, new))
+
+
+def begin_with_rolling_updates() -> None:
+  """As in earlier manifests, from which an upgrade must be possible, too."""
+  for name in ("shardkv-c", "shardkv-g1"):
+    kubectl("patch", "statefulset", name, "--patch",
+            '{"spec":{"updateStrategy":{"type":"RollingUpdate","rollingUpdate":{"partition":0}}}}')
+
+
+def leave_and_apply() -> None:
+  leave, remove = commands("leave 2").split("\n", 1)
+  shell(leave)
+  kubectl("apply", "-f", ".")
+  wait_healthy()
+  assert {shard["group"] for shard in json.loads(client("query", "--json"))["shards"]} == {1}
+  assert not kubectl("get", "jobs", "-o", "name")
+  shell(remove)
+
+
+def upgrade_while_a_pod_is_down(kubelet: Kubelet) -> None:
+  kubelet.needed.clear()
+  kubelet.broken.add("shardkv-g1-0")
+  kubelet.pod("shardkv-g1-0").signal(signal.SIGKILL)
+  kubectl("wait", "--for=condition=ready=false", "pod/shardkv-g1-0")
+  others = [kubelet.pod(f"shardkv-g1-{number}") for number in (1, 2)]
+  edit("image: shardkv:", "image: next/shardkv:")
+  upgrade = shell.start(commands("apply -f .\n"), log="upgrade.log")
+  said = pathlib.Path("upgrade.log").read_text
+  wait_for(lambda: "waiting for shardkv-g1-0" in said(), HEAL_SECONDS, said)
+  time.sleep(3)
+  assert upgrade.poll() is None and not any(pod.is_deleted for pod in others), said()
+  kubelet.broken.clear()
+  assert upgrade.wait() == 0, said()
+  assert not kubelet.needed
+  assert all(pod.container["image"].startswith("next/")
+             for pod in list(kubelet.pods.values()) if pod.group)
+  follow("upgrade --confirm")
+
+
+def change_password(kubelet: Kubelet) -> None:
+  """Redis clients log in with the new one while nothing restarts."""
+  kubectl("patch", "secret", "shardkv", "--patch", '{"stringData": {"password": "second"}}')
+
+  def is_known(address: str) -> bool:
+    connection = Connection((address, 6379))
+    try:
+      connection.ask("AUTH", "second")
+      return connection.ask("GET", "greeting").content == b"hello"
+    finally:
+      connection.close()
+
+  for number in range(3):
+    wait_for(functools.partial(is_known, kubelet.pod(f"shardkv-g1-{number}").address), PATIENCE,
+             f"replica {number} does not read its new password", 0.5)
+
+
+def lose_nothing(kubelet: Kubelet) -> None:
+  follow("apply -f tasks/backups.yaml")
+  bench = kubectl.start("exec", "shardkv-backups", "--", "shardkv-cli", "bench", "--verify",
+                        "--mix=append=100", "--clients=8", "--rate=200", "--seconds=3600",
+                        "--timeout=120s")
+  follow("join 2=")
+  leave_and_apply()
+  begin_with_rolling_updates()
+  upgrade_while_a_pod_is_down(kubelet)
+  for pod in list(kubelet.pods.values()):
+    if pod.group:
+      pod.signal(signal.SIGKILL)
+  kubectl("wait", "--for=condition=ready=false", "pod/shardkv-c-0")
+  wait_healthy()
+  follow("pvc data-shardkv-g1-1", **{"g1-1": "c-1"})
+  follow("pvc data-shardkv-g1-1")
+  wait_healthy()
+  configuration = client("query")
+  follow("shardkv-c --replicas=0")
+  wait_healthy()
+  assert client("query") == configuration
   bench.send_signal(signal.SIGINT)
   said = bench.communicate(timeout=PATIENCE)[0]
   assert said.endswith("\nPASS\n"), said
+  change_password(kubelet)
+
+
+def recover_from_one_replica(group: str) -> None:
+  names = {"g1": group} | ({"add 1": "add 0", "+6379": ""} if group == "c" else {})
+  shell(commands("pvc data-shardkv-g1-1", **{"g1-1": group + "-{1,2}"}))
+  assert "Kept: everything" in follow("tasks/recover.yaml", **names)
+  for number in (1, 2):
+    said = kubectl.wait_for("'shardkv-cli group add' makes", "logs", f"shardkv-{group}-{number}")
+    identity = re.findall(r"makes replica (\w+)", said)[-1]
+    follow("group add 1", **{"g1-1": f"g1-{number}"}, **names, ID=identity)
+  wait_healthy()
+
+
+def restore(options: str = "") -> None:
+  path = re.findall(r"(?m)^/data/\S+", follow("apply -f tasks/backups.yaml"))[-1]
+  follow("restore BACKUP", BACKUP=f"{path} {options}")
+
+
+def live(image):
+  kubelet = Kubelet(control_plane.ControlPlane(), image, os.getcwd())
+  kubelet.start()
+  os.chdir(shutil.copytree(MANIFESTS, "manifests"))
+  follow("create secret")
+  client("put", "greeting", "hello")
+  lose_nothing(kubelet)
+  keys = client("scan")
+
+  follow("monday.tar")
+  kubectl("delete", "-f", "tasks/backups.yaml")
+  kubectl("create", "job", "nightly", "--from=cronjob/shardkv-backup")
+  kubectl("wait", "--for=condition=complete", "--timeout=5m", "job/nightly")
+  for group in ("g1", "c"):
+    recover_from_one_replica(group)
+    assert client("scan") == keys
+
+  follow("--give-up-data")
+  restore()
+  assert client("scan") == keys
+
+  kubectl("delete", "-f", "shardkv.yaml", "-f", "group-3.yaml", "--cascade=foreground")
+  kubectl("delete", "pvc", "-l", "app=shardkv")
+  kubectl("delete", "secret", "shardkv")
+  os.remove("group-3.yaml")
+  shutil.copy(f"{MANIFESTS}/group-1.yaml", ".")
+  follow("create secret")
+  restore()
+  assert client("scan") == keys
+
+  follow("join 2=")
+  said = follow("--give-up-data")
+  print(said)
+  shards = re.search(r"--only-shards ([\d,-]+)", said)[1]
+  assert client("scan") != keys
+  restore(f"--only-shards {shards}")
+  assert client("scan") == keys
 
 
 def test_the_manifests_are_valid():
-  Command("kubernetes-validate").expect(0, "", "--strict", *glob.glob(f"{MANIFESTS}/*.yaml"))
+  files = glob.glob(f"{MANIFESTS}/**/*.yaml", recursive=True)
+  Command("kubernetes-validate").expect(0, "", "--strict", *files)
 
 
 @artifacts.shared
 @pytest.mark.root
 @pytest.mark.slow
-@pytest.mark.needs("unshare", "ip")
-def test_pods_restart_die_and_lose_their_volumes(image):
+@pytest.mark.needs("unshare", "nsenter", "ip", "openssl")
+def test_upgrades_and_disasters_as_the_guide_has_them(image):
+  control_plane.install()
   isolated(live, image)

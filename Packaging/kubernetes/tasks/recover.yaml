@@ -1,0 +1,32 @@
+# Makes one replica the first of its group again, and gives up the others for good. Read "Volumes are
+# lost" in docs/guides/containers.md first, and put the name of the pod in the place of REPLICA.
+apiVersion: v1
+kind: Pod
+metadata:
+  name: shardkv-recover
+spec:
+  restartPolicy: Never
+  automountServiceAccountToken: false
+  securityContext:
+    runAsNonRoot: true
+    runAsUser: 65532
+    runAsGroup: 65532
+    fsGroup: 65532
+    fsGroupChangePolicy: OnRootMismatch
+    seccompProfile: { type: RuntimeDefault }
+  containers:
+    - name: recover
+      image: shardkv:0.3
+      args: [recover, --data=/data/node, --yes]
+      resources:
+        requests: { cpu: 500m, memory: 1Gi }
+        limits: { memory: 1Gi } # As much as the replica has.
+      securityContext:
+        allowPrivilegeEscalation: false
+        readOnlyRootFilesystem: true
+        capabilities: { drop: [ALL] }
+      volumeMounts:
+        - { name: data, mountPath: /data }
+  volumes:
+    - name: data
+      persistentVolumeClaim: { claimName: data-REPLICA }
