@@ -19,7 +19,7 @@ package struct SentinelView {
   /// The only group; if every node serves all keys, the first one of several that has not failed.
   private var group: ClusterMap.Group? {
     if redirects, map.groups.count > 1 { return nil }
-    return map.groups.first { $0.primary.map { $0.health != .fail } ?? false }
+    return map.groups.first { $0.leader != nil && $0.primary?.health != .fail }
       ?? map.groups.first { !$0.nodes.isEmpty }
   }
 

@@ -112,12 +112,17 @@ def test_a_group_that_works_is_named_while_the_first_has_no_majority(start_store
   first = store.owner(0)
   leader = store.wait_leader(first)
   survivor, follower = (node for node in store.nodes(first) if node != leader)
-  store.kill(leader, follower)
-  working = [store.redis_address(node) for node in store.nodes(3 - first)]
-  for node in (survivor, f"g{3 - first}n1"):
+  others = store.nodes(3 - first)
+
+  def await_naming(node, named):
     ask = redis.Redis(*sentinel_port(store, node)).sentinel_get_master_addr_by_name
-    wait_for(lambda ask=ask: ("127.0.0.1", ask("mymaster", True)[1]) in working, PATIENCE,
-             f"{node} names no node that works", 0.2)
+    ports = [store.redis_address(one)[1] for one in named]
+    wait_for(lambda: ask("mymaster", True)[1] in ports, PATIENCE, f"{node} names none of {named}")
+
+  await_naming(others[0], [leader])
+  store.kill(leader, follower)
+  for node in (survivor, others[0]):
+    await_naming(node, others)
 
 
 def test_the_last_node_of_a_group_has_no_quorum(store):

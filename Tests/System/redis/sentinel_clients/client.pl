@@ -9,10 +9,9 @@ my ($library, $role, $name, @ports) = @ARGV;
 $| = 1;
 while (1) {
   eval {
-    # Redis::Fast asks all sentinels, and fails if one of them is frozen.
-    my @asked = $library eq "Redis" ? @ports : $ports[rand @ports];
+    # Both libraries give up at a sentinel that is frozen.
     my $redis = $library->new(
-      sentinels => [map { "127.0.0.1:$_" } @asked], service => $name, cnx_timeout => 2,
+      sentinels => ["127.0.0.1:$ports[rand @ports]"], service => $name, cnx_timeout => 2,
       read_timeout => 2, sentinels_cnx_timeout => 1, sentinels_read_timeout => 1);
     while ($role eq "write") {
       $redis->get("count");
