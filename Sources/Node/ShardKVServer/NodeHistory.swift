@@ -38,8 +38,12 @@ struct NodeHistory: Sendable {
     }
 
     /// Ends the samples whose time is over. If the process stood still, the samples of that time
-    /// are empty.
-    mutating func advance(to now: UInt64) {
+    /// are empty. Every turn calls this, so the usual case is inlined.
+    @inline(__always)
+    mutating func advance(to now: UInt64) { if now >= end { beginSample(at: now) } }
+
+    @inline(never)
+    private mutating func beginSample(at now: UInt64) {
       if end == 0 { end = now + span }
       guard now >= end else { return }
       current.median = latencies.microseconds(reaching: 0.5)
