@@ -60,7 +60,7 @@ class Kubelet(threading.Thread):
     self.broken: set[str] = set()
     self.pods: dict[str, Pod] = {}
     self.secrets: dict[str, dict[str, str]] = {}
-    # The pods that were deleted while fewer than two others of their group were ready.
+    # The pods that were deleted while fewer than two others of their group served.
     self.needed: list[str] = []
     for name in ("root/dev", "root/proc", "bin", "enter", "logs"):
       os.makedirs(f"{folder}/{name}")
@@ -115,9 +115,9 @@ class Kubelet(threading.Thread):
 
   def delete(self, name: str, uid: str) -> None:
     if pod := self.pods.get(uid):
-      if not pod.is_deleted and pod.group and pod.is_ready:
+      if not pod.is_deleted and pod.group and pod.serves:
         others = [one for one in self.pods.values()
-                  if one.group == pod.group and one is not pod and one.is_ready]
+                  if one.group == pod.group and one is not pod and one.serves]
         self.needed += [name] * (len(others) < 2)
       if not pod.stop():
         return
@@ -175,6 +175,8 @@ class Pod:
       f"10.244.{number // 250 + 1}.{number % 250 + 1}")
     self.process: subprocess.Popen[str] | None = None
     self.start_at, self.phase, self.is_ready, self.is_deleted = 0.0, "Pending", False, False
+    # Whether its process has become ready. An election on a busy machine does not change that.
+    self.serves = False
 
   def keep(self) -> None:
     """Starts the container when that is due, and reports its state."""
@@ -190,6 +192,7 @@ class Pod:
       self.process, self.phase = self.launch(), "Running"
     self.is_ready = bool(self.process) and self.passes("livenessProbe") and self.passes(
       "readinessProbe")
+    self.serves = bool(self.process) and (self.serves or self.is_ready)
     if before != (self.phase, self.is_ready):
       ready = {"type": "Ready", "status": str(self.is_ready),
                "lastTransitionTime": time.strftime("%FT%TZ", time.gmtime())}
@@ -199,7 +202,7 @@ class Pod:
   def stop(self) -> bool:
     """Whether it has ended. Its name is gone before it is."""
     if not self.is_deleted:
-      self.is_deleted, self.is_ready = True, False
+      self.is_deleted, self.serves = True, False
       del self.kubelet.names.addresses[self.host]
       self.signal(signal.SIGTERM)
     return not self.process or self.process.poll() is not None

@@ -92,6 +92,8 @@ def restart_with_settings():
 def follow_redis_guide():
   follow_readme()
   restart_with_settings()
+  control("down")
+  control("up", "--detach", SHARDKV_REDIS_SENTINEL_OFFSET="20000")
   page = "docs/guides/connecting.md"
   for code in blocks(page, "python"):
     compare(code, run(sys.executable, "-c", code), promised(code, "#"))

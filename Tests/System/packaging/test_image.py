@@ -127,4 +127,4 @@ def test_a_rootless_container_accepts_a_password_file_of_root():
     check = [shutil.copy(SERVER.words[0], folder), "run", "-t", "--redis-password-file", path]
     Command("setpriv", "--reuid=1234", "unshare", "--map-root-user").expect(0, "valid", *check)
     os.chown(path, 65534, 65534)
-    Command().expect(78, "other users can read", *check)
+    Command().expect(64, "other users can read", *check)
