@@ -20,6 +20,9 @@ extension ControllerMachine {
     _ known: [Configuration], level: FeatureLevel, nonce: UInt64
   ) -> Command? {
     guard let newest = known.max(by: { $0.number < $1.number }), isNews(newest) else { return nil }
+    let id = WriteID(session: issueSession(nonce: nonce), sequence: 1, firstUnanswered: 1)
+    let goals: [PlacementGoal] = known.filter { $0.number == newest.number }.map(\.goal)
+    if let command = restoringSettings(of: goals, id, level) { return command }
     let later = known.filter { $0.number > current.number }.min { $0.number < $1.number }
     var next = later.map { $0.number == current.number.next ? $0 : step(towards: $0) } ?? newest
     next.number = current.number.next
@@ -34,8 +37,27 @@ extension ControllerMachine {
     where directory.record(group, record.identity) == nil {
       return .register(group, record)
     }
-    let id = WriteID(session: issueSession(nonce: nonce), sequence: 1, firstUnanswered: 1)
     return level.tracksServedGroups ? .restore(id, next) : .change(id, next)
+  }
+
+  /// The next command that gives controllers without any configuration a setting of these goals.
+  /// Settings come first, because groups follow the policies as soon as they get their own
+  /// configuration again. A goal may lack what its group's leader has not heard.
+  private func restoringSettings(
+    of goals: [PlacementGoal], _ id: WriteID, _ level: FeatureLevel
+  ) -> Command? {
+    guard current.number == .zero else { return nil }
+    for (database, policy) in goals.flatMap({ $0.eviction.sorted { $0.key < $1.key } })
+    where current.goal.eviction[database] == nil && policy.level <= level {
+      return .eviction(id, .zero, database: database, policy)
+    }
+    guard level >= .loadBalancing else { return nil }
+    let own: PlacementGoal = current.goal
+    if !own.balancesLoad, goals.contains(where: \.balancesLoad) {
+      return .settings(id, .zero, balancesLoad: true, moveRate: own.moveRate)
+    }
+    guard own.moveRate == 0, let goal = goals.first(where: { $0.moveRate > 0 }) else { return nil }
+    return .settings(id, .zero, balancesLoad: own.balancesLoad, moveRate: goal.moveRate)
   }
 
   /// Whether a group knows more than these controllers: a later configuration, or a different one

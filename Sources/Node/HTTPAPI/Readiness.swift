@@ -24,6 +24,10 @@ struct Readiness: Sendable {
   init(_ status: NodeStatus, _ replica: ReplicaState, lagMax: UInt64) {
     let committed = status.commitIndex.rawValue
     let lag = committed - min(status.appliedIndex.rawValue, committed)
+    let lacksConfigurations: Bool =
+      status.group == .none && status.notices.contains { $0.kind == "controllers" }
+    let missing: String? =
+      lacksConfigurations ? "the controllers lack the configurations of the groups" : nil
     checks = [
       ("running", replica.isDraining ? "draining: the node is stopping" : nil),
       (
@@ -42,7 +46,7 @@ struct Readiness: Sendable {
         "log",
         lag > lagMax
           ? "far behind: \(lag) committed entries are not applied"
-          : replica.isCaughtUp ? nil : "it has not caught up with its group since its start"
+          : replica.isCaughtUp ? missing : "it has not caught up with its group since its start"
       ),
       ("load", replica.isOverloaded ? "too many requests are in progress" : nil),
     ]

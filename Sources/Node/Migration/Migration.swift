@@ -67,12 +67,13 @@ package struct Migration: Sendable {
   /// The eviction policies that the controllers want; `nil`: not known yet.
   package var wantedEviction: EvictionPolicies? { copies.newest?.goal.eviction }
 
-  /// The newest configuration that this group knows.
+  /// The newest configuration that this group knows. Until this leader has heard the controllers'
+  /// goal, it knows only the eviction policies of it.
   package func newestConfiguration(_ machine: ShardGroupMachine) -> Configuration {
-    guard let newest = copies.newest, newest.number >= machine.configuration.number else {
-      return machine.configuration
-    }
-    return newest
+    if let newest = copies.newest, newest.number >= machine.configuration.number { return newest }
+    var applied: Configuration = machine.configuration
+    applied.goal.eviction = machine.evictionPolicies
+    return applied
   }
 
   /// Adds notices and the progress of copies to a leader's status.

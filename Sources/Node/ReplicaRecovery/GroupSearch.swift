@@ -15,6 +15,8 @@ package struct GroupSearch: Sendable {
   private var search: LeaderSearch?
   /// Whether a replica has answered that has data.
   private var hasFoundData = false
+  /// How many of the other replicas have not answered.
+  private var silent: Int = 0
   private var searches = 0
   /// When the next request is due, in monotonic nanoseconds; 0: no search has begun.
   package private(set) var nextAt: UInt64 = 0
@@ -36,6 +38,7 @@ package struct GroupSearch: Sendable {
 
   package mutating func begin(_ group: GroupID, _ addresses: [String]) {
     hasFoundData = false
+    silent = addresses.count
     searches += 1
     search = LeaderSearch(of: group, among: addresses)
   }
@@ -51,6 +54,7 @@ package struct GroupSearch: Sendable {
     switch outcome {
     case .reply(.status(let status)):
       search?.hear(status)
+      silent -= 1
       if status.lastIndex > .zero { hasFoundData = true }
     case .reply(.configuration(let configuration, _)): search?.hear(configuration)
     default: break
@@ -76,6 +80,11 @@ package struct GroupSearch: Sendable {
   /// - Parameter exists: whether the group is known to have had data.
   package func silence(_ group: GroupID, exists: Bool) -> String? {
     guard searches > Self.searchesMax else { return nil }
+    // One of them has taken a new id for controllers that are gone by now.
+    if group == .none, !hasFoundData, silent <= 0 {
+      return "the controllers have no leader, and none of them has data. If their folders were "
+        + "emptied at different times, stop all of them, empty all folders, and start them again"
+    }
     let party = group == .none ? "the controllers have" : "group \(group) has"
     return exists || hasFoundData
       ? "\(party) no leader. If most of the replicas have lost their data folders, nothing is "

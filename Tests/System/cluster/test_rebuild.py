@@ -2,10 +2,29 @@
 are refused; those of docs/guides/disaster-recovery.md learn from the groups."""
 
 import os
+import pathlib
 import time
+import urllib.error
+import urllib.request
+
+import pytest
 
 import bench
 from by_hand import Cluster
+from processes import SERVER, Program, wait_for
+from resp import Connection
+
+
+def has_logged(nodes, text):
+  return any(text in pathlib.Path(f"{node.name}.log").read_text(encoding="utf-8") for node in nodes)
+
+
+def readiness(node):
+  try:
+    with urllib.request.urlopen(f"http://127.0.0.1:{node.http}/readyz", timeout=10) as answer:
+      return answer.read().decode()
+  except urllib.error.HTTPError as error:
+    return error.read().decode()
 
 
 def test_controllers_are_rebuilt_from_the_groups(ports, size):
@@ -27,6 +46,7 @@ def test_controllers_are_rebuilt_from_the_groups(ports, size):
     cli.wait_for(
       "'shardkv-server init --rebuild'", "join", f"1={cluster.members(1)}", succeeds=False)
     cluster.cli.wait_for("not the controllers that the group", "status", "--check", succeeds=False)
+    assert any("lack the configurations" in readiness(node) for node in cluster.groups[0])
 
     replace_controllers("--rebuild")
     cli.wait_for("", "status", "--check")
@@ -34,6 +54,55 @@ def test_controllers_are_rebuilt_from_the_groups(ports, size):
     cli("policy", "weighted", "--wait")
     assert not lines - set(cli("export").splitlines())
     clients.finish()
+
+
+@pytest.mark.parametrize("restarts", [False, True], ids=["same leader", "new leader"])
+def test_rebuilt_controllers_keep_the_settings_that_groups_know(ports, restarts):
+  with Cluster(ports) as cluster:
+    cli, (controller,), (replica,) = cluster.patient, *cluster.groups
+    cluster.join()
+    cli("balance", "load")
+    cli("move-rate", "7MiB")
+    cli("eviction", "volatile-ttl", "--database", 3)
+    cli("eviction", "allkeys-lfu")
+    policies = cli("eviction")
+    wait_for(lambda: b"allkeys-lfu" in Connection(("127.0.0.1", replica.redis)).ask("INFO").content,
+             30, "the group has no policy")
+    controller.lose()
+    os.remove(f"{controller.name}.log")
+    if restarts:
+      replica.program.kill()
+      replica.start()
+    cluster.create(0, "--rebuild")
+    cli.wait_for("", "status", "--check")
+    assert cli("eviction") == policies
+    for text in ("by the load of the groups", f"at most {7 << 20} bytes"):
+      assert has_logged([controller], text) != restarts
+
+
+def test_controllers_that_were_emptied_at_different_times_tell_the_way_out(ports):
+  with Cluster(ports, replicas=3) as cluster:
+    cli, controllers = cluster.patient, cluster.groups[0]
+
+    def empty(nodes):
+      for node in nodes:
+        node.lose()
+      for node in nodes:
+        node.program = Program(
+          f"{node.name}.log", *SERVER.words, "run", "--create", "--data", node.name, "-c",
+          f"{node.name}.toml", "--cluster=shop", "--group=0", "--members", cluster.members(0),
+          "--self", node.address)
+
+    cluster.join()
+    cli("put", "greeting", "hello")
+    empty(controllers[:1])
+    wait_for(lambda: has_logged(controllers, "this replica replaces"), 60, "it took no new id")
+    empty(controllers[1:])
+    for node in controllers:
+      wait_for(lambda node=node: has_logged([node], "empty all folders"), 60, "no advice")
+    empty(controllers)
+    cli.wait_for("", "status", "--check")
+    assert cli("get", "greeting").strip() == "hello"
 
 
 def test_a_cluster_that_is_made_again_keeps_and_restores_the_backups_of_its_name(ports):
