@@ -160,7 +160,10 @@ extension RedisPort {
   mutating func follow(_ step: Step, of client: RedisClient) {
     client.parser.limits = settings.requestLimits(isLoggedIn: client.session.isAuthenticated)
     if step.closes { client.state.isClosing = true }
-    if client.session.wrongPasswords > client.wrongPasswords { countPasswords(of: client) }
+    if client.session.wrongPasswords > client.wrongPasswords {
+      let (limit, time): (Int, UInt64) = (settings.wrongPasswordsMax, now.monotonic)
+      events += wrongPasswords.note(of: client, limit: limit, now: time)
+    }
     execute(step.effects, of: client)
   }
 
@@ -170,24 +173,6 @@ extension RedisPort {
       LogEvent(
         .info, "\(words), asked by \(client.session.login?.text ?? "") at \(client.from)",
         audit: .administration))
-  }
-
-  /// Guessing passwords needs a new connection for every few attempts, and is visible in the log.
-  private mutating func countPasswords(of client: RedisClient) {
-    client.wrongPasswords = client.session.wrongPasswords
-    if let omitted = wrongPasswords.admit(at: now.monotonic) {
-      events.append(
-        LogEvent(
-          .warning, "Redis client \(client.from) sent a wrong password\(omitted)", audit: .refusal))
-    }
-    guard client.wrongPasswords >= settings.wrongPasswordsMax, !client.state.isClosing else {
-      return
-    }
-    client.state.isClosing = true
-    events.append(
-      LogEvent(
-        .warning, "Redis client \(client.from) sent \(client.wrongPasswords) wrong passwords",
-        audit: .refusal))
   }
 
   private mutating func add(

@@ -121,7 +121,7 @@ package struct RedisPort: Sendable {
   package internal(set) var counters = RedisCounters()
 
   var events: [LogEvent] = []
-  var wrongPasswords = RareLine()
+  var wrongPasswords: WrongPasswords = WrongPasswords(of: "Redis client")
   private var slowClients = RareLine()
   /// Messages from transactions and scripts that other nodes must get.
   var outgoing: [ChannelMessage] = []
@@ -185,13 +185,7 @@ package struct RedisPort: Sendable {
     clients.limits = settings.clients
     guard server.settings.accounts != settings.accounts else { return }
     server.settings.accounts = settings.accounts
-    var strangers: [ConnectionID] = []
-    clients.forEach { client in
-      if !client.session.follow(settings.accounts) { strangers.append(client.connection) }
-    }
-    for connection in strangers {
-      if let client = clients.take(connection) { close(client, "its user may no longer log in") }
-    }
+    for (client, reason) in clients.follow(settings.accounts) { close(client, reason) }
   }
 
   /// Call this once at the beginning of each turn.
@@ -328,10 +322,7 @@ package struct RedisPort: Sendable {
 
   private mutating func receive(_ bytes: [UInt8], of client: RedisClient) {
     counters.bytesIn += Int64(bytes.count)
-    // Otherwise the client would wait for the answer to a line that never ends.
-    if client.state.bytesReceived == UInt64(bytes.count), bytes.starts(with: [22, 3]) {
-      return close(client, "it tried to use TLS, which this port does not support")
-    }
+    if let reason = client.objection(to: bytes) { return close(client, reason) }
     client.parser.append(bytes)
     // Bytes that wait behind other work are handled when that is done.
     if client.pipeline.isIdle { clients.enqueue(client) }

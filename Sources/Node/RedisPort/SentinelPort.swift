@@ -26,7 +26,7 @@ package struct SentinelPort: Sendable {
   private var announcements: SentinelAnnouncements = SentinelAnnouncements()
   private var lastID: Int64 = 0
   private var events: [LogEvent] = []
-  private var wrongPasswords: RareLine = RareLine()
+  private var wrongPasswords: WrongPasswords = WrongPasswords(of: "Sentinel client")
   /// Whether it has clients or output. The other calls of a turn are only needed then.
   package private(set) var isActive: Bool = false
 
@@ -63,11 +63,7 @@ package struct SentinelPort: Sendable {
   package mutating func change(_ settings: RedisSettings) {
     (self.settings, clients.limits) = (settings, settings.clients)
     server.settings.accounts = settings.accounts
-    var strangers: [ConnectionID] = []
-    clients.forEach { if !$0.session.follow(settings.accounts) { strangers.append($0.connection) } }
-    for connection in strangers {
-      if let client = clients.take(connection) { close(client, "its user may no longer log in") }
-    }
+    for (client, reason) in clients.follow(settings.accounts) { close(client, reason) }
   }
 
   /// Takes an event of a client's connection.
@@ -77,9 +73,7 @@ package struct SentinelPort: Sendable {
     case .accepted(let connection, let from):
       accept(ClientState(connection, from: from, openedAt: now))
     case .received(let client, let bytes):
-      if client.state.bytesReceived == UInt64(bytes.count), bytes.starts(with: [22, 3]) {
-        return close(client, "it tried to use TLS, which this port does not support")
-      }
+      if let reason = client.objection(to: bytes) { return close(client, reason) }
       client.parser.append(bytes)
       if clients.isFlooded(by: client) { return close(client, "requests use too much memory") }
       clients.enqueue(client)
@@ -167,11 +161,8 @@ package struct SentinelPort: Sendable {
   private mutating func followLogin(of client: RedisClient) {
     if client.isLoggedIn { client.parser.limits = Self.requestLimits }
     guard client.session.wrongPasswords > client.wrongPasswords else { return }
-    client.wrongPasswords = client.session.wrongPasswords
-    if client.wrongPasswords >= settings.wrongPasswordsMax { client.state.isClosing = true }
-    guard let omitted = wrongPasswords.admit(at: server.replica.now.monotonic) else { return }
-    let text: String = "Sentinel client \(client.from) sent a wrong password\(omitted)"
-    events.append(LogEvent(.warning, text, audit: .refusal))
+    let now: UInt64 = server.replica.now.monotonic
+    events += wrongPasswords.note(of: client, limit: settings.wrongPasswordsMax, now: now)
   }
 
   private mutating func settle(_ client: RedisClient, _ now: UInt64) {
