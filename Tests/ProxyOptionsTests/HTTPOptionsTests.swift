@@ -199,6 +199,12 @@ struct HTTPOptionsTests {
     #expect(workers.limits.clientReuse.requestsMax == 7)
   }
 
+  @Test(arguments: [("__Host-at", true), ("__secure-at", true), ("at", nil)])
+  func cookiesWithAPrefixAreSecure(name: String, isSecure: Bool?) throws {
+    let given = try proxy.given("backends = [\"a:1\"]\n[proxy]\nsticky-cookie = \"\(name)\"")
+    #expect(given.workers.pools.map(\.stickyCookie?.isSecure) == [isSecure])
+  }
+
   @Test(arguments: [
     (["--sticky-cookie", "a; Secure"], "write only a name"),
     (

@@ -66,6 +66,8 @@ class Settings:
   hashed_argument: str | None = None
   # Backends report their weights at each check: in X-Weight, or as HAProxy's agent at /agent.
   reports_weights: bool = False
+  # The numbers of the backends with weight 0; not for nginx.
+  weightless: tuple[int, ...] = ()
 
 
 class Proxy:
@@ -74,20 +76,41 @@ class Proxy:
   def __init__(
     self, kind: str, settings: Settings, port: int, backends: list[int], program: str | None = None
   ) -> None:
-    self.kind, self.port = kind, port
+    self.kind, self.port, self.program = kind, port, program
     # Who has taken its place; nobody's child.
     self.successor: int | None = None
     self.folder = tempfile.mkdtemp(prefix="shardkv-proxy-")
-    path = os.path.join(self.folder, "proxy.conf")
-    text, *arguments = {NGINX: nginx, HAPROXY: haproxy, OURS: ours}[kind](
-      settings, port, backends, self.folder)
-    with open(path, "w", encoding="ascii") as file:
-      file.write(text)
-    command = [find(kind, program), *(path if one == "FILE" else one for one in arguments)]
-    with open(os.path.join(self.folder, "output"), "wb") as output:
-      self.process = subprocess.Popen(
-        command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, cwd=self.folder)
+    # HAProxy's processes from before a reload.
+    self.earlier: list[subprocess.Popen[bytes]] = []
+    self.process = self._start(self._save(settings, backends))
     self._wait()
+
+  def _save(self, settings: Settings, backends: list[int]) -> list[str]:
+    """Writes the configuration; gives the command that uses it."""
+    path = os.path.join(self.folder, "proxy.conf")
+    text, *arguments = {NGINX: nginx, HAPROXY: haproxy, OURS: ours}[self.kind](
+      settings, self.port, backends, self.folder)
+    with open(f"{path}.new", "w", encoding="ascii") as file:
+      file.write(text)
+    os.replace(f"{path}.new", path)
+    return [find(self.kind, self.program), *(path if one == "FILE" else one for one in arguments)]
+
+  def _start(self, command: list[str]) -> subprocess.Popen[bytes]:
+    with open(os.path.join(self.folder, "output"), "ab") as output:
+      return subprocess.Popen(
+        command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, cwd=self.folder)
+
+  def reload(self, settings: Settings, backends: list[int]) -> None:
+    """Gives ours or HAProxy new settings, and waits until new clients get these."""
+    sign = "Proxy clients stopped" if self.kind == HAPROXY else " is now "
+    before, command = self.output().count(sign), self._save(settings, backends)
+    if self.kind == HAPROXY:
+      self.earlier.append(self.process)
+      self.process = self._start([*command, "-sf", str(self.process.pid)])
+    else:
+      self.process.send_signal(signal.SIGHUP)
+    wait_for(lambda: self.output().count(sign) > before, START_SECONDS,
+             lambda: f"the new settings were not taken: {self.output()[-600:]}")
 
   def _wait(self) -> None:
     deadline = time.monotonic() + START_SECONDS
@@ -134,6 +157,9 @@ class Proxy:
     if self.successor is not None:
       with contextlib.suppress(ProcessLookupError):
         os.kill(self.successor, signal.SIGKILL)
+    for process in self.earlier:
+      process.kill()
+      process.wait()
     self.process.terminate()
     try:
       self.process.wait(2)
@@ -234,6 +260,8 @@ http {{
 def haproxy(settings: Settings, port: int, backends: list[int], _folder: str) -> tuple[str, ...]:
   def server(number: int, port: int) -> str:
     words = f"  server b{number} 127.0.0.1:{port} maxconn {settings.backend_requests_max}"
+    if number in settings.weightless:
+      words += " weight 0"
     if settings.sticky_cookie:
       words += f" cookie b{number}"
     if settings.reports_weights:
@@ -296,7 +324,8 @@ def ours(settings: Settings, port: int, backends: list[int], _folder: str) -> tu
   fail = {"fail-timeout": milliseconds(settings.fail_timeout, 10),
           "max-connections": settings.backend_requests_max}
   addresses = [*(f"127.0.0.1:{one}" for one in backends), *settings.names]
-  pools = [{"address": one} | fail for one in addresses]
+  pools = [{"address": one, "weight": 0 if number in settings.weightless else None} | fail
+           for number, one in enumerate(addresses)]
   text = [
     *section("[server]", server),
     *section("[proxy]", {

@@ -67,6 +67,18 @@ def test_503_when_the_time_in_the_queue_is_over(stage):
   stage.expect_no_request()
 
 
+@case(Settings(backend_requests_max=1), nginx=False, haproxy=True, in_pieces=False)
+def test_waiting_requests_are_served_when_their_pool_is_renamed(stage):
+  first, wire = stage.ask(request())
+  waiting = [stage.send(request()) for _ in range(3)]
+  stage.expect_no_request(0.3)
+  stage.proxy.reload(Settings(routes=(("/", 0),)), stage.ports)
+  stage.finish(first, wire)
+  for _ in waiting:
+    stage.request()[0].send(OK)
+  assert [stage.response(client).status for client in waiting] == [200] * 3
+
+
 RETRIES = Settings(retries_on=(502, 503, 504))
 
 
@@ -115,6 +127,12 @@ def test_a_route_has_its_own_body_limit(stage):
   stage.refuse(request(POST, "Content-Length: 11", body=b"a" * 11), 413)
 
 
+@case(Settings(body_bytes_max=0), in_pieces=False)
+def test_a_body_limit_of_0_is_none(stage):
+  seen, _ = stage.exchange(request(POST, "Content-Length: 20000", body=b"a" * 20_000))
+  assert len(seen.body) == 20_000
+
+
 @case(Settings(backend_reuse=(2, 3600)))
 def test_requests_on_a_backend_connection_are_limited(stage):
   wires = [stage.keep() for _ in range(5)]
@@ -150,24 +168,33 @@ def test_the_age_of_a_client_connection_is_limited(stage):
   last_of_client(stage, pause=1.1)
 
 
+def visit(stage: Stage, pair: str) -> tuple[int | None, str]:
+  """The backend, and the cookie that is set. Its values differ from proxy to proxy."""
+  client = stage.send(get("/", f"Cookie: a=1; {pair}"))
+  wire = stage.backend()
+  wire.request()
+  wire.send(response("Content-Length: 0", "Connection: close"))
+  wire.close()
+  return wire.number, (stage.response(client).value("Set-Cookie") or "").split(";")[0]
+
+
 @case(Settings(sticky_cookie="at"), backends=3, nginx=False, haproxy=True)
 def test_a_cookie_keeps_a_client_at_its_backend_while_that_works(stage):
-  def visit(pair: str) -> tuple[int | None, str]:
-    """The backend, and the cookie that is set. Its values differ from proxy to proxy."""
-    client = stage.send(get("/", f"Cookie: a=1; {pair}"))
-    wire = stage.backend()
-    wire.request()
-    wire.send(response("Content-Length: 0", "Connection: close"))
-    wire.close()
-    return wire.number, (stage.response(client).value("Set-Cookie") or "").split(";")[0]
-
-  homes = dict(visit("at=unknown") for _ in range(3))
+  homes = dict(visit(stage, "at=unknown") for _ in range(3))
   assert len(set(homes.values())) == 3
   for number, pair in homes.items():
-    assert {visit(pair) for _ in range(3)} == {(number, "")}
+    assert {visit(stage, pair) for _ in range(3)} == {(number, "")}
   stage.doors.pop().close()
-  number, pair = visit(homes[2])
+  number, pair = visit(stage, homes[2])
   assert pair == homes[number]
+
+
+@case(Settings(sticky_cookie="at"), backends=2, nginx=False, haproxy=True, in_pieces=False)
+def test_weight_0_keeps_the_present_visitors_and_takes_no_new_ones(stage):
+  homes = dict(visit(stage, "b=2") for _ in range(2))
+  stage.proxy.reload(Settings(sticky_cookie="at", weightless=(0,)), stage.ports)
+  assert {visit(stage, "b=2") for _ in range(4)} == {(1, homes[1])}
+  assert {visit(stage, homes[0]) for _ in range(4)} == {(0, "")}
 
 
 @case(Settings(sticky_cookie="at", first_byte_timeout=1), backends=2, nginx=False, haproxy=True,
