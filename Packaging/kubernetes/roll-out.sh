@@ -45,6 +45,10 @@ advance() {
 {.spec.selector.matchLabels.group},{.spec.replicas},{.metadata.generation},{.status.observedGeneration},\
 {.status.updateRevision}")
   IFS=, read -r namespace group replicas generation observed newest <<<"$state"
+  if ((replicas == 0)); then
+    echo "roll-out.sh: $1 is scaled to 0 replicas: scale it up, or delete it" >&2
+    exit 1
+  fi
   if [[ $generation != "$observed" ]]; then return; fi
 
   local pods name uid revision is_ready deleted ready=0 down='' old_ready=() old_down=()

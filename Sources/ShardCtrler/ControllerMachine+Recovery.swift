@@ -13,15 +13,16 @@ extension ControllerMachine {
   /// The next command that restores later configurations from the groups; `nil`: all are restored.
   ///
   /// - Parameters:
-  ///   - known: the newest configuration of each group, in any order.
+  ///   - answers: the newest configuration of each group that has answered.
   ///   - level: the feature level of the controllers.
   ///   - nonce: for a session that is used only once.
   package func restoring(
-    _ known: [Configuration], level: FeatureLevel, nonce: UInt64
+    _ answers: [GroupID: Configuration], level: FeatureLevel, nonce: UInt64
   ) -> Command? {
+    let known: [Configuration] = answers.sorted { $0.key < $1.key }.map(\.value)
     guard let newest = known.max(by: { $0.number < $1.number }), isNews(newest) else { return nil }
     let id = WriteID(session: issueSession(nonce: nonce), sequence: 1, firstUnanswered: 1)
-    let goals: [PlacementGoal] = known.filter { $0.number == newest.number }.map(\.goal)
+    let goals: [PlacementGoal] = newest.groupIDs.map { answers[$0]?.goal ?? PlacementGoal() }
     if let command = restoringSettings(of: goals, id, level) { return command }
     let later = known.filter { $0.number > current.number }.min { $0.number < $1.number }
     var next = later.map { $0.number == current.number.next ? $0 : step(towards: $0) } ?? newest
@@ -40,15 +41,18 @@ extension ControllerMachine {
     return level.tracksServedGroups ? .restore(id, next) : .change(id, next)
   }
 
-  /// The next command that gives controllers without any configuration a setting of these goals.
+  /// The next command that gives controllers without any configuration a setting of the members.
   /// Settings come first, because groups follow the policies as soon as they get their own
   /// configuration again. A goal may lack what its group's leader has not heard.
   private func restoringSettings(
     of goals: [PlacementGoal], _ id: WriteID, _ level: FeatureLevel
   ) -> Command? {
     guard current.number == .zero else { return nil }
-    for (database, policy) in goals.flatMap({ $0.eviction.sorted { $0.key < $1.key } })
-    where current.goal.eviction[database] == nil && policy.level <= level {
+    // Policies have no age. A member that differs or is silent may know that the keys must be kept.
+    for (database, policy) in goals.first?.eviction.sorted(by: { $0.key < $1.key }) ?? []
+    where current.goal.eviction[database] == nil && policy.level <= level
+      && goals.allSatisfy({ $0.eviction[database] == policy })
+    {
       return .eviction(id, .zero, database: database, policy)
     }
     guard level >= .loadBalancing else { return nil }

@@ -18,6 +18,8 @@ spec:
     - name: recover
       image: shardkv:0.3
       args: [recover, --data=/data/node, --yes]
+      envFrom:
+        - configMapRef: { name: shardkv }
       resources:
         requests: { cpu: 500m, memory: 1Gi }
         limits: { memory: 1Gi } # As much as the replica has.
@@ -27,6 +29,9 @@ spec:
         capabilities: { drop: [ALL] }
       volumeMounts:
         - { name: data, mountPath: /data }
+        - { name: passwords, mountPath: /run/secrets/shardkv, readOnly: true }
   volumes:
     - name: data
       persistentVolumeClaim: { claimName: data-REPLICA }
+    - name: passwords
+      secret: { secretName: shardkv, defaultMode: 0440 }

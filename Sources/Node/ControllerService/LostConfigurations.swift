@@ -206,8 +206,7 @@ struct LostConfigurations: Sendable {
     }
     tries += 1
     if tries <= Self.triesMax,
-      let command = machine.restoring(
-        known.sorted { $0.key < $1.key }.map(\.value), level: level, nonce: leader.nonce)
+      let command = machine.restoring(known, level: level, nonce: leader.nonce)
     {
       switch command {
       case .change, .restore: tries = 0
@@ -252,6 +251,13 @@ struct LostConfigurations: Sendable {
         first == last
           ? "no group knows a configuration after \(first)"
           : "restored configurations \(first.next) to \(last) from the groups"))
+    let caches: Set<Int> = first == .zero ? Set(known.values.flatMap(\.goal.eviction.keys)) : []
+    for database in caches.sorted() where machine.current.goal.eviction[database] == nil {
+      findings.append(
+        .warning(
+          "database \(database) keeps all keys, because only some groups have reported the same "
+            + "eviction policy. If it is a cache, set the policy with 'shardkv-cli eviction'"))
+    }
     if !silent.isEmpty {
       let names = silent.map { "\($0)" }.joined(separator: ", ")
       findings.append(

@@ -24,7 +24,8 @@ package struct TarContents {
     while true {
       let block = try read(offset, Tar.blockBytes)
       guard block.count == Tar.blockBytes else {
-        throw BackupFault(archive, at: offset + block.count, "the archive is cut off")
+        throw BackupFault(
+          archive, at: offset + block.count, "the archive is \(size == 0 ? "empty" : "cut off")")
       }
       if block.allSatisfy({ $0 == 0 }) { return }
       guard var head = TarHead(block) else {

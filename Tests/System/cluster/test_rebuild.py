@@ -1,6 +1,7 @@
 """All controllers are lost for good while clients write. New ones that are made like the first ones
 are refused; those of docs/guides/disaster-recovery.md learn from the groups."""
 
+import contextlib
 import os
 import pathlib
 import time
@@ -11,12 +12,20 @@ import pytest
 
 import bench
 from by_hand import Cluster
-from processes import SERVER, Program, wait_for
+from processes import SERVER, Program, is_listening, wait_for
 from resp import Connection
 
 
 def has_logged(nodes, text):
   return any(text in pathlib.Path(f"{node.name}.log").read_text(encoding="utf-8") for node in nodes)
+
+
+def wait_for_policy(node, name):
+  def has_it():
+    with contextlib.closing(Connection(("127.0.0.1", node.redis))) as connection:
+      return f"maxmemory_policy:{name}".encode() in connection.ask("INFO").content
+
+  wait_for(lambda: is_listening(node.redis) and has_it(), 30, f"{node.name} does not have {name}")
 
 
 def readiness(node):
@@ -66,8 +75,7 @@ def test_rebuilt_controllers_keep_the_settings_that_groups_know(ports, restarts)
     cli("eviction", "volatile-ttl", "--database", 3)
     cli("eviction", "allkeys-lfu")
     policies = cli("eviction")
-    wait_for(lambda: b"allkeys-lfu" in Connection(("127.0.0.1", replica.redis)).ask("INFO").content,
-             30, "the group has no policy")
+    wait_for_policy(replica, "allkeys-lfu")
     controller.lose()
     os.remove(f"{controller.name}.log")
     if restarts:
@@ -78,6 +86,32 @@ def test_rebuilt_controllers_keep_the_settings_that_groups_know(ports, restarts)
     assert cli("eviction") == policies
     for text in ("by the load of the groups", f"at most {7 << 20} bytes"):
       assert has_logged([controller], text) != restarts
+
+
+@pytest.mark.parametrize("stale", [1, 2])
+@pytest.mark.parametrize("is_other_down", [False, True], ids=["differs", "silent"])
+def test_a_rebuild_does_not_bring_back_a_policy_that_was_removed(ports, stale, is_other_down):
+  with Cluster(ports, groups=2) as cluster:
+    cli, (controller,) = cluster.patient, cluster.groups[0]
+    (old,), (other,) = cluster.groups[stale], cluster.groups[3 - stale]
+    cluster.join()
+    cli("eviction", "allkeys-lru")
+    wait_for_policy(old, "allkeys-lru")
+    old.program.kill()
+    cli("eviction", "noeviction")
+    wait_for_policy(other, "noeviction")
+    controller.lose()
+    old.start()
+    if is_other_down:
+      other.program.kill()
+    cluster.create(0, "--rebuild")
+    wait_for(lambda: has_logged([controller], "database 0 keeps all keys"), 60, "no warning")
+    if is_other_down:
+      other.start()
+    for node in (old, other):
+      wait_for_policy(node, "noeviction")
+    cli.expect(0, "All databases keep all keys", "eviction")
+    cli.wait_for("", "status", "--check")
 
 
 def test_controllers_that_were_emptied_at_different_times_tell_the_way_out(ports):

@@ -4,6 +4,7 @@ folder of all containers is that of one image. It needs a network and mounts of 
 
 import base64
 import collections.abc
+import contextlib
 import http.client
 import json
 import os
@@ -252,8 +253,9 @@ class Pod:
     subprocess.run(["ip", "link", "add", f"pod{self.kubelet.number()}", "master", "pods", "up",
                     "type", "veth", "peer", "name", "eth0", "netns", str(process.pid)], check=True)
     process.stdin.close()
-    wait_for(lambda: process.poll() is not None or os.readlink(
-      f"/proc/{process.pid}/root") != "/", PATIENCE, "no root folder")
+    # A container may end at once.
+    with contextlib.suppress(FileNotFoundError):
+      wait_for(lambda: os.readlink(f"/proc/{process.pid}/root") != "/", PATIENCE, "no root folder")
     pathlib.Path(self.kubelet.folder, "enter", self.name).write_text(
       f'exec nsenter --target={process.pid} --net --mount {shlex.join(enter)} "$@"')
     return process

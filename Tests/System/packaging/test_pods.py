@@ -136,7 +136,10 @@ def lose_nothing(kubelet: Kubelet) -> None:
 def recover_from_one_replica(group: str) -> None:
   names = {"g1": group} | ({"add 1": "add 0", "+6379": ""} if group == "c" else {})
   shell(commands("pvc data-shardkv-g1-1", **{"g1-1": group + "-{1,2}"}))
-  assert "Kept: everything" in follow("tasks/recover.yaml", **names)
+  stop, start = commands("tasks/recover.yaml", **names).rstrip().rsplit("\n", 1)
+  shell.expect(0, "Kept: everything", stop)
+  shell.expect(1, "scaled to 0", "./roll-out.sh")
+  shell(start)
   for number in (1, 2):
     said = kubectl.wait_for("'shardkv-cli group add' makes", "logs", f"shardkv-{group}-{number}")
     identity = re.findall(r"makes replica (\w+)", said)[-1]
