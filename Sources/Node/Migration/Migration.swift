@@ -143,7 +143,8 @@ package struct Migration: Sendable {
       registration.beginTerm(now: now)
     }
     var operations: [(BackgroundRequest.Key, ClerkOperation)] = []
-    if !isBehind, let request = registration.request(leader) {
+    // Controllers that replace lost ones cannot tell a group what it missed before they have asked.
+    if !isBehind || registration.areControllersEmpty, let request = registration.request(leader) {
       operations.append((.registration, request))
     }
     let pause = Int(settings.pollMilliseconds * nanosecondsPerMillisecond)

@@ -20,12 +20,14 @@ def has_logged(nodes, text):
   return any(text in pathlib.Path(f"{node.name}.log").read_text(encoding="utf-8") for node in nodes)
 
 
-def wait_for_policy(node, name):
-  def has_it():
-    with contextlib.closing(Connection(("127.0.0.1", node.redis))) as connection:
-      return f"maxmemory_policy:{name}".encode() in connection.ask("INFO").content
+def information(node):
+  with contextlib.closing(Connection(("127.0.0.1", node.redis))) as connection:
+    return connection.ask("INFO").content
 
-  wait_for(lambda: is_listening(node.redis) and has_it(), 30, f"{node.name} does not have {name}")
+
+def wait_for_policy(node, name):
+  wait_for(lambda: is_listening(node.redis) and f"policy:{name}".encode() in information(node), 30,
+           f"{node.name} does not have {name}")
 
 
 def readiness(node):
@@ -112,6 +114,23 @@ def test_a_rebuild_does_not_bring_back_a_policy_that_was_removed(ports, stale, i
       wait_for_policy(node, "noeviction")
     cli.expect(0, "All databases keep all keys", "eviction")
     cli.wait_for("", "status", "--check")
+
+
+def test_controllers_are_rebuilt_from_a_group_that_was_recovered_from_one_replica(ports):
+  with Cluster(ports, replicas=3) as cluster:
+    cli, (survivor, *others) = cluster.patient, cluster.groups[1]
+    cluster.join()
+    cli("put", "greeting", "hello")
+    wait_for(lambda: b"db0:keys=1" in information(survivor), 30, "the replica lacks the key")
+    for node in cluster.groups[0] + others:
+      node.lose()
+    survivor.program.kill()
+    cluster.create(0, "--rebuild")
+    SERVER("recover", "--data", survivor.name, "--yes")
+    survivor.start()
+    assert cli("get", "greeting").strip() == "hello"
+    cli("put", "after", "loss")
+    cluster.nodes = [*cluster.groups[0], survivor]
 
 
 def test_controllers_that_were_emptied_at_different_times_tell_the_way_out(ports):
