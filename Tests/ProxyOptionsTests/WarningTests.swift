@@ -28,6 +28,7 @@ struct WarningTests {
     (file(proxy: "hash-key = 'target'"), "hash-key has no effect"),
     (file(proxy: "balance = 'random'", pool: "hash-key = 'target'"), "hash-key has no effect"),
     (file(proxy: "hash-key = 'target'", pool: "balance = 'hash'"), ""),
+    (file(pool: "balance = 'hash'\nhash-key = 'header:X User'"), "not a valid name"),
     (file(path: "/b/*"), "not a wildcard"), (file(path: "/a%20b"), "after decoding"),
     (file(proxy: "sticky-cookie = 'at'", pool: "sticky-cookie = 'at'"), "both set the cookie"),
     (file(proxy: "sticky-cookie = 'at'"), ""), (file() + "\nhost = '*.'", "not a host name"),

@@ -134,6 +134,11 @@ package enum PoolReader {
         source.origin(of: "hash-key"),
         "hash-key '\(typed)': write address, target, query:NAME, header:NAME or cookie:NAME")
     }
+    switch key {
+    case .header(let name) where !isToken(name), .cookie(let name) where !isToken(name):
+      reading.warn(source.origin(of: "hash-key"), "hash-key: '\(name)' is not a valid name")
+    default: break
+    }
     switch settings["balance"] {
     case "round-robin": return .roundRobin
     case "least-connections": return .leastConnections
