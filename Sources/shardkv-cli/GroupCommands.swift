@@ -27,7 +27,7 @@ extension App {
       return try transfer(party, to: rest.first)
     case "add":
       try need(1...1, "GID ID=HOST:PORT[+REDISPORT]")
-      return try reach(.add(try Self.replica(rest[0])), party)
+      return try reach(.add(try newcomer(rest[0], party)), party)
     case "remove":
       try need(1...1, "GID REPLICA")
       guard let replica = try named(rest[0], try party.roster()) else {
@@ -37,7 +37,7 @@ extension App {
     case "replace":
       try need(2...2, "GID OLD NEW=HOST:PORT[+REDISPORT]")
       let old = try named(rest[0], try party.roster())
-      return try reach(.replace(old, with: try Self.replica(rest[1])), party)
+      return try reach(.replace(old, with: try newcomer(rest[1], party)), party)
     default:
       throw Failure(
         .usage, "'\(verb)' is not an action: use members, add, remove, replace or transfer")
@@ -51,6 +51,18 @@ extension App {
       throw Failure(.usage, "'\(text)' is neither a replica's id (16 hex digits) nor HOST:PORT")
     }
     return roster.replica(named: address)
+  }
+
+  /// Parses a replica that is to be added, and checks it against what runs at its address.
+  private func newcomer(_ text: String, _ party: GroupParty) throws(Failure) -> ReplicaAddress {
+    let new: ReplicaAddress = try Self.replica(text)
+    // Without a leader the change itself waits, and for longer.
+    guard let members = try? party.look().leader.replicas else { return new }
+    for (_, status) in clients.statuses(of: [new.peer], timeout: min(timeout, 1_500_000_000))
+    where status.replica != new.id && !members.contains(where: { $0.id == status.replica }) {
+      throw Failure(.no, "the replica at \(new.peer) has the id \(status.replica), not \(new.id)")
+    }
+    return new
   }
 
   static func replica(_ text: String) throws(Failure) -> ReplicaAddress {

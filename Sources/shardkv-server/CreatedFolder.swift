@@ -64,16 +64,7 @@ private func askControllers(
   _ log: EventLog
 ) throws -> Bool? {
   if identity.group == .none || settings.controllers.isEmpty { return false }
-  var clerkSettings = ClerkSettings()
-  clerkSettings.credentials = settings.access.credentials
-  var certificates: ClientCertificates?
-  if given["tls-cert"] != nil, given["tls-mode"] != "allow" {
-    certificates = try ClientCertificates(
-      KVClient.TLS(
-        authorities: given["tls-ca"], certificate: given["tls-cert"], key: given["tls-key"]))
-  }
-  let loop = ClerkLoop(
-    endpoints: settings.controllers, settings: clerkSettings, certificates: certificates)
+  let loop: ClerkLoop = try ClerkLoop(asNodeWith: given, settings, to: settings.controllers)
   loop.catchSignals([SIGTERM, SIGINT])
   var line = RareLine()
   while true {

@@ -69,13 +69,22 @@ private func relocate(
     return false
   }
   let now = given.withPorts(of: before)
-  if recovery.present(before) == now { return false }
+  let present: ReplicaAddress = recovery.present(before)
+  if present == now { return false }
   let known = recovery.membership?.incarnation(of: replica) ?? .unknown
   var relocation = Relocation(
     incarnation: recovery.identity.incarnation,
     moved: [Relocation.Move(before: before.peer, now: now)])
   // A replica that is its whole group has no other to confirm its identity.
   if recovery.membership?.voters != [replica], known != .unknown {
+    // The others would take the new incarnation at the old address for a lost folder.
+    guard now.peer != before.peer || present.peer != before.peer else {
+      throw Failure(
+        .configuration,
+        "--advertise cannot change only the Redis port of a replica that has others in its group, "
+          + "and nothing was changed. Change the port for nodes, too, or stop all replicas and run "
+          + "'shardkv-server move'")
+    }
     guard recovery.membership?.level.allowsRelocation == true else {
       throw Failure(
         .configuration,

@@ -63,6 +63,7 @@ let options = CommandLineTable(
           given up and the data that may be missing, and asks for confirmation. Then start the
           replica and add new ones as usual. Replicas that were given up can never return: delete
           their folders. The command refuses if starting this replica could restore a majority.
+          To ask the other replicas, it needs the password and certificates of the node, if any.
         """),
     Command(
       "journal", operands: "inspect|verify DIR", count: 2...2,
@@ -102,11 +103,16 @@ private let moveFlags = [
     help: "New addresses of replicas. Replicas that are not listed keep their address."),
 ]
 
-private let recoverFlags = [
-  Flag("data", value: "DIR", help: "Data folder of a stopped replica."),
-  // A variable must not confirm the loss of replicas.
-  Flag("yes", variable: "", help: "Do not ask for confirmation."),
-]
+private let recoverFlags =
+  [
+    Flag("data", value: "DIR", help: "Data folder of a stopped replica."),
+    // A variable must not confirm the loss of replicas.
+    Flag("yes", variable: "", help: "Do not ask for confirmation."),
+    ServerSettings.fileFlag,
+  ]
+  + ServerSettings.runFlags.filter {
+    ["node-password-file", "tls-cert", "tls-key", "tls-ca", "tls-mode"].contains($0.name)
+  }
 
 private let lookFlags = [Flag("json", help: "Print a JSON document instead of text.")]
 

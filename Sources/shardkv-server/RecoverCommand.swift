@@ -7,6 +7,8 @@ import Glibc
 import Journal
 import KVClient
 import ReplicaRecovery
+import Services
+import Settings
 import ShardKVServer
 import ShardMap
 import Storage
@@ -19,7 +21,11 @@ func recover(_ command: ParsedCommand) throws {
   let identity = recovery.identity
   var check = SurvivorCheck(recovery)
   if let problem = check.problem { throw refusal(path, problem) }
-  for (replica, status) in try ask(check.replicas, path) { check.hear(status, from: replica) }
+  var source: SettingsSource = SettingsSource(command, ServerSettings.table)
+  let given: EffectiveSettings = try source.read()
+  let loop: ClerkLoop = try ClerkLoop(
+    asNodeWith: given, NodeSettings(given), to: check.replicas.map(\.peer))
+  for (replica, status) in try ask(check.replicas, loop, path) { check.hear(status, from: replica) }
   if let obstacle = check.obstacle { throw refusal(path, obstacle) }
   EventLog.put("\(path) is \(describe(identity)).\n", on: STDOUT_FILENO)
   EventLog.put(lines(check.consequences { EventLog.text(ofTime: $0) }), on: STDOUT_FILENO)
@@ -48,9 +54,8 @@ private func refusal(_ path: String, _ reason: String) -> Failure {
 /// Asks all addresses at once. Throws if a node runs but does not answer, because it may belong to
 /// a healthy majority.
 private func ask(
-  _ replicas: [ReplicaAddress], _ path: String
+  _ replicas: [ReplicaAddress], _ loop: ClerkLoop, _ path: String
 ) throws(Failure) -> [(ReplicaAddress, NodeStatus?)] {
-  let loop = ClerkLoop(endpoints: replicas.map(\.peer))
   var statuses: [ReplicaID: NodeStatus] = [:]
   let deadline = Loop.now().monotonic + 2_000 * nanosecondsPerMillisecond
   for replica in replicas where !replica.peer.isEmpty {
@@ -65,8 +70,8 @@ private func ask(
   if statuses.count < replicas.count, let reason = loop.turnedAway {
     throw refusal(
       path,
-      "another replica of the group runs, but does not report its state (\(reason)): start this "
-        + "replica, too, or stop the ones that you want to give up")
+      "another replica of the group runs, but does not report its state (\(reason)): give this "
+        + "command the node's settings with -c, or its password and certificates")
   }
   return replicas.map { ($0, statuses[$0.id]) }
 }

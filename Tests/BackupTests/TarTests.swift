@@ -61,6 +61,11 @@ struct TarTests {
     #expect(try archive.contents(Tar.end + [1, 2, 3]).files.count == 2)
   }
 
+  @Test func nothingIsCalledEmpty() {
+    let fault = #expect(throws: BackupFault.self) { try Archive().contents([]) }
+    #expect(fault?.description.contains("the archive is empty") == true)
+  }
+
   @Test func paddingFillsTheBlock() {
     #expect([0, 1, 511, 512, 513].map { Tar.padding(after: $0).count } == [0, 511, 1, 0, 511])
   }

@@ -35,8 +35,10 @@ struct CommandLinePageTests {
       page.heading(3, "\(table.program) \(command.name)")
       let operands = command.operands.isEmpty ? "" : "`\(command.name) \(command.operands)`: "
       page.paragraph(operands + command.summary)
-      describe(command.flags.filter { !$0.isSetting }, as: "Option", in: &page)
-      if command.flags.contains(where: \.isSetting) {
+      // A command that takes only a few settings lists them.
+      let takesAll = command.flags.count(where: \.isSetting) > 10
+      describe(command.flags.filter { !takesAll || !$0.isSetting }, as: "Option", in: &page)
+      if takesAll {
         page.paragraph("It also takes the [settings](settings.md) as options.")
       }
       page.preformatted(command.details)

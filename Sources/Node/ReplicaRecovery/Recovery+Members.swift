@@ -17,10 +17,15 @@ extension Recovery {
     return bound.isEmpty ? identity.members : bound
   }
 
-  /// The address of this replica.
+  /// The address of this replica. If it was added without its Redis port, it keeps the one with
+  /// which it was created.
   package var ownAddress: ReplicaAddress? {
-    boundAddresses.first { $0.id == identity.replica }.map(present)
-      ?? identity.members.first { $0.id == identity.replica }
+    let created: ReplicaAddress? = identity.members.first { $0.id == identity.replica }
+    guard var own = boundAddresses.first(where: { $0.id == identity.replica }).map(present) else {
+      return created
+    }
+    if own.redis.isEmpty, let created, created.peer == own.peer { own.redis = created.redis }
+    return own
   }
 
   /// The present address of a member that the group knows at this address.
