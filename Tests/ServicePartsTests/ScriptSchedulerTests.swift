@@ -3,6 +3,7 @@ import NodeParts
 import Raft
 import RedisCommands
 import ShardKV
+import ShardMap
 import Simulation
 import StoreRequests
 import Testing
@@ -61,6 +62,24 @@ struct ScriptSchedulerTests {
     scripts.complete(try runBatch().requester, .result(.elsewhere), now: 3 * second)
     let last = effects()
     #expect(first == [] && last == ["1 error"])
+  }
+
+  @Test(arguments: [true, false])
+  mutating func inACacheALargeScriptRunsAgainIfItsMemoryWasTaken(isCache: Bool) throws {
+    group = try Group(groups: 1)
+    try group.run("SET b 1")
+    if isCache { group.apply(ShardGroupMachine.encode(.follow([0: .allKeysLRU]))) }
+    let value = String(repeating: "x", count: 2_000_000)
+    try add("EVAL set,k1,a1 1 b \(value)", of: 1)
+    var runs = 0
+    while effects().isEmpty, runs < 10 {
+      var memory = MemoryAllowance()
+      (memory.limit, memory.requests.spare) = (128 << 20, 64 << 20)
+      scripts.measured(memory, now: 0)
+      scripts.complete(try runBatch().requester, .refused(.noRoom), now: 0)
+      runs += 1
+    }
+    #expect(runs == (isCache ? 6 : 1) && !scripts.isBusy)
   }
 
   @Test mutating func aScriptThatDoesNotEndRefusesWritesAndIsGivenUp() throws {

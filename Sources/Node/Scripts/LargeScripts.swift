@@ -8,6 +8,9 @@ struct LargeScripts: Sendable {
   /// An argument that is stored is in Lua, in the command, in the copy of the state and in the
   /// entry, and the entry needs three times its size.
   private static let copies: Int = 7
+  /// Other requests can take the free memory while a script runs. Then it runs again, so many times
+  /// at most.
+  static let retriesMax: Int = 5
 
   private var jobs: [ScriptScheduler.Job] = []
   private var memory: MemoryAllowance = MemoryAllowance()
@@ -29,6 +32,16 @@ struct LargeScripts: Sendable {
     guard isBehindOther || lacking(for: job) > 0 else { return false }
     (jobs, progressAt, lackingBytes) = ([job], now, isBehindOther ? 0 : lacking(for: job))
     return true
+  }
+
+  /// Lets the large jobs of a batch whose writes got no memory wait again, before all others.
+  /// - Returns: the other jobs of the batch.
+  mutating func takeBack(_ batch: [ScriptScheduler.Job], now: UInt64) -> [ScriptScheduler.Job] {
+    var again: [ScriptScheduler.Job] = batch.filter { $0.memoryRetries > 0 }
+    for place in again.indices { again[place].memoryRetries -= 1 }
+    jobs.insert(contentsOf: again, at: 0)
+    progressAt = now
+    return batch.filter { $0.memoryRetries == 0 }
   }
 
   /// Takes a measurement, and returns the job that may run now. One that has waited in vain also

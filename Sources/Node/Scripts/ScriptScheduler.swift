@@ -41,6 +41,8 @@ package struct ScriptScheduler: Sendable {
     package let request: StoreRequest
     /// When its writes were first refused.
     var refusedAt: UInt64?
+    /// How often it may still wait for memory and run again if its writes get none.
+    var memoryRetries: Int = 0
   }
 
   /// A batch that the thread has.
@@ -118,6 +120,7 @@ package struct ScriptScheduler: Sendable {
   package var lackingBytes: Int { large.lackingBytes }
   private var hasLargeJob: Bool {
     waiting.contains(where: \.isLarge) || running?.jobs.contains(where: \.isLarge) == true
+      || ran.contains { $0.jobs.contains(where: \.isLarge) }
       || unconfirmed.values.contains { $0.jobs.contains(where: \.isLarge) }
   }
 
@@ -146,13 +149,14 @@ package struct ScriptScheduler: Sendable {
     _ request: StoreRequest, of requester: Requester, _ machine: ShardGroupMachine,
     hasEngine: Bool, now: UInt64
   ) {
-    let job = Job(requester: requester, request: request)
+    var job = Job(requester: requester, request: request)
     if isLost { return refuse([job], .engineLost) }
     if !hasEngine, request.needsScriptEngine { return refuse([job], .scriptsOff) }
     if refusesWrites(now) { return refuse([job], .scriptBusy) }
     if machine.configuration.groups.count > 1, search.begin(for: job, machine) { return }
-    if job.isLarge, machine.hasCachedKeys, large.holds(job, isBehindOther: hasLargeJob, now: now) {
-      return
+    if job.isLarge, machine.hasCachedKeys {
+      job.memoryRetries = LargeScripts.retriesMax
+      if large.holds(job, isBehindOther: hasLargeJob, now: now) { return }
     }
     waiting.append(job)
   }
@@ -309,6 +313,8 @@ package struct ScriptScheduler: Sendable {
       }
       effects.append(.committed(batch.results.messages, batch.results.keyCounts))
     case .result: repeatJobs(batch.answered, now: now)
+    case .reply(.refused(.noRoom)) where batch.answered.contains { $0.memoryRetries > 0 }:
+      repeatJobs(large.takeBack(batch.answered, now: now), now: now)
     case .reply(let refusal):
       let isUnknown = batch.results.entry != nil && refusal == .refused(.outcomeUnknown)
       let told = isUnknown || refusal == .refused(.noRoom) ? refusal : .refused(.notReady)

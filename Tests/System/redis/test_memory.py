@@ -12,7 +12,7 @@ import pytest
 import redis
 
 from cache_loads import MIB, NODES, Cache, together
-from processes import LUA, wait_for
+from processes import LUA, PATIENCE, wait_for
 
 # On a busy machine, writes could wait for a snapshot for so long that they are refused.
 pytestmark = pytest.mark.alone
@@ -98,7 +98,8 @@ def test_a_pipeline_may_be_sent_before_any_answer_is_read(cache, size, place):
   exchange(100, 100_000)
   with pytest.raises(redis.ConnectionError):
     exchange(cache.limit // 200_000, 100_000)
-  assert "send shorter pipelines" in cache.store.logs()
+  # The connection ends before the log has the reason.
+  wait_for(lambda: "send shorter pipelines" in cache.store.logs(), PATIENCE, "no reason in the log")
   cache.check()
 
 
