@@ -247,7 +247,7 @@ struct HTTPOptionsTests {
       backends = ["b:1"]
       health-host = "Bücher.example:8080"
       [[routes]]
-      host = "*.Bücher.example"
+      host = ".Bücher.example"
       pool = "b"
       """)
     #expect(given.workers.routes.first?.host == "*.xn--bcher-kva.example")

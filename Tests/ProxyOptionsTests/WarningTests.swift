@@ -34,6 +34,12 @@ struct WarningTests {
     (file(proxy: "sticky-cookie = 'at'"), ""), (file() + "\nhost = '*.'", "not a host name"),
     (file() + "\nhost = 'a'\n[[routes]]\npool = 'b'\npath = '/b/'\nhost = 'a.'", "no requests"),
     (file(proxy: "sticky-cookie-secure = 'always'"), "without sticky-cookie"),
+    (file().replacing("\"b:1\"", with: "{address = 'b:1', weight = 0}"), "have weight 0"),
+    (
+      file(pool: "sticky-cookie = 'at'").replacing(
+        "\"b:1\"", with: "{address = 'b:1', backup = true}"), "only backups"
+    ),
+    ("listen = ':81'\n" + file().replacing("b:1", with: "localhost:81"), "own address"),
   ])
   func settingsThatDoNotWorkGetAWarning(text: String, words: String) throws {
     let found = try proxy.given(text).workers.warnings

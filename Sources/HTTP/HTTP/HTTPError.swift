@@ -1,3 +1,5 @@
+import Basics
+
 /// Why a request is refused, or a response is of no use; and what the client is told.
 ///
 /// After one of a parser the stream has lost its place: the connection is closed once the client
@@ -22,6 +24,14 @@ package struct HTTPError: Error, Equatable, Sendable, CustomStringConvertible {
   }
 
   package var description: String { "\(status) \(code): \(message)" }
+
+  /// The body of the response, in JSON.
+  package var body: [UInt8] {
+    let content: JSON = .fields([
+      "error": .fields(["code": .string(code), "message": .string(message)])
+    ])
+    return Array(content.text.utf8)
+  }
 
   static func badRequest(_ code: String, _ message: String) -> HTTPError {
     HTTPError(status: 400, code: code, message: message)

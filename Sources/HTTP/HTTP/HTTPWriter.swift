@@ -174,10 +174,7 @@ package struct HTTPWriter: Sendable {
   package mutating func write(
     _ error: HTTPError, isForHEAD: Bool = false, keepsAlive: Bool = false
   ) {
-    let content = JSON.fields([
-      "error": .fields(["code": .string(error.code), "message": .string(error.message)])
-    ])
-    let body = Array(content.text.utf8)
+    let body: [UInt8] = error.body
     let framing = HTTPFraming.length(body.count)
     begin(
       HTTPResponseHead(status: error.status), isForHEAD: isForHEAD, framing: framing,

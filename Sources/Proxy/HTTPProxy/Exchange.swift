@@ -258,8 +258,8 @@ final class Exchange: @unchecked Sendable {
   ///
   /// - Parameters:
   ///   - address: the client's address and port.
-  ///   - problem: the code of the error that the proxy answered with.
-  func record(of address: String, problem: String?, _ now: Moment) -> AccessRecord {
+  ///   - problem: the error that the proxy answered with.
+  func record(of address: String, problem: HTTPError?, _ now: Moment) -> AccessRecord {
     var record = AccessRecord(sent.head, from: address, speaksFor: route.speaksFor)
     record.status = status
     record.backend = tries.last?.address
@@ -268,8 +268,8 @@ final class Exchange: @unchecked Sendable {
     record.sentBytes = figures.sentBytes
     record.firstByteTook = figures.firstByteTook
     record.queueTook = figures.queueTook
-    record.problem = problem
-    record.detail = tries.problem
+    record.problem = problem?.code
+    record.detail = tries.problem ?? problem?.message
     record.took = now.monotonic - min(beganAt, now.monotonic)
     record.beganAt = now.wall - min(record.took / nanosecondsPerMillisecond, now.wall)
     return record

@@ -298,9 +298,6 @@ final class HTTPProxyClient: @unchecked Sendable {
     _ error: HTTPError, head: HTTPRequestHead? = nil, speaksFor: String? = nil,
     _ shared: inout HTTPWorkerState
   ) {
-    if exchange == nil {
-      shared.record(AccessRecord(head, from: address, speaksFor: speaksFor), refusedWith: error)
-    }
     // A response that has begun can only end with the connection.
     if case .answering? = exchange?.stage {
       exchange?.abandon(&shared)
@@ -308,22 +305,29 @@ final class HTTPProxyClient: @unchecked Sendable {
       return close(&shared)
     }
     let keepsAlive = exchange.map { $0.isComplete && $0.keepsAlive } ?? false
+    let isForHEAD: Bool = exchange?.isForHEAD ?? (head?.method == "HEAD")
+    let sentBytes: Int = isForHEAD ? 0 : error.body.count
+    if exchange == nil {
+      var record: AccessRecord = AccessRecord(head, from: address, speaksFor: speaksFor)
+      record.sentBytes = sentBytes
+      shared.record(record, refusedWith: error)
+    }
     var writer = HTTPWriter()
     writer.write(
-      error.dated(shared.now), isForHEAD: exchange?.isForHEAD ?? (head?.method == "HEAD"),
-      keepsAlive: keepsAlive && !shared.isDraining)
+      error.dated(shared.now), isForHEAD: isForHEAD, keepsAlive: keepsAlive && !shared.isDraining)
     shared.send(writer.takeBytes(), on: id)
     shared.refusals[error.status, default: 0] += 1
     exchange?.abandon(&shared)
     exchange?.status = error.status
-    record(problem: error.code, &shared)
+    exchange?.figures.sentBytes = sentBytes
+    record(problem: error, &shared)
     if !keepsAlive || shared.isDraining { close(&shared) }
   }
 
   /// Records the finished request, whatever its outcome.
   ///
-  /// - Parameter problem: the code of the error that the proxy answered with.
-  private func record(problem: String? = nil, _ shared: inout HTTPWorkerState) {
+  /// - Parameter problem: the error that the proxy answered with.
+  private func record(problem: HTTPError? = nil, _ shared: inout HTTPWorkerState) {
     guard let exchange = exchange.take() else { return }
     presence = PresenceCheck()
     if let host = exchange.route.speaksFor { shared.counts.leave(host) }

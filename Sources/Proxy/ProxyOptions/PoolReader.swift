@@ -70,6 +70,7 @@ package enum PoolReader {
     pool.failsOn = statuses("fail-on", of: source(of: "fail-on"), &reading)
     pool.retriesOn = statuses("retry-on", of: source(of: "retry-on"), &reading)
     pool.stickyCookie = cookie(source, &reading)
+    if let first = items.first { reading.warnOfBackends(of: pool, first.origin) }
     pool.sendsBackendAsHost = all.isOn("backend-as-host")
     pool.check = check(all, path: source(of: "health-path"), &reading)
     pool.check?.host = host(of: source(of: "health-host"), &reading)

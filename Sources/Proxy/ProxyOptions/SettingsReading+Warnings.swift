@@ -25,6 +25,28 @@ extension SettingsReading {
     }
   }
 
+  /// Warns of backends that cannot answer, or whose visitors get no cookie.
+  mutating func warnOfBackends(of pool: PoolSettings, _ origin: SettingOrigin) {
+    if pool.backends.isEmpty { return }
+    if pool.backends.allSatisfy({ $0.weight == 0 }) {
+      warn(origin, "all backends of the pool '\(pool.name)' have weight 0: new clients get 503")
+    } else if pool.stickyCookie != nil, pool.backends.allSatisfy(\.limits.isBackup) {
+      warn(origin, "the pool '\(pool.name)' has only backups, which set no sticky cookie")
+    }
+    // The settings of the process report mistakes in these addresses.
+    var scratch: SettingsReading = self
+    let own: [BackendAddress] = scratch.listenAddresses("listen").flatMap {
+      text -> [BackendAddress] in
+      let address: BackendAddress = BackendAddress(text)
+      let isLocal: Bool = text.hasPrefix("0.0.0.0:") || text.hasPrefix("127.0.0.1:")
+      let hosts: [String] = isLocal ? ["127.0.0.1", "localhost"] : []
+      return [address] + hosts.map { BackendAddress("\($0):\(address.port)") }
+    }
+    for backend in pool.backends where own.contains(backend.address) {
+      warn(origin, "the backend \(backend.address) is this proxy's own address")
+    }
+  }
+
   /// Warns of a route's path that was written as a pattern or as a part of a URL.
   mutating func warnOfPattern(_ path: String, _ origin: SettingOrigin) {
     let hints: [(marks: String, text: String)] = [

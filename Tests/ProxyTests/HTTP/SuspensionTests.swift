@@ -30,6 +30,7 @@ struct SuspensionTests {
         "warning: GET /crash failed at backend \(stage.opened[1].address): \(reason)",
       ])
     #expect(stage.records.map(\.detail) == [reason])
+    #expect(stage.text(on: client).contains("Length: \(stage.records[0].sentBytes)\r"))
     stage.tell(.report)
     #expect(stage.report?.backends.filter(\.isAvailable).count == 2)
   }

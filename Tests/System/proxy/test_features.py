@@ -228,6 +228,26 @@ def test_a_hashed_request_waits_for_its_backend(stage):
   stage.finish(second, wire)
 
 
+@case(Settings(hashed_argument="user", backend_requests_max=1, queue_timeout=0), backends=2,
+      nginx=False, in_pieces=False)
+def test_without_a_queue_a_hashed_request_goes_to_another_backend(stage):
+  first, home = stage.ask(get("/?user=ann"))
+  second, other = stage.ask(get("/?user=ann"))
+  assert other.number != home.number
+  stage.finish(first, home)
+  stage.finish(second, other)
+
+
+@case(Settings(sticky_cookie="at", backend_requests_max=1, queue_timeout=0), backends=2,
+      nginx=False, in_pieces=False)
+def test_without_a_queue_a_request_with_a_cookie_goes_to_another_backend(stage):
+  number, pair = visit(stage, "b=2")
+  first, home = stage.ask(get("/", f"Cookie: {pair}"))
+  assert home.number == number
+  assert visit(stage, pair) == (1 - number, "")
+  stage.finish(first, home)
+
+
 @pytest.mark.parametrize("length", [20_000, 100_000])
 @case(Settings(backend_requests_max=1), nginx=False, in_pieces=False)
 def test_no_backend_gets_all_of_a_request_whose_client_has_left_the_queue(stage, length):
