@@ -16,8 +16,9 @@ package struct SentinelPort: Sendable {
     argumentBytesMax: 4 << 10, requestBytesMax: 16 << 10)
   /// The commands besides SENTINEL and its subcommands.
   private static let commands: Set<String> = [
-    "auth", "client|getname", "client|id", "client|setinfo", "client|setname", "hello", "info",
-    "ping", "psubscribe", "punsubscribe", "quit", "role", "subscribe", "unsubscribe",
+    "acl|whoami", "auth", "client|getname", "client|id", "client|setinfo", "client|setname",
+    "hello", "info", "ping", "psubscribe", "punsubscribe", "quit", "role", "subscribe",
+    "unsubscribe",
   ]
 
   private var settings: RedisSettings

@@ -57,6 +57,9 @@ extension App {
       throw UsageError(
         "--overwrite needs --prefix or --only-shards: without them the cluster must be empty")
     }
+    if case let path = parsed.operands[0], path != "-", access(path, F_OK) != 0 {
+      throw Failure(.damagedData, "cannot open \(path): \(String(cString: strerror(errno)))")
+    }
     let found = try Self.reading { () throws(BackupFault) in
       try BackupStore.open(parsed.operands[0])
     }

@@ -85,6 +85,7 @@ def test_the_port_for_sentinel_is_only_a_sentinel(start_store):
     assert stranger.ask(*command).content.startswith(b"NOAUTH")
   assert stranger.ask("AUTH", "wrong").content.startswith(b"WRONGPASS")
   assert stranger.ask("AUTH", "word") == OK
+  assert stranger.ask("ACL", "WHOAMI").content == b"default"
   for command in (("GET", "k"), ("MULTI",), ("PUBLISH", "a", "b"), ("RESET",)):
     assert stranger.ask(*command).content.startswith(b"ERR unknown command")
   assert b"does not serve" in stranger.ask("CLIENT", "LIST").content
