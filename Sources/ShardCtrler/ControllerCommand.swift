@@ -36,8 +36,14 @@ extension ControllerMachine {
     case served(GroupID, GroupIdentity)
     /// Stores a configuration that the controllers had lost, with the time at which it was created.
     case restore(WriteID, Configuration)
-    /// Sets the policy of a database under the condition of `settings`.
-    case eviction(WriteID, ConfigNumber, database: Int, EvictionPolicy?)
+    /// Sets the policy of a database under the condition of `settings`. From level 6 on it also
+    /// notes the time.
+    case eviction(WriteID, ConfigNumber, database: Int, EvictionPolicy?, isDated: Bool = false)
+
+    // Only controllers at level 6 write the following command.
+
+    /// Removes the policies that a group does not have, if its policies are newer.
+    case limitEviction(DatedPolicies)
   }
 
   /// The result of applying a command.
@@ -68,6 +74,8 @@ extension ControllerMachine {
     case served = 10
     case restore = 11
     case eviction = 12
+    case datedEviction = 13
+    case limitEviction = 14
   }
 
   private static let version: UInt8 = 2
@@ -90,7 +98,8 @@ extension ControllerMachine {
       writer.u8(Tag.register.rawValue)
       writer.groupID(group)
       writer.groupRecord(record)
-    case .settings, .rebalance, .arrival, .level, .finished, .giveUp, .served, .restore, .eviction:
+    case .settings, .rebalance, .arrival, .level, .finished, .giveUp, .served, .restore, .eviction,
+      .limitEviction:
       write(command, into: &writer)
     }
     return writer.bytes
@@ -134,11 +143,15 @@ extension ControllerMachine {
     case .restore(let id, let configuration):
       writer.u8(Tag.restore.rawValue)
       writer.planned(id, configuration)
-    case .eviction(let id, let number, let database, let policy):
-      writer.u8(Tag.eviction.rawValue)
+    case .eviction(let id, let number, let database, let policy, let isDated):
+      writer.u8(isDated ? Tag.datedEviction.rawValue : Tag.eviction.rawValue)
       writer.writeID(id)
       writer.configNumber(number)
       writer.eviction(database, policy)
+    case .limitEviction(let dated):
+      writer.u8(Tag.limitEviction.rawValue)
+      writer.evictionPolicies(dated.policies)
+      writer.varint(dated.changedAt)
     case .change, .unchanged, .register: break
     }
   }
@@ -189,10 +202,13 @@ extension ControllerMachine {
         try reader.groupID("group"), GroupIdentity(rawValue: try reader.u64("group identity")))
     case .restore:
       command = .restore(try reader.writeID(), try reader.configurationWithGoal())
-    case .eviction:
+    case .limitEviction:
+      command = .limitEviction(
+        DatedPolicies(try reader.evictionPolicies(), changedAt: try reader.varint("time")))
+    case .eviction, .datedEviction:
       let (id, number) = (try reader.writeID(), try reader.configNumber("number"))
       let (database, policy) = try reader.eviction()
-      command = .eviction(id, number, database: database, policy)
+      command = .eviction(id, number, database: database, policy, isDated: tag == .datedEviction)
     }
     try reader.finish("command")
     return command

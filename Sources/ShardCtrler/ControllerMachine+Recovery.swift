@@ -48,7 +48,7 @@ extension ControllerMachine {
     of goals: [PlacementGoal], _ id: WriteID, _ level: FeatureLevel
   ) -> Command? {
     guard current.number == .zero else { return nil }
-    // Policies have no age. A member that differs or is silent may know that the keys must be kept.
+    // A member that differs or is silent may know that the keys must be kept.
     for (database, policy) in goals.first?.eviction.sorted(by: { $0.key < $1.key }) ?? []
     where current.goal.eviction[database] == nil && policy.level <= level
       && goals.allSatisfy({ $0.eviction[database] == policy })

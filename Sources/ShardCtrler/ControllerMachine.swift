@@ -62,12 +62,16 @@ package struct ControllerMachine: Sendable {
         machine.current.goal.moveRate = moveRate
         return number
       }
-    case .eviction(let id, let number, let database, let policy):
+    case .eviction(let id, let number, let database, let policy, let isDated):
       return once(id) { machine in
         guard machine.current.number == number else { return nil }
         machine.current.goal.eviction[database] = policy
+        let last: UInt64 = machine.current.goal.evictionChangedAt
+        if isDated { machine.current.goal.evictionChangedAt = max(machine.clock, last &+ 1) }
         return number
       }
+    case .limitEviction(let known):
+      current.goal.datedEviction = current.goal.datedEviction.limited(by: known)
     case .rebalance(let next):
       guard let complete = checked(next) else { return .stale }
       store(complete)
@@ -200,7 +204,7 @@ package struct ControllerMachine: Sendable {
     complete.madeAt = max(clock, current.madeAt)
     complete.goal.balancesLoad = current.goal.balancesLoad
     complete.goal.moveRate = current.goal.moveRate
-    complete.goal.eviction = current.goal.eviction
+    complete.goal.datedEviction = current.goal.datedEviction
     return complete
   }
 

@@ -80,7 +80,7 @@ extension ControllerMachine {
       let first = split(next, context)
       if case .giveUp(let groups) = command { return .propose(.giveUp(id, first, groups)) }
       return .propose(.change(id, first))
-    case .unchanged: return .propose(unchangedOrSettings(id, command))
+    case .unchanged: return .propose(unchangedOrSettings(id, command, context.level))
     case .refused(let reason): return .refused(reason)
     }
   }
@@ -100,11 +100,13 @@ extension ControllerMachine {
     }
   }
 
-  private func unchangedOrSettings(_ id: WriteID, _ command: ControlCommand) -> Command {
+  private func unchangedOrSettings(_ id: WriteID, _ command: ControlCommand, _ level: FeatureLevel)
+    -> Command
+  {
     var goal = current.goal
     switch command {
     case .eviction(let database, let policy) where goal.eviction[database] != policy:
-      return .eviction(id, current.number, database: database, policy)
+      return .eviction(id, current.number, database: database, policy, isDated: level.datesEviction)
     case .balanceLoad(let isOn): goal.balancesLoad = isOn
     case .moveRate(let rate): goal.moveRate = rate
     default: break

@@ -21,7 +21,8 @@ extension ByteWriter {
     varint(goal.moveRate)
     configNumber(goal.decidedIn)
     // Controllers below level 5 have none, and could not read them.
-    if !goal.eviction.isEmpty { evictionPolicies(goal.eviction) }
+    if goal.datedEviction != DatedPolicies() { evictionPolicies(goal.eviction) }
+    if goal.evictionChangedAt > 0 { varint(goal.evictionChangedAt) }
   }
 
   mutating func finishedMove(_ move: FinishedMove) {
@@ -56,6 +57,7 @@ extension ByteReader {
     goal.moveRate = try varint("rate of moves")
     goal.decidedIn = try configNumber("configuration that was decided on")
     if !isAtEnd { goal.eviction = try evictionPolicies() }
+    if !isAtEnd { goal.evictionChangedAt = try varint("time of the eviction policies") }
     return goal
   }
 

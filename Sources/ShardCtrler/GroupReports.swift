@@ -176,6 +176,12 @@ extension ControllerMachine {
     if known.level != report.level {
       commands.append(.level(report.group, report.identity, report.level))
     }
+    // Controllers without a configuration are about to get the policies from all groups.
+    if level.datesEviction, current.number > .zero, let eviction = report.eviction,
+      eviction.changedAt > current.goal.evictionChangedAt
+    {
+      commands.append(.limitEviction(eviction))
+    }
     let finished = report.finished.filter { isNews($0) }
     if !finished.isEmpty { commands.append(.finished(finished)) }
     return commands

@@ -103,6 +103,10 @@ extension FeatureLevel {
   /// The eviction policies `volatile-lru`, `volatile-random`, `allkeys-lfu` and `volatile-lfu`.
   package static let allEvictionPolicies = six
 
+  /// Controllers and groups know when the eviction policies were last changed.
+  package static let datedEviction = six
+  package var datesEviction: Bool { self >= .datedEviction }
+
   /// A forwarded EXEC that has waited for memory or scripts may be answered like a single command
   /// that must be sent again, without using up its time limit.
   package static let delayedTransactions = six

@@ -69,3 +69,22 @@ package enum EvictionPolicy: UInt8, Hashable, Sendable, CaseIterable {
 
 /// The policies of databases, by number. The others keep all keys.
 package typealias EvictionPolicies = [Int: EvictionPolicy]
+
+/// The policies with the time of their last change. Controllers that continue from old data must
+/// not bring back a policy that was removed, because it would delete keys.
+package struct DatedPolicies: Hashable, Sendable {
+  package var policies: EvictionPolicies
+  /// Milliseconds since 1970 on the controllers' clock; 0: unknown.
+  package var changedAt: UInt64
+
+  package init(_ policies: EvictionPolicies = [:], changedAt: UInt64 = 0) {
+    (self.policies, self.changedAt) = (policies, changedAt)
+  }
+
+  /// These policies if they are not older than `known`. Otherwise those that both have.
+  package func limited(by known: DatedPolicies) -> DatedPolicies {
+    guard changedAt < known.changedAt else { return self }
+    let common: EvictionPolicies = policies.filter { known.policies[$0.key] == $0.value }
+    return DatedPolicies(common, changedAt: known.changedAt)
+  }
+}

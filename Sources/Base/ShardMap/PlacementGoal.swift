@@ -16,6 +16,8 @@ package struct PlacementGoal: Hashable, Sendable {
   package var moveRate: UInt64
   /// Which keys may be deleted when memory runs out.
   package var eviction: EvictionPolicies
+  /// See ``DatedPolicies/changedAt``.
+  package var evictionChangedAt: UInt64 = 0
   /// The configuration that a command created, if this one only carries out a part of it; zero: a
   /// command created this one. Only controllers know this.
   package var decidedIn: ConfigNumber
@@ -30,6 +32,11 @@ package struct PlacementGoal: Hashable, Sendable {
     self.moveRate = moveRate
     self.eviction = eviction
     self.decidedIn = decidedIn
+  }
+
+  package var datedEviction: DatedPolicies {
+    get { DatedPolicies(eviction, changedAt: evictionChangedAt) }
+    set { (eviction, evictionChangedAt) = (newValue.policies, newValue.changedAt) }
   }
 }
 
@@ -54,6 +61,7 @@ extension Configuration {
     for (database, policy) in goal.eviction.sorted(by: { $0.key < $1.key }) {
       hash.add(UInt64(database) << 8 | UInt64(policy.rawValue))
     }
+    if goal.evictionChangedAt > 0 { hash.add(goal.evictionChangedAt) }
     return hash.value
   }
 }
@@ -75,6 +83,8 @@ package struct GroupReport: Hashable, Sendable {
   package var known: UInt64?
   /// The configuration that the group follows; `nil`: its program does not report this.
   package var follows: ConfigNumber?
+  /// The group's eviction policies, if the controllers may have older ones.
+  package var eviction: DatedPolicies?
 
   package init(
     group: GroupID, identity: GroupIdentity, level: FeatureLevel, ready: [ReadyShard] = [],

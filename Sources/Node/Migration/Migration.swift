@@ -64,8 +64,16 @@ package struct Migration: Sendable {
   package var areClientsActive: Bool { activity.isBusy }
   /// The groups whose data was given up.
   package var givenUp: Set<GroupIdentity> { orphans.givenUp }
-  /// The eviction policies that the controllers want; `nil`: not known yet.
-  package var wantedEviction: EvictionPolicies? { copies.newest?.goal.eviction }
+
+  /// The eviction policies that the group must change to; `nil`: it keeps its own.
+  package func nextEviction(_ machine: ShardGroupMachine) -> DatedPolicies? {
+    guard let goal = copies.newest?.goal else { return nil }
+    let wanted: DatedPolicies = DatedPolicies(
+      goal.eviction.mapValues { $0.level <= level ? $0 : $0.substitute },
+      changedAt: level.datesEviction ? goal.evictionChangedAt : 0
+    ).limited(by: machine.datedEviction)
+    return wanted == machine.datedEviction ? nil : wanted
+  }
 
   /// The newest configuration that this group knows. Until this leader has heard the controllers'
   /// goal, it knows only the eviction policies of it.
@@ -168,12 +176,14 @@ package struct Migration: Sendable {
     // A group without any configuration has no level yet, but must say who it is.
     guard level.allowsShardCopies || present == .zero else { return .query(wanted) }
     let (moves, loads) = poll.takeNews()
-    return .report(
-      wanted,
-      GroupReport(
-        group: identity.group, identity: identity.groupIdentity, level: level,
-        ready: copies.ready(machine), finished: moves, loads: loads, known: copies.fingerprint,
-        follows: present))
+    var report: GroupReport = GroupReport(
+      group: identity.group, identity: identity.groupIdentity, level: level,
+      ready: copies.ready(machine), finished: moves, loads: loads, known: copies.fingerprint,
+      follows: present)
+    if machine.datedEviction.changedAt > copies.newest?.goal.evictionChangedAt ?? 0 {
+      report.eviction = machine.datedEviction
+    }
+    return .report(wanted, report)
   }
 
   /// What to ask because of a shard that arrives here; `nil`: nothing now.

@@ -90,11 +90,11 @@ extension ShardGroupService {
   }
 
   private mutating func evictions() -> [ShardGroupMachine.Command] {
-    guard level.allowsEviction,
-      !machine.evictionPolicies.isEmpty || migration.wantedEviction?.isEmpty == false
-    else { return [] }
-    let wanted = migration.wantedEviction?.mapValues { $0.level <= level ? $0 : $0.substitute }
-    if let wanted, wanted != machine.evictionPolicies { return [.follow(wanted)] }
+    guard level.allowsEviction else { return [] }
+    if let next = migration.nextEviction(machine) {
+      return [.follow(next.policies, changedAt: next.changedAt)]
+    }
+    if machine.evictionPolicies.isEmpty { return [] }
     leadership?.hasNoVictims = false
     // Running scripts would have to start again if their shards changed.
     guard case let excess = excessData, excess > 0, !machine.isFreeingElements, !scripts.isRunning

@@ -13,6 +13,8 @@ struct Eviction: Sendable {
       recordsUse = countsUses || policies.values.contains { $0.order == .recency }
     }
   }
+  /// Part of the state: see ``DatedPolicies/changedAt``.
+  var changedAt: UInt64 = 0
   /// Whether it matters when keys are used.
   private(set) var recordsUse = false
   /// A bit for each database that evicts by the frequency of uses.
@@ -38,6 +40,9 @@ package struct EvictedKey: Hashable, Sendable {
 extension ShardGroupMachine {
   /// The policies of the databases that have one, as this group follows them.
   package var evictionPolicies: EvictionPolicies { eviction.policies }
+  package var datedEviction: DatedPolicies {
+    DatedPolicies(eviction.policies, changedAt: eviction.changedAt)
+  }
 
   /// Whether it matters when keys are used.
   package var recordsUse: Bool { eviction.recordsUse }

@@ -63,7 +63,7 @@ extension ShardGroupMachine {
     /// FUNCTION DELETE, or with `nil` FUNCTION FLUSH.
     case deleteLibrary([UInt8]?)
     /// The policies by which the leader chooses keys for `evict`.
-    case follow(EvictionPolicies)
+    case follow(EvictionPolicies, changedAt: UInt64 = 0)
     /// Deletes keys because memory runs out.
     case evict([EvictedKey])
     /// A step of a command that is too long for one entry.
@@ -111,6 +111,7 @@ extension ShardGroupMachine {
     case firstPart = 36
     case lockShards = 37
     case commitUnlocked = 38
+    case followDated = 39
 
     /// The feature level that a program needs to read the command, unless the entry names it.
     var level: FeatureLevel {
@@ -131,6 +132,7 @@ extension ShardGroupMachine {
       case .firstPart: .announcedParts
       case .lockShards: .atomicFlushes
       case .commitUnlocked: .optimisticCommits
+      case .followDated: .datedEviction
       default: .zero
       }
     }
@@ -205,9 +207,10 @@ extension ShardGroupMachine {
       writer.groupID(source)
     case .unstage(let shard, let ticket): writer.copy(Tag.unstage.rawValue, shard, ticket)
     case .restore(let keys): return keys.entry
-    case .follow(let policies):
-      writer.u8(Tag.follow.rawValue)
+    case .follow(let policies, let changedAt):
+      writer.u8(changedAt > 0 ? Tag.followDated.rawValue : Tag.follow.rawValue)
       writer.evictionPolicies(policies)
+      if changedAt > 0 { writer.varint(changedAt) }
     case .evict(let keys): writer.evictedKeys(Tag.evict.rawValue, keys)
     case .parts(let step): writer.step(step)
     case .locks(let step): writer.lockStep(step)
@@ -306,6 +309,8 @@ extension ShardGroupMachine {
       command = .swapDatabases(
         one, try reader.count("database", limit: DatabaseNames.count - 1))
     case .follow: command = .follow(try reader.evictionPolicies())
+    case .followDated:
+      command = .follow(try reader.evictionPolicies(), changedAt: try reader.varint("time"))
     case .evict: command = .evict(try reader.evictedKeys())
     case .part, .firstPart, .finishParts, .dropParts: command = .parts(try reader.step(tag))
     case .lock, .lockAtTime, .lockShards, .commit, .commitUnlocked, .resolve, .forget:

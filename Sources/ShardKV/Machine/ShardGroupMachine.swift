@@ -148,7 +148,7 @@ package struct ShardGroupMachine: Sendable {
     case .forgetScripts:
       scripts.removeAll()
       return .shardsChanged(isWhole: true)
-    case .follow(let policies): eviction.policies = policies
+    case .follow(let policies, let time): (eviction.policies, eviction.changedAt) = (policies, time)
     case .evict(let keys): evict(keys)
     case .parts(let step): return apply(step, stamp: stamp)
     case .locks(let step): return apply(step)

@@ -26,6 +26,8 @@ enum SnapshotTag: UInt8 {
   case locks = 9
   /// Bytes of a long command that is not complete, before the shards. Only at level 5.
   case part = 10
+  /// When the eviction policies were changed, after the head. Only at level 6.
+  case evictionTime = 11
 }
 
 enum ShardSnapshotFormat {
@@ -130,6 +132,10 @@ extension ShardGroupMachine {
         if !machine.eviction.policies.isEmpty {
           writer.u8(SnapshotTag.eviction.rawValue)
           writer.evictionPolicies(machine.eviction.policies)
+        }
+        if machine.eviction.changedAt > 0 {
+          writer.u8(SnapshotTag.evictionTime.rawValue)
+          writer.varint(machine.eviction.changedAt)
         }
         if !machine.scripts.isEmpty { records.append((.scripts, machine.scripts.encoded()[...])) }
         if !machine.locks.isBlank { records.append((.locks, machine.locks.encoded()[...])) }
@@ -255,6 +261,7 @@ extension ShardGroupMachine {
         case .locks: locks += try reader.blob("locks")
         case .notifications: machine.notifications = try reader.text("notifications")
         case .eviction: machine.eviction.policies = try reader.evictionPolicies()
+        case .evictionTime: machine.eviction.changedAt = try reader.varint("time of policies")
         case .part: try machine.parts.decode(from: &reader)
         case .end:
           if !scripts.isEmpty { machine.scripts = try ScriptTexts(encoded: scripts) }

@@ -41,6 +41,7 @@ extension ShardGroupMachine {
         if !machine.eviction.policies.isEmpty {
           writer.evictionPolicies(machine.eviction.policies)
         }
+        if machine.eviction.changedAt > 0 { writer.varint(machine.eviction.changedAt) }
         if !machine.scripts.isEmpty { writer.blob(machine.scripts.encoded()) }
         if !machine.locks.isBlank { writer.blob(machine.locks.encoded()) }
         return (0, writer.bytes)

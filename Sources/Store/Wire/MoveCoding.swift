@@ -43,8 +43,13 @@ extension FrameWriter {
     array("leaving", goal.leaving) { $0.number($1.rawValue) }
     if goal.balancesLoad { flag("balancesLoad", true) }
     if goal.moveRate > 0 { wide("moveRate", goal.moveRate) }
-    if !goal.eviction.isEmpty {
-      array("eviction", goal.eviction.sorted { $0.key < $1.key }) { writer, entry in
+    eviction(goal.datedEviction)
+  }
+
+  private mutating func eviction(_ dated: DatedPolicies) {
+    if dated.changedAt > 0 { wide("evictionChangedAt", dated.changedAt) }
+    if !dated.policies.isEmpty {
+      array("eviction", dated.policies.sorted { $0.key < $1.key }) { writer, entry in
         writer.object { writer in
           // Released programs cannot read a configuration with a policy that they do not know.
           writer.eviction(entry.key, entry.value.substitute)
@@ -70,6 +75,7 @@ extension FrameWriter {
     if let loads = report.loads { self.loads(loads) }
     if let known = report.known { wide("known", known) }
     if let follows = report.follows { wide("follows", follows.rawValue) }
+    if let dated = report.eviction { eviction(dated) }
   }
 
   mutating func finishedMove(_ move: FinishedMove) {
@@ -154,11 +160,19 @@ extension PlacementGoal {
     leaving = try object.groups("leaving")
     balancesLoad = object.has("balancesLoad") ? try object.flag("balancesLoad") : false
     moveRate = object.has("moveRate") ? try object.counter("moveRate") : 0
+    datedEviction = try DatedPolicies(object)
+  }
+}
+
+extension DatedPolicies {
+  fileprivate init(_ object: JSONObject) throws(WireError) {
+    self.init()
+    if object.has("evictionChangedAt") { changedAt = try object.counter("evictionChangedAt") }
     guard object.has("eviction") else { return }
-    list = try object.list("eviction")
+    var list: JSONList = try object.list("eviction")
     while let entry = try list.object() {
       let (database, policy) = try entry.eviction()
-      eviction[database] = policy
+      policies[database] = policy
     }
   }
 }
@@ -178,6 +192,7 @@ extension GroupReport {
     if object.has("loads") { loads = try [ShardLoad](object.list("loads")) }
     known = object.has("known") ? try object.wide("known") : nil
     follows = object.has("follows") ? try object.configNumber("follows") : nil
+    eviction = object.has("evictionChangedAt") ? try DatedPolicies(object) : nil
   }
 }
 

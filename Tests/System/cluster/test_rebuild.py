@@ -4,6 +4,7 @@ are refused; those of docs/guides/disaster-recovery.md learn from the groups."""
 import contextlib
 import os
 import pathlib
+import shutil
 import time
 import urllib.error
 import urllib.request
@@ -36,6 +37,14 @@ def readiness(node):
       return answer.read().decode()
   except urllib.error.HTTPError as error:
     return error.read().decode()
+
+
+def is_ready(node):
+  try:
+    urllib.request.urlopen(f"http://127.0.0.1:{node.http}/readyz", timeout=10).close()
+  except urllib.error.HTTPError:
+    return False
+  return True
 
 
 def test_controllers_are_rebuilt_from_the_groups(ports, size):
@@ -116,6 +125,28 @@ def test_a_rebuild_does_not_bring_back_a_policy_that_was_removed(ports, stale, i
     cli.wait_for("", "status", "--check")
 
 
+def test_controllers_from_a_copy_do_not_bring_back_a_policy_that_was_removed(ports):
+  with Cluster(ports) as cluster:
+    cli, (controller,), (replica,) = cluster.patient, *cluster.groups
+    cluster.join()
+    cli("eviction", "allkeys-lru")
+    cli("eviction", "volatile-ttl", "--database", 3)
+    wait_for_policy(replica, "allkeys-lru")
+    controller.program.kill()
+    shutil.copytree(controller.name, "copy")
+    controller.start()
+    cli("eviction", "noeviction")
+    wait_for_policy(replica, "noeviction")
+    controller.lose()
+    os.rename("copy", controller.name)
+    controller.start()
+    wait_for(lambda: "Database 0" not in cli("eviction"), 30, "the old policy is back")
+    cli.expect(0, "Database 3", "eviction")
+    assert b"policy:noeviction" in information(replica)
+    cli("eviction", "allkeys-lfu")
+    wait_for_policy(replica, "allkeys-lfu")
+
+
 def test_controllers_are_rebuilt_from_a_group_that_was_recovered_from_one_replica(ports):
   with Cluster(ports, replicas=3) as cluster:
     cli, (survivor, *others) = cluster.patient, cluster.groups[1]
@@ -153,6 +184,7 @@ def test_controllers_that_were_emptied_at_different_times_tell_the_way_out(ports
     empty(controllers[1:])
     for node in controllers:
       wait_for(lambda node=node: has_logged([node], "empty all folders"), 60, "no advice")
+    assert not any(is_ready(node) for node in controllers)
     empty(controllers)
     cli.wait_for("", "status", "--check")
     assert cli("get", "greeting").strip() == "hello"
@@ -174,5 +206,6 @@ def test_a_cluster_that_is_made_again_keeps_and_restores_the_backups_of_its_name
     for name in ("empty1", "empty2"):
       cli("backup", f"backups/{name}", "--keep=1")
     assert sorted(os.listdir("backups")) == ["empty2", "old"]
+    cli.expect(65, "cannot open backups/older: No such file", "restore", "backups/older")
     cli.expect(0, "new cluster with the name", "restore", "backups/old", "--progress=progress")
     assert cli("get", "greeting").strip() == "hello"
