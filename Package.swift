@@ -84,9 +84,9 @@ let package = Package(
         "shardkv-cli",
         [
           "Access", "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "Cuts", "Daemon",
-          "EventLoop", "KVClient", "KeyFiles", "LoadGenerator", "RDB", "RESP", "RedisCommands",
-          "ShardKV",
-          "ShardMap", "StoreRequests", "TLS", "Wire",
+          "EventLoop", "KVClient", "KeyFiles", "LiveCopy", "LoadGenerator", "RDB", "RESP",
+          "RedisCommands",
+          "RedisSource", "ShardKV", "ShardMap", "StoreRequests", "TLS", "Wire",
         ], .none),
       program(
         "shardkv-proxy",
@@ -137,7 +137,13 @@ let package = Package(
           ]),
         target("ClusterView", ["Basics", "Clerk", "Raft", "ShardMap", "Wire"], .none),
         target("Backup", ["Basics", "Checksums", "ShardKV", "ShardMap", "Wire"]),
-        target("Cuts", ["Basics", "Clerk", "ShardKV", "ShardMap", "StoreRequests", "Wire"]),
+        target(
+          "Cuts",
+          ["Basics", "Clerk", "RDB", "RESP", "ShardKV", "ShardMap", "StoreRequests", "Wire"]),
+        target("LiveCopy", ["Basics", "RDB", "RESP", "RedisCommands", "ShardKV", "ShardMap"]),
+        target(
+          "RedisSource",
+          ["Basics", "EventLoop", "LiveCopy", "RDB", "RESP", "RedisCommands", "ShardMap", "TLS"]),
         target(
           "KeyFiles",
           [
@@ -145,7 +151,8 @@ let package = Package(
             "StoreRequests", "Wire",
           ]),
         target(
-          "StoreRequests", ["Access", "Basics", "RESP", "RedisCommands", "ShardKV", "ShardMap"],
+          "StoreRequests",
+          ["Access", "Basics", "RDB", "RESP", "RedisCommands", "ShardKV", "ShardMap"],
           .inlined),
       ]),
     // The Redis protocol, its files and its commands.
@@ -243,7 +250,8 @@ let package = Package(
         target(
           "ShardService",
           [
-            "Backup", "Balancing", "Basics", "Clerk", "Discovery", "Journal", "Links", "Metrics",
+            "Backup", "Balancing", "Basics", "Clerk", "Cuts", "Discovery", "Journal", "Links",
+            "Metrics",
             "Migration", "NodeParts", "Ports", "RESP", "Raft", "RedisCommands", "RedisPort",
             "Reports", "Scripts", "Services", "Sessions", "ShardKV", "ShardMap", "StoreRequests",
             "Transactions", "Wire",
@@ -313,7 +321,8 @@ let package = Package(
         program(
           "file-fuzz",
           [
-            "Basics", "Checksums", "ControllerService", "Fuzzing", "Journal", "RDB", "RESP", "Raft",
+            "Basics", "Checksums", "ControllerService", "Fuzzing", "Journal", "LiveCopy", "RDB",
+            "RESP", "Raft",
             "RedisCommands", "ReplicaRecovery", "Services", "Sessions", "ShardCtrler", "ShardKV",
             "ShardKVServer", "ShardMap", "ShardService", "StoreRequests",
           ]),
@@ -435,7 +444,8 @@ let package = Package(
         "CLITests",
         [
           "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "Cuts", "KVClient", "KeyFiles",
-          "LoadGenerator", "RDB", "RESP", "Raft", "RedisCommands", "RedisPort", "Sessions",
+          "LiveCopy", "LoadGenerator", "RDB", "RESP", "Raft", "RedisCommands", "RedisPort",
+          "Sessions",
           "ShardKV", "ShardMap", "Simulation", "StoreRequests", "Wire", "shardkv-cli",
         ]),
     ],

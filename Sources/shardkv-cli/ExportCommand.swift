@@ -3,15 +3,22 @@ import Basics
 import Glibc
 import KVClient
 import KeyFiles
+import RDB
 
 let formatFlag = Flag(
   "format", value: "jsonl|resp", choices: DumpFormat.allCases.map(\.rawValue),
   help: "jsonl: one JSON document per line; resp: commands for 'redis-cli --pipe'.")
 
+private let exportFormats: [String] = DumpFormat.allCases.map(\.rawValue) + ["rdb", "rdb-valkey"]
+
 let exportCommand = Command(
   "export", operands: "[FILE]", count: 0...1,
   summary: "Write all keys to a file, or to standard output.",
-  flags: [formatFlag],
+  flags: [
+    Flag(
+      "format", value: "FORMAT", choices: exportFormats,
+      help: "jsonl (default): JSON lines; resp: for 'redis-cli --pipe'; rdb, rdb-valkey: dump.rdb.")
+  ],
   details: """
     Each line is a document such as {"key":"greeting","value":"hello"}. Bytes that are not UTF-8 are
     written as {"b64":"…"}. A key that expires has "expiresAtMs", in milliseconds since 1970.
@@ -20,16 +27,24 @@ let exportCommand = Command(
     A key of another database than 0 has its stored name there, such as "\\u0000db3\\u0000name".
     The format resp has SELECT before such keys, and ends with the libraries of functions, which
     jsonl leaves out.
-    FILE appears when it is complete, and only its owner can read it. Clients may keep writing: each
-    key has a value that it had at some time during the export.
+    The format rdb has all databases and functions at one moment. Redis 7.0 and Valkey load it. If
+    fields of hashes have deadlines, only Redis 7.4 and later do, and Valkey 9 needs rdb-valkey.
+    FILE appears when it is complete, and only its owner can read it. Clients may keep writing: in
+    jsonl and resp, each key has a value that it had at some time during the export.
     Examples: shardkv-cli export backup.jsonl
               shardkv-cli export --format resp | redis-cli --pipe
+              shardkv-cli export --format rdb dump.rdb
     """)
 
 extension App {
   func exportKeys() throws -> ExitCode {
-    let format = try dumpFormat() ?? .jsonl
     let path = parsed.operands.first ?? "-"
+    // Nobody wants JSON in dump.rdb.
+    let name: String =
+      try parsed.choice("format", of: exportFormats) ?? (path.hasSuffix(".rdb") ? "rdb" : "jsonl")
+    guard let format = DumpFormat(rawValue: name) else {
+      return try exportRDB(to: path, name == "rdb" ? .redis : .valkey)
+    }
     var file: WholeFile?
     if path != "-" {
       clients.catchSignals([SIGINT, SIGTERM])
@@ -83,7 +98,8 @@ extension App {
     }
     guard leftOut > 0 else { return .done }
     Console.message(
-      "\(counted(leftOut)) with collections over 64 MiB were not exported: 'backup' saves them")
+      "\(counted(leftOut)) with collections over 64 MiB were not exported: '--format rdb' and "
+        + "'backup' save them")
     return .no
   }
 

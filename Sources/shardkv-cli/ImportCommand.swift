@@ -8,12 +8,12 @@ import ShardMap
 import StoreRequests
 
 let importCommand = Command(
-  "import", operands: "[FILE]", count: 0...1,
-  summary: "Store the keys of a file, or of standard input.",
+  "import", operands: "[FILE|URL]", count: 0...1,
+  summary: "Store the keys of a file, of standard input, or of a running Redis.",
   flags: [
     formatFlag,
     Flag("skip", help: "Of an RDB file: leave out the keys that cannot be stored."),
-  ],
+  ] + liveCopyFlags,
   details: """
     Reads the output of 'export' and 'scan --json', and Redis commands as other tools write them:
     SELECT, SET, SETEX, PSETEX, RESTORE, DEL, UNLINK, PERSIST, EXPIRE with its variants, FUNCTION
@@ -24,15 +24,22 @@ let importCommand = Command(
     Keys that exist get the values of the file; other keys stay as they are. So you can run an
     interrupted import again. A mistake in the file stops the import with exit code 65; everything
     before it is stored.
-    Also reads an RDB file of Redis up to 8.0 or Valkey up to 9, such as dump.rdb. All of it is
-    checked before the first key is stored, and keys that cannot be stored are listed.
+    Also reads an RDB file of Redis up to 8.8 or Valkey up to 9, such as dump.rdb, but not from
+    a pipe: all of it is checked first, and keys that cannot be stored are listed.
+    With a URL it copies a running Redis or Valkey into an empty cluster, as a replica does:
+    redis://[USER[:PASSWORD]@]HOST[:PORT] for a server or any node of a cluster, rediss://… with
+    TLS, redis+sentinel://HOST:PORT,…/MASTER through Sentinel. The password can also be in
+    SHARDKV_SOURCE_PASSWORD, and that of the sentinels in SHARDKV_SENTINEL_PASSWORD. After any
+    break, run the same command again. More: docs/guides/coming-from-redis.md
     Examples: shardkv-cli import backup.jsonl
               shardkv-cli import /var/lib/redis/dump.rdb
               zcat backup.jsonl.gz | shardkv-cli import
+              shardkv-cli import redis://10.0.0.9:6379 --follow
     """)
 
 extension App {
   func importKeys() throws -> ExitCode {
+    if let code = try liveCopy() { return code }
     if let path = parsed.operands.first, path != "-", RDBKeys.isOne(path) {
       return try importRDB(path)
     }
@@ -72,9 +79,9 @@ extension App {
   }
 
   /// Explains where clients find the keys of other databases than 0.
-  func noteDatabases(_ list: String) {
+  func noteDatabases(_ list: String, of holder: String = "file") {
     Console.message(
-      "The file has keys of other databases: \(list). Clients find them after SELECT, which "
+      "The \(holder) has keys of other databases: \(list). Clients find them after SELECT, which "
         + "needs nodes with --redis-routing proxy.")
   }
 

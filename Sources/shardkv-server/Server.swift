@@ -72,7 +72,7 @@ struct Server: ~Copyable {
     self.upkeep = upkeep
     let limit = self.memory.limit(Loop.monotonic())
     scripts = ScriptThread(
-      memoryMax: limit.map { Int(clamping: $0) }, version: RedisServerSettings().redisVersion)
+      memoryMax: limit.map { Int(clamping: $0) }, version: RedisServerSettings.newestRedisVersion)
     // No connection has been accepted yet.
     encryption.secure(loop)
     loop.watch(storage.wakeup)

@@ -3,8 +3,6 @@ import Cuts
 import ShardMap
 import Testing
 
-@testable import shardkv_cli
-
 struct CutPolicyTests {
   private var policy = CutPolicy(patience: 1_000, isPartial: false, now: 0)
 
@@ -20,7 +18,7 @@ struct CutPolicyTests {
     let failure = CutFailure.unavailable(ShardID(3), "down")
     #expect(policy.decide(after: failure, now: 999) == .retry(at: 150_000_999))
     #expect(
-      policy.decide(after: failure, now: 1_000) == .fail(BackupRun.unreadable(ShardID(3), "down")))
+      policy.decide(after: failure, now: 1_000) == .fail(ShardID(3), "down"))
     policy = CutPolicy(patience: 1_000, isPartial: true, now: 0)
     #expect(policy.decide(after: failure, now: 1_000) == .giveUp("shard 3 is unavailable"))
   }

@@ -81,7 +81,8 @@ import Testing
     _ = bench.eval("KEYS[1] = 5 ARGV.x = 5 local t = {} table.insert(t, 1)")
     #expect(bench.eval("return #KEYS + #ARGV + (ARGV.x or 0)") == "0")
     #expect(bench.eval("return a").contains("nonexistent global variable 'a'"))
-    for name in ["os", "io", "require", "debug", "dofile", "loadfile", "newproxy", "setfenv"] {
+    #expect(bench.eval("return os.execute == nil and os.clock() >= 0") == "1")
+    for name in ["io", "require", "debug", "dofile", "loadfile", "newproxy", "setfenv"] {
       #expect(bench.eval("return \(name)").contains("nonexistent"), "\(name)")
     }
   }

@@ -250,7 +250,7 @@ struct HTTPOptionsTests {
       host = ".Bücher.example"
       pool = "b"
       """)
-    #expect(given.workers.routes.first?.host == "*.xn--bcher-kva.example")
+    #expect(given.workers.routes.first?.host == ".xn--bcher-kva.example")
     #expect(given.workers.pools[0].backends[0].address.text == "xn--bcher-kva.example:81")
     #expect(given.workers.pools.map(\.check?.host) == ["shop.test", "xn--bcher-kva.example:8080"])
     #expect(

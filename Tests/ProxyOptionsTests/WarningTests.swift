@@ -39,7 +39,7 @@ struct WarningTests {
       file(pool: "sticky-cookie = 'at'").replacing(
         "\"b:1\"", with: "{address = 'b:1', backup = true}"), "only backups"
     ),
-    ("listen = ':81'\n" + file().replacing("b:1", with: "localhost:81"), "own address"),
+    (file().replacing("b:1", with: "localhost:81") + "\n[server]\nlisten = ':81'", "own address"),
   ])
   func settingsThatDoNotWorkGetAWarning(text: String, words: String) throws {
     let found = try proxy.given(text).workers.warnings

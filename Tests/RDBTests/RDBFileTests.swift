@@ -69,16 +69,16 @@ struct RDBFileTests {
     #expect(throws: RDBError("this is not an RDB file", at: 0)) {
       try SampleFile.read(Array("*1\r\n$4\r\nPING\r\n".utf8))
     }
-    for head in ["REDIS0015", "REDIS0000", "VALKEY081"] {
+    for head in ["REDIS0015", "VALKEY081"] {
       let error = #expect(throws: RDBError.self) {
         try SampleFile.read(SampleFile.file([], head: head))
       }
-      #expect(error?.text.contains("version") == true)
+      #expect(error?.text.contains("too new") == true)
     }
     #expect(RDBFile.isOne(Array("VALKEY080".utf8)) && !RDBFile.isOne(Array("key,value".utf8)))
   }
 
-  /// What only newer servers and modules have is read, so that the rest can be used.
+  /// What only modules have is read, so that the rest can be used.
   @Test func foreignValuesAreNamedAndPassed() throws {
     let first: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 0]
     let module: [UInt8] = [9, 2, 5, 4] + first + [5, 1, 0x61, 0]
@@ -94,10 +94,9 @@ struct RDBFileTests {
     let hash = RDBValue.hash([.init([0x61], [0x62])])
     #expect(try keys["h"]?.value.get() == hash && keys["j"]?.value.get() == hash)
     #expect(try keys["s"]?.value.get() == .string([0x74]))
-    for (name, reason) in [("m", "module"), ("i", "deadlines")] {
-      let error = #expect(throws: RDBError.self) { _ = try keys[name]?.value.get() }
-      #expect(error?.isForeign == true && error?.text.contains(reason) == true)
-    }
+    #expect(try keys["i"]?.value.get() == .hash([.init([0x61], [0x62], deadline: 4)]))
+    let error = #expect(throws: RDBError.self) { _ = try keys["m"]?.value.get() }
+    #expect(error?.isForeign == true && error?.text.contains("module") == true)
     let never = [UInt8](repeating: 0xFF, count: 8)
     let valkey: [UInt8] = [22, 1, 0x68, 1, 1, 0x61, 1, 0x62] + never
     let items = try SampleFile.read(SampleFile.file(valkey, head: "VALKEY080"))

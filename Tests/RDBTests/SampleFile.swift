@@ -27,11 +27,7 @@ enum SampleFile {
 
   /// Reads a file in pieces of this size.
   static func read(_ bytes: [UInt8], pieces: Int = 7) throws(RDBError) -> [RDBFile.Item] {
-    var rest = bytes[...]
-    let input = RDBInput {
-      defer { rest = rest.dropFirst(pieces) }
-      return Array(rest.prefix(pieces))
-    }
+    let input = RDBInput { Array(bytes.dropFirst(Int($0)).prefix(pieces)) }
     var file = try RDBFile(input)
     var items: [RDBFile.Item] = []
     while let item = try file.next() { items.append(item) }

@@ -44,22 +44,21 @@ struct ReplyTests {
     }
   }
 
-  /// Texts of C's `printf("%.17g")`.
+  /// Texts of Redis 7.4.
   @Test(arguments: [
-    (0.0, "0"), (-0.0, "-0"), (1, "1"), (0.1, "0.10000000000000001"), (100, "100"),
-    (1e16, "10000000000000000"), (1e17, "1e+17"), (1e22, "1e+22"), (1e23, "9.9999999999999992e+22"),
-    (0.0001, "0.0001"), (0.00001, "1.0000000000000001e-05"), (-2.5, "-2.5"),
+    (0.0, "0"), (-0.0, "-0"), (1, "1"), (0.1, "0.1"), (100, "100"),
+    (1e16, "10000000000000000"), (1e17, "100000000000000000"), (1e22, "1e+22"), (1e23, "1e+23"),
+    (0.0001, "0.0001"), (0.00001, "0.00001"), (-2.5, "-2.5"),
     (.greatestFiniteMagnitude, "1.7976931348623157e+308"),
-    (.leastNonzeroMagnitude, "4.9406564584124654e-324"),
+    (.leastNonzeroMagnitude, "5e-324"),
     (.leastNormalMagnitude, "2.2250738585072014e-308"), (123456789.125, "123456789.125"),
-    (0.3, "0.29999999999999999"), (1 / 3.0, "0.33333333333333331"),
+    (0.3, "0.3"), (1 / 3.0, "0.3333333333333333"),
     (.nan, "nan"),
   ])
-  func doublesHave17Digits(value: Double, text: String) {
+  func doublesHaveTheirShortestDigits(value: Double, text: String) {
     #expect(String(decoding: DoubleText.bytes(value), as: UTF8.self) == text)
   }
 
-  /// 17 digits are enough to tell every double.
   @Test func doublesCanBeReadBack() {
     var random = SeededGenerator(seed: 1)
     for _ in 0..<2000 {

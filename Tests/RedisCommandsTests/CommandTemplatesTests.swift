@@ -35,7 +35,7 @@ struct CommandTemplatesTests {
   @Test func eachCommandHasATemplate() {
     let names = [
       "strings", "bitmaps", "keys", "dumps", "hashes", "lists", "sets", "sorted", "streams",
-      "places", "estimates", "sorting", "blocking", "scripts", "databases",
+      "places", "estimates", "sorting", "blocking", "scripts", "databases", "newest",
     ]
     var generator = CommandGenerator(random: SeededGenerator(seed: 1), now: 0, names: names)
     var missing = Set(CommandTable.standard.commands.filter(\.isOnKeys).map(\.name))

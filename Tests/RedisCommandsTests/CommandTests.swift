@@ -59,14 +59,14 @@ struct CommandTests {
     ("PSETEX a -1 b", "-ERR invalid expire time in 'psetex' command"),
     ("GETEX a EX 0", "$-1"), ("GETEX a EX x", "$-1"), ("GETEX a KEEPTTL", "-ERR syntax error"),
     ("DECRBY a -9223372036854775808", "-ERR decrement would overflow"),
-    ("SETRANGE a -1 b", "-ERR offset is out of range"), ("BITCOUNT a x", ":0"),
+    ("SETRANGE a -1 b", "-ERR offset is out of range"), ("BITCOUNT a x", "-ERR syntax error"),
     (
       "SETRANGE a 16777216 b", "-ERR string exceeds maximum allowed size (proto-max-bulk-len)"
     ),
     ("SETBIT a -1 1", "-ERR bit offset is not an integer or out of range"),
     ("SETBIT a 134217728 1", "-ERR bit offset is not an integer or out of range"),
     ("SETBIT a 1 2", "-ERR bit is not an integer or out of range"),
-    ("BITPOS a 2", "-ERR The bit argument must be 1 or 0."), ("BITPOS a 1 x", ":-1"),
+    ("BITPOS a 2", "-ERR The bit argument must be 1 or 0."), ("BITPOS a 1 0", ":-1"),
     ("BITOP no a b", "-ERR syntax error"),
     ("BITOP NOT a b c", "-ERR BITOP NOT must be called with a single source key."),
     ("BITFIELD a GET u8", "-ERR syntax error"),

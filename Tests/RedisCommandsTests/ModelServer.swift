@@ -49,7 +49,7 @@ struct ModelServer: ServerFacts {
       effects += done.effects
       guard case .answer(let bytes) = done.action else { return ([], done.closes) }
       return (bytes, done.closes)
-    case .describe: return ([], false)
+    case .describe, .transfer: return ([], false)
     }
   }
 

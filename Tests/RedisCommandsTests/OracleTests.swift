@@ -15,6 +15,11 @@ extension AgainstRedis {
       }
     }
 
+    private func overflowsInRedis(_ request: [[UInt8]]) -> Bool {
+      request.count > 2 && ["lset", "restore"].contains(option(request[0]))
+        && request[2].starts(with: "92233720368547758".utf8)
+    }
+
     /// Asks both the same, until many requests were sent or many answers differ.
     private func compare(
       _ what: String, version: RESPVersion = .two,
@@ -29,7 +34,7 @@ extension AgainstRedis {
       try server.setClock(store.now)
       var (differences, commands, errors) = (0, 0, 0)
       while commands < RedisOracle.commands, differences < 10 {
-        let requests = try requests(&store, server)
+        let requests = try requests(&store, server).filter { !overflowsInRedis($0) }
         for (request, answer) in zip(requests, try server.ask(requests)) {
           var writer = ReplyWriter(version: version)
           let reply = store.run(request)
@@ -83,6 +88,9 @@ extension AgainstRedis {
       case .map(let pairs): return .set(sorted(pairs.map { .array([$0.key, $0.value]) }))
       // A score; none is -0 here.
       case .bulk(let text) where text == Array("-0".utf8): return .bulk("0")
+      // ZSCAN of Redis prints 17 digits.
+      case .bulk(let text) where !isOrdered && text.contains(UInt8(ascii: ".")):
+        return Double(String(decoding: text, as: UTF8.self)).map { .bulk("\($0)") } ?? reply
       default: return reply
       }
     }
@@ -139,8 +147,13 @@ extension AgainstRedis {
         // Which element it is is random.
         if name.contains("rand"), request.count == 2, ours?.isError == false { return true }
         // The encoding of a string depends on how it came about, and SORT changes that of sorted
-        // sets.
+        // sets. Sets and lists that have shrunk keep the encoding of large ones.
         if name == "object", theirs == .bulk("raw") || theirs == .bulk("skiplist") { return true }
+        if name == "object", ours == .bulk("listpack"),
+          theirs == .bulk("hashtable") || theirs == .bulk("quicklist")
+        {
+          return true
+        }
         // It tells the size of a tree that does not exist here; redis-differential.py compares
         // the rest.
         if name == "xinfo", request.count > 1, request[1] == Array("STREAM".utf8) { return true }

@@ -30,6 +30,7 @@ extension AgainstRedis {
       model.settings.isCluster = isCluster
       model.settings.accounts.password = hasPassword ? Array("word".utf8) : nil
       model.settings.allowsDebug = true
+      model.settings.hasNewerRedis = true
       let node = ClusterMap.Node(id: "own", host: "", port: 1, peerPort: 2)
       model.map = ClusterMap(
         groups: [.init(slots: [0...16_383], nodes: [node], leader: 0, epoch: 0)], epoch: 0,
@@ -144,6 +145,8 @@ extension AgainstRedis {
       // What a transaction keeps of CLIENT REPLY OFF and SKIP is half a reply, for which nobody can
       // wait.
       if session.open != nil, words.starts(with: ["client", "reply"]) { return true }
+      // Redis leaves the error of a wrong login out of the answer to EXEC.
+      if session.open != nil, words.contains("auth") { return true }
       // Figures and lists of everything.
       if [["info"], ["client", "list"], ["command"], ["command", "info"]].contains(words) {
         return true

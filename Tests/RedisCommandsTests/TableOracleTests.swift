@@ -7,13 +7,13 @@ import Testing
 extension AgainstRedis {
   /// What the table says, and what a real redis-server says of the same commands.
   struct TableOracleTests {
-    /// Newer than Redis 7.0.
-    private static let newer: Set = ["client|setinfo", "client|no-touch", "cluster|slot-stats"]
+    /// Newer than Redis 7.4.
+    private static let newer: Set = ["hgetdel", "hgetex", "hsetex", "msetex", "cluster|slot-stats"]
     /// Only Redis Sentinel has this one.
     private static let sentinel = "sentinel"
     /// Redis has more of these.
     private static let containers: Set = [
-      "acl", "client", "cluster", "config", "latency", "memory",
+      "acl", "client", "cluster", "config", "latency", "memory", "module",
     ]
 
     private var commands: [CommandDescription] {
@@ -36,8 +36,9 @@ extension AgainstRedis {
       case .set(let elements):
         return .set(elements.map(normal).sorted { key($0).lexicographicallyPrecedes(key($1)) })
       case .map(let pairs):
-        let texts = ["notes", "summary", "complexity", "replaced_by"].map { RESPReply.bulk($0) }
-        let left = ["arguments", "history", "subcommands"].map { RESPReply.bulk($0) }
+        let texts = ["notes", "summary", "replaced_by"].map { RESPReply.bulk($0) }
+        // Redis names no complexity for some commands.
+        let left = ["arguments", "history", "subcommands", "complexity"].map { RESPReply.bulk($0) }
         return .map(
           pairs.filter { !left.contains($0.key) }.map {
             .init($0.key, texts.contains($0.key) ? .null : normal($0.value))

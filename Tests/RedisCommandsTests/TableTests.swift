@@ -170,9 +170,10 @@ struct TableTests {
       growing
         == words(
           "append bitfield bitop blmove brpoplpush copy decr decrby geoadd georadius georadiusbymember "
-            + "geosearchstore getset hincrby "
-            + "hincrbyfloat hmset hset hsetnx incr incrby incrbyfloat linsert lmove lpush "
-            + "lpushx lset mset msetnx pfadd pfmerge psetex restore rpoplpush rpush rpushx sadd sdiffstore set setbit "
+            + "geosearchstore getset hexpire hexpireat hincrby "
+            + "hincrbyfloat hmset hpexpire hpexpireat hset hsetex hsetnx "
+            + "incr incrby incrbyfloat linsert lmove lpush "
+            + "lpushx lset mset msetex msetnx pfadd pfmerge psetex restore rpoplpush rpush rpushx sadd sdiffstore set setbit "
             + "setex setnx setrange sinterstore sort sunionstore xadd xsetid zadd zdiffstore zincrby "
             + "zinterstore zrangestore zunionstore"
         ).map { String(decoding: $0, as: UTF8.self) })
@@ -180,7 +181,8 @@ struct TableTests {
       others
         == words(
           "blmpop blpop brpop bzmpop bzpopmax bzpopmin del expire expireat getdel getex "
-            + "hdel lmpop lpop lrem ltrim move persist pexpire pexpireat rename renamenx rpop smove "
+            + "hdel hgetdel hgetex hpersist "
+            + "lmpop lpop lrem ltrim move persist pexpire pexpireat rename renamenx rpop smove "
             + "spop srem unlink xack xautoclaim xclaim xdel xreadgroup xtrim zmpop zpopmax "
             + "zpopmin zrem zremrangebylex zremrangebyrank zremrangebyscore"
         ).map { String(decoding: $0, as: UTF8.self) })

@@ -140,10 +140,10 @@ struct ClusterStateTests {
     #expect(proxy.text(sent: client) == "+OK;")
   }
 
-  /// Servers that know WAITAOF count only what was written by the same connection.
+  /// Servers that know WAITAOF, other than shardkv, count only what was written by the same connection.
   @Test(arguments: [true, false])
   mutating func waitCountsWhatOthersHaveWritten(knowsOffsets: Bool) throws {
-    proxy = ProxyHarness(commands: knowsOffsets ? ["waitaof"] : [])
+    proxy = ProxyHarness(commands: knowsOffsets ? ["waitaof"] : ["waitaof", "sentinel"])
     client = proxy.connect()
     proxy.ask(client, "WAIT 1 100")
     for node in 0..<3 {

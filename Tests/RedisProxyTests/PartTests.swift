@@ -147,7 +147,7 @@ struct PartTests {
     #expect(command.keys == [KeyRule(begin: .place(2), extent: .range(last: -1, step: 1))])
     #expect(command.flags == .readOnly && command.tips == [.sum])
     let eval = try #require(table.find(RESPRequest([Array("eval".utf8)])))
-    #expect(table.command(eval).keys == [KeyRule(begin: .place(2), extent: .counted)])
+    #expect(table.command(eval).keys == [KeyRule(begin: .place(2), extent: .counted(step: 1))])
     #expect(table.find(RESPRequest([Array("get".utf8)])) == nil)
     #expect(ProxyCommandTable(.error("ERR")) == nil)
   }

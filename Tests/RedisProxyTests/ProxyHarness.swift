@@ -86,7 +86,8 @@ struct ProxyHarness {
 
   private var commandReply: RESPReply {
     if commands.isEmpty { return .error("NOPERM no") }
-    let names = ProxyCommandTable.standard.commands.map(\.name) + commands
+    let names =
+      ProxyCommandTable.standard.commands.map(\.name).filter { $0 != "sentinel" } + commands
     return .array(
       names.filter { !$0.contains("|") }.map { name in
         .array([

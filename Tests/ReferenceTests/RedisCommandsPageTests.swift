@@ -6,9 +6,9 @@ struct RedisCommandsPageTests {
     var page = GeneratedPage(
       "Redis commands", source: "Sources/Redis/RedisCommands/CommandList/commands.txt",
       """
-      The Redis commands that nodes support, and [those of Redis 7.0 that they do
-      not](#not-supported). Their arguments and replies are those of Redis 7.0, except for [these
-      differences](redis.md#differences-from-redis-70). *Right* is what a
+      The Redis commands that nodes support, and [those of Redis 7.4 that they do
+      not](#not-supported). Their arguments and replies are those of Redis 7.4, except for [these
+      differences](redis.md#differences-from-redis). *Right* is what a
       [user](../guides/security.md#rights) needs. *Level* is the [feature
       level](../internals/node.md#feature-levels) that an upgraded cluster must have confirmed.
       """)

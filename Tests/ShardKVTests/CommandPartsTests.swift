@@ -124,7 +124,7 @@ struct CommandPartsTests {
         of: ShardID(0), cursor: cursor, bytesMax: 200, chunksMax: 1, level: level)
       guard case .part(let part) = answer else { throw CommandError("\(answer)") }
       #expect(part.isWhole == (level == .four))
-      #expect(ShardGroupMachine.isTooLong(part.chunks[0].bytes, for: .four) == (level == .five))
+      #expect(ShardGroupMachine.isTooNew(part.chunks[0].bytes, for: .four) == (level == .five))
     }
   }
 }

@@ -11,15 +11,22 @@ struct LongReplyTests {
   private static let value = String(repeating: "x", count: 100)
 
   /// A use of each write that returns values, on the keys of ``group(limit:level:)``.
-  private static let writes = [
-    "BITFIELD 0k INCRBY u8 0 1 GET u8 0 GET u8 8", "BLMOVE 0l 0m LEFT LEFT 0", "BLPOP 0l 0",
-    "BLMPOP 0 1 0l LEFT COUNT 3", "BRPOP 0l 0", "BRPOPLPUSH 0l 0m 0", "BZMPOP 0 1 0z MIN COUNT 3",
-    "BZPOPMAX 0z 0", "BZPOPMIN 0z 0", "GETDEL 0k", "GETEX 0k PX 5000", "GETSET 0k y",
-    "LMOVE 0l 0m LEFT LEFT", "LMPOP 1 0l LEFT COUNT 3", "LPOP 0l 3", "RPOP 0l 3", "RPOPLPUSH 0l 0m",
-    "SPOP 0s 3", "XAUTOCLAIM 0x old other 0 0", "XCLAIM 0x old other 0 1 2 3", "SET 0k y GET",
-    "XREADGROUP GROUP new c STREAMS 0x >", "XREADGROUP GROUP new c NOACK STREAMS 0x >",
-    "XREADGROUP GROUP old c STREAMS 0x 0", "ZMPOP 1 0z MAX COUNT 3", "ZPOPMAX 0z 3", "ZPOPMIN 0z 3",
-  ]
+  private static let writes =
+    [
+      "BITFIELD 0k INCRBY u8 0 1 GET u8 0 GET u8 8", "BLMOVE 0l 0m LEFT LEFT 0", "BLPOP 0l 0",
+      "BLMPOP 0 1 0l LEFT COUNT 3", "BRPOP 0l 0", "BRPOPLPUSH 0l 0m 0", "BZMPOP 0 1 0z MIN COUNT 3",
+      "BZPOPMAX 0z 0", "BZPOPMIN 0z 0", "GETDEL 0k", "GETEX 0k PX 5000", "GETSET 0k y",
+      "LMOVE 0l 0m LEFT LEFT", "LMPOP 1 0l LEFT COUNT 3", "LPOP 0l 3", "RPOP 0l 3",
+      "RPOPLPUSH 0l 0m",
+      "SPOP 0s 3", "XAUTOCLAIM 0x old other 0 0", "XCLAIM 0x old other 0 1 2 3", "SET 0k y GET",
+      "XREADGROUP GROUP new c STREAMS 0x >", "XREADGROUP GROUP new c NOACK STREAMS 0x >",
+      "XREADGROUP GROUP old c STREAMS 0x 0", "ZMPOP 1 0z MAX COUNT 3", "ZPOPMAX 0z 3",
+      "ZPOPMIN 0z 3",
+      "HGETDEL 0h FIELDS 1 f", "HGETEX 0h PX 5000 FIELDS 1 f",
+    ]
+    + ["HEXPIRE 0h 9", "HPEXPIRE 0h 9", "HEXPIREAT 0h 9", "HPEXPIREAT 0h 9", "HPERSIST 0h"].map {
+      "\($0) FIELDS 9 f a b c d e g h i"
+    }
 
   private static func group(limit: Int, level: FeatureLevel = .newest) -> TestMachine {
     var limits = MachineLimits()
@@ -27,6 +34,7 @@ struct LongReplyTests {
     var group = TestMachine.alone(limits: limits)
     group.level = level
     _ = group.run("SET 0k \(value)", "XGROUP CREATE 0x old 0 MKSTREAM", "XGROUP CREATE 0x new 0")
+    _ = group.run("HSETEX 0h PX 70000 FIELDS 1 f \(value)")
     for number in 1...3 {
       for line in ["RPUSH 0l", "SADD 0s", "ZADD 0z 1", "XADD 0x \(number) f"] {
         _ = group.run("\(line) \(number)\(value)")

@@ -85,7 +85,7 @@ struct ScriptStageTests {
     for (line, text) in [
       ("nothing", "Unknown Redis command"), ("get", "Wrong number of args"),
       ("subscribe a", "not allowed"), ("flushall", "not allowed"), ("eval x 0", "not allowed"),
-      ("config get a", "not allowed"), ("blpop a 1", "not allowed"),
+      ("config get a", "not allowed"), ("monitor", "not allowed"),
       ("lolwut", "redis.md"),
     ] {
       guard case .error(let error, _) = stage.call(Self.words(line)) else {

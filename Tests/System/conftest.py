@@ -14,6 +14,7 @@ import pytest
 
 pytest.register_assert_rewrite("bench", "by_hand", "dashboard", "redis_clients", "stage")
 
+import conda  # noqa: E402
 from ports import Ports  # noqa: E402
 from processes import BIN, ROOT, kill_all_in, run  # noqa: E402
 from redis_servers import Server, make_cluster  # noqa: E402
@@ -160,12 +161,14 @@ def start_store(folder, ports):
 
 @pytest.fixture
 def start_redis(folder, ports):
-  """Starts a redis-server with these options; with `cluster=True` it is a whole Redis Cluster."""
+  """Starts a redis-server with these options; with `cluster=True` it is a whole Redis Cluster.
+  By default it has the version that nodes report."""
   need("redis-server", "redis-cli")
 
-  def start(*options, cluster=False, **variables):
+  def start(*options, cluster=False, package=conda.REDIS_7, **variables):
     server = Server(folder, next(ports), "--proto-max-bulk-len", "16mb", *options,
-                    cluster_port=next(ports) if cluster else None, **variables)
+                    cluster_port=next(ports) if cluster else None,
+                    program=conda.server(package), **variables)
     if cluster:
       make_cluster([server])
     return server

@@ -107,6 +107,13 @@ extension FeatureLevel {
   package static let datedEviction = six
   package var datesEviction: Bool { self >= .datedEviction }
 
+  /// Deadlines of hash fields, and the other commands, options and formats after Redis 7.0.
+  package static let newerRedis = six
+  package var hasNewerRedis: Bool { self >= .newerRedis }
+
+  /// Shards can keep their keys beyond their deadlines, during a live copy from Redis.
+  package static let suspendedExpiry = six
+
   /// A forwarded EXEC that has waited for memory or scripts may be answered like a single command
   /// that must be sent again, without using up its time limit.
   package static let delayedTransactions = six

@@ -194,7 +194,7 @@ package final class LuaEngine: ScriptEngine {
   }
 
   /// The nanoseconds for which this thread has run.
-  private static var processorTime: UInt64 {
+  static var processorTime: UInt64 {
     var time = timespec()
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
     return UInt64(time.tv_sec) * 1_000 * nanosecondsPerMillisecond + UInt64(time.tv_nsec)

@@ -6,8 +6,8 @@ enum LuaFunction: Int, CaseIterable {
   case find, match, step, replace
   // `cjson`, `cmsgpack`, `struct` and `bit`.
   case encode, decode, configure, packMessages, unpackMessages, pack, unpack, size, bits
-  // `redis` and `math`.
-  case digest, log, setVersion, isAllowed, random, seed
+  // `redis`, `math` and `os`.
+  case digest, log, setVersion, isAllowed, random, seed, clock
 
   /// The numbers as constants for the prelude, such as `do_send`.
   static var constants: String {

@@ -226,6 +226,7 @@ enum LuaPrelude {
     function math.random(...) return check(native(do_random, ...)) end
     function math.randomseed(...) return check(native(do_seed, ...)) end
     globals.math = protect(math)
+    globals.os = protect({clock = function() return check(native(do_clock)) end})
 
     -- CVE-2022-24834 and CVE-2024-31449 are in the C code of these libraries, which is not used.
     local function encoder(name)

@@ -96,7 +96,7 @@ struct ScriptFunctions {
     case .pairs(let pairs): pushList(pairs.map { .array([$0.key, $0.value]) })
     case .table(let pairs) where version == .two:
       pushList(pairs.map { .array([$0.key, $0.value]) })
-    case .double(let number) where version == .two: lua.push(numberText(number, digits: 17), state)
+    case .double(let number) where version == .two: lua.push(DoubleText.bytes(number), state)
     case .boolean(let value) where version == .two: library.pushNumber(state, value ? 1 : 0)
     case .bigNumber(let text) where version == .two, .decimal(let text) where version == .two:
       lua.push(text, state)
@@ -159,6 +159,7 @@ struct ScriptFunctions {
     case .unpack:
       var format = try PackedStruct(LuaArguments(function: "unpack", values: values))
       return try format.unpack()
+    case .clock: return [.number(Double(LuaEngine.processorTime) / 1e9)]
     case .size:
       var format = try PackedStruct(LuaArguments(function: "size", values: values))
       return [.number(Double(try format.size()))]
@@ -266,7 +267,7 @@ struct ScriptFunctions {
     guard case .number(let level)? = arguments[1] else {
       throw LuaError("First argument must be a number (log level).")
     }
-    guard 0...3 ~= level else { throw LuaError("Invalid debug level.") }
+    guard 0...3 ~= level else { throw LuaError("Invalid log level.") }
     var words: [[UInt8]] = []
     for place in 2...arguments.count { words.append((try? arguments.text(place)) ?? []) }
     // Redis drops the lower levels in its usual setting.

@@ -269,13 +269,13 @@ package struct Migration: Sendable {
     _ chunk: [UInt8], of shard: ShardID, left: ConfigNumber, _ machine: ShardGroupMachine,
     now: UInt64, clock: UInt64
   ) -> [Command] {
-    let isTooLong = ShardGroupMachine.isTooLong(chunk, for: level)
-    guard !isTooLong, let fitting = try? machine.fitted(chunk, of: shard, left: left, clock: clock)
+    let isTooNew = ShardGroupMachine.isTooNew(chunk, for: level)
+    guard !isTooNew, let fitting = try? machine.fitted(chunk, of: shard, left: left, clock: clock)
     else {
       copies.rest(shard, now: now)
       findings.append(
         .warning(
-          isTooLong
+          isTooNew
             ? "shard \(shard) cannot arrive: \(ShardCopies.needsUpgrade)"
             : "a part of shard \(shard) arrived damaged, and is requested again"))
       return []

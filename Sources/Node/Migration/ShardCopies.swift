@@ -19,7 +19,7 @@ struct ShardCopies: Sendable {
   /// After so many attempts to catch up with its changes, a shard moves with what is left.
   private static let roundsMax = 8
   static let needsUpgrade =
-    "it has values that are too long for this group until its upgrade is confirmed. "
+    "it has values that are too long or too new for this group until its upgrade is confirmed. "
     + "'shardkv-cli upgrade' shows what to do"
   /// How often a complete copy asks for later changes.
   private static let followNanoseconds = 10 * nanosecondsPerMillisecond
@@ -196,7 +196,7 @@ struct ShardCopies: Sendable {
         known.nextAsk = now + Self.restNanoseconds
         return []
       }
-      guard !chunks.contains(where: { ShardGroupMachine.isTooLong($0, for: level) }) else {
+      guard !chunks.contains(where: { ShardGroupMachine.isTooNew($0, for: level) }) else {
         (known.obstacle, known.isReady) = (Self.needsUpgrade, false)
         known.nextAsk = now + 5 * Self.restNanoseconds
         return []

@@ -12,7 +12,7 @@ package enum OperationOwner: UInt8, Sendable {
 
   // Parts of a shard group's service.
   case forwarding, directory, messages, notifications, remoteStreams, remoteWaits, scriptSearch
-  case transactions, departures, remoteChanges, census
+  case transactions, departures, remoteChanges, census, transfer
 }
 
 extension Clerk {

@@ -10,6 +10,7 @@ extension Pipeline {
     case (.tail, .watch(let keys)): keys
     case (.tail, .commit(let transaction)): transaction.keys
     case (.tail, .keyspace), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
+      (.tail, .transfer),
       (.tail, .undivided),
       (.tail, nil), (.idle, _):
       []
@@ -37,6 +38,7 @@ extension Pipeline {
     case (.tail, .commit(let transaction)): transaction.isWrite
     case (.tail, .keyspace(let command, _)): command.isWrite
     case (.tail, .watch), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
+      (.tail, .transfer),
       (.tail, .undivided), (.tail, nil),
       (.idle, _):
       false
@@ -78,7 +80,8 @@ extension Pipeline {
     case (.tail, .watch(let keys)): .versions(keys)
     case (.tail, .commit(let transaction)): .multiExec(transaction)
     case (.tail, .keyspace): sweep?.question.map { .keyspace($0) }
-    case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, .undivided),
+    case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, .transfer),
+      (.tail, .undivided),
       (.tail, nil), (.idle, _):
       nil
     }

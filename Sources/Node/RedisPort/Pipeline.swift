@@ -25,6 +25,7 @@ struct Pipeline: Sendable {
     case replicas(ReplicaCount)
     case messages(MessageCommand, ReplyStyle)
     case describe(Undescribed)
+    case transfer(TransferOptions)
     /// A command on keys of several shards that waits until the feature level is known, which
     /// decides whether it is divided.
     case undivided(KeyedCommand, ReplyStyle)
@@ -260,9 +261,9 @@ struct Pipeline: Sendable {
 
   /// Returns the answers of the first stage in the order of their requests, up to the first unknown
   /// one; each only once.
-  mutating func takeAnswers(_ counts: inout ErrorCounts) -> [UInt8] {
+  mutating func takeAnswers(_ counts: inout RedisCounters) -> [UInt8] {
     if !errors.isEmpty {
-      for error in errors { counts.add(answer: error) }
+      for error in errors { counts.errors.add(answer: error) }
       errors = []
     }
     guard itemsWritten < items.count else { return [] }
@@ -324,7 +325,7 @@ struct Pipeline: Sendable {
 
   /// - Returns: whether all replies of the item are known.
   private mutating func write(
-    _ item: Item, to writer: inout ReplyWriter, _ counts: inout ErrorCounts
+    _ item: Item, to writer: inout ReplyWriter, _ counts: inout RedisCounters
   ) -> Bool {
     switch item {
     case .bytes(let bytes): writer.bytes += bytes
@@ -336,7 +337,10 @@ struct Pipeline: Sendable {
           return false
         }
         repliesWritten += 1
-        if case .error(let text, _) = reply { counts.add(text) }
+        if case .error(let text, _) = reply {
+          counts.errors.add(text)
+          counts.byCommand.addFailure(of: commands.facts[repliesWritten - 1].description)
+        }
         if !style.isMuted { writer.write(reply) }
       }
     case .joined(let spread, let style):
@@ -346,7 +350,7 @@ struct Pipeline: Sendable {
       for place in places { replies[place] = .null }
       repliesWritten = places.upperBound
       let reply = PartialFailure.reply(to: spread, parts)
-      if case .error(let text, _) = reply { counts.add(text) }
+      if case .error(let text, _) = reply { counts.errors.add(text) }
       if !style.isMuted {
         writer.version = style.version
         writer.write(reply)

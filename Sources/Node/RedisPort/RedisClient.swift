@@ -51,7 +51,7 @@ final class RedisClient: PortClient, @unchecked Sendable {
   var isIdle: Bool { pipeline.isIdle }
   var isBlocked: Bool { pipeline.blocked != nil }
   var isLoggedIn: Bool { session.isAuthenticated }
-  var isListening: Bool { subscriptions != nil }
+  var isListening: Bool { subscriptions != nil || session.isMonitor }
 
   /// The connection as CLIENT LIST shows it.
   func link(at now: UInt64) -> ClientDescription.Link {

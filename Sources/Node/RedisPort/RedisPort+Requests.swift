@@ -62,7 +62,7 @@ extension RedisPort {
           last = nil
           client.pipeline.add(client.session.refuse(request, excess))
           right = Self.directRight(&client.session)
-        } else if let right, let command = KeyedCommand(request, right: right),
+        } else if let right, monitors.isEmpty, let command = KeyedCommand(request, right: right),
           add(command, of: client)
         {
           last = command.facts
@@ -114,7 +114,10 @@ extension RedisPort {
   private mutating func receive(_ request: RESPRequest, of client: RedisClient) {
     let cost = count(request, of: client)
     let queuedBytes = client.session.queuedBytes
+    // Until the level is known, commands wait for it.
+    server.settings.hasNewerRedis = server.replica.level.hasNewerRedis || !server.knowsLevel
     let step = client.session.receive(request, server)
+    note(request, step, of: client)
     if let command = client.session.administration { noteAdministration(command, of: client) }
     switch step.action {
     case .answer(let bytes):
@@ -150,10 +153,23 @@ extension RedisPort {
       }
       client.pipeline.bytes += queuedBytes
       client.pipeline.tail = .commit(transaction)
+    case .transfer(let options): client.pipeline.tail = .transfer(options)
     case .describe: client.pipeline.tail = .describe(.request(request))
     }
     follow(step, of: client)
     if client.pipeline.isEmpty { client.pipeline.items.append(.bytes([])) }
+  }
+
+  /// Counts a request unless its pipeline does that, and shows it to monitors.
+  private mutating func note(_ request: RESPRequest, _ step: Step, of client: RedisClient) {
+    guard let command = CommandTable.standard.lookUp(request) else { return }
+    var isRejected: Bool = false
+    if case .answer(let bytes) = step.action, bytes.first == UInt8(ascii: "-") {
+      isRejected = !client.session.wasAdmitted
+      if !isRejected { counters.byCommand.addFailure(of: command) }
+    }
+    if case .run = step.action {} else { counters.byCommand.add(command, isRejected: isRejected) }
+    if !monitors.isEmpty, client.session.wasAdmitted { show(request, command, of: client) }
   }
 
   /// Carries out the effects of a step besides its answer.
@@ -279,6 +295,7 @@ extension RedisPort {
       case .forgetSlowRequests: server.slowLog.removeAll()
       case .unblock(let id, let withError): unblock(id, withError: withError)
       case .track: followTracking(of: client)
+      case .monitor: followMonitoring(of: client)
       case .publish(let message):
         _ = deliver(message, from: client)
         outgoing.append(message)

@@ -207,6 +207,7 @@ extension RedisPort {
     information.evictedKeys = counters.keys.evicted
     information.errorReplies = counters.errors.total
     information.errors = counters.errors.sorted.map { .init(word: $0.word, count: $0.count) }
+    information.commands = counters.byCommand.sorted
     information.channels = server.topics.count(.channel)
     information.patterns = server.topics.count(.pattern)
     var others: [ClientDescription] = []
@@ -332,7 +333,7 @@ extension RedisPort {
   /// Writes the known answers of the first stage, and ends a pipeline without a second one.
   mutating func writeAnswers(of client: RedisClient) {
     guard client.pipeline.stage == .commands else { return }
-    send(client.pipeline.takeAnswers(&counters.errors), client.connection)
+    send(client.pipeline.takeAnswers(&counters), client.connection)
     guard client.pipeline.openCount == 0 else { return }
     if client.pipeline.tail == nil { return end(client) }
     client.pipeline.stage = .tail
@@ -350,7 +351,7 @@ extension RedisPort {
     case .describe:
       client.pipeline.tail = .describe(.result(result))
       client.pipeline.phase = .new
-    case .run, .runOnAll, .waitForReplicas, .messages, .watch, .commit:
+    case .run, .runOnAll, .waitForReplicas, .messages, .transfer, .watch, .commit:
       invariant(false, "the result of a transaction must not cause more actions")
     }
     follow(step, of: client)
@@ -364,10 +365,10 @@ extension RedisPort {
 
   /// Ends the pipeline of a client whose answers are written.
   private mutating func end(_ client: RedisClient) {
-    let microseconds = Int64(clamping: now.monotonic - client.pipeline.begunAt) / 1_000
-    if microseconds >= SlowLog.microsecondsMin, !client.pipeline.hasWaited,
-      let request = client.pipeline.firstRequest
-    {
+    let took: UInt64 = client.pipeline.hasWaited ? 0 : now.monotonic - client.pipeline.begunAt
+    counters.byCommand.add(client.pipeline.commands.facts, nanoseconds: took)
+    let microseconds = Int64(clamping: took) / 1_000
+    if microseconds >= SlowLog.microsecondsMin, let request = client.pipeline.firstRequest {
       server.slowLog.add(
         time: Int64(clamping: now.wall / 1_000), microseconds: microseconds, request,
         address: client.from, client: client.session.clientName)
@@ -383,7 +384,7 @@ extension RedisPort {
     case .undivided(_, let style)?: finishTail(style.bytes(reply), of: client)
     case .replicas(let count)?: finishTail(count.style.bytes(reply), of: client)
     case .messages(_, let style)?: finishTail(style.bytes(reply), of: client)
-    case .watch?, .commit?, .describe?, nil: break
+    case .watch?, .commit?, .describe?, .transfer?, nil: break
     }
   }
 }

@@ -49,6 +49,7 @@ extension RedisPort {
       where settings.routing == .proxy && !spansShards && layout.shard(ofAll: keys) == nil:
         fail(client, .crossShard)
         return .answered
+      case .transfer(let options)?: return .action(.transfer(requester, options))
       case .replicas(let count)?: return submit(count, of: client, requester)
       default: break
       }
@@ -203,6 +204,7 @@ extension RedisPort {
     case (.tail, .commit(let transaction)): return session.isReadOnly && !transaction.isWrite
     case (.tail, .keyspace(let command, _)): return !command.isWrite
     case (.tail, .watch), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
+      (.tail, .transfer),
       (.tail, .undivided), (.tail, nil),
       (.idle, _):
       return false
@@ -255,7 +257,8 @@ extension RedisPort {
       fail(client, refusal(of: keys, or: Self.noLeader))
     case (.tail, .keyspace(let command, _)):
       fail(client, command.isWrite ? Self.readOnly : Self.loading)
-    case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, .undivided),
+    case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, .transfer),
+      (.tail, .undivided),
       (.tail, nil), (.idle, _):
       break
     }
@@ -295,7 +298,7 @@ extension RedisPort {
     if replicas >= count.wait.count || isFinal || now.monotonic >= count.until
       || replica.isDraining
     {
-      finishTail(.integer(Int64(replicas)), of: client)
+      finishTail(count.wait.reply(.integer(Int64(replicas))), of: client)
     } else {
       client.pipeline.phase = .stalled
       stalled.append(client.connection)

@@ -44,6 +44,8 @@ package struct RedisPort: Sendable {
     /// Report how many replicas have everything up to this index of the log, with
     /// ``counted(_:replicas:isFinal:)``.
     case countReplicas(Requester, upTo: UInt64)
+    /// Send all keys as an RDB file, with ``answer(_:part:isLast:)``.
+    case transfer(Requester, TransferOptions)
     /// Pass the request to all other nodes, and call ``answered(_:_:)`` with the answers of all
     /// nodes together. The last value is the answer of this node. `nil`: nobody waits.
     indirect case tellNodes(Requester?, MessageRequest, MessageAnswer)
@@ -125,6 +127,8 @@ package struct RedisPort: Sendable {
   private var slowClients = RareLine()
   /// Messages from transactions and scripts that other nodes must get.
   var outgoing: [ChannelMessage] = []
+  /// The clients that have sent MONITOR.
+  var monitors: [ConnectionID] = []
 
   /// - Parameter address: the `host:port` at which clients reach this node; empty: none.
   package init(
@@ -353,6 +357,7 @@ package struct RedisPort: Sendable {
   private mutating func forget(_ client: RedisClient) {
     endSubscriptions(of: client)
     withdrawAttempt(of: client)
+    if client.session.isMonitor { monitors.removeAll { $0 == client.connection } }
     if let wait = client.pipeline.blocked { blocked.remove(wait.order) }
     if client.session.tracking != nil { server.tracking.remove(client.connection) }
   }
@@ -374,4 +379,5 @@ package struct RedisCounters: Sendable {
   package var dropped: Int64 = 0
   package var keys = KeyCounts()
   package var errors = ErrorCounts()
+  var byCommand: CommandStatistics = CommandStatistics()
 }

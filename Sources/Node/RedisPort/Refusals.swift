@@ -56,7 +56,7 @@ extension RedisPort {
     case (.tail, .commit): finish(.failed(error), of: client)
     case (.tail, .keyspace), (.tail, .replicas), (.tail, .messages), (.tail, .undivided):
       finishTail(.error(error.text), of: client)
-    case (.tail, .describe), (.tail, nil), (.idle, _): break
+    case (.tail, .describe), (.tail, .transfer), (.tail, nil), (.idle, _): break
     }
   }
 
@@ -129,7 +129,7 @@ extension RedisPort {
       finish(.failed(error.discardingTransaction), of: client)
       return true
     case (.tail, .keyspace), (.tail, .watch), (.tail, .replicas), (.tail, .messages),
-      (.tail, .describe), (.tail, .undivided), (.tail, nil), (.idle, _):
+      (.tail, .describe), (.tail, .transfer), (.tail, .undivided), (.tail, nil), (.idle, _):
       return false
     }
   }

@@ -220,7 +220,9 @@ extension KeyspaceQuestion.Topic {
   fileprivate var readsKeys: Bool {
     switch self {
     case .count, .matching, .scan, .scanFrom, .anyKey, .database, .restoreTicket: true
-    case .flush, .flushEverywhere, .raiseRevisions, .scripts, .notify, .supply, .census: false
+    case .flush, .flushEverywhere, .raiseRevisions, .scripts, .notify, .supply, .census,
+      .suspendExpiry:
+      false
     }
   }
 }

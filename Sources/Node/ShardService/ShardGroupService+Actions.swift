@@ -47,6 +47,7 @@ extension ShardGroupService {
     while let wanted = redis.next(replica) {
       if let action = execute(wanted, replica, &clerk) { return action }
     }
+    if transfer.isActive { continueTransfer(&clerk) }
     if redis.awaitsRemoteChanges { continueTracking(&clerk) }
     if redis.hasWithdrawn { withdrawAttempts(&clerk) }
     if messages.isWaiting {
@@ -135,6 +136,9 @@ extension ShardGroupService {
           + clerk.extraTimeout(forBytes: request.count),
         answerTimeout: isLong ? ScriptScheduler.longestNanoseconds : nil)
     case .tellNodes(let requester, let request, let own): messages.add(request, own, for: requester)
+    case .transfer(let requester, let options):
+      transfer.begin(
+        options, for: requester, &redis, seed: random.next() ^ now.monotonic, now: now.monotonic)
     case .report(let requester): return .report(requester)
     case .reportWithKeys(let requester):
       let waits = census.ask(
@@ -148,6 +152,11 @@ extension ShardGroupService {
       redis.counted(requester, replicas: count ?? 0, isFinal: count != nil)
     }
     return nil
+  }
+
+  @inline(never)
+  private mutating func continueTransfer(_ clerk: inout Clerk) {
+    transfer.advance(machine.configuration, &redis, &clerk, now)
   }
 
   private mutating func write(_ request: StoreRequest, of requester: Requester) -> ServiceAction? {

@@ -40,6 +40,7 @@ extension ShardGroupService {
       status.notices.append(NodeStatus.Notice("keys", text))
     }
     guard let traffic = leadership?.traffic else { return }
+    if machine.suspendsExpiry { status.notices.append(.liveCopy) }
     if let text = transactions.notice(LockReport(machine, now: now)) {
       status.notices.append(NodeStatus.Notice("locks", text))
     }

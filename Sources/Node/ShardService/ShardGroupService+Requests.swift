@@ -126,6 +126,10 @@ extension ShardGroupService {
     case .peer(.transaction(.prepare(let preparation)), _, _)
     where preparation.scope != nil && !level.allowsAtomicFlushes:
       .reply(ServiceRequest.unreadable)
+    case .peer(.transaction(.prepare(let preparation)), _, _)
+    where level < .newest && level.allowsCrossGroupTransactions
+      && max(preparation.commands.level, preparation.writes.level) > level:
+      .reply(ServiceRequest.unreadable)
     case .peer(.transaction, _, _) where level.allowsCrossGroupTransactions: .taken
     case .peer(.changes, _, _): .taken
     case .peer(.cut, _, _): .read

@@ -48,6 +48,7 @@ package struct ShardGroupService: NodeService {
   var remoteWaits = RemoteWaits()
   var remoteChanges = RemoteChanges()
   var census = KeyCensus()
+  var transfer: ClientTransfer = ClientTransfer()
   var messages = MessageRelay(for: .messages)
   var notifier: KeyspaceNotifier
 
@@ -186,6 +187,7 @@ package struct ShardGroupService: NodeService {
       redis.invalidate(remote: remoteChanges.answered(operation, outcome, now: now.monotonic))
     case .census:
       if let client = census.answered(operation, outcome) { outbox.append(.report(client)) }
+    case .transfer: transfer.answered(operation, outcome)
     case .scriptSearch: scripts.answered(operation, outcome)
     case .transactions: transactions.answered(operation, outcome)
     case .departures: transactions.answeredDeparture(operation, outcome)
@@ -236,6 +238,7 @@ package struct ShardGroupService: NodeService {
       if time == 0 { return 0 }
     }
     // With the next tick.
+    if transfer.isActive { return transfer.hasAnswers ? 0 : 1 }
     if redis.hasStalled || !remoteStreams.isEmpty { return 1 }
     time = min(min(time, redis.deadline), min(backups.deadline, remoteWaits.deadline))
     if hasTracking { time = min(time, trackingDeadline) }

@@ -14,8 +14,11 @@ extension RedisProxy {
     let rule: Joint.Rule = command.name == "waitaof" ? .minima : .minimum
     join(rule, parts: max(1, masters.count), number, client)
     var flags: Call.Flags = [.needsOwn, .isPatient, .isReadOnly]
-    // Servers other than Redis and Valkey count without a write, and may not know this command.
-    if cluster.commands.find(Self.waitaof) != nil { flags.insert(.isConditional) }
+    // Other servers count without a write, and may refuse this one. Only nodes of shardkv have
+    // SENTINEL beside WAITAOF.
+    if cluster.commands.find(Self.waitaof) != nil, cluster.commands.find(Self.sentinel) == nil {
+      flags.insert(.isConditional)
+    }
     let bytes = Self.ping.bytes + Self.emptyWrite.bytes + request.bytes[request.whole]
     for part in 0..<max(1, masters.count) {
       let slot =
@@ -28,6 +31,7 @@ extension RedisProxy {
   }
 
   private static let waitaof = RESPRequest([Array("WAITAOF".utf8)])
+  private static let sentinel: RESPRequest = RESPRequest([Array("SENTINEL".utf8)])
   private static let ping = RESPRequest([Array("PING".utf8)])
 
   /// FUNCTION RESTORE without any libraries, which is replicated like any other write. The payload

@@ -6,10 +6,34 @@ package struct RDBError: Error, Hashable, Sendable {
   package let offset: UInt64
   /// Whether only this value cannot be used: it was read completely, and the next one can be.
   package let isForeign: Bool
+  /// Whether the bytes may be whole, and this program only does not know their form.
+  package private(set) var isUnsupported: Bool = false
+  /// The key whose value cannot be read.
+  package private(set) var key: [UInt8]?
 
   package init(_ text: String, at offset: UInt64, isForeign: Bool = false) {
     self.text = text
     self.offset = offset
     self.isForeign = isForeign
+  }
+
+  /// - Parameter subject: such as `the file`.
+  package static func tooNew(_ subject: String, _ version: Int) -> RDBError {
+    unsupported(
+      "\(subject) has version \(version) of the RDB format, which is too new: this program reads "
+        + "up to \(RDBInput.versionMax) (Redis 8.8), and \(RDBInput.valkeyVersion) (Valkey 9)",
+      at: 0)
+  }
+
+  static func unsupported(_ text: String, at offset: UInt64) -> RDBError {
+    var error: RDBError = RDBError(text, at: offset)
+    error.isUnsupported = true
+    return error
+  }
+
+  func at(key: [UInt8]) -> RDBError {
+    var error: RDBError = self
+    error.key = key
+    return error
   }
 }

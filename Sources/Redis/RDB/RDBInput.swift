@@ -1,10 +1,10 @@
-/// Reads the bytes of an RDB file or of a payload of DUMP in order.
+/// Reads the bytes of an RDB file or of a payload of DUMP in order. A copy continues independently.
 package struct RDBInput {
   private var bytes: [UInt8]
   private var place = 0
   /// The offset of ``bytes``.
   private var start: UInt64 = 0
-  private let more: () -> [UInt8]
+  private let more: (_ offset: UInt64) -> [UInt8]
   /// The checksum of everything before this place.
   private var checked = 0
   private var crc = CRC64()
@@ -12,16 +12,18 @@ package struct RDBInput {
   private var expandable: Int
   /// The types from 22 on have other meanings in files of Valkey.
   var isOfValkey = false
+  /// Whether it reads deadlines of fields, and the streams of Redis 8.
+  var readsNewerTypes: Bool = true
 
   /// Redis accepts no longer strings, unless somebody has raised its limit.
   private static let stringBytesMax: UInt64 = 512 << 20
 
   /// - Parameters:
   ///   - expandedBytesMax: the size of all compressed strings together.
-  ///   - more: returns the bytes that follow; none at the end.
+  ///   - more: returns the bytes from a position on; none at the end.
   package init(
     _ bytes: [UInt8] = [], expandedBytesMax: Int = .max,
-    more: @escaping () -> [UInt8] = { [] }
+    more: @escaping (_ offset: UInt64) -> [UInt8] = { _ in [] }
   ) {
     self.bytes = bytes
     expandable = expandedBytesMax
@@ -42,7 +44,7 @@ package struct RDBInput {
 
   private mutating func need(_ count: Int) throws(RDBError) {
     while bytes.count - place < count {
-      let next = more()
+      let next = more(start + UInt64(bytes.count))
       if next.isEmpty { throw fault("the data ends within a value") }
       _ = checksum()
       bytes.removeSubrange(..<place)
@@ -66,7 +68,31 @@ package struct RDBInput {
 
   /// A number with its lowest byte first.
   package mutating func little(_ count: Int) throws(RDBError) -> UInt64 {
-    try raw(count).reversed().reduce(0) { $0 << 8 | UInt64($1) }
+    try need(count)
+    defer { place += count }
+    return bytes[place..<place + count].reversed().reduce(0) { $0 << 8 | UInt64($1) }
+  }
+
+  /// Reads past the next string without keeping it, if it has more than `max` bytes.
+  /// - Returns: its size; `nil`: it is shorter, and nothing was read.
+  mutating func skipString(above max: Int) throws(RDBError) -> UInt64? {
+    if place == bytes.count { try need(1) }
+    guard [0x80, 0x81, 0xC3].contains(bytes[place]) else { return nil }
+    var ahead: RDBInput = self
+    var (stored, size): (UInt64, UInt64)
+    if case .plain(let length) = try ahead.anyLength() {
+      (stored, size) = (length, length)
+    } else {
+      (stored, size) = (try ahead.length(), try ahead.length())
+    }
+    guard size > max else { return nil }
+    self = ahead
+    while stored > 0 {
+      if place == bytes.count { try need(1) }
+      let step: Int = min(Int(clamping: stored), bytes.count - place)
+      (place, stored) = (place + step, stored - UInt64(step))
+    }
+    return size
   }
 
   private enum Length {

@@ -11,10 +11,13 @@ package enum RDBValue: Hashable, Sendable {
   package struct Field: Hashable, Sendable {
     package let name: [UInt8]
     package let value: [UInt8]
+    /// The last millisecond since 1970 in which the field exists; 0: it has no deadline.
+    package let deadline: UInt64
 
-    package init(_ name: [UInt8], _ value: [UInt8]) {
+    package init(_ name: [UInt8], _ value: [UInt8], deadline: UInt64 = 0) {
       self.name = name
       self.value = value
+      self.deadline = deadline
     }
   }
 
@@ -36,6 +39,17 @@ package enum RDBValue: Hashable, Sendable {
     case .hash(let fields): fields.isEmpty
     case .sortedSet(let members): members.isEmpty
     }
+  }
+
+  /// Whether it is a hash with a field that expires.
+  package var hasFieldDeadlines: Bool {
+    if case .hash(let fields) = self { fields.contains { $0.deadline != 0 } } else { false }
+  }
+
+  /// The value without the fields that have expired at this time, in milliseconds since 1970.
+  package func alive(at now: UInt64) -> RDBValue {
+    guard case .hash(let fields) = self, hasFieldDeadlines else { return self }
+    return .hash(fields.filter { $0.deadline == 0 || $0.deadline >= now })
   }
 
   /// The size of the longest string in the value, in bytes.
@@ -98,12 +112,16 @@ package struct RDBStream: Hashable, Sendable {
 
   package struct Consumer: Hashable, Sendable {
     package let name: [UInt8]
-    /// When it was last active, in milliseconds since 1970.
+    /// When it last asked for entries, and when it last got one, in milliseconds since 1970; 0:
+    /// never.
     package let seen: UInt64
+    package let active: UInt64
 
-    package init(_ name: [UInt8], seen: UInt64) {
+    /// - Parameter active: `nil`: unknown, as in the formats before Redis 7.2.
+    package init(_ name: [UInt8], seen: UInt64, active: UInt64? = nil) {
       self.name = name
       self.seen = seen
+      self.active = active ?? seen
     }
   }
 

@@ -1,76 +1,46 @@
-import Basics
-
-/// The text of a double as C's `%.17g` writes it, and as Redis 7.0 sends doubles: 17 significant
-/// digits without trailing zeros, and an exponent of at least two digits when it is below -4 or
-/// above 16.
+/// The text of a double as Redis sends it since 7.2: the fewest digits that give the same double
+/// again, with an exponent where that avoids many zeros.
 package enum DoubleText {
-  static let significantDigits = 17
+  private static let (zero, point): (UInt8, UInt8) = (UInt8(ascii: "0"), UInt8(ascii: "."))
 
   package static func bytes(_ value: Double) -> [UInt8] {
+    if value.isNaN { return Array("nan".utf8) }
     let sign: [UInt8] = value.sign == .minus ? [UInt8(ascii: "-")] : []
-    if value.isNaN { return sign + Array("nan".utf8) }
     if value.isInfinite { return sign + Array("inf".utf8) }
-    if value.isZero { return sign + [UInt8(ascii: "0")] }
-    let (digits, exponent) = decimal(value.magnitude)
-    return sign + layout(digits, exponent: exponent)
+    if value.isZero { return sign + [zero] }
+    if let whole = Int64(exactly: value), whole.magnitude <= 1 << 62 {
+      return Array(String(whole).utf8)
+    }
+    let (digits, scale): ([UInt8], Int) = decimal(value.magnitude)
+    return sign + layout(digits, scale: scale)
   }
 
-  /// The correctly rounded digits without trailing zeros, and the power of ten of the first digit.
-  private static func decimal(_ value: Double) -> (digits: [UInt8], exponent: Int) {
-    let isSubnormal = value.exponentBitPattern == 0
-    let mantissa = value.significandBitPattern | (isSubnormal ? 0 : 1 << 52)
-    let binaryExponent = Int(max(value.exponentBitPattern, 1)) - 1075
-    // log10(2) is a little more than 30102 / 100000; the estimate is at most one too low or high.
-    let bits = binaryExponent + Natural(mantissa).bitCount - 1
-    var exponent = bits * 30_103 / 100_000 - (bits < 0 ? 1 : 0)
-    while true {
-      let scaled = rounded(mantissa, binaryExponent, scale: significantDigits - 1 - exponent)
-      let digits = Natural(scaled).decimalDigits
-      if digits.count == significantDigits {
-        return (trimmed(digits), exponent)
+  /// The digits without zeros at either end, and the power of ten of the last one.
+  private static func decimal(_ value: Double) -> (digits: [UInt8], scale: Int) {
+    let parts: [Substring] = value.description.split(separator: "e" as Character)
+    var digits: [UInt8] = Array(parts[0].utf8)
+    var scale: Int = parts.count > 1 ? Int(parts[1]) ?? 0 : 0
+    if let place = digits.firstIndex(of: point) {
+      digits.remove(at: place)
+      scale -= digits.count - place
+    }
+    while digits.last == zero {
+      digits.removeLast()
+      scale += 1
+    }
+    return (Array(digits.drop { $0 == zero }), scale)
+  }
+
+  private static func layout(_ digits: [UInt8], scale: Int) -> [UInt8] {
+    let exponent: Int = scale + digits.count - 1
+    if scale >= 0, scale < 8 { return digits + [UInt8](repeating: zero, count: scale) }
+    if scale < 0, scale > -7 || abs(exponent) < 4 {
+      guard exponent >= 0 else {
+        return [zero, point] + [UInt8](repeating: zero, count: -exponent - 1) + digits
       }
-      if scaled == 100_000_000_000_000_000 { return ([UInt8(ascii: "1")], exponent + 1) }
-      exponent += digits.count > significantDigits ? 1 : -1
+      return Array(digits[...exponent]) + [point] + digits[(exponent + 1)...]
     }
-  }
-
-  /// mantissa · 2^binaryExponent · 10^scale, rounded to a whole number, halves to even.
-  private static func rounded(_ mantissa: UInt64, _ binaryExponent: Int, scale: Int) -> UInt64 {
-    var dividend = Natural(mantissa)
-    var divisor = Natural(1)
-    dividend.scale(byPowersOfTen: scale)
-    divisor.scale(byPowersOfTen: -scale)
-    // One bit more than necessary, which decides the rounding.
-    dividend.shiftLeft(by: binaryExponent + 1)
-    divisor.shiftLeft(by: -(binaryExponent + 1))
-    let (doubled, isExact) = Natural.quotient(dividend, by: divisor)
-    let half = UInt64(truncatingIfNeeded: doubled >> 1)
-    let isAboveHalf = doubled & 1 == 1 && (!isExact || half & 1 == 1)
-    return half + (isAboveHalf ? 1 : 0)
-  }
-
-  private static func layout(_ digits: [UInt8], exponent: Int) -> [UInt8] {
-    let point = UInt8(ascii: ".")
-    let zero = UInt8(ascii: "0")
-    if exponent < -4 || exponent >= significantDigits {
-      let fraction = digits.count > 1 ? [point] + Array(digits[1...]) : []
-      let magnitude = Array(String(abs(exponent)).utf8)
-      let power = magnitude.count < 2 ? [zero] + magnitude : magnitude
-      return Array(digits[..<1]) + fraction + [UInt8(ascii: "e")]
-        + [UInt8(ascii: exponent < 0 ? "-" : "+")] + power
-    }
-    if exponent < 0 {
-      return [zero, point] + [UInt8](repeating: zero, count: -exponent - 1) + digits
-    }
-    let whole = exponent + 1
-    if digits.count <= whole {
-      return digits + [UInt8](repeating: zero, count: whole - digits.count)
-    }
-    return Array(digits[..<whole]) + [point] + Array(digits[whole...])
-  }
-
-  private static func trimmed(_ digits: [UInt8]) -> [UInt8] {
-    let last = digits.lastIndex { $0 != UInt8(ascii: "0") } ?? 0
-    return Array(digits[...last])
+    let fraction: [UInt8] = digits.count > 1 ? [point] + digits[1...] : []
+    return Array(digits[..<1]) + fraction + "e\(exponent < 0 ? "-" : "+")\(abs(exponent))".utf8
   }
 }

@@ -9,6 +9,8 @@ package struct ScanOptions: Hashable, Sendable {
   package var count: Int64 = 10
   /// The type in lower case.
   package var type: String?
+  /// NOVALUES of HSCAN.
+  package var omitsValues: Bool = false
 
   package init(cursor: UInt64, pattern: [UInt8]?, count: Int64) {
     self.cursor = cursor
@@ -16,11 +18,16 @@ package struct ScanOptions: Hashable, Sendable {
     self.count = count
   }
 
-  package init(_ arguments: RESPRequest) throws(CommandError) {
+  package init(_ arguments: RESPRequest, isOfHash: Bool = false) throws(CommandError) {
     guard let cursor = Self.cursor(arguments[1]) else { throw CommandError("ERR invalid cursor") }
     self.cursor = cursor
     var index = 2
     while index < arguments.count {
+      if arguments.isWord("NOVALUES", at: index) {
+        guard isOfHash else { throw CommandError("ERR NOVALUES option can only be used in HSCAN") }
+        (omitsValues, index) = (true, index + 1)
+        continue
+      }
       guard index + 1 < arguments.count else { throw .syntax }
       let value = arguments[index + 1]
       switch option(arguments[index]) {

@@ -42,6 +42,7 @@ package struct ClientDescription: Hashable, Sendable {
   /// The number of commands since MULTI; `nil`: no transaction is open.
   let queued: Int?
   let queuedBytes: Int
+  let watchedKeys: Int
   let command: String
   let version: Int
 
@@ -61,7 +62,8 @@ package struct ClientDescription: Hashable, Sendable {
     bytes += name
     add(" age=\(link.ageSeconds) idle=\(link.idleSeconds) flags=\(flags) db=\(database)")
     add(" sub=\(link.channels) psub=\(link.patterns) ssub=\(link.shardChannels)")
-    add(" multi=\(queued ?? -1) qbuf=\(link.inputBytes) qbuf-free=0 argv-mem=0")
+    add(" multi=\(queued ?? -1) watch=\(watchedKeys)")
+    add(" qbuf=\(link.inputBytes) qbuf-free=0 argv-mem=0")
     add(" multi-mem=\(queuedBytes) rbs=0 rbp=0 obl=\(link.outputBytes) oll=0 omem=0")
     add(" tot-mem=\(link.inputBytes + link.outputBytes + queuedBytes) events=r cmd=\(command)")
     add(" user=")
@@ -80,6 +82,7 @@ extension ClientFilter {
   package func matches(_ client: ClientDescription, isOwn: Bool) -> Bool {
     if isOwn, skipsOwn { return false }
     if let id, id != client.id { return false }
+    if let ageMin, client.link.ageSeconds < ageMin { return false }
     if let kind, kind != client.kind { return false }
     if let address, address != client.address { return false }
     if let localAddress, localAddress != client.localAddress { return false }

@@ -31,7 +31,8 @@ extension RedisSession {
       reset(facts.settings)
       var decided = Decided.answer(.simple("RESET"))
       decided.effects = isSubscribed ? [.unsubscribe, .track] : [.track]
-      isSubscribed = false
+      if isMonitor { decided.effects.append(.monitor) }
+      (isSubscribed, isMonitor) = (false, false)
       return decided
     case .hello(let hello): return .answer(try greet(hello, facts))
     case .authenticate(let credentials):
@@ -45,6 +46,21 @@ extension RedisSession {
     case .readOnly: isReadOnly = true
     case .readWrite: isReadOnly = false
     case .asking: isAsking = true
+    case .monitor:
+      guard open == nil else {
+        throw CommandError("ERR MONITOR isn't allowed for DENY BLOCKING client")
+      }
+      isMonitor = true
+      var decided: Decided = .answer(.ok)
+      decided.effects = [.monitor]
+      return decided
+    case .setTransferOptions(let words):
+      // Clients confirm a file in this way, and read no answer.
+      if words.first.map(option) == "ack" { return .answer(nil) }
+      try transferOptions.take(words)
+    case .transfer:
+      try transferOptions.check()
+      return Decided(.transfer)
     case .client(let command): return execute(command, facts)
     }
     return .answer(.ok)
@@ -254,11 +270,15 @@ extension RedisSession {
       decided.effects = [.forgetSlowRequests]
       return decided
     case .role: return .answer(details(facts).information.replication.roleReply)
+    case .lastSave: return .answer(.integer(details(facts).information.lastSnapshotSeconds))
+    case .memoryReport:
+      return .answer(.text(InfoReply(details(facts).information, facts.settings).memoryReport))
+    case .groupID: return .answer(.bulk(details(facts).information.replication.logID))
     case .wait(let wait):
       // In a transaction, nothing waits.
       return open == nil
         ? Decided(.waitForReplicas(wait))
-        : .answer(details(facts).information.replication.waitReply)
+        : .answer(wait.reply(details(facts).information.replication.waitReply))
     case .debug(let debug): return .answer(debug.reply(version: version))
     case .help(let name):
       return .answer(CommandTable.standard.command(named: Array(name.utf8))?.helpReply)
@@ -275,7 +295,9 @@ extension RedisRequest {
   /// Whether ``ServerFacts/details`` are needed for the answer.
   func tellsDetails(inTransaction: Bool) -> Bool {
     switch self {
-    case .server(.info), .server(.role): true
+    case .server(.info), .server(.role), .server(.lastSave), .server(.memoryReport),
+      .server(.groupID):
+      true
     // Otherwise the answer requires waiting.
     case .server(.wait): inTransaction
     case .connection(.client(.info)), .connection(.client(.list)), .connection(.client(.kill)),

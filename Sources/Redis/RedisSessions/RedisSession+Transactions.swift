@@ -35,6 +35,9 @@ extension RedisSession {
       throw CommandError(
         "ERR '\(description.name)' concerns all shards, so it is not allowed in a transaction")
     }
+    if description.flags.contains(.noMulti) {
+      throw CommandError("ERR Command not allowed inside a transaction")
+    }
     if description.group == .pubsub, !description.name.hasSuffix("publish") {
       throw CommandError("ERR '\(description.name)' is not allowed in a transaction")
     }

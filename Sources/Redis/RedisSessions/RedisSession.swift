@@ -37,6 +37,9 @@ package struct RedisSession: Sendable {
   package private(set) var isTracked = false
   /// Whether the client has a subscription.
   package var isSubscribed = false
+  /// Whether the client has sent MONITOR.
+  package internal(set) var isMonitor: Bool = false
+  var transferOptions: TransferOptions = TransferOptions()
   /// Whether ASKING applies to the next request.
   var isAsking = false
   var replies = Replies.on
@@ -49,6 +52,8 @@ package struct RedisSession: Sendable {
   var command = "NULL"
   /// Whether the latest command was allowed and changes or manages the server.
   private var isAdministration = false
+  /// Whether the latest request of ``receive(_:_:)`` has passed the checks before a command runs.
+  package private(set) var wasAdmitted: Bool = true
 
   enum Replies: Sendable { case on, off, skipped }
 
@@ -158,6 +163,7 @@ package struct RedisSession: Sendable {
       case .runOnAll(let command): .runOnAll(command, style: style)
       case .waitForReplicas(let wait): .waitForReplicas(wait, style: style)
       case .messages(let command): .messages(command, style: style)
+      case .transfer: .transfer(transferOptions)
       case .watch(let keys): .watch(keys)
       case .commit(let transaction): .commit(transaction)
       case .describe: .describe
@@ -205,6 +211,7 @@ package struct RedisSession: Sendable {
       case runOnAll(KeyspaceCommand)
       case waitForReplicas(ReplicaWait)
       case messages(MessageCommand)
+      case transfer
       case watch([[UInt8]])
       case commit(Transaction)
       /// See ``Step/Action/describe``.
@@ -224,7 +231,7 @@ package struct RedisSession: Sendable {
 
   private mutating func decide(_ arguments: RESPRequest, _ facts: some ServerFacts) -> Decided {
     command = "NULL"
-    isAdministration = false
+    (isAdministration, wasAdmitted) = (false, true)
     // Redis checks this before anything else.
     if arguments.isWord("QUIT", at: 0) {
       command = "quit"
@@ -237,6 +244,7 @@ package struct RedisSession: Sendable {
     do throws(CommandError) {
       (description, keys) = try admit(arguments, facts)
     } catch {
+      wasAdmitted = false
       return reject(error, arguments)
     }
     if isSubscribed, version == .two,
@@ -351,6 +359,7 @@ package struct RedisSession: Sendable {
   /// The connection as CLIENT LIST shows it.
   package func description(_ link: ClientDescription.Link) -> ClientDescription {
     var flags = ""
+    if isMonitor { flags += "O" }
     if link.isSubscriber { flags += "P" }
     if open != nil { flags += "x" }
     if isReadOnly { flags += "r" }
@@ -362,7 +371,8 @@ package struct RedisSession: Sendable {
       id: id, link: link, user: login?.name, name: name, libraryName: libraryName,
       libraryVersion: libraryVersion, database: database,
       redirection: tracking?.redirection ?? -1, flags: flags.isEmpty ? "N" : flags,
-      queued: open?.queue.count, queuedBytes: open?.bytes ?? 0, command: command,
+      queued: open?.queue.count, queuedBytes: open?.bytes ?? 0, watchedKeys: watched.count,
+      command: command,
       version: version.rawValue)
   }
 }

@@ -14,6 +14,8 @@ package struct Step: Sendable {
     case waitForReplicas(ReplicaWait, style: ReplyStyle)
     /// Carry out the command, and set ``RedisSession/isSubscribed``.
     case messages(MessageCommand, style: ReplyStyle)
+    /// Send all keys as an RDB file.
+    case transfer(TransferOptions)
     /// Read the keys' versions and pass them to ``RedisSession/finishWatch(_:)``. Until then, pass
     /// nothing else of this connection to the session.
     case watch([[UInt8]])
@@ -50,6 +52,8 @@ package enum SessionEffect: Hashable, Sendable {
   case unblock(Int64, withError: Bool)
   /// The connection's ``RedisSession/tracking`` has changed.
   case track
+  /// The connection's ``RedisSession/isMonitor`` has changed.
+  case monitor
 }
 
 /// How an answer is written, as agreed when its request arrived.

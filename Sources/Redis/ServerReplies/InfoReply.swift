@@ -36,6 +36,16 @@ package struct InfoReply {
     return Array(sections.map { text(of: $0) }.joined(separator: "\r\n").utf8)
   }
 
+  /// The text of MEMORY DOCTOR.
+  package var memoryReport: [UInt8] {
+    let uses: [String] = facts.memoryUses.map { "  \($0.name): \(Self.short(Int64($0.bytes)))\n" }
+    let total: String =
+      "This node uses \(Self.short(facts.process.usedMemory)) of memory. Its keys and values have "
+      + "\(Self.short(facts.dataMemory)).\n"
+    return Array(
+      (total + uses.joined() + "'shardkv-cli status' shows nodes that lack memory.\n").utf8)
+  }
+
   private func text(of section: Section) -> String {
     let title =
       section == .cpu

@@ -10,25 +10,46 @@ extension CollectionValue {
   /// The encoding that Redis would have.
   var encoding: String {
     switch kind {
-    case .list: "quicklist"
-    case .set: isConverted ? "hashtable" : "intset"
-    case .hash: isConverted ? "hashtable" : "listpack"
+    case .list: fitsListpack(count: .max, each: .max, bytes: 8 << 10) ? "listpack" : "quicklist"
+    case .set where !isConverted: "intset"
+    case .set:
+      fitsListpack(count: Self.fieldsMax, each: Self.fieldBytesMax, bytes: .max)
+        ? "listpack" : "hashtable"
+    case .hash: isConverted ? "hashtable" : hasDeadlines ? "listpackex" : "listpack"
     case .sortedSet: isConverted ? "skiplist" : "listpack"
     case .string, .stream: "\(kind)"
     }
   }
 
-  func contains(_ name: UnsafeRawBufferPointer) -> Bool { find(name, names).element != nil }
+  /// Redis has this encoding for sets and lists from version 7.2 on.
+  private func fitsListpack(count countMax: Int, each: Int, bytes: Int) -> Bool {
+    guard rules.hasNewerRedis, count <= countMax else { return false }
+    var room: Int = bytes
+    forEach(0..<count, home) { element, _ in
+      room = element.count > each ? -1 : room - element.count - 2
+      return room >= 0
+    }
+    return room >= 0
+  }
+
+  func contains(_ name: UnsafeRawBufferPointer) -> Bool {
+    find(name, names).element != nil && !hasExpired(name)
+  }
 
   /// The value of a field; `nil`: the hash does not have it.
   func value(of field: UnsafeRawBufferPointer) -> [UInt8]? {
+    if hasExpired(field) { return nil }
     let (spot, element) = find(field, .fields)
     return element.map { Array(spot.run.value($0)) }
   }
 
-  /// Sets a field. Returns whether it is new.
+  /// Sets a field, which loses its deadline unless `keepsDeadline`. Returns whether it is new.
   @discardableResult
-  mutating func set(_ field: UnsafeRawBufferPointer, to value: UnsafeRawBufferPointer) -> Bool {
+  mutating func set(
+    _ field: UnsafeRawBufferPointer, to value: UnsafeRawBufferPointer, keepsDeadline: Bool = false
+  ) -> Bool {
+    let wasExpired: Bool = hasExpired(field)
+    if hasDeadlines, wasExpired || !keepsDeadline { setDeadline(of: field, to: 0) }
     let (spot, element) = find(field, .fields)
     replace(
       consume spot, .fields, removing: element == nil ? 0 : 1,
@@ -37,7 +58,7 @@ extension CollectionValue {
     if max(field.count, value.count) > Self.fieldBytesMax || count > Self.fieldsMax {
       isConverted = true
     }
-    return element == nil
+    return element == nil || wasExpired
   }
 
   /// The same as ``set(_:to:)`` in the run of a small hash.
@@ -74,9 +95,11 @@ extension CollectionValue {
 
   /// Returns whether there was such an element.
   mutating func remove(_ name: UnsafeRawBufferPointer) -> Bool {
+    if hasExpired(name) { return false }
     let (spot, element) = find(name, names)
     guard element != nil else { return false }
     replace(consume spot, names, removing: 1)
+    if hasDeadlines { setDeadline(of: name, to: 0) }
     return true
   }
 

@@ -7,6 +7,7 @@ extension CollectionValue {
   /// - Returns: also the number of the first element after them; `nil`: there is none.
   func part(from first: Int, bytesMax: Int) -> (value: [UInt8], next: Int?) {
     if kind == .stream { return streamPart(from: first, bytesMax: bytesMax) }
+    if hasDeadlines, first >= count { return deadlinePart(from: first - count, bytesMax: bytesMax) }
     var part = Run(hasValues: home.hasValues)
     part.flags = isConverted ? Flag.isConverted : 0
     var number = first
@@ -19,7 +20,20 @@ extension CollectionValue {
       number += 1
       return true
     }
-    return (part.bytes, number < count && number > first ? number : nil)
+    return (part.bytes, (number < count || hasDeadlines) && number > first ? number : nil)
+  }
+
+  /// The deadlines of a hash follow all its fields, in parts that have the number of their order
+  /// in their flags.
+  private func deadlinePart(from first: Int, bytesMax: Int) -> (value: [UInt8], next: Int?) {
+    let part: Run = part(of: .deadlines, from: first, bytesMax: bytesMax)
+    let end: Int = first + part.count
+    return (part.bytes, part.count > 0 && end < size(.deadlines) ? count + end : nil)
+  }
+
+  /// Whether this part of a hash has deadlines instead of fields.
+  static func hasDeadlines(part: some Collection<UInt8>) -> Bool {
+    part.first == ElementOrder.deadlines.number
   }
 
   /// Parts of a stream have elements of one order, whose number is in their flags. The first part
@@ -32,6 +46,11 @@ extension CollectionValue {
     }
     let (index, start) = ((first - 1) >> Self.placeBits, (first - 1) & (1 << Self.placeBits - 1))
     let order = ElementOrder.ofStream[min(index, ElementOrder.ofStream.count - 1)]
+    let part: Run = part(of: order, from: start, bytesMax: bytesMax)
+    return (part.bytes, part.count == 0 ? nil : streamPlace(index, start + part.count))
+  }
+
+  private func part(of order: ElementOrder, from start: Int, bytesMax: Int) -> Run {
     var part = Run(hasValues: true)
     part.flags = order.number
     forEach(start..<size(order), order) { name, value in
@@ -42,7 +61,7 @@ extension CollectionValue {
       part.replace(at: part.bytes.count, removing: 0, with: element, count: 1)
       return true
     }
-    return (part.bytes, part.count == 0 ? nil : streamPlace(index, start + part.count))
+    return part
   }
 
   /// The number of the next part, which begins with this element of an order, or with the next
@@ -93,7 +112,7 @@ extension CollectionValue {
 
   /// The number of elements in a part that the collection counts.
   static func counted(_ part: UnsafeRawBufferPointer) -> Int {
-    let others = ElementOrder.groups.number...ElementOrder.pending.number
+    let others = ElementOrder.groups.number...ElementOrder.deadlines.number
     return others ~= part.first ?? 0 ? 0 : Run.count(part)
   }
 
@@ -110,6 +129,12 @@ extension CollectionValue {
       return
     }
     let run = Run(Array(part), hasValues: home.hasValues)
+    if kind == .hash, rules.hasNewerRedis, Self.hasDeadlines(part: part) {
+      for element in run.elements where run.name(element).withUnsafeBytes({ contains($0) }) {
+        setDeadline(of: run.name(element), to: StreamState.number(run.value(element)))
+      }
+      return
+    }
     run.bytes.withUnsafeBytes { bytes in
       for element in run.elements {
         let name = UnsafeRawBufferPointer(rebasing: bytes[element.name])

@@ -17,8 +17,8 @@ extension RDBValue {
     switch collection.kind {
     case .hash, .string:
       var fields: [Field] = []
-      collection.forEach { name, value in
-        fields.append(Field(Array(name), Array(value)))
+      collection.unexpired.forEach { name, value in
+        fields.append(Field(Array(name), Array(value), deadline: collection.deadline(of: name)))
         return true
       }
       self = .hash(fields)
@@ -50,32 +50,36 @@ extension RDBValue {
 
 extension RDBStream {
   fileprivate init(_ collection: CollectionValue) {
-    self.init()
-    last = ID(collection.stream.last)
-    deleted = ID(collection.stream.deleted)
-    added = collection.stream.added
-    collection.forEachEntry(0..<collection.count) { id, bytes in
-      let run = Run([0, 0, 0] + bytes, hasValues: false)
-      entries.append(Entry(ID(id), run.elements.map { Array(run.name($0)) }))
-      return true
-    }
+    self.init(collection.stream)
+    entries = collection.portableEntries(0..<collection.count)
     for group in collection.groups {
       var found = Group(group.name, last: ID(group.last), read: group.read)
       collection.forEachDelivery(of: group) { delivery in
-        found.pending.append(
-          Delivery(
-            ID(delivery.id), consumer: delivery.consumer, time: delivery.time,
-            count: delivery.count))
+        found.pending.append(Delivery(delivery))
         return true
       }
       found.consumers = collection.consumers(of: group).map { Consumer($0.name, seen: $0.seen) }
       groups.append(found)
     }
   }
+
+  /// A stream without entries and groups.
+  init(_ state: StreamState) {
+    self.init()
+    (last, deleted, added) = (ID(state.last), ID(state.deleted), state.added)
+  }
+}
+
+extension RDBStream.Delivery {
+  init(_ delivery: CollectionValue.Delivery) {
+    self.init(
+      RDBStream.ID(delivery.id), consumer: delivery.consumer, time: delivery.time,
+      count: delivery.count)
+  }
 }
 
 extension RDBStream.ID {
-  fileprivate init(_ id: StreamID) { self.init(id.time, id.number) }
+  init(_ id: StreamID) { self.init(id.time, id.number) }
 }
 
 extension StreamID {
@@ -83,6 +87,17 @@ extension StreamID {
 }
 
 extension CollectionValue {
+  /// The entries of a stream with these numbers.
+  func portableEntries(_ numbers: Range<Int>) -> [RDBStream.Entry] {
+    var entries: [RDBStream.Entry] = []
+    forEachEntry(numbers) { id, bytes in
+      let run = Run([0, 0, 0] + bytes, hasValues: false)
+      entries.append(RDBStream.Entry(RDBStream.ID(id), run.elements.map { Array(run.name($0)) }))
+      return true
+    }
+    return entries
+  }
+
   /// Adds the elements of a value of the same kind to an empty collection.
   mutating func fill(with value: RDBValue) {
     switch value {
@@ -96,6 +111,7 @@ extension CollectionValue {
         _ = field.name.withUnsafeBytes { name in
           field.value.withUnsafeBytes { set(name, to: $0) }
         }
+        if field.deadline != 0 { setDeadline(of: field.name, to: field.deadline) }
       }
     case .sortedSet(let members):
       for member in members { member.name.withUnsafeBytes { set($0, to: member.score) } }
@@ -113,7 +129,9 @@ extension CollectionValue {
     for found in value.groups {
       let group = Group(name: found.name, last: StreamID(found.last), read: found.read)
       set(group)
-      for consumer in found.consumers { see(consumer.name, of: group, at: consumer.seen) }
+      for consumer in found.consumers {
+        set(Consumer(name: consumer.name, seen: consumer.seen, active: consumer.active), of: group)
+      }
       for delivery in found.pending {
         set(
           Delivery(

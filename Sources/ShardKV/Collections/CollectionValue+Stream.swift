@@ -143,21 +143,43 @@ extension CollectionValue {
 
   // Consumers.
 
-  /// When a consumer was last active, in milliseconds since 1970; `nil`: it does not exist.
-  func seen(_ consumer: [UInt8], of group: Group) -> UInt64? {
-    value(of: group.prefix + consumer, .consumers).map { StreamState.number($0) }
+  /// Times are milliseconds since 1970.
+  struct Consumer {
+    let name: [UInt8]
+    /// When it last asked for entries.
+    var seen: UInt64
+    /// When it last got one; 0: never.
+    var active: UInt64
   }
 
-  /// Creates a consumer, or notes that it is active.
-  mutating func see(_ consumer: [UInt8], of group: Group, at time: UInt64) {
-    let bytes = withUnsafeBytes(of: time.bigEndian) { Array($0) }
-    set(group.prefix + consumer, to: bytes, .consumers)
+  func consumer(_ name: [UInt8], of group: Group) -> Consumer? {
+    value(of: group.prefix + name, .consumers).map { Self.consumer(name, $0[...]) }
   }
 
-  func consumers(of group: Group) -> [(name: [UInt8], seen: UInt64)] {
-    var found: [(name: [UInt8], seen: UInt64)] = []
-    forEach(numbers(ofGroup: group, .consumers), .consumers) { name, seen in
-      found.append((Array(name.dropFirst(group.prefix.count)), StreamState.number(seen)))
+  /// Below feature level 6 a consumer has only one time.
+  private static func consumer(_ name: [UInt8], _ times: ArraySlice<UInt8>) -> Consumer {
+    Consumer(
+      name: name, seen: StreamState.number(times), active: StreamState.number(times.suffix(8)))
+  }
+
+  mutating func set(_ consumer: Consumer, of group: Group) {
+    let times: [UInt8] = withUnsafeBytes(of: (consumer.seen.bigEndian, consumer.active.bigEndian)) {
+      Array($0.prefix(rules.hasNewerRedis ? 16 : 8))
+    }
+    set(group.prefix + consumer.name, to: times, .consumers)
+  }
+
+  /// Creates a consumer, or notes that it has asked for entries.
+  /// - Parameter isServed: whether it gets one.
+  mutating func see(_ name: [UInt8], of group: Group, at time: UInt64, isServed: Bool = false) {
+    let active: UInt64 = isServed ? time : consumer(name, of: group)?.active ?? 0
+    set(Consumer(name: name, seen: time, active: active), of: group)
+  }
+
+  func consumers(of group: Group) -> [Consumer] {
+    var found: [Consumer] = []
+    forEach(numbers(ofGroup: group, .consumers), .consumers) { name, times in
+      found.append(Self.consumer(Array(name.dropFirst(group.prefix.count)), times))
       return true
     }
     return found
@@ -201,7 +223,12 @@ extension CollectionValue {
   ) {
     let range = numbers(ofGroup: group, .pending)
     let first = numbers(from: group.prefix + id.bytes, below: nil, .pending).lowerBound
-    forEach(max(first, range.lowerBound)..<max(first, range.upperBound), .pending) { name, value in
+    forEachDelivery(max(first, range.lowerBound)..<max(first, range.upperBound), of: group, body)
+  }
+
+  /// The same for those with these numbers among all pending entries.
+  func forEachDelivery(_ numbers: Range<Int>, of group: Group, _ body: (Delivery) -> Bool) {
+    forEach(numbers, .pending) { name, value in
       body(Self.delivery(StreamID(name.dropFirst(group.prefix.count)), value))
     }
   }

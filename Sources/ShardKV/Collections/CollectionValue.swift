@@ -28,6 +28,12 @@ struct CollectionValue: Sendable {
   var stream = StreamState() {
     didSet { hasChanged = true }
   }
+  /// The earliest deadline of a field; `UInt64.max`: there is none.
+  var firstDeadline: UInt64 = .max {
+    didSet { hasChanged = true }
+  }
+  /// Fields whose deadlines are before this time count as missing.
+  var now: UInt64 = 0
 
   /// The order of the elements of a small collection.
   var home: ElementOrder { Self.home(of: kind) }
@@ -68,35 +74,13 @@ struct CollectionValue: Sendable {
     if let large = Self.number(ofLarge: value) {
       number = large
       if kind == .stream { stream = StreamState(value.dropFirst(Self.headBytes)) }
-      count = Int(
-        clamping: UInt64(littleEndian: value.loadUnaligned(fromByteOffset: 1, as: UInt64.self)))
+      if kind == .hash { firstDeadline = Self.firstDeadline(ofHash: value) }
+      count = Self.count(value)
     } else {
       let run = Run(copying: value, hasValues: Self.home(of: kind).hasValues)
       count = run.count
       small = run
     }
-  }
-
-  /// Of a large collection: flags, number of elements, its own number.
-  static let headBytes = 17
-
-  /// The number of a large collection with this value; `nil`: it is small.
-  static func number(ofLarge value: UnsafeRawBufferPointer) -> UInt64? {
-    guard value.count >= headBytes, value[0] & Flag.isLarge != 0 else { return nil }
-    return UInt64(littleEndian: value.loadUnaligned(fromByteOffset: 9, as: UInt64.self))
-  }
-
-  /// The same value for a collection whose runs have another number.
-  static func head(_ value: [UInt8], withNumber number: UInt64) -> [UInt8] {
-    value.prefix(headBytes - 8) + withUnsafeBytes(of: number.littleEndian) { Array($0) }
-      + value.dropFirst(headBytes)
-  }
-
-  /// The number of elements of a collection with this value.
-  static func count(_ value: UnsafeRawBufferPointer) -> Int {
-    guard number(ofLarge: value) != nil else { return Run.count(value) }
-    return Int(
-      clamping: UInt64(littleEndian: value.loadUnaligned(fromByteOffset: 1, as: UInt64.self)))
   }
 
   /// Returns the value of the key. Afterwards a small collection has no elements.
@@ -109,6 +93,7 @@ struct CollectionValue: Sendable {
     var bytes = [flags | Flag.isLarge]
     withUnsafeBytes(of: UInt64(count).littleEndian) { bytes.append(contentsOf: $0) }
     withUnsafeBytes(of: number.littleEndian) { bytes.append(contentsOf: $0) }
+    if hasDeadlines { withUnsafeBytes(of: firstDeadline.littleEndian) { bytes += $0 } }
     return kind == .stream ? bytes + stream.bytes : bytes
   }
 
@@ -146,7 +131,7 @@ struct CollectionValue: Sendable {
 
   /// The number of elements of an order.
   func size(_ order: ElementOrder) -> Int {
-    kind == .stream && order != home ? storedSize(order) : count
+    order.number > ElementOrder.entries.number ? storedSize(order) : count
   }
 
   private func storedSize(_ order: ElementOrder) -> Int {
@@ -274,7 +259,7 @@ struct CollectionValue: Sendable {
     if order == home { count = max(0, count + addedCount - removed) }
     guard let key = spot.key else {
       small = run
-      if run.bytes.count > Run.bytesMax { enlarge(run) }
+      if run.bytes.count > Run.bytesMax { enlarge() }
       return
     }
     var growth = Growth.inside
@@ -310,10 +295,10 @@ struct CollectionValue: Sendable {
     }
   }
 
-  /// Gives a collection that was small runs of its own.
-  private mutating func enlarge(_ run: Run) {
+  /// Gives a small collection runs of its own.
+  mutating func enlarge() {
+    guard let run = small.take() else { return }
     number = store.changes + 1
-    small = nil
     put(run, at: firstKey(home), home, growth: .inside)
     guard kind == .sortedSet else { return }
     var members = Run(hasValues: true)

@@ -25,6 +25,9 @@ struct ElementOrder: Equatable, Sendable {
   static let groups = ElementOrder(number: 5, kind: .sorted, hasValues: true)
   static let consumers = ElementOrder(number: 6, kind: .sorted, hasValues: true)
   static let pending = ElementOrder(number: 7, kind: .sorted, hasValues: true)
+  // Those of a hash with deadlines: fields with their deadlines, and names that begin with these.
+  static let deadlines: ElementOrder = ElementOrder(number: 8, kind: .sorted, hasValues: true)
+  static let expiring: ElementOrder = ElementOrder(number: 9, kind: .sorted, hasValues: false)
 
   static let ofStream = [entries, groups, consumers, pending]
 

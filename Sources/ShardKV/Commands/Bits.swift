@@ -61,8 +61,12 @@ extension CommandCall {
     return offset
   }
 
-  /// As in Redis, errors in the range are reported only if the key exists.
+  /// Redis 7.0 looks at the range only if the key is a string; later versions look at it first.
   fileprivate func countBits() throws(CommandError) -> RESPReply {
+    if rules.hasNewerRedis, count != 2 {
+      guard count == 4 || count == 5 else { throw .syntax }
+      _ = (try integer(2), try integer(3), try isBits(4))
+    }
     guard let size = try readString(1, { $0.count }) else { return .integer(0) }
     guard count == 2 || count == 4 || count == 5 else { throw .syntax }
     var part: ClosedRange<Int64>? = clamped(0, -1, Int64(size)).map(Self.bits(ofBytes:))
@@ -91,6 +95,10 @@ extension CommandCall {
   fileprivate func findBit() throws(CommandError) -> RESPReply {
     let bit = try integer(2)
     guard bit == 0 || bit == 1 else { throw CommandError("ERR The bit argument must be 1 or 0.") }
+    if rules.hasNewerRedis, count > 3 {
+      guard count <= 6 else { throw .syntax }
+      _ = (try integer(3), try isBits(5), count > 4 ? try integer(4) : 0)
+    }
     guard let size = try readString(1, { $0.count }) else { return .integer(bit == 1 ? -1 : 0) }
     var part: ClosedRange<Int64>? = clamped(0, -1, Int64(size)).map(Self.bits(ofBytes:))
     if count > 3 {

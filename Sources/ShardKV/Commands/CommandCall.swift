@@ -15,7 +15,9 @@ struct CommandCall {
   private var number = 0
   let limits: MachineLimits
   /// The time of the replicated clock, in milliseconds since 1970.
-  let now: UInt64
+  let clock: UInt64
+  /// The time that deadlines are compared with: the same, or 0 while expiry is suspended.
+  var now: UInt64
   /// See ``ShardGroupMachine/rules``.
   let rules: FeatureLevel
   private let layout: ShardLayout
@@ -66,7 +68,7 @@ struct CommandCall {
   ) {
     self.layout = layout
     self.limits = limits
-    self.now = now
+    (clock, self.now) = (now, now)
     self.rules = rules
   }
 

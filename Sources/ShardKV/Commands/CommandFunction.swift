@@ -16,7 +16,8 @@ struct CommandFunction: Sendable {
   }
 
   static let groups =
-    strings + bits + keyspace + hashes + sets + sortedSets + sortedSetRanges + lists + blocking
+    strings + bits + keyspace + hashes + fieldDeadlines + sets + sortedSets + sortedSetRanges
+    + lists + blocking
     + streams + streamGroups + sorting + places + hyperLogLogs + dumps
 
   /// A function alone. As an element of an array it would be wrapped in another one.

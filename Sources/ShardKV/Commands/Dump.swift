@@ -15,6 +15,8 @@ extension CommandFunction {
       guard size ?? 0 <= call.replyBytesMax, let value = try call.portableValue(1) else {
         return call.refuseReply()
       }
+      // All its fields have expired.
+      if value.isEmpty { return .null }
       let bytes = RDBPayload.bytes(value)
       guard bytes.count <= Limits.payloadBytesMax else {
         throw CommandError("ERR the payload would be longer than \(Limits.payloadBytesMax) bytes")
@@ -31,19 +33,28 @@ extension CommandFunction {
       let life = try call.integer(2)
       if life < 0 { throw CommandError("ERR Invalid TTL value, must be >= 0") }
       let payload = Array(call[3])
-      guard RDBPayload.isWhole(payload, acceptsValkey: call.rules.correctsCommands) else {
-        throw CommandError("ERR DUMP payload version or checksum are wrong")
+      let isNewer: Bool = call.rules.hasNewerRedis
+      guard
+        RDBPayload.isWhole(
+          payload, acceptsValkey: call.rules.correctsCommands, acceptsRedis8: isNewer)
+      else {
+        let version: Int? = isNewer ? RDBPayload.checkedVersion(of: payload) : nil
+        let reason: String = version.map { " (\(RDBError.tooNew("it", $0).text))" } ?? ""
+        throw CommandError("ERR DUMP payload version or checksum are wrong\(reason)")
       }
       let expandable =
         call.rules.allowsLargeValues
         ? RDBPayload.expandedBytesMax : RDBPayload.formerExpandedBytesMax
-      guard let value = try? RDBPayload.value(payload, expandedBytesMax: expandable), !value.isEmpty
+      guard
+        let whole = try? RDBPayload.value(
+          payload, expandedBytesMax: expandable, readsNewerTypes: isNewer), !whole.isEmpty
       else { throw CommandError("ERR Bad data format") }
-      try call.checkValue(bytes: value.longest)
+      try call.checkValue(bytes: whole.longest)
+      let value: RDBValue = whole.alive(at: call.now)
       let deadline =
-        life == 0 ? 0 : options.isAbsolute ? UInt64(life) : call.now &+ UInt64(life)
+        life == 0 ? 0 : options.isAbsolute ? UInt64(life) : call.clock &+ UInt64(life)
       // As in Redis, a time that is too far away is over.
-      if deadline != 0, !(call.now + 1...UInt64(Int64.max) ~= deadline) {
+      if value.isEmpty || deadline != 0 && !(call.now + 1...UInt64(Int64.max) ~= deadline) {
         call.remove(1)
         return .ok
       }

@@ -39,9 +39,18 @@ extension CommandFunction {
       let part: ElementRange.Part =
         name == "hkeys" ? .name : name == "hvals" ? .value : .both
       let hash = try call.collection(1, .hash)
-      return call.answer(with: hash.map { $0.all(part) }, as: part == .both ? .map : .array)
+      return call.answer(
+        with: hash.map { $0.unexpired.all(part) }, as: part == .both ? .map : .array)
     },
-    CommandFunction("hlen") { call in .integer(Int64(try call.elementCount(1, .hash))) },
+    CommandFunction("hlen") { call in
+      let mayExpire: Bool? = call.read(1) {
+        CollectionValue.firstDeadline(ofHash: $0.value) < call.now
+      }
+      guard mayExpire == true, let hash = try call.collection(1, .hash) else {
+        return .integer(Int64(try call.elementCount(1, .hash)))
+      }
+      return .integer(Int64(hash.count - hash.expiredCount))
+    },
     CommandFunction("hstrlen") { call in
       .integer(Int64(try call.collection(1, .hash)?.value(of: call[2])?.count ?? 0))
     },
@@ -104,7 +113,7 @@ extension CommandCall {
   fileprivate mutating func setField(_ value: [UInt8], _ event: String) throws(CommandError) {
     let arguments = arguments
     try change(1, .hash) { hash in
-      _ = value.withUnsafeBytes { hash.set(arguments[2], to: $0) }
+      _ = value.withUnsafeBytes { hash.set(arguments[2], to: $0, keepsDeadline: true) }
     }
     note(.hash, event, 1)
   }

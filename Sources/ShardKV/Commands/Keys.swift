@@ -45,7 +45,7 @@ extension CommandFunction {
       guard let deadline = call.read(1, { $0.marks.deadline }) else { return .integer(-2) }
       guard deadline != 0 else { return .integer(-1) }
       let name = call.description.name
-      let time = name.hasSuffix("time") ? deadline : deadline - min(deadline, call.now)
+      let time = name.hasSuffix("time") ? deadline : deadline - min(deadline, call.clock)
       // Redis rounds to the nearest second.
       return .integer(Int64(clamping: name.hasPrefix("p") ? time : (time + 500) / 1000))
     },
@@ -62,7 +62,7 @@ extension CommandFunction {
       guard call.countingDatabases >> DatabaseNames.split(Array(call[2])).database & 1 == 1 else {
         throw CommandError("ERR this server does not count how often keys are used")
       }
-      return .integer(Int64(UseFrequency(call.lastUse(of: 2), now: call.now).counter))
+      return .integer(Int64(UseFrequency(call.lastUse(of: 2), now: call.clock).counter))
     },
     CommandFunction("object|idletime") { call in call.exists(2) ? .integer(0) : .null },
     CommandFunction("object|refcount") { call in
@@ -142,7 +142,7 @@ extension CommandCall {
   }
 
   fileprivate mutating func expire(_ options: ExpireOptions) throws(CommandError) -> RESPReply {
-    let deadline = try options.deadline(now: now, command: description.name)
+    let deadline = try options.deadline(now: clock, command: description.name)
     guard let old = read(1, { $0.marks.deadline }), options.allow(deadline, after: old) else {
       return .integer(0)
     }

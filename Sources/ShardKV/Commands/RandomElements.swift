@@ -7,7 +7,7 @@ extension CommandCall {
   func generator(_ key: Int) -> SeededGenerator {
     if seed != 0 { return SeededGenerator(seed: seed) }
     return SeededGenerator(
-      seed: (keyspace(key).changes &* 0x9E37_79B9) ^ (UInt64(place) << 32) ^ now ^ salt)
+      seed: (keyspace(key).changes &* 0x9E37_79B9) ^ (UInt64(place) << 32) ^ clock ^ salt)
   }
 
   /// HRANDFIELD, SRANDMEMBER and ZRANDMEMBER.
@@ -16,7 +16,9 @@ extension CommandCall {
     _ kind: ValueKind, _ valueOption: String?
   ) throws(CommandError) -> RESPReply {
     guard count > 2 else {
-      guard let collection = try collection(1, kind), collection.count > 0 else { return .null }
+      guard let collection = try collection(1, kind)?.unexpired, collection.count > 0 else {
+        return .null
+      }
       var random = generator(1)
       let element = collection.chosenElement(random.next(in: 0..<collection.count))
       return element.map { .bulk($0.name) } ?? .null
@@ -34,7 +36,8 @@ extension CommandCall {
       withValues = true
       guard abs(wanted) <= Int64.max / 2 else { throw CommandError("ERR value is out of range") }
     }
-    guard let collection = try collection(1, kind), collection.count > 0, wanted != 0 else {
+    guard let collection = try collection(1, kind)?.unexpired, collection.count > 0, wanted != 0
+    else {
       return .array([])
     }
     var reply = BoundedReply(self)

@@ -11,14 +11,15 @@ extension CommandCall {
       return .array([.bulk("0"), .array([])])
     }
     let options = try ScanOptions(
-      RESPRequest([[], Array(self[2])] + (3..<count).map { Array(self[$0]) }))
-    if options.type != nil { throw .syntax }
+      RESPRequest([[], Array(self[2])] + (3..<count).map { Array(self[$0]) }),
+      isOfHash: kind == .hash)
+    if options.type != nil || options.omitsValues && !rules.hasNewerRedis { throw .syntax }
     let pattern = options.pattern.map { GlobPattern($0) }
     var reply = BoundedReply(self)
     let next = collection.scan(from: cursor, looks: Int(clamping: options.count)) { name, value in
-      guard pattern?.matches(name) ?? true else { return }
+      guard pattern?.matches(name) ?? true, !collection.hasExpired(name) else { return }
       reply.add(name)
-      if let value { reply.add(value) }
+      if let value, !options.omitsValues { reply.add(value) }
     }
     if reply.isExcessive { return refuseReply() }
     return .array([.bulk(String(next)), .array(reply.parts)])
@@ -26,14 +27,6 @@ extension CommandCall {
 }
 
 extension CollectionValue {
-  /// A score as Redis' compact encoding has it: with all digits if it is a whole number.
-  private static func compact(_ score: Double) -> [UInt8] {
-    guard let number = Int64(exactly: score), number.magnitude <= Int64.max / 2 else {
-      return DoubleText.bytes(score)
-    }
-    return Array(String(number).utf8)
-  }
-
   /// Visits elements for a scan, which returns each one that exists all the time, whatever else
   /// changes: they are in the order of a hash, and the cursor is its upper part.
   /// - Returns: where the scan continues; 0: it is over.
@@ -51,7 +44,7 @@ extension CollectionValue {
     guard isLarge else {
       if kind == .sortedSet {
         forEachMember(0..<count) { member, score in
-          body(Array(member), isConverted ? DoubleText.bytes(score) : Self.compact(score))
+          body(Array(member), DoubleText.bytes(score))
           return true
         }
       } else {

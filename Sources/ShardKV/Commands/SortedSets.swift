@@ -44,11 +44,15 @@ extension CommandFunction {
       return .array((2..<call.count).map { set?.score(of: call[$0]).map { .double($0) } ?? .null })
     },
     CommandFunction("zrank", "zrevrank") { call in
+      guard call.count <= 4 else { throw CommandError.arity(call.description.name) }
+      let withScore: Bool = call.count == 4
+      if withScore, call.option(3) != "withscore" { throw CommandError.syntax }
       guard let set = try call.collection(1, .sortedSet), let score = set.score(of: call[2]) else {
-        return .null
+        return withScore ? .nullArray : .null
       }
-      let rank = set.rank(of: call[2], score)
-      return .integer(Int64(call.description.name == "zrank" ? rank : set.count - 1 - rank))
+      let lower: Int = set.rank(of: call[2], score)
+      let rank: Int64 = Int64(call.description.name == "zrank" ? lower : set.count - 1 - lower)
+      return withScore ? .array([.integer(rank), .double(score)]) : .integer(rank)
     },
     CommandFunction("zcount", "zlexcount") { call in
       let range = try call.memberRange(call.description.name == "zcount" ? .scores : .names, 2, 3)

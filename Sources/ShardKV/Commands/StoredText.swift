@@ -32,6 +32,7 @@ extension CollectionValue {
 
   /// The value of a field of a hash.
   func text(of field: UnsafeRawBufferPointer) -> StoredText {
+    if hasExpired(field) { return .null }
     let (spot, element) = find(field, .fields)
     return element.map { text($0.value, at: spot) } ?? .null
   }

@@ -91,6 +91,7 @@ extension CollectionValue {
       let own = all.filter { $0.consumer == consumer.name }
       return Self.map([
         ("name", .bulk(consumer.name)), ("seen-time", .integer(Int64(consumer.seen))),
+        ("active-time", .integer(consumer.active == 0 ? -1 : Int64(consumer.active))),
         ("pel-count", .integer(Int64(own.count))),
         ("pending", .array(own.prefix(most).map { .array([$0.id.reply] + times($0)) })),
       ])

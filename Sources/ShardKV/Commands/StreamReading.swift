@@ -13,6 +13,9 @@ extension CommandCall {
       let stream = try collection(key, .stream)
       switch Array(self[question.id(key)]) {
       case [UInt8(ascii: "$")]: starts.append(stream?.stream.last ?? .zero)
+      case [UInt8(ascii: "+")] where rules.hasNewerRedis:
+        let last: StreamID? = stream.flatMap { $0.count > 0 ? $0.entryID($0.count - 1) : nil }
+        starts.append(last?.previous ?? .zero)
       case [UInt8(ascii: ">")]:
         throw CommandError(
           "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
@@ -54,11 +57,12 @@ extension CommandCall {
       }
       switch Array(self[question.id(key)]) {
       case [UInt8(ascii: ">")]: starts.append(nil)
-      case [UInt8(ascii: "$")]:
+      case [UInt8(ascii: "$")], [UInt8(ascii: "+")]:
+        let id: String = String(decoding: self[question.id(key)], as: UTF8.self)
         throw CommandError(
-          "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
-            + "of this consumer by specifying a proper ID, or use the > ID to get new messages. "
-            + "The $ ID would just return an empty result set.")
+          "ERR The \(id) ID is meaningless in the context of XREADGROUP: you want to read the "
+            + "history of this consumer by specifying a proper ID, or use the > ID to get new "
+            + "messages. The \(id) ID would just return an empty result set.")
       default: starts.append(try StreamID(text: self[question.id(key)]))
       }
     }
@@ -76,25 +80,26 @@ extension CommandCall {
     _ key: Int, _ question: StreamReadOptions, _ reader: (name: [UInt8], consumer: [UInt8]),
     from start: StreamID?, _ room: inout EntryRoom
   ) throws(CommandError) -> [RESPReply]? {
-    let now = now
+    let now = clock
     let most = question.most == 0 ? Int.max : question.most
     guard let stream = try collection(key, .stream), let group = stream.group(reader.name) else {
       return nil
     }
-    if start == nil {
-      guard let next = group.last.next, !stream.entries(next, .most).isEmpty else { return nil }
-    }
-    let isNew = stream.seen(reader.consumer, of: group) == nil
+    let isNew = stream.consumer(reader.consumer, of: group) == nil
+    let finds: Bool =
+      start == nil && group.last.next.map { !stream.entries($0, .most).isEmpty } ?? false
+    // A known consumer that finds nothing changes nothing, so that waiting needs no entries.
+    guard start != nil || finds || isNew && rules.hasNewerRedis else { return nil }
     defer { if isNew { noteConsumer(reader.consumer, of: group, key) } }
     return try change(key, .stream) { stream in
       guard var group = stream.group(reader.name) else { return nil }
-      stream.see(reader.consumer, of: group, at: now)
+      stream.see(reader.consumer, of: group, at: now, isServed: finds && !question.isForgotten)
       var replies: [RESPReply] = []
       if let start {
         return stream.deliverAgain(
           to: reader.consumer, of: group, after: start, most, now: now, &room)
       }
-      guard let next = group.last.next else { return nil }
+      guard finds, let next = group.last.next else { return nil }
       var range = stream.entries(next, .most)
       range = range.lowerBound..<range.lowerBound + min(most, range.count)
       var ids: [StreamID] = []
@@ -145,20 +150,24 @@ extension CollectionValue {
 
   /// How many entries a group has read once it has got this one; `nil`: unknown.
   fileprivate func read(after group: Group, _ id: StreamID) -> UInt64? {
-    if let read = group.read, !hasGap(from: id) { return read + 1 }
+    let isNext: Bool =
+      rules.hasNewerRedis
+      ? group.last >= entryID(0) ?? .zero && !hasGap(from: group.last) : !hasGap(from: id)
+    if let read = group.read, isNext { return read + 1 }
     return stream.added > 0 ? position(of: id) : nil
   }
 
   /// Whether entries from this ID on may have been deleted between others.
   func hasGap(from id: StreamID) -> Bool {
     guard let first = entryID(0), stream.deleted != .zero else { return false }
-    return first <= stream.deleted && id <= stream.deleted
+    return (rules.hasNewerRedis || first <= stream.deleted) && id <= stream.deleted
   }
 
   /// The number of an ID, counted from the first entry ever; `nil`: unknown.
   func position(of id: StreamID) -> UInt64? {
     if stream.added == 0 { return 0 }
     if count == 0, id <= stream.last { return stream.added }
+    if rules.hasNewerRedis, id != .zero, id < stream.deleted { return nil }
     if id == stream.last { return stream.added }
     guard id < stream.last, let first = entryID(0),
       stream.deleted == .zero || stream.deleted < first
@@ -171,6 +180,10 @@ extension CollectionValue {
   /// that the group has read more than there were.
   func lag(of group: Group) -> Int64? {
     if stream.added == 0 { return 0 }
+    if rules.hasNewerRedis {
+      guard let first = entryID(0) else { return 0 }
+      if group.last < first, stream.deleted < first { return Int64(count) }
+    }
     let read = hasGap(from: group.last) ? nil : group.read
     return (read ?? position(of: group.last)).map {
       Int64(clamping: stream.added) - Int64(clamping: $0)

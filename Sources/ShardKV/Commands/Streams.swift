@@ -211,7 +211,7 @@ extension CommandCall {
       throw CommandError(
         "ERR The stream has exhausted the last possible ID, unable to add more items")
     }
-    let id = Self.newID(wanted, after: last, now: now)
+    let id = Self.newID(wanted, after: last, now: clock)
     guard let id, id > last else {
       throw CommandError(
         "ERR The ID specified in XADD is equal or smaller than the target stream top item")
@@ -270,6 +270,10 @@ extension CommandCall {
       place += 2
     }
     guard let found = try collection(1, .stream) else { throw .noSuchKey }
+    if rules.hasNewerRedis, id < found.stream.deleted {
+      throw CommandError(
+        "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
+    }
     if let top = found.entryID(found.count - 1), id < top {
       throw CommandError(
         "ERR The ID specified in XSETID is smaller than the target stream top item")

@@ -43,6 +43,7 @@ extension CommandFunction {
       try call.setAll()
       return .integer(1)
     },
+    CommandFunction("msetex") { call in try call.setAllWithOptions() },
     CommandFunction("append") { call in
       let count = try call.length(1) + call[2].count
       try call.checkValue(bytes: count)
@@ -129,22 +130,28 @@ struct SetOptions {
   var onlyIfNew = false
   var onlyIfThere = false
   var returnsOld = false
+  /// The position of the value that the key must have: IFEQ.
+  var expected: Int?
 
   init(value: Int, expiry: ExpiryArgument?) {
     self.value = value
     self.expiry = expiry
   }
 
-  init(_ call: CommandCall) throws(CommandError) {
+  /// - Parameter first: for MSETEX, which has fewer options, the position of the first.
+  init(_ call: CommandCall, ofSeveralFrom first: Int? = nil) throws(CommandError) {
     var expiryName: String?
-    var index = 3
+    var index = first ?? 3
     while index < call.count {
       let name = call.option(index)
       index += 1
       switch name {
-      case "nx" where !onlyIfThere: onlyIfNew = true
-      case "xx" where !onlyIfNew: onlyIfThere = true
-      case "get": returnsOld = true
+      case "nx" where !onlyIfThere && expected == nil: onlyIfNew = true
+      case "xx" where !onlyIfNew && expected == nil: onlyIfThere = true
+      case "get" where first == nil: returnsOld = true
+      case "ifeq" where first == nil && call.rules.hasNewerRedis:
+        guard !onlyIfNew, !onlyIfThere, index < call.count else { throw .syntax }
+        (expected, index) = (index, index + 1)
       case "keepttl" where expiryName == nil: keepsDeadline = true
       case "ex", "px", "exat", "pxat":
         guard !keepsDeadline, expiryName == nil || expiryName == name, index < call.count else {
@@ -162,17 +169,45 @@ struct SetOptions {
 
 extension CommandCall {
   fileprivate mutating func set(_ options: SetOptions) throws(CommandError) -> RESPReply {
-    let deadline = try options.expiry?.deadline(now: now, command: description.name)
+    let deadline = try options.expiry?.deadline(now: clock, command: description.name)
     let old = options.returnsOld ? try bulk(1) : nil
     if options.onlyIfNew || options.onlyIfThere, exists(1) == options.onlyIfNew {
       return old ?? .null
     }
-    if let deadline, deadline < now {
-      remove(1)
-    } else {
-      try put(1, self[options.value], deadline: options.keepsDeadline ? nil : deadline ?? 0)
+    if let place = options.expected, try readString(1, { $0.elementsEqual(self[place]) }) != true {
+      return old ?? .null
     }
+    try set(1, to: options.value, deadline: options.keepsDeadline ? nil : deadline ?? 0)
     return old ?? .ok
+  }
+
+  /// - Parameter deadline: 0: none; `nil`: unchanged.
+  private mutating func set(_ key: Int, to value: Int, deadline: UInt64?) throws(CommandError) {
+    if let deadline, deadline != 0, deadline < now {
+      remove(key)
+    } else {
+      try put(key, self[value], deadline: deadline)
+    }
+  }
+
+  /// MSETEX.
+  fileprivate mutating func setAllWithOptions() throws(CommandError) -> RESPReply {
+    guard let number = strictInteger(self[1]), 1...Int64(Int32.max) ~= number else {
+      throw CommandError("ERR invalid numkeys value")
+    }
+    guard keys.count == number else { throw CommandError("ERR wrong number of key-value pairs") }
+    let options: SetOptions = try SetOptions(self, ofSeveralFrom: 2 + 2 * keys.count)
+    let deadline: UInt64? = try options.expiry?.deadline(now: clock, command: description.name)
+    if options.onlyIfNew || options.onlyIfThere,
+      keys.contains(where: { exists($0) == options.onlyIfNew })
+    {
+      return .integer(0)
+    }
+    for key in keys { try checkValue(bytes: self[key + 1].count) }
+    for key in keys {
+      try set(key, to: key + 1, deadline: options.keepsDeadline ? nil : deadline ?? 0)
+    }
+    return .integer(1)
   }
 
   /// MSET: sets all keys or none.
@@ -214,7 +249,7 @@ extension CommandCall {
     if old == .null { return old }
     if persists, read(1, { $0.marks.deadline }) != 0 { expire(1, at: 0) }
     if let expiry {
-      let deadline = try expiry.deadline(now: now, command: "getex")
+      let deadline = try expiry.deadline(now: clock, command: "getex")
       // Unlike SET, this also deletes a key whose deadline is the present millisecond.
       if expiry.isAbsolute, deadline <= now { remove(1) } else { expire(1, at: deadline) }
     }

@@ -50,7 +50,7 @@ extension ShardGroupMachine {
   mutating func evict(_ keys: [EvictedKey]) {
     for chosen in keys {
       let shard = layout.shard(of: chosen.key).index
-      guard isServed(shard), !locksOut([chosen.key]),
+      guard isServed(shard), !shards[shard].keys.isExpirySuspended, !locksOut([chosen.key]),
         shards[shard].keys.marks(of: chosen.key, now: clock)?.modified == chosen.revision
       else { continue }
       shards[shard].keys.remove(chosen.key)

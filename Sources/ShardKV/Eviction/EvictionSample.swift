@@ -34,7 +34,7 @@ extension ShardGroupMachine {
   package var hasCachedKeys: Bool {
     eviction.policies.keys.contains { database in
       served(in: nil).contains { shards[$0].keys.map.estimatedCount(of: database) > 0 }
-    }
+    } && !suspendsExpiry
   }
 
   /// Whether the elements of deleted collections are still being removed, which frees memory.
@@ -44,6 +44,7 @@ extension ShardGroupMachine {
   /// may take less, because one entry of the log cannot delete any number. The result is empty if
   /// no key may be deleted.
   package func keysToEvict(bytes: Int, random: inout SeededGenerator) -> [EvictedKey] {
+    if suspendsExpiry { return [] }
     let databases = eviction.policies.sorted { $0.key < $1.key }.map { database, policy in
       let counts = served(in: nil).map { ($0, shards[$0].keys.map.estimatedCount(of: database)) }
       return (

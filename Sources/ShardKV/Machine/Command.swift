@@ -49,6 +49,8 @@ extension ShardGroupMachine {
     /// Revisions of keys in the shards with these numbers continue above this one, because others
     /// up to it may exist outside of this group.
     case raiseRevisions(Range<Int>, above: UInt64)
+    /// Lets keys outlive their deadlines, or ends that: ``Keyspace/isExpirySuspended``.
+    case suspendExpiry(Range<Int>, Bool)
     /// What scripts have changed.
     case scripted(ScriptWrites)
     /// SCRIPT FLUSH.
@@ -112,6 +114,7 @@ extension ShardGroupMachine {
     case lockShards = 37
     case commitUnlocked = 38
     case followDated = 39
+    case suspendExpiry = 40
 
     /// The feature level that a program needs to read the command, unless the entry names it.
     var level: FeatureLevel {
@@ -133,6 +136,7 @@ extension ShardGroupMachine {
       case .lockShards: .atomicFlushes
       case .commitUnlocked: .optimisticCommits
       case .followDated: .datedEviction
+      case .suspendExpiry: .suspendedExpiry
       default: .zero
       }
     }
@@ -159,7 +163,7 @@ extension ShardGroupMachine {
     switch command {
     case .commands(_, spansShards: true), .multiExec(_, spansShards: true), .nativeTransaction,
       .raiseRevisions, .scripted, .forgetScripts, .notify, .flushDatabase, .swapDatabases,
-      .deleteLibrary, .locks, .writes:
+      .deleteLibrary, .locks, .writes, .suspendExpiry:
       writer.leveledVersion(rules)
     case .write where rules.allowsLargeValues: writer.leveledVersion(rules)
     default: writer.u8(version)
@@ -215,7 +219,7 @@ extension ShardGroupMachine {
     case .parts(let step): writer.step(step)
     case .locks(let step): writer.lockStep(step)
     case .raiseRevisions, .scripted, .forgetScripts, .flushDatabase, .deleteLibrary, .swapDatabases,
-      .notify:
+      .notify, .suspendExpiry:
       encodeLeveled(command, into: &writer)
     }
     return writer.bytes
@@ -227,6 +231,9 @@ extension ShardGroupMachine {
     case .raiseRevisions(let shards, let least):
       writer.shards(Tag.raiseRevisions.rawValue, shards)
       writer.varint(least)
+    case .suspendExpiry(let shards, let isOn):
+      writer.shards(Tag.suspendExpiry.rawValue, shards)
+      writer.u8(isOn ? 1 : 0)
     case .scripted(let writes):
       writer.u8(Tag.scripted.rawValue)
       writer.dialect(true)
@@ -288,6 +295,8 @@ extension ShardGroupMachine {
     case .flush: command = .flush(try reader.shards())
     case .raiseRevisions:
       command = .raiseRevisions(try reader.shards(), above: try reader.lowerHalf("revision"))
+    case .suspendExpiry:
+      command = .suspendExpiry(try reader.shards(), try reader.count("switch", limit: 1) == 1)
     case .lend, .endLending, .stage, .unstage: command = try reader.copy(tag)
     case .restore:
       if let range { return try decode(Array(bytes[range]), level: level) }

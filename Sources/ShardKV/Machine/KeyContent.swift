@@ -63,9 +63,13 @@ extension Keyspace {
     more elements: UnsafeRawBufferPointer, of key: UnsafeRawBufferPointer, _ kind: ValueKind,
     version: UInt64, before: Int, now: UInt64, rules: FeatureLevel
   ) {
+    // Fields may expire between the parts with their deadlines.
+    let mayShrink: Bool =
+      kind == .hash && rules.hasNewerRedis && CollectionValue.hasDeadlines(part: elements)
     let isWhole = read(key, now: now) { element in
-      element.marks.kind == kind && element.marks.version == version
-        && CollectionValue.count(element.value) == before
+      let count: Int = CollectionValue.count(element.value)
+      return element.marks.kind == kind && element.marks.version == version
+        && (count == before || mayShrink && count < before)
     }
     guard isWhole == true else { return }
     _ = try? change(key, kind, now: now, version: version, rules: rules) { collection in

@@ -17,6 +17,13 @@ struct Keyspace: Sendable {
   /// are in the order in which they expire. The index is derived from `map`, and is not in
   /// snapshots.
   private(set) var index = ByteMap()
+  /// The hashes with fields that expire. It is derived from `map`, too.
+  private(set) var fields: FieldDeadlines = FieldDeadlines()
+  /// Whether keys and fields outlive their deadlines for writes, and are not removed or evicted.
+  /// That is so during a live copy, whose source decides what expires.
+  var isExpirySuspended: Bool = false {
+    didSet { if isExpirySuspended { level = max(level, .suspendedExpiry) } }
+  }
   /// The number of all changes in this shard, at any group. The last changed key is marked with it.
   /// It does not decrease when keys are removed.
   var changes: UInt64 = 0
@@ -30,7 +37,9 @@ struct Keyspace: Sendable {
   var lending: Lending?
 
   /// Whether there is nothing that a new shard would not have.
-  var isBlank: Bool { map.isEmpty && runs.map.isEmpty && changes == 0 && lending == nil }
+  var isBlank: Bool {
+    map.isEmpty && runs.map.isEmpty && changes == 0 && lending == nil && !isExpirySuspended
+  }
 
   /// The size of all keys and values in bytes.
   var bytes: Int { map.bytes + runs.map.bytes }
@@ -38,7 +47,7 @@ struct Keyspace: Sendable {
   /// About how many bytes of memory all of this takes: each key, and each part of a large
   /// collection, has a share in the nodes of its map, and room that its allocation does not use.
   var memoryBytes: Int {
-    [map, runs.map, index].reduce(0) { $0 + $1.bytes + $1.count * Self.entryBytes }
+    [map, runs.map, index, fields.map].reduce(0) { $0 + $1.bytes + $1.count * Self.entryBytes }
   }
 
   /// The part of ``memoryBytes`` that one key takes. Of a collection, about 4 MiB count at most.
@@ -51,7 +60,10 @@ struct Keyspace: Sendable {
   private static let entryBytes = 64
 
   /// When ``removeExpired(now:max:except:)`` has something to do; `UInt64.max`: it has nothing.
-  var firstDuty: UInt64 { hasWaste ? 0 : firstDeadline }
+  var firstDuty: UInt64 { hasWaste ? 0 : firstExpiry }
+
+  /// When the next key or field expires; `UInt64.max`: none does.
+  var firstExpiry: UInt64 { isExpirySuspended ? .max : min(firstDeadline, fields.first) }
 
   // Reading.
 
@@ -89,7 +101,7 @@ struct Keyspace: Sendable {
 
   /// Sets a value that has the same runs as before.
   @discardableResult
-  private mutating func putHead(
+  mutating func putHead(
     _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, deadline: UInt64?,
     kind: ValueKind, version: UInt64? = nil, now: UInt64
   ) -> UInt64 {
@@ -99,6 +111,7 @@ struct Keyspace: Sendable {
       ByteMap.Update(
         version: version, modified: changes, deadline: deadline, kind: kind, now: now))
     note(changed, of: Array(key))
+    if kind == .hash { noteFields(of: Array(key), in: value) }
     return changed.marks.version
   }
 
@@ -188,7 +201,7 @@ struct Keyspace: Sendable {
     now: UInt64, max: Int, except isKept: ([UInt8]) -> Bool = { _ in false }
   ) -> [[UInt8]] {
     if hasWaste { removeWaste(max: max) }
-    guard firstDeadline < now, max > 0 else { return [] }
+    guard firstDeadline < now, max > 0, !isExpirySuspended else { return [] }
     var keys: [[UInt8]] = []
     index.forEach { element in
       guard Self.deadline(ofPlace: element.key) < now else { return false }
@@ -222,12 +235,13 @@ struct Keyspace: Sendable {
     defer {
       map = ByteMap()
       index = ByteMap()
+      fields = FieldDeadlines()
       runs = RunStore()
       hasWaste = false
       firstDeadline = .max
       (lending, newestRemoved) = (nil, changes)
     }
-    return [map, index, runs.map].filter { !$0.isEmpty } + (lending?.maps ?? [])
+    return [map, index, fields.map, runs.map].filter { !$0.isEmpty } + (lending?.maps ?? [])
   }
 
   /// Records all changes from now on. A lending with another ticket ends.
@@ -264,7 +278,8 @@ struct Keyspace: Sendable {
 
   /// Updates the index and the lending after a change of a key. Most changes do not need the key.
   mutating func note(_ changed: ByteMap.Changed, of key: @autoclosure () -> [UInt8]) {
-    if changed.marks.kind != .string { level = .collections }
+    if changed.marks.kind != .string { level = max(level, .collections) }
+    if !fields.map.isEmpty { reviseFields(of: key()) }
     if changed.marks.modified > 0, lending != nil {
       lending?.note(
         key(), changed.marks.modified, after: changed.oldModified, isRemoval: false)
@@ -284,86 +299,22 @@ struct Keyspace: Sendable {
     }
   }
 
-  // Collections.
+  /// Call this after a hash has got this value.
+  mutating func noteFields(of key: @autoclosure () -> [UInt8], in value: UnsafeRawBufferPointer) {
+    let first: UInt64 = CollectionValue.firstDeadline(ofHash: value)
+    guard first != .max else { return }
+    fields.set(key(), to: first)
+    level = max(level, .newerRedis)
+  }
 
-  /// Reads a collection; `nil`: the key does not exist at `now`.
-  func collection(
-    _ key: UnsafeRawBufferPointer, _ kind: ValueKind, now: UInt64, rules: FeatureLevel = .newest
-  ) throws(CommandError) -> CollectionValue? {
-    let found = read(key, now: now) { element in
-      element.marks.kind == kind ? CollectionValue(element.value, kind, runs, rules: rules) : nil
+  /// A key that has changed may have other fields with deadlines now, or none.
+  @inline(never)
+  private mutating func reviseFields(of key: [UInt8]) {
+    guard fields.deadline(of: key) != .max else { return }
+    let first: UInt64? = map.withElement(of: key) { element in
+      element.marks.kind == .hash ? CollectionValue.firstDeadline(ofHash: element.value) : .max
     }
-    if case .some(nil) = found { throw .wrongType }
-    return found ?? nil
-  }
-
-  /// Lets `body` change a collection, which is new if the key does not exist. A collection without
-  /// elements is removed.
-  /// - Parameter version: the key's version afterwards; `nil`: one more than before.
-  /// - Returns: what `body` returned, and whether the key exists afterwards.
-  mutating func change<Result>(
-    _ key: UnsafeRawBufferPointer, _ kind: ValueKind, now: UInt64, version: UInt64? = nil,
-    rules: FeatureLevel = .newest,
-    _ body: (inout CollectionValue) throws(CommandError) -> Result
-  ) throws(CommandError) -> (result: Result, exists: Bool) {
-    var found = try collection(key, kind, now: now, rules: rules)
-    // The key may have expired.
-    if found == nil { discardRuns(of: key) }
-    runs.changes = changes
-    var collection = found ?? CollectionValue(kind, runs, rules: rules)
-    // Only one of them may refer to the runs, or all that changes would be copied.
-    found = nil
-    runs = RunStore()
-    collection.store.changes = changes
-    collection.store.notes = lending == nil ? nil : []
-    let result = Swift.Result { () throws(CommandError) in try body(&collection) }
-    take(&collection.store)
-    if collection.hasChanged {
-      if collection.count == 0, kind != .stream {
-        _ = remove(key, now: now)
-      } else {
-        collection.takeHead().withUnsafeBytes {
-          _ = putHead(key, $0, deadline: nil, kind: kind, version: version, now: now)
-        }
-      }
-    }
-    return (try result.get(), collection.count > 0 || kind == .stream)
-  }
-
-  /// Takes the runs back after a change.
-  private mutating func take(_ store: inout RunStore) {
-    changes = store.changes
-    for note in store.notes ?? [] {
-      lending?.note(
-        note.key, note.number, after: note.old, isRemoval: note.isRemoval, isRun: true)
-    }
-    store.notes = nil
-    swap(&runs, &store)
-  }
-
-  /// Gives up the runs of a key whose value is replaced or removed.
-  mutating func discardRuns(of key: UnsafeRawBufferPointer) {
-    if runs.map.isEmpty { return }
-    let number = map.withElement(of: key) { element in
-      element.marks.kind == .string ? nil : CollectionValue.number(ofLarge: element.value)
-    }
-    guard case .some(.some(let number)) = number else { return }
-    changeRuns { $0.discard(number) }
-    hasWaste = true
-  }
-
-  private mutating func removeWaste(max: Int) {
-    changeRuns { $0.removeWaste(max: max) }
-    hasWaste = runs.hasWaste
-  }
-
-  mutating func changeRuns(_ body: (inout RunStore) -> Void) {
-    var store = RunStore()
-    swap(&runs, &store)
-    store.changes = changes
-    store.notes = lending == nil ? nil : []
-    body(&store)
-    take(&store)
+    fields.set(key, to: first ?? .max)
   }
 
   /// The earliest deadline, without those before `now` whose keys are kept.

@@ -133,7 +133,10 @@ extension RestoredKeys {
       writer.blob(value)
       itemCount += 1
       if kind != .string { level = max(level, .collections) }
-      if value.count > Limits.valueBytesMax(at: .smallValues) { level = .largeValues }
+      if value.count > Limits.valueBytesMax(at: .smallValues) { level = max(level, .largeValues) }
+      if kind == .hash, before != nil, CollectionValue.hasDeadlines(part: value) {
+        level = .newerRedis
+      }
       if before == nil { count += 1 } else { hasMore = true }
     }
 

@@ -20,9 +20,11 @@ extension ShardGroupMachine {
     guard kind == .stream else { return found?.count ?? 0 }
     // The client gets the error.
     guard let options = try? StreamReadOptions(command) else { return .max }
-    if let name = options.group?.name {
+    if let (name, consumer) = options.group {
       // Without the group, all of its clients get an error.
       guard let found, let group = found.group(name) else { return .max }
+      // The command creates its consumer.
+      if rules.hasNewerRedis, found.consumer(consumer, of: group) == nil { return .max }
       guard let next = group.last.next else { return 0 }
       let new = found.entries(next, .most).count
       let most = options.most

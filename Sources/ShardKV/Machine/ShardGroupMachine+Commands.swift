@@ -175,6 +175,7 @@ extension ShardGroupMachine {
       guard canServe(shard), let marks = shards[shard.index].keys.marks(of: key, now: clock)
       else { return false }
       return !marks.isAlive(at: now)
+        || clock < now && shards[shard.index].keys.fields.deadline(of: key) < now
     }
   }
 
@@ -324,6 +325,9 @@ extension ShardGroupMachine {
     let before = isWrite && budget.mayRefuse(arguments.count) ? shards : nil
     let isGuarded = isWrite && rules.undoesLongReplies
     let savepoint = isGuarded && facts.changesBeforeReplying ? savepoint(facts, arguments) : nil
+    if maySuspendExpiry, let key = facts.keyPlaces.first {
+      call.now = expiryTime(in: home ?? layout.shard(of: arguments[key]).index, at: call.clock)
+    }
     swap(&call.shards, &shards)
     let reply = call.execute(facts, arguments, in: home, replyBytesMax: budget.left)
     swap(&call.shards, &shards)

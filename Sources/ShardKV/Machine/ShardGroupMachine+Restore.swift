@@ -20,19 +20,20 @@ extension ShardGroupMachine {
     case .new: break
     }
     var counts = RestoreCounts(stored: 0, expired: 0)
+    let now: UInt64 = expiryTime(in: shard.index, at: clock)
     keys.entry.withUnsafeBytes { bytes in
       for item in keys.items {
         if let before = item.before {
           shards[shard.index].keys.restore(
             more: UnsafeRawBufferPointer(rebasing: bytes[item.value]),
             of: UnsafeRawBufferPointer(rebasing: bytes[item.key]), item.kind,
-            version: item.version, before: before, now: clock, rules: rules)
+            version: item.version, before: before, now: now, rules: rules)
           continue
         }
         let restored = shards[shard.index].keys.restore(
           UnsafeRawBufferPointer(rebasing: bytes[item.key]),
           UnsafeRawBufferPointer(rebasing: bytes[item.value]), version: item.version,
-          deadline: item.deadline, kind: item.kind, replacing: keys.last, now: clock)
+          deadline: item.deadline, kind: item.kind, replacing: keys.last, now: now)
         switch restored {
         case .stored:
           counts.stored += 1

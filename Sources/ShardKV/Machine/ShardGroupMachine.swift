@@ -46,6 +46,8 @@ package struct ShardGroupMachine: Sendable {
   /// is not past its deadline.
   @inline(__always)
   package var nextDeadline: UInt64 { deadlines.next }
+  /// `false` if the expiry of no shard is suspended, which each write needs to know.
+  private(set) var maySuspendExpiry: Bool = false
   /// Maps that are no longer used; see ``takeDiscarded()``.
   var discarded: [ByteMap] = []
   /// Moves from this group that the last command ended. Not part of the state.
@@ -127,6 +129,8 @@ package struct ShardGroupMachine: Sendable {
     case .nativeTransaction(let request): return transact(request)
     case .raiseRevisions(let range, let least):
       return .shardsChanged(isWhole: raiseRevisions(of: range, above: least))
+    case .suspendExpiry(let range, let isOn):
+      return .shardsChanged(isWhole: suspendExpiry(of: range, isOn))
     case .flush(let range): return .shardsChanged(isWhole: flush(range))
     case .lend(let shard, let ticket): lend(shard, ticket: ticket)
     case .endLending(let shard, let ticket): endLending(shard, ticket: ticket)
@@ -184,6 +188,7 @@ package struct ShardGroupMachine: Sendable {
       room -= expired.count
       keyCounts.expired += Int64(expired.count)
       if listsEvents { events += expired.map { KeyEvent(.expired, "expired", $0) } }
+      if shards[index].keys.fields.first < clock { expireFields(in: index, room: &room) }
       deadlines.first[index] = firstDuty(index)
     }
     deadlines.next = deadlines.first.min() ?? .max
@@ -201,6 +206,7 @@ package struct ShardGroupMachine: Sendable {
   /// Must be called after each change of the shards that this group serves.
   mutating func findDeadlines() {
     for index in shards.indices { deadlines.first[index] = firstDuty(index) }
+    maySuspendExpiry = shards.contains { $0.keys.isExpirySuspended }
     deadlines.next = deadlines.first.min() ?? .max
   }
 

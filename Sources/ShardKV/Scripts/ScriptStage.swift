@@ -233,6 +233,8 @@ package struct ScriptStage: Sendable {
       case .server(.debug(let debug)): return debug.reply(version: .three)
       case .server(.time):
         return .array([.bulk("\(time / 1_000)"), .bulk("\(time % 1_000 * 1_000)")])
+      // No replica has the script's writes before it ends.
+      case .server(.wait) where description.name == "wait": return .integer(0)
       case .messages(.publish(let message)):
         messages.append(message)
         return .integer(0)
@@ -252,6 +254,9 @@ package struct ScriptStage: Sendable {
   }
 
   static let notAllowed = "ERR This Redis command is not allowed from script"
+  private static let refusedByRedis70: Set<String> = [
+    "blmove", "blpop", "brpop", "brpoplpush", "bzpopmax", "bzpopmin", "wait",
+  ]
   private static let outOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
 
   private func refusal(of description: CommandDescription, argumentCount: Int) -> String? {
@@ -262,6 +267,9 @@ package struct ScriptStage: Sendable {
     if allowsDebug, description.name == "debug" { return nil }
     // FLUSHALL deletes keys of other clients, and needs a right that the stage does not know.
     if description.flags.contains(.noScript) || description.right == .administer {
+      return Self.notAllowed
+    }
+    if !machine.rules.hasNewerRedis, Self.refusedByRedis70.contains(description.name) {
       return Self.notAllowed
     }
     let writes = description.flags.contains(.write) || description.name.hasSuffix("publish")

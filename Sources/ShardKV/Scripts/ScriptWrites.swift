@@ -41,7 +41,7 @@ extension ShardGroupMachine {
     let keys = shards[used.shard.index].keys
     guard keys.changes == used.changes, keys.map.count == used.keys else { return false }
     // A key that expired in the meantime may not be removed yet.
-    return time == clock || keys.firstDeadline >= clock
+    return time == clock || keys.firstExpiry >= clock
       || rules.expiresBesideLocks && firstUnlockedDeadline(in: used.shard.index) >= clock
   }
 

@@ -86,6 +86,7 @@ extension ShardGroupMachine {
         return shards[shard].keys.changes << 1 | 1
       }
       if marks.deadline != 0 { validity.until = min(validity.until, marks.deadline) }
+      validity.until = min(validity.until, max(now, shards[shard].keys.fields.deadline(of: key)))
       return marks.modified << 1
     }
     trial.validity = validity

@@ -174,8 +174,11 @@ extension ShardGroupMachine {
 
   private func firstDeadline(of lock: LockTable.Lock) -> UInt64 {
     lock.keys.reduce(.max) { first, key in
-      let deadline = shards[layout.shard(of: key).index].keys.marks(of: key, now: 0)?.deadline ?? 0
-      return deadline == 0 ? first : min(first, deadline)
+      let shard: Int = layout.shard(of: key).index
+      if shards[shard].keys.isExpirySuspended { return first }
+      let deadline: UInt64 = shards[shard].keys.marks(of: key, now: 0)?.deadline ?? 0
+      return min(
+        first, deadline == 0 ? .max : deadline, shards[shard].keys.fields.deadline(of: key))
     }
   }
 

@@ -30,7 +30,8 @@ extension ShardGroupMachine {
   /// Whether the command would change keys that it does not name, and some of them are locked.
   func sweepsLockedKeys(_ command: Command) -> Bool {
     switch command {
-    case .flush(let range), .flushDatabase(_, let range): locks.hasLocks(in: range)
+    case .flush(let range), .flushDatabase(_, let range), .suspendExpiry(let range, _):
+      locks.hasLocks(in: range)
     case .swapDatabases: true
     case .restore(let keys): keys.shard(in: layout).map { locks.hasLocks(in: $0.index) } ?? false
     default: false
@@ -75,8 +76,14 @@ extension ShardGroupMachine {
     for key in keys where !locks.isLocked(key) {
       let shard = layout.shard(of: key).index
       // A key that is missing for this group or for the transaction must stay so for both.
-      guard shards[shard].keys.marks(of: key, now: 0)?.isAlive(at: max(clock, time)) == false
-      else { continue }
+      let now: UInt64 = expiryTime(in: shard, at: max(clock, time))
+      guard shards[shard].keys.marks(of: key, now: 0)?.isAlive(at: now) == false else {
+        // The same holds for fields.
+        if shards[shard].keys.fields.deadline(of: key) < now {
+          _ = expireFields(of: key, in: shard, now: now, max: .max)
+        }
+        continue
+      }
       shards[shard].keys.remove(key)
       keyCounts.expired += 1
       if listsEvents { events.append(KeyEvent(.expired, "expired", key)) }
@@ -91,7 +98,10 @@ extension ShardGroupMachine {
 
   /// The earliest deadline in a shard, without those of locked keys that are past.
   func firstUnlockedDeadline(in shard: Int) -> UInt64 {
-    shards[shard].keys.firstDeadline(now: clock, except: locks.isLocked)
+    if shards[shard].keys.isExpirySuspended { return .max }
+    return min(
+      shards[shard].keys.firstDeadline(now: clock, except: locks.isLocked),
+      shards[shard].keys.fields.first(now: clock, except: locks.isLocked))
   }
 
   mutating func commit(

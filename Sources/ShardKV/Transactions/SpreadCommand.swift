@@ -19,8 +19,7 @@ package struct SpreadCommand: Sendable {
   /// can; MSETNX depends on all of its keys.
   package init?(_ command: KeyedCommand, layout: ShardLayout) {
     let tips = command.description.tips
-    guard tips.contains(.manyShards), !tips.contains(.minimum), let name = command.arguments.first
-    else { return nil }
+    guard tips.contains(.manyShards), let name = command.arguments.first else { return nil }
     var order: [ShardID] = []
     var places: [ShardID: [Int]] = [:]
     for (place, key) in command.keys.enumerated() {

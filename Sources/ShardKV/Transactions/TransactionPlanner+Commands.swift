@@ -35,6 +35,7 @@ extension TransactionPlanner {
     let found: RESPReply? =
       switch name {
       case "msetnx": setIfAbsent(command)
+      case "msetex": setWithExpiry(command)
       case "lmove", "blmove", "rpoplpush", "brpoplpush": moveElement(command)
       case "smove": moveMember(command.arguments[3], from: first, to: keys[1])
       case "blpop", "brpop", "lmpop", "blmpop": popFirst(command, counting: "LLEN")
@@ -70,6 +71,26 @@ extension TransactionPlanner {
     }
     for place in command.keys.places {
       tell("SET", command.arguments[place], command.arguments[place + 1])
+    }
+    return .integer(1)
+  }
+
+  /// MSETEX.
+  private mutating func setWithExpiry(_ command: KeyedCommand) -> RESPReply? {
+    let nothing: RESPReply = Self.withoutKeys(command)
+    if nothing.isError { return nothing }
+    let arguments: RESPRequest = command.arguments
+    var options: [[UInt8]] = Array(arguments.dropFirst(2 + 2 * command.keys.count))
+    if let condition = options.map(option).first(where: { $0 == "nx" || $0 == "xx" }) {
+      guard let found = need("EXISTS", ofEach: Array(command.keys)) else { return nil }
+      guard found.allSatisfy({ $0 == .integer(condition == "xx" ? 1 : 0) }) else {
+        return found.first(where: \.isError) ?? .integer(0)
+      }
+      options.removeAll { option($0) == condition }
+    }
+    for place in command.keys.places {
+      tell(
+        [Array("MSETEX".utf8), Array("1".utf8), arguments[place], arguments[place + 1]] + options)
     }
     return .integer(1)
   }

@@ -220,9 +220,11 @@ package struct TransactionPlanner: Sendable {
   /// Adds a write whose reply is not needed. Its group tries it before the commit like any other
   /// step, and so agrees to it.
   mutating func tell(_ name: String, _ arguments: [UInt8]...) {
-    if let command = KeyedCommand([Array(name.utf8)] + arguments) {
-      _ = step(command, mustSucceed: true)
-    }
+    tell([Array(name.utf8)] + arguments)
+  }
+
+  mutating func tell(_ words: [[UInt8]]) {
+    if let command = KeyedCommand(words) { _ = step(command, mustSucceed: true) }
   }
 
   /// - Returns: the position of the step; `nil`: the pass must end without it.

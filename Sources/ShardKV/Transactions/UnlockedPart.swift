@@ -30,8 +30,11 @@ extension ShardGroupMachine {
     let answer = copy.tryOut(preparation)
     guard case .locked(var trial) = answer else { return answer }
     trial.conditions = copy.locks.locks[preparation.owner.id]?.keys.map { key in
-      let marks = copy.shards[layout.shard(of: key).index].keys.marks(of: key, now: time)
-      return KeyCondition(key: key, revision: marks?.modified)
+      // If the lock has removed fields, the copy has a revision that another change may get.
+      let shard: Int = layout.shard(of: key).index
+      let exists: Bool = copy.shards[shard].keys.marks(of: key, now: time) != nil
+      let revision: UInt64? = shards[shard].keys.marks(of: key, now: 0)?.modified
+      return KeyCondition(key: key, revision: exists ? revision : nil)
     }
     return .locked(trial)
   }

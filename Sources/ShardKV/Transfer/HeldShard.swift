@@ -5,7 +5,7 @@ import ShardMap
 /// this takes O(1); whatever changes while it exists is in memory twice.
 package struct HeldShard: Sendable {
   private let map: ByteMap
-  private let runs: RunStore
+  let runs: RunStore
   /// The change number of the shard.
   package internal(set) var changes: UInt64
   /// The replicated clock, in milliseconds since 1970.

@@ -6,6 +6,7 @@ extension Keyspace {
   mutating func restore(_ key: [UInt8], _ value: [UInt8], _ marks: EntryMarks) {
     raiseChanges(to: marks.modified)
     note(map.put(key, value, ByteMap.Update(marks)), of: key)
+    if marks.kind == .hash { value.withUnsafeBytes { noteFields(of: key, in: $0) } }
   }
 
   /// Appends the part of a value that begins at `offset`. `false`: this is not the next part of

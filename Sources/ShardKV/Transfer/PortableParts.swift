@@ -6,6 +6,8 @@ package struct PortableParts: Sendable {
   package let value: [UInt8]
   /// Further elements of a large collection, each part in the form of a small one.
   package private(set) var more: [[UInt8]] = []
+  /// The parts with the deadlines of fields, which must follow all others.
+  package private(set) var deadlines: [[UInt8]] = []
 
   package init(_ source: RDBValue) {
     kind = source.kind
@@ -19,7 +21,8 @@ package struct PortableParts: Sendable {
     value = part
     while let first = next {
       (part, next) = collection.part(from: first, bytesMax: Self.bytesMax)
-      more.append(part)
+      let isOfDeadlines: Bool = kind == .hash && CollectionValue.hasDeadlines(part: part)
+      if isOfDeadlines { deadlines.append(part) } else { more.append(part) }
     }
   }
 

@@ -71,8 +71,10 @@ extension ShardGroupMachine {
 }
 
 extension ShardGroupMachine {
-  /// Whether a chunk begins a value that is too long for a group of this feature level.
-  package static func isTooLong(_ chunk: [UInt8], for level: FeatureLevel) -> Bool {
-    !level.allowsLargeValues && ShardChunk.level(of: chunk).allowsLargeValues
+  /// Whether a chunk has what a group of this feature level cannot store: a value that is too long,
+  /// deadlines of fields, or a suspended expiry.
+  package static func isTooNew(_ chunk: [UInt8], for level: FeatureLevel) -> Bool {
+    let needed: FeatureLevel = ShardChunk.level(of: chunk)
+    return needed.allowsLargeValues && needed > level
   }
 }

@@ -22,6 +22,8 @@ enum PieceTag: UInt8 {
   case partOfRun = 9
   /// A run that was removed.
   case goneRun = 10
+  /// Instead of ``changes``, for a shard whose expiry is suspended.
+  case changesWhileSuspended = 11
 }
 
 extension Shard {
@@ -178,7 +180,7 @@ extension Shard {
       writer.u8(PieceTag.floor.rawValue)
       writer.varint(sessions.floor)
     }
-    writer.u8(PieceTag.changes.rawValue)
+    writer.u8((keys.isExpirySuspended ? PieceTag.changesWhileSuspended : .changes).rawValue)
     writer.varint(keys.changes)
     return .end
   }
@@ -210,7 +212,9 @@ extension Shard {
           throw .malformed(field: "session floor", offset: reader.offset)
         }
         sessions.raiseFloor(to: floor)
-      case .changes: keys.raiseChanges(to: try reader.lowerHalf("number of changes"))
+      case .changes, .changesWhileSuspended:
+        keys.raiseChanges(to: try reader.lowerHalf("number of changes"))
+        keys.isExpirySuspended = tag == .changesWhileSuspended
       case .gone, .goneRun:
         let key = EntryKey(try reader.blob("key"), isRun: tag == .goneRun)
         keys.restoreRemoval(of: key, try reader.lowerHalf("number of a removal"))
@@ -246,7 +250,7 @@ extension Shard {
         try reader.skip(try reader.count("length of value"), "value")
         places.append(make(range, deadline, offset > 0 ? key : nil))
       case .session: try sessions.decodeSession(from: &reader)
-      case .floor, .changes: _ = try reader.varint("number")
+      case .floor, .changes, .changesWhileSuspended: _ = try reader.varint("number")
       case .gone, .goneRun:
         try reader.skip(try reader.count("length of key"), "key")
         _ = try reader.varint("number")

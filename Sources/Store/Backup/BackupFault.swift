@@ -4,6 +4,8 @@ package struct BackupFault: Error, Hashable, Sendable, CustomStringConvertible {
   /// `nil`: the whole file.
   package var offset: Int?
   package var problem: String
+  /// `false`: the file may be whole, but this program cannot read it.
+  package var isDamage: Bool = true
 
   package init(_ file: String, at offset: Int? = nil, _ problem: String) {
     self.file = file

@@ -44,6 +44,7 @@ extension RDBValue {
       case .string(let text): ("string", .bytes(text))
       case .list(let elements): ("list", .array(elements.map { .bytes($0) }))
       case .set(let members): ("set", .array(members.map { .bytes($0) }))
+      case .hash where hasFieldDeadlines: ("hash-with-deadlines", .bytes(RDBPayload.bytes(self)))
       case .hash(let fields):
         ("hash", .array(fields.flatMap { [.bytes($0.name), .bytes($0.value)] }))
       case .sortedSet(let members):
@@ -59,10 +60,10 @@ extension RDBValue {
     guard object.has("type") else { return nil }
     let type = try object.text("type")
     if type == "string" { return nil }
-    if type == "stream" {
+    if type == "stream" || type == "hash-with-deadlines" {
       let payload = try object.content("value")
       guard RDBPayload.isWhole(payload), let value = try? RDBPayload.value(payload) else {
-        throw .badField("value", problem: "is not a stream in the form of Redis' DUMP")
+        throw .badField("value", problem: "is not a value in the form of Redis' DUMP")
       }
       self = value
       return

@@ -1,4 +1,5 @@
 import Basics
+import RDB
 import ShardMap
 
 /// Asks a replica for the next piece of a shard for a backup. With the first request the replica
@@ -17,6 +18,8 @@ package struct BackupQuestion: Hashable, Sendable {
   package var takesOlder: Bool
   /// The ticket of the ``CutRequest`` whose state is wanted; `nil`: the present one.
   package var cut: UInt64?
+  /// With a cut: the records are parts of an RDB file; `nil`: they are those of a backup.
+  package var dialect: RDBDialect?
 
   package init(
     ticket: UInt64, after: [UInt8]? = nil, since: UInt64? = nil, takesOlder: Bool = false,
@@ -36,6 +39,7 @@ package struct BackupQuestion: Hashable, Sendable {
     writer.u8(takesOlder ? 2 : since == nil ? 0 : 1)
     if let since { writer.varint(since) }
     if let cut { writer.u64(cut) }
+    if cut != nil, let dialect { writer.u8(dialect.rawValue) }
   }
 
   init(from reader: inout ByteReader) throws(ByteError) {
@@ -45,6 +49,9 @@ package struct BackupQuestion: Hashable, Sendable {
     since = kind == 1 ? try reader.varint("number of changes") : nil
     takesOlder = kind == 2
     cut = reader.isAtEnd ? nil : try reader.u64("cut")
+    if reader.isAtEnd { return }
+    dialect = RDBDialect(rawValue: try reader.u8("form"))
+    if dialect == nil { throw .malformed(field: "form", offset: reader.offset - 1) }
   }
 }
 

@@ -63,7 +63,8 @@ package enum StoreRequest: Equatable, Sendable {
   package var right: Right {
     if case .keyspace(let question) = self {
       switch question.topic {
-      case .flush, .flushEverywhere, .notify, .database(_, .flush): return .administer
+      case .flush, .flushEverywhere, .notify, .suspendExpiry, .database(_, .flush):
+        return .administer
       default: break
       }
     }
@@ -89,7 +90,8 @@ package enum StoreRequest: Equatable, Sendable {
     case .keyspace(let question): question.topic.level
     case .versions, .values, .backup: .zero
     case .restore(let keys): keys.level
-    case .nativeTransaction: .nativeTransactions
+    case .nativeTransaction(let request):
+      max(.nativeTransactions, request.transaction.commands.level)
     case .observe: .crossGroupTransactions
     }
   }
@@ -162,6 +164,7 @@ package enum StoreRequest: Equatable, Sendable {
     case .keyspace(let question):
       switch question.topic {
       case .raiseRevisions(let least): command = .raiseRevisions(question.shards, above: least)
+      case .suspendExpiry(let isOn): command = .suspendExpiry(question.shards, isOn)
       case .flush: command = .flush(question.shards)
       case .scripts(.flush): command = .forgetScripts
       case .scripts(.deleteLibrary(let name)): command = .deleteLibrary(name)
@@ -209,11 +212,14 @@ package struct KeyspaceQuestion: Equatable, Sendable {
     /// Deletes the keys of a database, or of all with `nil`, in all groups at one moment. Programs
     /// below feature level 6 cannot read this.
     case flushEverywhere(database: Int?)
+    /// Lets keys outlive their deadlines, or ends that. Programs below feature level 6 cannot read
+    /// this.
+    case suspendExpiry(Bool)
 
     fileprivate var isWrite: Bool {
       switch self {
       case .flush, .flushEverywhere, .raiseRevisions, .notify, .database(_, .flush),
-        .database(_, .swap):
+        .database(_, .swap), .suspendExpiry:
         true
       case .scripts(let command): command.isWrite
       default: false
@@ -238,6 +244,7 @@ package struct KeyspaceQuestion: Equatable, Sendable {
       case .supply: .collections
       case .restoreTicket: .restores
       case .flushEverywhere: .atomicFlushes
+      case .suspendExpiry: .suspendedExpiry
       default: .zero
       }
     }

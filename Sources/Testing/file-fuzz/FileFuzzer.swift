@@ -1,6 +1,7 @@
 import Fuzzing
 
-/// The inputs of `file-fuzz`: one of eight is a data folder, and the others are states.
+/// The inputs of `file-fuzz`: of eight, one is a data folder, one is what a Redis master sends to a
+/// live copy, and the others are states.
 struct FileFuzzer: InputPlayer {
   static var program: StaticString { "file-fuzz" }
   static var summary: String {
@@ -10,23 +11,31 @@ struct FileFuzzer: InputPlayer {
   let seed: UInt64
   private var folders: FolderFuzzer
   private var states: StateFuzzer
+  private var streams: SyncFuzzer
 
   init(seed: UInt64) {
     self.seed = seed
     folders = FolderFuzzer(seed: seed)
     states = StateFuzzer(seed: seed)
+    streams = SyncFuzzer(seed: seed)
   }
 
-  private static func isFolder(_ number: Int) -> Bool { number % 8 == 0 }
-
   mutating func play(_ number: Int) throws(Finding) {
-    if Self.isFolder(number) { try folders.play(number) } else { try states.play(number) }
+    switch number % 8 {
+    case 0: try folders.play(number)
+    case 4: try streams.play(number)
+    default: try states.play(number)
+    }
   }
 
   func text(of number: Int) -> String {
-    Self.isFolder(number) ? folders.text(of: number) : states.text(of: number)
+    switch number % 8 {
+    case 0: folders.text(of: number)
+    case 4: streams.text(of: number)
+    default: states.text(of: number)
+    }
   }
 
-  var ends: [(name: String, count: Int)] { folders.ends + states.ends }
+  var ends: [(name: String, count: Int)] { folders.ends + states.ends + streams.ends }
   var remarks: [String] { folders.remarks + states.remarks }
 }

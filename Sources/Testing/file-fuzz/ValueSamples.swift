@@ -49,7 +49,7 @@ enum ValueSamples {
       keys.add(key: text(key), value: parts.value, version: 5, deadline: 0, kind: parts.kind)
       guard parts.kind != .string else { continue }
       var count = HeldShard.elementCount(ofPart: parts.value)
-      for part in parts.kind == .stream ? parts.more : [parts.value] {
+      for part in parts.kind == .stream ? (parts.more + parts.deadlines) : [parts.value] {
         keys.add(
           key: text(key), value: part, version: 5, deadline: 0, kind: parts.kind, before: count)
         count += HeldShard.elementCount(ofPart: part)
@@ -77,6 +77,8 @@ enum ValueSamples {
       // A hash with deadlines of fields, and a value of a module.
       [24, 9, 0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 0x61, 1, 0x62],
       [7, 9, 2, 5, 4, 0, 0, 0, 0, 0, 0, 0, 0, 5, 1, 0x61, 0],
+      // A hash whose field expires in the year 2039.
+      [24, 0, 0, 0, 0, 0, 2, 0, 0, 2, 1, 1, 0x61, 1, 0x62, 0, 1, 0x62, 1, 0x63],
     ]
 
   /// Commands that read and change a key, whatever type it has. Texts are so long that a small
@@ -88,6 +90,7 @@ enum ValueSamples {
       "PFCOUNT k", "PFADD k x", "PFMERGE k k", "GEOPOS k a b", "GEODIST k a b", "GEOHASH k a",
       "GEOSEARCH k FROMMEMBER a BYRADIUS 9000 km WITHHASH WITHDIST", "BITFIELD k INCRBY u9 3 5",
       "HGETALL k", "HRANDFIELD k -3", "HSCAN k 0", "HDEL k a", "HSET k c \(long) d \(long)",
+      "HPEXPIRE k 5000 FIELDS 2 b c", "HTTL k FIELDS 2 a b", "HGETEX k PERSIST FIELDS 1 a",
       "HSET k e \(long) f \(long) g \(long)", "HDEL k b c d", "LRANGE k 0 -1",
       "LINSERT k BEFORE a \(long)", "LPUSH k \(long) \(long)", "RPUSH k \(long) \(long)",
       "LREM k 0 a", "LPOP k 3", "LTRIM k 1 -2", "SMEMBERS k", "SRANDMEMBER k 2",

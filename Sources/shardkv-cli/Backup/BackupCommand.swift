@@ -1,6 +1,7 @@
 import Arguments
 import Backup
 import Basics
+import Cuts
 import EventLoop
 import Glibc
 import StoreRequests

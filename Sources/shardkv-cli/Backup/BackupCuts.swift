@@ -37,7 +37,8 @@ extension App {
       }
       switch decision {
       case .giveUp(let reason): return reason
-      case .fail(let message): throw Failure(.unavailable, message)
+      case .fail(let shard, let problem):
+        throw Failure(.unavailable, BackupRun.unreadable(shard, problem))
       case .retry(let time):
         while clients.now.monotonic < time { _ = try turnOfBackup(until: time) }
       }
@@ -62,13 +63,13 @@ extension App {
   }
 
   /// Waits only briefly, because a node that does not get these gives its state up by itself.
-  private func release(_ operations: [ClerkOperation]) {
+  func release(_ operations: [ClerkOperation]) {
     var open = Set(operations.map { clients.submit($0, timeout: Self.roundTimeout / 10) })
     while !open.isEmpty { open.subtract(clients.turn(until: .max).map(\.operation)) }
   }
 
   /// Sends requests together, and returns their outcomes in the same order.
-  private func outcomes(of operations: [ClerkOperation], timeout: UInt64) throws(Failure)
+  func outcomes(of operations: [ClerkOperation], timeout: UInt64) throws(Failure)
     -> [ClerkOutcome]
   {
     let ids = operations.map { clients.submit($0, timeout: timeout) }

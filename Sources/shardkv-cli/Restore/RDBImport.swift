@@ -18,7 +18,7 @@ extension App {
     let (cluster, _) = try survey(configuration)
     let name = RestoreName(
       backup: BackupID(rawValue: checked.checksum), cluster: cluster, prefix: [], isReplacing: true)
-    let progress = try RestoreProgress(name, in: nil)
+    let progress = try RestoreProgress(name, in: parsed["progress"])
     let states = try begin(name, progress, configuration.layout)
     let run = try store(open(), states, name, progress, configuration.layout)
     let areLoaded = load(libraries: checked.libraries, configuration)

@@ -125,7 +125,8 @@ extension App {
     do {
       return try body()
     } catch {
-      throw Failure(.damagedData, "damaged or incomplete: \(error)\nNothing was stored.")
+      let kind: String = error.isDamage ? "damaged or incomplete: " : ""
+      throw Failure(.damagedData, "\(kind)\(error)\nNothing was stored.")
     }
   }
 
@@ -167,7 +168,7 @@ extension App {
     }
   }
 
-  private func restoreTickets(_ layout: ShardLayout) throws(Failure) -> [RestoreTicket] {
+  func restoreTickets(_ layout: ShardLayout) throws(Failure) -> [RestoreTicket] {
     let shards = (0..<layout.shardCount).map { ShardID($0) }
     let outcomes = clients.runAll(
       shards.map { .keyspace(.restoreTicket, of: $0) }, timeout: timeout)

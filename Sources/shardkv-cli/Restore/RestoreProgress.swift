@@ -34,6 +34,11 @@ struct RestoreProgress {
 
   /// - Parameter folder: `nil`: ``stateFolder(_:)``.
   init(_ name: RestoreName, in folder: String?) throws(Failure) {
+    path = try Self.makeFolder(folder) + "/" + name.fileName
+  }
+
+  /// Returns the folder for progress files, which is created if necessary.
+  static func makeFolder(_ folder: String?) throws(Failure) -> String {
     let environment = processEnvironment()
     let parent: String
     if let folder {
@@ -46,7 +51,6 @@ struct RestoreProgress {
         "neither HOME nor XDG_STATE_HOME is set: name a folder for the progress file with "
           + "--progress DIR")
     }
-    path = parent + "/" + name.fileName
     var made = ""
     for part in parent.split(separator: "/", omittingEmptySubsequences: false) {
       made += part + "/"
@@ -56,6 +60,7 @@ struct RestoreProgress {
         "cannot create \(made): \(String(cString: strerror(errno))). Name another folder for the "
           + "progress file with --progress DIR")
     }
+    return parent
   }
 
   /// The progress of each shard; `nil`: there is no file, or it is damaged.

@@ -20,7 +20,8 @@ struct SuspensionTests {
     let client = stage.ask("GET /crash?key=secret HTTP/1.1\r\nHost: a\r\n\r\n")
     for _ in 0..<3 { hangUp(&stage) }
     #expect(Set(stage.opened.map(\.address)).count == 3)
-    #expect(stage.text(on: client).hasPrefix("HTTP/1.1 502 "))
+    let response = stage.text(on: client)
+    #expect(response.hasPrefix("HTTP/1.1 502 "))
     let first = stage.opened[0].address
     #expect(stage.orders == [.failed(first)])
     let reason = "it closed the connection without a response"
@@ -30,7 +31,7 @@ struct SuspensionTests {
         "warning: GET /crash failed at backend \(stage.opened[1].address): \(reason)",
       ])
     #expect(stage.records.map(\.detail) == [reason])
-    #expect(stage.text(on: client).contains("Length: \(stage.records[0].sentBytes)\r"))
+    #expect(response.contains("Length: \(stage.records[0].sentBytes)\r\n"))
     stage.tell(.report)
     #expect(stage.report?.backends.filter(\.isAvailable).count == 2)
   }

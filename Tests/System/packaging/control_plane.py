@@ -4,12 +4,10 @@ import http.client
 import json
 import os
 import pathlib
-import shutil
 import ssl
 import typing
 
-import pytest
-
+import conda
 from processes import PATIENCE, ROOT, Command, Wrong, wait_for
 
 PROGRAMS = f"{ROOT}/.build/kubernetes/bin"
@@ -21,12 +19,7 @@ TOKEN = "administrator"
 
 def install() -> None:
   """From conda-forge, unless the programs are there."""
-  if os.path.exists(f"{PROGRAMS}/kube-apiserver"):
-    return
-  if not shutil.which("micromamba"):
-    pytest.skip("needs micromamba, to install Kubernetes from conda-forge")
-  Command("micromamba", "create", "--yes", "--override-channels", "--channel=conda-forge")(
-    "--prefix", os.path.dirname(PROGRAMS), *PACKAGES)
+  conda.install("kubernetes", *PACKAGES)
 
 
 class ControlPlane:

@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+import conda
 from commands import KEYED, SPANNING, Commands, Request
 from load import Load
 from processes import LUA
@@ -13,10 +14,11 @@ from redis_backends import StoreCluster, each_cluster
 from redis_servers import Server
 from replies import Judge
 from resp import Connection, Reply, request
+from stories import upsets_redis
 
 pytestmark = pytest.mark.needs("redis-server", "redis-cli", LUA)
 
-# The proxy takes them from clients that know clusters; Redis 7.0 refuses them if it is alone.
+# The proxy takes them from clients that know clusters; Redis refuses them if it is alone.
 OF_CLUSTERS = {b"readonly", b"readwrite", b"asking"}
 # Answers that differ from server to server, or by the moment.
 UNLIKE = {b"lolwut", b"function", b"memory", b"wait", b"client"}
@@ -35,6 +37,8 @@ class Requests:
   def is_served(self, request: Request) -> bool:
     """A cluster has one database."""
     name = request[0].lower().decode()
+    if upsets_redis(request, is_first=False, is_newest=False):
+      return False
     return (self.served is None or name in self.served) and b"DB" not in request
 
   def next(self) -> Request:
@@ -64,7 +68,8 @@ class Requests:
 def connect_to_both(backend, connect_to_proxy, folder, ports):
   """Returns a function that connects to the proxy and to the single server, and empties both."""
   limit = "16mb" if isinstance(backend, StoreCluster) else "512mb"
-  judge = Server(folder, next(ports), "--proto-max-bulk-len", limit)
+  program = conda.server(conda.REDIS_7) if isinstance(backend, StoreCluster) else "redis-server"
+  judge = Server(folder, next(ports), "--proto-max-bulk-len", limit, program=program)
 
   def connect():
     sides = [connect_to_proxy(), Connection(judge.address, 10)]

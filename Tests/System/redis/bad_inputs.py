@@ -1,4 +1,4 @@
-"""The bytes that no client should send, and what is answered: by Redis 7.0, or by shardkv alone."""
+"""The bytes that no client should send, and what is answered: by Redis 7.4, or by shardkv alone."""
 
 import dataclasses
 import typing
@@ -21,7 +21,7 @@ class Case:
   sent: bytes
   answer: bytes | tuple[bytes, ...]
   end: str = CLOSES
-  # Whether Redis 7.0 does the same, with proto-max-bulk-len 16mb.
+  # Whether Redis 7.4 does the same, with proto-max-bulk-len 16mb.
   redis: bool = True
   # Before logging in.
   stranger: bool = False
@@ -281,7 +281,7 @@ def strangers(tag: bytes, password: str) -> list[Case]:
     stranger("binary password", request("AUTH", b"\x00\xff\r\n"), wrong, STAYS),
     stranger("password of 4 KiB", request("AUTH", b"x" * 4096), wrong, STAYS),
     stranger("10,000 wrong passwords", request("AUTH", "wrong") * 10_000, wrong * 10_000, EITHER,
-             prefix=True),
+             prefix=True, redis=False),
     stranger("log-in after a wrong one", request("AUTH", "wrong") + login + PING, wrong + OK + PONG,
              STAYS),
     stranger("log-in, then many arguments", login + request("DEL", *[tag] * 20),

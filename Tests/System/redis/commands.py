@@ -13,7 +13,7 @@ TYPES = ("strings", "bitmaps", "hashes", "lists", "sets", "sorted", "streams", "
 KEYED: tuple[str, ...] = (
   *TYPES * 3, *("lists", "sorted", "streams") * 3, "keys", "dumps", "sorting")
 # Their keys can be in several slots, where clients need not know about slots.
-SPANNING = {b"MGET", b"MSET", b"DEL", b"UNLINK", b"EXISTS", b"TOUCH"}
+SPANNING = {b"MGET", b"MSET", b"DEL", b"UNLINK", b"EXISTS", b"TOUCH", b"MSETEX"}
 # With other arguments, these would draw elements, wait, delete all keys, or make HyperLogLogs,
 # whose bytes differ.
 EXACT = {b"FLUSHALL", b"FLUSHDB", b"SPOP", b"BLPOP", b"BRPOP", b"BLMOVE", b"BRPOPLPUSH", b"BLMPOP",

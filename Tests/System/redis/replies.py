@@ -17,14 +17,24 @@ PLACES = {b"geosearch", b"georadius", b"georadius_ro", b"georadiusbymember",
 DRAWS = {b"srandmember", b"hrandfield", b"zrandmember"}
 # Fields of XINFO that say how long ago something was, or how the server stores it.
 OWN_FIELDS = set(map(str, (b"idle", b"seen-time", b"radix-tree-keys", b"radix-tree-nodes")))
+# These are -1 for a consumer that has never got an entry.
+ACTIVITY = set(map(str, (b"inactive", b"active-time")))
+# Fields of XINFO that only Redis 8.8 has, or that it calculates differently.
+NEWEST_FIELDS = re.compile(r"b'(idmp-.*|[ip]ids-.*|nacked-count|entries-read|lag)'")
+FRACTION = re.compile(rb"-?\d+\.\d+(e[-+]\d+)?")
 ENTRY = re.compile(r"b'\d+-\d+'")
 
 
 class Judge:
   """Allows what docs/reference/redis.md says need not be equal, and what differs as time passes."""
 
-  def __init__(self, tolerance_ms: int, is_split: bool = False, redirects: bool = False) -> None:
-    """`is_split`: several groups have data; `redirects`: clients know where keys are."""
+  def __init__(
+    self, tolerance_ms: int, is_split: bool = False, redirects: bool = False,
+    is_newest: bool = False,
+  ) -> None:
+    """`is_split`: several groups have data; `redirects`: clients know where keys are; `is_newest`:
+    the other server is Redis 8.8."""
+    self.is_newest = is_newest
     self.tolerance_ms, self.is_split, self.redirects = tolerance_ms, is_split, redirects
 
   def same(self, request: Request, ours: Reply, theirs: Reply) -> bool:
@@ -35,10 +45,15 @@ class Judge:
     ):
       # By a wrong number of keys, other words are keys, too.
       return True
+    if name == b"zscan" or self.is_newest and (name == b"geopos" or name in PLACES):
+      ours, theirs = as_numbers(ours), as_numbers(theirs)
     if name.startswith((b"z", b"bz")):
       ours, theirs = without_signs(ours), without_signs(theirs)
-      if ours == theirs:
-        return True
+    if ours == theirs:
+      return True
+    if self.is_newest and ours.kind == theirs.kind == "-":
+      return bool(ours.content.removesuffix(b", with args beginning with: ")
+                  == theirs.content.replace(b"an ID, '+', or", b"an ID or"))
     rule: collections.abc.Callable[[list[bytes], Reply, Reply], bool] | None
     rule = getattr(self, "of_" + name.decode("latin-1"), None)
     if rule is not None:
@@ -65,6 +80,14 @@ class Judge:
 
   of_pexpiretime, of_expiretime = of_pttl, of_ttl
 
+  def of_hpttl(self, words: list[bytes], ours: Reply, theirs: Reply) -> bool:
+    unit_ms = 1 if words[0].startswith(b"hp") else 1000
+    return ours.kind == theirs.kind == "*" and all(
+      own == other or self.near(own, other, unit_ms)
+      for own, other in zip(ours.content, theirs.content, strict=True))
+
+  of_httl = of_hexpiretime = of_hpexpiretime = of_hpttl
+
   def near(self, ours: Reply, theirs: Reply, unit_ms: int) -> bool:
     if not are_numbers(ours, theirs) or min(ours.content, theirs.content) < 0:
       return False
@@ -83,6 +106,8 @@ class Judge:
     return bool(timeless(ours) == timeless(theirs))
 
   def of_xinfo(self, _: list[bytes], ours: Reply, theirs: Reply) -> bool:
+    if self.is_newest:
+      ours, theirs = without_newest_fields(ours), without_newest_fields(theirs)
     return bool(without_own_fields(ours) == without_own_fields(theirs))
 
   # --- Keys ---
@@ -120,7 +145,8 @@ class Judge:
       side.content[0].content for side in (ours, theirs))]
     if cursors != [b"0"] * 3:
       return True
-    own, other = (as_set(side.content[1], SCANS[words[0]]) for side in (ours, theirs))
+    size = 1 if b"novalues" in words else SCANS[words[0]]
+    own, other = (as_set(side.content[1], size) for side in (ours, theirs))
     if words[0] == b"scan":
       return self.same_keys(own, other)
     # A table that Redis is growing can show an element twice.
@@ -228,6 +254,22 @@ def without_signs(reply: Reply) -> Reply:
   return Reply(reply.kind, b"0") if reply.content == b"-0" else reply
 
 
+def as_numbers(reply: Reply) -> Reply:
+  """With the shortest digits for each fraction."""
+  if isinstance(reply.content, list):
+    return Reply(reply.kind, [as_numbers(element) for element in reply.content])
+  is_fraction = isinstance(reply.content, bytes) and FRACTION.fullmatch(reply.content)
+  return Reply(reply.kind, repr(float(reply.content)).encode()) if is_fraction else reply
+
+
+def without_newest_fields(reply: Reply) -> Reply:
+  if not isinstance(reply.content, list):
+    return reply
+  return Reply(reply.kind, [
+    without_newest_fields(element) for place, element in enumerate(reply.content)
+    if not NEWEST_FIELDS.fullmatch(str(reply.content[place - place % 2].content))])
+
+
 def as_set(reply: Reply, size: int = 1) -> list[str]:
   """The elements of a reply, or groups of so many, in one order."""
   if not isinstance(reply.content, list):
@@ -246,5 +288,8 @@ def without_own_fields(reply: Reply) -> typing.Any:
     return elements[:-2] + elements[-1:]
   for place, element in enumerate(elements):
     is_own = place % 2 == 1 and str(elements[place - 1].content) in OWN_FIELDS
-    kept.append(None if is_own else without_own_fields(element))
+    if place % 2 == 1 and str(elements[place - 1].content) in ACTIVITY:
+      kept.append(element.content == -1)
+    else:
+      kept.append(None if is_own else without_own_fields(element))
   return kept

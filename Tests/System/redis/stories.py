@@ -30,11 +30,27 @@ class Link:
       self.watches = True
 
 
+def upsets_redis(request: Request, is_first: bool, is_newest: bool) -> bool:
+  """Redis overflows at the highest index or time to live, and does not answer a wrong login while
+  other answers wait. Redis 8.8 does not sort an empty element as 0."""
+  words = [word.upper() for word in request]
+  if words[0] in (b"SORT", b"SORT_RO"):
+    return is_newest and b"ALPHA" not in words
+  if words[0] in (b"LSET", b"RESTORE"):
+    return any(word.startswith(b"92233720368547758") for word in words[2:3])
+  return not is_first and words[0] in (b"AUTH", b"HELLO") and b"AUTH" in words
+
+
 class Stories:
   """A round of requests, drawn from its seed. With `one_slot`, the keys of a transaction have one
-  tag. With `is_split`, no request needs one group with all keys."""
+  tag. With `is_split`, no request needs one group with all keys. With `is_newest`, they include
+  the commands of Redis 8.8, and none about connections and the server."""
 
-  def __init__(self, seed: str, epoch: int, one_slot: bool, is_split: bool = False) -> None:
+  def __init__(
+    self, seed: str, epoch: int, one_slot: bool, is_split: bool = False, is_newest: bool = False,
+  ) -> None:
+    self.is_newest = is_newest
+    self.names = (*KEYED, "newer", "newer", *["newest"] * 10 * is_newest)
     self.commands = Commands(seed, epoch)
     self.random = self.commands.random
     self.one_slot = one_slot
@@ -49,12 +65,12 @@ class Stories:
     count = self.random.randrange(1, self.random.choice((3, 100, 400)))
     if link.is_open and self.random.random() < 0.7 or draw < 0.13:
       requests = self.transaction(link)
-    elif draw < 0.50:
+    elif draw < 0.50 or self.is_newest and 0.84 <= draw < 0.93:
       more = ["counts"] if self.is_split else ["counts", "lookups"]
-      requests = [self.keyed(link, *KEYED, *more) for _ in range(count)]
+      requests = [self.keyed(link, *self.names, *more) for _ in range(count)]
     elif draw < 0.75:
       # Commands on few keys, which meet more often.
-      names = self.random.choices(KEYED, k=2)
+      names = self.random.choices(self.names, k=2)
       requests = [self.keyed(link, *names) for _ in range(count)]
     elif draw < 0.77:
       requests = [self.keyed(link, "blocking") for _ in range(2)]
@@ -82,6 +98,8 @@ class Stories:
       requests = [commands.request("databases") for _ in range(5)]
     asked: list[Request] = []
     for request in requests:
+      if upsets_redis(request, not asked and not link.is_open, self.is_newest):
+        continue
       if not link.is_open or request[0].upper() not in OF_ALL_KEYS:
         link.note(request)
         asked.append(request)
@@ -116,7 +134,7 @@ class Stories:
           return requests
       requests.append([b"MULTI"])
     for number in range(self.random.randrange(1, 8)):
-      requests.append(self.commands.request(*(KEYED if number % 2 else ["watched"])))
+      requests.append(self.commands.request(*(self.names if number % 2 else ["watched"])))
     if self.random.random() < 0.8:
       requests.append([self.random.choice((b"EXEC", b"EXEC", b"EXEC", b"exec", b"DISCARD"))])
     return requests

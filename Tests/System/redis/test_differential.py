@@ -1,13 +1,15 @@
-"""Asks shardkv and a real redis-server 7.0 the same, at random, and compares each byte of the
-answers. With routing proxy, all nodes are asked in turn. With routing redirect, the redis-server is
-a cluster by itself; leaders are asked about their keys, and followers are only asked to read."""
+"""Asks shardkv and a real redis-server the same, at random, and compares each byte of the answers:
+everything with Redis 7.4, and the commands on keys also with Redis 8.8. With routing proxy, all
+nodes are asked in turn. With routing redirect, the redis-server is a cluster by itself; leaders are
+asked about their keys, and followers are only asked to read."""
 
 import collections
 import time
 
 import pytest
 
-from commands import KEYED, Request
+import conda
+from commands import Request
 from layout import Node, layout
 from processes import LUA
 from replies import Judge
@@ -65,9 +67,9 @@ class Pair:
 
 
 class Comparison:
-  def __init__(self, ours: list[Address], redis: Address) -> None:
-    self.redis, self.layout = redis, layout(ours)
-    self.judge = Judge(TOLERANCE_MS, self.layout.is_split, self.layout.redirects)
+  def __init__(self, ours: list[Address], redis: Address, is_newest: bool) -> None:
+    self.redis, self.layout, self.is_newest = redis, layout(ours), is_newest
+    self.judge = Judge(TOLERANCE_MS, self.layout.is_split, self.layout.redirects, is_newest)
     self.history: collections.deque[tuple[int, Request, bytes]] = collections.deque(maxlen=40)
     self.total = 0
     self.reads = {
@@ -129,7 +131,7 @@ class Comparison:
     # No run reaches this moment, and a seed gives the same requests on the same day.
     epoch = int(time.time()) // 86_400 * 86_400
     stories = self.stories = Stories(
-      f"{seed}:{number}", epoch, self.layout.redirects, self.layout.is_split)
+      f"{seed}:{number}", epoch, self.layout.redirects, self.layout.is_split, self.is_newest)
     pairs = [Pair(place, node, self.redis) for place, node in enumerate(self.layout.nodes)]
     writers = [pair for pair in pairs if pair.node.leader is None]
     self.history.clear()
@@ -167,7 +169,8 @@ class Comparison:
     """Asks a follower. It answers from what it has applied, so it may need a moment."""
     stories = self.stories
     stories.commands.tag = stories.random.choice(pair.node.tags)
-    requests = [stories.commands.request(*KEYED) for _ in range(stories.random.randrange(1, 100))]
+    requests = [
+      stories.commands.request(*stories.names) for _ in range(stories.random.randrange(1, 100))]
     requests = [request for request in requests if request[0].upper() in self.reads]
     total, end = self.total, time.monotonic() + 5
     while True:
@@ -240,13 +243,13 @@ def short(data: bytes, most: int = 400) -> str:
   return repr(data) if len(data) <= most else f"{data[:most]!r}… ({len(data)} bytes)"
 
 
-def compare(addresses, start_redis, requests, seed, is_cluster=False):
+def compare(addresses, start_redis, requests, seed, is_cluster=False, package=conda.REDIS_7):
   # Redis must keep no records that we do not.
   redis = start_redis("--slowlog-log-slower-than", -1, "--latency-tracking", "no",
-                      cluster=is_cluster)
+                      cluster=is_cluster, package=package)
   total = number = attempts = 0
   while total < requests:
-    comparison = Comparison(addresses, redis.address)
+    comparison = Comparison(addresses, redis.address, package == conda.REDIS_8)
     try:
       comparison.play(seed, number)
     except Unavailable as problem:
@@ -266,6 +269,14 @@ def compare(addresses, start_redis, requests, seed, is_cluster=False):
 @pytest.mark.shapes(asked="leader")
 def test_random_commands_are_answered_as_by_redis(shape, start_redis, size, seed):
   compare(shape.addresses, start_redis, size(10_000, 250_000), seed, shape.routing == "redirect")
+
+
+@pytest.mark.slow
+@pytest.mark.needs(LUA)
+@pytest.mark.shapes(asked="leader")
+def test_commands_on_keys_are_answered_as_by_the_newest_redis(shape, start_redis, size, seed):
+  compare(shape.addresses, start_redis, size(6_000, 250_000), seed, shape.routing == "redirect",
+          conda.REDIS_8)
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-"""Sends the same random Pub/Sub requests to a shardkv cluster and to a redis-server 7.0, and
+"""Sends the same random Pub/Sub requests to a shardkv cluster and to a redis-server 7.4, and
 compares what all clients get. Each uses another node, so messages have to reach all of them."""
 
 import contextlib
@@ -71,10 +71,11 @@ def draw(source: random.Random, client: Client) -> list[str]:
 
 
 def comparable(data: bytes, asked: list[str]) -> object:
-  """Without what Redis has in no particular order: channels, and the patterns that match."""
+  """Without what Redis has in no particular order: channels, and the patterns that match. A
+  publisher gets its own message before the answer, and from Redis after it."""
   if asked[0] == "hello":
     return data[:2]
-  return sorted(data.split(b"\r\n")) if asked[0] in ("publish", "pubsub") else data
+  return sorted(data.split(b"\r\n")) if asked[0] in ("publish", "spublish", "pubsub") else data
 
 
 def has_subscriptions(address) -> bool:

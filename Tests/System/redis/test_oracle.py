@@ -1,5 +1,5 @@
 """Runs the Swift suite `AgainstRedis`, which compares the replies of the command engine with those
-of two real redis-servers 7.0, byte by byte, under a clock that it controls."""
+of two real redis-servers 7.4, byte by byte, under a clock that it controls."""
 
 import os
 import re

@@ -1,4 +1,4 @@
-"""Sends the same random scripts to shardkv and to a redis-server 7.0, and compares the answers byte
+"""Sends the same random scripts to shardkv and to a redis-server 7.4, and compares the answers byte
 by byte. The scripts are what applications use: locks, rate limiters, counters and caches; others
 call every function that scripts have, also with wrong arguments."""
 

@@ -1,4 +1,4 @@
-"""Compares clients that wait for elements at shardkv and at a redis-server 7.0.
+"""Compares clients that wait for elements at shardkv and at a redis-server 7.4.
 
 Several connections send the same random commands to both, one command at a time. After each, the
 same clients must have got the same answers, and the same ones must still wait."""
@@ -25,9 +25,6 @@ class Commands:
     # Few keys and kinds, or a client would seldom wait for what another one brings.
     self.keys = [f"{tag}{letter}" for letter in "abc"]
     self.kinds = source.choice((["list"], ["zset"], ["stream"], ["list", "zset", "stream"]))
-    # Redis 7.0 serves a client from the key that has changed, and shardkv repeats the command. So
-    # clients only wait for several keys while these have one type, and change one at a time.
-    self.is_plain = len(self.kinds) == 1 and source.random() < 0.3
     # The last one mostly has a string, to which nothing can be moved.
     self.destinations = [*self.keys, *[f"{tag}text"] * 2]
 
@@ -41,14 +38,14 @@ class Commands:
   def waiting(self) -> str:
     """A command that may wait, without a limit."""
     pick, key = self.source.choice, self.key()
-    keys = self.source.sample(self.keys, pick((1, 2))) if self.is_plain else [key]
+    keys = self.source.sample(self.keys, pick((1, 2)))
     names, count = " ".join(keys), pick(("", "COUNT 1", "COUNT 2"))
     destination = pick(self.destinations)
     moves = (f"BRPOPLPUSH {key} {destination} 0", f"BLMOVE {key} {destination} LEFT RIGHT 0")
     return pick({
       "list": (
         f"BLPOP {names} 0", f"BRPOP {names} 0", f"BLMPOP 0 {len(keys)} {names} LEFT {count}",
-        *(() if self.is_plain else moves)),
+        *moves),
       "zset": (
         f"BZPOPMIN {names} 0", f"BZPOPMAX {names} 0", f"BZMPOP 0 {len(keys)} {names} MIN {count}"),
       "stream": (
@@ -85,7 +82,7 @@ class Commands:
     if draw < 0.25:
       words = ",".join(f"'{word}'" for word in self.change(key).split())
       return [f"EVAL return(redis.pcall({words})) 1 {key}"]
-    return [self.replacement() if draw < 0.5 and not self.is_plain else self.change(key)]
+    return [self.replacement() if draw < 0.5 else self.change(key)]
 
 
 def progress(connection: Connection) -> tuple[int, int]:
@@ -128,12 +125,6 @@ class Server:
       time.sleep(0.001)
 
 
-def comparable(reply: Reply) -> Reply:
-  """For a stream that is gone, Redis 7.0 has an error of its own; 7.2 and shardkv do not."""
-  is_gone = reply.kind == "-" and reply.content.startswith((b"UNBLOCKED", b"NOGROUP", b"WRONGTYPE"))
-  return Reply("-", b"gone") if is_gone else reply
-
-
 def play(commands: Commands, ours: Server, redis: Server, is_apart: bool) -> int:
   """Plays one round, and prints its commands. Returns how many waits have ended."""
   waiting: dict[int, str] = {}
@@ -159,8 +150,7 @@ def play(commands: Commands, ours: Server, redis: Server, is_apart: bool) -> int
     found = ours.answers(set(waiting), set(expected))
     for place in sorted({*expected, *found}):
       pair = [answers.get(place) for answers in (expected, found)]
-      if (command := waiting.pop(place)).startswith("XREADGROUP") and place in before:
-        pair = [reply and comparable(reply) for reply in pair]
+      command = waiting.pop(place)
       assert pair[0] == pair[1], f"{command} gets {pair[0]} at Redis, but {pair[1]}"
       print(f"  client {place} gets {pair[0]}")
       ended += place in before

@@ -61,6 +61,16 @@ def wait_recorded(cluster, *lines):
            f"not all of {lines} are recorded")
 
 
+@pytest.mark.needs("redis-cli")
+def test_only_administrators_watch_commands_or_make_a_node_send_all_keys(cluster):
+  cli = Command("timeout", PATIENCE, "redis-cli", "-p", cluster.nodes[1].redis, "--no-auth-warning")
+  for words in (("monitor",), ("--rdb", "dump.rdb")):
+    assert "NOPERM" in cli.attempt("--user", "bob", "--pass", SECRETS["bob"], *words)[1]
+  cluster.patient("export", "read.rdb", *ADA)
+  cli("--pass", SECRETS["all"], "--rdb", "dump.rdb")
+  assert pathlib.Path("dump.rdb").read_bytes().startswith(b"REDIS")
+
+
 def test_each_native_command_needs_its_right(cluster):
   cli, group = cluster.patient, cluster.members(1)
   cli.expect(64, "asks for a log-in", "get", "a")

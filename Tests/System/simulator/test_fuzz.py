@@ -9,7 +9,8 @@ For file-fuzz, one input of eight is a data folder with damaged, missing, moved 
 half of them with corrected checksums. Recovery must return only data that was written, the same
 after its repairs, and what `journal inspect` finds. The other inputs are entries, chunks,
 snapshots, messages of other nodes, and values of RDB files: whatever is accepted must be the same
-after it was written and read again, and clients must be able to read and change it.
+after it was written and read again, and clients must be able to read and change it. One input of
+eight is a master's answer to PSYNC: a live copy must find the same writes however it is divided.
 """
 
 import pytest

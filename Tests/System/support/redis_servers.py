@@ -13,16 +13,17 @@ NODE_TIMEOUT_MS = 2_000
 
 
 class Server:
-  """One redis-server. With `cluster_port`, where its nodes talk, it can be part of a cluster."""
+  """One redis-server, by default the system's. With `cluster_port`, where its nodes talk, it can be
+  part of a cluster."""
 
   def __init__(
     self, folder: str | os.PathLike[str], port: int, *options: object,
-    cluster_port: int | None = None, **variables: str,
+    cluster_port: int | None = None, program: str = "redis-server", **variables: str,
   ) -> None:
     self.folder, self.port = os.path.join(folder, f"redis-{port}"), port
     os.makedirs(self.folder, exist_ok=True)
     self.command = Command(
-      "redis-server", "--port", port, "--bind", "127.0.0.1", "--dir", self.folder, "--save", "",
+      program, "--port", port, "--bind", "127.0.0.1", "--dir", self.folder, "--save", "",
       "--enable-debug-command", "yes", *options, environment={**os.environ, **variables})
     if cluster_port:
       self.command = self.command.plus(

@@ -53,7 +53,16 @@ struct HeldShards: Sendable {
       return question.after == nil ? nil : .lost
     }
     held[place].usedAt = now
-    var piece = self.piece(of: held[place].state, question, held[place].head)
+    var piece: BackupPiece = held[place].head
+    if let dialect = question.dialect {
+      guard
+        let part = try? RDBPiece(
+          of: held[place].state, after: question.after, dialect, bytesMax: pieceBytesMax)
+      else { return .lost }
+      (piece.records, piece.entries, piece.next) = (part.bytes, part.keys, part.next)
+    } else {
+      piece = self.piece(of: held[place].state, question, piece)
+    }
     activity.note(entryCount, now: now)
     piece.isBusy = activity.isBusy
     if piece.next == nil { giveUp(place) }
@@ -170,7 +179,7 @@ struct HeldShards: Sendable {
 extension BackupPiece {
   /// Notes a value, or a part of a collection, that only programs of level 5 may restore.
   fileprivate mutating func note(valueBytes count: Int) {
-    if count > Limits.valueBytesMax(at: .smallValues) { level = .largeValues }
+    if count > Limits.valueBytesMax(at: .smallValues) { level = max(level, .largeValues) }
   }
 }
 

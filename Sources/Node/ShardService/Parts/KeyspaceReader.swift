@@ -60,7 +60,8 @@ struct KeyspaceReader: Sendable {
       return ticket.map { .restore(.ticket($0)) } ?? .elsewhere
     case .census: return .census(machine.census)
     // These are no reads.
-    case .flush, .flushEverywhere, .raiseRevisions, .notify, .supply, .database(_, .flush),
+    case .flush, .flushEverywhere, .raiseRevisions, .suspendExpiry, .notify, .supply,
+      .database(_, .flush),
       .database(_, .swap):
       return .elsewhere
     }

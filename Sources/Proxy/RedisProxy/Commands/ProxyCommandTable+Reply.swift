@@ -68,7 +68,8 @@ extension KeyRule {
       self.init(
         begin: start,
         extent: isHalf ? .half : .range(last: last, step: extent["keystep"]?.number ?? 1))
-    case "keynum": self.init(begin: start, extent: .counted)
+    case "keynum":
+      self.init(begin: start, extent: .counted(step: max(1, extent["keystep"]?.number ?? 1)))
     default: return nil
     }
   }

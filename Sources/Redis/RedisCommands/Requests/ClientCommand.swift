@@ -139,6 +139,8 @@ package struct ClientFilter: Hashable, Sendable {
   package var kind: Kind?
   package var address: [UInt8]?
   package var localAddress: [UInt8]?
+  /// MAXAGE: connections that are at least so many seconds old.
+  package var ageMin: Int64?
   /// In the order of the request. Only the last user counts, but all of them must exist.
   package var users: [[UInt8]] = []
   /// An error after the users in the request: Redis checks first whether the users exist.
@@ -183,6 +185,12 @@ package struct ClientFilter: Hashable, Sendable {
         throw CommandError("ERR Unknown client type '", bytes: value, "'")
       }
       self.kind = kind
+    case "maxage":
+      guard let seconds = strictInteger(value) else {
+        throw CommandError("ERR maxage is not an integer or out of range")
+      }
+      guard seconds > 0 else { throw CommandError("ERR maxage should be greater than 0") }
+      ageMin = seconds
     case "addr": address = value
     case "laddr": localAddress = value
     case "user": users.append(value)

@@ -13,6 +13,11 @@ package enum ConnectionCommand: Hashable, Sendable {
   case readOnly
   case readWrite
   case asking
+  case monitor
+  /// REPLCONF with names and values in turn.
+  case setTransferOptions([[UInt8]])
+  /// SYNC.
+  case transfer
   case client(ClientCommand)
 
   package struct Hello: Hashable, Sendable {

@@ -14,6 +14,9 @@ package enum DatabaseNames {
   package static let others = NameRange(
     start: mark + [UInt8(ascii: "0")], end: mark + [UInt8(ascii: ":")])
 
+  /// The key with the position of a live copy from Redis. No database counts or lists it.
+  package static let liveCopy: [UInt8] = prefix(count) + Array("live-copy".utf8)
+
   /// What the stored names of a database begin with.
   package static func prefix(_ database: Int) -> [UInt8] {
     database == 0 ? [] : mark + Array(String(database).utf8) + [0]

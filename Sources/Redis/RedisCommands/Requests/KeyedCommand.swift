@@ -69,7 +69,16 @@ package struct KeyedCommand: Sendable {
   package var level: FeatureLevel {
     // MOVE is carried out as a COPY.
     description.namesDatabase && arguments.last == CommandDescription.moveOption
-      ? .databases : description.level
+      ? .databases : hasNewerOption ? .newerRedis : description.level
+  }
+
+  /// Whether a command of Redis 7.0 has an option of a later version.
+  private var hasNewerOption: Bool {
+    switch description.name {
+    case "zrank", "zrevrank": arguments.count > 3
+    case "set": arguments.indices.dropFirst(3).contains { arguments.isWord("IFEQ", at: $0) }
+    default: false
+    }
   }
 
   /// The size of its arguments.

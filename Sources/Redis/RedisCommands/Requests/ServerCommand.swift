@@ -16,6 +16,11 @@ package enum ServerCommand: Equatable, Sendable {
   case cluster(ClusterCommand)
   case sentinel(SentinelQuestion)
   case role
+  case lastSave
+  /// MEMORY DOCTOR.
+  case memoryReport
+  /// CLUSTER MYSHARDID.
+  case groupID
   case wait(ReplicaWait)
   case access(AccessCommand)
   /// SLOWLOG GET with at most so many requests.

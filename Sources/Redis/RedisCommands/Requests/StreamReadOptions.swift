@@ -46,8 +46,8 @@ package struct StreamReadOptions {
       case "streams" where left > 0:
         guard left % 2 == 0 else {
           throw CommandError(
-            "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be "
-              + "specified.")
+            "ERR Unbalanced '\(isForGroup ? "xreadgroup" : "xread")' list of streams: for each "
+              + "stream key an ID or '\(isForGroup ? ">" : "$")' must be specified.")
         }
         keys = place + 1..<place + 1 + left / 2
       case "group" where left > 1:

@@ -6,7 +6,10 @@ import ShardMap
 /// The settings of a server, which do not change while it runs, except for the accounts.
 package struct RedisServerSettings: Hashable, Sendable {
   /// The version of Redis that this server reports.
-  package var redisVersion = "7.0.15"
+  package var redisVersion: String { hasNewerRedis ? Self.newestRedisVersion : "7.0.15" }
+  package static let newestRedisVersion: String = "7.4.7"
+  /// Whether the commands of Redis 7.2 and 7.4 can be used. Libraries decide that by the version.
+  package var hasNewerRedis: Bool = false
   package var port: UInt16 = 6379
   /// How many databases clients can select.
   package var databases = DatabaseNames.count

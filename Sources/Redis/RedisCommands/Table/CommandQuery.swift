@@ -102,7 +102,8 @@ extension KeySpec {
       case .range(let last, let each):
         step("range", [("lastkey", last), ("keystep", each), ("limit", 0)])
       case .half: step("range", [("lastkey", -1), ("keystep", 1), ("limit", 2)])
-      case .counted: step("keynum", [("keynumidx", 0), ("firstkey", 1), ("keystep", 1)])
+      case .counted(let size):
+        step("keynum", [("keynumidx", 0), ("firstkey", 1), ("keystep", size)])
       }
     let note = notes.map { [("notes", RESPReply.bulk($0))] } ?? []
     return map(

@@ -107,6 +107,7 @@ extension CommandTable {
     case "cluster|info": return { _ in .server(.cluster(.info)) }
     case "cluster|keyslot": return { .server(.cluster(.slot(ofKey: $0[2]))) }
     case "cluster|myid": return { _ in .server(.cluster(.id)) }
+    case "cluster|myshardid": return { _ in .server(.groupID) }
     case "cluster|nodes": return { _ in .server(.cluster(.nodes)) }
     case "cluster|shards": return { _ in .server(.cluster(.shards)) }
     case "cluster|slot-stats":
@@ -157,6 +158,14 @@ extension CommandTable {
     case "info": return { .server(.info($0.rest(1))) }
     case "role": return { _ in .server(.role) }
     case "wait": return { request throws(CommandError) in .server(.wait(try ReplicaWait(request))) }
+    case "waitaof":
+      return { request throws(CommandError) in .server(.wait(try ReplicaWait(forDisks: request))) }
+    case "lastsave": return { _ in .server(.lastSave) }
+    case "memory|doctor": return { _ in .server(.memoryReport) }
+    case "module|list": return { _ in .server(.fixed(.array([]))) }
+    case "monitor": return { _ in .connection(.monitor) }
+    case "replconf": return { .connection(.setTransferOptions($0.rest(1))) }
+    case "sync": return { _ in .connection(.transfer) }
     case "debug":
       return { request throws(CommandError) in .server(.debug(try DebugCommand(request))) }
     case "command|count": return { _ in .server(.command(.count)) }

@@ -95,13 +95,13 @@ extension KeyRule {
       let end = last < 0 ? count + last : first + last
       return stride(from: first, to: Swift.min(end + 1, count), by: Swift.max(1, step))
     case .half: return stride(from: first, to: first + (count - first) / 2, by: 1)
-    case .counted:
+    case .counted(let step):
       // The upper bits can name a database: see ``ScriptCommand``.
       guard let number = strictInteger(request.bytes, in: request.range(first)),
         case let keys = number & 0xFFFF_FFFF, number >> 32 < DatabaseNames.count, keys > 0,
-        keys < count - first
+        keys <= (count - first - 1) / step
       else { return Self.none }
-      return stride(from: first + 1, to: first + 1 + Int(keys), by: 1)
+      return stride(from: first + 1, to: first + 1 + Int(keys) * step, by: step)
     }
   }
 }

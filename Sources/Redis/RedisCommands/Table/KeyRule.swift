@@ -17,7 +17,7 @@ package struct KeyRule: Hashable, Sendable {
     /// The first half of the remaining arguments are keys.
     case half
     /// The first key follows the number of keys.
-    case counted
+    case counted(step: Int)
   }
 
   package let begin: Begin
@@ -30,12 +30,13 @@ package struct KeyRule: Hashable, Sendable {
 
   /// Reads positions such as `1..-1/2`, as `commands.txt` explains them.
   package init?(_ text: Substring) {
-    let ends = text.split(separator: "..")
+    let counted: [Substring] = text.split(separator: "#/")
+    let ends = counted[0].split(separator: "..")
     let start = ends[0].split { $0 == "@" || $0 == "#" }
     guard let place = start.last.flatMap({ Int($0) }) else { return nil }
     begin = start.count == 1 ? .place(place) : .word(Array(start[0].utf8), from: place)
-    if text.last == "#" {
-      extent = .counted
+    if text.contains("#") {
+      extent = .counted(step: counted.count > 1 ? Int(counted[1]) ?? 1 : 1)
     } else if ends.count == 1 {
       extent = .range(last: 0, step: 1)
     } else {
@@ -62,12 +63,12 @@ package struct KeyRule: Hashable, Sendable {
       let end = last < 0 ? request.count + last : first + last
       return stride(from: first, to: min(end + 1, request.count), by: max(1, step))
     case .half: return stride(from: first, to: first + (request.count - first) / 2, by: 1)
-    case .counted:
+    case .counted(let step):
       guard first < request.count,
         let count = strictInteger(request.bytes, in: request.range(first)), count > 0,
-        count < request.count - first
+        count <= (request.count - first - 1) / step
       else { return none }
-      return stride(from: first + 1, to: first + 1 + Int(count), by: 1)
+      return stride(from: first + 1, to: first + 1 + Int(count) * step, by: step)
     }
   }
 

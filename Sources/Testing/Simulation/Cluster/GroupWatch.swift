@@ -348,7 +348,7 @@ package final class GroupWatch {
     if case .unstage = command { copies.givenUp += 1 }
     switch command {
     case .write, .writes, .commands, .multiExec, .nativeTransaction, .flush, .restore,
-      .raiseRevisions, .scripted,
+      .raiseRevisions, .scripted, .suspendExpiry,
       .forgetScripts, .notify, .flushDatabase, .swapDatabases, .deleteLibrary, .follow, .evict,
       .parts, .locks:
       break

@@ -3,7 +3,7 @@ import Basics
 extension SwarmOptions {
   /// What only some seeds use, unless it is asked for.
   package enum Focus: String, CaseIterable, Sendable {
-    case parts, transactions, memory
+    case parts, transactions, memory, fields
     case storedLog = "stored-log"
 
     /// The focus with which to search for a planted bug; `nil`: it needs none.
@@ -24,6 +24,14 @@ extension SwarmOptions {
   mutating func focusOnStoredLog() {
     (storedLog.neededBytesMax, storedLog.absenceTicksMax) = (0, 60_000)
     (retainedEntries, snapshotBytes, segmentBytes) = (1, 64 << 10, 2 << 10)
+  }
+
+  /// Adds clients whose hashes have deadlines. These keep their absolute times when a shard moves,
+  /// so the clocks of the groups must be close to each other. They do not move to groups whose
+  /// upgrade is not confirmed, and a run with upgrades may end so.
+  mutating func focusOnFields() {
+    (fieldClients, clockLeapPause, clockStepPause, clockStep) = (3, 0, 0, min(clockStep, 50))
+    upgradePause = 0
   }
 
   /// Spreads the keys over several groups, and spends the time of a run on transactions.

@@ -175,6 +175,8 @@ package struct SwarmOptions: Sendable {
   package var freezesCoordinators = false
   /// Whether the run ends with Redis clients: see ``SwarmRun/useRedisPorts()``.
   package var servesRedis = false
+  /// The number of clients of the kind ``SwarmFieldClient``.
+  package var fieldClients: Int = 0
 
   package init(seed: UInt64, seconds: Int = 60, bugs: PlantedBugs = [], focus: Focus? = nil) {
     self.seed = seed
@@ -209,6 +211,7 @@ package struct SwarmOptions: Sendable {
     storedLog = StoredLogOptions(seed: seed)
     memoryPause = Self.drawMemoryPause(seed: seed, isCertain: focus == .memory)
     if focus == .storedLog { focusOnStoredLog() }
+    if focus == .fields { focusOnFields() }
     slowsFollower = Self.drawSlowFollower(seed: seed) && hasSlowSnapshots && !putsBackCopies
   }
 

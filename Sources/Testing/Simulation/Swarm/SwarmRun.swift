@@ -26,6 +26,7 @@ package final class SwarmRun {
   var clients: [SwarmClient] = []
   let transactions = SwarmTransactor.Notes()
   private(set) var transactors: [SwarmTransactor] = []
+  private var fieldClients: [SwarmFieldClient] = []
   private let desk = SwarmOperator.Desk()
   private var operators: [SwarmOperator] = []
   private var rival: SwarmRival?
@@ -36,7 +37,8 @@ package final class SwarmRun {
   var simulator: Simulator { cluster.simulator }
   private var users: [SwarmUser] {
     let others: [SwarmUser?] = [administrator, rival, upgrader, backups]
-    return clients + transactors + operators + others.compactMap { $0 }
+    let kinds: [[SwarmUser]] = [clients, transactors, fieldClients, operators]
+    return kinds.flatMap { $0 } + others.compactMap { $0 }
   }
 
   /// The time limit after the faults in virtual nanoseconds: for the active operations, and again
@@ -77,6 +79,9 @@ package final class SwarmRun {
         SwarmTransactor(
           number: number + 1, cluster: cluster, options: options, notes: transactions,
           generator: generator.fork()))
+    }
+    for _ in 0..<options.fieldClients {
+      fieldClients.append(SwarmFieldClient(cluster, options, generator: generator.fork()))
     }
     if options.transactors > 0, !options.freezesCoordinators {
       backups = SwarmBackups(cluster, options, notes: transactions, generator: generator.fork())
@@ -145,6 +150,7 @@ package final class SwarmRun {
       nemesis.begin()
       for client in clients { client.begin() }
       for client in transactors { client.begin() }
+      for client in fieldClients { client.begin() }
       for person in operators { person.begin() }
       rival?.begin()
       upgrader?.begin()

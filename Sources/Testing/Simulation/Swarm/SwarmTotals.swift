@@ -40,6 +40,8 @@ package enum SwarmCount: Int, CaseIterable, Sendable {
   /// Redis clients that left while they waited for elements, nodes that were asked before they had
   /// a log, and groups that left and were stopped while another one was down.
   case workersLeft, emptyNodesAsked, groupsRetired
+  /// Fields of hashes that were found to have expired in time.
+  case expiredFields
   /// Data folders whose ids became known to their groups.
   case boundFolders
   case learnersAdded, learnersPromoted, jointMemberships, replicasRemoved, leadersRemoved

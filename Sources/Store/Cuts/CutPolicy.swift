@@ -1,16 +1,16 @@
 import Basics
-import Cuts
+import ShardMap
 import StoreRequests
 
 /// Decides how often, and with which pauses, a backup tries to get all shards at one moment. Times
 /// are monotonic nanoseconds.
-struct CutPolicy {
-  enum Decision: Equatable {
+package struct CutPolicy: Sendable {
+  package enum Decision: Equatable {
     case retry(at: UInt64)
     /// The shards can only be read at different moments, for this reason.
     case giveUp(String)
-    /// They cannot be read at all.
-    case fail(String)
+    /// This shard cannot be read at all, for this reason.
+    case fail(ShardID, String)
   }
 
   /// With a tick of the leader, writes wait for at most 50 ms.
@@ -31,21 +31,21 @@ struct CutPolicy {
   private var misses = 0
   private var losses = 0
 
-  init(patience: UInt64, isPartial: Bool, now: UInt64) {
+  package init(patience: UInt64, isPartial: Bool, now: UInt64) {
     self.patience = patience
     self.isPartial = isPartial
     failingSince = now
   }
 
   /// The limit for the pause of the next attempt.
-  var pauseMilliseconds: Int { misses < Self.shortTries ? Self.shortPause : Self.longPause }
+  package var pauseMilliseconds: Int { misses < Self.shortTries ? Self.shortPause : Self.longPause }
 
-  mutating func decide(after failure: CutFailure, now: UInt64) -> Decision {
+  package mutating func decide(after failure: CutFailure, now: UInt64) -> Decision {
     var wait = Self.retryMilliseconds
     switch failure {
     case .unavailable(let shard, let problem) where now - failingSince >= patience:
       return isPartial
-        ? .giveUp("shard \(shard) is unavailable") : .fail(BackupRun.unreadable(shard, problem))
+        ? .giveUp("shard \(shard) is unavailable") : .fail(shard, problem)
     case .unavailable: break
     case .missed:
       // Leaders rest for four times the length of a pause.
@@ -67,7 +67,7 @@ struct CutPolicy {
   }
 
   /// A cut was lost for this reason before all its shards were read.
-  mutating func decide(afterLoss reason: String, now: UInt64) -> Decision {
+  package mutating func decide(afterLoss reason: String, now: UInt64) -> Decision {
     (losses, misses, failingSince) = (losses + 1, 0, now)
     return losses < Self.lossesMax
       ? .retry(at: now) : .giveUp("the backup had to start again \(losses) times (\(reason))")
