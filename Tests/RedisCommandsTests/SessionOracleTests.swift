@@ -147,6 +147,7 @@ extension AgainstRedis {
       if session.open != nil, words.starts(with: ["client", "reply"]) { return true }
       // Redis leaves the error of a wrong login out of the answer to EXEC.
       if session.open != nil, words.contains("auth") { return true }
+      if isCluster, words.starts(with: ["config", "get", "databases"]) { return true }
       // Figures and lists of everything.
       if [["info"], ["client", "list"], ["command"], ["command", "info"]].contains(words) {
         return true

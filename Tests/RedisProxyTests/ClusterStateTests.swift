@@ -140,7 +140,7 @@ struct ClusterStateTests {
     #expect(proxy.text(sent: client) == "+OK;")
   }
 
-  /// Servers that know WAITAOF, other than shardkv, count only what was written by the same connection.
+  /// Servers that know WAITAOF, other than shardkv, count only the connection's own writes.
   @Test(arguments: [true, false])
   mutating func waitCountsWhatOthersHaveWritten(knowsOffsets: Bool) throws {
     proxy = ProxyHarness(commands: knowsOffsets ? ["waitaof"] : ["waitaof", "sentinel"])

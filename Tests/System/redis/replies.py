@@ -51,9 +51,11 @@ class Judge:
       ours, theirs = without_signs(ours), without_signs(theirs)
     if ours == theirs:
       return True
-    if self.is_newest and ours.kind == theirs.kind == "-":
-      return bool(ours.content.removesuffix(b", with args beginning with: ")
-                  == theirs.content.replace(b"an ID, '+', or", b"an ID or"))
+    if self.is_newest and ours.kind == theirs.kind == "-" and (
+      ours.content.removesuffix(b", with args beginning with: ")
+      == theirs.content.replace(b"an ID, '+', or", b"an ID or")
+    ):
+      return True
     rule: collections.abc.Callable[[list[bytes], Reply, Reply], bool] | None
     rule = getattr(self, "of_" + name.decode("latin-1"), None)
     if rule is not None:
@@ -125,6 +127,10 @@ class Judge:
     if words[1] == b"countkeysinslot":
       return are_numbers(ours, theirs) and abs(ours.content - theirs.content) <= 3
     return as_set(ours) == as_set(theirs)
+
+  def of_msetex(self, _: list[bytes], ours: Reply, theirs: Reply) -> bool:
+    """Redis looks at the slot of a key that has no value."""
+    return ours.kind == theirs.kind == "-" and theirs.content.startswith(b"CROSSSLOT")
 
   def of_randomkey(self, _: list[bytes], ours: Reply, theirs: Reply) -> bool:
     return ours.kind == theirs.kind

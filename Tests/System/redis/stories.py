@@ -1,5 +1,6 @@
 """What the connections of a comparison ask in a round."""
 
+import fnmatch
 import time
 import typing
 
@@ -39,6 +40,13 @@ def upsets_redis(request: Request, is_first: bool, is_newest: bool) -> bool:
   if words[0] in (b"LSET", b"RESTORE"):
     return any(word.startswith(b"92233720368547758") for word in words[2:3])
   return not is_first and words[0] in (b"AUTH", b"HELLO") and b"AUTH" in words
+
+
+def concerns_databases(request: Request) -> bool:
+  """With routing redirect, nodes answer these like a cluster of Redis 7.0."""
+  words = [word.upper() for word in request]
+  return words[0] == b"COPY" and b"DB" in words or words[0] == b"CONFIG" and any(
+    fnmatch.fnmatchcase(b"DATABASES", word) for word in words[2:])
 
 
 class Stories:
@@ -98,7 +106,9 @@ class Stories:
       requests = [commands.request("databases") for _ in range(5)]
     asked: list[Request] = []
     for request in requests:
-      if upsets_redis(request, not asked and not link.is_open, self.is_newest):
+      if upsets_redis(request, not asked and not link.is_open, self.is_newest) or (
+        self.one_slot and concerns_databases(request)
+      ):
         continue
       if not link.is_open or request[0].upper() not in OF_ALL_KEYS:
         link.note(request)
