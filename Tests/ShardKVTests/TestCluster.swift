@@ -323,7 +323,8 @@ extension ShardGroupMachine {
     var next = UInt64.max
     for shard in shards.indices {
       shards[shard].keys.checkAgreement()
-      if canServe(ShardID(shard)) { next = min(next, shards[shard].keys.firstDeadline) }
+      guard canServe(ShardID(shard)) else { continue }
+      next = min(next, shards[shard].keys.firstDeadline, shards[shard].keys.fields.first)
     }
     invariant(nextDeadline == next, "the next deadline is \(next) and not \(nextDeadline)")
   }

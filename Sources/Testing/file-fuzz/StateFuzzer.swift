@@ -186,7 +186,13 @@ struct StateFuzzer: InputPlayer {
       return error.isForeign ? error : nil
     }
     let payload = RDBPayload.bytes(value)
-    try same(value, try? RDBPayload.value(payload))
+    var expected: RDBValue = value
+    if case .hash(let fields) = value {
+      // Redis could not read a later deadline.
+      expected = .hash(
+        fields.map { .init($0.name, $0.value, deadline: min($0.deadline, 1 << 48 - 1)) })
+    }
+    try same(expected, try? RDBPayload.value(payload))
     var machine = samples.alone
     let key = Array(ValueSamples.values[0].key.utf8)
     let command = KeyedCommand([Array("RESTORE".utf8), key, [48], payload, Array("REPLACE".utf8)])

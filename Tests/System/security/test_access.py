@@ -71,6 +71,14 @@ def test_only_administrators_watch_commands_or_make_a_node_send_all_keys(cluster
   assert pathlib.Path("dump.rdb").read_bytes().startswith(b"REDIS")
 
 
+def test_a_live_copy_needs_the_right_to_administer_and_leaves_nothing_without_it(
+    cluster, start_redis):
+  url = f"redis://{start_redis('--repl-diskless-sync-delay', 0).endpoint}"
+  cluster.patient("delete", "a", **BOB)
+  cluster.patient.expect(64, "needs the right to administer", "import", url, "--progress=.", **BOB)
+  cluster.patient.expect(1, "no unfinished copy", "import", "--abandon", *ALL)
+
+
 def test_each_native_command_needs_its_right(cluster):
   cli, group = cluster.patient, cluster.members(1)
   cli.expect(64, "asks for a log-in", "get", "a")
