@@ -21,7 +21,7 @@ OWN_FIELDS = set(map(str, (b"idle", b"seen-time", b"radix-tree-keys", b"radix-tr
 ACTIVITY = set(map(str, (b"inactive", b"active-time")))
 # Fields of XINFO that only Redis 8.8 has, or that it calculates differently.
 NEWEST_FIELDS = re.compile(r"b'(idmp-.*|[ip]ids-.*|nacked-count|entries-read|lag)'")
-FRACTION = re.compile(rb"-?\d+\.\d+(e[-+]\d+)?")
+FRACTION = re.compile(rb"-?(\d+\.\d+(e[-+]\d+)?|\d+e[-+]\d+|\d{16,})")
 ENTRY = re.compile(r"b'\d+-\d+'")
 
 
@@ -261,7 +261,7 @@ def without_signs(reply: Reply) -> Reply:
 
 
 def as_numbers(reply: Reply) -> Reply:
-  """With the shortest digits for each fraction."""
+  """With the shortest digits for each fraction or very large number."""
   if isinstance(reply.content, list):
     return Reply(reply.kind, [as_numbers(element) for element in reply.content])
   is_fraction = isinstance(reply.content, bytes) and FRACTION.fullmatch(reply.content)
