@@ -27,7 +27,7 @@ struct ProxyCommandTable: Sendable {
   private let entries: [Entry]
   private let names: NameTable
 
-  /// The commands of Redis 7.0, and what nodes of shardkv have besides. The table is used until a
+  /// The commands of Redis 7.4, and what nodes of shardkv have besides. The table is used until a
   /// server has answered, and for servers before 7.0, which report less.
   static let standard = ProxyCommandTable(
     CommandTable.standard.all.map { ProxyCommand($0) }

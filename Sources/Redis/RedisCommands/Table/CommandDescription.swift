@@ -2,7 +2,7 @@ import Access
 import Basics
 import RESP
 
-/// What is known about a command before its arguments are read. The facts are those of Redis 7.0,
+/// What is known about a command before its arguments are read. The facts are those of Redis 7.4,
 /// and of later versions for a few newer subcommands. Immutable, and shared by reference, so that
 /// no request copies it.
 package final class CommandDescription: Sendable {

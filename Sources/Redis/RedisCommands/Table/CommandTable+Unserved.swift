@@ -1,5 +1,5 @@
 extension CommandTable {
-  /// The commands of Redis 7.0 that this server does not support: the error for them says so, and
+  /// The commands of Redis 7.4 that this server does not support: the error for them says so, and
   /// the proxy forwards them. A command that gets a row is deleted here.
   ///
   /// Each line has four facts about the commands that follow them: the number of arguments, flags,
