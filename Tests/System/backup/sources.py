@@ -92,7 +92,7 @@ def fill(server, keys, elements=0):
   client(server, db=3).set("elsewhere", "three")
 
 
-def write(source, chance, tag=""):
+def write(source, chance, tag, pause):
   """Changes whose result shows if one is lost or repeated, and sessions that live only as long as
   their deadlines are extended. All keys begin with `tag`."""
   def key(name):
@@ -113,12 +113,13 @@ def write(source, chance, tag=""):
   # The source fails over, and refuses writes after the cut-over.
   with contextlib.suppress(redis.RedisError):
     batch.execute(raise_on_error=False)
-  time.sleep(0.005)
+  time.sleep(pause)
 
 
-def writers(*clients, tag=""):
-  """Writes through each client until the `with` block ends."""
-  return Load(*(functools.partial(write, one, random.Random(number), tag)
+def writers(*clients, tag="", pause=0.1):
+  """Writes through each client until the `with` block ends. With the usual pause between batches,
+  in seconds, a copy keeps up even if other tests leave it little of the machine."""
+  return Load(*(functools.partial(write, one, random.Random(number), tag, pause)
                 for number, one in enumerate(clients)))
 
 

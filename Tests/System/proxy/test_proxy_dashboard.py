@@ -112,6 +112,7 @@ def says(page, words):
   return page.wait(f"document.querySelector('#outcome').innerText.includes('{words}')")
 
 
+@pytest.mark.alone
 def test_each_state_is_readable(page, size):
   for state, (_, banner) in STATES.items():
     page.look(state, banner, all_ways=size(state == "mixed", True))

@@ -86,7 +86,9 @@ def test_a_flush_leaves_no_part_of_a_transaction(store, command):
 
 
 @pytest.mark.needs(LUA)
+@pytest.mark.quiet
 def test_the_calls_of_a_script_have_a_limit(store):
+  """On a busy machine the script would reach its limit of time first."""
   script = "for i = 1, 250001 do redis.call('SET', KEYS[1 + i % 2], 1) end"
   with pytest.raises(redis.ResponseError, match="may call 250000 commands"):
     connect(store).eval(script, 2, store.tag_of(1), store.tag_of(2))
