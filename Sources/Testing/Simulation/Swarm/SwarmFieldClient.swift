@@ -24,6 +24,9 @@ final class SwarmFieldClient: SwarmUser {
   private static let probeLifetime: Int64 = 100_000_000
 
   private var fields: [String: Field] = [:]
+  /// The latest deadline that only the group's own clock can have passed when a transaction over
+  /// several groups found its field missing.
+  private var passed: Int64 = 0
   /// What the names of the present keys begin with. All kinds of layouts keep them in one shard.
   private var prefix: String = ""
 
@@ -34,7 +37,7 @@ final class SwarmFieldClient: SwarmUser {
 
   private func renew() {
     let letter: Unicode.Scalar = Unicode.Scalar(UInt8(65 + generator.next(in: 0..<26)))
-    (prefix, fields) = ("\(letter){\(generator.next())}", [:])
+    (prefix, fields, passed) = ("\(letter){\(generator.next())}", [:], 0)
   }
 
   private func step() {
@@ -53,7 +56,8 @@ final class SwarmFieldClient: SwarmUser {
       line(change, of: name),
     ]
     // With keys of other groups, the hash is locked for a while.
-    if generator.chance(0.3) { lines += ["INCR Afields", "INCR Bfields"] }
+    let isSpread: Bool = generator.chance(0.3)
+    if isSpread { lines += ["INCR Afields", "INCR Bfields"] }
     let commands: [KeyedCommand] = lines.compactMap { line in
       KeyedCommand(line.split(separator: " ").map { Array($0.utf8) })
     }
@@ -65,7 +69,7 @@ final class SwarmFieldClient: SwarmUser {
       case .failed(let error): if error.mayHaveBeenApplied { renew() }
       case .reply(let body):
         if case .multiExec(.result(.applied(let replies)))? = SwarmTransactor.result(body) {
-          check(replies, then: change, of: name)
+          check(replies, isSpread: isSpread, then: change, of: name)
         }
       }
       pause(40) { [unowned self] in step() }
@@ -83,12 +87,25 @@ final class SwarmFieldClient: SwarmUser {
     }
   }
 
-  private func check(_ replies: [RESPReply], then change: Change, of name: String) {
-    guard replies.count >= 6, case .integer(let end) = replies[1], !replies[5].isError else {
+  private func check(_ replies: [RESPReply], isSpread: Bool, then change: Change, of name: String) {
+    guard replies.count >= 6, case .integer(let end) = replies[1],
+      case .array(let deadlines) = replies[4],
+      !replies[5].isError
+    else {
       return cluster.simulator.fail(.wrongResult, "the hash \(prefix) got \(replies)")
     }
     let now: Int64 = end - Self.probeLifetime
-    for name in Self.names where 0..<now ~= fields[name]?.deadline ?? -1 {
+    if isSpread {
+      // Its commands run at the time of its beginning, but see what has expired until its lock.
+      let missing: [Int64] = zip(Self.names, deadlines).compactMap { name, reply in
+        reply == .integer(-2) ? fields[name]?.deadline : nil
+      }
+      passed = max(passed, missing.filter { $0 >= now }.max() ?? 0)
+    } else if now <= passed {
+      return cluster.simulator.fail(
+        .wrongResult, "at \(now), a field of \(prefix) that expires at \(passed) is gone")
+    }
+    for name in Self.names where 0..<max(now, passed + 1) ~= fields[name]?.deadline ?? -1 {
       fields[name] = nil
       counters[.expiredFields] += 1
     }
