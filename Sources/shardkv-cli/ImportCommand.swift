@@ -4,6 +4,7 @@ import Clerk
 import Glibc
 import KVClient
 import KeyFiles
+import RDB
 import ShardMap
 import StoreRequests
 
@@ -138,6 +139,7 @@ struct ImportRun {
   private(set) var isInterrupted = false
   /// The number of the last line or command.
   private(set) var lastPlace = 0
+  private var isAtBeginning: Bool = true
   private var flights: [OperationID: Flight] = [:]
   /// Batches that were answered.
   private var answers = 0
@@ -190,6 +192,11 @@ struct ImportRun {
   private mutating func read() throws(Failure) {
     // Without open requests, it can wait for a slow pipe.
     guard let bytes = try source.read(patience: flights.isEmpty ? 100 : 0) else { return }
+    defer { isAtBeginning = false }
+    if isAtBeginning, let reason = Self.otherKind(ofFileThatBegins: bytes) {
+      mistake = ImportError(place: "byte 0", reason: reason)
+      return
+    }
     parser.now = Int64(clamping: clients.now.wall) + clockLead
     parser.append(bytes, isLast: source.isAtEnd)
     do throws(ImportError) {
@@ -200,6 +207,12 @@ struct ImportRun {
     } catch {
       mistake = error
     }
+  }
+
+  /// What to do with a file that has neither lines nor commands.
+  private static func otherKind(ofFileThatBegins head: [UInt8]) -> String? {
+    if head.starts(with: [0x1F, 0x8B]) { return "it is compressed: unpack it with gunzip" }
+    return RDBFile.isOne(head) ? "an RDB file cannot be read from a pipe: save it first" : nil
   }
 
   private mutating func send(_ request: StoreRequest, to shard: ShardID, since: UInt64? = nil) {

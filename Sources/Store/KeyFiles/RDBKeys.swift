@@ -165,6 +165,9 @@ package struct RDBKeys: RestoreSource {
     if !(0..<DatabaseNames.count ~= key.database) {
       throw refused("database \(key.database): there are only \(DatabaseNames.count)")
     }
+    if key.database == 0, DatabaseNames.isReserved(name) {
+      throw refused("shardkv uses this name for a key of another database")
+    }
     if name.count > Limits.keyBytesMax {
       throw refused("the key has \(key.name.count) bytes; the limit is \(Limits.keyBytesMax)")
     }

@@ -113,6 +113,13 @@ package enum ChangeTranslation: Equatable, Sendable {
       let key: [[UInt8]] = words.dropFirst().prefix(1).map { DatabaseNames.prefix(database) + $0 }
       throw refusal([words[0]] + key, "shardkv does not have this command")
     }
+    if database == 0, let key = KeyedCommand(words)?.keys.first(where: DatabaseNames.isReserved) {
+      throw Failure(
+        .no,
+        "cannot copy the key \(shown(key)): shardkv uses this name for a key of another "
+          + "database"
+      )
+    }
     return stored
   }
 

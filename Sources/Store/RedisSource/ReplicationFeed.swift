@@ -18,6 +18,8 @@ package final class ReplicationFeed: Sendable {
     package var isStreaming: Bool = false
     /// The offset after the changes that have arrived.
     package var received: UInt64 = 0
+    /// When the last bytes arrived, in monotonic nanoseconds.
+    package fileprivate(set) var heardAt: UInt64 = Loop.now().monotonic
     /// Why nothing more arrives.
     package var failure: SourceError?
     fileprivate var stored: UInt64 = 0
@@ -82,7 +84,6 @@ package final class ReplicationFeed: Sendable {
     var decoder: SyncDecoder = SyncDecoder()
     var file: Int32 = -1
     defer { if file >= 0 { close(file) } }
-    var heardAt: UInt64 = Loop.now().monotonic
     var told: (offset: UInt64, at: UInt64) = (0, 0)
     while case let state = state, !state.isStopped {
       let now: UInt64 = Loop.now().monotonic
@@ -95,12 +96,12 @@ package final class ReplicationFeed: Sendable {
         told = (state.stored, now)
       }
       guard let bytes = try connection.receive(within: Self.pollMilliseconds) else {
-        guard now < heardAt + Self.silenceMax else {
+        guard now < state.heardAt + Self.silenceMax else {
           throw SourceError("it has been silent for a minute").at(connection.address)
         }
         continue
       }
-      heardAt = now
+      shared.withLock { $0.heardAt = now }
       let parts: [SyncDecoder.Part]
       do { parts = try decoder.take(bytes) } catch { throw error.at(connection.address) }
       for part in parts { try take(part, asked: asked, &file) }

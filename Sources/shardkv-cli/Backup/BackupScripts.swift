@@ -48,7 +48,8 @@ extension App {
     }
     Console.message(
       problem.map { "Not all \(scripts.count) scripts were restored: \($0)" }
-        ?? "Restored \(scripts.count) \(scripts.count == 1 ? "script" : "scripts").")
+        ?? "Restored \(scripts.count) "
+        + (scripts.count == 1 ? "script or library." : "scripts and libraries."))
     return problem == nil
   }
 }

@@ -9,6 +9,8 @@ struct ChangeFollower {
     .no, "the slots of the source have moved, or it is another cluster")
   /// How often it checks that the masters and the record are still the same.
   private static let checkInterval: UInt64 = 1_000 * nanosecondsPerMillisecond
+  /// A master without changes pings its replicas every 10 s.
+  private static let usualSilenceMax: UInt64 = 12_000 * nanosecondsPerMillisecond
   private static let readBytes: Int = 256 << 10
   /// How often a single command is tried, because a shard that moves can make a transaction fail.
   private static let triesMax: Int = 5
@@ -62,14 +64,24 @@ struct ChangeFollower {
         hasCaughtUp = true
       }
       line.show(now) {
-        let time: String = lasting(milliseconds: lag.nanoseconds / nanosecondsPerMillisecond)
-        return "Following: \(grouped(changes)) changes, \(time) (\(sized(lag.bytes))) behind"
+        "Following: \(grouped(changes)) changes, \(describe(lag))"
       }
       if isIdle { try target.pause(milliseconds: 5) }
       guard now >= checkedAt + Self.checkInterval else { continue }
       try check(isIdle: isIdle)
       checkedAt = now
     }
+  }
+
+  /// The lag counts only what has arrived, so it says nothing about a source that hangs.
+  private func describe(_ lag: (bytes: UInt64, nanoseconds: UInt64)) -> String {
+    let silence: UInt64 = now - min(now, lanes.map(\.feed.state.heardAt).min() ?? now)
+    guard silence < Self.usualSilenceMax else {
+      let time: String = lasting(milliseconds: silence / nanosecondsPerMillisecond)
+      return "but the source has been silent for \(time)"
+    }
+    let time: String = lasting(milliseconds: lag.nanoseconds / nanosecondsPerMillisecond)
+    return "\(time) (\(sized(lag.bytes))) behind"
   }
 
   private func check(isIdle: Bool) throws {

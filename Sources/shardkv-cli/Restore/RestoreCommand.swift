@@ -60,6 +60,9 @@ extension App {
     if case let path = parsed.operands[0], path != "-", access(path, F_OK) != 0 {
       throw Failure(.damagedData, "cannot open \(path): \(String(cString: strerror(errno)))")
     }
+    if case let path = parsed.operands[0], path != "-", RDBKeys.isOne(path) {
+      throw Failure(.damagedData, "\(path) is an RDB file, not a backup: use 'shardkv-cli import'")
+    }
     let found = try Self.reading { () throws(BackupFault) in
       try BackupStore.open(parsed.operands[0])
     }

@@ -69,7 +69,8 @@ def test_a_copy_survives_kills_and_a_failover_and_goes_back(
   wait_for(lambda: b"link_status:up" in replica.ask("INFO").content, PATIENCE, "no replica")
   sentinel = start_sentinel(master, package, port := next(ports))
   address, kills = f"redis+sentinel://127.0.0.1:{port}/shop", size(4, 20)
-  with writers(*(sentinel.master_for("shop", db=number) for number in (0, 3))):
+  masters = (sentinel.master_for("shop", db=number) for number in (0, 3))
+  with writers(*masters, pause=size(0.1, 0.005)):
     follower = Follower(store.cli, address)
     for number in range(kills):
       time.sleep(chance.uniform(0.3, size(1.0, 4.0)))
@@ -244,6 +245,23 @@ def test_what_cannot_be_copied_stops_the_copy_until_it_is_restarted(store, sourc
 def test_a_key_that_cannot_be_loaded_is_named(store, source):
   client(source).execute_command("VADD", "vectors", "VALUES", 2, 1, 1, "a")
   Follower(store.cli, url(source)).expect_end(NO, 'cannot copy the key "vectors"')
+
+
+def test_a_key_that_would_land_in_another_database_stops_the_copy(store, source):
+  follower = Follower(store.cli, url(source))
+  follower.wait_for()
+  client(source).set("\0db3\0name", 1)
+  follower.expect_end(NO, "a key of another database")
+  Follower(store.cli, url(source), "--restart").expect_end(NO, "a key of another database")
+  assert ours(store, db=3).dbsize() == 0
+
+
+def test_a_source_that_hangs_is_not_shown_as_up_to_date(store, source):
+  follower = Follower(store.cli, url(source))
+  follower.wait_for()
+  source.signal(signal.SIGSTOP)
+  follower.wait_for("the source has been silent")
+  source.signal(signal.SIGCONT)
 
 
 def test_a_lost_backlog_begins_the_copy_again_unless_the_source_has_shrunk(store, start_redis):

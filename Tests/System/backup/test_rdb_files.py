@@ -1,5 +1,6 @@
 """RDB files of today's Redis and Valkey come in, and go out again."""
 
+import gzip
 import pathlib
 
 import pytest
@@ -35,6 +36,14 @@ def test_files_of_todays_servers_are_imported(store, start_redis, package):
   store.cli("import", "marked.rdb", "--progress=state")
   pathlib.Path("next.rdb").write_bytes(b"REDIS0015\xff")
   assert "damaged" not in store.cli.expect(65, "too new", "import", "next.rdb")
+
+
+def test_a_file_that_is_given_in_the_wrong_way_says_what_to_do(store):
+  store.cli("export", "dump.rdb")
+  store.cli.expect(65, "use 'shardkv-cli import'", "restore", "dump.rdb")
+  store.cli.expect(65, "cannot be read from a pipe", "import", given="REDIS0012")
+  pathlib.Path("dump.rdb.gz").write_bytes(gzip.compress(pathlib.Path("dump.rdb").read_bytes()))
+  store.cli.expect(65, "unpack it", "import", "dump.rdb.gz")
 
 
 @SERVERS

@@ -36,6 +36,12 @@ package enum DatabaseNames {
     return (number, Array(name[(end + 1)...]))
   }
 
+  /// Whether a key of database 0 with this name would be taken for one of another database, or for
+  /// one of shardkv's own.
+  package static func isReserved(_ name: [UInt8]) -> Bool {
+    name.starts(with: mark) && (split(name).database != 0 || name.starts(with: prefix(count)))
+  }
+
   package static func number(_ argument: [UInt8]) throws(CommandError) -> Int {
     let number = Int(try shortInteger(argument))
     guard 0..<count ~= number else { throw CommandError("ERR DB index is out of range") }
