@@ -67,7 +67,10 @@ let package = Package(
       target("ShardCtrler", ["Basics", "ShardMap", "Sessions", "Balancing"]),
       target(
         "ShardKV",
-        ["Basics", "CSharedBlock", "RDB", "RESP", "RedisCommands", "ShardMap", "Sessions"], .inlined
+        [
+          "Basics", "CSharedBlock", "EtcdMessages", "RDB", "RESP", "RedisCommands", "ShardMap",
+          "Sessions",
+        ], .inlined
       ),
       target(
         "KVClient", ["Access", "Basics", "Links", "ShardMap", "Wire", "Clerk", "EventLoop", "TLS"]),
@@ -75,10 +78,10 @@ let package = Package(
         "shardkv-server",
         [
           "Access", "Admin", "Arguments", "Basics", "Clerk", "ClusterView", "ControllerService",
-          "Daemon", "EventLoop", "HTTPAPI", "Journal", "KVClient", "Links", "LocalCluster", "Lua",
-          "NodeParts", "Ports", "Raft", "RedisCommands", "RedisPort", "ReplicaRecovery", "Scripts",
-          "Services", "Settings", "ShardKVServer", "ShardMap", "ShardService", "Storage", "TLS",
-          "Wire",
+          "Daemon", "EtcdMessages", "EventLoop", "HTTPAPI", "Journal", "KVClient", "Links",
+          "LocalCluster", "Lua", "NodeParts", "Ports", "Raft", "RedisCommands", "RedisPort",
+          "ReplicaRecovery", "Scripts", "Services", "Settings", "ShardKVServer", "ShardMap",
+          "ShardService", "Storage", "TLS", "Wire",
         ]),
       program(
         "shardkv-cli",
@@ -109,6 +112,7 @@ let package = Package(
         target("Balancing", ["Basics", "Checksums"], .inlined),
         target("ShardMap", ["Basics", "Checksums"], .inlined),
         target("Sessions", ["Basics"], .inlined),
+        target("EtcdMessages", ["Basics"]),
         .target(name: "CSharedBlock"),
       ]),
     // Connections: as inputs and effects, and as sockets of the event loop.
@@ -152,7 +156,10 @@ let package = Package(
           ]),
         target(
           "StoreRequests",
-          ["Access", "Basics", "RDB", "RESP", "RedisCommands", "ShardKV", "ShardMap"],
+          [
+            "Access", "Basics", "EtcdMessages", "RDB", "RESP", "RedisCommands", "ShardKV",
+            "ShardMap",
+          ],
           .inlined),
       ]),
     // The Redis protocol, its files and its commands.
@@ -191,9 +198,11 @@ let package = Package(
         target(
           "HTTPAPI",
           [
-            "Access", "Admin", "Basics", "Clerk", "ClusterView", "Ports", "HTTP", "Links",
-            "NodeParts", "RedisCommands", "ShardMap", "StoreRequests", "Wire",
+            "Access", "Admin", "Basics", "Clerk", "ClusterView", "EtcdFront", "EtcdMessages",
+            "Ports", "HTTP", "Links", "NodeParts", "RedisCommands", "ShardMap", "StoreRequests",
+            "Wire",
           ], embedded: ["Dashboard"]),
+        target("EtcdFront", ["Basics", "Clerk", "EtcdMessages", "ShardMap", "Wire"]),
         target("Lua", ["Basics", "RESP", "RedisCommands", "ShardKV"]),
         target(
           "NodeParts",
@@ -250,11 +259,10 @@ let package = Package(
         target(
           "ShardService",
           [
-            "Backup", "Balancing", "Basics", "Clerk", "Cuts", "Discovery", "Journal", "Links",
-            "Metrics",
-            "Migration", "NodeParts", "Ports", "RESP", "Raft", "RedisCommands", "RedisPort",
-            "Reports", "Scripts", "Services", "Sessions", "ShardKV", "ShardMap", "StoreRequests",
-            "Transactions", "Wire",
+            "Backup", "Balancing", "Basics", "Clerk", "Cuts", "Discovery", "EtcdMessages",
+            "Journal", "Links", "Metrics", "Migration", "NodeParts", "Ports", "RESP", "Raft",
+            "RedisCommands", "RedisPort", "Reports", "Scripts", "Services", "Sessions", "ShardKV",
+            "ShardMap", "StoreRequests", "Transactions", "Wire",
           ], .inlined),
         target(
           "ShardKVServer",
@@ -308,12 +316,10 @@ let package = Package(
         target(
           "Simulation",
           [
-            "Backup", "Basics", "Checksums", "Clerk", "ControllerService", "Cuts", "Journal",
-            "Links",
-            "NodeParts", "RESP", "Raft", "RedisCommands", "RedisPort", "ReplicaRecovery", "Scripts",
-            "Services",
-            "Sessions", "ShardKV", "ShardKVServer", "ShardMap", "ShardService", "StoreRequests",
-            "Wire",
+            "Backup", "Basics", "Checksums", "Clerk", "ControllerService", "Cuts", "EtcdFront",
+            "EtcdMessages", "Journal", "Links", "NodeParts", "RESP", "Raft", "RedisCommands",
+            "RedisPort", "ReplicaRecovery", "Scripts", "Services", "Sessions", "ShardKV",
+            "ShardKVServer", "ShardMap", "ShardService", "StoreRequests", "Wire",
           ]),
         target("LoadGenerator", ["Basics", "Clerk", "KVClient", "ShardMap", "Wire"]),
         target("Fuzzing", ["Arguments", "Basics"]),
@@ -321,10 +327,10 @@ let package = Package(
         program(
           "file-fuzz",
           [
-            "Basics", "Checksums", "ControllerService", "Fuzzing", "Journal", "LiveCopy", "RDB",
-            "RESP", "Raft",
-            "RedisCommands", "ReplicaRecovery", "Services", "Sessions", "ShardCtrler", "ShardKV",
-            "ShardKVServer", "ShardMap", "ShardService", "StoreRequests",
+            "Basics", "Checksums", "ControllerService", "EtcdFront", "EtcdMessages", "Fuzzing",
+            "Journal", "LiveCopy", "RDB", "RESP", "Raft", "RedisCommands", "ReplicaRecovery",
+            "Services", "Sessions", "ShardCtrler", "ShardKV", "ShardKVServer", "ShardMap",
+            "ShardService", "StoreRequests",
           ]),
       ]),
     [
@@ -378,7 +384,8 @@ let package = Package(
       tests("ShardMapTests", ["ShardMap", "Basics"]),
       tests("SessionsTests", ["Sessions", "Basics"]),
       tests(
-        "ShardKVTests", ["ShardKV", "RESP", "RedisCommands", "Sessions", "ShardMap", "Basics"]),
+        "ShardKVTests",
+        ["EtcdMessages", "ShardKV", "RESP", "RedisCommands", "Sessions", "ShardMap", "Basics"]),
       tests("BalancingTests", ["Balancing", "Basics", "Checksums"]),
       tests("ShardCtrlerTests", ["ShardCtrler", "ShardMap", "Sessions", "Basics"]),
       tests(
@@ -452,8 +459,8 @@ let package = Package(
   ].flatMap { $0 }
 )
 
-// SHARDKV_TARGETS names programs or tests: the package then has only them and their dependencies. So one
-// `swift build` builds several programs; `--product` takes only one.
+// SHARDKV_TARGETS names programs or tests: the package then has only them and their dependencies.
+// So one `swift build` builds several programs; `--product` takes only one.
 if let names = Context.environment["SHARDKV_TARGETS"]?.split(separator: " ").map(String.init) {
   var needed = Set(names)
   var left = names

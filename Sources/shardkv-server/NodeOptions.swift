@@ -1,6 +1,7 @@
 import Access
 import Arguments
 import Basics
+import EtcdMessages
 import HTTPAPI
 import Raft
 import RedisPort
@@ -33,6 +34,15 @@ extension NodeSettings {
     http.sizes = redis.sizes
     access = try NodeAccess(settings)
     http.hosts = Endpoint.items(typed: settings["http-hosts"] ?? "")
+    http.address = settings["http-listen"].flatMap { Endpoint($0) }
+    http.isEncrypted = settings["tls-cert"] != nil && settings["tls-http"] != "plain"
+    historyBytesMax = settings.integer("etcd-history-max") ?? historyBytesMax
+    for user in settings.tables("users") {
+      guard let name = NamespaceName((user["namespace"] ?? "default").utf8) else {
+        throw UsageError("\(user.origin(of: "namespace")): a namespace has \(NamespaceName.rule)")
+      }
+      http.namespaces[Array((user["name"] ?? "").utf8)] = name
+    }
     httpPages.settings = Array(settings.json.text.utf8)
     raft.leaseReads = settings.isOn("read-lease")
     if let percent = settings.integer("clock-drift-max") {

@@ -17,7 +17,7 @@ enum SimulatorProgram {
   private static let focusFlag = Flag(
     "focus", value: "WHAT",
     help: "Use with every seed what only some use: parts (of long commands), transactions, "
-      + "stored-log, memory or fields (default: what the planted bug needs)")
+      + "stored-log, memory, fields or namespaces (default: what the planted bug needs)")
 
   static let table = CommandLineTable(
     program: "shardkv-sim",

@@ -31,7 +31,8 @@ struct Port {
     change(&settings)
     front = HTTPAPI(
       settings, layout: Self.layout,
-      pages: HTTPPages(dashboard: Array("<p>".utf8), settings: Array(#"{"settings":[]}"#.utf8)))
+      pages: HTTPPages(dashboard: Array("<p>".utf8), settings: Array(#"{"settings":[]}"#.utf8)),
+      node: (ClusterID(rawValue: 7), ReplicaID(rawValue: 1)), seed: 1)
     replica.isLeader = true
     replica.leader = ReplicaID(rawValue: 1)
     replica.isCaughtUp = true

@@ -15,6 +15,7 @@ enum SampleNode {
     reading.waiting.commit = 3
     reading.diskReserve = 256 << 20
     reading.redis = redis()
+    (reading.etcd.calls, reading.etcd.watchers, reading.etcd.leases) = (310, 4, 2)
     reading.transactions = TransactionReading()
     reading.transactions?.oldestLockSeconds = 0.004
     reading.process = process()

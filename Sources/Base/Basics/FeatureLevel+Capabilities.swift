@@ -156,4 +156,8 @@ extension FeatureLevel {
   /// programs at both ends of a connection, not on the level of a group.
   package static let stopAnnouncements = six
   package var announcesStops: Bool { self >= .stopAnnouncements }
+
+  /// The namespaces of etcd's API.
+  package static let namespaces: FeatureLevel = six
+  package var allowsNamespaces: Bool { self >= .namespaces }
 }

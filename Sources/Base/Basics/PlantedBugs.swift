@@ -211,6 +211,23 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
   /// The bugs in what lets many groups behave like one.
   package static var inManyGroups: Self { Self(rawValue: 0b111_1111 << 102) }
 
+  /// A watcher whose client reads too slowly misses events.
+  package static var slowWatchersSkip: Self { Self(rawValue: 1 << 109) }
+  /// Progress is reported although a watcher is behind.
+  package static var progressOvertakes: Self { Self(rawValue: 1 << 110) }
+  /// A watcher of compacted revisions gets the events that are left.
+  package static var compactionUnnoticed: Self { Self(rawValue: 1 << 111) }
+  /// A lease ends although it was renewed after its leader had proposed that.
+  package static var expiryIgnoresRenewals: Self { Self(rawValue: 1 << 112) }
+  /// The leases in a snapshot or a moved shard are not timed before their namespace changes.
+  package static var arrivedLeasesUntimed: Self { Self(rawValue: 1 << 113) }
+  /// A recovered namespace continues with revisions that clients may have seen.
+  package static var namespaceRevisionsRepeat: Self { Self(rawValue: 1 << 114) }
+  /// The same after a restore.
+  package static var restoredRevisionsRepeat: Self { Self(rawValue: 1 << 115) }
+  /// The bugs that need clients of a namespace.
+  package static var inNamespaces: Self { Self(rawValue: 0b111_1111 << 109) }
+
   /// All planted bugs with their names for `shardkv-sim --bug`.
   package static let named: [(name: String, bug: PlantedBugs)] = [
     ("reply-before-disk", .replyBeforeDisk),
@@ -293,6 +310,13 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
     ("reads-replaced-entries", .readsReplacedEntries),
     ("replays-uncommitted", .replaysUncommitted),
     ("stored-memberships-forgotten", .storedMembershipsForgotten),
+    ("slow-watchers-skip", .slowWatchersSkip),
+    ("progress-overtakes", .progressOvertakes),
+    ("compaction-unnoticed", .compactionUnnoticed),
+    ("expiry-ignores-renewals", .expiryIgnoresRenewals),
+    ("arrived-leases-untimed", .arrivedLeasesUntimed),
+    ("namespace-revisions-repeat", .namespaceRevisionsRepeat),
+    ("restored-revisions-repeat", .restoredRevisionsRepeat),
   ]
 
   /// Bugs that only specific tests look for, because a random search hardly ever triggers them.

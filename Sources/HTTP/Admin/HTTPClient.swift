@@ -13,6 +13,8 @@ final class HTTPClient<Resource: HTTPResource>: PortClient, @unchecked Sendable 
   var isWaiting = false
   /// The size of the last body, which the owner of the port has while the client waits.
   var bodyBytes = 0
+  /// Writes a response that is sent in pieces, once it has begun.
+  var stream: HTTPWriter?
 
   init(_ state: ClientState, _ limits: HTTPLimits) {
     self.state = state

@@ -18,6 +18,9 @@ extension HTTPPort {
         case .body(let bytes):
           if case .success(let resource)? = client.request?.resource, resource.takesBody {
             client.request?.body += bytes
+            if client.requestBytes > resource.bodyBytesMax {
+              throw .bodyTooLarge(limit: resource.bodyBytesMax)
+            }
           }
         case .end:
           requestsLeft -= 1
@@ -37,11 +40,9 @@ extension HTTPPort {
     let isRemote = !isOfThisMachine(client.state.host)
     let resource = Result { () throws(HTTPError) in try admit(head, isRemote) }
     if case .failure(let error) = resource, error.status == 401,
-      head.fields.contains("Authorization"), let omitted = wrongPasswords.admit(at: now.monotonic)
+      head.fields.contains("Authorization")
     {
-      events.append(
-        LogEvent(
-          .warning, "HTTP client \(client.from) sent a wrong password\(omitted)", audit: .refusal))
+      noteWrongPassword(client.from)
     }
     client.requestCount += 1
     client.request = ClientRequest(
@@ -55,6 +56,13 @@ extension HTTPPort {
       writer.write(HTTPResponseHead(status: 100))
       send(writer.takeBytes(), to: client)
     }
+  }
+
+  /// Logs that the client at this address was refused.
+  package mutating func noteWrongPassword(_ client: String) {
+    guard let omitted = wrongPasswords.admit(at: now.monotonic) else { return }
+    events.append(
+      LogEvent(.warning, "HTTP client \(client) sent a wrong password\(omitted)", audit: .refusal))
   }
 
   /// The client's request, which is complete; `nil`: it is refused, and the refusal was sent.
@@ -78,7 +86,7 @@ extension HTTPPort {
 
 // How they are answered.
 extension HTTPPort {
-  private mutating func send(_ bytes: [UInt8], to client: HTTPClient<Resource>) {
+  mutating func send(_ bytes: [UInt8], to client: HTTPClient<Resource>) {
     bytesLeft -= bytes.count
     clients.send(bytes, to: client.connection)
   }
@@ -107,6 +115,11 @@ extension HTTPPort {
       writer.write(error, isForHEAD: request.isForHEAD, keepsAlive: keepsAlive)
     }
     send(writer.takeBytes(), to: client)
+    finish(client, keepsAlive: keepsAlive)
+  }
+
+  /// The response is complete.
+  mutating func finish(_ client: HTTPClient<Resource>, keepsAlive: Bool) {
     client.request = nil
     client.isWaiting = false
     client.state.isClosing = !keepsAlive
@@ -125,7 +138,7 @@ extension HTTPPort {
   }
 
   /// Adds the fields that all responses have.
-  private func addFields(to fields: inout HTTPFields) {
+  func addFields(to fields: inout HTTPFields) {
     fields.add("Date", HTTPDate.text(secondsSince1970: now.wall / 1_000))
     fields.add("Cache-Control", "no-store")
     // A browser must not run a value as a page or script of this server.

@@ -7,9 +7,15 @@ import Ports
 package protocol HTTPResource: Sendable {
   /// Whether the body of the request is needed. Otherwise it is discarded.
   var takesBody: Bool { get }
+  /// A longer body is refused as soon as that shows.
+  var bodyBytesMax: Int { get }
   /// The answer for a client that has waited for ``HTTPClientLimits/answerMilliseconds``; `nil`:
   /// the source of the answer has a time limit of its own.
   func lateAnswer(seconds: UInt64) -> Result<Response, HTTPError>?
+}
+
+extension HTTPResource {
+  package var bodyBytesMax: Int { .max }
 }
 
 /// The clients of one HTTP port and their requests, which are carried out one after the other:
@@ -154,7 +160,7 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
   var startsMore: Bool { requestsLeft > 0 && bytesLeft > 0 }
 
   /// Puts a client back that was taken out, or ends its connection if it is done.
-  private mutating func settle(_ client: HTTPClient<Resource>) {
+  mutating func settle(_ client: HTTPClient<Resource>) {
     if !clients.settle(client, now: now.monotonic) { clients.close(client) }
   }
 

@@ -1,6 +1,7 @@
 import Admin
 import Basics
 import Clerk
+import EtcdFront
 import HTTP
 import Links
 import NodeParts
@@ -48,6 +49,7 @@ package struct HTTPAPI: Sendable {
   private var replica = ReplicaState(now: Moment(monotonic: 0, wall: 0))
 
   var port: HTTPPort<Resource>
+  private var etcd: EtcdGateway
   private(set) var questions: [OperationID: Question] = [:]
   var surveyed: SurveyUnderWay? {
     didSet { surveyGoesOn = surveyed?.questions.isEmpty ?? false }
@@ -56,7 +58,15 @@ package struct HTTPAPI: Sendable {
   /// because each turn asks several times, and would copy the survey.
   private(set) var surveyGoesOn = false
 
-  package init(_ settings: HTTPSettings, layout: ShardLayout, pages: HTTPPages) {
+  /// - Parameter seed: for the IDs of leases. It must be another one at each start.
+  package init(
+    _ settings: HTTPSettings, layout: ShardLayout, pages: HTTPPages,
+    node: (cluster: ClusterID, replica: ReplicaID), seed: UInt64
+  ) {
+    var front: EtcdFront.Settings = .init(layout: layout, tag: OperationOwner.etcd.rawValue)
+    (front.cluster, front.member) = (node.cluster.rawValue, node.replica.rawValue)
+    front.timeout = settings.clients.answerMilliseconds * nanosecondsPerMillisecond
+    etcd = EtcdGateway(EtcdFront(front, seed: seed))
     self.settings = settings
     self.layout = layout
     self.pages = pages
@@ -67,18 +77,25 @@ package struct HTTPAPI: Sendable {
   var now: Moment { port.now }
 
   /// Applies the new rules of access. The other settings only apply from the start.
-  package mutating func change(_ settings: HTTPSettings) { access = AccessRules(settings) }
+  package mutating func change(_ settings: HTTPSettings) {
+    access = AccessRules(settings)
+    etcd.change(access)
+  }
 
   /// Called once at the beginning of each turn.
   package mutating func beginTurn(_ now: Moment) { port.beginTurn(now) }
 
   /// Takes an event of a client's connection.
-  package mutating func handle(_ link: LinkInput) { port.handle(link) }
+  package mutating func handle(_ link: LinkInput) {
+    port.handle(link)
+    etcd.note(link, &port)
+  }
 
   /// The next action for the node; `nil`: no more in this turn.
   package mutating func next(_ replica: ReplicaState, _ clerk: inout Clerk) -> Action? {
     self.replica = replica
     port.isDraining = replica.isDraining
+    if replica.isDraining { etcd.drain() }
     continueSurvey(&clerk)
     let (access, sizes, wall) = (access, settings.sizes, now.wall)
     while let request = port.next({ head, isRemote throws(HTTPError) in
@@ -88,6 +105,7 @@ package struct HTTPAPI: Sendable {
     }) {
       if let action = execute(request, &clerk) { return action }
     }
+    if etcd.hasWork { etcd.advance(&port, &clerk) }
     return nil
   }
 
@@ -109,7 +127,7 @@ package struct HTTPAPI: Sendable {
   /// Whether a client waits for an answer.
   package var isBusy: Bool { port.isBusy }
   /// Whether another turn must follow at once.
-  package var wantsTurn: Bool { port.wantsTurn || surveyGoesOn }
+  package var wantsTurn: Bool { port.wantsTurn || surveyGoesOn || etcd.hasWork }
   /// When a turn is needed even without an event, in monotonic nanoseconds.
   package var deadline: UInt64 { port.deadline }
 
@@ -137,6 +155,7 @@ package struct HTTPAPI: Sendable {
     case .cluster: awaitSurvey(requester, knowing: clerk.lastKnownConfiguration)
     case .health: return .read(requester)
     case .key(let key): execute(key, request.body, for: requester, &clerk)
+    case .etcd(let route): etcd.execute(route, request, access, &port)
     case .transaction:
       do throws(HTTPError) {
         let transaction = try TransactionRequest.request(request.body)
@@ -278,6 +297,15 @@ extension HTTPAPI {
       default: nil
       }
     }
+  }
+
+  /// The same for an operation of etcd's API.
+  package mutating func answeredEtcd(_ operation: OperationID, _ outcome: ClerkOutcome) {
+    etcd.answered(operation, outcome)
+  }
+
+  package var etcdCounts: (calls: UInt64, watchers: Int) {
+    (etcd.front.callCount, etcd.front.watcherCount)
   }
 
   private mutating func continueWrite(

@@ -1,6 +1,7 @@
 import Access
 import Admin
 import Basics
+import EtcdMessages
 import HTTP
 import ShardMap
 
@@ -11,6 +12,12 @@ package struct HTTPSettings: Sendable {
   /// Host names that requests may use, besides `localhost` and all IP addresses: those in the
   /// node's own addresses, and what the operator adds.
   package var hosts: [String] = []
+  /// The users whose clients of etcd's API have another namespace than the standard one.
+  package var namespaces: [[UInt8]: NamespaceName] = [:]
+  /// Where the port listens, as the settings have it; `nil`: nowhere.
+  package var address: Endpoint?
+  /// Whether the port uses TLS.
+  package var isEncrypted: Bool = false
 
   /// The limits for clients. Requests to other nodes have the same time limit, and the largest
   /// body is a transaction.
@@ -18,6 +25,8 @@ package struct HTTPSettings: Sendable {
     var limits = HTTPClientLimits()
     limits.message.bodyBytesMax = Limits.commandBytesMax
     limits.table.inputTotalMax = 256 << 20
+    // Each watch of the JSON gateway has its own connection.
+    limits.table.clientsMax = 10_000
     return limits
   }()
   /// The largest value and transaction.
@@ -35,6 +44,14 @@ package struct HTTPSettings: Sendable {
   package var lagMax: UInt64 = 10_000
 
   package init() {}
+
+  /// How clients reach the port of a node whose address for other nodes is `peer`.
+  package func url(peer: String) -> String? {
+    guard let address, let host = (address.isEveryAddress ? Endpoint(peer) : address)?.host
+    else { return nil }
+    return
+      "http\(isEncrypted ? "s" : "")://\(host.contains(":") ? "[\(host)]" : host):\(address.port)"
+  }
 }
 
 /// Pages that the program around the node provides.

@@ -15,6 +15,7 @@ enum Resource: HTTPResource {
   case dashboard
   case key(KeyRequest)
   case transaction
+  case etcd(EtcdRoute)
 
   /// Throws 404 for an unknown path, and 405 for a method that its path does not have.
   init(_ head: HTTPRequestHead) throws(HTTPError) {
@@ -44,7 +45,7 @@ enum Resource: HTTPResource {
         status: 404, code: "noPath",
         message:
           "unknown path: use /, /livez, /readyz, /health, /status, /cluster, /config, /metrics, "
-          + "\(KeyRequest.path)KEY or \(TransactionRequest.path)")
+          + "\(KeyRequest.path)KEY, \(TransactionRequest.path), or etcd's /v3/")
     }
     guard head.method == "GET" || head.method == "HEAD" else {
       throw .methodNotAllowed("GET, HEAD")
@@ -56,7 +57,8 @@ enum Resource: HTTPResource {
   var isOpen: Bool {
     switch self {
     case .liveness, .readiness: true
-    case .health, .status, .cluster, .settings, .metrics, .dashboard, .key, .transaction: false
+    case .health, .status, .cluster, .settings, .metrics, .dashboard, .key, .transaction, .etcd:
+      false
     }
   }
 
@@ -80,6 +82,7 @@ enum Resource: HTTPResource {
   /// Whether the body of the request is needed.
   var takesBody: Bool {
     if case .transaction = self { return true }
+    if case .etcd(let route) = self { return route.takesBody }
     guard case .key(let request) = self else { return false }
     return switch request.action {
     case .put, .change(_, isDelete: false): true
@@ -87,9 +90,16 @@ enum Resource: HTTPResource {
     }
   }
 
+  var bodyBytesMax: Int { if case .etcd = self { EtcdRoute.bodyBytesMax } else { .max } }
+
   /// Throws 413 if the body is too long for this resource.
   func check(bodyBytes: some BinaryInteger, _ sizes: SizeLimits) throws(HTTPError) {
-    let limit = if case .transaction = self { sizes.commandBytesMax } else { sizes.valueBytesMax }
+    let limit: Int =
+      switch self {
+      case .transaction: sizes.commandBytesMax
+      case .etcd: bodyBytesMax
+      default: sizes.valueBytesMax
+      }
     if bodyBytes > limit { throw .bodyTooLarge(limit: limit) }
   }
 

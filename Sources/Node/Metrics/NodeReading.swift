@@ -17,6 +17,7 @@ package struct NodeReading: Sendable {
   package var redis: RedisReading?
   /// `nil`: this is a controller.
   package var transactions: TransactionReading?
+  package var etcd: EtcdReading = EtcdReading()
   /// The resources that the process uses; `nil`: not measured.
   package var process: ProcessReading?
 
@@ -37,6 +38,14 @@ package struct ProgramReading: Hashable, Sendable {
   package var certificateExpiry: Int64?
 
   package init() {}
+}
+
+/// The clients of etcd's API.
+package struct EtcdReading: Hashable, Sendable {
+  package var calls: UInt64 = 0
+  package var watchers: Int = 0
+  /// Those of the group's namespaces; `nil`: this is a controller.
+  package var leases: Int?
 }
 
 /// Requests without an answer, by what they wait for.

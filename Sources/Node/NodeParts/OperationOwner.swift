@@ -8,7 +8,7 @@ package enum OperationOwner: UInt8, Sendable {
   case nobody
 
   // Parts of every node.
-  case backgroundRequests, copyCheck, reachability, groupSearch, http
+  case backgroundRequests, copyCheck, reachability, groupSearch, http, etcd
 
   // Parts of a shard group's service.
   case forwarding, directory, messages, notifications, remoteStreams, remoteWaits, scriptSearch

@@ -14,6 +14,7 @@ package enum MetricsTable {
     MetricsSection(title: "Shards", metrics: shards),
     MetricsSection(title: "Disk and memory", metrics: storage),
     MetricsSection(title: "Redis' clients", metrics: redis),
+    MetricsSection(title: "Clients of etcd's API", metrics: etcd),
     .process { $0.process },
   ]
 

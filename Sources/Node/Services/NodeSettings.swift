@@ -95,6 +95,8 @@ package struct NodeSettings: Sendable {
   /// How many bytes per second of arriving shards are copied at most, unless the controllers set
   /// another rate; 0: as many as leave clients their time.
   package var moveRate: UInt64 = 0
+  /// The leader compacts the history of a namespace that has more bytes.
+  package var historyBytesMax: Int = 256 << 20
 
   /// The most accepted connections at a time. Above that, a new one is refused with the reason.
   package var connectionsMax = 10_000
@@ -154,7 +156,8 @@ package struct NodeSettings: Sendable {
     moveRate = new.moveRate
     slowRequestNanoseconds = new.slowRequestNanoseconds
     redis.change(as: new.redis, now: now)
-    http.accounts = redis.accounts
+    historyBytesMax = new.historyBytesMax
+    (http.accounts, http.namespaces) = (redis.accounts, new.http.namespaces)
     access.change(as: new.access)
   }
 }

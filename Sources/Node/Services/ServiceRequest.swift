@@ -47,6 +47,7 @@ package enum ServiceRequest: Sendable {
     switch self {
     case .native(.write(_, _, let operation)): operation.byteCount
     case .peer(.store(let request), _, let bytes) where request.isWrite: bytes
+    case .peer(.namespace(let request), _, let bytes) where request.isWrite: bytes
     default: 0
     }
   }

@@ -24,6 +24,7 @@ extension Node {
       case .reachability: answeredReach(operation, outcome)
       case .groupSearch: roster.search.answered(operation, outcome)
       case .http: http.answered(operation, outcome, &clerk)
+      case .etcd: http.answeredEtcd(operation, outcome)
       case let owner: tell(.answered(owner, operation, outcome))
       }
     }

@@ -32,6 +32,7 @@ extension Node {
     let age = Double(elapsed(since: schedule.startedAt)) / 1e9
     process.startedSeconds = Double(now.wall) / 1e3 - age
     reading.process = process
+    (reading.etcd.calls, reading.etcd.watchers) = http.etcdCounts
     service.report(to: &reading)
     return reading
   }

@@ -125,7 +125,9 @@ extension Node {
     clerk = Clerk(
       settings: clerkSettings, controllers: settings.controllers,
       cluster: recovery.identity.cluster, portKind: .clerk, seed: random.next())
-    http = HTTPAPI(settings.http, layout: identity.layout, pages: settings.httpPages)
+    http = HTTPAPI(
+      settings.http, layout: identity.layout, pages: settings.httpPages,
+      node: (identity.cluster, identity.replica), seed: now.wall ^ identity.replica.rawValue)
     applying = Applying(
       last: recovery.snapshot?.metadata.last.index ?? .zero,
       lastAtStart: recovery.journal.last.index)

@@ -25,11 +25,13 @@ extension ShardGroupService {
         layout: identity.layout, measures: measures, now: now.monotonic, seed: seed),
       changes: ChangeLog(leadership: seed))
     transactions.beginLeading(seed: ~seed)
+    namespaces.beginLeading(now: now.monotonic)
   }
 
   mutating func endLeading() {
     measures = leadership?.traffic.measures ?? measures
     for node in leadership?.changes.nodes ?? [] { outbox.append(.redirect(node)) }
+    for reader in namespaces.endLeading() { outbox.append(.redirect(reader)) }
     leadership = nil
     migration.endLeading()
     transactions.endLeading()
@@ -40,11 +42,14 @@ extension ShardGroupService {
     set { migration.noteRecovery(isBehind: newValue) }
   }
 
-  package var nextBackgroundRequests: UInt64 { isHurried ? 0 : max(1, migration.nextRequests) }
+  package var nextBackgroundRequests: UInt64 {
+    isHurried ? 0 : max(1, min(migration.nextRequests, namespaces.deadline))
+  }
 
   package mutating func backgroundRequests(_ leader: LeaderContext) -> [BackgroundRequest] {
     isHurried = false
     let time = leader.now.monotonic
+    if namespaces.deadline <= time { answer(namespaces.takeDue(now: time)) }
     let loads = leadership?.traffic.takeReport(now: time)
     migration.noteTraffic(operations: leadership?.traffic.operations ?? 0, loads: loads, now: time)
     return migration.requests(machine, leader, &random)
@@ -62,7 +67,7 @@ extension ShardGroupService {
     let unfinished = machine.parts.lanes.filter { !leader.busyLanes.contains($0) }
     let commands =
       migration.proposals(machine, leader) + evictions() + unfinished.map { .parts(.drop($0)) }
-    return commands.map { ShardGroupMachine.encode($0) }
+    return commands.map { ShardGroupMachine.encode($0) } + namespaceProposals()
   }
 
   // Eviction.

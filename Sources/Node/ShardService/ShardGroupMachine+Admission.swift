@@ -114,7 +114,9 @@ extension ShardGroupMachine {
     switch request {
     case .native(.get(let key)), .native(.getAnywhere(let key)), .native(.write(_, let key, _)):
       awaitsData(layout.shard(of: key))
-    case .native(.openSession(let shard?)), .peer(.store, let shard, _): awaitsData(shard)
+    case .native(.openSession(let shard?)), .peer(.store, let shard, _),
+      .peer(.namespace, let shard, _):
+      awaitsData(shard)
     default: false
     }
   }
@@ -176,6 +178,7 @@ extension ShardGroupMachine {
     switch try? Self.decode(entry.payload) {
     case .write(_, let key, _)?: wrongGroup(key)
     case .nativeTransaction(let request)?: wrongGroup(request.home)
+    case .namespace(let request, _)?: wrongGroup(request.name.key)
     default: .refused(.wrongGroup(configuration.number))
     }
   }

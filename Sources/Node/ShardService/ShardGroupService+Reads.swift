@@ -53,6 +53,8 @@ extension ShardGroupService {
       return .reply(beginBackup(question, of: shard, applied: context.applied, isOlder: false))
     case .peer(.cut(let request), _, _)?:
       return .reply(.redis(answer(request, applied: context.applied).encoded()))
+    case .peer(.namespace(let request), _, _)?:
+      return read(request, of: requester, applied: context.applied.rawValue)
     case .peer(.store(let request), _, _)?:
       guard machine.hasDeadline(of: request.keys, before: context.time) else {
         return .reply(answer(request, context.form, now: time))

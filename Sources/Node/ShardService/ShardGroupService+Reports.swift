@@ -50,6 +50,7 @@ extension ShardGroupService {
   package mutating func report(to reading: inout NodeReading) {
     redis.updateLoads()
     reading.shards = leadership?.traffic.measures ?? measures
+    reading.etcd.leases = namespaces.leaseCount
     reading.transactions = transactions.reading(LockReport(machine, now: now))
     let counters = redis.counters
     var clients = RedisReading()

@@ -39,6 +39,8 @@ extension ShardGroupService {
       if !context.hasLeader, question.takesOlder {
         return .reply(beginBackup(question, of: shard, applied: context.applied, isOlder: true))
       }
+    case .peer(.namespace(let request), _, _):
+      if let answer = answerAnywhere(request) { return .reply(answer) }
     case .peer(.cut(let request), _, _) where !request.needsLeader:
       return .reply(.redis(answer(request, applied: context.applied).encoded()))
     default: break
@@ -133,6 +135,7 @@ extension ShardGroupService {
     case .peer(.transaction, _, _) where level.allowsCrossGroupTransactions: .taken
     case .peer(.changes, _, _): .taken
     case .peer(.cut, _, _): .read
+    case .peer(.namespace(let request), _, _): decide(request)
     case .peer: .reply(ServiceRequest.unreadable)
     case .native:
       .reply(

@@ -35,7 +35,8 @@ extension ShardGroupService {
     case .shardsChanged(let isDone), .scripted(let isDone): result = isDone ? .ok : .elsewhere
     case .flushed(let left): result = left.map { .count($0) } ?? .elsewhere
     case .answered(let reply): result = .scripts(reply)
-    case .restored(let answer): result = .restore(answer)
+    case .restored(let answer): (result, namespaces.needsReview) = (.restore(answer), true)
+    case .namespace(let output): return .reply(applied(output))
     case .locked(let isSweep):
       if isSweep { transactions.makeRoomForSweep(now: now.monotonic) }
       return .reply(.refused(.notReady))
@@ -49,7 +50,7 @@ extension ShardGroupService {
       noteLocks(unlocked: unlocked)
       result = .ok
     case .done:
-      isHurried = true
+      (isHurried, namespaces.needsReview) = (true, true)
       migration.noteStep(machine)
       // The next result in this turn may already need the new owner of its keys.
       if redis.clientCount > 0 { refreshMap() }
@@ -199,6 +200,7 @@ extension ShardGroupService {
 
   package mutating func install(_ restored: any Sendable) -> any Sendable {
     let old = exchange(&machine, for: restored)
+    namespaces.needsReview = true
     if redis.clientCount > 0 { refreshMap() }
     isFlushLocked = machine.locks.flush != nil
     // Any key may have changed.

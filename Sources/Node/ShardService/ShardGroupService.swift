@@ -62,6 +62,7 @@ package struct ShardGroupService: NodeService {
   var keyUses = KeyUses()
   var shortage = FollowerShortage()
   var mixedKeys = MixedKeys()
+  var namespaces: NamespaceKeeper = NamespaceKeeper()
 
   /// Actions that arose outside ``next(_:_:)``.
   var outbox = Queue<ServiceAction>()
@@ -115,6 +116,7 @@ package struct ShardGroupService: NodeService {
     transactions.beginTurn()
     backups.expire(now: now.monotonic)
     if hasCuts { expireCuts() }
+    if namespaces.needsReview { reviewNamespaces() }
     leadership?.traffic.advance(to: now.monotonic)
     redis.beginTurn(now)
     if !outgoingStreams.isEmpty { outgoingStreams.send(&redis, &answerBudget, now: now.monotonic) }
@@ -191,7 +193,7 @@ package struct ShardGroupService: NodeService {
     case .scriptSearch: scripts.answered(operation, outcome)
     case .transactions: transactions.answered(operation, outcome)
     case .departures: transactions.answeredDeparture(operation, outcome)
-    case .nobody, .backgroundRequests, .copyCheck, .reachability, .groupSearch, .http:
+    case .nobody, .backgroundRequests, .copyCheck, .reachability, .groupSearch, .http, .etcd:
       invariant(false, "an answer for \(owner) has reached the service")
     }
   }

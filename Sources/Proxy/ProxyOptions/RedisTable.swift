@@ -117,7 +117,7 @@ package enum RedisTable {
         "allow-admin", in: "access", .toggle, default: "false",
         help: "Allow commands that manage servers, such as CONFIG SET, to clients that are not "
           + "logged in as one of the users."),
-      AccessSettings.users,
+      AccessSettings.users(),
     ]
 
   private static let log =

@@ -10,6 +10,8 @@ package enum ValueKind: UInt8, Sendable, CaseIterable {
   case set = 3
   case sortedSet = 4
   case stream = 5
+  /// Only in backups: see ``Namespace``.
+  case namespace = 6
 
   /// The name that TYPE answers.
   package var name: String {

@@ -17,7 +17,7 @@ extension CollectionValue {
         ? "listpack" : "hashtable"
     case .hash: isConverted ? "hashtable" : hasDeadlines ? "listpackex" : "listpack"
     case .sortedSet: isConverted ? "skiplist" : "listpack"
-    case .string, .stream: "\(kind)"
+    case .string, .stream, .namespace: "\(kind)"
     }
   }
 

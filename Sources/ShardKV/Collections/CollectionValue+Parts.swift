@@ -81,6 +81,7 @@ extension CollectionValue {
   static func isFirstPart(_ value: UnsafeRawBufferPointer, _ kind: ValueKind) -> Bool {
     switch kind {
     case .string: return true
+    case .namespace: return Namespace.isFirstPart(value)
     case .stream:
       return number(ofLarge: value) != nil && count(value) == 0
         && value.count == headBytes + StreamState.byteCount
@@ -146,7 +147,7 @@ extension CollectionValue {
           set(
             UnsafeRawBufferPointer(rebasing: name.dropFirst(Score.byteCount)),
             to: Score.value(name))
-        case .string, .stream: break
+        case .string, .stream, .namespace: break
         }
       }
     }

@@ -15,7 +15,7 @@ extension RDBValue {
 
   init(_ collection: CollectionValue) {
     switch collection.kind {
-    case .hash, .string:
+    case .hash, .string, .namespace:
       var fields: [Field] = []
       collection.unexpired.forEach { name, value in
         fields.append(Field(Array(name), Array(value), deadline: collection.deadline(of: name)))

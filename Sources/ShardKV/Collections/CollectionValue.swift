@@ -40,7 +40,7 @@ struct CollectionValue: Sendable {
 
   private static func home(of kind: ValueKind) -> ElementOrder {
     switch kind {
-    case .string, .hash: .fields
+    case .string, .hash, .namespace: .fields
     case .stream: .entries
     case .set: .members
     case .sortedSet: .scores

@@ -91,6 +91,21 @@ struct RunStore: Sendable {
     put(mark, run)
   }
 
+  /// Gives up the runs of all collections, but not the rows of namespaces.
+  mutating func discardCollections() {
+    var cursor: [UInt8]? = Self.key(1)
+    while let after = cursor.take() {
+      var number: UInt64 = .max
+      map.forEach(after: after) { element in
+        number = keyWord(element.key, at: 0)
+        return false
+      }
+      guard number >> 56 != Namespace.mark else { return }
+      discard(number)
+      cursor = Self.key(number + 1)
+    }
+  }
+
   /// The number of a collection whose runs are not all removed yet.
   private var waste: UInt64? {
     var found: UInt64?

@@ -46,6 +46,7 @@ package enum Output: Hashable, Sendable {
   case committed(TransactOutcome, unlocked: [[UInt8]])
   /// The result of another ``LockStep``.
   case resolved(unlocked: [[UInt8]])
+  indirect case namespace(NamespaceOutput)
   /// The result of every other command.
   case done
   /// This program does not know the command; nothing was changed.

@@ -1,4 +1,5 @@
 import Basics
+import EtcdMessages
 import RESP
 import RedisCommands
 import Sessions
@@ -72,6 +73,8 @@ extension ShardGroupMachine {
     case parts(CommandParts.Step)
     /// A step of a transaction over several groups.
     case locks(LockStep)
+    /// Operations of etcd's API. Afterwards a history of more than so many bytes is compacted.
+    case namespace(NamespaceRequest, historyMax: Int)
   }
 
   enum Tag: UInt8 {
@@ -115,6 +118,7 @@ extension ShardGroupMachine {
     case commitUnlocked = 38
     case followDated = 39
     case suspendExpiry = 40
+    case namespace = 41
 
     /// The feature level that a program needs to read the command, unless the entry names it.
     var level: FeatureLevel {
@@ -137,6 +141,7 @@ extension ShardGroupMachine {
       case .commitUnlocked: .optimisticCommits
       case .followDated: .datedEviction
       case .suspendExpiry: .suspendedExpiry
+      case .namespace: .namespaces
       default: .zero
       }
     }
@@ -163,7 +168,7 @@ extension ShardGroupMachine {
     switch command {
     case .commands(_, spansShards: true), .multiExec(_, spansShards: true), .nativeTransaction,
       .raiseRevisions, .scripted, .forgetScripts, .notify, .flushDatabase, .swapDatabases,
-      .deleteLibrary, .locks, .writes, .suspendExpiry:
+      .deleteLibrary, .locks, .writes, .suspendExpiry, .namespace:
       writer.leveledVersion(rules)
     case .write where rules.allowsLargeValues: writer.leveledVersion(rules)
     default: writer.u8(version)
@@ -219,7 +224,7 @@ extension ShardGroupMachine {
     case .parts(let step): writer.step(step)
     case .locks(let step): writer.lockStep(step)
     case .raiseRevisions, .scripted, .forgetScripts, .flushDatabase, .deleteLibrary, .swapDatabases,
-      .notify, .suspendExpiry:
+      .notify, .suspendExpiry, .namespace:
       encodeLeveled(command, into: &writer)
     }
     return writer.bytes
@@ -253,6 +258,10 @@ extension ShardGroupMachine {
     case .notify(let letters):
       writer.u8(Tag.notify.rawValue)
       writer.text(letters)
+    case .namespace(let request, let historyMax):
+      writer.u8(Tag.namespace.rawValue)
+      request.write(into: &writer)
+      writer.varint(historyMax)
     default: invariant(false, "\(command) is older")
     }
   }
@@ -324,6 +333,9 @@ extension ShardGroupMachine {
     case .part, .firstPart, .finishParts, .dropParts: command = .parts(try reader.step(tag))
     case .lock, .lockAtTime, .lockShards, .commit, .commitUnlocked, .resolve, .forget:
       command = .locks(try reader.lockStep(tag, level))
+    case .namespace:
+      command = .namespace(
+        try NamespaceRequest(from: &reader), historyMax: try reader.count("size"))
     }
     try reader.finish("command")
     return command

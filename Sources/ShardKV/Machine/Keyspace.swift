@@ -299,6 +299,9 @@ struct Keyspace: Sendable {
     }
   }
 
+  /// Call this after a row of a namespace was stored.
+  mutating func noteNamespace() { level = max(level, .namespaces) }
+
   /// Call this after a hash has got this value.
   mutating func noteFields(of key: @autoclosure () -> [UInt8], in value: UnsafeRawBufferPointer) {
     let first: UInt64 = CollectionValue.firstDeadline(ofHash: value)

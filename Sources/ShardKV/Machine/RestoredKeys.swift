@@ -1,4 +1,5 @@
 import Basics
+import EtcdMessages
 import Sessions
 import ShardMap
 
@@ -81,7 +82,9 @@ package struct RestoredKeys: Equatable, Sendable {
         || entry.withUnsafeBytes {
           CollectionValue.isFirstPart(UnsafeRawBufferPointer(rebasing: $0[value]), kind)
         }
-      guard isUsable else { throw .malformed(field: "value", offset: value.lowerBound) }
+      let isNamed: Bool =
+        kind != .namespace || level.allowsNamespaces && NamespaceName(key: entry[key]) != nil
+      guard isUsable, isNamed else { throw .malformed(field: "value", offset: value.lowerBound) }
       items.append(
         Item(
           key: key, value: value, version: version, deadline: deadline, kind: kind, before: before))
@@ -137,6 +140,7 @@ extension RestoredKeys {
       if kind == .hash, before != nil, CollectionValue.hasDeadlines(part: value) {
         level = .newerRedis
       }
+      if kind == .namespace { level = .namespaces }
       if before == nil { count += 1 } else { hasMore = true }
     }
 

@@ -269,7 +269,7 @@ extension ShardGroupMachine {
   mutating func flush(shards indexes: [Int]) {
     if listsEvents { events.append(KeyEvent(.flushed, "flush", [])) }
     for index in indexes {
-      discarded += shards[index].keys.removeAll()
+      discarded += shards[index].keys.removeKeys()
       noteDeadline(index)
     }
   }

@@ -81,7 +81,7 @@ extension ShardGroupMachine {
     for shard in range {
       let count = keyCount(database, shards[shard].keys.map)
       guard count < shards[shard].keys.map.count else {
-        if count > 0 { discarded += shards[shard].keys.removeAll() }
+        if count > 0 { discarded += shards[shard].keys.removeKeys() }
         noteDeadline(shard)
         continue
       }

@@ -1,3 +1,4 @@
+import EtcdMessages
 import RedisCommands
 import Sessions
 import ShardMap
@@ -9,7 +10,8 @@ extension ShardGroupMachine {
   package func restoreTicket(for shard: ShardID, nonce: UInt64) -> RestoreTicket? {
     guard let session = issueSession(shard: shard, nonce: nonce) else { return nil }
     let keys = shards[shard.index].keys
-    return RestoreTicket(session: session, changes: keys.changes, keys: keys.map.count)
+    let count: Int = keys.map.count + Namespace.names(in: keys.runs).count
+    return RestoreTicket(session: session, changes: keys.changes, keys: count)
   }
 
   mutating func restore(_ keys: RestoredKeys) -> RestoreAnswer {
@@ -23,6 +25,13 @@ extension ShardGroupMachine {
     let now: UInt64 = expiryTime(in: shard.index, at: clock)
     keys.entry.withUnsafeBytes { bytes in
       for item in keys.items {
+        if item.kind == .namespace, let name = NamespaceName(key: bytes[item.key]) {
+          let isStored: Bool = shards[shard.index].keys.restore(
+            namespace: name, part: UnsafeRawBufferPointer(rebasing: bytes[item.value]),
+            before: item.before, replacing: keys.last, bugs: bugs)
+          if isStored { counts.stored += 1 }
+          continue
+        }
         if let before = item.before {
           shards[shard.index].keys.restore(
             more: UnsafeRawBufferPointer(rebasing: bytes[item.value]),

@@ -156,6 +156,7 @@ package struct ShardGroupMachine: Sendable {
     case .evict(let keys): evict(keys)
     case .parts(let step): return apply(step, stamp: stamp)
     case .locks(let step): return apply(step)
+    case .namespace(let request, let historyMax): return apply(request, historyMax: historyMax)
     }
     return .done
   }

@@ -1,10 +1,12 @@
 import Basics
+import EtcdMessages
 import ShardMap
 
 /// The keys of a shard in the state after one entry of the log, even if they change later. Creating
 /// this takes O(1); whatever changes while it exists is in memory twice.
 package struct HeldShard: Sendable {
-  private let map: ByteMap
+  /// Unlike the map of the shard, it has a key for each namespace.
+  private var map: ByteMap
   let runs: RunStore
   /// The change number of the shard.
   package internal(set) var changes: UInt64
@@ -19,6 +21,12 @@ package struct HeldShard: Sendable {
     changes = keys.changes
     level = keys.level
     self.clock = clock
+    for name in Namespace.names(in: runs) {
+      let namespace: Namespace = Namespace(name, in: runs, changes: changes)
+      let marks: EntryMarks = EntryMarks(
+        version: 1, modified: namespace.lastChange, kind: .namespace)
+      map.put(name.key, namespace.firstPart, ByteMap.Update(marks))
+    }
   }
 
   /// Visits the keys in the order of their bytes until `body` returns `false`; with a `cursor` only
@@ -33,6 +41,10 @@ package struct HeldShard: Sendable {
   package func value(
     of element: ByteMap.Element, from first: Int
   ) -> (value: [UInt8], next: Int?) {
+    if element.marks.kind == .namespace, let name = NamespaceName(key: element.key) {
+      return Namespace(name, in: runs, changes: changes).part(
+        from: first, bytesMax: Self.partBytesMax)
+    }
     guard element.marks.kind != .string, CollectionValue.number(ofLarge: element.value) != nil
     else { return (Array(element.value), nil) }
     return CollectionValue(element.value, element.marks.kind, runs)

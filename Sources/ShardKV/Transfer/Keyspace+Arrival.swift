@@ -22,7 +22,7 @@ extension Keyspace {
     else { return false }
     raiseChanges(to: marks.modified)
     if key.isRun {
-      lend(runs.append(key.bytes, part, ByteMap.Update(first)), key)
+      noteRun(runs.append(key.bytes, part, ByteMap.Update(first)), key)
     } else {
       note(map.append(key.bytes, part, ByteMap.Update(first)), of: key.bytes)
     }
@@ -32,11 +32,12 @@ extension Keyspace {
   /// Sets a run of a collection with all its marks.
   mutating func restoreRun(_ key: [UInt8], _ value: [UInt8], _ marks: EntryMarks) {
     raiseChanges(to: marks.modified)
-    lend(runs.put(key, value, ByteMap.Update(marks)), EntryKey(key, isRun: true))
+    noteRun(runs.put(key, value, ByteMap.Update(marks)), EntryKey(key, isRun: true))
     if RunStore.isWaste(key) { hasWaste = true }
   }
 
-  private mutating func lend(_ changed: ByteMap.Changed, _ key: EntryKey) {
+  private mutating func noteRun(_ changed: ByteMap.Changed, _ key: EntryKey) {
+    if key.bytes.first == Namespace.mark { noteNamespace() }
     lending?.note(
       key.bytes, changed.marks.modified, after: changed.oldModified, isRemoval: false,
       isRun: key.isRun)

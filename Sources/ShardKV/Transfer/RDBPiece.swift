@@ -69,13 +69,15 @@ package struct RDBPiece {
   // Each of the following functions returns where the next piece continues; `nil`: all is written.
 
   private mutating func begin(_ element: ByteMap.Element, _ shard: HeldShard) -> Place? {
-    if element.key.elementsEqual(DatabaseNames.liveCopy) { return nil }
+    if element.marks.kind == .namespace || element.key.elementsEqual(DatabaseNames.liveCopy) {
+      return nil
+    }
     let (number, name): (Int, [UInt8]) = DatabaseNames.split(Array(element.key))
     if number != database { output.select(number) }
     (database, keys) = (number, keys + 1)
     let kind: RDBOutput.Kind =
       switch element.marks.kind {
-      case .string: .string
+      case .string, .namespace: .string
       case .hash: .hash
       case .list: .list
       case .set: .set

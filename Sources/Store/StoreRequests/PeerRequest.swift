@@ -1,5 +1,6 @@
 import Access
 import Basics
+import EtcdMessages
 
 /// The content of a request `redis` of the wire protocol, which nodes send to each other and
 /// `shardkv-cli` to nodes. Its bytes begin with the dialect and the kind of work.
@@ -11,6 +12,7 @@ package enum PeerRequest: Sendable {
   case withdrawal(Withdrawal)
   case changes(ChangesRequest)
   case cut(CutRequest)
+  case namespace(NamespaceRequest)
 
   /// The first byte of every request.
   static let dialect: UInt8 = 1
@@ -23,6 +25,7 @@ package enum PeerRequest: Sendable {
     case answerPart = 11
     /// Programs below level 6 answer that they cannot read these.
     case prepareWithTerms = 12, withdrawal, atomicRun, observe, changes, prepareFlush, cut
+    case namespace = 19
   }
 
   /// Throws if the kind is unknown, or its fields are invalid.
@@ -38,6 +41,7 @@ package enum PeerRequest: Sendable {
     case .withdrawal: self = .withdrawal(try Withdrawal(encoded: bytes))
     case .changes: self = .changes(try ChangesRequest(encoded: bytes))
     case .cut: self = .cut(try CutRequest(encoded: bytes))
+    case .namespace: self = .namespace(try NamespaceRequest(encoded: bytes))
     }
   }
 
@@ -50,6 +54,7 @@ package enum PeerRequest: Sendable {
     case .withdrawal(let withdrawal): withdrawal.encoded()
     case .changes(let request): request.encoded()
     case .cut(let request): request.encoded()
+    case .namespace(let request): request.encoded()
     }
   }
 
@@ -58,6 +63,7 @@ package enum PeerRequest: Sendable {
     switch self {
     case .store(let request): request.right
     case .cut: .read
+    case .namespace(let request): request.isWrite ? .write : .read
     case .transaction, .message, .answerPart, .withdrawal, .changes: .administer
     }
   }

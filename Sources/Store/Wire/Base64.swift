@@ -5,7 +5,7 @@ package enum Base64 {
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
   private static let padding = UInt8(ascii: "=")
 
-  static func append(_ content: [UInt8], to out: inout [UInt8]) {
+  package static func append(_ content: [UInt8], to out: inout [UInt8]) {
     let digits = UnsafeBufferPointer(start: alphabet.utf8Start, count: alphabet.utf8CodeUnitCount)
     out.append(addingCapacity: (content.count + 2) / 3 * 4) { out in
       var offset = 0

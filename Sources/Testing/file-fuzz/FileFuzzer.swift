@@ -1,7 +1,7 @@
 import Fuzzing
 
 /// The inputs of `file-fuzz`: of eight, one is a data folder, one is what a Redis master sends to a
-/// live copy, and the others are states.
+/// live copy, one is a request of etcd's API, and the others are states.
 struct FileFuzzer: InputPlayer {
   static var program: StaticString { "file-fuzz" }
   static var summary: String {
@@ -12,17 +12,20 @@ struct FileFuzzer: InputPlayer {
   private var folders: FolderFuzzer
   private var states: StateFuzzer
   private var streams: SyncFuzzer
+  private var messages: EtcdFuzzer
 
   init(seed: UInt64) {
     self.seed = seed
     folders = FolderFuzzer(seed: seed)
     states = StateFuzzer(seed: seed)
     streams = SyncFuzzer(seed: seed)
+    messages = EtcdFuzzer(seed: seed)
   }
 
   mutating func play(_ number: Int) throws(Finding) {
     switch number % 8 {
     case 0: try folders.play(number)
+    case 2: try messages.play(number)
     case 4: try streams.play(number)
     default: try states.play(number)
     }
@@ -31,11 +34,14 @@ struct FileFuzzer: InputPlayer {
   func text(of number: Int) -> String {
     switch number % 8 {
     case 0: folders.text(of: number)
+    case 2: messages.text(of: number)
     case 4: streams.text(of: number)
     default: states.text(of: number)
     }
   }
 
-  var ends: [(name: String, count: Int)] { folders.ends + states.ends + streams.ends }
+  var ends: [(name: String, count: Int)] {
+    folders.ends + states.ends + streams.ends + messages.ends
+  }
   var remarks: [String] { folders.remarks + states.remarks }
 }

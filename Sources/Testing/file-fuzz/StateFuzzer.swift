@@ -239,6 +239,11 @@ struct StateFuzzer: InputPlayer {
 
   /// Checks that a state can be restored from its own snapshot.
   private func goOn(_ machine: ShardGroupMachine) throws(Finding) {
+    var machine: ShardGroupMachine = machine
+    if !machine.namespaces.isEmpty {
+      let entry: [UInt8] = EtcdFuzzer.entry(seed: UInt64(machine.snapshotBytes))
+      _ = machine.apply(index: 3_000_000, stamp: machine.clock, payload: entry)
+    }
     let again = Self.restored(StateSamples.sections(machine), like: machine)
     try same(machine.stateHash(), again?.stateHash())
   }

@@ -132,6 +132,7 @@ struct StateSamples {
     let transaction = Transaction(conditions: watched, commands: commands.prefix(2))
     apply(ShardGroupMachine.encode(.multiExec(transaction)), to: 0)
     apply(Self.restored, to: 0)
+    for seed in 1...6 { apply(EtcdFuzzer.entry(seed: UInt64(seed)), to: 0) }
     // What a script writes, and what else clients can set for a group.
     var stage = ScriptStage(
       groups[0], time: 5_000, refusesGrowth: false, random: SeededGenerator(seed: 1))

@@ -8,9 +8,12 @@ package enum AccessSettings {
     "allow", in: "access", .ranges, example: "10.0.0.0/8", isReloadable: true,
     help: "Client addresses that may connect. If not set, all.")
 
-  package static let users = Setting(
-    "users", in: "access", .tables(SettingTables(user)), isReloadable: true,
-    help: "Users who can log in, besides those with the one password that gives all rights.")
+  /// - Parameter more: further settings of each user.
+  package static func users(with more: [Setting] = []) -> Setting {
+    Setting(
+      "users", in: "access", .tables(SettingTables(user + more)), isReloadable: true,
+      help: "Users who can log in, besides those with the one password that gives all rights.")
+  }
 
   package static let auditLog = Setting(
     "audit-log", in: "log", .path, value: "FILE", example: "/var/log/shardkv/audit.log",

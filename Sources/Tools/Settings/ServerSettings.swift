@@ -139,7 +139,11 @@ package enum ServerSettings {
       help:
         "Connections from one address to each port at the same time. If not set, any number. Nodes "
         + "that this one knows are not counted."),
-    AccessSettings.users,
+    AccessSettings.users(with: [
+      Setting(
+        "namespace", in: "users", .text, value: "NAME", default: "default",
+        help: "The keys, revisions and leases that the user has in etcd's API.")
+    ]),
     Setting(
       "node-password-file", in: "access", .secretFile, example: "/etc/shardkv/node-password",
       help:
@@ -214,6 +218,12 @@ package enum ServerSettings {
     Setting(
       "http-hosts", in: "http", key: "hosts", .text, value: "NAME,…", example: "db1.example.org",
       help: "More host names for this node in browsers, besides its own addresses."),
+    Setting(
+      "etcd-history-max", in: "http", .bytes(1 << 10...1 << 40), value: "N", default: "268435456",
+      isReloadable: true,
+      help:
+        "In etcd's API: compact the older half of a namespace's history when it takes this much "
+        + "memory, or an eighth of the node's limit."),
   ]
 
   private static let level = Setting(

@@ -86,9 +86,7 @@ struct CopyTarget {
     var open: [ShardID] = shards
     while !open.isEmpty {
       let results: [StoreResult] = try results(
-        of: open.map {
-          (.keyspace(KeyspaceQuestion(topic: topic, shards: $0.index..<$0.index + 1)), at: $0)
-        })
+        of: open.map { (Self.request(topic, of: $0), at: $0) })
       open = zip(open, results).filter { $1 != .ok && $1 != .count(0) }.map(\.0)
       if results.contains(.elsewhere) { try pause(milliseconds: 20) }
     }
@@ -161,10 +159,21 @@ struct CopyTarget {
     try apply(.functions([.deleteLibrary(nil)]))
   }
 
-  /// The number of keys, without the record.
+  /// The number of keys, without the record and the namespaces.
   func keyCount() throws(Failure) -> Int {
-    try app.restoreTickets(configuration.layout).reduce(0) { $0 + $1.keys }
-      - (try readRecord() == nil ? 0 : 1)
+    var count: Int = try readRecord() == nil ? 0 : -1
+    for result in try results(of: shards.map { (Self.request(.count, of: $0), at: $0) }) {
+      guard case .count(let keys) = result else {
+        try pause(milliseconds: 20)
+        return try keyCount()
+      }
+      count += keys
+    }
+    return count
+  }
+
+  private static func request(_ topic: KeyspaceQuestion.Topic, of shard: ShardID) -> StoreRequest {
+    .keyspace(KeyspaceQuestion(topic: topic, shards: shard.index..<shard.index + 1))
   }
 
   func apply(_ change: ChangeTranslation.Sweep) throws(Failure) {

@@ -12,6 +12,9 @@ QUICK = {
   "reads-unchecked": 8, "guesses-trusted": 8, "pipelines-reordered": 8,
   "commits-unchecked": 8, "flushes-unlocked": 8, "cuts-unpaused": 8, "cuts-without-decisions": 8,
   "reads-replaced-entries": 60, "replays-uncommitted": 60, "stored-memberships-forgotten": 60,
+  "slow-watchers-skip": 12, "progress-overtakes": 12, "compaction-unnoticed": 12,
+  "expiry-ignores-renewals": 20, "arrived-leases-untimed": 12, "namespace-revisions-repeat": 8,
+  "restored-revisions-repeat": 8,
 }
 
 

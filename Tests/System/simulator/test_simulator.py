@@ -14,8 +14,8 @@ HISTORY = Command("awk", "-f", pathlib.Path(__file__).with_name("make-history.aw
 @pytest.mark.slow
 @pytest.mark.parametrize("options, seeds", [
   ("--first 21", (40, 1000)), ("--seconds 20 --focus transactions", (60, 2000)),
-  ("--seconds 20 --focus fields", (30, 1000)),
-], ids=["everything", "transactions", "fields"])
+  ("--seconds 20 --focus fields", (30, 1000)), ("--seconds 20 --focus namespaces", (30, 3000)),
+], ids=["everything", "transactions", "fields", "namespaces"])
 def test_random_clusters(size, options, seeds):
   sim.expect(0, "failures=0", "run", "--seeds", size(*seeds), *options.split())
 

@@ -69,6 +69,7 @@ struct ShardTraffic: Sendable {
       case .delete: countWrite(key, bytes: 0)
       }
     case .peer(.store(let request), _, _): countWrites(request)
+    case .peer(.namespace(let request), _, let bytes): countWrite(request.name.key, bytes: bytes)
     default: break
     }
   }

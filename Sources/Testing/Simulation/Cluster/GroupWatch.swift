@@ -1,10 +1,11 @@
 import Basics
 import Checksums
+import EtcdMessages
 import Raft
+import Sessions
 import ShardKV
 import ShardKVServer
 import ShardMap
-import Sessions
 import Wire
 
 /// A host with one of its successive data folders. The promises of a replica bind it as long as it
@@ -82,6 +83,8 @@ package final class GroupWatch {
   package var didCampaign: ((Int) -> Void)?
   /// Called when the group has locked keys for a transaction that it coordinates.
   package var didLock: (() -> Void)?
+  /// Called when an entry for a namespace is first applied.
+  var didChangeNamespace: ((NamespaceRequest, [NamespaceResult]) -> Void)?
   package private(set) var leaderChanges = 0
   package private(set) var commandCount = 0
   @exclusivity(unchecked) package private(set) var configuration = ConfigNumber.zero
@@ -343,6 +346,9 @@ package final class GroupWatch {
     if case .locks(.lockShards(let owner, _)) = command, owner.id.coordinator == group {
       didLock?()
     }
+    if case .namespace(let request, _) = command, case .redis(let bytes)? = applied.replies.first {
+      didChangeNamespace?(request, (try? NamespaceResult.decoded(bytes)) ?? [])
+    }
     if case .evict(let keys) = command { evictedKeys += keys.count }
     if case .stage = command { copies.begun += 1 }
     if case .unstage = command { copies.givenUp += 1 }
@@ -350,7 +356,7 @@ package final class GroupWatch {
     case .write, .writes, .commands, .multiExec, .nativeTransaction, .flush, .restore,
       .raiseRevisions, .scripted, .suspendExpiry,
       .forgetScripts, .notify, .flushDatabase, .swapDatabases, .deleteLibrary, .follow, .evict,
-      .parts, .locks:
+      .parts, .locks, .namespace:
       break
     case .adopt, .installChunk, .deleteShard, .confirmDeleted, .lend, .endLending, .stage, .unstage,
       .adoptKeeping, .startEmpty, .reroute:

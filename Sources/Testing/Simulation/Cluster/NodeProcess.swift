@@ -86,6 +86,11 @@ package final class NodeProcess: SimulatedNode {
     return !locks.isEmpty || !locks.decisions.isEmpty
   }
 
+  /// The shard as a backup would get it; `nil`: it is not served here.
+  func hold(_ shard: ShardID) -> HeldShard? {
+    (node.service as? ShardGroupService)?.machine.hold(shard)
+  }
+
   package func flipBit(_ bit: Int, ofValueOf key: [UInt8]) -> Bool {
     node.flipBit(bit, ofValueOf: key)
   }

@@ -3,7 +3,7 @@ import Basics
 extension SwarmOptions {
   /// What only some seeds use, unless it is asked for.
   package enum Focus: String, CaseIterable, Sendable {
-    case parts, transactions, memory, fields
+    case parts, transactions, memory, fields, namespaces
     case storedLog = "stored-log"
 
     /// The focus with which to search for a planted bug; `nil`: it needs none.
@@ -12,6 +12,8 @@ extension SwarmOptions {
         self = .transactions
       } else if PlantedBugs.inStoredLog.contains(bug) {
         self = .storedLog
+      } else if PlantedBugs.inNamespaces.contains(bug) {
+        self = .namespaces
       } else if bug == .snapshotWithoutParts {
         self = .parts
       } else {
@@ -32,6 +34,13 @@ extension SwarmOptions {
   mutating func focusOnFields() {
     (fieldClients, clockLeapPause, clockStepPause, clockStep) = (3, 0, 0, min(clockStep, 50))
     upgradePause = 0
+  }
+
+  /// Adds the clients of etcd's API, which needs the newest feature level. With the longer history,
+  /// watchers that are behind can catch up.
+  mutating func focusOnNamespaces() {
+    (historyBytes, upgradePause) = (seed % 4 == 0 ? 32 << 10 : 1 << 10, 0)
+    if controlPause == 0 { controlPause = 1_500 }
   }
 
   /// Spreads the keys over several groups, and spends the time of a run on transactions.

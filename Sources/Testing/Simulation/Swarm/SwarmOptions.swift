@@ -177,6 +177,8 @@ package struct SwarmOptions: Sendable {
   package var servesRedis = false
   /// The number of clients of the kind ``SwarmFieldClient``.
   package var fieldClients: Int = 0
+  /// The most bytes of a namespace's history; 0: no namespace is used.
+  package var historyBytes: Int = 0
 
   package init(seed: UInt64, seconds: Int = 60, bugs: PlantedBugs = [], focus: Focus? = nil) {
     self.seed = seed
@@ -212,6 +214,7 @@ package struct SwarmOptions: Sendable {
     memoryPause = Self.drawMemoryPause(seed: seed, isCertain: focus == .memory)
     if focus == .storedLog { focusOnStoredLog() }
     if focus == .fields { focusOnFields() }
+    if focus == .namespaces { focusOnNamespaces() }
     slowsFollower = Self.drawSlowFollower(seed: seed) && hasSlowSnapshots && !putsBackCopies
   }
 

@@ -1,5 +1,6 @@
 import Basics
 import Clerk
+import EtcdMessages
 import Raft
 import ShardMap
 
@@ -28,6 +29,9 @@ extension SwarmRun {
     // The terms may have increased since the copies were made.
     if generator.chance(0.3), let leader = cluster.leader(of: group) { restart([leader]) }
     var written = write("after", to: keys.prefix(generator.next(in: 1...6)))
+    let tokens: [(NamespaceName, Int64)] = (shards ?? []).prefix(2).compactMap(spareNamespace).map {
+      ($0, takeToken(in: $0))
+    }
     if generator.chance(0.5) { written += moveShards(of: group, &generator) }
     simulator.run(until: simulator.now + 500_000_000)
 
@@ -59,6 +63,10 @@ extension SwarmRun {
 
     writeAgain(to: keys[keys.count - 1])
     check(written, of: group, toldBefore: told)
+    // A majority that cannot tell serves clients before it hears of the loss.
+    for (name, token) in tokens where isNoticed || 2 * chosen.count < replicas.count {
+      takeToken(in: name, above: token, after: "a recovery")
+    }
     wait("rest after copies were restored", nil, patience: 2 * Self.recoveryTime) { [self] in
       cluster.disagreement(among: cluster.plan.groups.dropFirst().map(\.id)) == nil
     }

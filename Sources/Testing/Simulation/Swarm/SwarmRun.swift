@@ -27,6 +27,7 @@ package final class SwarmRun {
   let transactions = SwarmTransactor.Notes()
   private(set) var transactors: [SwarmTransactor] = []
   private var fieldClients: [SwarmFieldClient] = []
+  private(set) var namespace: SwarmNamespace?
   private let desk = SwarmOperator.Desk()
   private var operators: [SwarmOperator] = []
   private var rival: SwarmRival?
@@ -83,6 +84,9 @@ package final class SwarmRun {
     for _ in 0..<options.fieldClients {
       fieldClients.append(SwarmFieldClient(cluster, options, generator: generator.fork()))
     }
+    if options.historyBytes > 0 {
+      namespace = SwarmNamespace(cluster, options, generator: generator.fork())
+    }
     if options.transactors > 0, !options.freezesCoordinators {
       backups = SwarmBackups(cluster, options, notes: transactions, generator: generator.fork())
     }
@@ -136,7 +140,7 @@ package final class SwarmRun {
     settings.redis.routing = .proxy
     // Otherwise few reads would meet faults while they have locks.
     settings.optimisticReadsMax = options.freezesCoordinators ? 0 : Int(options.seed % 4)
-    settings.bugs = options.bugs
+    (settings.bugs, settings.historyBytesMax) = (options.bugs, options.historyBytes)
     return settings
   }
 
@@ -155,6 +159,7 @@ package final class SwarmRun {
       rival?.begin()
       upgrader?.begin()
       backups?.begin()
+      namespace?.begin()
     }
     let end = UInt64(options.seconds) * 1_000_000_000
     simulator.run(until: end * 3 / 4)
@@ -191,6 +196,7 @@ package final class SwarmRun {
     converge("a healthy cluster", nil)
     if simulator.failure == nil { workEverywhere("a healthy cluster") }
     if simulator.failure == nil { checkTransactions() }
+    checkNamespace()
     if simulator.failure == nil, options.changesMembers { finishChanges() }
     if simulator.failure == nil, options.losesGroup { loseGroup() }
     if simulator.failure == nil, options.servesRedis { useRedisPorts() }
@@ -250,6 +256,7 @@ package final class SwarmRun {
   /// read, and that the cluster becomes quiet.
   private func converge(_ place: String, _ core: [Bool]?) {
     for user in users { user.isStopping = true }
+    namespace?.stop()
     wait("operations that were under way when all was well with \(place)", core) { [self] in
       !users.contains(where: \.isBusy)
     }
@@ -352,6 +359,7 @@ package final class SwarmRun {
     var totals = counters
     let parts = [nemesis.counters, simulator.network.counters, simulator.counters]
     for part in parts + users.map(\.counters) { totals.add(part) }
+    if let namespace { totals.add(namespace.counters) }
     totals[.events] = simulator.eventCount
     totals[.turns] = simulator.turnCount
     totals[.configurations] = Int(clamping: cluster.configuration.rawValue)

@@ -42,6 +42,8 @@ package enum SwarmCount: Int, CaseIterable, Sendable {
   case workersLeft, emptyNodesAsked, groupsRetired
   /// Fields of hashes that were found to have expired in time.
   case expiredFields
+  /// In namespaces: checked events, watchers that lost their history, leases that ended in time.
+  case watchedEvents, compactedWatchers, expiredLeases, restoredNamespaces
   /// Data folders whose ids became known to their groups.
   case boundFolders
   case learnersAdded, learnersPromoted, jointMemberships, replicasRemoved, leadersRemoved

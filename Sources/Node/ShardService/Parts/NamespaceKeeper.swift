@@ -1,0 +1,172 @@
+import Basics
+import EtcdMessages
+import Ports
+import ShardKV
+import ShardMap
+
+/// What a replica does for namespaces besides applying their entries. As the leader it answers
+/// reads, holds those that wait for events, ends leases, and removes compacted history. Times are
+/// monotonic nanoseconds.
+struct NamespaceKeeper: Sendable {
+  struct HeldRead: Sendable {
+    let requester: Requester
+    let request: NamespaceRequest
+    /// The revision that it waits for.
+    let start: Int64
+    let until: UInt64
+  }
+
+  /// What a leader knows about itself.
+  struct Facts {
+    let replica: ReplicaID
+    let applied: UInt64
+    let now: UInt64
+  }
+
+  /// Shorter than the time after which a node considers an answer lost.
+  private static let holdTime: UInt64 = 500 * nanosecondsPerMillisecond
+
+  private var leases: LeaseTimers = LeaseTimers()
+  /// The oldest first.
+  private var held: [HeldRead] = []
+  /// The namespaces with compacted history that is not removed yet.
+  private var untrimmed: Set<NamespaceName> = []
+  /// Whether a snapshot, a move or a restore may have changed namespaces: call ``review(_:now:)``.
+  var needsReview: Bool = true
+  /// When the leader has something to do.
+  private(set) var deadline: UInt64 = .max
+
+  var leaseCount: Int { leases.count }
+
+  private mutating func noteDeadline() {
+    deadline = untrimmed.isEmpty ? min(leases.deadline, held.first?.until ?? .max) : 1
+  }
+
+  // Facts.
+
+  mutating func beginLeading(now: UInt64) {
+    leases.beginLeading(now: now)
+    noteDeadline()
+  }
+
+  /// - Returns: the readers that must ask the next leader.
+  mutating func endLeading() -> [Requester] {
+    leases.endLeading()
+    defer { held = [] }
+    return held.map(\.requester)
+  }
+
+  mutating func review(_ machine: ShardGroupMachine, now: UInt64) {
+    let namespaces: [Namespace] = machine.namespaces.compactMap(machine.namespace)
+    leases.note(namespaces, now: now)
+    untrimmed = Set(namespaces.filter(\.hasCompactedRows).map(\.name))
+    needsReview = false
+    noteDeadline()
+  }
+
+  /// Takes the result of an entry, and returns the reads that can be answered now.
+  mutating func applied(_ output: NamespaceOutput, to namespace: Namespace, now: UInt64)
+    -> [HeldRead]
+  {
+    leases.note(output, in: namespace, now: now)
+    if namespace.hasCompactedRows {
+      untrimmed.insert(output.name)
+    } else {
+      untrimmed.remove(output.name)
+    }
+    return takeHeld { $0.request.name == output.name && $0.start <= namespace.revision }
+  }
+
+  // Reads.
+
+  /// Keeps a read that waits for a revision after the present one.
+  /// - Returns: `false` if it must be answered now.
+  mutating func hold(
+    _ request: NamespaceRequest, of requester: Requester, _ namespace: Namespace, countMax: Int,
+    now: UInt64
+  ) -> Bool {
+    guard request.operations.count == 1, case .changes(let history) = request.operations[0],
+      history.waits, history.start == namespace.revision &+ 1, held.count < countMax
+    else { return false }
+    var requester: Requester = requester
+    // Its time says nothing about the speed of the node, so it has no place in the metrics.
+    requester.operation = -1
+    held.append(
+      HeldRead(
+        requester: requester, request: request, start: history.start, until: now + Self.holdTime))
+    noteDeadline()
+    return true
+  }
+
+  /// The reads that have waited for long enough.
+  mutating func takeDue(now: UInt64) -> [HeldRead] { takeHeld { $0.until <= now } }
+
+  private mutating func takeHeld(where isDone: (HeldRead) -> Bool) -> [HeldRead] {
+    let done: [HeldRead] = held.filter(isDone)
+    if !done.isEmpty { held.removeAll(where: isDone) }
+    noteDeadline()
+    return done
+  }
+
+  func results(
+    of request: NamespaceRequest, in namespace: Namespace, _ machine: ShardGroupMachine,
+    _ facts: Facts
+  ) -> [NamespaceResult] {
+    NamespaceResult.all(of: request) { operation in
+      namespace.read(operation) { () throws(EtcdError) in
+        switch operation {
+        case .timeToLive(let id, let withKeys):
+          try timeToLive(of: id, withKeys: withKeys, namespace, now: facts.now).protobuf
+        case .members: Self.members(machine.configuration.record(of: machine.group)).protobuf
+        default: Self.status(of: namespace, facts).protobuf
+        }
+      }
+    }
+  }
+
+  private func timeToLive(of id: Int64, withKeys: Bool, _ namespace: Namespace, now: UInt64)
+    throws(EtcdError) -> LeaseResponse
+  {
+    var response: LeaseResponse = LeaseResponse()
+    (response.id, response.timeToLive) = (id, -1)
+    guard let lease = namespace.lease(id) else { return response }
+    response.timeToLive = leases.secondsLeft(of: lease, in: namespace.name, now: now)
+    (response.granted, response.keys) = (lease.seconds, withKeys ? namespace.keys(ofLease: id) : [])
+    guard response.keys.reduce(0, { $0 + $1.count + 4 }) <= EtcdLimits.answerBytesMax else {
+      throw .answerTooLarge(limit: EtcdLimits.answerBytesMax)
+    }
+    return response
+  }
+
+  private static func members(_ group: GroupRecord?) -> MemberListResponse {
+    var response: MemberListResponse = MemberListResponse()
+    response.members = (group?.replicas ?? []).map { replica in
+      var member: EtcdMember = EtcdMember()
+      (member.id, member.name) = (replica.id.rawValue, Array(replica.peer.utf8))
+      member.peerURLs = [Array("tcp://\(replica.peer)".utf8)]
+      return member
+    }
+    return response
+  }
+
+  private static func status(of namespace: Namespace, _ facts: Facts) -> StatusResponse {
+    var response: StatusResponse = StatusResponse()
+    (response.size, response.sizeInUse) = (namespace.bytes, namespace.bytes)
+    (response.index, response.appliedIndex) = (facts.applied, facts.applied)
+    response.leader = facts.replica.rawValue
+    return response
+  }
+
+  // What the leader proposes by itself.
+
+  /// - Parameter mayTrim: whether entries that only remove history are welcome.
+  mutating func proposals(mayTrim: Bool, now: UInt64) -> [NamespaceRequest] {
+    var operations: [NamespaceName: [NamespaceOperation]] = [:]
+    for name in untrimmed.sorted() where mayTrim { operations[name] = [] }
+    for (name, expiry) in leases.takeExpired(now: now, max: NamespaceRequest.operationsMax) {
+      operations[name, default: []].append(expiry)
+    }
+    noteDeadline()
+    return operations.sorted { $0.key < $1.key }.map { NamespaceRequest($0.key, $0.value) }
+  }
+}

@@ -1,0 +1,69 @@
+import EtcdMessages
+import RedisCommands
+
+/// A namespace in a backup: a key of its own kind, whose value is followed by parts like those of a
+/// large hash. They have its keys and leases, but no history.
+extension Namespace {
+  /// The positions of the rows that a backup has.
+  private var savedRows: Range<Int> { position(of: row(.keys))..<position(of: end(of: .attached)) }
+
+  /// The value of its key: a run without elements, the revision, and the number of rows to come.
+  var firstPart: [UInt8] {
+    [0, 0, 0] + revision.orderedBytes + Int64(savedRows.count).orderedBytes
+  }
+
+  static func isFirstPart(_ value: UnsafeRawBufferPointer) -> Bool {
+    value.count == Run.headBytes + 16 && Run.count(value) == 0
+      && 1..<1 << 62 ~= value.number(at: Run.headBytes) && value.number(at: Run.headBytes + 8) >= 0
+  }
+
+  /// See ``CollectionValue/part(from:bytesMax:)``. Rows are numbered from 1 on.
+  func part(from first: Int, bytesMax: Int) -> (value: [UInt8], next: Int?) {
+    let saved: Range<Int> = savedRows
+    guard first > 0 else { return (firstPart, saved.isEmpty ? nil : 1) }
+    var part: Run = Run(hasValues: true)
+    let skipped: Int = row(.head).count - 1
+    let start: [UInt8] =
+      row(at: saved.lowerBound + min(first - 1, saved.count)) ?? end(of: .attached)
+    _ = rows.map.forEach(in: NameRange(start: start, end: end(of: .attached)), after: nil) {
+      let element: [UInt8] = Run.element(
+        $0.key.after(skipped), value: $0.value.after(Run.headBytes))
+      part.replace(at: part.bytes.count, removing: 0, with: element, count: 1)
+      return part.bytes.count < bytesMax
+    }
+    return (part.bytes, first + part.count <= saved.count ? first + part.count : nil)
+  }
+
+  /// Replaces the namespace by an empty one that waits for the rows of a backup. It continues above
+  /// all revisions that it had here or there.
+  mutating func restore(firstPart value: UnsafeRawBufferPointer) {
+    while let next = row(at: position(of: row(.keys))),
+      next.lexicographicallyPrecedes(end(of: .changes)), content(of: next) != nil,
+      !next.lexicographicallyPrecedes(row(.keys))
+    {
+      remove(next)
+    }
+    let revision: Int64 = value.number(at: Run.headBytes)
+    rows.changes = max(rows.changes, UInt64(revision)) + 1
+    head = NamespaceHead()
+    head.revision =
+      bugs.contains(.restoredRevisionsRepeat) ? revision : Int64(clamping: rows.changes)
+    (head.compacted, head.missingRows) = (head.revision, value.number(at: Run.headBytes + 8))
+    save()
+  }
+
+  /// Adds the next rows of a backup. Does nothing unless the restore has stored `before` rows.
+  mutating func restore(part value: UnsafeRawBufferPointer, before: Int) {
+    guard head.missingRows > 0, head.restoredRows == before else { return }
+    let part: Run = Run(Array(value), hasValues: true)
+    for element in part.elements {
+      guard let table = part.name(element).first.flatMap({ Table(rawValue: $0) }),
+        [.keys, .leases, .attached].contains(table)
+      else { continue }
+      set(row(table, part.name(element).dropFirst()), to: part.value(element))
+    }
+    head.restoredRows &+= Int64(part.count)
+    head.missingRows = max(0, head.missingRows - Int64(part.count))
+    save()
+  }
+}

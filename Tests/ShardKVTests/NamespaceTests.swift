@@ -1,0 +1,188 @@
+import Basics
+import EtcdMessages
+import RedisCommands
+import Sessions
+import ShardMap
+import Testing
+
+@testable import ShardKV
+
+/// What a comparison with etcd cannot show: limits, and the other features of a shard.
+struct NamespaceTests {
+  private static func group() -> TestMachine {
+    var group = TestMachine.alone()
+    group.level = .newest
+    return group
+  }
+
+  @Test func aLongRangeEndsAfterAPage() throws {
+    var group = Self.group()
+    for key in ["a", "b", "c"] { group.perform(put(key, bytes: 600_000)) }
+    guard case .page(let bytes, let next) = group.perform(everything()).outcome else {
+      throw EtcdError.keyNotFound
+    }
+    let page = try RangeResponse(protobuf: bytes)
+    #expect(page.keys.map(\.key) == [[0x61], [0x62]] && page.count == 3 && next == [0x63])
+  }
+
+  @Test func aTransactionWhoseAnswerIsTooLongChangesNothing() {
+    var group = Self.group()
+    for number in 0..<24 { group.perform(put("k\(number)", bytes: 1_500_000)) }
+    var (txn, deletion) = (RequestOp(), RequestOp())
+    deletion.deleteRange = DeleteRangeRequest()
+    deletion.deleteRange?.key = [0x6B]
+    deletion.deleteRange?.rangeEnd = [0x6C]
+    deletion.deleteRange?.wantsPrevious = true
+    txn.txn = TxnRequest()
+    txn.txn?.success = [put("a"), deletion]
+    let before = group.machine.stateHash()
+    #expect(group.perform(txn).outcome == .failure(.answerTooLarge(limit: 32 << 20)))
+    #expect(group.machine.stateHash() == before)
+
+    // Without the old values it succeeds, and watchers that want them are told to list again.
+    deletion.deleteRange?.wantsPrevious = false
+    #expect(group.perform(deletion).revision == 26)
+    #expect(group.events(from: 26, withPrevious: true) == .compacted(27))
+    if case .compacted = group.events(from: 26) { Issue.record("the keys alone are short") }
+  }
+
+  @Test func theHistoryIsBoundedWithoutAnyCompaction() {
+    var group = Self.group()
+    for _ in 0..<2_000 { group.perform(.keys(put("a", bytes: 100)), historyMax: 10_000) }
+    let namespace = group.machine.namespace(.standard)
+    #expect(namespace?.revision == 2_001 && 3_000...12_000 ~= namespace?.head.historyBytes ?? 0)
+    #expect(group.machine.shards[0].keys.runs.map.count < 100)
+  }
+
+  @Test func aCompactionFreesWhatTheLastRevisionHasDeleted() throws {
+    var group = Self.group()
+    for number in 0..<100 { group.perform(put("k\(number)", bytes: 10_000)) }
+    var deletion = RequestOp()
+    deletion.deleteRange = DeleteRangeRequest()
+    deletion.deleteRange?.key = [0]
+    deletion.deleteRange?.rangeEnd = [0]
+    group.perform(.compact(revision: group.perform(deletion).revision))
+    while group.machine.namespace(.standard)?.hasCompactedRows == true { group.perform(.revision) }
+    #expect(group.machine.shards[0].keys.bytes < 10_000)
+    guard case .events(let bytes, _) = group.events(from: 102) else { throw EtcdError.compacted }
+    #expect(try WatchResponse(protobuf: bytes).events.count { $0.kind == .delete } == 100)
+  }
+
+  @Test(arguments: [ShardGroupMachine.Command.flush(0..<4), .flushDatabase(0, 0..<4)])
+  func flushesKeepNamespacesAndFreeCollections(flush: ShardGroupMachine.Command) throws {
+    var group = Self.group()
+    group.perform(put("a"))
+    let rows = group.machine.shards[0].keys.runs.map.count
+    _ = group.run("XADD 0x 1-1 a b", "XADD 0y 1-1 a b", "SET 0z 1")
+    #expect(group.machine.shards[0].keys.runs.map.count > rows)
+    group.apply(flush)
+    try group.restart()
+    group.machine.advanceClock(to: 5)
+    #expect(group.keys(at: 5).isEmpty && group.machine.shards[0].keys.runs.map.count == rows)
+    #expect(group.perform(put("b")).revision == 3)
+  }
+
+  @Test func redisCommandsCannotReachANamespace() {
+    var group = Self.group()
+    group.perform(put("a"))
+    let key = String(decoding: NamespaceName.standard.key, as: UTF8.self)
+    #expect(DatabaseNames.isReserved(NamespaceName.standard.key))
+    #expect(group.keys(at: 0).isEmpty && group.machine.keyCount() == 0)
+    _ = group.run("SET \(key) 1", "DEL \(key)")
+    #expect(group.perform(put("b")).revision == 3)
+  }
+
+  @Test func programsOfLevelFiveRefuseItsEntriesAndShards() throws {
+    var group = Self.group()
+    group.perform(put("a"))
+    try group.restart()
+    #expect(group.machine.shards[0].keys.level == .six)
+    let entry = ShardGroupMachine.encode(
+      .namespace(NamespaceRequest(.standard, []), historyMax: 1), rules: .six)
+    #expect(throws: ByteError.self) { try ShardGroupMachine.decode(entry, level: .five) }
+  }
+
+  @Test func anExpiryMissesALeaseThatWasGrantedAgain() throws {
+    var group = Self.group()
+    group.perform(.grant(7, seconds: 2))
+    let old = try #require(group.machine.namespace(.standard)?.lease(7))
+    group.perform(.revoke(7))
+    group.perform(.grant(7, seconds: 2))
+    group.perform(.expire(7, renewal: old.renewal))
+    #expect(group.machine.namespace(.standard)?.lease(7) != nil)
+  }
+
+  @Test func revisionsContinueAboveLostOnesEvenIfTheNamespaceWasLost() {
+    var (known, lost) = (Self.group(), Self.group())
+    known.perform(put("a"))
+    known.apply(.raiseRevisions(0..<4, above: 1 << 33 + 50))
+    #expect(known.events(from: 3) == .compacted(1 << 33))
+    let token = known.perform(put("b")).revision
+    #expect(token > 1 << 33)
+    lost.apply(.raiseRevisions(0..<4, above: 1 << 33 + 1_000))
+    #expect(lost.perform(put("c")).revision > token)
+  }
+
+  @Test func aNamespaceIsNotServedBeforeItsLastPartIsRestored() throws {
+    var (source, target) = (Self.group(), Self.group())
+    source.perform(.grant(7, seconds: 9))
+    for number in 0..<50 { source.perform(put("k\(number)", bytes: 2_000, lease: 7)) }
+    let (held, key) = (try #require(source.machine.hold(ShardID(0))), NamespaceName.standard.key)
+    let ticket = try #require(target.machine.restoreTicket(for: ShardID(0), nonce: 1))
+    var (next, count, number): (Int?, Int?, UInt64) = (0, nil, 1)
+    while let first = next {
+      if first > 0 { #expect(target.perform(put("a")).outcome == .failure(.beingRestored)) }
+      let part = try #require(held.withElement(of: key) { held.value(of: $0, from: first) })
+      var builder = RestoredKeys.Builder()
+      builder.add(
+        key: key, value: part.value, version: 1, deadline: 0, kind: .namespace, before: count)
+      let entry = builder.entry(ticket, number: number, first: 1, isReplacing: false)
+      target.apply(.restore(try RestoredKeys(entry: entry)))
+      (next, number) = (part.next, number + 1)
+      count = (count ?? 0) + HeldShard.elementCount(ofPart: part.value)
+    }
+    #expect(number > 4)
+    #expect(target.perform(everything()).outcome == source.perform(everything()).outcome)
+    #expect(target.machine.namespace(.standard)?.keys(ofLease: 7).count == 50)
+    #expect(target.machine.restoreTicket(for: ShardID(0), nonce: 2)?.keys == 1)
+  }
+}
+
+private func put(_ key: String, bytes: Int = 1, lease: Int64 = 0) -> RequestOp {
+  var (operation, request) = (RequestOp(), PutRequest())
+  (request.key, request.lease) = (Array(key.utf8), lease)
+  request.value = Array(repeating: 7, count: bytes)
+  operation.put = request
+  return operation
+}
+
+private func everything() -> RequestOp {
+  var (operation, request) = (RequestOp(), RangeRequest())
+  (request.key, request.rangeEnd) = ([0], [0])
+  operation.range = request
+  return operation
+}
+
+extension TestMachine {
+  @discardableResult
+  fileprivate mutating func perform(_ operation: NamespaceOperation, historyMax: Int = 1 << 30)
+    -> NamespaceResult
+  {
+    let output = apply(.namespace(NamespaceRequest(.standard, [operation]), historyMax: historyMax))
+    guard case .namespace(let done) = output else { fatalError("\(output)") }
+    return done.results[0]
+  }
+
+  @discardableResult
+  fileprivate mutating func perform(_ operation: RequestOp) -> NamespaceResult {
+    perform(.keys(operation))
+  }
+
+  fileprivate mutating func events(from start: Int64, withPrevious: Bool = false)
+    -> NamespaceResult.Outcome
+  {
+    var request = HistoryRequest()
+    (request.rangeEnd, request.start, request.wantsPrevious) = ([0], start, withPrevious)
+    return perform(.changes(request)).outcome
+  }
+}
