@@ -127,24 +127,65 @@ struct NamespaceTests {
     var (source, target) = (Self.group(), Self.group())
     source.perform(.grant(7, seconds: 9))
     for number in 0..<50 { source.perform(put("k\(number)", bytes: 2_000, lease: 7)) }
-    let (held, key) = (try #require(source.machine.hold(ShardID(0))), NamespaceName.standard.key)
-    let ticket = try #require(target.machine.restoreTicket(for: ShardID(0), nonce: 1))
-    var (next, count, number): (Int?, Int?, UInt64) = (0, nil, 1)
-    while let first = next {
-      if first > 0 { #expect(target.perform(put("a")).outcome == .failure(.beingRestored)) }
+    let held = try #require(source.machine.hold(ShardID(0)))
+    try target.restoreNamespace(held, parts: 3)
+    #expect(target.perform(put("a")).outcome == .failure(.beingRestored))
+    try target.restoreNamespace(held)
+    #expect(target.perform(everything()).outcome == source.perform(everything()).outcome)
+    #expect(target.machine.namespace(.standard)?.keys(ofLease: 7).count == 50)
+    #expect(target.machine.restoreTicket(for: ShardID(0), nonce: 2)?.keys == 1)
+  }
+
+  /// A backup of a namespace in several parts.
+  private static func backup() throws -> HeldShard {
+    var source = group()
+    for number in 0..<50 { source.perform(put("k\(number)", bytes: 2_000)) }
+    return try #require(source.machine.hold(ShardID(0)))
+  }
+
+  @Test func aBackupOfAnUnfinishedRestoreIsNotServedAndAnotherRestoreReplacesIt() throws {
+    var (first, second) = (Self.group(), Self.group())
+    try first.restoreNamespace(Self.backup(), parts: 2)
+    try second.restoreNamespace(#require(first.machine.hold(ShardID(0))))
+    #expect(second.perform(everything()).outcome == .failure(.beingRestored))
+    var small = Self.group()
+    small.perform(put("only"))
+    try second.restoreNamespace(#require(small.machine.hold(ShardID(0))))
+    #expect(second.perform(everything()).outcome == small.perform(everything()).outcome)
+  }
+
+  @Test(arguments: [false, true]) func aLeaseThatEndsDoesNotStopARestore(isReplacing: Bool) throws {
+    var target = Self.group()
+    target.perform(.grant(7, seconds: 2))
+    try target.restoreNamespace(Self.backup(), isReplacing: isReplacing) { $0.perform(.revoke(7)) }
+    guard case .response(let bytes) = target.perform(everything()).outcome else {
+      throw EtcdError.keyNotFound
+    }
+    #expect(try RangeResponse(protobuf: bytes).count == (isReplacing ? 50 : 0))
+  }
+}
+
+extension TestMachine {
+  /// - Parameter meanwhile: runs after the ticket is issued.
+  fileprivate mutating func restoreNamespace(
+    _ held: HeldShard, parts: UInt64 = 100, isReplacing: Bool = false,
+    meanwhile: (inout TestMachine) -> Void = { _ in }
+  ) throws {
+    let key = NamespaceName.standard.key
+    let nonce = machine.shards[0].keys.changes + 1
+    let ticket = try #require(machine.restoreTicket(for: ShardID(0), nonce: nonce))
+    meanwhile(&self)
+    var (next, count): (Int?, Int?) = (0, nil)
+    for number in 1...parts {
+      guard let first = next else { return }
       let part = try #require(held.withElement(of: key) { held.value(of: $0, from: first) })
       var builder = RestoredKeys.Builder()
       builder.add(
         key: key, value: part.value, version: 1, deadline: 0, kind: .namespace, before: count)
-      let entry = builder.entry(ticket, number: number, first: 1, isReplacing: false)
-      target.apply(.restore(try RestoredKeys(entry: entry)))
-      (next, number) = (part.next, number + 1)
-      count = (count ?? 0) + HeldShard.elementCount(ofPart: part.value)
+      let entry = builder.entry(ticket, number: number, first: 1, isReplacing: isReplacing)
+      apply(.restore(try RestoredKeys(entry: entry)))
+      (next, count) = (part.next, (count ?? 0) + HeldShard.elementCount(ofPart: part.value))
     }
-    #expect(number > 4)
-    #expect(target.perform(everything()).outcome == source.perform(everything()).outcome)
-    #expect(target.machine.namespace(.standard)?.keys(ofLease: 7).count == 50)
-    #expect(target.machine.restoreTicket(for: ShardID(0), nonce: 2)?.keys == 1)
   }
 }
 

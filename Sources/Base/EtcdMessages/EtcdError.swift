@@ -50,7 +50,8 @@ package struct EtcdError: Error, Hashable, Sendable {
   package static let futureRevision: Self = etcd(
     .outOfRange, "mvcc: required revision is a future revision")
   package static let beingRestored: Self = EtcdError(
-    .unavailable, "shardkv: the namespace is being restored from a backup")
+    .unavailable,
+    "shardkv: the namespace is not completely restored: if no restore is running, restore it again")
 
   package static func answerTooLarge(limit: Int) -> EtcdError {
     EtcdError(

@@ -25,7 +25,9 @@ package struct JSONRequests {
   private mutating func documents(_ type: any ProtobufMessage.Type) throws(EtcdError) -> [[UInt8]] {
     var messages: [[UInt8]] = []
     while !cursor.isAtEnd() {
-      guard messages.count < EtcdFront.operationsMax else { throw .tooManyRequests }
+      guard messages.count < EtcdFront.operationsMax else {
+        throw .malformed("a body may have at most \(EtcdFront.operationsMax) requests")
+      }
       guard case .object = try read({ cursor throws(WireError) in try cursor.next() }) else {
         throw .malformed("it is not a JSON object")
       }

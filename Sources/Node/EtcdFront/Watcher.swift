@@ -17,8 +17,8 @@ struct Watcher: Sendable {
   /// It has all events before this revision. While it is current, it may have more.
   var next: Int64
   var state: State = .current
-  /// Whether it has had events since progress was last due.
-  var hadEvents: Bool = false
+  /// Whether it was created, or has had events, since progress was last due.
+  var hadEvents: Bool = true
 
   /// About the memory that it takes.
   var bytes: Int { 384 + 2 * (request.key.count + request.rangeEnd.count) }

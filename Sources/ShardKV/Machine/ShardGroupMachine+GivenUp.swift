@@ -19,7 +19,7 @@ extension ShardGroupMachine {
   }
 
   /// More changes in each second than a shard can have had since 1970.
-  private static let changesPerMillisecondMax: UInt64 = 128
+  static let changesPerMillisecondMax: UInt64 = 128
 
   /// Serves a shard without the data that is lost. Its revisions continue above those that clients
   /// may have seen, and writes of sessions from before are refused, because they may have been

@@ -7,20 +7,23 @@ extension Namespace {
   /// The positions of the rows that a backup has.
   private var savedRows: Range<Int> { position(of: row(.keys))..<position(of: end(of: .attached)) }
 
-  /// The value of its key: a run without elements, the revision, and the number of rows to come.
-  var firstPart: [UInt8] {
-    [0, 0, 0] + revision.orderedBytes + Int64(savedRows.count).orderedBytes
+  /// The value of its key: a run without elements, the revision, the number of rows to come, and
+  /// the time. Rows that a restore has yet to store count too, so the copy is unfinished as well.
+  /// - Parameter clock: milliseconds since 1970.
+  func firstPart(at clock: UInt64) -> [UInt8] {
+    let count: Int64 = Int64(savedRows.count) + min(head.missingRows, 1 << 62)
+    return [0, 0, 0] + [revision, count, Int64(clamping: clock)].flatMap(\.orderedBytes)
   }
 
   static func isFirstPart(_ value: UnsafeRawBufferPointer) -> Bool {
-    value.count == Run.headBytes + 16 && Run.count(value) == 0
+    value.count == Run.headBytes + 24 && Run.count(value) == 0
       && 1..<1 << 62 ~= value.number(at: Run.headBytes) && value.number(at: Run.headBytes + 8) >= 0
   }
 
   /// See ``CollectionValue/part(from:bytesMax:)``. Rows are numbered from 1 on.
-  func part(from first: Int, bytesMax: Int) -> (value: [UInt8], next: Int?) {
+  func part(from first: Int, bytesMax: Int, clock: UInt64) -> (value: [UInt8], next: Int?) {
     let saved: Range<Int> = savedRows
-    guard first > 0 else { return (firstPart, saved.isEmpty ? nil : 1) }
+    guard first > 0 else { return (firstPart(at: clock), saved.isEmpty ? nil : 1) }
     var part: Run = Run(hasValues: true)
     let skipped: Int = row(.head).count - 1
     let start: [UInt8] =
@@ -35,8 +38,10 @@ extension Namespace {
   }
 
   /// Replaces the namespace by an empty one that waits for the rows of a backup. It continues above
-  /// all revisions that it had here or there.
-  mutating func restore(firstPart value: UnsafeRawBufferPointer) {
+  /// all revisions that it had here or there, and the older the backup is, the higher: above those
+  /// of an earlier restore of the same backup, which nothing else tells of.
+  /// - Parameter clock: milliseconds since 1970.
+  mutating func restore(firstPart value: UnsafeRawBufferPointer, clock: UInt64) {
     while let next = row(at: position(of: row(.keys))),
       next.lexicographicallyPrecedes(end(of: .changes)), content(of: next) != nil,
       !next.lexicographicallyPrecedes(row(.keys))
@@ -44,7 +49,10 @@ extension Namespace {
       remove(next)
     }
     let revision: Int64 = value.number(at: Run.headBytes)
-    rows.changes = max(rows.changes, UInt64(revision)) + 1
+    let saved: UInt64 = UInt64(bitPattern: value.number(at: Run.headBytes + 16))
+    let age: UInt64 = min(clock - min(clock, saved), 1 << 42)
+    rows.changes =
+      max(rows.changes, UInt64(revision)) + age * ShardGroupMachine.changesPerMillisecondMax + 1
     head = NamespaceHead()
     head.revision =
       bugs.contains(.restoredRevisionsRepeat) ? revision : Int64(clamping: rows.changes)

@@ -142,16 +142,18 @@ extension Keyspace {
   }
 
   /// Stores a part of a namespace from a backup; see ``RestoredKeys``.
+  /// - Parameter isReplacing: also if it has changed since the restore began, which it does by
+  ///   itself when leases end. One that is not completely restored is always replaced.
   /// - Returns: whether it has begun to replace the namespace.
   mutating func restore(
     namespace name: NamespaceName, part: UnsafeRawBufferPointer, before: Int?,
-    replacing last: UInt64, bugs: PlantedBugs
+    isReplacing: Bool, clock: UInt64, bugs: PlantedBugs
   ) -> Bool {
     var isStored: Bool = false
     change(namespace: name, bugs: bugs) { namespace in
       if let before { return namespace.restore(part: part, before: before) }
-      isStored = namespace.lastChange <= last
-      if isStored { namespace.restore(firstPart: part) }
+      isStored = isReplacing || namespace.lastChange == 0 || namespace.head.missingRows > 0
+      if isStored { namespace.restore(firstPart: part, clock: clock) }
     }
     return isStored
   }

@@ -25,7 +25,7 @@ package struct HeldShard: Sendable {
       let namespace: Namespace = Namespace(name, in: runs, changes: changes)
       let marks: EntryMarks = EntryMarks(
         version: 1, modified: namespace.lastChange, kind: .namespace)
-      map.put(name.key, namespace.firstPart, ByteMap.Update(marks))
+      map.put(name.key, namespace.firstPart(at: clock), ByteMap.Update(marks))
     }
   }
 
@@ -43,7 +43,7 @@ package struct HeldShard: Sendable {
   ) -> (value: [UInt8], next: Int?) {
     if element.marks.kind == .namespace, let name = NamespaceName(key: element.key) {
       return Namespace(name, in: runs, changes: changes).part(
-        from: first, bytesMax: Self.partBytesMax)
+        from: first, bytesMax: Self.partBytesMax, clock: clock)
     }
     guard element.marks.kind != .string, CollectionValue.number(ofLarge: element.value) != nil
     else { return (Array(element.value), nil) }

@@ -109,9 +109,12 @@ def test_progress_is_reported_on_request_and_from_time_to_time(single):
   client = at(single)
   asking = client.watch({"progress_request": {}}, key=text("a"))
   assert asking.next()["watch_id"] == "-1"
+  began = time.monotonic()
   quiet, last = client.watch(key=text("a"), progress_notify=True), client.put("b")
-  while revision(report := quiet.next()) < last:
-    pass
+  report = quiet.next()
+  assert time.monotonic() - began > 4
+  while revision(report) < last:
+    report = quiet.next()
   assert "events" not in report
   for watch in (asking, quiet):
     watch.close()
@@ -166,14 +169,16 @@ def test_the_commands_of_the_guide(start_store):
 
 def test_watchers_that_do_not_read_cost_little_and_others_are_served(start_store, size):
   store = start_store(groups=1, controllers=1, replicas=1, memory_max="400MiB")
-  client, body = at(store), json.dumps({"create_request": {"key": text("a")}})
-  stuck = [socket.socket() for _ in range(size(200, 9_900))]
+  # A connection for each of 10,000 would need a limit of 160,000 open files.
+  streams, each = size(200, 1_000), size(1, 10)
+  client, body = at(store), json.dumps({"create_request": {"key": text("a")}}) * each
+  stuck = [socket.socket() for _ in range(streams)]
   for link in stuck:
     link.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
     link.connect(store.http_address("g1n1"))
     link.sendall(f"POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n"
                  f"\r\n{body}".encode())
-  wait_for(lambda: store.metric("g1n1", "shardkv_etcd_watchers") == len(stuck), PATIENCE,
+  wait_for(lambda: store.metric("g1n1", "shardkv_etcd_watchers") == streams * each, PATIENCE,
            "not all of them watch")
   reading = client.watch(key=text("a"))
   for _ in range(100):
@@ -245,6 +250,11 @@ def test_a_backup_has_keys_and_leases_and_tokens_grow_after_a_restore(start_stor
   assert "compact_revision" in watch.next() and restored.put("new") > token
   assert restored("lease/timetolive", ID=lease, keys=True)["keys"] == [text("lock")]
   wait_for(lambda: restored.get("later") is None, PATIENCE, "a restored lease does not end", 0.2)
+
+  token = restored.put("lost as well")
+  third = start_store(groups=1, controllers=1, replicas=1, shards=16)
+  third.cli("restore", "saved")
+  assert at(third).put("new") > token
 
 
 def test_tokens_grow_after_a_recovery_that_has_lost_writes(start_store):
