@@ -247,7 +247,13 @@ def test_a_backup_has_keys_and_leases_and_tokens_grow_after_a_restore(start_stor
   watch = restored.watch(**span("k/"))
   other.cli("restore", "saved")
   assert restored("kv/range", key="AA==", range_end="AA==")["kvs"] == keys
-  assert "compact_revision" in watch.next() and restored.put("new") > token
+  try:
+    news = watch.next()
+  except Refused as error:
+    # The node has asked for events in the middle of the restore.
+    assert "not completely restored" in str(error)
+    news = restored.watch(**span("k/"), start_revision=revision(watch.created) + 1).next()
+  assert "compact_revision" in news and restored.put("new") > token
   assert restored("lease/timetolive", ID=lease, keys=True)["keys"] == [text("lock")]
   wait_for(lambda: restored.get("later") is None, PATIENCE, "a restored lease does not end", 0.2)
 

@@ -9,7 +9,7 @@ import time
 import pytest
 
 from loads import fill
-from processes import PATIENCE, Command
+from processes import PATIENCE, Command, wait_for
 from store import tag_in
 
 SHARDS, SHARD = 4, 0
@@ -36,7 +36,9 @@ def test_no_request_fails_while_its_shard_moves(start_store, size, library):
   fill(store, [tag_in(SHARD, SHARDS)], size(8, 64) << 10, 1024)
   client = command.start(f"{os.path.dirname(__file__)}/move_load.{ending}", *options,
                          *store.redis(), tag_in(SHARD, SHARDS, 1))
-  time.sleep(2)
+  wait_for(lambda: store.cli("get", f"{{{tag_in(SHARD, SHARDS, 1)}}}:count", check=False), PATIENCE,
+           "the client does not begin", 0.2)
+  time.sleep(1)
   for _ in range(size(2, 10)):
     store.move(SHARD, 3 - store.owner(SHARD))
     time.sleep(1)
