@@ -73,7 +73,11 @@ let package = Package(
         ], .inlined
       ),
       target(
-        "KVClient", ["Access", "Basics", "Links", "ShardMap", "Wire", "Clerk", "EventLoop", "TLS"]),
+        "KVClient",
+        [
+          "Access", "Basics", "EtcdMessages", "Links", "ShardMap", "Wire", "Clerk", "EventLoop",
+          "TLS",
+        ]),
       program(
         "shardkv-server",
         [
@@ -86,10 +90,10 @@ let package = Package(
       program(
         "shardkv-cli",
         [
-          "Access", "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "Cuts", "Daemon",
-          "EventLoop", "KVClient", "KeyFiles", "LiveCopy", "LoadGenerator", "RDB", "RESP",
-          "RedisCommands",
-          "RedisSource", "ShardKV", "ShardMap", "StoreRequests", "TLS", "Wire",
+          "Access", "Arguments", "Backup", "Basics", "CLinux", "Clerk", "ClusterView", "Cuts",
+          "Daemon", "EtcdMessages", "EventLoop", "KVClient", "KeyFiles", "LiveCopy",
+          "LoadGenerator", "RDB", "RESP", "RedisCommands", "RedisSource", "ShardKV", "ShardMap",
+          "StoreRequests", "TLS", "Wire",
         ], .none),
       program(
         "shardkv-proxy",
@@ -112,7 +116,7 @@ let package = Package(
         target("Balancing", ["Basics", "Checksums"], .inlined),
         target("ShardMap", ["Basics", "Checksums"], .inlined),
         target("Sessions", ["Basics"], .inlined),
-        target("EtcdMessages", ["Basics"]),
+        target("EtcdMessages", ["Basics", "Sessions"]),
         .target(name: "CSharedBlock"),
       ]),
     // Connections: as inputs and effects, and as sockets of the event loop.
@@ -181,6 +185,8 @@ let package = Package(
       "HTTP",
       [
         target("HTTP", ["Basics"], .inlined),
+        target("HTTP2", ["Basics"]),
+        target("GRPC", ["Basics", "HTTP2", "Links", "Ports"]),
         target(
           "Admin", ["Basics", "Ports", "HTTP", "Links"], embedded: ["Dashboard"], .inlined),
       ]),
@@ -199,8 +205,8 @@ let package = Package(
           "HTTPAPI",
           [
             "Access", "Admin", "Basics", "Clerk", "ClusterView", "EtcdFront", "EtcdMessages",
-            "Ports", "HTTP", "Links", "NodeParts", "RedisCommands", "ShardMap", "StoreRequests",
-            "Wire",
+            "GRPC", "HTTP2", "Ports", "HTTP", "Links", "NodeParts", "RedisCommands", "ShardMap",
+            "StoreRequests", "Wire",
           ], embedded: ["Dashboard"]),
         target("EtcdFront", ["Basics", "Clerk", "EtcdMessages", "ShardMap", "Wire"]),
         target("Lua", ["Basics", "RESP", "RedisCommands", "ShardKV"]),
@@ -328,9 +334,9 @@ let package = Package(
           "file-fuzz",
           [
             "Basics", "Checksums", "ControllerService", "EtcdFront", "EtcdMessages", "Fuzzing",
-            "Journal", "LiveCopy", "RDB", "RESP", "Raft", "RedisCommands", "ReplicaRecovery",
-            "Services", "Sessions", "ShardCtrler", "ShardKV", "ShardKVServer", "ShardMap",
-            "ShardService", "StoreRequests",
+            "GRPC", "HTTP2", "Journal", "Links", "LiveCopy", "Ports", "RDB", "RESP", "Raft",
+            "RedisCommands", "ReplicaRecovery", "Services", "Sessions", "ShardCtrler", "ShardKV",
+            "ShardKVServer", "ShardMap", "ShardService", "StoreRequests",
           ]),
       ]),
     [
@@ -356,11 +362,12 @@ let package = Package(
       tests("RESPTests", ["RESP", "resp-fuzz", "Basics"]),
       tests("RDBTests", ["RDB"]),
       tests("HTTPTests", ["HTTP", "Basics"]),
+      tests("GRPCTests", ["GRPC", "HTTP2", "Links", "Ports"]),
       tests(
         "HTTPAPITests",
         [
-          "HTTPAPI", "Access", "Admin", "Basics", "Clerk", "Ports", "HTTP", "Links", "Raft",
-          "ShardMap", "Wire", "RedisCommands", "ShardKV", "StoreRequests",
+          "HTTP2", "HTTPAPI", "Access", "Admin", "Basics", "Clerk", "Ports", "HTTP", "Links",
+          "Raft", "ShardMap", "Wire", "RedisCommands", "ShardKV", "StoreRequests",
         ]),
       tests(
         "RedisCommandsTests",

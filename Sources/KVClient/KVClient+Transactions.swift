@@ -72,8 +72,11 @@ extension KVClient {
   ///   return stock - 1
   /// }
   /// ```
+  ///
+  /// - Parameter lock: the changes are only made while it is held; otherwise the transaction fails
+  ///   with ``KVClientError/Code/leaseLost``. It is one more condition.
   public func transaction<Result: Sendable>(
-    isolation: isolated (any Actor)? = #isolation,
+    holding lock: KVLock? = nil, isolation: isolated (any Actor)? = #isolation,
     _ body: (KVTransaction) async throws -> Result
   ) async throws -> Result {
     let deadline = deadline
@@ -91,7 +94,7 @@ extension KVClient {
       do {
         let result = try await body(transaction)
         isWhole = true
-        if try await transaction.commit() { return result }
+        if try await transaction.commit(holding: lock) { return result }
       } catch {
         // The previous attempts have used the time.
         let isLate = attempts > 1 && Loop.now().monotonic >= deadline

@@ -31,6 +31,8 @@ public final class KVClient: Sendable {
     public var user: String?
     /// The password for the login; `nil`: no login.
     public var password: String?
+    /// Replaces both, for a password that need not be text.
+    package var login: Credentials?
 
     public init(
       requestTimeout: Duration = .seconds(5), pendingRequestsMax: Int = 65_536,
@@ -43,7 +45,8 @@ public final class KVClient: Sendable {
     }
 
     fileprivate var credentials: Credentials? {
-      password.map { Credentials(user: user.map { Array($0.utf8) }, password: Array($0.utf8)) }
+      login
+        ?? password.map { Credentials(user: user.map { Array($0.utf8) }, password: Array($0.utf8)) }
     }
   }
 

@@ -4,7 +4,7 @@ public struct KVClientError: Error, Hashable, Sendable, CustomStringConvertible 
   public struct Code: Hashable, Sendable, CustomStringConvertible {
     private enum Name: String {
       case unavailable, outcomeUnknown, invalid, noRoom, overloaded, shutDown, cancelled
-      case conflict, needsUpgrade
+      case conflict, needsUpgrade, leaseLost, lockHeld, compacted
     }
     private let name: Name
     private init(_ name: Name) { self.name = name }
@@ -30,6 +30,12 @@ public struct KVClientError: Error, Hashable, Sendable, CustomStringConvertible 
     /// The cluster supports this only after its upgrade is confirmed with `shardkv-cli upgrade`.
     /// Nothing was changed.
     public static let needsUpgrade = Code(.needsUpgrade)
+    /// A lease, or the lock that it belongs to, has ended or may have ended.
+    public static let leaseLost: Code = Code(.leaseLost)
+    /// Another client has held the lock for longer than this one was to wait.
+    public static let lockHeld: Code = Code(.lockHeld)
+    /// The history of a namespace no longer has the moment that was being read. Begin again.
+    public static let compacted: Code = Code(.compacted)
 
     public var description: String { name.rawValue }
   }

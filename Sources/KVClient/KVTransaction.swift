@@ -2,8 +2,8 @@ import Clerk
 import ShardMap
 import Synchronization
 
-/// The reads and changes of one attempt of ``KVClient/transaction(isolation:_:)``. Changes after
-/// the closure has returned are ignored.
+/// The reads and changes of one attempt of ``KVClient/transaction(holding:isolation:_:)``.
+/// Changes after the closure has returned are ignored.
 public final class KVTransaction: Sendable {
   private struct State {
     /// The results of reads. Only the first read of a key asks the cluster.
@@ -76,14 +76,28 @@ public final class KVTransaction: Sendable {
   /// Commits the changes if no key has changed since it was read.
   ///
   /// - Returns: whether they were committed.
-  func commit() async throws(KVClientError) -> Bool {
+  func commit(holding lock: KVLock?) async throws(KVClientError) -> Bool {
     let (reads, changes) = state.withLock { ($0.reads, $0.changes) }
-    if changes.isEmpty { return try await isOfOneMoment() }
+    if changes.isEmpty {
+      try await check(lock)
+      return try await isOfOneMoment()
+    }
     let conditions = reads.map { key, value in
       KVCondition(condition: KeyCondition(key: key, revision: value?.revision))
     }
-    let outcome = try await client.commit(if: conditions, changes, until: deadline)
-    return if case .applied = outcome { true } else { false }
+    let held: [KVCondition] = lock.map { [.held($0)] } ?? []
+    if case .applied = try await client.commit(if: held + conditions, changes, until: deadline) {
+      return true
+    }
+    try await check(lock)
+    return false
+  }
+
+  /// Throws if the lock is lost.
+  private func check(_ lock: KVLock?) async throws(KVClientError) {
+    guard let lock, case .refused = try await client.commit(if: [.held(lock)], [], until: deadline)
+    else { return }
+    throw KVClientError(.leaseLost, "the lock is no longer held, so nothing was changed")
   }
 
   /// Whether all values that were read existed at the same time.

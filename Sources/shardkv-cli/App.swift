@@ -61,7 +61,7 @@ struct App {
 
   /// There is no flag for the password itself, because other users can see the arguments of a
   /// process.
-  private static func credentials(
+  static func credentials(
     _ parsed: ParsedCommand, _ environment: [String: String]
   ) throws(UsageError) -> Credentials? {
     let user = parsed["user"].map { Array($0.utf8) }
@@ -89,7 +89,7 @@ struct App {
       "rebalance": rebalance, "hot": hot, "balance": balance, "move-rate": moveRate,
       "eviction": eviction,
       "group": groupCommand, "upgrade": upgrade, "query": query, "history": history,
-      "bench": bench,
+      "bench": bench, "lock": lock,
     ]
     guard let action = actions[parsed.command] else {
       throw Failure(.internalError, "'\(parsed.command)' has no implementation")

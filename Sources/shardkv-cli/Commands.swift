@@ -26,8 +26,8 @@ let commandTable = CommandLineTable(
     Flag("json", help: "Print one JSON document instead of text."),
     Flag("timeout", value: "DURATION", default: "5s", help: "How long one request may take."),
   ] + encryptionFlags,
-  commands: dataCommands + [transactCommand] + lifetimeCommands + bulkCommands + watchingCommands
-    + liveCommands + [benchCommand] + growingCommands + loadCommands
+  commands: dataCommands + [transactCommand, lockCommand] + lifetimeCommands + bulkCommands
+    + watchingCommands + liveCommands + [benchCommand] + growingCommands + loadCommands
     + [evictionCommand, upgradeCommand]
     + [
       .completion(of: "shardkv-cli"),

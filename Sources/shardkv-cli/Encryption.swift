@@ -18,11 +18,16 @@ let encryptionFlags = [
 ]
 
 extension App {
-  /// The certificates for TLS; `nil`: connections are not encrypted.
-  static func certificates(_ parsed: ParsedCommand) throws(Failure) -> ClientCertificates? {
+  /// The files for TLS; `nil`: connections are not encrypted.
+  static func tls(_ parsed: ParsedCommand) -> KVClient.TLS? {
     let tls = KVClient.TLS(
       authorities: parsed["cacert"], certificate: parsed["cert"], key: parsed["key"])
-    guard parsed.isOn("tls") || !parsed.isGiven("tls") && tls != KVClient.TLS() else { return nil }
+    return parsed.isOn("tls") || !parsed.isGiven("tls") && tls != KVClient.TLS() ? tls : nil
+  }
+
+  /// Loads these files.
+  static func certificates(_ parsed: ParsedCommand) throws(Failure) -> ClientCertificates? {
+    guard let tls = tls(parsed) else { return nil }
     do throws(TLSFailure) {
       return try ClientCertificates(tls)
     } catch {

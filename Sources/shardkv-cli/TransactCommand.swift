@@ -13,6 +13,7 @@ let transactCommand = Command(
     requestOption(
       "if-revision", "KEY=N", "Only if KEY has not changed since 'get --json' showed this revision."
     ),
+    requestOption("if-lock", "LOCK", "Only while this lock is held: SHARDKV_LOCK of 'lock'."),
   ],
   details: """
     Each COMMAND is one argument: a Redis command that changes keys, with words as in a shell. All
@@ -38,9 +39,16 @@ extension App {
       let document = JSON.fields(["applied": .bool(true), "revision": .count(revision)])
       Console.line(isJSON ? document.text : "OK", after: "The commands were carried out.")
       return .done
-    case .refused(let found):
+    case .refused(var found):
+      let locks: [KeyCondition] = request.conditions.filter { [$0].level.allowsNamespaces }
+      found.removeAll { key in locks.contains { $0.key == key.key } }
       if isJSON { Console.line(Self.json(found).text) }
       Console.message("shardkv-cli: a condition does not hold, and nothing was changed:")
+      if !locks.isEmpty,
+        case .refused? = try? answer(to: TransactRequest(conditions: locks, commands: []))
+      {
+        Console.message("  the lock is no longer held")
+      }
       for key in found { Console.message("  " + Self.text(key)) }
       return .no
     case .failed(let text): throw Failure(.no, "nothing was changed: \(reason(text))")
@@ -90,6 +98,7 @@ extension App {
         else { throw Failure(.usage, "--if-revision needs KEY=N with a whole number N") }
         conditions.append(KeyCondition(key: Array(value[..<end]), .revision(revision)))
       case "if-absent": conditions.append(KeyCondition(key: value, .absent))
+      case "if-lock": conditions.append(try LockText.condition(text))
       default: break
       }
     }

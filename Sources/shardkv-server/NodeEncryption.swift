@@ -32,12 +32,15 @@ struct NodeEncryption {
     let open = try files.context(.server, own)
     own.authorities = settings["tls-client-ca"]
     let mutual = try own.authorities == nil ? open : files.context(.server, own)
-    func context(_ choice: String?) -> TLSContext? {
-      choice == "plain" ? nil : choice == "mutual" ? mutual : open
-    }
     nodes = mutual
-    redis = context(settings["tls-redis"])
-    http = context(settings["tls-http"])
+    redis =
+      settings["tls-redis"] == "plain" ? nil : settings["tls-redis"] == "mutual" ? mutual : open
+    if settings["tls-http"] != "plain" {
+      var offered: TLSSettings = own
+      if settings["tls-http"] != "mutual" { offered.authorities = nil }
+      offered.servesHTTP2 = true
+      http = try files.context(.server, offered)
+    }
     own.authorities = settings["tls-ca"]
     // Loaded even if it is not used yet, to report mistakes early.
     let client = try files.context(.client, own)

@@ -37,12 +37,7 @@ extension NodeSettings {
     http.address = settings["http-listen"].flatMap { Endpoint($0) }
     http.isEncrypted = settings["tls-cert"] != nil && settings["tls-http"] != "plain"
     historyBytesMax = settings.integer("etcd-history-max") ?? historyBytesMax
-    for user in settings.tables("users") {
-      guard let name = NamespaceName((user["namespace"] ?? "default").utf8) else {
-        throw UsageError("\(user.origin(of: "namespace")): a namespace has \(NamespaceName.rule)")
-      }
-      http.namespaces[Array((user["name"] ?? "").utf8)] = name
-    }
+    try http.readUsers(settings)
     httpPages.settings = Array(settings.json.text.utf8)
     raft.leaseReads = settings.isOn("read-lease")
     if let percent = settings.integer("clock-drift-max") {
@@ -54,6 +49,29 @@ extension NodeSettings {
         "with --clock-drift-max \(raft.clockDriftPercentMax) a lease would end after "
           + "\(raft.leaseNanoseconds / nanosecondsPerMillisecond) ms, before the second heartbeat: "
           + "use a longer --election-timeout or a shorter --heartbeat")
+    }
+  }
+}
+
+extension HTTPSettings {
+  /// Takes what users have for etcd's API.
+  fileprivate mutating func readUsers(_ settings: EffectiveSettings) throws(UsageError) {
+    for user in settings.tables("users") {
+      let name: [UInt8] = Array((user["name"] ?? "").utf8)
+      guard let namespace = NamespaceName((user["namespace"] ?? "default").utf8) else {
+        throw UsageError("\(user.origin(of: "namespace")): a namespace has \(NamespaceName.rule)")
+      }
+      namespaces[name] = namespace
+      guard let certified = user["certificate-name"] else { continue }
+      let origin: String = "\(user.origin(of: "certificate-name"))"
+      guard settings["tls-http"] == "mutual", settings["tls-client-ca"] != nil else {
+        throw UsageError(
+          "\(origin): the HTTP port does not ask for certificates: set --tls-http mutual and "
+            + "--tls-client-ca")
+      }
+      guard certifiedUsers.updateValue(name, forKey: certified) == nil else {
+        throw UsageError("\(origin): another user has the certificate-name '\(certified)'")
+      }
     }
   }
 }

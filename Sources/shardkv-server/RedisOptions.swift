@@ -15,7 +15,7 @@ extension RedisSettings {
     routing = settings["redis-routing"].flatMap { Routing(rawValue: $0) } ?? routing
     accounts.password = try settings.secret("redis-password-file", or: "SHARDKV_REDIS_PASSWORD")
     accounts.users = try settings.users(
-      beside: accounts.password == nil ? nil : "redis-password-file"
+      beside: accounts.password == nil ? nil : "redis-password-file", otherLogin: "certificate-name"
     ) { file, setting throws(UsageError) in
       try Secret.read(file, "password", of: setting, "shardkv-server")
     }

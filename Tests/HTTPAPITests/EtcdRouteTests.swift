@@ -1,5 +1,6 @@
 import Basics
 import HTTP
+import HTTP2
 import Links
 import Testing
 
@@ -15,6 +16,23 @@ struct EtcdRouteTests {
     let answer = port.responses(on: connection)[0]
     #expect(answer.status == 403 && answer.text.contains("--redis-password-file"))
     #expect(port.clerk.pendingCount == 0)
+  }
+
+  @Test func theSameHoldsForGRPCWhosePrefaceMayComeInPieces() {
+    var port = Port()
+    let connection = ConnectionID(.http, 99)
+    port.turn([.accepted(connection, from: "10.0.0.9:5000")])
+    let head = HeaderBlock([
+      HeaderField(":method", "POST"), HeaderField(":scheme", "http"),
+      HeaderField(":path", "/etcdserverpb.KV/Range"),
+      HeaderField("content-type", "application/grpc"),
+    ]).bytes
+    let frames: [UInt8] = [0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0, UInt8(head.count), 1, 4, 0, 0, 0, 1]
+    for byte in HTTP2Connection.preface + frames + head {
+      port.turn([.received(connection, [byte])])
+    }
+    let answer = String(decoding: port.output[connection] ?? [], as: UTF8.self)
+    #expect(answer.contains("--redis-password-file") && port.clerk.pendingCount == 0)
   }
 
   @Test func foreignPagesAreRefused() {

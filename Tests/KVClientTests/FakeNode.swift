@@ -69,7 +69,7 @@ private final class FakeNodeThread {
       for input in inputs {
         switch input {
         case .accepted(let id, _): decoders[id] = FrameDecoder(limits: .conversation)
-        case .connected, .finished, .congested, .name: break
+        case .connected, .finished, .congested, .name, .certified: break
         case .received(let id, let bytes): receive(id, bytes)
         case .closed(let id, _, _): decoders[id] = nil
         }
@@ -208,6 +208,7 @@ private struct FakeStore {
       case .absent: value == nil
       case .revision(let revision): value?.revision == revision
       case .value(let bytes): value?.bytes == bytes
+      case .namespaceKey: false
       }
     }
     guard holds else { return .refused(request.conditions.map { found($0.key) }) }

@@ -82,6 +82,45 @@ struct NamespaceTests {
     #expect(group.perform(put("b")).revision == 3)
   }
 
+  @Test func aNumberedWriteIsAppliedOnce() throws {
+    var group = Self.group()
+    let session = try #require(
+      group.machine.issueSession(
+        shard: group.machine.layout.shard(of: NamespaceName.standard.key), nonce: 1))
+    var request = NamespaceRequest(.standard, [.keys(put("a"))])
+    let id = WriteID(session: session, sequence: 1, firstUnanswered: 1)
+    request.id = id
+    #expect(try NamespaceRequest(encoded: request.encoded()).id == id)
+    group.apply(.namespace(request, historyMax: 1 << 20))
+    try group.restart()
+    #expect(
+      group.apply(.namespace(request, historyMax: 1 << 20))
+        == .repeatedInNamespace(id, operations: 1))
+    #expect(group.perform(.revision).revision == 2)
+  }
+
+  @Test func aKeyProvesItsLockUntilItIsDeletedOrRestored() throws {
+    var group = Self.group()
+    func holds(_ key: String, _ created: Int64) -> Bool {
+      let state = KeyCondition.State.namespaceKey(Array(key.utf8), created: created)
+      return group.machine.holds([KeyCondition(key: NamespaceName.standard.key, state)], now: 0)
+    }
+    group.perform(.grant(26, seconds: 5))
+    for key in ["a/1a", "b", "a/1a"] { group.perform(put(key, lease: 26)) }
+    #expect(holds("a/1a", 2) && !holds("a/1a", 4) && !holds("c", 2) && !holds("c", 0))
+    guard case .response(let bytes) = group.perform(.locks).outcome else {
+      throw EtcdError.noLeader
+    }
+    #expect(try RangeResponse(protobuf: bytes).keys.map(\.key) == [Array("a/1a".utf8)])
+    let held = try #require(group.machine.hold(ShardID(0)))
+    group.perform(.revoke(26))
+    #expect(!holds("a/1a", 2))
+    try group.restoreNamespace(held, isReplacing: true)
+    #expect(group.machine.namespace(.standard)?.keys(ofLease: 26).count == 2 && !holds("a/1a", 2))
+    let token = group.perform(put("c")).revision
+    #expect(holds("c", token))
+  }
+
   @Test func redisCommandsCannotReachANamespace() {
     var group = Self.group()
     group.perform(put("a"))

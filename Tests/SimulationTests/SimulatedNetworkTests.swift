@@ -43,7 +43,7 @@ struct SimulatedNetworkTests {
           pieces += 1
         case .closed(_, let reason, _): closed[host, default: []].append(reason)
         case .finished(let id): finished.append(id)
-        case .congested, .name: break
+        case .congested, .name, .certified: break
         }
       }
       network.deliveries = []

@@ -225,8 +225,12 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
   package static var namespaceRevisionsRepeat: Self { Self(rawValue: 1 << 114) }
   /// The same after a restore.
   package static var restoredRevisionsRepeat: Self { Self(rawValue: 1 << 115) }
+  /// A write to a namespace is applied again when it is sent again.
+  package static var namespaceWritesRepeat: Self { Self(rawValue: 1 << 116) }
+  /// A lock of a namespace ends while a transaction that has checked it is not committed yet.
+  package static var fencesUnlocked: Self { Self(rawValue: 1 << 117) }
   /// The bugs that need clients of a namespace.
-  package static var inNamespaces: Self { Self(rawValue: 0b111_1111 << 109) }
+  package static var inNamespaces: Self { Self(rawValue: 0b1_1111_1111 << 109) }
 
   /// All planted bugs with their names for `shardkv-sim --bug`.
   package static let named: [(name: String, bug: PlantedBugs)] = [
@@ -317,6 +321,8 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
     ("arrived-leases-untimed", .arrivedLeasesUntimed),
     ("namespace-revisions-repeat", .namespaceRevisionsRepeat),
     ("restored-revisions-repeat", .restoredRevisionsRepeat),
+    ("namespace-writes-repeat", .namespaceWritesRepeat),
+    ("fences-unlocked", .fencesUnlocked),
   ]
 
   /// Bugs that only specific tests look for, because a random search hardly ever triggers them.

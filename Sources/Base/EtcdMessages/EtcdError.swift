@@ -36,6 +36,8 @@ package struct EtcdError: Error, Hashable, Sendable {
   package static let leaseTooLong: Self = etcd(.outOfRange, "too large lease TTL")
   package static let keyTooLong: Self = EtcdError(
     .invalidArgument, "shardkv: a key may have at most \(EtcdLimits.keyBytesMax) bytes")
+  package static let notServed: Self = EtcdError(
+    .unimplemented, "shardkv: this call of etcd's API is not served")
 
   package static func malformed(_ reason: String) -> EtcdError {
     EtcdError(.invalidArgument, "shardkv: the request is malformed: \(reason)")

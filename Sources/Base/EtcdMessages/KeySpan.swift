@@ -11,6 +11,14 @@ package struct KeySpan: Hashable, Sendable {
     end = rangeEnd.isEmpty ? key + [0] : rangeEnd == [0] ? nil : rangeEnd
   }
 
+  /// The fields `key` and `range_end` for all keys that begin with these bytes.
+  package static func fields(ofPrefix prefix: [UInt8]) -> (key: [UInt8], rangeEnd: [UInt8]) {
+    guard let last = prefix.lastIndex(where: { $0 < 0xFF }) else {
+      return (prefix.isEmpty ? [0] : prefix, [0])
+    }
+    return (prefix, prefix[..<last] + [prefix[last] + 1])
+  }
+
   package var isEmpty: Bool { end.map { !start.lexicographicallyPrecedes($0) } ?? false }
 
   /// Whether it can only have the key ``start``.

@@ -1,4 +1,5 @@
 import Basics
+import Sessions
 
 /// Something that the leader of a namespace's group reads or changes. Leases are named by their
 /// IDs.
@@ -21,12 +22,14 @@ package enum NamespaceOperation: Sendable {
   /// The URL of a node's HTTP port; empty if it has none. Each replica answers this, if it is the
   /// sole operation of a request.
   case ownURL
+  /// The keys that hold locks or wait for them, as a ``RangeResponse``.
+  case locks
 
   package var isWrite: Bool {
     switch self {
     case .keys(let operation): operation.isWrite
     case .compact, .grant, .renew, .revoke, .expire: true
-    case .timeToLive, .leases, .changes, .revision, .status, .members, .ownURL: false
+    case .timeToLive, .leases, .changes, .revision, .status, .members, .ownURL, .locks: false
     }
   }
 
@@ -35,6 +38,15 @@ package enum NamespaceOperation: Sendable {
     switch self {
     case .keys(let operation): operation.hasPut
     case .grant: true
+    default: false
+    }
+  }
+
+  /// Whether it may delete a key, and so end a lock.
+  package var mayDelete: Bool {
+    switch self {
+    case .keys(let operation): operation.hasDeletion
+    case .revoke, .expire: true
     default: false
     }
   }
@@ -65,6 +77,8 @@ package struct HistoryRequest: ProtobufMessage {
 package struct NamespaceRequest: Equatable, Sendable {
   package let name: NamespaceName
   package var operations: [NamespaceOperation]
+  /// The number of a write that is applied only once. A clerk appends it to ``encoded()``.
+  package var id: WriteID?
 
   package static let operationsMax: Int = 256
   /// The first bytes between nodes: the dialect, and this kind of work.
@@ -76,6 +90,7 @@ package struct NamespaceRequest: Equatable, Sendable {
 
   package var isWrite: Bool { operations.contains(where: \.isWrite) }
   package var growsData: Bool { operations.contains(where: \.growsData) }
+  package var mayDelete: Bool { operations.contains(where: \.mayDelete) }
 
   package static func == (left: Self, right: Self) -> Bool { left.encoded() == right.encoded() }
 
@@ -83,6 +98,7 @@ package struct NamespaceRequest: Equatable, Sendable {
     var writer: ByteWriter = ByteWriter()
     writer.raw(Self.head)
     write(into: &writer)
+    if let id { writer.writeID(id) }
     return writer.bytes
   }
 
@@ -90,10 +106,11 @@ package struct NamespaceRequest: Equatable, Sendable {
     var reader: ByteReader = ByteReader(bytes)
     try reader.skip(Self.head.count, "kind of work")
     try self.init(from: &reader)
+    if !reader.isAtEnd { id = try reader.writeID() }
     try reader.finish("work")
   }
 
-  /// The numbers of the operations are in logs, and never change.
+  /// Writes all but the ``id``. The numbers of the operations are in logs, and never change.
   package func write(into writer: inout ByteWriter) {
     writer.blob(name.bytes)
     writer.varint(operations.count)
@@ -117,6 +134,7 @@ package struct NamespaceRequest: Equatable, Sendable {
       case .status: put(11)
       case .members: put(12)
       case .ownURL: put(13)
+      case .locks: put(14)
       }
     }
   }
@@ -158,6 +176,7 @@ package struct NamespaceRequest: Equatable, Sendable {
     case 11: return .status
     case 12: return .members
     case 13: return .ownURL
+    case 14: return .locks
     default: throw .newer(field: "kind of operation", offset: reader.offset - 1)
     }
   }

@@ -3,6 +3,7 @@ extension RequestOp {
   package var isWrite: Bool { has { $0.put != nil || $0.deleteRange != nil } }
   /// Whether it may make the data grow.
   package var hasPut: Bool { has { $0.put != nil } }
+  package var hasDeletion: Bool { has { $0.deleteRange != nil } }
 
   private func has(_ isWanted: (RequestOp) -> Bool) -> Bool {
     guard let txn else { return isWanted(self) }

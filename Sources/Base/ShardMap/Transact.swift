@@ -8,6 +8,8 @@ package struct KeyCondition: Hashable, Sendable {
     case revision(UInt64)
     /// The key contains exactly this string.
     case value([UInt8])
+    /// The key is that of a namespace of etcd's API, in which this key exists since this revision.
+    case namespaceKey([UInt8], created: Int64)
   }
 
   package let key: [UInt8]
@@ -21,6 +23,13 @@ package struct KeyCondition: Hashable, Sendable {
   /// - Parameter revision: `nil`: the key does not exist.
   package init(key: [UInt8], revision: UInt64?) {
     self.init(key: key, revision.map { .revision($0) } ?? .absent)
+  }
+}
+
+extension [KeyCondition] {
+  /// The feature level that a group needs to check them.
+  package var level: FeatureLevel {
+    contains { if case .namespaceKey = $0.state { true } else { false } } ? .namespaces : .zero
   }
 }
 
@@ -187,6 +196,10 @@ extension ByteWriter {
       case .value(let value):
         u8(2)
         blob(value)
+      case .namespaceKey(let key, let created):
+        u8(3)
+        blob(key)
+        varint(UInt64(bitPattern: created))
       }
     }
   }
@@ -242,6 +255,9 @@ extension ByteReader {
       case 0: state = .absent
       case 1: state = .revision(try varint("revision"))
       case 2: state = .value(try blob("value of a condition"))
+      case 3:
+        state = .namespaceKey(
+          try blob("key of a namespace"), created: Int64(bitPattern: try varint("revision")))
       default: throw .malformed(field: "kind of condition", offset: offset)
       }
       conditions.append(KeyCondition(key: key, state))

@@ -13,6 +13,8 @@ final class HTTPClient<Resource: HTTPResource>: PortClient, @unchecked Sendable 
   var isWaiting = false
   /// The size of the last body, which the owner of the port has while the client waits.
   var bodyBytes = 0
+  /// The first bytes of the connection, as long as they may be those of HTTP/2.
+  var firstBytes: [UInt8]? = []
   /// Writes a response that is sent in pieces, once it has begun.
   var stream: HTTPWriter?
 

@@ -76,6 +76,21 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
     }
   }
 
+  /// Gives a connection up if these bytes, which have just arrived, show that it speaks HTTP/2.
+  /// Call this before ``handle(_:)``, and that only if the result is `nil`.
+  /// - Returns: all bytes of the connection so far.
+  package mutating func releaseHTTP2(_ connection: ConnectionID, _ bytes: [UInt8])
+    -> (state: ClientState, bytes: [UInt8])?
+  {
+    guard let client = clients.client(of: connection), let before = client.firstBytes.take()
+    else { return nil }
+    // The method that is reserved for the preface (RFC 9113, section 3.4).
+    let (first, method): ([UInt8], [UInt8]) = (before + bytes.prefix(4), Array("PRI ".utf8))
+    if first.starts(with: method) { return (clients.release(client), before + bytes) }
+    if method.starts(with: first) { client.firstBytes = first }
+    return nil
+  }
+
   private mutating func receive(_ bytes: [UInt8], from client: HTTPClient<Resource>) {
     client.parser.append(bytes)
     if clients.isFlooded(by: client) {

@@ -54,8 +54,13 @@ package struct OriginRules: Sendable {
 extension HTTPFields {
   /// The scheme of `Authorization` in lower case, and what follows it; `nil` without one.
   package var credentials: (scheme: String, value: [UInt8])? {
-    guard let value = values(of: "Authorization").first, let blank = value.firstIndex(of: 0x20)
-    else { return nil }
+    values(of: "Authorization").first.flatMap { Self.credentials(in: $0) }
+  }
+
+  /// The same for the value of such a field.
+  package static func credentials(in value: ArraySlice<UInt8>) -> (scheme: String, value: [UInt8])?
+  {
+    guard let blank = value.firstIndex(of: 0x20) else { return nil }
     return (
       String(decoding: value[..<blank], as: UTF8.self).lowercased(),
       Array(value[(blank + 1)...].drop { $0 == 0x20 })

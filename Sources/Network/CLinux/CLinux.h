@@ -12,3 +12,37 @@ extern int linux_accept4(int descriptor, void *address, unsigned int *length, in
   __asm__("accept4");
 extern int linux_statx(int folder, const char *name, int flags, unsigned int mask,
                        struct statx *status) __asm__("statx");
+
+// The rest is for `shardkv-cli lock`: Swift can call neither fork nor prctl.
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+extern int linux_execvpe(const char *file, char *const *arguments, char *const *environment)
+  __asm__("execvpe");
+
+// Starts a program with this mask of signals. It is killed when the calling thread ends, and the
+// orphans among its descendants become children of this process. Returns its id, or -errno.
+static inline pid_t linux_start_child(char *const *arguments, char *const *environment,
+                                      const sigset_t *mask) {
+  int ends[2], error = 0;
+  if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0 || pipe(ends) != 0) return -errno;
+  fcntl(ends[1], F_SETFD, FD_CLOEXEC);
+  pid_t parent = getpid(), child = fork();
+  if (child == 0) {
+    close(ends[0]);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    signal(SIGPIPE, SIG_DFL);
+    sigprocmask(SIG_SETMASK, mask, 0);
+    if (getppid() == parent) linux_execvpe(arguments[0], arguments, environment);
+    error = errno;
+    _exit(write(ends[1], &error, sizeof error) < 0 ? 126 : 127);
+  }
+  if (child < 0) error = errno;
+  close(ends[1]);
+  while (child > 0 && read(ends[0], &error, sizeof error) < 0 && errno == EINTR) {}
+  close(ends[0]);
+  return error == 0 ? child : -error;
+}

@@ -161,6 +161,9 @@ extension Loop {
     handshakeCount -= 1
     if connection.isAccepted {
       admit(connection, from: own.origin)
+      if connection.id.portKind == .http, let name = own.session.certifiedName {
+        reports.append(.certified(connection.id, name: name))
+      }
     } else {
       reports.append(.connected(connection.id))
     }

@@ -73,6 +73,9 @@ package enum LinkFault: Hashable, Sendable {
 package enum LinkInput: Sendable {
   /// A client has connected to the listening socket.
   case accepted(ConnectionID, from: String)
+  /// A client of ``PortKind/http`` has shown a valid certificate with this common name. It follows
+  /// ``accepted(_:from:)`` at once.
+  case certified(ConnectionID, name: String)
   /// A connection that this side requested is open.
   case connected(ConnectionID)
   /// The next bytes of the stream, in pieces of any size.
@@ -97,7 +100,8 @@ package enum LinkInput: Sendable {
     switch self {
     case .accepted(let connection, from: _), .connected(let connection),
       .received(let connection, _), .finished(let connection), .closed(let connection, _, _),
-      .congested(let connection, _), .name(let connection, _, problem: _):
+      .congested(let connection, _), .name(let connection, _, problem: _),
+      .certified(let connection, name: _):
       connection
     }
   }

@@ -89,6 +89,9 @@ package struct ClientTable<Client: PortClient>: Sendable {
       guard let client = take(connection) else { return nil }
       client.state.isFinished = true
       return end(client, now)
+    case .certified(let connection, let name):
+      client(of: connection)?.state.certifiedName = name
+      return nil
     case .connected, .name: return nil
     }
   }
@@ -172,6 +175,15 @@ package struct ClientTable<Client: PortClient>: Sendable {
   package mutating func close(_ client: Client) {
     links.append(.close(client.connection))
     remove(client)
+  }
+
+  /// Removes a client that was taken out, whose connection another table serves from now on.
+  package mutating func release(_ client: Client) -> ClientState {
+    remove(client)
+    var state: ClientState = ClientState(
+      client.connection, from: client.from, openedAt: client.state.openedAt)
+    state.certifiedName = client.state.certifiedName
+    return state
   }
 
   private mutating func remove(_ client: Client) {

@@ -27,6 +27,8 @@ package struct ClientState: Sendable {
   package let connection: ConnectionID
   /// The client's `host:port`.
   package let from: String
+  /// See ``LinkInput/certified(_:name:)``.
+  package internal(set) var certifiedName: String?
   package let openedAt: UInt64
   package var lastRequestAt: UInt64
   /// Whether the connection closes once everything is answered, so that nothing more is read.

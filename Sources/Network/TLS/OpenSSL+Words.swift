@@ -87,6 +87,18 @@ extension OpenSSL {
     return Self.readable(bytes(of: certificates.entryText(entry)))
   }
 
+  /// The last common name in a certificate's subject, which is the most specific one, and the one
+  /// that etcd uses; `nil`: it has none in UTF-8.
+  func ownName(of certificate: Handle) -> String? {
+    let (subject, commonName): (Handle?, Int32) = (certificates.subject(certificate), 13)
+    var last: Int32 = -1
+    while case let next = certificates.entryIndex(subject, commonName, last), next > last {
+      last = next
+    }
+    guard last >= 0, let entry = certificates.entry(subject, last) else { return nil }
+    return String(validating: bytes(of: certificates.entryText(entry)), as: UTF8.self)
+  }
+
   private func bytes(of text: Handle?) -> [UInt8] {
     guard let text, let start = certificates.text(text) else { return [] }
     let count = Int(max(0, certificates.textLength(text)))

@@ -85,7 +85,13 @@ struct ContextFunctions: Sendable {
   let setNames: @convention(c) (Handle?, Handle?) -> Void
   let setVerify: @convention(c) (Handle?, Int32, VerifyAnswer?) -> Void
   let setPurpose: @convention(c) (Handle?, UnsafePointer<UInt8>, UInt32) -> Int32
+  let chooseProtocol: @convention(c) (Handle?, ProtocolAnswer?, UnsafeMutableRawPointer?) -> Void
 
+  typealias ProtocolAnswer =
+    @convention(c) (
+      Handle?, UnsafeMutablePointer<UnsafePointer<UInt8>?>?, UnsafeMutablePointer<UInt8>?,
+      UnsafePointer<UInt8>?, UInt32, UnsafeMutableRawPointer?
+    ) -> Int32
   typealias PassphraseAnswer =
     @convention(c) (
       UnsafeMutablePointer<CChar>?, Int32, Int32, UnsafeMutableRawPointer?
@@ -108,6 +114,7 @@ struct ContextFunctions: Sendable {
     setNames = try library.find("SSL_CTX_set_client_CA_list")
     setVerify = try library.find("SSL_CTX_set_verify")
     setPurpose = try library.find("SSL_CTX_set_session_id_context")
+    chooseProtocol = try library.find("SSL_CTX_set_alpn_select_cb")
   }
 }
 

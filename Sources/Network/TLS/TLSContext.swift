@@ -9,6 +9,9 @@ package struct TLSSettings: Hashable, Sendable {
   /// The authorities that must have signed the other side's certificate. Without it, a client
   /// trusts the system's authorities, and a server requires no client certificate.
   package var authorities: String?
+  /// Whether a server answers ALPN (RFC 7301) with HTTP/1.1, or with HTTP/2 if a client offers
+  /// nothing else. Clients of gRPC need that answer.
+  package var servesHTTP2: Bool = false
 
   package init(certificate: String? = nil, key: String? = nil, authorities: String? = nil) {
     self.certificate = certificate
@@ -55,6 +58,25 @@ package final class TLSContext: Sendable {
       throw TLSFailure("a server needs a certificate")
     }
     try trust(settings.authorities)
+    if settings.servesHTTP2 { library.contexts.chooseProtocol(context, Self.chooseHTTP, nil) }
+  }
+
+  /// The client's list has a byte with the length before each name. The choice points into it.
+  private static let chooseHTTP: ContextFunctions.ProtocolAnswer = {
+    _, choice, choiceLength, list, listLength, _ in
+    let offers: UnsafeBufferPointer<UInt8> = .init(start: list, count: Int(listLength))
+    for wanted in ["http/1.1", "h2"] {
+      var rest: Slice<UnsafeBufferPointer<UInt8>> = offers[...]
+      while let length = rest.popFirst() {
+        if rest.prefix(Int(length)).elementsEqual(wanted.utf8) {
+          choice?.pointee = list.map { $0 + rest.startIndex }
+          choiceLength?.pointee = UInt8(wanted.utf8.count)
+          return Control.protocolChosen
+        }
+        rest = rest.dropFirst(Int(length))
+      }
+    }
+    return Control.noProtocol
   }
 
   deinit { library.contexts.free(context) }
@@ -131,5 +153,7 @@ package final class TLSContext: Sendable {
     static let pem: Int32 = 1
     static let verify: Int32 = 1
     static let failWithoutCertificate: Int32 = 2
+    static let protocolChosen: Int32 = 0
+    static let noProtocol: Int32 = 3
   }
 }

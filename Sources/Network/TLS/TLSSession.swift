@@ -199,6 +199,11 @@ package final class TLSSession {
     library.sessions.certificate(session).map { library.names(of: $0) } ?? []
   }
 
+  /// The common name in the other side's verified certificate; `nil`: there is none.
+  package var certifiedName: String? {
+    isReady ? library.sessions.certificate(session).flatMap(library.ownName) : nil
+  }
+
   /// Whether the session continues an earlier one, which is faster.
   package var isResumed: Bool { library.sessions.isResumed(session) == 1 }
 

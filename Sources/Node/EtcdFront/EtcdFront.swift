@@ -1,7 +1,6 @@
 import Basics
 import Clerk
 import EtcdMessages
-import ShardMap
 
 /// A call of one client, from its beginning to its end.
 package struct CallID: Hashable, Comparable, Sendable {
@@ -18,7 +17,6 @@ package struct CallID: Hashable, Comparable, Sendable {
 /// 3. ``next()`` returns the responses, as fast as the caller asks for them.
 package struct EtcdFront: Sendable {
   package struct Settings: Sendable {
-    package let layout: ShardLayout
     /// The tag of its operations at the clerk.
     package let tag: UInt8
     /// For the headers of responses.
@@ -28,7 +26,7 @@ package struct EtcdFront: Sendable {
     package var timeout: UInt64 = 5_000 * nanosecondsPerMillisecond
     package var bugs: PlantedBugs = []
 
-    package init(layout: ShardLayout, tag: UInt8) { (self.layout, self.tag) = (layout, tag) }
+    package init(tag: UInt8) { self.tag = tag }
   }
 
   package enum Output: Sendable {

@@ -8,6 +8,8 @@ package enum EtcdMethod: CaseIterable, Sendable {
   case memberList, status, alarm
   /// The port answers it, since it knows the users.
   case authenticate
+  /// Not one of etcd: the keys of locks, for the dashboard.
+  case locks
 
   /// Its paths at the JSON gateway after `/v3/`, and its messages.
   package var signature:
@@ -32,6 +34,29 @@ package enum EtcdMethod: CaseIterable, Sendable {
     case .alarm: (["maintenance/alarm"], AlarmRequest.self, HeaderResponse.self)
     case .authenticate:
       (["auth/authenticate"], AuthenticateRequest.self, AuthenticateResponse.self)
+    case .locks: (["shardkv/locks"], EmptyMessage.self, RangeResponse.self)
+    }
+  }
+
+  /// Its service and name in gRPC, after `/etcdserverpb.`; `nil`: it has none.
+  package var grpcName: String? {
+    switch self {
+    case .range: "KV/Range"
+    case .put: "KV/Put"
+    case .deleteRange: "KV/DeleteRange"
+    case .txn: "KV/Txn"
+    case .compact: "KV/Compact"
+    case .watch: "Watch/Watch"
+    case .leaseGrant: "Lease/LeaseGrant"
+    case .leaseRevoke: "Lease/LeaseRevoke"
+    case .leaseKeepAlive: "Lease/LeaseKeepAlive"
+    case .leaseTimeToLive: "Lease/LeaseTimeToLive"
+    case .leaseLeases: "Lease/LeaseLeases"
+    case .memberList: "Cluster/MemberList"
+    case .status: "Maintenance/Status"
+    case .alarm: "Maintenance/Alarm"
+    case .authenticate: "Auth/Authenticate"
+    case .locks: nil
     }
   }
 
@@ -63,6 +88,7 @@ package enum EtcdMethod: CaseIterable, Sendable {
     case .leaseLeases: return .leases
     case .memberList: return .members
     case .status: return .status
+    case .locks: return .locks
     case .alarm:
       guard try AlarmRequest(protobuf: message).action != .activate else {
         throw EtcdError(.unimplemented, "shardkv: alarms cannot be activated")

@@ -1,7 +1,6 @@
 import Basics
 import Clerk
 import EtcdMessages
-import ShardMap
 import Wire
 
 /// Operations on their way to the leaders of their namespaces. Those of one turn share requests,
@@ -20,7 +19,7 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
     case read
     /// A read that the leader holds.
     case wait
-    /// Repeating a renewal does no harm, so it outlives a leader.
+    /// Repeating a renewal does no harm, so it needs no number.
     case renewal
     /// A full group refuses the first kind of writes, but not the second.
     case growth, cleanup
@@ -67,9 +66,9 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
     for batch in unsent {
       let request: NamespaceRequest = NamespaceRequest(
         batch.items[0].name, batch.items.map(\.operation))
-      let operation: ClerkOperation = .redis(
-        settings.layout.shard(of: request.name.key), work: request.encoded(),
-        isWrite: batch.lane == .growth || batch.lane == .cleanup)
+      let operation: ClerkOperation = .namespace(
+        key: request.name.key, work: request.encoded(),
+        isNumbered: batch.lane == .growth || batch.lane == .cleanup)
       let deadline: UInt64 = now.monotonic + settings.timeout
       sent[clerk.submit(operation, tag: settings.tag, deadline: deadline, now: now)] = batch
     }
@@ -101,8 +100,7 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
     case .outcomeUnknown: return .timedOut
     case .unavailable: return .noLeader
     case .noRoom: return .noSpace
-    // Older programs cannot read the request, and the oldest give no code for that.
-    case .invalid where !error.isDenied:
+    case .invalid where error.needsUpgrade:
       return EtcdError(
         .failedPrecondition,
         "shardkv: etcd's API needs feature level \(FeatureLevel.namespaces): 'shardkv-cli upgrade' "

@@ -8,12 +8,14 @@ import Wire
 /// Decides which requests are served, by their origin and login.
 struct AccessRules: Sendable {
   private let origins: OriginRules
-  private let accounts: Accounts
-  private let namespaces: [[UInt8]: NamespaceName]
+  let accounts: Accounts
+  let namespaces: [[UInt8]: NamespaceName]
+  let certifiedUsers: [String: [UInt8]]
 
   init(_ settings: HTTPSettings) {
     origins = OriginRules(hosts: settings.hosts, setting: "--http-hosts")
     (accounts, namespaces) = (settings.accounts, settings.namespaces)
+    certifiedUsers = settings.certifiedUsers
   }
 
   /// The resource that a request may use. Throws if the request is refused.
@@ -30,7 +32,8 @@ struct AccessRules: Sendable {
       return .etcd(route)
     }
     // Without a login, even the existence of a path is secret.
-    guard let login = accounts.asksForLogin ? logIn(head.fields, now: now) : .everybody else {
+    guard let login = accounts.asksForLogin ? logIn(head.fields.credentials, now: now) : .everybody
+    else {
       throw HTTPError(
         401, "unauthorized",
         "this needs a user and password, or the password of Redis clients with any user name or "
@@ -55,19 +58,19 @@ struct AccessRules: Sendable {
     throw HTTPError(status: 403, code: "passwordNeeded", message: Self.passwordNeeded)
   }
 
-  private static let passwordNeeded: String =
+  static let passwordNeeded: String =
     "this node has no password, so it serves keys only to clients on its own machine: set "
     + "--redis-password-file to serve others"
 
-  private func logIn(_ fields: HTTPFields, now: UInt64) -> Login? {
-    switch fields.credentials {
+  func logIn(_ credentials: (scheme: String, value: [UInt8])?, now: UInt64) -> Login? {
+    switch credentials {
     case ("bearer", let token)?: return accounts.logIn(nil, token, at: now)
     case ("basic", let encoded)?: return logIn(basic: encoded, now: now)
     default: return nil
     }
   }
 
-  private func logIn(basic encoded: [UInt8], now: UInt64) -> Login? {
+  func logIn(basic encoded: [UInt8], now: UInt64) -> Login? {
     guard let pair = Base64.decode(encoded), let colon = pair.firstIndex(of: 0x3A) else {
       return nil
     }
@@ -76,41 +79,4 @@ struct AccessRules: Sendable {
     return accounts.logIn(Array(pair[..<colon]), password, at: now)
       ?? accounts.logIn(nil, password, at: now)
   }
-}
-
-/// The same rules for clients of etcd's API.
-extension AccessRules {
-  /// `nil`: the request is not for etcd's API.
-  private func etcdRoute(_ head: HTTPRequestHead, isRemote: Bool, now: UInt64) -> EtcdRoute? {
-    guard let path = try? head.target.route() else { return nil }
-    // Clients ask for it before they log in, and it is a constant.
-    if path == "/version", head.method == "GET" || head.method == "HEAD" { return .version }
-    return EtcdRoute.name(of: path).map { name in
-      EtcdRoute(name, method: head.method) { () throws(EtcdError) in
-        guard accounts.asksForLogin else {
-          if isRemote { throw EtcdError(.permissionDenied, "shardkv: \(Self.passwordNeeded)") }
-          return .everybody
-        }
-        guard let token = head.fields["Authorization"] else { throw .loginNeeded }
-        let login: Login? =
-          logIn(head.fields, now: now) ?? logIn(basic: Array(token.utf8), now: now)
-        guard let login else { throw .invalidToken }
-        return login
-      }
-    }
-  }
-
-  /// The answer to Authenticate: the credentials as in Basic authentication, so that every node
-  /// can check them.
-  func token(_ name: [UInt8], _ password: [UInt8], now: UInt64) throws(EtcdError) -> [UInt8] {
-    guard accounts.asksForLogin else { throw .noLogins }
-    let token: [UInt8] = Array(JSON.base64(name + [0x3A] + password).utf8)
-    guard logIn(basic: token, now: now) != nil else { throw .wrongPassword }
-    return token
-  }
-
-  /// Whether a login under earlier rules is still valid.
-  func knows(_ login: Login) -> Bool { accounts.renewed(login) != nil }
-
-  func namespace(of login: Login) -> NamespaceName { namespaces[login.name] ?? .standard }
 }

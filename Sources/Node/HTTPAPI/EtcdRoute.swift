@@ -34,9 +34,7 @@ enum EtcdRoute: Sendable {
         return
       }
       let login: Login = try login()
-      guard let call = Self.methods[name] else {
-        throw EtcdError(.unimplemented, "shardkv: this call of etcd's API is not served")
-      }
+      guard let call = Self.methods[name] else { throw .notServed }
       guard method == "POST" else { throw EtcdError(.unimplemented, "Method Not Allowed") }
       self = .call(call, by: login)
     } catch {

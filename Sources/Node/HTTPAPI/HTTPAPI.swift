@@ -49,7 +49,7 @@ package struct HTTPAPI: Sendable {
   private var replica = ReplicaState(now: Moment(monotonic: 0, wall: 0))
 
   var port: HTTPPort<Resource>
-  private var etcd: EtcdGateway
+  private var etcd: EtcdServer
   private(set) var questions: [OperationID: Question] = [:]
   var surveyed: SurveyUnderWay? {
     didSet { surveyGoesOn = surveyed?.questions.isEmpty ?? false }
@@ -63,15 +63,15 @@ package struct HTTPAPI: Sendable {
     _ settings: HTTPSettings, layout: ShardLayout, pages: HTTPPages,
     node: (cluster: ClusterID, replica: ReplicaID), seed: UInt64
   ) {
-    var front: EtcdFront.Settings = .init(layout: layout, tag: OperationOwner.etcd.rawValue)
+    var front: EtcdFront.Settings = .init(tag: OperationOwner.etcd.rawValue)
     (front.cluster, front.member) = (node.cluster.rawValue, node.replica.rawValue)
     front.timeout = settings.clients.answerMilliseconds * nanosecondsPerMillisecond
-    etcd = EtcdGateway(EtcdFront(front, seed: seed))
     self.settings = settings
     self.layout = layout
     self.pages = pages
     access = AccessRules(settings)
     port = HTTPPort(settings.clients)
+    etcd = EtcdServer(EtcdFront(front, seed: seed), access, settings)
   }
 
   var now: Moment { port.now }
@@ -86,10 +86,7 @@ package struct HTTPAPI: Sendable {
   package mutating func beginTurn(_ now: Moment) { port.beginTurn(now) }
 
   /// Takes an event of a client's connection.
-  package mutating func handle(_ link: LinkInput) {
-    port.handle(link)
-    etcd.note(link, &port)
-  }
+  package mutating func handle(_ link: LinkInput) { etcd.handle(link, &port) }
 
   /// The next action for the node; `nil`: no more in this turn.
   package mutating func next(_ replica: ReplicaState, _ clerk: inout Clerk) -> Action? {
@@ -105,31 +102,32 @@ package struct HTTPAPI: Sendable {
     }) {
       if let action = execute(request, &clerk) { return action }
     }
-    if etcd.hasWork { etcd.advance(&port, &clerk) }
+    if etcd.hasWork || now.monotonic >= etcd.deadline { etcd.advance(&port, &clerk) }
     return nil
   }
 
   /// Returns what must be done on connections, and the new log lines.
   package mutating func flush(into links: inout [LinkEffect], _ events: inout [LogEvent]) {
     port.flush(into: &links, &events)
+    if etcd.servesGRPC { etcd.flush(into: &links, &events, now: now.monotonic) }
   }
 
   /// The budget for large requests.
   package var large: LargeRequests { port.large }
   /// About how many bytes of memory all requests take.
-  package var requestBytes: Int { port.requestBytes }
+  package var requestBytes: Int { port.requestBytes + etcd.requestBytes }
   package mutating func limitRequests(to allowance: RequestAllowance) {
     port.limitRequests(to: allowance)
   }
 
   /// Whether ``next(_:_:)`` may have something to do.
-  package var hasWork: Bool { !port.isEmpty || wantsTurn }
+  package var hasWork: Bool { !port.isEmpty || wantsTurn || etcd.servesGRPC }
   /// Whether a client waits for an answer.
-  package var isBusy: Bool { port.isBusy }
+  package var isBusy: Bool { port.isBusy || etcd.isBusy }
   /// Whether another turn must follow at once.
   package var wantsTurn: Bool { port.wantsTurn || surveyGoesOn || etcd.hasWork }
   /// When a turn is needed even without an event, in monotonic nanoseconds.
-  package var deadline: UInt64 { port.deadline }
+  package var deadline: UInt64 { min(port.deadline, etcd.deadline) }
 
   // Requests.
 
@@ -155,7 +153,7 @@ package struct HTTPAPI: Sendable {
     case .cluster: awaitSurvey(requester, knowing: clerk.lastKnownConfiguration)
     case .health: return .read(requester)
     case .key(let key): execute(key, request.body, for: requester, &clerk)
-    case .etcd(let route): etcd.execute(route, request, access, &port)
+    case .etcd(let route): etcd.execute(route, request, &port)
     case .transaction:
       do throws(HTTPError) {
         let transaction = try TransactionRequest.request(request.body)
@@ -304,9 +302,7 @@ extension HTTPAPI {
     etcd.answered(operation, outcome)
   }
 
-  package var etcdCounts: (calls: UInt64, watchers: Int) {
-    (etcd.front.callCount, etcd.front.watcherCount)
-  }
+  package var etcdCounts: (calls: UInt64, watchers: Int) { etcd.counts }
 
   private mutating func continueWrite(
     _ question: Question, _ outcome: ClerkOutcome, _ clerk: inout Clerk

@@ -2,6 +2,7 @@ import Access
 import Admin
 import Basics
 import EtcdMessages
+import GRPC
 import HTTP
 import ShardMap
 
@@ -14,6 +15,8 @@ package struct HTTPSettings: Sendable {
   package var hosts: [String] = []
   /// The users whose clients of etcd's API have another namespace than the standard one.
   package var namespaces: [[UInt8]: NamespaceName] = [:]
+  /// The names of users by the common names of their certificates.
+  package var certifiedUsers: [String: [UInt8]] = [:]
   /// Where the port listens, as the settings have it; `nil`: nowhere.
   package var address: Endpoint?
   /// Whether the port uses TLS.
@@ -29,6 +32,8 @@ package struct HTTPSettings: Sendable {
     limits.table.clientsMax = 10_000
     return limits
   }()
+  /// The limits for clients of gRPC, besides those for connections in ``clients``.
+  package var grpc: GRPCLimits = GRPCLimits()
   /// The largest value and transaction.
   package var sizes = SizeLimits()
   /// How many requests for keys may be in progress, including those of clients that have left.

@@ -46,7 +46,7 @@ extension Node {
       tell(.withdrawn(request: nil, on: connection))
     case .congested(let connection, let isCongested):
       callers.noteCongestion(isCongested, of: connection)
-    case .connected, .name: break
+    case .connected, .name, .certified: break
     }
   }
 
@@ -244,7 +244,7 @@ extension Node {
     case .closed(let connection, let reason, _):
       outbox.drop(connection)
       losePeer(connection, reason)
-    case .accepted, .congested, .finished, .name: break
+    case .accepted, .congested, .finished, .name, .certified: break
     }
   }
 

@@ -127,6 +127,7 @@ extension ShardGroupMachine {
     case .native(.write(_, let key, _)): isLocked([key])
     case .peer(.store(let request), _, _):
       request.isWrite && isLocked(request.keys) && !spansGroups(request, level)
+    case .peer(.namespace(let request), _, _): isFenced(request)
     default: false
     }
   }

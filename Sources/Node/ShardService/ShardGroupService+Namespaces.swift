@@ -62,7 +62,9 @@ extension ShardGroupService {
     if let namespace = machine.namespace(output.name) {
       answer(namespaces.applied(output, to: namespace, now: now.monotonic))
     }
-    return .redis(NamespaceResult.encoded(output.results))
+    let results: [UInt8] = NamespaceResult.encoded(output.results)
+    if let id = output.id { namespaces.answers.add(results, to: id) }
+    return .redis(results)
   }
 
   mutating func answer(_ reads: [NamespaceKeeper.HeldRead]) {

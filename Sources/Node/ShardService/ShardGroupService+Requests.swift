@@ -130,7 +130,8 @@ extension ShardGroupService {
       .reply(ServiceRequest.unreadable)
     case .peer(.transaction(.prepare(let preparation)), _, _)
     where level < .newest && level.allowsCrossGroupTransactions
-      && max(preparation.commands.level, preparation.writes.level) > level:
+      && max(preparation.commands.level, preparation.writes.level, preparation.conditions.level)
+        > level:
       .reply(ServiceRequest.unreadable)
     case .peer(.transaction, _, _) where level.allowsCrossGroupTransactions: .taken
     case .peer(.changes, _, _): .taken

@@ -37,6 +37,8 @@ extension ShardGroupService {
     case .answered(let reply): result = .scripts(reply)
     case .restored(let answer): (result, namespaces.needsReview) = (.restore(answer), true)
     case .namespace(let output): return .reply(applied(output))
+    case .repeatedInNamespace(let id, let count):
+      return .reply(.redis(namespaces.answers.answer(to: id, operations: count)))
     case .locked(let isSweep):
       if isSweep { transactions.makeRoomForSweep(now: now.monotonic) }
       return .reply(.refused(.notReady))

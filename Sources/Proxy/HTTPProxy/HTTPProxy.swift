@@ -82,7 +82,7 @@ package struct HTTPProxy: ProxyWorker {
     case .finished: client.finished(&shared)
     case .closed: client.closed(&shared)
     case .congested(_, let isCongested): client.congested(isCongested, &shared)
-    case .accepted, .connected, .name: return
+    case .accepted, .connected, .name, .certified: return
     }
     settle(client)
   }

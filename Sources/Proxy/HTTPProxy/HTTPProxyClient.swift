@@ -143,7 +143,7 @@ final class HTTPProxyClient: @unchecked Sendable {
     case .congested(_, let isCongested):
       backend.isCongested = isCongested
       if case .tunnel = exchange.stage { pause(isCongested, &shared) }
-    case .accepted, .name: return
+    case .accepted, .name, .certified: return
     }
     proceed(&shared)
   }

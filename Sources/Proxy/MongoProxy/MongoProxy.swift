@@ -75,7 +75,7 @@ package struct MongoProxy: ProxyWorker {
     case .finished: change(connection) { $0.finished(&$1) }
     case .closed: change(connection) { client, shared in client.end(&shared) }
     case .congested(_, let isCongested): change(connection) { $0.congested(isCongested, &$1) }
-    case .connected, .name: break
+    case .connected, .name, .certified: break
     }
   }
 

@@ -213,7 +213,7 @@ struct MongoProxyClient: Sendable {
         if greeting.isReadable, !isFinished, record.firstByteTook == 0 { drop(.failure, &shared) }
       }
       end(&shared)
-    case .accepted, .name: break
+    case .accepted, .name, .certified: break
     }
   }
 

@@ -135,7 +135,7 @@ package struct HealthChecks<Question: HealthQuestion>: Sendable {
       if let finding = checks[index].asked?.question.closed(reason) {
         end(index, finding, isClosed: true)
       }
-    case .accepted, .finished, .congested, .name: break
+    case .accepted, .finished, .congested, .name, .certified: break
     }
   }
 

@@ -24,7 +24,7 @@ extension RedisProxy {
     case .congested(_, let isCongested):
       upstream.isCongested = isCongested
       upstreams.mark(upstream)
-    case .accepted, .name: break
+    case .accepted, .name, .certified: break
     }
   }
 

@@ -41,7 +41,7 @@ extension RedisProxy {
       client.isCongested = isCongested
       clients.mark(client)
     case .closed: forget(client)
-    case .accepted, .connected, .name: break
+    case .accepted, .connected, .name, .certified: break
     }
   }
 

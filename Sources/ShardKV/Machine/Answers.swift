@@ -47,6 +47,9 @@ package enum Output: Hashable, Sendable {
   /// The result of another ``LockStep``.
   case resolved(unlocked: [[UInt8]])
   indirect case namespace(NamespaceOutput)
+  /// Nothing was done, because these operations on a namespace were applied before. Sessions have
+  /// no room for their results.
+  indirect case repeatedInNamespace(WriteID, operations: Int)
   /// The result of every other command.
   case done
   /// This program does not know the command; nothing was changed.

@@ -262,6 +262,7 @@ extension ShardGroupMachine {
       writer.u8(Tag.namespace.rawValue)
       request.write(into: &writer)
       writer.varint(historyMax)
+      if let id = request.id { writer.writeID(id) }
     default: invariant(false, "\(command) is older")
     }
   }
@@ -333,12 +334,17 @@ extension ShardGroupMachine {
     case .part, .firstPart, .finishParts, .dropParts: command = .parts(try reader.step(tag))
     case .lock, .lockAtTime, .lockShards, .commit, .commitUnlocked, .resolve, .forget:
       command = .locks(try reader.lockStep(tag, level))
-    case .namespace:
-      command = .namespace(
-        try NamespaceRequest(from: &reader), historyMax: try reader.count("size"))
+    case .namespace: command = try readNamespace(&reader)
     }
     try reader.finish("command")
     return command
+  }
+
+  private static func readNamespace(_ reader: inout ByteReader) throws(ByteError) -> Command {
+    var request: NamespaceRequest = try NamespaceRequest(from: &reader)
+    let historyMax: Int = try reader.count("size")
+    if !reader.isAtEnd { request.id = try reader.writeID() }
+    return .namespace(request, historyMax: historyMax)
   }
 
   /// The bytes before the keys in an entry that stores keys of a backup.

@@ -276,11 +276,14 @@ extension ShardGroupMachine {
 
   func holds(_ conditions: [KeyCondition], now: UInt64) -> Bool {
     conditions.allSatisfy { condition in
+      if case .namespaceKey(let key, let created) = condition.state {
+        return holds(key, created: created, inNamespaceWith: condition.key)
+      }
       let keys = shards[layout.shard(of: condition.key).index].keys
       return condition.key.withUnsafeBytes { key in
         keys.read(key, now: now) { element in
           switch condition.state {
-          case .absent: false
+          case .absent, .namespaceKey: false
           case .revision(let revision): element.marks.modified == revision
           case .value(let value):
             element.marks.kind == .string && value.elementsEqual(element.value)

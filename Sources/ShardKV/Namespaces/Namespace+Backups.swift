@@ -57,6 +57,7 @@ extension Namespace {
     head.revision =
       bugs.contains(.restoredRevisionsRepeat) ? revision : Int64(clamping: rows.changes)
     (head.compacted, head.missingRows) = (head.revision, value.number(at: Run.headBytes + 8))
+    head.continuedAt = head.revision
     save()
   }
 

@@ -38,6 +38,32 @@ extension Namespace {
     return keys
   }
 
+  /// How many keys with leases ``lockKeys()`` looks at, how many it returns, and how many bytes of
+  /// each value.
+  private static let lockLimits: (looks: Int, keys: Int, valueBytes: Int) = (20_000, 1_000, 200)
+
+  /// The keys that follow the recipe of ``LockKey``, in the order of their leases.
+  func lockKeys() -> RangeResponse {
+    var response: RangeResponse = RangeResponse()
+    var (looks, lease, suffix): (Int, Int64, [UInt8]) = (0, 0, [])
+    forEachRow(from: row(.attached), below: end(of: .attached)) { place, _ in
+      response.hasMore = looks == Self.lockLimits.looks || response.count == Self.lockLimits.keys
+      if response.hasMore { return false }
+      looks += 1
+      if case let id = place.number(at: 0), id != lease {
+        (lease, suffix) = (id, LockKey.suffix(of: id))
+      }
+      guard place.after(8).suffix(suffix.count).elementsEqual(suffix),
+        var key = message(of: Array(place.after(8)))
+      else { return true }
+      key.value = Array(key.value.prefix(Self.lockLimits.valueBytes))
+      response.keys.append(key)
+      response.count += 1
+      return true
+    }
+    return response
+  }
+
   /// Grants a lease, or renews it; with `nil` there is none to renew.
   mutating func setLease(_ id: Int64, seconds: Int64?) -> LeaseResponse {
     if let seconds { set(row(.leases, id.orderedBytes), to: seconds.orderedBytes) }

@@ -17,6 +17,9 @@ struct NamespaceHead: Sendable {
   /// served before the last one.
   var restoredRows: Int64 = 0
   var missingRows: Int64 = 0
+  /// The revision at which it has continued after a restore or a recovery. A key that is not newer
+  /// may have been deleted before, so it is no proof of a lock.
+  var continuedAt: Int64 = 0
   /// Whether ``revision`` is not the stored one. Not part of the state.
   private(set) var hasSkipped: Bool = false
 
@@ -30,13 +33,13 @@ struct NamespaceHead: Sendable {
     changes = UInt64(bitPattern: bytes.number(at: 16))
     (keyBytes, historyBytes) = (bytes.number(at: 24), bytes.number(at: 32))
     (restoredRows, missingRows) = (bytes.number(at: 40), bytes.number(at: 48))
-    trimmedChanges = bytes.number(at: 56)
+    (trimmedChanges, continuedAt) = (bytes.number(at: 56), bytes.number(at: 64))
   }
 
   var bytes: [UInt8] {
     let numbers: [Int64] = [
       revision, compacted, Int64(bitPattern: changes), keyBytes, historyBytes, restoredRows,
-      missingRows, trimmedChanges,
+      missingRows, trimmedChanges, continuedAt,
     ]
     return withUnsafeTemporaryAllocation(of: Int64.self, capacity: numbers.count) { words in
       for (place, number) in numbers.enumerated() { words[place] = number.bigEndian }
@@ -51,6 +54,6 @@ struct NamespaceHead: Sendable {
   mutating func skipLostRevisions(changes present: UInt64) {
     guard present > changes, present - changes >= Self.skipStep else { return }
     revision = max(revision, Int64(clamping: present / Self.skipStep * Self.skipStep))
-    (compacted, hasSkipped) = (revision, true)
+    (compacted, continuedAt, hasSkipped) = (revision, revision, true)
   }
 }

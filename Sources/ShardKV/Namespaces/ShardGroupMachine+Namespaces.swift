@@ -1,10 +1,12 @@
 import Basics
 import EtcdMessages
+import Sessions
 import ShardMap
 
 /// What an entry with operations on a namespace has done.
 package struct NamespaceOutput: Hashable, Sendable {
   package let name: NamespaceName
+  package let id: WriteID?
   package let results: [NamespaceResult]
   /// The namespace's ``Namespace/lastChange`` before the entry.
   package let previousChange: UInt64
@@ -38,6 +40,14 @@ extension ShardGroupMachine {
   mutating func apply(_ request: NamespaceRequest, historyMax: Int) -> Output {
     let shard: ShardID = layout.shard(of: request.name.key)
     guard canServe(shard) else { return awaitsData(shard) ? .locked(isSweep: false) : .wrongGroup }
+    if isFenced(request) { return .locked(isSweep: false) }
+    if let id = request.id, !bugs.contains(.namespaceWritesRepeat) {
+      switch shards[shard.index].sessions.admit(id, clock: clock) {
+      case .expired: return .expired
+      case .repeated: return .repeatedInNamespace(id, operations: request.operations.count)
+      case .new: shards[shard.index].sessions.record(id, answer: 0, clock: clock)
+      }
+    }
     var (results, previousChange): ([NamespaceResult], UInt64) = ([], 0)
     shards[shard.index].keys.change(namespace: request.name, bugs: bugs) { namespace in
       previousChange = namespace.lastChange
@@ -64,7 +74,24 @@ extension ShardGroupMachine {
     }
     return .namespace(
       NamespaceOutput(
-        name: request.name, results: results, previousChange: previousChange, leases: leases))
+        name: request.name, id: request.id, results: results, previousChange: previousChange,
+        leases: leases))
+  }
+
+  /// Whether a request must wait, because it could end a lock of its namespace under which a
+  /// transaction over several groups is about to commit.
+  package func isFenced(_ request: NamespaceRequest) -> Bool {
+    !locks.isEmpty && locks.isLockedByName(request.name.key) && request.mayDelete
+      && !bugs.contains(.fencesUnlocked)
+  }
+
+  /// See ``KeyCondition/State/namespaceKey(_:created:)``.
+  func holds(_ key: [UInt8], created: Int64, inNamespaceWith namespaceKey: [UInt8]) -> Bool {
+    guard let name = NamespaceName(key: namespaceKey) else { return false }
+    let shard: Int = layout.shard(of: namespaceKey).index
+    let namespace: Namespace = Namespace(
+      name, in: shards[shard].keys.runs, changes: shards[shard].keys.changes, bugs: bugs)
+    return created > namespace.head.continuedAt && namespace.message(of: key)?.created == created
   }
 }
 
@@ -119,6 +146,7 @@ extension Namespace {
         return name
       }
       return .response(response.protobuf)
+    case .locks: return .response(lockKeys().protobuf)
     case .timeToLive, .status, .members: return .response(try local())
     case .revision, .ownURL: break
     }

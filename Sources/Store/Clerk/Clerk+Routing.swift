@@ -42,7 +42,7 @@ extension Clerk {
       return Destination(party: .group(group, record.identity), record: newest(record, of: group))
     case .user(.membership):
       return Destination(party: .controllers, plain: controllers)
-    case .user(.get(let key, _)), .user(.write(let key, _)):
+    case .user(.get(let key, _)), .user(.write(let key, _)), .user(.namespace(let key, _, _)):
       return owner(id) { $0.shard(of: key) }
     case .user(.transact(let shard, let request)):
       return owner(id) { shard ?? request.home(in: $0) }

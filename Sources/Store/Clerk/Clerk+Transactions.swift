@@ -12,6 +12,9 @@ extension Clerk {
     switch pending.work {
     case .user(.transact): isTransaction = true
     case .user(.values): break
+    // Older programs cannot read the request, and the oldest give no code for that.
+    case .user(.namespace) where !(reason.code?.isDenial ?? false):
+      return refuseBeforeUpgrade(id, Self.needsUpgrade)
     case .user(.write) where reason.code == .upgradeNeeded:
       return refuseBeforeUpgrade(id, reason.text)
     default: return fail(id, .invalid, reason)

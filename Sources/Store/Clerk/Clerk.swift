@@ -159,7 +159,7 @@ package struct Clerk: Sendable {
       monotonic: max(self.now.monotonic, now.monotonic), wall: now.wall)
     for input in inputs {
       switch input {
-      case .accepted, .connected, .finished, .congested, .name: break
+      case .accepted, .connected, .finished, .congested, .name, .certified: break
       case .received(let connection, let bytes): receive(bytes, on: connection)
       case .closed(let connection, let reason, _):
         if let endpoint = connections[connection] {

@@ -33,6 +33,10 @@ package enum ClerkOperation: Hashable, Sendable {
   case transact(ShardID?, TransactRequest)
   /// A consistent read of several keys. The reply is `redis`, for ``ValuesRequest/answer(_:)``.
   case values(ValuesRequest)
+  /// A request for the namespace of etcd's API that has this key. The reply is `redis`. The work
+  /// of a numbered one gets its number appended, and is applied at most once; any other may be
+  /// carried out several times.
+  case namespace(key: [UInt8], work: [UInt8], isNumbered: Bool)
   /// A configuration by number, or the newest.
   case query(ConfigNumber?)
   /// A change of the configuration, applied at most once. With `expected`, it fails as `invalid`

@@ -22,6 +22,9 @@ extension Pending.Work {
         nil
       }
     case .user(.values(let request)): shard.map { .redis($0, work: request.encoded()) }
+    case .user(.namespace(_, let work, isNumbered: false)): shard.map { .redis($0, work: work) }
+    case .user(.namespace(_, let work, isNumbered: true)):
+      if let write, let shard { .redis(shard, work: Self.work(work, then: write)) } else { nil }
     case .user(.query(let number)): .query(number)
     case .user(.control(let command, let expected)):
       write.map { .control($0, command, expected: expected) }
@@ -48,6 +51,13 @@ extension Pending.Work {
     return writer.bytes
   }
 
+  private static func work(_ work: [UInt8], then write: WriteID) -> [UInt8] {
+    var writer: ByteWriter = ByteWriter(reserving: work.count + 48)
+    writer.raw(work)
+    writer.writeID(write)
+    return writer.bytes
+  }
+
   /// Whether a reply that is not a refusal matches this operation.
   func isAnswered(by reply: Reply.Body) -> Bool {
     switch (self, reply) {
@@ -66,7 +76,7 @@ extension Pending.Work {
       (.user(.toGroup(_, _, .openSession)), .session), (.user(.toGroup(_, _, .redis)), .redis),
       (.user(.toGroup(_, _, .query)), .configuration),
       (.user(.redis), .redis), (.user(.redisAt), .redis), (.user(.transact), .redis),
-      (.user(.values), .redis):
+      (.user(.values), .redis), (.user(.namespace), .redis):
       true
     default: false
     }
@@ -117,7 +127,7 @@ extension Clerk {
       return isReachable ? nil : "the group has no addresses"
     case .status(let address), .redisAt(let address, _, _), .reach(let address, _, _):
       return address.isEmpty ? "an empty address" : nil
-    case .query, .report, .register, .redis: return nil
+    case .query, .report, .register, .redis, .namespace: return nil
     }
   }
 

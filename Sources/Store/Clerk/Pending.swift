@@ -82,7 +82,8 @@ struct Pending {
   /// The session for the operation; `.some(nil)`: the controllers' session.
   var sessionKey: ShardID?? {
     switch work {
-    case .user(.write), .user(.transact): shard.map { .some($0) } ?? nil
+    case .user(.write), .user(.transact), .user(.namespace(_, _, isNumbered: true)):
+      shard.map { .some($0) } ?? nil
     case .user(.control): .some(nil)
     default: nil
     }
@@ -111,7 +112,8 @@ extension Pending.Work {
   var isMutation: Bool {
     switch self {
     case .user(.write), .user(.transact), .user(.control), .user(.register), .user(.membership),
-      .user(.toGroup(_, _, .deleteShard)), .user(.redis(_, _, isWrite: true)):
+      .user(.toGroup(_, _, .deleteShard)), .user(.redis(_, _, isWrite: true)),
+      .user(.namespace(_, _, isNumbered: true)):
       true
     default: false
     }

@@ -86,12 +86,11 @@ package enum StoreRequest: Equatable, Sendable {
   package var level: FeatureLevel {
     switch self {
     case .commands(let commands): commands.level
-    case .multiExec(let transaction): transaction.commands.level
+    case .multiExec(let transaction): transaction.level
     case .keyspace(let question): question.topic.level
     case .versions, .values, .backup: .zero
     case .restore(let keys): keys.level
-    case .nativeTransaction(let request):
-      max(.nativeTransactions, request.transaction.commands.level)
+    case .nativeTransaction(let request): max(.nativeTransactions, request.transaction.level)
     case .observe: .crossGroupTransactions
     }
   }

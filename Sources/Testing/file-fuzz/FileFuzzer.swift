@@ -1,7 +1,8 @@
 import Fuzzing
 
 /// The inputs of `file-fuzz`: of eight, one is a data folder, one is what a Redis master sends to a
-/// live copy, one is a request of etcd's API, and the others are states.
+/// live copy, one is a request of etcd's API, one is a connection of gRPC, and the others are
+/// states.
 struct FileFuzzer: InputPlayer {
   static var program: StaticString { "file-fuzz" }
   static var summary: String {
@@ -13,6 +14,7 @@ struct FileFuzzer: InputPlayer {
   private var states: StateFuzzer
   private var streams: SyncFuzzer
   private var messages: EtcdFuzzer
+  private var connections: GRPCFuzzer
 
   init(seed: UInt64) {
     self.seed = seed
@@ -20,6 +22,7 @@ struct FileFuzzer: InputPlayer {
     states = StateFuzzer(seed: seed)
     streams = SyncFuzzer(seed: seed)
     messages = EtcdFuzzer(seed: seed)
+    connections = GRPCFuzzer(seed: seed)
   }
 
   mutating func play(_ number: Int) throws(Finding) {
@@ -27,6 +30,7 @@ struct FileFuzzer: InputPlayer {
     case 0: try folders.play(number)
     case 2: try messages.play(number)
     case 4: try streams.play(number)
+    case 6: try connections.play(number)
     default: try states.play(number)
     }
   }
@@ -36,12 +40,13 @@ struct FileFuzzer: InputPlayer {
     case 0: folders.text(of: number)
     case 2: messages.text(of: number)
     case 4: streams.text(of: number)
+    case 6: connections.text(of: number)
     default: states.text(of: number)
     }
   }
 
   var ends: [(name: String, count: Int)] {
-    folders.ends + states.ends + streams.ends + messages.ends
+    folders.ends + states.ends + streams.ends + messages.ends + connections.ends
   }
   var remarks: [String] { folders.remarks + states.remarks }
 }

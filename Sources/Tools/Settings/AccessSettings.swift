@@ -46,10 +46,11 @@ extension EffectiveSettings {
   ///
   /// - Parameters:
   ///   - password: the setting that gives the default user all rights; `nil`: none does.
+  ///   - otherLogin: a setting with which a user needs no password.
   ///   - secret: reads the file of a setting for a secret.
   /// - Throws: an error that contains its position.
   package func users(
-    beside password: String?,
+    beside password: String?, otherLogin: String? = nil,
     secret: (_ file: String, _ setting: String) throws(UsageError) -> [UInt8]
   ) throws(UsageError) -> [User] {
     var users: [User] = []
@@ -80,7 +81,7 @@ extension EffectiveSettings {
         }
         passwords.append(hash)
       }
-      guard !passwords.isEmpty else {
+      guard !passwords.isEmpty || otherLogin.flatMap({ item[$0] }) != nil else {
         throw UsageError(
           "\(item.origin): the user '\(text)' has no password: give password-file or password-hash")
       }

@@ -142,7 +142,12 @@ package enum ServerSettings {
     AccessSettings.users(with: [
       Setting(
         "namespace", in: "users", .text, value: "NAME", default: "default",
-        help: "The keys, revisions and leases that the user has in etcd's API.")
+        help: "The keys, revisions and leases that the user has in etcd's API."),
+      Setting(
+        "certificate-name", in: "users", .text, value: "NAME", example: "kube-apiserver",
+        help:
+          "Clients of gRPC whose certificate has this common name are this user, who then needs no "
+          + "password. It requires tls-http = \"mutual\"."),
     ]),
     Setting(
       "node-password-file", in: "access", .secretFile, example: "/etc/shardkv/node-password",

@@ -11,6 +11,7 @@ import shutil
 import pytest
 
 from processes import PATIENCE, ROOT, Command, wait_for
+from servers import ETCD_CLIENT, built, lacks
 from store import shard_of
 
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
@@ -141,6 +142,18 @@ def etcd_programs():
         Command("dpkg-deb", "--extract", package, folder / "unpacked")()
       os.rename(folder / "unpacked/usr/bin", folder / "programs")
   return folder / "programs"
+
+
+def etcdctl(address):
+  return Command(etcd_programs() / "etcdctl", "--endpoints={}:{}".format(*address),
+                 f"--command-timeout={PATIENCE}s", f"--dial-timeout={PATIENCE}s")
+
+
+def recipes(address):
+  """The program in the folder `recipes`."""
+  if missing := lacks(("go", ETCD_CLIENT)):
+    pytest.skip(missing)
+  return Command(built("../Tests/System/etcd/recipes/main.go"), "{}:{}".format(*address))
 
 
 def start_etcd(ports):

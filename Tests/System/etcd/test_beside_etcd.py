@@ -5,6 +5,7 @@ import random
 
 import pytest
 
+import rpc
 from gateway import Gateway, Namespace, revision, start_etcd, text
 from random_requests import Requests
 
@@ -26,10 +27,16 @@ def plain(value):
   return value
 
 
+@pytest.fixture(params=[Gateway, rpc.Client], ids=["json", "grpc"])
+def connect(request):
+  return request.param
+
+
 @pytest.mark.slow
-def test_random_requests_and_watches(start_store, ports, size, seed):
-  store, etcd, chance = start_store(controllers=1), start_etcd(ports), random.Random(seed)
-  nodes = [Gateway(store.http_address(node)) for node in ["c1", *store.nodes(1, 2)]]
+def test_random_requests_and_watches(start_store, ports, size, seed, connect):
+  store, chance = start_store(controllers=1), random.Random(seed)
+  etcd = connect(start_etcd(ports).address)
+  nodes = [connect(store.http_address(node)) for node in ["c1", *store.nodes(1, 2)]]
   requests, oldest, count = Requests(chance), 1, size(3_000, 200_000)
   for step in range(count):
     path, body = requests.next()
@@ -55,9 +62,9 @@ def test_random_requests_and_watches(start_store, ports, size, seed):
         watch.close()
 
 
-def test_unusual_requests(start_store, ports):
+def test_unusual_requests(start_store, ports, connect):
   store = start_store(groups=1, controllers=1, replicas=1)
-  both = start_etcd(ports), Gateway(store.http_address("g1n1"))
+  both = connect(start_etcd(ports).address), connect(store.http_address("g1n1"))
   put = {"request_put": {"key": "YQ=="}}
   for path, body in [
     ("kv/range", {}), ("kv/deleterange", {}), ("kv/put", {"value": "MQ=="}),

@@ -16,7 +16,7 @@ import pytest
 import redis
 
 from by_hand import Cluster
-from gateway import Gateway, Namespace, Refused, revision, span, text
+from gateway import Gateway, Namespace, Refused, etcd_programs, revision, span, text
 from load import Load
 from processes import PATIENCE, ROOT, SERVER, Command, until, wait_for
 
@@ -164,7 +164,8 @@ def test_the_commands_of_the_guide(start_store):
   steps = re.findall(r"(?m)^\$ (.*)\n(.*\n)", page)
   for (command, expected), node in zip(steps, ("g1n1", "g2n1"), strict=True):
     port = store.http_address(node)[1]
-    assert Command("sh", "-c")(re.sub(":72.1/", f":{port}/", command)) == expected
+    path = f"{etcd_programs()}:{os.environ['PATH']}"
+    assert Command("sh", "-c")(re.sub(":72.1", f":{port}", command), PATH=path) == expected
 
 
 def test_watchers_that_do_not_read_cost_little_and_others_are_served(start_store, size):

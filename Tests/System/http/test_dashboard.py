@@ -1,5 +1,6 @@
 """The dashboard of a node in Chromium, with documents made here for states of a cluster."""
 
+import base64
 import time
 
 import pytest
@@ -217,9 +218,20 @@ STATES: dashboard.States = {
 }
 
 
+class Node(dashboard.Site):
+  def post(self, state, path, token):
+    """The keys of locks, in the order of their leases."""
+    assert path == "v3/shardkv/locks"
+    keys = [("nightly/1", 12, "second"), ("nightly/2", 9, MARKUP), ("nightly/3", 100, ""),
+            ("größe/a/4", 7, "x" * 200)]
+    return 200, {"kvs": [
+      {"key": base64.b64encode(key.encode()).decode(), "create_revision": str(created),
+       "value": base64.b64encode(value.encode()).decode()} for key, created, value in keys]}
+
+
 @pytest.fixture
 def page():
-  site = dashboard.Site("Node/HTTPAPI", "cluster", STATES)
+  site = Node("Node/HTTPAPI", "cluster", STATES)
   with dashboard.Dashboard(site, ready="document.querySelector('#groups .group')") as opened:
     yield opened
 
@@ -256,6 +268,13 @@ def test_the_slot_of_a_key_is_found(page):
   page.run("document.querySelector('[data-key]').click()")
   assert page.run("document.querySelector('#key').value") == MARKUP
   assert page.run("document.images.length") == 0, "a key is taken for markup"
+
+
+def test_locks_have_a_holder_and_a_queue(page):
+  page.show("healthy")
+  assert page.wait("document.querySelector('#locks td')")
+  cells = page.run("[...document.querySelectorAll('#locks td')].map(cell => cell.innerText)")
+  assert cells == ["größe/a", "x" * 80 + "…", "", "nightly", MARKUP, "second\nlease 3"]
 
 
 def test_the_address_may_have_a_password(page):

@@ -11,7 +11,8 @@ after its repairs, and what `journal inspect` finds. The other inputs are entrie
 snapshots, messages of other nodes, and values of RDB files: whatever is accepted must be the same
 after it was written and read again, and clients must be able to read and change it. One input of
 eight is a master's answer to PSYNC: a live copy must find the same writes however it is divided.
-Another is a request of etcd's API, as JSON or as Protocol Buffers.
+Another is a request of etcd's API, as JSON or as Protocol Buffers, and another a connection of
+gRPC, whose port must send only whole frames and keep nothing of it.
 """
 
 import pytest

@@ -14,7 +14,7 @@ QUICK = {
   "reads-replaced-entries": 60, "replays-uncommitted": 60, "stored-memberships-forgotten": 60,
   "slow-watchers-skip": 12, "progress-overtakes": 12, "compaction-unnoticed": 12,
   "expiry-ignores-renewals": 20, "arrived-leases-untimed": 12, "namespace-revisions-repeat": 8,
-  "restored-revisions-repeat": 8,
+  "restored-revisions-repeat": 8, "namespace-writes-repeat": 12, "fences-unlocked": 12,
 }
 
 

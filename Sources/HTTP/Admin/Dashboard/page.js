@@ -155,10 +155,11 @@ async function ask(path, options) {
   }
 }
 
-/** The message of an error's document, `{"error":{"message":…}}`. */
+/** The message of an error's document, `{"error":{"message":…}}`, or etcd's `{"error":…}`. */
 function reasonIn(text) {
   try {
-    return JSON.parse(text).error.message;
+    const { error } = JSON.parse(text);
+    return error.message ?? error;
   } catch {
     return '';
   }

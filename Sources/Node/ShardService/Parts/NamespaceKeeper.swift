@@ -27,6 +27,7 @@ struct NamespaceKeeper: Sendable {
   private static let holdTime: UInt64 = 500 * nanosecondsPerMillisecond
 
   private var leases: LeaseTimers = LeaseTimers()
+  var answers: RecentAnswers = RecentAnswers()
   /// The oldest first.
   private var held: [HeldRead] = []
   /// The namespaces with compacted history that is not removed yet.

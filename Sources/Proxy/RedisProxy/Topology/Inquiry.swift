@@ -113,7 +113,7 @@ struct Inquiry: Sendable {
       }
     case .closed(let connection, let reason, _): end(connection, reason, &links)
     case .finished(let connection): end(connection, "closed by the node", &links)
-    case .accepted, .connected, .congested, .name: break
+    case .accepted, .connected, .congested, .name, .certified: break
     }
   }
 

@@ -1,3 +1,4 @@
+import Basics
 import RESP
 import ShardMap
 
@@ -27,6 +28,9 @@ package struct Transaction: Equatable, Sendable {
 
   /// All keys, including those of conditions, possibly with duplicates.
   package var keys: [[UInt8]] { conditions.map(\.key) + commands.flatMap(\.keys) }
+
+  /// The feature level that a group needs to carry it out.
+  package var level: FeatureLevel { max(conditions.level, commands.level) }
 
   /// Whether the transaction writes, so that it must go through the log.
   package var isWrite: Bool { commands.isWrite }

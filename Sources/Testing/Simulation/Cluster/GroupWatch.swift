@@ -2,6 +2,7 @@ import Basics
 import Checksums
 import EtcdMessages
 import Raft
+import RedisCommands
 import Sessions
 import ShardKV
 import ShardKVServer
@@ -85,6 +86,8 @@ package final class GroupWatch {
   package var didLock: (() -> Void)?
   /// Called when an entry for a namespace is first applied.
   var didChangeNamespace: ((NamespaceRequest, [NamespaceResult]) -> Void)?
+  /// Called with the commands of a transaction's last entry, whatever its outcome is.
+  var didCommit: ((KeyedCommands) -> Void)?
   package private(set) var leaderChanges = 0
   package private(set) var commandCount = 0
   @exclusivity(unchecked) package private(set) var configuration = ConfigNumber.zero
@@ -348,6 +351,10 @@ package final class GroupWatch {
     }
     if case .namespace(let request, _) = command, case .redis(let bytes)? = applied.replies.first {
       didChangeNamespace?(request, (try? NamespaceResult.decoded(bytes)) ?? [])
+    }
+    if case .nativeTransaction(let request) = command { didCommit?(request.transaction.commands) }
+    if case .locks(.commit(_, let writes, _)) = command {
+      for part in writes { didCommit?(part.commands) }
     }
     if case .evict(let keys) = command { evictedKeys += keys.count }
     if case .stage = command { copies.begun += 1 }

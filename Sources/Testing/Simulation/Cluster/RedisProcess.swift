@@ -39,7 +39,7 @@ final class RedisProcess: SimulatedProcess {
     var effects = NodeEffects()
     for case .link(let link) in inputs {
       switch link {
-      case .accepted, .connected, .finished, .congested, .name: break
+      case .accepted, .connected, .finished, .congested, .name, .certified: break
       case .received(let connection, let bytes): receive(bytes, on: connection)
       case .closed(let connection, _, _):
         for completion in links.removeValue(forKey: connection)?.waiting ?? [] {

@@ -14,7 +14,7 @@ final class EtcdProcess: SimulatedProcess {
   private var wake: () -> Void = {}
 
   init(_ cluster: SimulatedCluster, seed: UInt64) {
-    var settings: EtcdFront.Settings = .init(layout: cluster.plan.layout, tag: 0)
+    var settings: EtcdFront.Settings = .init(tag: 0)
     settings.bugs = cluster.settings.bugs
     front = EtcdFront(settings, seed: seed)
     clerk = Clerk(

@@ -17,6 +17,9 @@ final class NamespaceModel {
   /// Whether the namespace has continued at this revision because its group may have lost writes.
   func isSkip(to revision: Int64) -> Bool { revision - self.revision > 1 << 30 }
 
+  /// The revision at which a key was created; `nil`: it does not exist.
+  func creation(of key: [UInt8]) -> Int64? { keys[key]?.created }
+
   /// The keys of a range at a revision, in their order.
   func keys(in span: KeySpan, at revision: Int64) -> [KeyValue] {
     var found: [[UInt8]: KeyValue] = [:]

@@ -1,6 +1,7 @@
 import Basics
 import EtcdFront
 import EtcdMessages
+import Sessions
 
 /// The clients of one namespace during a run: writers, holders of leases, and watchers, at two
 /// fronts.
@@ -12,6 +13,9 @@ final class SwarmNamespace {
   var generator: SeededGenerator
   var counters: SwarmTotals = SwarmTotals()
   private var watchers: [SwarmWatcher] = []
+  private var fence: SwarmFence?
+  /// The first results of each numbered write.
+  private var answers: [WriteID: [NamespaceResult]] = [:]
   private(set) var isStopping: Bool = false
   /// The calls that have not ended, without watches.
   private(set) var openCalls: Int = 0
@@ -25,13 +29,25 @@ final class SwarmNamespace {
     fronts = (0..<2).map { _ in EtcdProcess(cluster, seed: generator.next()) }
     self.generator = generator
     for watch in cluster.watches {
-      watch.didChangeNamespace = { [unowned self] request, results in
-        for (operation, result) in zip(request.operations, results) where request.name == name {
-          if let problem = model.apply(operation, result, now: cluster.simulator.now) {
-            fail(problem)
-          }
-        }
+      watch.didChangeNamespace = { [unowned self] in take($0, $1) }
+    }
+  }
+
+  /// Takes an entry when it is first applied.
+  private func take(_ request: NamespaceRequest, _ results: [NamespaceResult]) {
+    guard request.name == name else { return }
+    if var id = request.id {
+      id.firstUnanswered = 0
+      if let first = answers[id] {
+        counters[.repeatedWrites] += 1
+        let isUnknown: Bool = results.allSatisfy { $0.outcome == .failure(.timedOut) }
+        if results != first, !isUnknown { fail("\(request) got \(first), and then \(results)") }
+        return
       }
+      answers[id] = results
+    }
+    for (operation, result) in zip(request.operations, results) {
+      if let problem = model.apply(operation, result, now: cluster.simulator.now) { fail(problem) }
     }
   }
 
@@ -44,6 +60,7 @@ final class SwarmNamespace {
     let pause: Int = [10, 60, 400, 20_000][generator.next(in: 0..<4)]
     for _ in 0..<2 { write(pause: pause) }
     for _ in 0..<(pause > 1_000 ? 1 : 3) { hold(isLast: pause > 1_000) }
+    if pause < 1_000 { fence = SwarmFence(self) }
     watchers = (0..<6).map { SwarmWatcher(self, at: fronts[$0 % 2]) }
     for watcher in watchers { watcher.connect() }
   }

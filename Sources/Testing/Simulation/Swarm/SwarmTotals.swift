@@ -44,6 +44,9 @@ package enum SwarmCount: Int, CaseIterable, Sendable {
   case expiredFields
   /// In namespaces: checked events, watchers that lost their history, leases that ended in time.
   case watchedEvents, compactedWatchers, expiredLeases, restoredNamespaces
+  /// Writes to namespaces that were in a log again, and transactions that were applied under a lock
+  /// or refused without it.
+  case repeatedWrites, fencedWrites, fencedOutWrites
   /// Data folders whose ids became known to their groups.
   case boundFolders
   case learnersAdded, learnersPromoted, jointMemberships, replicasRemoved, leadersRemoved

@@ -1,0 +1,66 @@
+import Access
+import EtcdFront
+import EtcdMessages
+
+/// The calls of etcd's API at one node, by whichever protocol they have come, and their users.
+struct EtcdCalls: Sendable {
+  var front: EtcdFront
+  private(set) var access: AccessRules
+  /// The calls that last as long as their clients like.
+  private var openEnded: [CallID: (login: Login, name: NamespaceName)] = [:]
+  private(set) var isDraining: Bool = false
+
+  init(_ front: EtcdFront, _ access: AccessRules) { (self.front, self.access) = (front, access) }
+
+  mutating func begin(_ method: EtcdMethod, by login: Login, isOpenEnded: Bool) throws(EtcdError)
+    -> CallID
+  {
+    if isOpenEnded, isDraining { throw .stopped }
+    let name: NamespaceName = access.namespace(of: login)
+    let id: CallID = front.begin(method, in: name, mayWrite: login.right >= .write)
+    if isOpenEnded { openEnded[id] = (login, name) }
+    return id
+  }
+
+  /// The response to a request of Authenticate.
+  /// - Parameter now: milliseconds since 1970.
+  func authenticate(_ message: [UInt8], now: UInt64) throws(EtcdError) -> [UInt8] {
+    let login: AuthenticateRequest = try AuthenticateRequest(protobuf: message)
+    var response: AuthenticateResponse = AuthenticateResponse()
+    response.header = front.header(revision: 0)
+    response.token = try access.token(login.name, login.password, now: now)
+    return response.protobuf
+  }
+
+  /// Forgets a call whose client has left.
+  mutating func cancel(_ id: CallID) {
+    front.cancel(id)
+    openEnded[id] = nil
+  }
+
+  mutating func next() -> EtcdFront.Output? {
+    let output: EtcdFront.Output? = front.next()
+    if case .end(let id, _)? = output, !openEnded.isEmpty { openEnded[id] = nil }
+    return output
+  }
+
+  /// Ends the streams of users who are gone, have a lower right, or have another namespace.
+  mutating func change(_ access: AccessRules) {
+    self.access = access
+    for (id, call) in openEnded.sorted(by: { $0.key < $1.key })
+    where !access.upholds(call.login) || access.namespace(of: call.login) != call.name {
+      front.end(id, with: .invalidToken)
+    }
+  }
+
+  /// Ends all streams, so that their clients continue at another node.
+  mutating func drain() {
+    isDraining = true
+    for id in openEnded.keys.sorted() { front.end(id, with: .stopped) }
+  }
+}
+
+extension EtcdError {
+  /// Whether it belongs in the audit log.
+  var isWrongPassword: Bool { self == .wrongPassword || self == .invalidToken }
+}

@@ -1,0 +1,111 @@
+import Access
+import Admin
+import EtcdFront
+import EtcdMessages
+import GRPC
+import HTTP2
+import Ports
+
+/// etcd's services in gRPC: each call of the port is one of the ``EtcdFront``.
+struct GRPCGateway: Sendable {
+  private enum Purpose: Sendable {
+    case call(CallID)
+    case authenticate(from: String)
+  }
+
+  private static let methods: [[UInt8]: EtcdMethod] = Dictionary(
+    uniqueKeysWithValues: EtcdMethod.allCases.compactMap { method in
+      method.grpcName.map { (Array("/etcdserverpb.\($0)".utf8), method) }
+    })
+
+  var port: GRPCPort
+  private var purposes: [GRPCCallID: Purpose] = [:]
+  private var calls: [CallID: GRPCCallID] = [:]
+
+  init(_ port: GRPCPort) { self.port = port }
+
+  /// Passes the requests of this turn on.
+  /// - Parameter http: has the time, and logs wrong passwords.
+  mutating func receive(_ etcd: inout EtcdCalls, _ http: inout HTTPPort<Resource>) {
+    while let event = port.next(now: http.now.monotonic) {
+      switch event {
+      case .began(let call, let request, let client):
+        do {
+          try begin(call, request, of: client, &etcd, now: http.now.wall)
+        } catch {
+          refuse(call, error, from: client.from, &http)
+        }
+      case .message(let call, let message):
+        switch purposes[call] {
+        case .call(let id): etcd.front.receive(message, for: id)
+        case .authenticate(let from): authenticate(message, for: call, from: from, etcd, &http)
+        case nil: break
+        }
+      case .requestsEnded(let call):
+        if case .call(let id) = purposes[call] { etcd.front.endRequests(of: id) }
+      case .drained(let call):
+        if case .call(let id) = purposes[call] { etcd.front.setCongested(id, false) }
+      case .canceled(let call):
+        guard case .call(let id) = purposes.removeValue(forKey: call) else { continue }
+        etcd.cancel(id)
+        calls[id] = nil
+      }
+    }
+  }
+
+  private mutating func begin(
+    _ call: GRPCCallID, _ request: HTTP2Request, of client: ClientState, _ etcd: inout EtcdCalls,
+    now: UInt64
+  ) throws(EtcdError) {
+    let method: EtcdMethod? = Self.methods[request.path]
+    if method == .authenticate {
+      purposes[call] = .authenticate(from: client.from)
+      return
+    }
+    let login: Login = try etcd.access.etcdLogin(
+      token: request["token"] ?? request["authorization"], certifiedName: client.certifiedName,
+      isRemote: !isOfThisMachine(client.host), now: now)
+    guard let method else { throw .notServed }
+    let id: CallID = try etcd.begin(method, by: login, isOpenEnded: method.isStreaming)
+    (purposes[call], calls[id]) = (.call(id), call)
+    port.admit(call, isStreaming: method.isStreaming)
+  }
+
+  private mutating func authenticate(
+    _ message: [UInt8], for call: GRPCCallID, from client: String, _ etcd: EtcdCalls,
+    _ http: inout HTTPPort<Resource>
+  ) {
+    purposes[call] = nil
+    do {
+      _ = port.send(try etcd.authenticate(message, now: http.now.wall), to: call)
+      port.finish(call, .ok)
+    } catch {
+      refuse(call, error, from: client, &http)
+    }
+  }
+
+  private mutating func refuse(
+    _ call: GRPCCallID, _ error: EtcdError, from client: String, _ http: inout HTTPPort<Resource>
+  ) {
+    if error.isWrongPassword { http.noteWrongPassword(client) }
+    port.finish(call, error.grpcStatus)
+  }
+
+  /// - Returns: `false` if this is the output of another gateway's call.
+  mutating func send(_ output: EtcdFront.Output, _ etcd: inout EtcdCalls) -> Bool {
+    switch output {
+    case .message(let id, let message):
+      guard let call = calls[id] else { return false }
+      if port.send(message, to: call) { etcd.front.setCongested(id, true) }
+    case .end(let id, let error):
+      guard let call = calls.removeValue(forKey: id) else { return false }
+      purposes[call] = nil
+      port.finish(call, error?.grpcStatus ?? .ok)
+    }
+    return true
+  }
+}
+
+extension EtcdError {
+  fileprivate var grpcStatus: GRPCStatus { GRPCStatus(code: code.rawValue, message) }
+}

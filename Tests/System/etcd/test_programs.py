@@ -1,0 +1,178 @@
+"""Programs that were written for etcd, at a node of another group than their namespace, while its
+leaders die, its shard moves, and a cache beside it is filled and flushed."""
+
+import contextlib
+import json
+import pathlib
+import ssl
+import time
+import urllib.error
+import urllib.request
+
+import pytest
+import redis
+
+import conda
+from gateway import Gateway, Namespace, etcdctl, recipes, span, start_etcd, text
+from load import Load
+from processes import PATIENCE, Command, wait_for
+
+
+class Troubled:
+  """A cluster of three groups. The namespace moves between the first two."""
+
+  def __init__(self, start_store):
+    self.store = start_store(groups=3, controllers=1, routing="proxy", memory_max="160MiB")
+    self.store.cli("eviction", "allkeys-lru")
+    self.namespace, self.address = Namespace(self.store), self.store.http_address("g3n1")
+    self.store.move(self.namespace.shard, 1, PATIENCE)
+
+  def disturb(self):
+    store, owner = self.store, self.namespace.owner()
+    store.bounce(store.wait_fresh_leader(owner), seconds=0)
+    store.wait_fresh_leader(owner)
+    cache, tag = redis.Redis(*store.redis_address("g3n2")), store.tag_of(owner)
+    for number in range(300):
+      with contextlib.suppress(redis.ResponseError):
+        cache.set(f"{tag}{number}", "x" * 500_000)
+    assert cache.dbsize() < 300
+    cache.flushall()
+    self.namespace.move()
+
+  def repeat(self, work, rounds):
+    """Does the work again and again, for so many rounds of faults."""
+    with Load(work) as load:
+      for _ in range(rounds):
+        self.disturb()
+    assert load.count > 0
+
+
+@pytest.fixture
+def troubled(start_store):
+  return Troubled(start_store)
+
+
+@pytest.mark.quiet
+@pytest.mark.slow
+def test_the_recipes_of_go(troubled, size):
+  program = recipes(troubled.address)
+  troubled.repeat(lambda: program("all"), size(2, 10))
+
+
+@pytest.mark.quiet
+@pytest.mark.slow
+def test_etcdctl(troubled, size):
+  control, written = etcdctl(troubled.address), []
+  control.start("watch", "--prefix", "n/", "--rev=1", log="watch.txt")
+
+  def use():
+    written.append(number := str(len(written)))
+    control("put", "n/a", number)
+    swap = f'value("n/a") = "{number}"\n\nput b {number}\n\n\n'
+    control.expect(0, "SUCCESS", "txn", given=swap)
+    lease = control("lease", "grant", 60).split()[1]
+    control("put", "c", number, "--lease", lease)
+    assert control("get", "b", "d", "--print-value-only").split() == [number] * 2
+    control("lease", "revoke", lease)
+    assert control("lock", "job", "echo", number).strip() == number and not control("get", "c")
+
+  troubled.repeat(use, size(2, 10))
+  wait_for(lambda: pathlib.Path("watch.txt").read_text().split()[2::3] == written, PATIENCE,
+           "the watch has other events")
+  assert "is healthy" in control.expect(0, "", "endpoint", "health")
+  assert control("endpoint", "status", "--cluster").count("3.5.13") == 3
+
+
+def test_make_mirror_copies_a_running_etcd(start_store, ports):
+  """The steps of docs/guides/coming-from-etcd.md."""
+  store, etcd = start_store(groups=1, controllers=1, replicas=1), start_etcd(ports)
+  ours = Gateway(store.http_address("g1n1"))
+  for number in range(300):
+    etcd.put(f"k/{number:03}", number)
+  etcd.put("k/leased", lease=etcd.grant(600))
+  mirror = etcdctl(etcd.address).start("make-mirror", "{}:{}".format(*ours.address), log="m.log")
+  wait_for(lambda: ours.get("k/299"), PATIENCE, "the keys are not copied")
+  etcd("kv/deleterange", key=text("k/000"))
+  etcd.put("k/last", "yes")
+  wait_for(lambda: ours.get("k/last"), PATIENCE, "changes are not copied")
+  theirs, copied = ({key["key"]: key.get("value") for key in one("kv/range", **span("k/"))["kvs"]}
+                    for one in (etcd, ours))
+  assert copied == theirs and "leases" not in ours("lease/leases")
+  etcd("kv/deleterange", **span("k/"))
+  assert mirror.wait(PATIENCE) and "too many operations" in pathlib.Path("m.log").read_text()
+
+
+class Kubernetes:
+  """An API server with controllers for deployments."""
+
+  PACKAGES = ("kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "etcd=3.4.16")
+
+  def __init__(self, address, port, has_cache):
+    folder, self.url = conda.install("kubernetes", *self.PACKAGES), f"https://127.0.0.1:{port}"
+    Command("openssl", "genrsa", "-out", "key", 2048)()
+    pathlib.Path("tokens").write_text("secret,admin,admin,system:masters\n")
+    server = {"server": self.url, "insecure-skip-tls-verify": True}
+    pathlib.Path("config").write_text(json.dumps({
+      "clusters": [{"name": "a", "cluster": server}],
+      "users": [{"name": "a", "user": {"token": "secret"}}], "current-context": "a",
+      "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}]}))
+    Command(f"{folder}/kube-apiserver").start(
+      "--etcd-servers=http://{}:{}".format(*address), f"--watch-cache={has_cache}".lower(),
+      "--etcd-compaction-interval=20s", "--bind-address=127.0.0.1", f"--secure-port={port}",
+      "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--cert-dir=certificates",
+      "--token-auth-file=tokens", "--service-account-key-file=key", "--service-account-issuer=test",
+      "--service-account-signing-key-file=key", "--service-cluster-ip-range=10.96.0.0/24",
+      log="apiserver.log")
+    wait_for(self.is_ready, PATIENCE, "the API server does not start", 0.5)
+    Command(f"{folder}/kube-controller-manager").start(
+      "--kubeconfig=config", "--secure-port=0", "--leader-elect=false",
+      "--controllers=deployment,replicaset,serviceaccount", log="controllers.log")
+
+  def open(self, method, path, body=None):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    kind = "merge-patch+json" if method == "PATCH" else "json"
+    return urllib.request.urlopen(urllib.request.Request(
+      self.url + path, body and json.dumps(body).encode(), method=method,
+      headers={"Authorization": "Bearer secret", "Content-Type": f"application/{kind}"}),
+      timeout=PATIENCE, context=context)
+
+  def __call__(self, method, path, body=None):
+    """Like Kubernetes' own clients, it repeats a request when it is told to."""
+    while True:
+      try:
+        return json.load(self.open(method, path, body))
+      except urllib.error.HTTPError as error:
+        if "Retry-After" not in error.headers:
+          raise
+        time.sleep(0.2)
+
+  def is_ready(self):
+    with contextlib.suppress(OSError):
+      return self.open("GET", "/readyz").status == 200
+    return False
+
+
+@pytest.mark.quiet
+@pytest.mark.slow
+@pytest.mark.parametrize("has_cache", [True, False], ids=["cache", "no-cache"])
+def test_kubernetes(troubled, ports, size, has_cache):
+  api, labels, values = Kubernetes(troubled.address, next(ports), has_cache), {"app": "web"}, []
+  core, web = "/api/v1/namespaces/default", "/apis/apps/v1/namespaces/default/deployments"
+  api("POST", web, {"metadata": {"name": "web"}, "spec": {
+    "selector": {"matchLabels": labels}, "template": {
+      "metadata": {"labels": labels}, "spec": {"containers": [{"name": "a", "image": "a"}]}}}})
+  first = api("POST", f"{core}/configmaps", {"metadata": {"name": "count"}})["metadata"]
+  watch = api.open("GET", f"{core}/configmaps?watch=1&resourceVersion={first['resourceVersion']}")
+
+  def use():
+    values.append(str(len(values)))
+    api("PATCH", f"{core}/configmaps/count", {"data": {"n": values[-1]}})
+    assert api("GET", f"{core}/configmaps")["items"][0]["data"]["n"] == values[-1]
+    assert json.loads(watch.readline())["object"]["data"]["n"] == values[-1]
+    pods = 2 + len(values) % 4
+    api("PATCH", f"{web}/web", {"spec": {"replicas": pods}})
+    wait_for(lambda: len(api("GET", f"{core}/pods")["items"]) == pods, PATIENCE, "no pods", 0.1)
+
+  use()
+  troubled.repeat(use, size(1, 10))
