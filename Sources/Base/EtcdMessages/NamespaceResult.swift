@@ -35,16 +35,20 @@ package struct NamespaceResult: Hashable, Sendable {
     return request.operations.map { operation in
       guard room > 0 else { return NamespaceResult(.later, at: 0) }
       let result: NamespaceResult = perform(operation)
-      switch result.outcome {
-      case .response(let bytes), .page(let bytes, _), .events(let bytes, _): room -= bytes.count
-      case .compacted, .failure, .later: break
-      }
+      room -= result.messageBytes
       return result
     }
   }
 
+  private var messageBytes: Int {
+    switch outcome {
+    case .response(let bytes), .page(let bytes, _), .events(let bytes, _): bytes.count
+    case .compacted, .failure, .later: 0
+    }
+  }
+
   package static func encoded(_ results: [NamespaceResult]) -> [UInt8] {
-    var writer: ByteWriter = ByteWriter()
+    var writer: ByteWriter = ByteWriter(reserving: results.reduce(0) { $0 + $1.messageBytes + 12 })
     for result in results {
       writer.varint(UInt64(bitPattern: result.revision))
       switch result.outcome {

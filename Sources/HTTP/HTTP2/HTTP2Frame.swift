@@ -121,7 +121,9 @@ extension ArraySlice<UInt8> {
 extension [UInt8] {
   /// Appends the lowest bytes of a number.
   package mutating func append(bigEndian number: Int, count: Int) {
-    Swift.withUnsafeBytes(of: number.bigEndian) { self += $0.suffix(count) }
+    Swift.withUnsafeBytes(of: number.bigEndian) { bytes in
+      self += UnsafeRawBufferPointer(rebasing: bytes[(bytes.count - count)...])
+    }
   }
 
   /// Appends the head of a frame whose payload has `count` bytes.

@@ -19,18 +19,33 @@ struct Watcher: Sendable {
   var state: State = .current
   /// Whether it was created, or has had events, since progress was last due.
   var hadEvents: Bool = true
+  private let idField: [UInt8]
+
+  init(stream: CallID, id: Int64, request: WatchCreateRequest, span: KeySpan, next: Int64) {
+    (self.stream, self.id, self.request, self.span, self.next) = (stream, id, request, span, next)
+    var response: WatchResponse = WatchResponse()
+    response.id = id
+    idField = response.protobuf
+  }
 
   /// About the memory that it takes.
   var bytes: Int { 384 + 2 * (request.key.count + request.rangeEnd.count) }
 
-  /// The fields of a response with those of the events that it wants.
-  func fields(of events: [EncodedEvent]) -> [UInt8] {
-    var fields: [UInt8] = []
+  /// A ``WatchResponse`` with those of the events that it wants; `nil`: there are none.
+  /// - Parameter header: the first field, which many watchers share.
+  func response(_ header: [UInt8], _ events: [EncodedEvent]) -> [UInt8]? {
+    var bytes: [UInt8] = []
     for event in events where event.revision >= next {
       if request.filters.contains(event.isDeletion ? .noDelete : .noPut) { continue }
-      fields += request.wantsPrevious ? event.withPrevious : event.alone
+      let field: [UInt8] = request.wantsPrevious ? event.withPrevious : event.alone
+      if bytes.isEmpty {
+        bytes.reserveCapacity(header.count + idField.count + field.count)
+        bytes += header
+        bytes += idField
+      }
+      bytes += field
     }
-    return fields
+    return bytes.isEmpty ? nil : bytes
   }
 }
 

@@ -60,6 +60,8 @@ struct Watches: Sendable {
   var outbox: Queue<Item> = Queue()
   /// The deliveries in the outbox. The feed and reports of progress wait until there are none.
   var deliveries: Int = 0
+  /// The header of their responses.
+  private var deliveryHeader: [UInt8] = []
 
   private var asked: (feed: Bool, revision: Bool, readers: Int) = (false, false, 0)
   private var progressAt: UInt64 = 0
@@ -74,16 +76,23 @@ struct Watches: Sendable {
   var watcherCount: Int { watchers.count }
   var hasWork: Bool { hasNews || !outbox.isEmpty }
 
-  /// - Parameter events: further fields of the response.
   func output(
-    to stream: CallID, id: Int64, revision: Int64, events: [UInt8] = [],
+    to stream: CallID, id: Int64, revision: Int64,
     _ fill: (inout WatchResponse) -> Void = { _ in }
   ) -> EtcdFront.Output {
     var response: WatchResponse = WatchResponse()
     (response.header, response.id) = (header, id)
     response.header?.revision = revision
     fill(&response)
-    return .message(stream, response.protobuf + events)
+    return .message(stream, response.protobuf)
+  }
+
+  /// The first field of a response.
+  private func headerField(revision: Int64) -> [UInt8] {
+    var response: HeaderResponse = HeaderResponse()
+    response.header = header
+    response.header?.revision = revision
+    return response.protobuf
   }
 
   // What goes to clients.
@@ -102,17 +111,23 @@ struct Watches: Sendable {
   }
 
   private mutating func deliver(_ events: [EncodedEvent], to number: UInt64) -> EtcdFront.Output? {
-    guard let watcher = watchers[number], let feed, case let fields = watcher.fields(of: events),
-      !fields.isEmpty
-    else { return nil }
+    guard let place = watchers.index(forKey: number) else { return nil }
+    return Self.deliver(events, deliveryHeader, to: &watchers.values[place], streams, bugs)
+  }
+
+  /// It takes the watcher in place, because a copy costs more than the rest.
+  private static func deliver(
+    _ events: [EncodedEvent], _ header: [UInt8], to watcher: inout Watcher,
+    _ streams: [CallID: Stream], _ bugs: PlantedBugs
+  ) -> EtcdFront.Output? {
+    guard let response = watcher.response(header, events) else { return nil }
     guard streams[watcher.stream]?.isCongested == false else {
       if bugs.contains(.slowWatchersSkip) { return nil }
-      watchers[number]?.next = max(watcher.next, events[0].revision)
-      watchers[number]?.state = .behind
+      (watcher.next, watcher.state) = (max(watcher.next, events[0].revision), .behind)
       return nil
     }
-    watchers[number]?.hadEvents = true
-    return output(to: watcher.stream, id: watcher.id, revision: feed - 1, events: fields)
+    watcher.hadEvents = true
+    return .message(watcher.stream, response)
   }
 
   /// Whether a watcher has all events before the feed's position, and no later ones.
@@ -208,7 +223,7 @@ struct Watches: Sendable {
     if case .compacted = result.outcome { return skipFeed(to: result.revision &+ 1) }
     do {
       let (events, next): ([EncodedEvent], Int64) = try Self.events(result)
-      feed = next
+      (feed, deliveryHeader) = (next, headerField(revision: next - 1))
       for (number, events) in index.watchers(of: events) where watchers[number]?.state == .current {
         outbox.append(.delivery(watcher: number, events))
         deliveries += 1
@@ -241,9 +256,8 @@ struct Watches: Sendable {
     }
     do {
       let (events, next): ([EncodedEvent], Int64) = try Self.events(result)
-      if case let fields = watcher.fields(of: events), !fields.isEmpty {
-        outbox.append(
-          .output(output(to: watcher.stream, id: watcher.id, revision: next - 1, events: fields)))
+      if let response = watcher.response(headerField(revision: next - 1), events) {
+        outbox.append(.output(.message(watcher.stream, response)))
       }
       watchers[number]?.next = next
       watchers[number]?.state = next < feed ? .behind : .current
