@@ -102,8 +102,12 @@ struct NamespaceTests {
   @Test func aKeyProvesItsLockUntilItIsDeletedOrRestored() throws {
     var group = Self.group()
     func holds(_ key: String, _ created: Int64) -> Bool {
-      let state = KeyCondition.State.namespaceKey(Array(key.utf8), created: created)
-      return group.machine.holds([KeyCondition(key: NamespaceName.standard.key, state)], now: 0)
+      let fence = NamespaceName.standard.fence(of: Array(key.utf8))
+      let holds = group.machine.holds(
+        [KeyCondition(key: fence, .namespaceKey(created: created))], now: 0)
+      #expect(
+        (group.perform(.held(Array(key.utf8), created: created)).outcome == .response([])) == holds)
+      return holds
     }
     group.perform(.grant(26, seconds: 5))
     for key in ["a/1a", "b", "a/1a"] { group.perform(put(key, lease: 26)) }
@@ -119,6 +123,45 @@ struct NamespaceTests {
     #expect(group.machine.namespace(.standard)?.keys(ofLease: 26).count == 2 && !holds("a/1a", 2))
     let token = group.perform(put("c")).revision
     #expect(holds("c", token))
+  }
+
+  @Test(arguments: [
+    ShardLayout(mapping: .slots, shardCount: 1_024),
+    ShardLayout(mapping: .firstByte, shardCount: 10),
+  ])
+  func aFenceIsInTheShardOfItsNamespace(layout: ShardLayout?) throws {
+    let (name, key) = (try #require(NamespaceName("shop".utf8)), Array("{a}/}1".utf8))
+    #expect(try #require(layout).shard(of: name.fence(of: key)) == layout?.shard(of: name.key))
+    #expect(NamespaceName.fenced(by: name.fence(of: key)).map { $0 == (name, key) } == true)
+    #expect(NamespaceName.fenced(by: name.key + key) == nil)
+  }
+
+  @Test func aFenceHoldsBackOnlyWhatCouldEndItsLock() {
+    var group = Self.group()
+    for lease: Int64 in [1, 2] {
+      group.perform(.grant(lease, seconds: 5))
+      group.perform(put("a/\(lease)", lease: lease))
+    }
+    let owner = LockOwner(
+      id: TransactionID(coordinator: GroupID(1), number: 1),
+      record: GroupRecord(identity: group.machine.identity, membershipIndex: 0, replicas: []),
+      began: 0)
+    group.machine.lock([NamespaceName.standard.fence(of: Array("a/1".utf8))], for: owner, time: 0)
+    func deletion(_ key: String, _ end: String = "") -> NamespaceOperation {
+      var operation = RequestOp()
+      operation.deleteRange = DeleteRangeRequest()
+      operation.deleteRange?.key = Array(key.utf8)
+      operation.deleteRange?.rangeEnd = Array(end.utf8)
+      return .keys(operation)
+    }
+    func waits(_ operation: NamespaceOperation) -> Bool {
+      group.apply(.namespace(NamespaceRequest(.standard, [operation]), historyMax: 1 << 20))
+        == .locked(isSweep: false)
+    }
+    let ending = [.revoke(1), .expire(1, renewal: 0), deletion("a", "b"), .keys(put("a/1"))]
+    #expect(ending.map(waits) == [true, true, true, true])
+    let others = [.renew(1), deletion("a/2"), .revoke(2), .keys(put("b"))]
+    #expect(others.map(waits) == [false, false, false, false])
   }
 
   @Test func redisCommandsCannotReachANamespace() {

@@ -26,6 +26,9 @@ package struct KeySpan: Hashable, Sendable {
     end.map { $0.count == start.count + 1 && $0.last == 0 && $0.starts(with: start) } ?? false
   }
 
+  /// Whether it has exactly the keys that begin with ``start``.
+  package var isPrefix: Bool { end == Self.fields(ofPrefix: start).rangeEnd }
+
   @inline(__always)
   package func contains(_ key: some Sequence<UInt8>) -> Bool {
     !key.lexicographicallyPrecedes(start) && end.map { key.lexicographicallyPrecedes($0) } ?? true

@@ -27,6 +27,18 @@ package struct NamespaceName: Hashable, Comparable, Sendable, CustomStringConver
   /// The key that decides its shard, and under which backups have it.
   package var key: [UInt8] { Self.keyPrefix + bytes }
 
+  /// The key by which a transaction over several groups names and locks a key of this namespace.
+  /// Its first byte and its tag put it into the namespace's shard.
+  package func fence(of own: [UInt8]) -> [UInt8] { key + [0x7B] + key + [0x7D] + own }
+
+  /// The reverse of ``fence(of:)``; `nil`: this is another key.
+  package static func fenced(by fence: [UInt8]) -> (name: NamespaceName, key: [UInt8])? {
+    guard fence.starts(with: keyPrefix), let name = Self(key: fence.prefix { $0 != 0x7B }),
+      case let prefix = name.fence(of: []), fence.starts(with: prefix)
+    else { return nil }
+    return (name, Array(fence.dropFirst(prefix.count)))
+  }
+
   package var description: String { String(decoding: bytes, as: UTF8.self) }
 
   package static func < (left: Self, right: Self) -> Bool {

@@ -24,12 +24,15 @@ package enum NamespaceOperation: Sendable {
   case ownURL
   /// The keys that hold locks or wait for them, as a ``RangeResponse``.
   case locks
+  /// Fails unless this key of a lock, created at this revision, still proves it.
+  indirect case held([UInt8], created: Int64)
 
   package var isWrite: Bool {
     switch self {
     case .keys(let operation): operation.isWrite
     case .compact, .grant, .renew, .revoke, .expire: true
-    case .timeToLive, .leases, .changes, .revision, .status, .members, .ownURL, .locks: false
+    case .timeToLive, .leases, .changes, .revision, .status, .members, .ownURL, .locks, .held:
+      false
     }
   }
 
@@ -38,15 +41,6 @@ package enum NamespaceOperation: Sendable {
     switch self {
     case .keys(let operation): operation.hasPut
     case .grant: true
-    default: false
-    }
-  }
-
-  /// Whether it may delete a key, and so end a lock.
-  package var mayDelete: Bool {
-    switch self {
-    case .keys(let operation): operation.hasDeletion
-    case .revoke, .expire: true
     default: false
     }
   }
@@ -90,7 +84,17 @@ package struct NamespaceRequest: Equatable, Sendable {
 
   package var isWrite: Bool { operations.contains(where: \.isWrite) }
   package var growsData: Bool { operations.contains(where: \.growsData) }
-  package var mayDelete: Bool { operations.contains(where: \.mayDelete) }
+
+  /// Whether it may delete this key, or attach it to another lease and then end that.
+  package func mayDelete(_ key: [UInt8], attachedTo lease: Int64) -> Bool {
+    operations.contains { operation in
+      switch operation {
+      case .keys(let operation): operation.mayChange(key)
+      case .revoke(let id), .expire(let id, _): id == lease
+      default: false
+      }
+    }
+  }
 
   package static func == (left: Self, right: Self) -> Bool { left.encoded() == right.encoded() }
 
@@ -135,6 +139,7 @@ package struct NamespaceRequest: Equatable, Sendable {
       case .members: put(12)
       case .ownURL: put(13)
       case .locks: put(14)
+      case .held(let key, let created): put(15, created, message: key)
       }
     }
   }
@@ -177,6 +182,9 @@ package struct NamespaceRequest: Equatable, Sendable {
     case 12: return .members
     case 13: return .ownURL
     case 14: return .locks
+    case 15:
+      let created: Int64 = try number()
+      return .held(try reader.blob("key"), created: created)
     default: throw .newer(field: "kind of operation", offset: reader.offset - 1)
     }
   }

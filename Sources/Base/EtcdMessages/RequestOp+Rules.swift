@@ -3,7 +3,13 @@ extension RequestOp {
   package var isWrite: Bool { has { $0.put != nil || $0.deleteRange != nil } }
   /// Whether it may make the data grow.
   package var hasPut: Bool { has { $0.put != nil } }
-  package var hasDeletion: Bool { has { $0.deleteRange != nil } }
+
+  func mayChange(_ key: [UInt8]) -> Bool {
+    has {
+      $0.put?.key == key
+        || $0.deleteRange.map { KeySpan($0.key, $0.rangeEnd).contains(key) } == true
+    }
+  }
 
   private func has(_ isWanted: (RequestOp) -> Bool) -> Bool {
     guard let txn else { return isWanted(self) }

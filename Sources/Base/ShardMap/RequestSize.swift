@@ -25,7 +25,6 @@ package struct RequestSize: Hashable, Sendable {
     for condition in conditions {
       add(other: condition.key.count)
       if case .value(let value) = condition.state { add(value: value.count) }
-      if case .namespaceKey(let key, _) = condition.state { add(other: key.count) }
     }
   }
 

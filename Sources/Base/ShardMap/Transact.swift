@@ -8,8 +8,8 @@ package struct KeyCondition: Hashable, Sendable {
     case revision(UInt64)
     /// The key contains exactly this string.
     case value([UInt8])
-    /// The key is that of a namespace of etcd's API, in which this key exists since this revision.
-    case namespaceKey([UInt8], created: Int64)
+    /// The key stands for one in a namespace of etcd's API, which exists since this revision.
+    case namespaceKey(created: Int64)
   }
 
   package let key: [UInt8]
@@ -196,9 +196,8 @@ extension ByteWriter {
       case .value(let value):
         u8(2)
         blob(value)
-      case .namespaceKey(let key, let created):
+      case .namespaceKey(let created):
         u8(3)
-        blob(key)
         varint(UInt64(bitPattern: created))
       }
     }
@@ -255,9 +254,7 @@ extension ByteReader {
       case 0: state = .absent
       case 1: state = .revision(try varint("revision"))
       case 2: state = .value(try blob("value of a condition"))
-      case 3:
-        state = .namespaceKey(
-          try blob("key of a namespace"), created: Int64(bitPattern: try varint("revision")))
+      case 3: state = .namespaceKey(created: Int64(bitPattern: try varint("revision")))
       default: throw .malformed(field: "kind of condition", offset: offset)
       }
       conditions.append(KeyCondition(key: key, state))

@@ -51,21 +51,33 @@ public final class KVLease: Sendable {
     return sent
   }
 
+  private var checks: [NamespaceOperation] { lock.withLock { $0.map { [$0.check] } } ?? [] }
+
   private func renew(until deadline: UInt64) async throws(KVClientError) {
-    let held: KVLock? = lock.withLock { $0 }
     let results: [NamespaceResult] = try await namespace.perform(
-      [.renew(id)] + (held.map { [.range($0.request)] } ?? []), until: deadline)
+      [.renew(id)] + checks, until: deadline)
     guard (try results[0].response() as LeaseResponse).timeToLive > 0 else {
       throw KVClientError(.leaseLost, "the lease has expired or was revoked")
     }
-    if let held, !held.isKey(in: try results[1].response()) {
-      throw KVClientError(.leaseLost, "the key of the lock was deleted")
-    }
+  }
+
+  /// Ends the lease, also in a cancelled task. If that fails, it ends by itself.
+  /// - Parameter end: until when it was certain not to expire, in monotonic nanoseconds.
+  /// - Returns: why it, or its lock, turns out to be gone before that.
+  fileprivate func revoke(before end: UInt64) async -> KVClientError? {
+    await Task {
+      do throws(KVClientError) {
+        _ = try await namespace.perform(checks + [.revoke(id)], until: namespace.client.deadline)
+        return nil
+      } catch {
+        return error.code == .leaseLost && Self.now < end ? error : nil
+      }
+    }.value
   }
 
   /// Renews the lease until the task is cancelled.
-  /// - Returns: why it may have ended before that; `nil`: it has not.
-  fileprivate func keep(since start: UInt64) async -> KVClientError? {
+  /// - Returns: until when it is then certain to exist, or why it may have ended before.
+  fileprivate func keep(since start: UInt64) async -> Result<UInt64, KVClientError> {
     var (renewed, next): (UInt64, UInt64) = (start, start + nanoseconds / 3)
     var problem: String = "this process did not run for too long"
     while true {
@@ -73,14 +85,14 @@ public final class KVLease: Sendable {
       try? await Task.sleep(nanoseconds: min(next, end) - min(next, end, Self.now))
       let sent: UInt64 = Self.now
       guard sent < end else {
-        return KVClientError(.leaseLost, "the lease was not renewed in time: \(problem)")
+        return .failure(KVClientError(.leaseLost, "the lease was not renewed in time: \(problem)"))
       }
-      if Task.isCancelled { return nil }
+      if Task.isCancelled { return .success(end) }
       do {
         try await renew(until: end)
         (renewed, next) = (sent, sent + nanoseconds / 3)
       } catch {
-        if error.code == .leaseLost { return error }
+        if error.code == .leaseLost { return .failure(error) }
         (problem, next) = (error.message, Self.now + 100_000_000)
       }
     }
@@ -94,20 +106,26 @@ extension KVNamespace {
   /// If the lease is lost, the closure's task is cancelled. Once the closure has ended, the call
   /// then fails with ``KVClientError/Code/leaseLost``, whatever the closure's result is. A lease
   /// that cannot be renewed counts as lost after 15/16 of its time; one that somebody revokes, at
-  /// its next renewal.
+  /// its next renewal or when the closure ends.
   ///
   /// - Parameter life: its time to live, at least 2 s. It is rounded up to seconds.
   public func withLease<Result: Sendable>(
     _ life: Duration = .seconds(10), _ body: @escaping @Sendable (KVLease) async throws -> Result
   ) async throws -> Result {
     let lease: KVLease = try KVLease(life, in: self)
-    let start: UInt64 = try await lease.grant()
+    let start: UInt64
+    do {
+      start = try await lease.grant()
+    } catch {
+      if error.code == .cancelled { _ = await lease.revoke(before: 0) }
+      throw error
+    }
     // Separate tasks, so that the lease is renewed while a cancelled closure cleans up.
     let work: Task<Result, any Error> = Task { try await body(lease) }
-    let keeper: Task<KVClientError?, Never> = Task {
-      let loss: KVClientError? = await lease.keep(since: start)
-      if loss != nil { work.cancel() }
-      return loss
+    let keeper: Task<Swift.Result<UInt64, KVClientError>, Never> = Task {
+      let kept: Swift.Result<UInt64, KVClientError> = await lease.keep(since: start)
+      if case .failure = kept { work.cancel() }
+      return kept
     }
     let result: Swift.Result<Result, any Error> = await withTaskCancellationHandler {
       await work.result
@@ -115,9 +133,9 @@ extension KVNamespace {
       work.cancel()
     }
     keeper.cancel()
-    let loss: KVClientError? = await keeper.value
-    await Task { _ = try? await perform(.revoke(lease.id)) }.value
-    if let loss { throw loss }
+    let kept: Swift.Result<UInt64, KVClientError> = await keeper.value
+    if let loss = await lease.revoke(before: (try? kept.get()) ?? 0) { throw loss }
+    _ = try kept.get()
     return try result.get()
   }
 }

@@ -14,23 +14,15 @@ public struct KVLock: Hashable, Sendable {
   public let key: [UInt8]
   let namespace: NamespaceName
 
-  /// Reads its key.
-  var request: RangeRequest {
-    var request: RangeRequest = RangeRequest()
-    (request.key, request.isKeysOnly) = (key, true)
-    return request
-  }
-
-  func isKey(in response: RangeResponse) -> Bool {
-    response.keys.first?.created == Int64(clamping: fence)
-  }
+  /// Fails if the lock is lost.
+  var check: NamespaceOperation { .held(key, created: Int64(clamping: fence)) }
 }
 
 extension KVCondition {
   /// The lock is still held. That ends with a restore or recovery of its namespace, too.
   public static func held(_ lock: KVLock) -> Self {
-    let state: KeyCondition.State = .namespaceKey(lock.key, created: Int64(clamping: lock.fence))
-    return Self(condition: KeyCondition(key: lock.namespace.key, state))
+    let state: KeyCondition.State = .namespaceKey(created: Int64(clamping: lock.fence))
+    return Self(condition: KeyCondition(key: lock.namespace.fence(of: lock.key), state))
   }
 }
 
@@ -48,16 +40,17 @@ extension KVNamespace {
   /// Runs a closure while holding a lock. Clients get it in the order in which they have asked. It
   /// is the lock of `etcdctl lock` and of the mutex in etcd's client for Go, and is not reentrant.
   ///
-  /// The lock has a lease, and ``withLease(_:_:)`` says what happens if that is lost. So is the
-  /// lock if somebody deletes its key. A client that loses its lease while it waits asks again.
+  /// The lock has a lease, and ``withLease(_:_:)`` says what happens if that is lost. The same
+  /// happens if somebody deletes the lock's key, and after a restore or recovery. A client that is
+  /// only waiting then asks again.
   ///
   /// - Parameters:
   ///   - name: not empty. All keys that begin with it and a slash belong to the lock, so the lock
   ///     `a` also waits for the lock `a/b`.
   ///   - holder: a text for people, which the dashboard shows.
   ///   - life: the time to live of the lease: how long others wait for a holder that has died.
-  ///   - patience: after this time the call fails with ``KVClientError/Code/lockHeld``; `nil`:
-  ///     never.
+  ///   - patience: if the lock is held after this time, the call fails with
+  ///     ``KVClientError/Code/lockHeld``; `nil`: never. Each request has its own timeout.
   public func withLock<Result: Sendable>(
     _ name: some KVBytes, as holder: String = "", life: Duration = .seconds(10),
     waiting patience: Duration? = nil, _ body: @escaping @Sendable (KVLock) async throws -> Result
@@ -75,9 +68,7 @@ extension KVNamespace {
           return try await body(lock)
         }
       } catch let error as KVClientError {
-        // After a restore, which shows as a compaction, the old key would be no proof of the lock.
-        let isOver: Bool = hasBegun.load(ordering: .relaxed)
-        if isOver || error.code != .leaseLost && error.code != .compacted { throw error }
+        if hasBegun.load(ordering: .relaxed) || error.code != .leaseLost { throw error }
       }
     }
   }
@@ -103,16 +94,15 @@ extension KVNamespace {
         if awaited == nil { return lock }
       } catch {
         // The lease limits how long this goes on.
-        guard error.code == .unavailable else { throw error }
+        guard error.code == .unavailable || error.code == .compacted else { throw error }
+        awaited = nil
         try? await Task.sleep(for: .milliseconds(100))
       }
       guard let deadline, deadline <= .now else { continue }
-      let other: String = awaited.map(\.key.value).flatMap { $0.isEmpty ? nil : shown($0) } ?? ""
-      throw KVClientError(
-        .lockHeld,
-        "the lock \(shown(name)) is held"
-          + (other.isEmpty ? "" : "; \(other) is before this client")
-      )
+      let other: String? = awaited.map {
+        ", and the next older key is \(shown($0.key.key)) with \(shown($0.key.value))"
+      }
+      throw KVClientError(.lockHeld, "the lock \(shown(name)) is held\(other ?? "")")
     }
   }
 
@@ -125,10 +115,7 @@ extension KVNamespace {
     (older.sortTarget, older.sortOrder, older.limit) = (.created, .descending, 1)
     older.createdMax = Int64(clamping: lock.fence) - 1
     let results: [NamespaceResult] = try await perform(
-      [.range(lock.request), .range(older)], until: client.deadline)
-    guard lock.isKey(in: try results[0].response()) else {
-      throw KVClientError(.leaseLost, "the key of the lock was deleted")
-    }
+      [lock.check, .range(older)], until: client.deadline)
     return (try results[1].response() as RangeResponse).keys.first.map { ($0, results[1].revision) }
   }
 }

@@ -121,7 +121,7 @@ extension KVClientError {
   fileprivate init(_ error: EtcdError) {
     let code: Code =
       switch error {
-      case .leaseNotFound: .leaseLost
+      case .leaseNotFound, .lockLost: .leaseLost
       case .compacted, .futureRevision: .compacted
       case .timedOut: .outcomeUnknown
       case .beingRestored: .unavailable

@@ -11,6 +11,7 @@ struct GRPCGateway: Sendable {
   private enum Purpose: Sendable {
     case call(CallID)
     case authenticate(from: String)
+    case health
   }
 
   private static let methods: [[UInt8]: EtcdMethod] = Dictionary(
@@ -18,9 +19,18 @@ struct GRPCGateway: Sendable {
       method.grpcName.map { (Array("/etcdserverpb.\($0)".utf8), method) }
     })
 
+  /// The health check of gRPC itself, for load balancers. Like `/livez` it needs no login.
+  private static let healthPath: [UInt8] = Array("/grpc.health.v1.Health/Check".utf8)
+  /// The field `status` with the value SERVING. A node that stops takes no more calls.
+  private static let serving: [UInt8] = [0x08, 1]
+  /// Go's client gives a watch up at etcd's own text, which etcd only sends to clients that ask for
+  /// it with `hasleader`. At this one it continues, perhaps at another node.
+  private static let watchAgain: EtcdError = EtcdError(
+    .unavailable, "shardkv: this node reaches no leader: watch again")
+
   var port: GRPCPort
   private var purposes: [GRPCCallID: Purpose] = [:]
-  private var calls: [CallID: GRPCCallID] = [:]
+  private var calls: [CallID: (call: GRPCCallID, outlivesLeader: Bool)] = [:]
 
   init(_ port: GRPCPort) { self.port = port }
 
@@ -39,6 +49,10 @@ struct GRPCGateway: Sendable {
         switch purposes[call] {
         case .call(let id): etcd.front.receive(message, for: id)
         case .authenticate(let from): authenticate(message, for: call, from: from, etcd, &http)
+        case .health:
+          _ = port.send(Self.serving, to: call)
+          port.finish(call, .ok)
+          purposes[call] = nil
         case nil: break
         }
       case .requestsEnded(let call):
@@ -58,8 +72,8 @@ struct GRPCGateway: Sendable {
     now: UInt64
   ) throws(EtcdError) {
     let method: EtcdMethod? = Self.methods[request.path]
-    if method == .authenticate {
-      purposes[call] = .authenticate(from: client.from)
+    if method == .authenticate || method == nil && request.path == Self.healthPath {
+      purposes[call] = method == nil ? .health : .authenticate(from: client.from)
       return
     }
     let login: Login = try etcd.access.etcdLogin(
@@ -67,7 +81,8 @@ struct GRPCGateway: Sendable {
       isRemote: !isOfThisMachine(client.host), now: now)
     guard let method else { throw .notServed }
     let id: CallID = try etcd.begin(method, by: login, isOpenEnded: method.isStreaming)
-    (purposes[call], calls[id]) = (.call(id), call)
+    purposes[call] = .call(id)
+    calls[id] = (call, method == .watch && request["hasleader"] != Array("true".utf8))
     port.admit(call, isStreaming: method.isStreaming)
   }
 
@@ -95,12 +110,13 @@ struct GRPCGateway: Sendable {
   mutating func send(_ output: EtcdFront.Output, _ etcd: inout EtcdCalls) -> Bool {
     switch output {
     case .message(let id, let message):
-      guard let call = calls[id] else { return false }
+      guard let call = calls[id]?.call else { return false }
       if port.send(message, to: call) { etcd.front.setCongested(id, true) }
     case .end(let id, let error):
-      guard let call = calls.removeValue(forKey: id) else { return false }
+      guard let (call, outlivesLeader) = calls.removeValue(forKey: id) else { return false }
       purposes[call] = nil
-      port.finish(call, error?.grpcStatus ?? .ok)
+      let reason: EtcdError? = outlivesLeader && error == .noLeader ? Self.watchAgain : error
+      port.finish(call, reason?.grpcStatus ?? .ok)
     }
     return true
   }

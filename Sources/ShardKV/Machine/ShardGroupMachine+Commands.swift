@@ -276,8 +276,8 @@ extension ShardGroupMachine {
 
   func holds(_ conditions: [KeyCondition], now: UInt64) -> Bool {
     conditions.allSatisfy { condition in
-      if case .namespaceKey(let key, let created) = condition.state {
-        return holds(key, created: created, inNamespaceWith: condition.key)
+      if case .namespaceKey(let created) = condition.state {
+        return holds(fence: condition.key, created: created)
       }
       let keys = shards[layout.shard(of: condition.key).index].keys
       return condition.key.withUnsafeBytes { key in

@@ -38,6 +38,11 @@ extension Namespace {
     return keys
   }
 
+  /// Whether a key that has got a lock still proves it.
+  func holds(_ key: [UInt8], created: Int64) -> Bool {
+    created > head.continuedAt && message(of: key)?.created == created
+  }
+
   /// How many keys with leases ``lockKeys()`` looks at, how many it returns, and how many bytes of
   /// each value.
   private static let lockLimits: (looks: Int, keys: Int, valueBytes: Int) = (20_000, 1_000, 200)

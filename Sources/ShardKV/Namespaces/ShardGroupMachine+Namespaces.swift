@@ -21,11 +21,7 @@ extension ShardGroupMachine {
 
   /// The present state of a namespace; `nil`: this group does not serve its shard.
   package func namespace(_ name: NamespaceName) -> Namespace? {
-    let shard: ShardID = layout.shard(of: name.key)
-    guard canServe(shard) else { return nil }
-    return Namespace(
-      name, in: shards[shard.index].keys.runs, changes: shards[shard.index].keys.changes, bugs: bugs
-    )
+    canServe(layout.shard(of: name.key)) ? stored(name) : nil
   }
 
   /// The namespaces that exist in the shards that this group serves.
@@ -81,17 +77,26 @@ extension ShardGroupMachine {
   /// Whether a request must wait, because it could end a lock of its namespace under which a
   /// transaction over several groups is about to commit.
   package func isFenced(_ request: NamespaceRequest) -> Bool {
-    !locks.isEmpty && locks.isLockedByName(request.name.key) && request.mayDelete
-      && !bugs.contains(.fencesUnlocked)
+    guard !locks.isEmpty, locks.hasLocks(in: layout.shard(of: request.name.key).index),
+      !bugs.contains(.fencesUnlocked)
+    else { return false }
+    return locks.hasKey { fence in
+      guard let (name, key) = NamespaceName.fenced(by: fence), name == request.name,
+        let lease = stored(name).message(of: key)?.lease
+      else { return false }
+      return request.mayDelete(key, attachedTo: lease)
+    }
   }
 
-  /// See ``KeyCondition/State/namespaceKey(_:created:)``.
-  func holds(_ key: [UInt8], created: Int64, inNamespaceWith namespaceKey: [UInt8]) -> Bool {
-    guard let name = NamespaceName(key: namespaceKey) else { return false }
-    let shard: Int = layout.shard(of: namespaceKey).index
-    let namespace: Namespace = Namespace(
+  /// See ``KeyCondition/State/namespaceKey(created:)``.
+  func holds(fence: [UInt8], created: Int64) -> Bool {
+    NamespaceName.fenced(by: fence).map { stored($0.name).holds($0.key, created: created) } ?? false
+  }
+
+  private func stored(_ name: NamespaceName) -> Namespace {
+    let shard: Int = layout.shard(of: name.key).index
+    return Namespace(
       name, in: shards[shard].keys.runs, changes: shards[shard].keys.changes, bugs: bugs)
-    return created > namespace.head.continuedAt && namespace.message(of: key)?.created == created
   }
 }
 
@@ -146,6 +151,7 @@ extension Namespace {
         return name
       }
       return .response(response.protobuf)
+    case .held(let key, let created): if !holds(key, created: created) { throw .lockLost }
     case .locks: return .response(lockKeys().protobuf)
     case .timeToLive, .status, .members: return .response(try local())
     case .revision, .ownURL: break

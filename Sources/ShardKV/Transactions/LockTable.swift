@@ -113,8 +113,8 @@ package struct LockTable: Sendable {
   }
 
   func isLocked(_ key: [UInt8]) -> Bool { holderID(of: key) != nil }
-  /// The same, but the lock of a flush does not count.
-  func isLockedByName(_ key: [UInt8]) -> Bool { holders[key] != nil }
+  /// Whether any key that is locked by its name, and not by a flush, is such a one.
+  func hasKey(where isWanted: ([UInt8]) -> Bool) -> Bool { holders.keys.contains(where: isWanted) }
   func hasLocks(in shard: Int) -> Bool { !isEmpty && counts[shard] != nil }
   func hasLocks(in shards: Range<Int>) -> Bool { counts.keys.contains { shards.contains($0) } }
 

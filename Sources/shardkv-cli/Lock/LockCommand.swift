@@ -13,7 +13,8 @@ let lockCommand: Command = Command(
     Flag(
       "ttl", value: "DURATION", default: "10s", variable: "",
       help: "How long the lock outlives a holder that has died; at least 2s."),
-    requestOption("wait", "DURATION", "Give up after this time; 0s tries once. Default: never."),
+    requestOption(
+      "wait", "DURATION", "Give up if it is still held after this time; 0s tries once."),
     requestOption("as", "TEXT", "Who holds it, for the dashboard. Default: host and process id."),
     Flag("namespace", value: "NAME", default: "default", help: "The namespace of the lock."),
   ],
@@ -42,7 +43,7 @@ enum LockText {
       throw Failure(
         .usage, "--if-lock needs the value of SHARDKV_LOCK, which 'shardkv-cli lock' sets")
     }
-    return KeyCondition(key: name.key, .namespaceKey(Array(parts[2]), created: token))
+    return KeyCondition(key: name.fence(of: Array(parts[2])), .namespaceKey(created: token))
   }
 }
 
@@ -76,7 +77,7 @@ extension App {
       .namespace(namespace.description)
     let holder: LockHolder = LockHolder(
       parsed.operands[0], in: keys, as: parsed["as"] ?? Self.ownName, life: life, waiting: patience)
-    let run: LockRun = LockRun(holder, signals, grace: life / 32)
+    let run: LockRun = LockRun(holder, signals, life: life)
     try run.run(CommandLine.unsafeArgv + first) { lock in
       inheritedVariables.merging([
         "SHARDKV_LOCK": LockText.text(lock, in: keys.name), "SHARDKV_LOCK_TOKEN": "\(lock.fence)",

@@ -6,11 +6,11 @@ import KVClient
 struct LockRun {
   private let holder: LockHolder
   private let signals: AwaitedSignals
-  /// The time between SIGTERM and SIGKILL.
-  private let grace: Duration
+  /// The time to live of the lease.
+  private let life: Duration
 
-  init(_ holder: LockHolder, _ signals: AwaitedSignals, grace: Duration) {
-    (self.holder, self.signals, self.grace) = (holder, signals, grace)
+  init(_ holder: LockHolder, _ signals: AwaitedSignals, life: Duration) {
+    (self.holder, self.signals, self.life) = (holder, signals, life)
   }
 
   /// Ends the process as the command has ended, or throws.
@@ -61,11 +61,13 @@ struct LockRun {
     return .signal(SIGTERM)
   }
 
-  /// Ends the command and all that it has started.
+  /// Ends the command and all that it has started. Without the lock they must be gone before its
+  /// lease can end.
   private func stop(_ child: ChildProcess) {
-    let deadline: ContinuousClock.Instant = .now + grace
+    var deadline: ContinuousClock.Instant = .now + life
     var hasAny: Bool = ChildProcess.signalDescendants(SIGTERM)
     while hasAny {
+      if holder.state.isLost { deadline = min(deadline, .now + life / 32) }
       usleep(5_000)
       _ = child.reap()
       hasAny = ChildProcess.signalDescendants(.now < deadline ? 0 : SIGKILL)

@@ -90,6 +90,28 @@ def test_a_node_that_stops_ends_its_streams(start_store):
     watch.next()
 
 
+def test_without_a_leader_only_watches_that_ask_for_one_are_given_up(start_store):
+  store = start_store(groups=1, controllers=1, replicas=1)
+  address = store.http_address("c1")
+  plain, asking = rpc.Client(address), rpc.Client(address)
+  asking.metadata.append(("hasleader", "true"))
+  watches = [client.watch(key=text("a")) for client in (plain, asking)]
+  store.kill("g1n1")
+  for watch, reason in zip(watches, ("watch again", "etcdserver: no leader"), strict=True):
+    with pytest.raises(Refused, match=reason):
+      watch.next()
+
+
+def test_watchers_of_prefixes_get_only_their_keys(single):
+  client, keys = rpc.Client(single.http_address("g1n1")), ["a", "a/", "a/1", "a0", "ab/1", "b"]
+  prefixes = ["a", "a/", "ab", "ab/1", "b"]
+  watches = [client.watch(**span(prefix)) for prefix in prefixes]
+  client("kv/txn", success=[{"request_put": {"key": text(key)}} for key in keys])
+  for prefix, watch in zip(prefixes, watches, strict=True):
+    assert [event["kv"]["key"] for event in watch.next()["events"]] == [
+      text(key) for key in keys if key.startswith(prefix)]
+
+
 def resets():
   head = frames.block("KV/Range")
   for stream in itertools.count(1, 2):
@@ -195,6 +217,7 @@ def test_users_log_in_and_lose_their_streams_with_their_right(ports, secret):
     ada, bob = (
       rpc.Client(address, nobody("auth/authenticate", name=name, password="sesame")["token"])
       for name in ("ada", "bob"))
+    assert nobody.channel.unary_unary("/grpc.health.v1.Health/Check")(b"") == b"\x08\x01"
     bob.put("a", "shared")
     assert ada.get("a") == "shared"
     for action, reason in [

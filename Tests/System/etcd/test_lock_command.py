@@ -7,7 +7,7 @@ import signal
 
 import pytest
 
-from gateway import Gateway, etcdctl, recipes, span
+from gateway import Gateway, Namespace, etcdctl, recipes, span
 from processes import PATIENCE, Command, wait_for
 
 FOREVER = "sleep 1000"
@@ -114,6 +114,30 @@ def test_nothing_of_the_command_outlives_the_lock(store, end):
     store.control("start", "g1n1", "g2n1")
   assert holder.wait(PATIENCE) == (128 + signal.SIGTERM if end == "terminated" else 75)
   assert is_gone(child) and not keys(store)
+
+
+def test_processes_have_time_to_clean_up_while_the_lock_is_held(store):
+  slow = "trap 'sleep 3; echo yes > clean; exit' TERM; echo yes > held; sleep 1000 & wait"
+  holder = lock(store, "--ttl=60s").start("sh", "-c", 'sh -c "$0" & wait', slow)
+  written("held")
+  holder.terminate()
+  assert holder.wait(PATIENCE) == 128 + signal.SIGTERM and os.path.exists("clean")
+
+
+def test_a_loss_just_before_the_end_is_reported(store):
+  lock(store, "--ttl=10m").expect(
+    75, "was deleted", *etcdctl(store.http_address("c1")).words, "del", "--prefix", "job/")
+
+
+def test_after_a_restore_the_holder_is_stopped_and_the_next_one_can_write(store):
+  holder = lock(store, "--ttl=6s").start("sh", "-c", f"echo yes > held; {FOREVER}")
+  written("held")
+  waiter = lock(store, "--ttl=10m").start(
+    "sh", "-c", f'{store.client} transact --timeout 2m --if-lock "$SHARDKV_LOCK" "SET a 1"')
+  wait_for(lambda: len(keys(store)) == 2, PATIENCE, "it does not wait")
+  store.cli("backup", "saved")
+  store.cli("restore", "saved", "--overwrite", "--only-shards", Namespace(store).shard)
+  assert (holder.wait(PATIENCE), waiter.wait(PATIENCE)) == (75, 0)
 
 
 def test_the_command_dies_with_a_killed_holder_whose_lock_expires(store):

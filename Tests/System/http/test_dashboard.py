@@ -223,7 +223,7 @@ class Node(dashboard.Site):
     """The keys of locks, in the order of their leases."""
     assert path == "v3/shardkv/locks"
     keys = [("nightly/1", 12, "second"), ("nightly/2", 9, MARKUP), ("nightly/3", 100, ""),
-            ("größe/a/4", 7, "x" * 200)]
+            ("größe/a/4", 7, "x" * 200), ("größe/5", 8, "outer")]
     return 200, {"kvs": [
       {"key": base64.b64encode(key.encode()).decode(), "create_revision": str(created),
        "value": base64.b64encode(value.encode()).decode()} for key, created, value in keys]}
@@ -274,7 +274,8 @@ def test_locks_have_a_holder_and_a_queue(page):
   page.show("healthy")
   assert page.wait("document.querySelector('#locks td')")
   cells = page.run("[...document.querySelectorAll('#locks td')].map(cell => cell.innerText)")
-  assert cells == ["größe/a", "x" * 80 + "…", "", "nightly", MARKUP, "second\nlease 3"]
+  assert cells == ["größe", "the lock größe/a", "outer", "größe/a", "x" * 80 + "…", "",
+                   "nightly", MARKUP, "second\nlease 3"]
 
 
 def test_the_address_may_have_a_password(page):

@@ -58,7 +58,7 @@ final class SwarmFence {
     // The first byte may choose the shard.
     let key: [UInt8] = [UInt8(run.generator.next(in: 0x61...0x68))] + "fenced".utf8
     let request: TransactRequest = TransactRequest(
-      conditions: [KeyCondition(key: run.name.key, .namespaceKey(lock, created: token))],
+      conditions: [KeyCondition(key: run.name.fence(of: lock), .namespaceKey(created: token))],
       commands: [[Array("SET".utf8), key, value]])
     locks[value] = (lock, token)
     run.cluster.submit(
