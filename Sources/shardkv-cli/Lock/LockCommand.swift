@@ -10,9 +10,7 @@ let lockCommand: Command = Command(
   "lock", operands: "NAME -- COMMAND …", count: 2...Int.max,
   summary: "Run a command while holding a lock.",
   flags: [
-    Flag(
-      "ttl", value: "DURATION", default: "10s", variable: "",
-      help: "How long the lock outlives a holder that has died; at least 2s."),
+    requestOption("ttl", "DURATION", "How long the lock outlives a dead holder. Default: 10s."),
     requestOption(
       "wait", "DURATION", "Give up if it is still held after this time; 0s tries once."),
     requestOption("as", "TEXT", "Who holds it, for the dashboard. Default: host and process id."),
@@ -62,7 +60,7 @@ extension App {
     guard let namespace = NamespaceName((parsed["namespace"] ?? "").utf8) else {
       throw Failure(.usage, "--namespace: a name has \(NamespaceName.rule)")
     }
-    let life: Duration = .milliseconds(try parsed.milliseconds("ttl") ?? 0)
+    let life: Duration = .milliseconds(try parsed.milliseconds("ttl") ?? 10_000)
     guard life >= .seconds(2) else { throw Failure(.usage, "--ttl must be at least 2s") }
     let patience: Duration? = try parsed.milliseconds("wait").map { .milliseconds($0) }
     // This explains wrong addresses and logins as other commands do.
