@@ -208,7 +208,7 @@ let package = Package(
             "GRPC", "HTTP2", "Ports", "HTTP", "Links", "NodeParts", "RedisCommands", "ShardMap",
             "StoreRequests", "Wire",
           ], embedded: ["Dashboard"]),
-        target("EtcdFront", ["Basics", "Clerk", "EtcdMessages", "ShardMap", "Wire"]),
+        target("EtcdFront", ["Basics", "Clerk", "EtcdMessages", "Wire"]),
         target("Lua", ["Basics", "RESP", "RedisCommands", "ShardKV"]),
         target(
           "NodeParts",
@@ -398,8 +398,8 @@ let package = Package(
       tests(
         "KVClientTests",
         [
-          "Basics", "Clerk", "EventLoop", "KVClient", "Links", "Raft", "Sessions", "ShardMap",
-          "Wire",
+          "Basics", "Clerk", "EtcdMessages", "EventLoop", "KVClient", "Links", "Raft", "Sessions",
+          "ShardMap", "Wire",
         ]
       ),
       tests("TidyTests", []),

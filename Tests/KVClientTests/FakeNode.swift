@@ -109,13 +109,17 @@ struct FakeCluster {
     level: FeatureLevel = .newest,
     swallow: @escaping @Sendable (Request.Body) -> Bool = { _ in false }
   ) throws {
-    let group = FakeNode(group: GroupID(1), level: level) {
-      var store = FakeStore(level: level)
-      return { body in
-        let reply = store.answer(body)
-        return swallow(body) ? nil : reply
-      }
-    }
+    self.init(
+      FakeNode(group: GroupID(1), level: level) {
+        var store = FakeStore(level: level)
+        return { body in
+          let reply = store.answer(body)
+          return swallow(body) ? nil : reply
+        }
+      })
+  }
+
+  init(_ group: FakeNode) {
     let endpoint = group.endpoint
     self.group = group
     controller = FakeNode(group: .none) {

@@ -280,7 +280,8 @@ enum Samples {
         replica: ReplicaHello(
           group: .none, identity: GroupIdentity(rawValue: 9), from: first, to: second,
           incarnation: Incarnation(rawValue: 0xF0), address: "10.0.0.1:7000",
-          redis: "10.0.0.1:7200", previous: Incarnation(rawValue: 0xEF), level: .one),
+          redis: "10.0.0.1:7200", url: "http://10.0.0.1:7100",
+          previous: Incarnation(rawValue: 0xEF), level: .one),
         programVersion: "1.4.0", credentials: Credentials(password: binary))),
     .hello(
       Hello(

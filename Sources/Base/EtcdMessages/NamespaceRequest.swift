@@ -19,9 +19,6 @@ package enum NamespaceOperation: Sendable {
   case status
   /// The replicas of the group, named by their addresses for other nodes.
   case members
-  /// The URL of a node's HTTP port; empty if it has none. Each replica answers this, if it is the
-  /// sole operation of a request.
-  case ownURL
   /// The keys that hold locks or wait for them, as a ``RangeResponse``.
   case locks
   /// Fails unless this key of a lock, created at this revision, still proves it.
@@ -31,8 +28,7 @@ package enum NamespaceOperation: Sendable {
     switch self {
     case .keys(let operation): operation.isWrite
     case .compact, .grant, .renew, .revoke, .expire: true
-    case .timeToLive, .leases, .changes, .revision, .status, .members, .ownURL, .locks, .held:
-      false
+    case .timeToLive, .leases, .changes, .revision, .status, .members, .locks, .held: false
     }
   }
 
@@ -137,9 +133,8 @@ package struct NamespaceRequest: Equatable, Sendable {
       case .revision: put(10)
       case .status: put(11)
       case .members: put(12)
-      case .ownURL: put(13)
-      case .locks: put(14)
-      case .held(let key, let created): put(15, created, message: key)
+      case .locks: put(13)
+      case .held(let key, let created): put(14, created, message: key)
       }
     }
   }
@@ -180,9 +175,8 @@ package struct NamespaceRequest: Equatable, Sendable {
     case 10: return .revision
     case 11: return .status
     case 12: return .members
-    case 13: return .ownURL
-    case 14: return .locks
-    case 15:
+    case 13: return .locks
+    case 14:
       let created: Int64 = try number()
       return .held(try reader.blob("key"), created: created)
     default: throw .newer(field: "kind of operation", offset: reader.offset - 1)

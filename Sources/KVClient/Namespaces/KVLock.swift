@@ -83,6 +83,7 @@ extension KVNamespace {
       namespace: NamespaceName(self.name.utf8) ?? .standard)
     lease.lock.withLock { $0 = lock }
     var awaited: (key: KeyValue, revision: Int64)?
+    var isOver: Bool { deadline.map { $0 <= .now } ?? false }
     while true {
       do throws(KVClientError) {
         if let (key, revision) = awaited {
@@ -93,16 +94,16 @@ extension KVNamespace {
         if awaited == nil { awaited = try await predecessor(of: lock, named: name) }
         if awaited == nil { return lock }
       } catch {
-        // The lease limits how long this goes on.
-        guard error.code == .unavailable || error.code == .compacted else { throw error }
+        // Without a deadline, the lease limits how long this goes on.
+        guard error.code == .compacted || error.code == .unavailable && !isOver else { throw error }
         awaited = nil
         try? await Task.sleep(for: .milliseconds(100))
       }
-      guard let deadline, deadline <= .now else { continue }
-      let other: String? = awaited.map {
-        ", and the next older key is \(shown($0.key.key)) with \(shown($0.key.value))"
-      }
-      throw KVClientError(.lockHeld, "the lock \(shown(name)) is held\(other ?? "")")
+      guard isOver, let other = awaited?.key else { continue }
+      throw KVClientError(
+        .lockHeld,
+        "the lock \(shown(name)) is held, and the next older key is \(shown(other.key)) with "
+          + shown(other.value))
     }
   }
 

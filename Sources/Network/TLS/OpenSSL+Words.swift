@@ -80,23 +80,23 @@ extension OpenSSL {
     return names
   }
 
-  func commonName(_ name: Handle?) -> String? {
-    let commonName: Int32 = 13
-    let index = certificates.entryIndex(name, commonName, -1)
-    guard index >= 0, let entry = certificates.entry(name, index) else { return nil }
-    return Self.readable(bytes(of: certificates.entryText(entry)))
+  func commonName(_ name: Handle?) -> String? { lastCommonName(in: name).map(Self.readable) }
+
+  /// The common name in a certificate's subject; `nil`: it has none in UTF-8.
+  func ownName(of certificate: Handle) -> String? {
+    lastCommonName(in: certificates.subject(certificate))
+      .flatMap { String(validating: $0, as: UTF8.self) }
   }
 
-  /// The last common name in a certificate's subject, which is the most specific one, and the one
-  /// that etcd uses; `nil`: it has none in UTF-8.
-  func ownName(of certificate: Handle) -> String? {
-    let (subject, commonName): (Handle?, Int32) = (certificates.subject(certificate), 13)
+  /// The last one is the most specific one, and the one that etcd uses.
+  private func lastCommonName(in name: Handle?) -> [UInt8]? {
+    let commonName: Int32 = 13
     var last: Int32 = -1
-    while case let next = certificates.entryIndex(subject, commonName, last), next > last {
+    while case let next = certificates.entryIndex(name, commonName, last), next > last {
       last = next
     }
-    guard last >= 0, let entry = certificates.entry(subject, last) else { return nil }
-    return String(validating: bytes(of: certificates.entryText(entry)), as: UTF8.self)
+    guard last >= 0, let entry = certificates.entry(name, last) else { return nil }
+    return bytes(of: certificates.entryText(entry))
   }
 
   private func bytes(of text: Handle?) -> [UInt8] {

@@ -61,7 +61,6 @@ package struct EtcdFront: Sendable {
   private var random: SeededGenerator
   private var calls: [CallID: Call] = [:]
   private var batches: OperationBatches<Purpose> = OperationBatches()
-  private var members: MemberLists = MemberLists()
   private var pageBytes: Int = 0
   private var outputs: Queue<Output> = Queue()
   /// Those of each namespace that has had watchers here.
@@ -79,7 +78,7 @@ package struct EtcdFront: Sendable {
   package var heldBytes: Int { watches.reduce(batches.bytes + pageBytes) { $0 + $1.bytes } }
   /// Whether ``advance(_:now:)`` or ``next()`` has something to do.
   package var hasWork: Bool {
-    batches.hasUnsent || members.hasUnsent || !outputs.isEmpty || watches.contains(where: \.hasWork)
+    batches.hasUnsent || !outputs.isEmpty || watches.contains(where: \.hasWork)
   }
 
   /// The term is a constant: that of the group can fall when the namespace moves, and Patroni would
@@ -186,14 +185,10 @@ package struct EtcdFront: Sendable {
       }
     }
     batches.send(settings, &clerk, now: now)
-    members.send(tag: settings.tag, &clerk, now: now)
   }
 
   /// Takes the outcome of an operation of the clerk.
   package mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) {
-    for list in members.answered(operation, outcome) {
-      respond(list.response.protobuf, revision: list.revision, to: list.call)
-    }
     for (item, result) in batches.answered(operation, outcome) {
       switch item.purpose {
       case .watch(let question): watches[place(of: item.name)].take(result, for: question)
@@ -215,8 +210,6 @@ package struct EtcdFront: Sendable {
     }
     if var pages = calls[id]?.pages.take() { return try take(result, &pages, for: id) }
     switch (result.outcome, operation) {
-    case (.response(let body), .members) where !body.isEmpty:
-      members.add(try MemberListResponse(protobuf: body), at: result.revision, for: id)
     case (.response(let body), .status):
       var status: StatusResponse = try StatusResponse(protobuf: body)
       (status.version, status.term) = (Array(Self.version.utf8), header(revision: 0).term)

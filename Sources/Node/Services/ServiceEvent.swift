@@ -29,6 +29,8 @@ package enum ServiceEvent: Sendable {
   /// These controllers were created to replace lost ones, so they learn the configurations from the
   /// groups.
   case replacesLostControllers
+  /// Another replica of this group has connected. `url` is that of its HTTP port; empty: none.
+  indirect case greeted(by: ReplicaID, url: String)
   indirect case memoryMeasured(MemoryAllowance)
   /// The memory of the process has become low, or is sufficient again.
   case memoryChanged(isShort: Bool)

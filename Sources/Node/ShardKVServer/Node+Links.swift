@@ -114,6 +114,7 @@ extension Node {
           return close(connection, nil)
         }
         noteStranger(caller)
+        tell(.greeted(by: caller.from, url: caller.url))
       }
       callers.greeted(
         connection, as: hello.replica.map { .peer($0) } ?? .client, login, hello,
@@ -269,6 +270,7 @@ extension Node {
             group: identity.group, identity: identity.groupIdentity, from: identity.replica,
             to: peers[place].address.id, incarnation: identity.incarnation,
             address: roster.ownAddress.peer, redis: roster.ownAddress.redis,
+            url: settings.http.url(peer: roster.ownAddress.peer) ?? "",
             previous: roster.claimedIncarnation,
             level: settings.level, recoveries: knownRecoveries),
           programVersion: settings.redis.program.version,

@@ -18,13 +18,6 @@ extension ShardGroupService {
     return request.isWrite ? .propose(entry(request), grows: request.growsData) : .read
   }
 
-  /// The answer to a request that needs no leader; `nil`: this is another one.
-  func answerAnywhere(_ request: NamespaceRequest) -> Reply.Body? {
-    guard request.operations.count == 1, case .ownURL = request.operations[0] else { return nil }
-    let url: String = settings.http.url(peer: directory.ownPeerAddress) ?? ""
-    return .redis(NamespaceResult.encoded([NamespaceResult(.response(Array(url.utf8)), at: 0)]))
-  }
-
   private func entry(_ request: NamespaceRequest) -> [UInt8] {
     // Deleted keys stay in the history, which must not fill a small node.
     let share: Int = memory.limit > 0 ? Int(clamping: memory.limit / 8) : .max
@@ -52,8 +45,12 @@ extension ShardGroupService {
     }
     let facts: NamespaceKeeper.Facts = NamespaceKeeper.Facts(
       replica: identity.replica, applied: applied, now: now.monotonic)
-    return .redis(
-      NamespaceResult.encoded(namespaces.results(of: request, in: namespace, machine, facts)))
+    let results: [NamespaceResult] = namespaces.results(of: request, in: namespace, facts) {
+      members.response(
+        machine.configuration.record(of: machine.group),
+        own: (identity.replica, settings.http.url(peer: directory.ownPeerAddress)))
+    }
+    return .redis(NamespaceResult.encoded(results))
   }
 
   /// Tells the parts what an entry has done, and returns the answer to its request.

@@ -39,8 +39,6 @@ extension ShardGroupService {
       if !context.hasLeader, question.takesOlder {
         return .reply(beginBackup(question, of: shard, applied: context.applied, isOlder: true))
       }
-    case .peer(.namespace(let request), _, _):
-      if let answer = answerAnywhere(request) { return .reply(answer) }
     case .peer(.cut(let request), _, _) where !request.needsLeader:
       return .reply(.redis(answer(request, applied: context.applied).encoded()))
     default: break

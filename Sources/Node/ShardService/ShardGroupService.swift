@@ -63,6 +63,7 @@ package struct ShardGroupService: NodeService {
   var shortage = FollowerShortage()
   var mixedKeys = MixedKeys()
   var namespaces: NamespaceKeeper = NamespaceKeeper()
+  var members: MemberURLs = MemberURLs()
 
   /// Actions that arose outside ``next(_:_:)``.
   var outbox = Queue<ServiceAction>()
@@ -144,6 +145,7 @@ package struct ShardGroupService: NodeService {
     case .endedLeading: endLeading()
     case .mustCatchUp(let isCertain): migration.catchUp(isCertain: isCertain, now: now.monotonic)
     case .replacesLostControllers: break
+    case .greeted(let replica, let url): members.note(url, of: replica)
     case .memoryMeasured(let allowance): measured(allowance)
     case .memoryChanged(let isShort): backups.memoryChanged(isShort: isShort)
     case .withdrawn(let request, let connection): withdraw(request, on: connection)

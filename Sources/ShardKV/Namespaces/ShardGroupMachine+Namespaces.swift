@@ -154,7 +154,7 @@ extension Namespace {
     case .held(let key, let created): if !holds(key, created: created) { throw .lockLost }
     case .locks: return .response(lockKeys().protobuf)
     case .timeToLive, .status, .members: return .response(try local())
-    case .revision, .ownURL: break
+    case .revision: break
     }
     return .response([])
   }

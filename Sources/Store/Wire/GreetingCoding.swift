@@ -20,6 +20,7 @@ extension Hello {
         }
         if !replica.address.isEmpty { writer.text("address", replica.address) }
         if !replica.redis.isEmpty { writer.text("redis", replica.redis) }
+        if !replica.url.isEmpty { writer.text("url", replica.url) }
         if replica.previous != .unknown { writer.identity("previous", replica.previous) }
         if replica.level != .zero { writer.number("level", replica.level.rawValue) }
         if let recoveries = replica.recoveries { writer.wide("recoveries", recoveries) }
@@ -67,7 +68,7 @@ extension ReplicaHello {
       from: try object.identity("from"), to: try object.identity("to"),
       incarnation: object.has("incarnation") ? try object.identity("incarnation") : .unknown,
       address: try object.optionalText("address") ?? "",
-      redis: try object.optionalText("redis") ?? "",
+      redis: try object.optionalText("redis") ?? "", url: try object.optionalText("url") ?? "",
       previous: object.has("previous") ? try object.identity("previous") : .unknown,
       level: try object.level("level"),
       recoveries: object.has("recoveries") ? try object.wide("recoveries") : nil)

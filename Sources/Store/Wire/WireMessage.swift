@@ -68,6 +68,8 @@ package struct ReplicaHello: Hashable, Sendable {
   package var address: String
   /// The caller's address for Redis clients; empty: none.
   package var redis: String
+  /// The URL of the caller's HTTP port; empty: none.
+  package var url: String
   /// The folder that the group knows for the caller, if the caller has a new address and therefore
   /// a new incarnation; ``Incarnation/unknown`` otherwise.
   package var previous: Incarnation
@@ -80,7 +82,8 @@ package struct ReplicaHello: Hashable, Sendable {
   package init(
     group: GroupID, identity: GroupIdentity, from: ReplicaID, to: ReplicaID,
     incarnation: Incarnation = .unknown, address: String = "", redis: String = "",
-    previous: Incarnation = .unknown, level: FeatureLevel = .zero, recoveries: UInt64? = nil
+    url: String = "", previous: Incarnation = .unknown, level: FeatureLevel = .zero,
+    recoveries: UInt64? = nil
   ) {
     self.group = group
     self.identity = identity
@@ -89,6 +92,7 @@ package struct ReplicaHello: Hashable, Sendable {
     self.incarnation = incarnation
     self.address = address
     self.redis = redis
+    self.url = url
     self.previous = previous
     self.level = level
     self.recoveries = recoveries

@@ -89,12 +89,19 @@ def test_the_lock_of_a_dead_holder_is_free_in_time_even_if_the_leader_dies(start
   assert time.monotonic() - began < 4 + 4
 
 
+def test_a_member_that_is_down_keeps_its_url(start_store):
+  store = start_store(groups=1, controllers=1)
+  store.kill(leader := store.wait_fresh_leader(1))
+  client = at(store, next(node for node in store.nodes(1) if node != leader))
+  members = insist(lambda: client("cluster/member/list"))["members"]
+  assert sorted(url for one in members for url in one["clientURLs"]) == [
+    f"http://127.0.0.1:{store.http_address(node)[1]}" for node in store.nodes(1)]
+
+
 def test_streams_end_when_their_node_stops_or_finds_no_leader(start_store):
   store = start_store(groups=1, controllers=1)
   watches = [at(store, node).watch(key=text("a")) for node in ("g1n1", "g1n2")]
   members = at(store, "g1n2")("cluster/member/list")["members"]
-  assert sorted(url for one in members for url in one["clientURLs"]) == [
-    f"http://127.0.0.1:{store.http_address(node)[1]}" for node in store.nodes(1)]
   os.kill(store.process("g1n1"), signal.SIGTERM)
   with pytest.raises(Refused, match="etcdserver: server stopped"):
     watches[0].next()

@@ -4,18 +4,16 @@ leaders die, its shard moves, and a cache beside it is filled and flushed."""
 import contextlib
 import json
 import pathlib
-import ssl
 import time
 import urllib.error
-import urllib.request
 
 import pytest
 import redis
 
-import conda
+from api_server import APIServer
 from gateway import Gateway, Namespace, etcdctl, recipes, span, start_etcd, text
 from load import Load
-from processes import PATIENCE, Command, wait_for
+from processes import PATIENCE, wait_for
 
 
 class Troubled:
@@ -102,40 +100,13 @@ def test_make_mirror_copies_a_running_etcd(start_store, ports):
   assert mirror.wait(PATIENCE) and "too many operations" in pathlib.Path("m.log").read_text()
 
 
-class Kubernetes:
-  """An API server with controllers for deployments."""
-
-  PACKAGES = ("kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "etcd=3.4.16")
+class Kubernetes(APIServer):
+  """With controllers for deployments."""
 
   def __init__(self, address, port, has_cache):
-    folder, self.url = conda.install("kubernetes", *self.PACKAGES), f"https://127.0.0.1:{port}"
-    Command("openssl", "genrsa", "-out", "key", 2048)()
-    pathlib.Path("tokens").write_text("secret,admin,admin,system:masters\n")
-    server = {"server": self.url, "insecure-skip-tls-verify": True}
-    pathlib.Path("config").write_text(json.dumps({
-      "clusters": [{"name": "a", "cluster": server}],
-      "users": [{"name": "a", "user": {"token": "secret"}}], "current-context": "a",
-      "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}]}))
-    Command(f"{folder}/kube-apiserver").start(
-      "--etcd-servers=http://{}:{}".format(*address), f"--watch-cache={has_cache}".lower(),
-      "--etcd-compaction-interval=20s", "--bind-address=127.0.0.1", f"--secure-port={port}",
-      "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--cert-dir=certificates",
-      "--token-auth-file=tokens", "--service-account-key-file=key", "--service-account-issuer=test",
-      "--service-account-signing-key-file=key", "--service-cluster-ip-range=10.96.0.0/24",
-      log="apiserver.log")
-    wait_for(self.is_ready, PATIENCE, "the API server does not start", 0.5)
-    Command(f"{folder}/kube-controller-manager").start(
-      "--kubeconfig=config", "--secure-port=0", "--leader-elect=false",
-      "--controllers=deployment,replicaset,serviceaccount", log="controllers.log")
-
-  def open(self, method, path, body=None):
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    kind = "merge-patch+json" if method == "PATCH" else "json"
-    return urllib.request.urlopen(urllib.request.Request(
-      self.url + path, body and json.dumps(body).encode(), method=method,
-      headers={"Authorization": "Bearer secret", "Content-Type": f"application/{kind}"}),
-      timeout=PATIENCE, context=context)
+    super().__init__("http://{}:{}".format(*address), port, f"--watch-cache={has_cache}".lower(),
+                     "--etcd-compaction-interval=20s")
+    self.start_controllers("deployment,replicaset,serviceaccount")
 
   def __call__(self, method, path, body=None):
     """Like Kubernetes' own clients, it repeats a request when it is told to."""
@@ -146,11 +117,6 @@ class Kubernetes:
         if "Retry-After" not in error.headers:
           raise
         time.sleep(0.2)
-
-  def is_ready(self):
-    with contextlib.suppress(OSError):
-      return self.open("GET", "/readyz").status == 200
-    return False
 
 
 @pytest.mark.quiet

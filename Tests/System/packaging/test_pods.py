@@ -14,6 +14,7 @@ import time
 
 import pytest
 
+import api_server
 import artifacts
 import control_plane
 from hosts import isolated
@@ -201,5 +202,5 @@ def test_the_manifests_are_valid():
 @pytest.mark.slow
 @pytest.mark.needs("unshare", "nsenter", "ip", "openssl")
 def test_upgrades_and_disasters_as_the_guide_has_them(image):
-  control_plane.install()
+  api_server.install()
   isolated(live, image)

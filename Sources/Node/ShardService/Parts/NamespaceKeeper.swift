@@ -110,15 +110,15 @@ struct NamespaceKeeper: Sendable {
   }
 
   func results(
-    of request: NamespaceRequest, in namespace: Namespace, _ machine: ShardGroupMachine,
-    _ facts: Facts
+    of request: NamespaceRequest, in namespace: Namespace, _ facts: Facts,
+    members: () -> MemberListResponse
   ) -> [NamespaceResult] {
     NamespaceResult.all(of: request) { operation in
       namespace.read(operation) { () throws(EtcdError) in
         switch operation {
         case .timeToLive(let id, let withKeys):
           try timeToLive(of: id, withKeys: withKeys, namespace, now: facts.now).protobuf
-        case .members: Self.members(machine.configuration.record(of: machine.group)).protobuf
+        case .members: members().protobuf
         default: Self.status(of: namespace, facts).protobuf
         }
       }
@@ -135,17 +135,6 @@ struct NamespaceKeeper: Sendable {
     (response.granted, response.keys) = (lease.seconds, withKeys ? namespace.keys(ofLease: id) : [])
     guard response.keys.reduce(0, { $0 + $1.count + 4 }) <= EtcdLimits.answerBytesMax else {
       throw .answerTooLarge(limit: EtcdLimits.answerBytesMax)
-    }
-    return response
-  }
-
-  private static func members(_ group: GroupRecord?) -> MemberListResponse {
-    var response: MemberListResponse = MemberListResponse()
-    response.members = (group?.replicas ?? []).map { replica in
-      var member: EtcdMember = EtcdMember()
-      (member.id, member.name) = (replica.id.rawValue, Array(replica.peer.utf8))
-      member.peerURLs = [Array("tcp://\(replica.peer)".utf8)]
-      return member
     }
     return response
   }
