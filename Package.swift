@@ -351,9 +351,9 @@ let package = Package(
       tests(
         "ServicePartsTests",
         [
-          "Access", "Basics", "Clerk", "Journal", "Links", "Migration", "NodeParts", "Ports",
-          "Raft", "RedisCommands", "Scripts", "Services", "Sessions", "ShardKV", "ShardMap",
-          "ShardService", "Simulation", "StoreRequests", "Transactions", "Wire",
+          "Access", "Basics", "Clerk", "EtcdMessages", "Journal", "Links", "Migration", "NodeParts",
+          "Ports", "Raft", "RedisCommands", "Scripts", "Services", "Sessions", "ShardKV",
+          "ShardMap", "ShardService", "Simulation", "StoreRequests", "Transactions", "Wire",
         ]),
       tests("AccessTests", ["Access"]),
       tests("ChecksumsTests", ["Checksums", "Basics"]),

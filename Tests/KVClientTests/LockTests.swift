@@ -30,6 +30,12 @@ struct LockTests {
     withExtendedLifetime(cluster) {}
   }
 
+  /// With a number it would wait behind 256 unanswered writes of its client.
+  @Test func onlyARenewalHasNoNumber() {
+    let writes: [NamespaceOperation] = [.grant(1, seconds: 2), .renew(1), .revoke(1)]
+    #expect(writes.map(\.needsNumber) == [true, false, true])
+  }
+
   @Test func aLeaseIsRevokedIfItsGrantIsCancelled() async {
     let (operations, seen) = AsyncStream<NamespaceOperation>.makeStream()
     let cluster = cluster { operation in

@@ -5,6 +5,7 @@ package struct EtcdMember: ProtobufMessage {
   package var name: [UInt8] = []
   package var peerURLs: [[UInt8]] = []
   package var clientURLs: [[UInt8]] = []
+  package var isLearner: Bool = false
 
   package init() {}
 
@@ -13,6 +14,7 @@ package struct EtcdMember: ProtobufMessage {
     fields.bytes(2, "name", &name, as: .text)
     fields.list(3, "peerURLs", &peerURLs, as: .text)
     fields.list(4, "clientURLs", &clientURLs, as: .text)
+    fields.flag(5, "isLearner", &isLearner)
   }
 }
 

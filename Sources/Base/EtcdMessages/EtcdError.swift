@@ -52,7 +52,9 @@ package struct EtcdError: Error, Hashable, Sendable {
   package static let futureRevision: Self = etcd(
     .outOfRange, "mvcc: required revision is a future revision")
   package static let lockLost: Self = EtcdError(
-    .notFound, "shardkv: the key of the lock was deleted, or is from before a restore or recovery")
+    .notFound,
+    "shardkv: the key of the lock was deleted, has ended with its lease, or is from before a "
+      + "restore or recovery")
   package static let beingRestored: Self = EtcdError(
     .unavailable,
     "shardkv: the namespace is not completely restored: if no restore is running, restore it again")

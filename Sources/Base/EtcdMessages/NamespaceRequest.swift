@@ -32,6 +32,10 @@ package enum NamespaceOperation: Sendable {
     }
   }
 
+  /// Whether it must be applied only once. Repeating a renewal does no harm, and without a number
+  /// it does not wait behind the other writes of its client.
+  package var needsNumber: Bool { if case .renew = self { false } else { isWrite } }
+
   /// Whether a full group refuses it.
   package var growsData: Bool {
     switch self {
@@ -48,7 +52,7 @@ package struct HistoryRequest: ProtobufMessage {
   package var rangeEnd: [UInt8] = []
   package var start: Int64 = 0
   package var wantsPrevious: Bool = false
-  /// Whether the leader waits up to half a second for that revision. It does so only for the sole
+  /// Whether the leader waits up to half a second for an event. It does so only for the sole
   /// operation of a request.
   package var waits: Bool = false
 

@@ -106,7 +106,7 @@ extension KVNamespace {
   /// If the lease is lost, the closure's task is cancelled. Once the closure has ended, the call
   /// then fails with ``KVClientError/Code/leaseLost``, whatever the closure's result is. A lease
   /// that cannot be renewed counts as lost after 15/16 of its time; one that somebody revokes, at
-  /// its next renewal or when the closure ends.
+  /// its next renewal or when the closure ends, if the cluster then answers.
   ///
   /// - Parameter life: its time to live, at least 2 s. It is rounded up to seconds.
   public func withLease<Result: Sendable>(

@@ -50,7 +50,9 @@ extension KVNamespace {
   ///   - holder: a text for people, which the dashboard shows.
   ///   - life: the time to live of the lease: how long others wait for a holder that has died.
   ///   - patience: if the lock is held after this time, the call fails with
-  ///     ``KVClientError/Code/lockHeld``; `nil`: never. Each request has its own timeout.
+  ///     ``KVClientError/Code/lockHeld``; `nil`: never. Each request has its own timeout, so
+  ///     without a leader the call can fail earlier or later, with
+  ///     ``KVClientError/Code/unavailable``.
   public func withLock<Result: Sendable>(
     _ name: some KVBytes, as holder: String = "", life: Duration = .seconds(10),
     waiting patience: Duration? = nil, _ body: @escaping @Sendable (KVLock) async throws -> Result

@@ -77,7 +77,9 @@ public struct KVNamespace: Sendable {
     }
     let request: NamespaceRequest = NamespaceRequest(checked, operations)
     let body: Reply.Body = try await client.ask(
-      .namespace(key: checked.key, work: request.encoded(), isNumbered: request.isWrite),
+      .namespace(
+        key: checked.key, work: request.encoded(),
+        isNumbered: operations.contains(where: \.needsNumber)),
       isWrite: request.isWrite, until: deadline)
     guard case .redis(let bytes) = body, let results = try? NamespaceResult.decoded(bytes),
       results.count == operations.count

@@ -15,7 +15,7 @@ extension KVNamespace {
   }
 
   /// The events of a range after a revision, as far as one answer has them. It waits up to half a
-  /// second for the next revision.
+  /// second for an event.
   /// - Returns: also the revision up to which they are complete.
   func events(of range: (key: [UInt8], rangeEnd: [UInt8]), after revision: Int64)
     async throws(KVClientError) -> (events: [WatchEvent], revision: Int64)
@@ -26,8 +26,7 @@ extension KVNamespace {
     let result: NamespaceResult = try await perform(.changes(request))
     let response: WatchResponse = try result.response()
     guard case .events(_, let next) = result.outcome else { return ([], revision) }
-    // Otherwise each change of other keys would cause a request. A cancelled task fails in its next
-    // one.
+    // A leader that is busy answers without waiting. A cancelled task fails in its next request.
     if response.events.isEmpty, next > result.revision {
       try? await Task.sleep(for: .milliseconds(5))
     }

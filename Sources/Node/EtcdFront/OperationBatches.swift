@@ -19,7 +19,6 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
     case read
     /// A read that the leader holds.
     case wait
-    /// Repeating a renewal does no harm, so it needs no number.
     case renewal
     /// A full group refuses the first kind of writes, but not the second.
     case growth, cleanup
@@ -68,7 +67,7 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
         batch.items[0].name, batch.items.map(\.operation))
       let operation: ClerkOperation = .namespace(
         key: request.name.key, work: request.encoded(),
-        isNumbered: batch.lane == .growth || batch.lane == .cleanup)
+        isNumbered: request.operations.contains(where: \.needsNumber))
       let deadline: UInt64 = now.monotonic + settings.timeout
       sent[clerk.submit(operation, tag: settings.tag, deadline: deadline, now: now)] = batch
     }

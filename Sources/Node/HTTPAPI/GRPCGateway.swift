@@ -23,6 +23,8 @@ struct GRPCGateway: Sendable {
   private static let healthPath: [UInt8] = Array("/grpc.health.v1.Health/Check".utf8)
   /// The field `status` with the value SERVING. A node that stops takes no more calls.
   private static let serving: [UInt8] = [0x08, 1]
+  /// The only field of that request names a service. As in etcd, only the whole node has a state.
+  private static let unknownService: GRPCStatus = GRPCStatus(code: 5, "unknown service")
   /// Go's client gives a watch up at etcd's own text, which etcd only sends to clients that ask for
   /// it with `hasleader`. At this one it continues, perhaps at another node.
   private static let watchAgain: EtcdError = EtcdError(
@@ -50,8 +52,8 @@ struct GRPCGateway: Sendable {
         case .call(let id): etcd.front.receive(message, for: id)
         case .authenticate(let from): authenticate(message, for: call, from: from, etcd, &http)
         case .health:
-          _ = port.send(Self.serving, to: call)
-          port.finish(call, .ok)
+          if message.isEmpty { _ = port.send(Self.serving, to: call) }
+          port.finish(call, message.isEmpty ? .ok : Self.unknownService)
           purposes[call] = nil
         case nil: break
         }

@@ -29,6 +29,8 @@ package enum ServiceEvent: Sendable {
   /// These controllers were created to replace lost ones, so they learn the configurations from the
   /// groups.
   case replacesLostControllers
+  /// All replicas in the membership in force, committed or not, and those of them that do not vote.
+  indirect case membersChanged([ReplicaAddress], learners: [ReplicaID])
   /// Another replica of this group has connected. `url` is that of its HTTP port; empty: none.
   indirect case greeted(by: ReplicaID, url: String)
   indirect case memoryMeasured(MemoryAllowance)

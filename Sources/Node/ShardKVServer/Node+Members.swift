@@ -10,6 +10,7 @@ extension Node {
   mutating func followMembership() {
     guard roster.follow(raft.membership, revision: raft.membershipRevision) else { return }
     tell(.levelChanged(roster.level))
+    tell(.membersChanged(roster.members.map(\.address), learners: roster.membership.learners))
     for member in roster.members where member.address.id != identity.replica {
       if let place = peers.meet(member.address) {
         dropPeer(place, "its address is now \(member.address.peer)")

@@ -46,9 +46,7 @@ extension ShardGroupService {
     let facts: NamespaceKeeper.Facts = NamespaceKeeper.Facts(
       replica: identity.replica, applied: applied, now: now.monotonic)
     let results: [NamespaceResult] = namespaces.results(of: request, in: namespace, facts) {
-      members.response(
-        machine.configuration.record(of: machine.group),
-        own: (identity.replica, settings.http.url(peer: directory.ownPeerAddress)))
+      members.response(of: identity.replica, ownURL: settings.http.url(peer:))
     }
     return .redis(NamespaceResult.encoded(results))
   }
@@ -64,7 +62,7 @@ extension ShardGroupService {
     return .redis(results)
   }
 
-  mutating func answer(_ reads: [NamespaceKeeper.HeldRead]) {
+  mutating func answer(_ reads: [HeldReads.Read]) {
     for read in reads { complete(read.requester, .reply(answer(read.request))) }
   }
 

@@ -63,7 +63,7 @@ package struct ShardGroupService: NodeService {
   var shortage = FollowerShortage()
   var mixedKeys = MixedKeys()
   var namespaces: NamespaceKeeper = NamespaceKeeper()
-  var members: MemberURLs = MemberURLs()
+  var members: EtcdMembers = EtcdMembers()
 
   /// Actions that arose outside ``next(_:_:)``.
   var outbox = Queue<ServiceAction>()
@@ -145,6 +145,8 @@ package struct ShardGroupService: NodeService {
     case .endedLeading: endLeading()
     case .mustCatchUp(let isCertain): migration.catchUp(isCertain: isCertain, now: now.monotonic)
     case .replacesLostControllers: break
+    case .membersChanged(let replicas, let learners):
+      (members.replicas, members.learners) = (replicas, learners)
     case .greeted(let replica, let url): members.note(url, of: replica)
     case .memoryMeasured(let allowance): measured(allowance)
     case .memoryChanged(let isShort): backups.memoryChanged(isShort: isShort)

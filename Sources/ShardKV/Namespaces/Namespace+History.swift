@@ -37,6 +37,19 @@ extension Namespace {
     return response.events.isEmpty ? .compacted(last &+ 1) : .events(response.protobuf, next: last)
   }
 
+  /// The key of each change from a revision on; `nil`: some are compacted, or there are more than
+  /// `count`.
+  package func changedKeys(from start: Int64, max count: Int) -> [[UInt8]]? {
+    guard start >= head.compacted else { return nil }
+    var keys: [[UInt8]] = []
+    let first: [UInt8] = row(.changes, Swift.max(0, start).orderedBytes)
+    forEachRow(from: first, below: end(of: .changes)) { _, key in
+      keys.append(Array(key))
+      return keys.count <= count
+    }
+    return keys.count <= count ? keys : nil
+  }
+
   private func event(of key: UnsafeRawBufferPointer, at revision: Int64, withPrevious: Bool)
     -> WatchEvent
   {

@@ -217,7 +217,10 @@ def test_users_log_in_and_lose_their_streams_with_their_right(ports, secret):
     ada, bob = (
       rpc.Client(address, nobody("auth/authenticate", name=name, password="sesame")["token"])
       for name in ("ada", "bob"))
-    assert nobody.channel.unary_unary("/grpc.health.v1.Health/Check")(b"") == b"\x08\x01"
+    check = nobody.channel.unary_unary("/grpc.health.v1.Health/Check")
+    assert check(b"") == b"\x08\x01"
+    with pytest.raises(Exception, match="unknown service"):
+      check(b"\x0a\x04nope")
     bob.put("a", "shared")
     assert ada.get("a") == "shared"
     for action, reason in [

@@ -89,13 +89,18 @@ def test_the_lock_of_a_dead_holder_is_free_in_time_even_if_the_leader_dies(start
   assert time.monotonic() - began < 4 + 4
 
 
-def test_a_member_that_is_down_keeps_its_url(start_store):
+def test_the_members_are_the_present_replicas_even_if_they_are_down(start_store):
   store = start_store(groups=1, controllers=1)
+
+  def check(*nodes):
+    members = insist(lambda: at(store, "c1")("cluster/member/list"))["members"]
+    assert sorted((one["clientURLs"], "isLearner" in one) for one in members) == [
+      ([f"http://127.0.0.1:{store.http_address(node)[1]}"], False) for node in nodes]
+
   store.kill(leader := store.wait_fresh_leader(1))
-  client = at(store, next(node for node in store.nodes(1) if node != leader))
-  members = insist(lambda: client("cluster/member/list"))["members"]
-  assert sorted(url for one in members for url in one["clientURLs"]) == [
-    f"http://127.0.0.1:{store.http_address(node)[1]}" for node in store.nodes(1)]
+  check(*store.nodes(1))
+  store.control("replace", leader)
+  check(*sorted({*store.nodes(1), "g1n4"} - {leader}))
 
 
 def test_streams_end_when_their_node_stops_or_finds_no_leader(start_store):

@@ -8,14 +8,6 @@ import ShardMap
 /// reads, holds those that wait for events, ends leases, and removes compacted history. Times are
 /// monotonic nanoseconds.
 struct NamespaceKeeper: Sendable {
-  struct HeldRead: Sendable {
-    let requester: Requester
-    let request: NamespaceRequest
-    /// The revision that it waits for.
-    let start: Int64
-    let until: UInt64
-  }
-
   /// What a leader knows about itself.
   struct Facts {
     let replica: ReplicaID
@@ -23,13 +15,9 @@ struct NamespaceKeeper: Sendable {
     let now: UInt64
   }
 
-  /// Shorter than the time after which a node considers an answer lost.
-  private static let holdTime: UInt64 = 500 * nanosecondsPerMillisecond
-
   private var leases: LeaseTimers = LeaseTimers()
   var answers: RecentAnswers = RecentAnswers()
-  /// The oldest first.
-  private var held: [HeldRead] = []
+  private var held: HeldReads = HeldReads()
   /// The namespaces with compacted history that is not removed yet.
   private var untrimmed: Set<NamespaceName> = []
   /// Whether a snapshot, a move or a restore may have changed namespaces: call ``review(_:now:)``.
@@ -40,7 +28,7 @@ struct NamespaceKeeper: Sendable {
   var leaseCount: Int { leases.count }
 
   private mutating func noteDeadline() {
-    deadline = untrimmed.isEmpty ? min(leases.deadline, held.first?.until ?? .max) : 1
+    deadline = untrimmed.isEmpty ? min(leases.deadline, held.deadline) : 1
   }
 
   // Facts.
@@ -53,8 +41,7 @@ struct NamespaceKeeper: Sendable {
   /// - Returns: the readers that must ask the next leader.
   mutating func endLeading() -> [Requester] {
     leases.endLeading()
-    defer { held = [] }
-    return held.map(\.requester)
+    return held.takeDue(at: .max).map(\.requester)
   }
 
   mutating func review(_ machine: ShardGroupMachine, now: UInt64) {
@@ -67,7 +54,7 @@ struct NamespaceKeeper: Sendable {
 
   /// Takes the result of an entry, and returns the reads that can be answered now.
   mutating func applied(_ output: NamespaceOutput, to namespace: Namespace, now: UInt64)
-    -> [HeldRead]
+    -> [HeldReads.Read]
   {
     leases.note(output, in: namespace, now: now)
     if namespace.hasCompactedRows {
@@ -75,38 +62,29 @@ struct NamespaceKeeper: Sendable {
     } else {
       untrimmed.remove(output.name)
     }
-    return takeHeld { $0.request.name == output.name && $0.start <= namespace.revision }
+    defer { noteDeadline() }
+    return held.takeChanged(in: namespace)
   }
 
   // Reads.
 
-  /// Keeps a read that waits for a revision after the present one.
+  /// Keeps a read that waits for an event.
   /// - Returns: `false` if it must be answered now.
   mutating func hold(
     _ request: NamespaceRequest, of requester: Requester, _ namespace: Namespace, countMax: Int,
     now: UInt64
   ) -> Bool {
-    guard request.operations.count == 1, case .changes(let history) = request.operations[0],
-      history.waits, history.start == namespace.revision &+ 1, held.count < countMax
-    else { return false }
-    var requester: Requester = requester
-    // Its time says nothing about the speed of the node, so it has no place in the metrics.
-    requester.operation = -1
-    held.append(
-      HeldRead(
-        requester: requester, request: request, start: history.start, until: now + Self.holdTime))
+    guard held.count < countMax, held.hold(request, of: requester, namespace, now: now) else {
+      return false
+    }
     noteDeadline()
     return true
   }
 
   /// The reads that have waited for long enough.
-  mutating func takeDue(now: UInt64) -> [HeldRead] { takeHeld { $0.until <= now } }
-
-  private mutating func takeHeld(where isDone: (HeldRead) -> Bool) -> [HeldRead] {
-    let done: [HeldRead] = held.filter(isDone)
-    if !done.isEmpty { held.removeAll(where: isDone) }
-    noteDeadline()
-    return done
+  mutating func takeDue(now: UInt64) -> [HeldReads.Read] {
+    defer { noteDeadline() }
+    return held.takeDue(at: now)
   }
 
   func results(
