@@ -7,7 +7,7 @@ import Synchronization
 import Wire
 
 /// Sends a leader's heartbeats while its node is busy with a long command, so that its followers do
-/// not elect another one.
+/// not elect another one, and tells the nodes that wait for its answers that it works.
 ///
 /// The node's thread lends its event loop to this one for the time of each turn, in which it does
 /// not need it itself. Nothing else changes hands: a heartbeat of this thread answers no read and
@@ -55,14 +55,17 @@ final class HeartbeatThread: @unchecked Sendable {
     ).exchanged {}
   }
 
-  /// Notes after a turn whom the node leads.
+  /// Notes after a turn whom the node leads, and who may wait for it.
   func learn(_ node: Node, _ now: UInt64) {
     link.commit = node.commitIndex
-    guard link.term != node.ledTerm || now >= nextUpdate else { return }
+    // The first request on a new connection may be a long one.
+    let hasOtherForwarders: Bool = link.forwarders.count != node.forwarders.count
+    guard link.term != node.ledTerm || hasOtherForwarders || now >= nextUpdate else { return }
     nextUpdate = now + Self.pause
     link.term = node.ledTerm
     link.followers = node.ledTerm == nil ? [] : node.followerLinks
-    let leads = !link.followers.isEmpty
+    link.forwarders = node.forwarders
+    let leads = link.term != nil && !(link.followers.isEmpty && link.forwarders.isEmpty)
     if isLeading.exchange(leads, ordering: .relaxed) != leads, leads { wakeup.signal() }
   }
 
@@ -87,6 +90,9 @@ final class HeartbeatThread: @unchecked Sendable {
       link.heartbeats.map { connection, message in
         .send(connection, FrameCodec.encode(.raft(message)))
       })
+    if link.term != nil {
+      loop.perform(link.forwarders.map { .send($0, FrameCodec.encode(.queued)) })
+    }
     loop.flush()
   }
 }

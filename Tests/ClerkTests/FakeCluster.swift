@@ -214,6 +214,9 @@ final class FakeCluster {
     if goesOn() { now = max(now, end) }
   }
 
+  /// Lets time pass in which the clerk has no turn, and nothing that it has sent arrives.
+  func skip(_ time: UInt64) { now += time }
+
   func runUntilFinished() { run(while: { clerk.pendingCount > 0 || clerk.nextDeadline == now }) }
 
   private func turn() {

@@ -25,9 +25,6 @@ struct AcceptedLink: Sendable {
   var from: String
   var login = Login.everybody
   var answers = AnswerForm.released
-  /// Whether it is the clerk of another node, which closes the connection after
-  /// ``WireMessage/stopping``.
-  var heedsStopping = false
   /// Whether a large frame is arriving, which ``Callers/large`` counts.
   var isLarge = false
   /// Whether the queue for admission counts the frame that is arriving, and whether it waits there.
@@ -56,6 +53,8 @@ struct Callers: Sendable {
   enum Overdue { case ended, silent, starved }
 
   private var links: [ConnectionID: AcceptedLink] = [:]
+  /// The clerks of other nodes that know ``WireMessage/stopping`` and ``WireMessage/queued``.
+  private(set) var forwarders: Set<ConnectionID> = []
   private var nextCheck: UInt64 = 0
   /// The memory of large frames that are arriving.
   private(set) var large = LargeRequests()
@@ -93,9 +92,6 @@ struct Callers: Sendable {
     }
   }
 
-  /// The connections of other nodes that must be told before this one stops, in no order.
-  var forwarders: [ConnectionID] { links.filter(\.value.heedsStopping).map(\.key) }
-
   func hasPeer(_ replica: ReplicaID) -> Bool { links.values.contains { $0.peer == replica } }
 
   mutating func accept(_ connection: ConnectionID, from: String, now: UInt64) {
@@ -106,6 +102,7 @@ struct Callers: Sendable {
     if links.removeValue(forKey: connection)?.isLarge == true { large.note(0, of: connection) }
     admission.note(0, of: connection)
     congested.remove(connection)
+    forwarders.remove(connection)
   }
 
   mutating func greeted(
@@ -113,7 +110,9 @@ struct Callers: Sendable {
     _ hello: Hello, ownLevel: FeatureLevel
   ) {
     let level = min(hello.level, ownLevel)
-    links[connection]?.heedsStopping = hello.takesParts && level.announcesStops
+    if contains(connection), hello.takesParts, level.announcesStops, level.takesQueueNotices {
+      forwarders.insert(connection)
+    }
     links[connection]?.answers = AnswerForm(hello)
     links[connection]?.level = level
     links[connection]?.login = login
@@ -161,7 +160,8 @@ struct Callers: Sendable {
     link.isLarge = large.note(bytes, of: connection)
     // Other nodes are few, and their next messages may end transactions.
     link.isQueued =
-      !link.heedsStopping && admission.note(bytes, of: connection, isLarge: link.isLarge)
+      !forwarders.contains(connection)
+      && admission.note(bytes, of: connection, isLarge: link.isLarge)
     links[connection] = link
     if link.isQueued { return .pause(connection) }
     return wasQueued || wasLarge && !link.isLarge ? .resume(connection) : nil

@@ -9,6 +9,8 @@ package struct LeaderLink: Sendable {
   package var followers: [Follower] = []
   /// Everything that clients were told is at or before this index.
   package var commit = LogIndex.zero
+  /// The clerks of other nodes, which may be waiting for answers.
+  package var forwarders: Set<ConnectionID> = []
 
   package struct Follower: Sendable {
     let connection: ConnectionID
@@ -36,6 +38,9 @@ extension Node {
   package var ledTerm: Term? { raft.role == .leader ? raft.term : nil }
 
   package var commitIndex: LogIndex { raft.commitIndex }
+
+  /// The connections of other nodes' clerks that take ``WireMessage/queued``.
+  package var forwarders: Set<ConnectionID> { callers.forwarders }
 
   /// The connections to the other members.
   package var followerLinks: [LeaderLink.Follower] {

@@ -76,6 +76,7 @@ package struct Node: Sendable {
 
   /// Carries out one whole turn.
   package mutating func turn(_ now: Moment, _ inputs: [NodeInput]) -> NodeEffects {
+    let lastTurn: UInt64 = self.now.monotonic
     self.now = now
     (applying.bytes, applying.commands, applying.newCommands) = (0, 0, 0)
     service.beginTurn(now)
@@ -93,7 +94,9 @@ package struct Node: Sendable {
       case .folderLost: folderIsLost()
       case .background(let result): backgroundDone(result)
       case .scripts(let results): tell(.scriptsFinished(results))
-      case .wasBusy(let duration): raft.wasBusy(ticks: duration / RaftSettings.tickNanoseconds)
+      case .wasBusy(let duration):
+        raft.wasBusy(ticks: duration / RaftSettings.tickNanoseconds)
+        clerk.wasBusy(since: lastTurn, for: duration)
       case .measured(let process): counters.process = process
       case .noticed(let notices): counters.notices = notices
       case .settings(let new):

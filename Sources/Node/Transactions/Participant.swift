@@ -1,5 +1,6 @@
 import Basics
 import Ports
+import RedisCommands
 import ShardKV
 import ShardMap
 import StoreRequests
@@ -61,6 +62,8 @@ struct Participant: Sendable {
   private(set) var delays: [TransactionID: Delay] = [:]
   /// The bytes of the large writes that this leader has agreed to.
   private var agreed: [TransactionID: Int] = [:]
+  /// Large or overdue transactions whose writes have arrived, and are being carried out.
+  private var resolving: Set<TransactionID> = []
   /// How many more bytes of memory a transaction waits for.
   private(set) var lackingBytes = 0
   /// The shards with overdue locks.
@@ -119,6 +122,15 @@ struct Participant: Sendable {
     }
   }
 
+  /// Carries out a coordinator's decision. Unlike other writes it waits neither for scripts nor for
+  /// room: keys are locked until then.
+  mutating func resolve(
+    _ id: TransactionID, serial: UInt64, _ commands: KeyedCommands, for requester: Requester
+  ) {
+    if agreed[id] != nil || delays[id] != nil { resolving.insert(id) }
+    actions.append(.propose(requester, .resolve(id, serial: serial, commands)))
+  }
+
   /// Unlocks the keys of a transaction that has no writes for this group any more.
   mutating func unlock(_ id: TransactionID) {
     delays[id] = nil
@@ -132,9 +144,13 @@ struct Participant: Sendable {
     }
   }
 
-  /// Whether there are overdue locks, and their coordinators still work on all of them.
-  var areCoordinatorsWorking: Bool {
-    !delays.isEmpty && delays.values.allSatisfy { $0 == .coordinatorSays(.open) }
+  /// Whether there are overdue locks, and all of their transactions advance.
+  var areOverdueLocksAdvancing: Bool { !delays.isEmpty && !delays.keys.contains(where: isStuck) }
+
+  /// Whether the lock is overdue because something has failed.
+  private func isStuck(_ holder: TransactionID?) -> Bool {
+    guard let holder, let delay = delays[holder] else { return false }
+    return delay != .coordinatorSays(.open) && !resolving.contains(holder)
   }
 
   var hasSilentCoordinator: Bool { !delays.isEmpty && delays.values.contains(.coordinatorIsSilent) }
@@ -222,10 +238,6 @@ struct Participant: Sendable {
   private func refusal(
     of preparation: Preparation, _ machine: ShardGroupMachine, _ capacity: Capacity
   ) -> TransactionAnswer {
-    func isStuck(_ holder: TransactionID?) -> Bool {
-      let delay = holder.flatMap { delays[$0] }
-      return delay != nil && delay != .coordinatorSays(.open)
-    }
     let isBusy =
       if let scope = preparation.scope {
         scope.shards.allSatisfy(machine.canServe) && !delays.keys.contains(where: isStuck)
@@ -274,6 +286,7 @@ struct Participant: Sendable {
     if !delays.isEmpty {
       delays = delays.filter { machine.locks.locks[$0.key]?.isCommitted == false }
     }
+    if !resolving.isEmpty { resolving = resolving.filter { machine.locks.locks[$0] != nil } }
     for lock in machine.locks.locks.values.sorted(by: { $0.serial < $1.serial }) {
       let (id, since) = (lock.owner.id, before[lock.owner.id] ?? now)
       seen[id] = since
@@ -294,6 +307,6 @@ struct Participant: Sendable {
     for case .lock(let waiter) in calls.removeAll() { waiters.append(waiter) }
     for waiter in waiters { actions.append(.answer(waiter.requester, .refused(.notReady))) }
     (waiters, seen, asked, overdueShards, hasNews) = ([], [:], [], [], false)
-    (delays, agreed, lackingBytes, nextDeletion) = ([:], [:], 0, 0)
+    (delays, agreed, resolving, lackingBytes, nextDeletion) = ([:], [:], [], 0, 0)
   }
 }

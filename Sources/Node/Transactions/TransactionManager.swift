@@ -83,7 +83,7 @@ package struct TransactionManager: Sendable {
 
   /// Whether keys have been locked for some time although nothing has failed.
   package func isSlow(_ locks: borrowing LockTable) -> Bool {
-    locks.flush?.isCommitted == true || participant.areCoordinatorsWorking
+    locks.flush?.isCommitted == true || participant.areOverdueLocksAdvancing
   }
 
   package func hasOverdueLock(in shard: ShardID) -> Bool {
@@ -138,8 +138,7 @@ package struct TransactionManager: Sendable {
       guard participant.waitingCount < requestsMax else { return false }
       participant.add(preparation, of: requester, now: now)
     case .resolve(let id, let serial, let commands):
-      // Unlike other writes it waits neither for scripts nor for room: keys are locked until then.
-      participant.actions.append(.propose(requester, .resolve(id, serial: serial, commands)))
+      participant.resolve(id, serial: serial, commands, for: requester)
     case .outcome(let id, let group): coordinator.ask(id, for: group, by: requester, bugs)
     }
     return true
@@ -342,6 +341,7 @@ package struct TransactionManager: Sendable {
     let operation = clerk.submit(
       .toGroup(group, record, .redis(shard, work: work)), for: .transactions,
       deadline: now.monotonic + timeout, now: now)
+    clerk.waitForBusyNodes(operation)
     asked[operation] = requester
   }
 }

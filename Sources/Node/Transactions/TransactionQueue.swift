@@ -81,15 +81,17 @@ struct TransactionQueue: Sendable {
       let since = missing.isEmpty && underWay != nil ? job.failingSince : job.arrival.monotonic
       let end = min(job.end, since.map { $0 + TransactionJob.patience } ?? .max)
       let isWithdrawn = withdrawals.contains(job, now: now)
-      guard now < end, !isWithdrawn else {
-        taken.failed.append((job, isWithdrawn ? .withdrawn : since == nil ? .busy : .conflict))
-        continue
-      }
-      if underWay != nil, missing.isEmpty, now >= job.notBefore,
+      // A long command may have kept this node from the attempt that was due.
+      let mayBegin: Bool = !isWithdrawn && now < job.end && job.notBefore < end
+      if mayBegin, underWay != nil, missing.isEmpty, now >= job.notBefore,
         job.claims.isDisjoint(with: claimed), job.claims.isDisjoint(with: reserved),
         let place = Self.add(job, to: &batches, &counts, places, configuration)
       {
         for claim in job.claims { places[claim] = place }
+        continue
+      }
+      guard now < end, !isWithdrawn else {
+        taken.failed.append((job, isWithdrawn ? .withdrawn : since == nil ? .busy : .conflict))
         continue
       }
       rest.append(job)

@@ -183,7 +183,7 @@ extension Clerk {
   mutating func timeOut(_ request: UInt64) {
     guard let attempt = attempts[request], !attempt.isLate else { return }
     let index = attempt.endpoint
-    if isSlowedDown(index) {
+    if isSlowedDown(index) || now.monotonic < attempt.sentAt + settings.attemptTimeout {
       return timeouts.append((request, now.monotonic + settings.attemptTimeout))
     }
     if operations[attempt.operation]?.work.isForOnce == true {

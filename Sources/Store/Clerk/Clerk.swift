@@ -207,7 +207,9 @@ package struct Clerk: Sendable {
     while let timer = timers.first, timer.at <= now.monotonic {
       _ = timers.popFirst()
       switch timer.kind {
-      case .deadline(let id): expire(id)
+      case .deadline(let id):
+        let later: UInt64 = extendedDeadline(of: id)
+        if later > now.monotonic { timers.push(.deadline(id), at: later) } else { expire(id) }
       case .wake(let ticket):
         if isCurrent(ticket) { enter(.ready, ticket.operation) }
       case .greeting(let connection):

@@ -34,6 +34,11 @@ struct LargeTraffic {
   var windowQueue = Queue<(ticket: Ticket, party: Party)>()
 
   var hasQueued: Bool { !queue.isEmpty || !windowQueue.isEmpty }
+
+  /// Until when ``receivedAt`` excuses late answers, in monotonic nanoseconds.
+  func excusedUntil(_ settings: ClerkSettings) -> UInt64 {
+    receivedAt > 0 ? receivedAt + settings.attemptTimeout : 0
+  }
 }
 
 extension Clerk {
@@ -56,11 +61,11 @@ extension Clerk {
     return open.reduce(0) { $0 + $1.bytes } < LargeTraffic.windowBytes
   }
 
-  /// Whether answers may be late because of a large message.
+  /// Whether answers may be late because of a large message or a long command.
   func isSlowedDown(_ index: Int) -> Bool {
     let large = endpoints[index].large
     return sendsLargeRequest(on: index) && now.monotonic < large.requestDeadline
-      || large.receivedAt > 0 && now.monotonic < large.receivedAt + settings.attemptTimeout
+      || now.monotonic < large.excusedUntil(settings)
   }
 }
 

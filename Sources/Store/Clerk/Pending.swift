@@ -41,8 +41,15 @@ struct Pending {
     case inFlight(UInt64)
   }
 
+  /// See ``Clerk/waitForBusyNodes(_:)``. Times are monotonic nanoseconds.
+  struct Patience {
+    let submittedAt: UInt64
+    let until: UInt64
+  }
+
   let work: Work
-  let deadline: UInt64
+  var deadline: UInt64
+  var patience: Patience?
   var state = State.ready
   /// Incremented with each change of `state`.
   var token: UInt32 = 0

@@ -20,7 +20,7 @@ package enum FrameCodec {
     case .goodbye(let reason): part("goodbye", reason, &bytes)
     case .dismissal(let reason): part("dismissal", Reason(reason), &bytes)
     case .stopping: part("stopping", "this node is stopping", &bytes)
-    case .queued: part("queued", "the request waits for memory", &bytes)
+    case .queued: part("queued", "this node will answer later", &bytes)
     }
   }
 

@@ -18,8 +18,9 @@ package enum WireMessage: Hashable, Sendable {
   /// From a node that is about to stop to the clerk of another node: send no more requests here,
   /// and close the connection when those are answered that must not be repeated.
   case stopping
-  /// From a node to a client whose request it does not read yet, for lack of memory: the node
-  /// works, so do not send the request elsewhere.
+  /// From a node to a client whose request it does not read yet, for lack of memory, and from a
+  /// leader that is busy with a long command to other nodes: the node works, so do not send the
+  /// request elsewhere.
   case queued
   /// A message between two replicas of a group.
   case raft(Message)

@@ -167,6 +167,8 @@ def test_a_transaction_has_as_many_commands_as_fit(store):
   assert connect(store, "g3n1").info("keyspace")["db0"]["keys"] == 40
 
 
+# COPY is forwarded, so it has five seconds.
+@pytest.mark.quiet
 def test_large_collections_are_renamed_and_combined(store):
   client, names = connect(store), [store.tag_of(group) for group in (1, 2, 3)]
   client.zadd(names[0], {f"member:{number}": number for number in range(20_000)})
@@ -174,6 +176,37 @@ def test_large_collections_are_renamed_and_combined(store):
   assert client.rename(names[0], names[1]) and client.copy(names[1], names[2])
   assert client.ttl(names[2]) > 900 and client.zunionstore(names[0], names[1:]) == 20_000
   assert client.zscore(names[0], "member:21") == 42
+
+
+def fill(client, key, count):
+  for first in range(0, count, 50_000):
+    client.zadd(key, {f"member:{number}": number for number in range(first, first + 50_000)})
+
+
+@pytest.mark.alone
+def test_a_copy_waits_until_its_source_is_restored(start_store):
+  store = start_store(groups=2, replicas=3, controllers=1, routing="proxy")
+  near, far = (store.tag_of(group) for group in (1, 2))
+  one, two = (connect(store, store.leader(group)) for group in (1, 2))
+  fill(one, near, 300_000)
+  assert one.rename(near, far) and two.copy(far, near)
+  assert one.zcard(near) == two.zcard(far) == 300_000
+
+
+@pytest.mark.alone
+def test_a_group_that_is_busy_with_a_long_command_is_waited_for(store):
+  near, far = (store.tag_of(group) for group in (1, 2))
+  one, two, copies, took = connect(store), connect(store, "g2n1"), 2, 0
+  fill(two, far, 50_000)
+  # The command grows until it takes longer than a transaction waits for a silent group.
+  with concurrent.futures.ThreadPoolExecutor() as pool:
+    while took < 2.5:
+      began, copies = time.monotonic(), 2 * copies
+      union = pool.submit(two.zunionstore, far + "sum", [far] * copies)
+      while not union.done():
+        assert one.mset({near + "a": 1, far + "a": 1})
+      assert union.result() == 50_000
+      took = time.monotonic() - began
 
 
 def test_a_client_hears_of_changes_in_all_groups(store):

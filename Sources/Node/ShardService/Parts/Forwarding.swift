@@ -33,6 +33,7 @@ struct Forwarding: Sendable {
     let operation = clerk.submit(
       request, for: .forwarding, deadline: now.monotonic + (answerTimeout ?? timeout), now: now)
     if answerTimeout != nil { clerk.send(operation, by: now.monotonic + timeout) }
+    clerk.waitForBusyNodes(operation)
     clients[operation] = client
   }
 
