@@ -31,10 +31,10 @@ struct BusyNodeTests {
     }
   }
 
-  /// Ends a turn that has taken this long.
+  /// Ends a turn that has taken this long. The next one begins a little later.
   private func beBusy(milliseconds: UInt64) {
     cluster.clerk.wasBusy(since: cluster.now, for: milliseconds * millisecond)
-    cluster.skip(milliseconds * millisecond)
+    cluster.skip(milliseconds * millisecond + 1)
   }
 
   @Test func onlyPatientOperationsOutlastTheirDeadlines() {
@@ -56,9 +56,13 @@ struct BusyNodeTests {
     #expect(took / (100 * millisecond) == endMilliseconds / 100)
   }
 
-  @Test(arguments: [false, true]) func aLongTurnOfTheCallerDoesNotCount(hasRequest: Bool) {
+  @Test(arguments: [nil, 0, 1] as [UInt64?])
+  func aLongTurnOfTheCallerDoesNotCount(sentAfter milliseconds: UInt64?) {
     let id = ask()
-    if hasRequest { cluster.run(for: 0) }
+    if let milliseconds {
+      cluster.skip(milliseconds * millisecond)
+      cluster.run(for: 0)
+    }
     beBusy(milliseconds: 4_000)
     cluster.runUntilFinished()
     #expect(cluster.reply(id) == .redis([7]) && leader.works.count == 1)

@@ -68,6 +68,26 @@ struct TransactionEdgeScenarios {
     #expect(two.lab.seconds - start < 8)
   }
 
+  /// A group that still counted as silent would get a question first, and no request for locks.
+  @Test func aGroupThatIsBackIsNoticedWithoutATransaction() throws {
+    let two = try TransactionLab(groups: 2)
+    let line = "MSET \(try two.keys(of: 1)[0]) 1 \(try two.keys(of: 2)[0]) 1"
+    let client = try two.client(at: 1)
+    two.stop(2)
+    #expect(try client.error(of: line).hasPrefix("TRYAGAIN"))
+    try two.lab.run(milliseconds: 4_000)
+    two.start(2)
+    try two.lab.run(milliseconds: 8_000)
+    let participant = try two.leader(2).host
+    two.lab.simulator.pause(participant)
+    client.begin(line) { _ in }
+    try two.lab.run(milliseconds: 10)
+    two.lab.simulator.pause(try two.leader(1).host)
+    two.lab.simulator.resume(participant)
+    try two.lab.run(milliseconds: 100)
+    #expect(two.hasTransactions(2))
+  }
+
   @Test func aKillThatHasEndedAScriptDoesNotDenyIt() throws {
     let two = try TransactionLab(groups: 2)
     let first = try two.shards(of: 1).contains(ShardID(0)) ? 1 : 2

@@ -46,6 +46,14 @@ struct ScriptSchedulerTests {
     }
   }
 
+  @Test(arguments: [(0, 1.0), (1, 9.0)] as [(UInt64, Double)])
+  mutating func aBatchRunsFromTheEndOfItsTurn(longTurn: UInt64, seconds: Double) throws {
+    try add("EVAL set,k1,a1 1 b x", of: 1)
+    _ = scripts.begin(seeing: .zero, now: 0)
+    scripts.wasBusy(since: longTurn, for: 8_000_000_000)
+    #expect(scripts.seconds(9_000_000_000) == seconds)
+  }
+
   @Test mutating func resultsCountOnlyWhenTheirEntryIsApplied() throws {
     try add("EVAL set,k1,a1 1 b x", of: 1)
     let write = try runBatch()

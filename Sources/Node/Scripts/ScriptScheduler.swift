@@ -49,7 +49,7 @@ package struct ScriptScheduler: Sendable {
   private struct Running: Sendable {
     let number: UInt64
     let jobs: [Job]
-    let since: UInt64
+    var since: UInt64
     /// The last entry that the scripts can see.
     let seen: LogIndex
     /// Whether it uses this group's keys. Passes of transactions over several groups do not.
@@ -228,6 +228,11 @@ package struct ScriptScheduler: Sendable {
     let usesKeys = jobs.contains { $0.requester.origin != .coordinator }
     running = Running(number: nextNumber, jobs: jobs, since: now, seen: seen, usesKeys: usesKeys)
     return (nextNumber, jobs)
+  }
+
+  /// The turn at `begin` has taken `duration`. The thread gets a batch only at the end of its turn.
+  package mutating func wasBusy(since begin: UInt64, for duration: UInt64) {
+    if let since = running?.since, since >= begin { running?.since = since + duration }
   }
 
   /// Takes the results of a batch; those of one that was given up are ignored.

@@ -60,6 +60,8 @@ struct Callers: Sendable {
   private(set) var large = LargeRequests()
   private var admission = AdmissionQueue()
   private var nextQueueNotice: UInt64 = 0
+  /// Until when the ``forwarders`` are told that answers come later, and when next.
+  private var busyNotices: (until: UInt64, next: UInt64) = (0, 0)
   /// Connections that do not take what was sent, and those that have enough for this turn.
   private var congested: Set<ConnectionID> = []
   private var filled: Set<ConnectionID> = []
@@ -214,12 +216,21 @@ struct Callers: Sendable {
   mutating func flush(into effects: inout [LinkEffect], now: UInt64) {
     if !filled.isEmpty { filled = [] }
     if admission.hasWaiters { advanceQueue(into: &effects, now: now) }
+    if now < busyNotices.until, now >= busyNotices.next {
+      busyNotices.next = now + Self.queueNoticePause
+      effects += forwarders.sorted().map { .send($0, FrameCodec.encode(.queued)) }
+    }
     if large.isEmpty { return }
     effects += large.takeChanges(now: now).map { $1 ? .pause($0) : .resume($0) }
   }
 
   /// Much shorter than the time after which a clerk leaves a silent node.
   private static let queueNoticePause = 250 * nanosecondsPerMillisecond
+
+  /// Tells other nodes until this time that their answers will come later.
+  mutating func sendBusyNotices(until time: UInt64) {
+    busyNotices.until = max(busyNotices.until, time)
+  }
 
   private mutating func advanceQueue(into effects: inout [LinkEffect], now: UInt64) {
     for connection in admission.admit(besides: large, now: now) {

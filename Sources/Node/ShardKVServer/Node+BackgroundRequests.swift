@@ -13,6 +13,8 @@ extension Node {
     guard !inputs.isEmpty || (clerk.nextDeadline ?? .max) <= now.monotonic else { return }
     let result = clerk.turn(now, inputs)
     effects.links += result.links
+    // Who has forwarded a transaction must wait as long as its coordinator does.
+    if raft.role == .leader { callers.sendBusyNotices(until: clerk.extendedUntil) }
     for (operation, outcome, tag) in result.finished {
       switch OperationOwner(rawValue: tag) ?? .nobody {
       case .nobody: break

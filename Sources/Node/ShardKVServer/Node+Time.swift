@@ -94,6 +94,23 @@ extension Node {
     return min(min(deadline, callers.deadline), peers.deadline)
   }
 
+  /// The turn at `begin` has taken `duration` nanoseconds, which is nobody's failure.
+  mutating func wasBusy(since begin: UInt64, for duration: UInt64) {
+    raft.wasBusy(ticks: duration / Self.tickNanoseconds)
+    clerk.wasBusy(since: begin, for: duration)
+    tell(.wasBusy(since: begin, duration: duration))
+    guard raft.role == .leader, roster.members.count > 1, duration >= Self.longCommand else {
+      return
+    }
+    // The followers carry the command out next, and the leader can answer nothing without them.
+    // They get as much time as from Raft.
+    callers.sendBusyNotices(
+      until: now.monotonic + min(2 * duration, 10_000 * nanosecondsPerMillisecond))
+  }
+
+  /// The usual timeouts cover a shorter command at the leader and then at its followers.
+  private static var longCommand: UInt64 { 250 * nanosecondsPerMillisecond }
+
   /// Counts the ticks since the last turn. They have passed before the messages of this turn are
   /// read, so nothing happens because of them alone. If the time is up for something, the last tick
   /// comes after the messages.

@@ -94,9 +94,7 @@ package struct Node: Sendable {
       case .folderLost: folderIsLost()
       case .background(let result): backgroundDone(result)
       case .scripts(let results): tell(.scriptsFinished(results))
-      case .wasBusy(let duration):
-        raft.wasBusy(ticks: duration / RaftSettings.tickNanoseconds)
-        clerk.wasBusy(since: lastTurn, for: duration)
+      case .wasBusy(let duration): wasBusy(since: lastTurn, for: duration)
       case .measured(let process): counters.process = process
       case .noticed(let notices): counters.notices = notices
       case .settings(let new):

@@ -163,6 +163,7 @@ package struct ShardGroupService: NodeService {
       return .scripts(.run(beginScripts(after: proposed, time: time, refusesGrowth: refusesGrowth)))
     case .scriptsFinished(let results): return finishScripts(results)
     case .scriptWrites(let areInParts): scripts.isInParts = areInParts
+    case .wasBusy(let begin, let duration): scripts.wasBusy(since: begin, for: duration)
     case .writeTimedOut(let requester, .peer(.store(let request), _, _), let level):
       return .reply(
         requester, scripts.answer(toDelayed: request, from: level, now: now.monotonic).reply)

@@ -35,12 +35,17 @@ struct Coordinator: Sendable {
   private(set) var counts = (committed: UInt64(0), conflicts: UInt64(0), failed: UInt64(0))
 
   /// Whether a client waits for an answer, or keys are still to be unlocked.
-  var isBusy: Bool { queue.count > 0 || !calls.isEmpty || !answers.isEmpty || !actions.isEmpty }
+  var isBusy: Bool {
+    queue.count > 0 || calls.count > health.probed.count || !answers.isEmpty || !actions.isEmpty
+  }
+  var hasSilentGroups: Bool { !health.silent.isEmpty }
   var waitingCount: Int { queue.count }
 
   /// When ``advance(_:_:)`` has something to do, in monotonic nanoseconds.
   func deadline(_ locks: borrowing LockTable) -> UInt64 {
-    answers.isEmpty ? min(queue.deadline, locks.decisions.isEmpty ? .max : delivery.nextLook) : 0
+    guard answers.isEmpty else { return 0 }
+    let next: UInt64 = min(queue.deadline, health.deadline)
+    return locks.decisions.isEmpty ? next : min(next, delivery.nextLook)
   }
 
   mutating func add(_ job: TransactionJob) { queue.add(job) }
@@ -82,6 +87,7 @@ struct Coordinator: Sendable {
     if now >= delivery.nextLook, !machine.locks.decisions.isEmpty {
       deliverDecisions(machine, context)
     }
+    if now >= health.deadline { probeSilentGroups(machine, now: now) }
     guard now >= queue.deadline else { return }
     let record = machine.configuration.groups[machine.group]
     let underWay = attempts.values.reduce(into: [:]) { $0[$1.groups, default: 0] += 1 }
@@ -89,7 +95,6 @@ struct Coordinator: Sendable {
       underWay: context.holdsRequests ? nil : underWay, silent: health.silent, withdrawals,
       machine.configuration, now: now)
     for (job, failure) in taken.failed { fail(job, failure) }
-    for group in taken.awaited.sorted() { probe(group, machine) }
     for jobs in taken.batches {
       guard let record, record.identity == machine.identity else {
         // The group has left, and the clients must ask the new owners.
@@ -110,13 +115,13 @@ struct Coordinator: Sendable {
   }
 
   /// Asks about a transaction that does not exist, which needs a leader and no entry of the log.
-  private mutating func probe(_ group: GroupID, _ machine: ShardGroupMachine) {
-    guard let record = machine.configuration.groups[group], health.beginProbe(of: group) else {
-      return
+  private mutating func probeSilentGroups(_ machine: ShardGroupMachine, now: UInt64) {
+    for group in health.beginProbes(in: machine.configuration, now: now) {
+      guard let record = machine.configuration.groups[group] else { continue }
+      let question = TransactionMessage.outcome(
+        TransactionID(coordinator: group, number: 0), for: machine.group)
+      actions.append(.send(calls.add(.probe(group)), group, record, question))
     }
-    let question = TransactionMessage.outcome(
-      TransactionID(coordinator: group, number: 0), for: machine.group)
-    actions.append(.send(calls.add(.probe(group)), group, record, question))
   }
 
   private mutating func note(_ answer: TransactionAnswer, from group: GroupID) {

@@ -54,6 +54,7 @@ struct OpenCalls<Call: Sendable>: Sendable {
   init(_ origin: Requester.Origin) { self.origin = origin }
 
   var isEmpty: Bool { calls.isEmpty }
+  var count: Int { calls.count }
 
   subscript(requester: Requester) -> Call? { calls[requester.request] }
 

@@ -272,7 +272,7 @@ package struct TransactionManager: Sendable {
       advance(machine, replica, facts, &clerk)
     }
     isActive =
-      isBusy || participant.isBusy
+      isBusy || participant.isBusy || coordinator.hasSilentGroups
       || replica.isLeader && !(machine.locks.isEmpty && machine.locks.decisions.isEmpty)
     return nil
   }

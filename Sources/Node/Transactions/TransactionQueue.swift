@@ -60,8 +60,6 @@ struct TransactionQueue: Sendable {
   struct Taken {
     var batches: [[TransactionJob]] = []
     var failed: [(TransactionJob, TransactionFailure)] = []
-    /// The silent groups that jobs wait for.
-    var awaited: Set<GroupID> = []
   }
 
   /// Removes the jobs that can begin, and those that have no time left or were withdrawn.
@@ -95,7 +93,6 @@ struct TransactionQueue: Sendable {
         continue
       }
       rest.append(job)
-      taken.awaited.formUnion(missing)
       if missing.isEmpty, now >= job.arrival.monotonic + Self.fairAfter {
         reserved.formUnion(job.claims)
       }

@@ -15,25 +15,32 @@ extension Clerk {
   }
 
   /// The caller's turn at `begin` has taken `duration` nanoseconds, and nothing was sent until its
-  /// end. That time does not count for the requests of that turn, nor for its operations that
-  /// ``waitForBusyNodes(_:)``. It counts for older ones, so that a caller that is always busy still
-  /// notices a silent node.
+  /// end. That time does not count for the requests of that turn, nor for operations that
+  /// ``waitForBusyNodes(_:)`` and were begun or sent in it. It counts for the others, so that a
+  /// caller that is always busy still notices a silent node.
   package mutating func wasBusy(since begin: UInt64, for duration: UInt64) {
+    let delayed: [UInt64] = operations.keys { pending in
+      guard let patience = pending.patience else { return false }
+      return (openAttempt(of: pending)?.sentAt ?? patience.submittedAt) >= begin
+    }
+    for key in delayed { operations[key]?.deadline += duration }
     for request in attempts.keys(where: { $0.sentAt >= begin }) {
       attempts[request]?.sentAt += duration
     }
-    for key in operations.keys(where: { $0.patience.map { $0.submittedAt >= begin } ?? false }) {
-      operations[key]?.deadline += duration
-    }
   }
 
-  /// The deadline that an operation has now, which may be later than the one it was given.
-  func extendedDeadline(of id: OperationID) -> UInt64 {
-    guard let pending = operations[id], let patience = pending.patience else { return 0 }
-    var deadline: UInt64 = pending.deadline
-    if case .inFlight(let request) = pending.state, let attempt = attempts[request] {
-      deadline = max(deadline, endpoints[attempt.endpoint].large.excusedUntil(settings))
-    }
-    return min(deadline, patience.until)
+  /// Ends an operation whose deadline has come, or gives it a later one.
+  mutating func expireOrExtend(_ id: OperationID) {
+    guard let pending = operations[id], let patience = pending.patience else { return expire(id) }
+    let excusedUntil: UInt64 =
+      openAttempt(of: pending).map { endpoints[$0.endpoint].large.excusedUntil(settings) } ?? 0
+    let deadline: UInt64 = min(max(pending.deadline, excusedUntil), patience.until)
+    guard deadline > now.monotonic else { return expire(id) }
+    timers.push(.deadline(id), at: deadline)
+    extendedUntil = max(extendedUntil, deadline)
+  }
+
+  private func openAttempt(of pending: Pending) -> Attempt? {
+    if case .inFlight(let request) = pending.state { attempts[request] } else { nil }
   }
 }

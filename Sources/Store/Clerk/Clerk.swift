@@ -54,6 +54,9 @@ package struct Clerk: Sendable {
   /// The latest time for the next ``turn(_:_:)``, in monotonic nanoseconds.
   package private(set) var nextDeadline: UInt64?
 
+  /// The latest deadline that ``waitForBusyNodes(_:)`` has led to, in monotonic nanoseconds.
+  package internal(set) var extendedUntil: UInt64 = 0
+
   /// Information that may be newer than the configuration.
   struct Hearsay: Sendable {
     /// Groups of older configurations. A caller that asks for one of these gets the newest
@@ -207,9 +210,7 @@ package struct Clerk: Sendable {
     while let timer = timers.first, timer.at <= now.monotonic {
       _ = timers.popFirst()
       switch timer.kind {
-      case .deadline(let id):
-        let later: UInt64 = extendedDeadline(of: id)
-        if later > now.monotonic { timers.push(.deadline(id), at: later) } else { expire(id) }
+      case .deadline(let id): expireOrExtend(id)
       case .wake(let ticket):
         if isCurrent(ticket) { enter(.ready, ticket.operation) }
       case .greeting(let connection):

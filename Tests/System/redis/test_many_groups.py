@@ -196,17 +196,19 @@ def test_a_copy_waits_until_its_source_is_restored(start_store):
 @pytest.mark.alone
 def test_a_group_that_is_busy_with_a_long_command_is_waited_for(store):
   near, far = (store.tag_of(group) for group in (1, 2))
-  one, two, copies, took = connect(store), connect(store, "g2n1"), 2, 0
+  one, two, copies, took = connect(store, "g3n1"), connect(store, "g2n1"), 4, 0
   fill(two, far, 50_000)
-  # The command grows until it takes longer than a transaction waits for a silent group.
+  # Group 3 forwards MSET to group 1, which asks group 2. The command there grows until it takes
+  # longer than either would wait for a silent group, in steps that keep it below ten seconds.
   with concurrent.futures.ThreadPoolExecutor() as pool:
-    while took < 2.5:
-      began, copies = time.monotonic(), 2 * copies
+    while took < 5.3:
+      began = time.monotonic()
       union = pool.submit(two.zunionstore, far + "sum", [far] * copies)
       while not union.done():
         assert one.mset({near + "a": 1, far + "a": 1})
       assert union.result() == 50_000
       took = time.monotonic() - began
+      copies = int(copies * min(4, 6 / took)) + 1
 
 
 def test_a_client_hears_of_changes_in_all_groups(store):
