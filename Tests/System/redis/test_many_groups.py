@@ -167,7 +167,7 @@ def test_a_transaction_has_as_many_commands_as_fit(store):
   assert connect(store, "g3n1").info("keyspace")["db0"]["keys"] == 40
 
 
-# COPY is forwarded, so it has five seconds.
+# COPY is forwarded, so a node that is starved of processor time can miss its deadline.
 @pytest.mark.quiet
 def test_large_collections_are_renamed_and_combined(store):
   client, names = connect(store), [store.tag_of(group) for group in (1, 2, 3)]
