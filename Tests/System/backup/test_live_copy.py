@@ -58,6 +58,11 @@ def start_sentinel(master, package, port):
   return sentinel
 
 
+def master_port(sentinel):
+  """That of a promoted replica as soon as the sentinel has seen its new role."""
+  return sentinel.sentinels[0].execute_command("SENTINEL GET-MASTER-ADDR-BY-NAME", "shop")[1]
+
+
 @SERVERS
 @pytest.mark.slow
 def test_a_copy_survives_kills_and_a_failover_and_goes_back(
@@ -81,7 +86,8 @@ def test_a_copy_survives_kills_and_a_failover_and_goes_back(
         master.kill()
       assert follower.process.poll() is None, follower.said()
       follower.restart()
-    wait_for(lambda: b"role:master" in replica.ask("INFO").content, PATIENCE, "no failover")
+    # The replica cannot be asked: the sentinel closes its clients' connections when it promotes it.
+    wait_for(lambda: master_port(sentinel) == replica.port, PATIENCE, "no failover")
     follower.wait_for(seconds=600)
     assert verify(store, address)["compared"] > size(5_000, 1_000_000)
     peak = peak_mib(follower.process)
