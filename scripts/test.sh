@@ -74,11 +74,15 @@ pass_python() {
   .build/venv/bin/mypy --config-file Tests/System/pyproject.toml --cache-dir .build/mypy-cache bench
 }
 
-# Most tests wait for most of their time, so many run at once; fewer of those that check a time limit.
+# Most tests wait for much of their time, so several run at once; fewer of those that check a time limit.
+# With more, both processors are overloaded, and servers need seconds for an answer.
 pass_system() {
   local status=0 folder=${TMPDIR:-/var/tmp}/shardkv-tests-$UID
   mkdir -p "$folder"
-  Tests/System/run --basetemp "$folder/most" -n 8 -m 'not quiet and not alone' || status=1
+  # These only compute. Beside real clusters they would slow those down, or starve at a lower priority.
+  Tests/System/run --basetemp "$folder/simulator" -n 2 simulator || status=1
+  Tests/System/run --basetemp "$folder/most" -n 5 -m 'not quiet and not alone' \
+    --ignore Tests/System/simulator || status=1
   Tests/System/run --basetemp "$folder/quiet" -n 4 -m quiet || status=1
   # A leader whose disk hangs for a second hands over, which is right but would fail these tests. A disk that
   # other machines share does that at times.

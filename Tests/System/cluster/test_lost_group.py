@@ -39,6 +39,7 @@ def at_terminal(host, command):
 
 @pytest.mark.root
 @pytest.mark.slow
+@pytest.mark.quiet
 @pytest.mark.needs("ip", "script")
 def test_the_guide_for_a_lost_group(hosts, folder, monkeypatch):
   monkeypatch.setenv("SHARDKV_ENDPOINTS", CONTROLLERS)

@@ -8,4 +8,4 @@ from processes import ROOT, Command
 @pytest.mark.slow
 @pytest.mark.needs("valgrind")
 def test_no_operation_has_become_more_expensive():
-  print(Command("nice", f"{ROOT}/bench/run").expect(0, "", "cost"))
+  print(Command(f"{ROOT}/bench/run").expect(0, "", "cost"))

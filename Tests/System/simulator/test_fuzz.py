@@ -34,5 +34,5 @@ def test_no_input_is_mishandled(request, size, seed, fuzzer):
     programs = build("--show-bin-path").strip()
   else:
     programs = request.getfixturevalue("test_programs")
-  print(Command("nice", f"{programs}/{fuzzer}").expect(
+  print(Command(f"{programs}/{fuzzer}").expect(
     0, "", "run", "--inputs", size(50_000, 10_000_000), "--seed", seed, ASAN_OPTIONS=SANITIZER))

@@ -2,7 +2,7 @@
 
 import re
 
-from processes import SIM, Command
+from processes import SIM
 
 # Bugs that a few seeds find, with the virtual seconds of each seed.
 QUICK = {
@@ -23,7 +23,7 @@ def pytest_generate_tests(metafunc):
 
 
 def test_the_bug_is_found(bug, size):
-  code, said = Command("nice", *SIM.words).attempt(
+  code, said = SIM.attempt(
     "run", "--bug", bug, "--verify-replays", 0, "--seeds", size(200, 2000), "--seconds",
     size(QUICK.get(bug), 60))
   assert code in (3, 4, 5), said

@@ -6,8 +6,6 @@ import pytest
 
 from processes import SIM, Command
 
-# It takes all processors that it can get, and tests of real clusters run beside it.
-sim = Command("nice", *SIM.words)
 HISTORY = Command("awk", "-f", pathlib.Path(__file__).with_name("make-history.awk"))
 
 
@@ -17,7 +15,7 @@ HISTORY = Command("awk", "-f", pathlib.Path(__file__).with_name("make-history.aw
   ("--seconds 20 --focus fields", (30, 1000)), ("--seconds 20 --focus namespaces", (30, 3000)),
 ], ids=["everything", "transactions", "fields", "namespaces"])
 def test_random_clusters(size, options, seeds):
-  sim.expect(0, "failures=0", "run", "--seeds", size(*seeds), *options.split())
+  SIM.expect(0, "failures=0", "run", "--seeds", size(*seeds), *options.split())
 
 
 @pytest.mark.parametrize("words, code, text", [
@@ -42,7 +40,7 @@ def test_random_clusters(size, options, seeds):
   ("check -", 64, "there is nothing to check"),
 ])
 def test_exit_code(words, code, text):
-  sim.expect(code, text, *words.split())
+  SIM.expect(code, text, *words.split())
 
 
 def history(variables):
@@ -57,7 +55,7 @@ def history(variables):
   ("operations=20000 clients=32 keys=100 mix=1,0,9,0,0 bytes=200", 6000),
 ])
 def test_a_linearizable_history_is_accepted(variables, steps):
-  sim.expect(0, '"verdict":"linearizable"', "check", "--json", "--steps", steps, "-",
+  SIM.expect(0, '"verdict":"linearizable"', "check", "--json", "--steps", steps, "-",
              given=history(variables))
 
 
@@ -65,9 +63,9 @@ def test_a_wrong_history_is_explained():
   lines = history("operations=5000 clients=32 keys=20 unknown=2 wrong=1")
   file = pathlib.Path("history")
   file.write_text(lines)
-  sim.expect(3, "have no order", "check", file)
-  sim.expect(3, '"counterexample":[{"client"', "check", "--json", file)
-  sim.expect(4, "undecided after 5 steps", "check", "--steps", 5, file)
+  SIM.expect(3, "have no order", "check", file)
+  SIM.expect(3, '"counterexample":[{"client"', "check", "--json", file)
+  SIM.expect(4, "undecided after 5 steps", "check", "--steps", 5, file)
   file.write_text(
     lines + '{"client":1,"op":"get","key":"k","call":2,"return":1,"result":"ok","output":null}\n')
-  sim.expect(64, 'line 5001: the field "return" is before "call"', "check", file)
+  SIM.expect(64, 'line 5001: the field "return" is before "call"', "check", file)

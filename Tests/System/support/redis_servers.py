@@ -47,7 +47,7 @@ class Server:
     return "127.0.0.1", self.port
 
   def ask(self, *arguments: object) -> Reply:
-    connection = Connection(self.address, 5)
+    connection = Connection(self.address, PATIENCE)
     try:
       return connection.ask(*arguments)
     finally:
