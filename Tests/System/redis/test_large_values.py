@@ -4,13 +4,13 @@ values. No request may fail, and no group may elect a leader. Prints how long th
 import asyncio
 import contextlib
 import functools
-import multiprocessing
 import pathlib
 import random
 import re
 import statistics
 import subprocess
 import time
+from concurrent.futures import ProcessPoolExecutor
 
 import bullmq
 import pytest
@@ -246,8 +246,9 @@ def test_memory_stays_within_its_limit(cluster, size):
   store, nodes = cluster.store, Store.nodes(1)
   work = [(store.redis_address(nodes[n % 3]), f"{store.tag_of(1)}{n}", size(8, 30))
           for n in range(10)]
-  with cluster.step("ten clients write 16 MiB each"), multiprocessing.Pool(10) as pool:
-    pool.starmap(write_again_and_again, work)
+  with cluster.step("ten clients write 16 MiB each"), ProcessPoolExecutor(10) as pool:
+    for client in [pool.submit(write_again_and_again, *arguments) for arguments in work]:
+      client.result()
   peaks = [cluster.client(node).info("memory")["used_memory_peak"] // MIB for node in nodes]
   print(f"the replicas have used at most {peaks} MiB")
   assert max(peaks) < 1024
