@@ -22,7 +22,7 @@ built:
   scenarios    the classic lab scenarios on simulated clusters
   sim        random clusters under faults, SIM_SEEDS seeds (default 20)
 
-`all` also runs these, for another 25 minutes. They install their Python packages into .build, and skip what
+`all` also runs these, for another 50 minutes. They install their Python packages into .build, and skip what
 needs root or a missing package of Tests/System/debian-packages.txt.
 
   shell      shellcheck over the scripts
