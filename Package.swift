@@ -411,8 +411,9 @@ let package = Package(
       tests(
         "SimulationTests",
         [
-          "Basics", "Clerk", "ControllerService", "Journal", "Links", "Raft", "ReplicaRecovery",
-          "Services", "ShardKVServer", "ShardMap", "ShardService", "Simulation", "Wire",
+          "Basics", "Clerk", "ControllerService", "EtcdMessages", "Journal", "Links", "Raft",
+          "ReplicaRecovery", "Services", "ShardKVServer", "ShardMap", "ShardService", "Simulation",
+          "Wire",
         ]),
       tests(
         "StorageTests",

@@ -9,6 +9,10 @@ final class NamespaceModel {
   private(set) var leases: [Int64: (seconds: Int64, renewedAt: UInt64)] = [:]
   private(set) var expiredCount: Int = 0
   private var keys: [[UInt8]: KeyValue] = [:]
+  /// The revision at which it continued after its last skip. Earlier locks count as lost.
+  private var continuedAt: Int64 = 0
+  /// The token of a lock that seemed to be held when a write under it was refused.
+  private var refusedToken: Int64?
   /// How much faster than virtual time a clock may run, in parts per million.
   private let driftPPM: Int
 
@@ -19,6 +23,12 @@ final class NamespaceModel {
 
   /// The revision at which a key was created; `nil`: it does not exist.
   func creation(of key: [UInt8]) -> Int64? { keys[key]?.created }
+
+  /// Takes the refusal of a write under a lock. If the lock's key exists, only a skip explains it.
+  /// That shows with the next operation, which comes at the latest when the lock's lease ends.
+  func takeRefusal(under key: [UInt8], token: Int64) {
+    if creation(of: key) == token, token > continuedAt { refusedToken = token }
+  }
 
   /// The keys of a range at a revision, in their order.
   func keys(in span: KeySpan, at revision: Int64) -> [KeyValue] {
@@ -36,7 +46,10 @@ final class NamespaceModel {
   func apply(_ operation: NamespaceOperation, _ result: NamespaceResult, now: UInt64) -> String? {
     guard case .response = result.outcome else { return nil }
     let (before, hasSkipped): (Int, Bool) = (events.count, isSkip(to: result.revision))
-    if hasSkipped { revision = result.revision - 1 }
+    if hasSkipped {
+      (revision, continuedAt, refusedToken) = (result.revision - 1, result.revision - 1, nil)
+    }
+    if let refusedToken { return "a write under the held lock \(refusedToken) was refused" }
     switch operation {
     case .keys(let request): perform(request)
     case .grant(let id, let seconds): leases[id] = (seconds, now)

@@ -70,7 +70,8 @@ final class SwarmFence {
       guard case .reply(.redis(let bytes)) = outcome else { return }
       switch try? TransactAnswer(encoded: bytes) {
       case .applied? where isInTime: run.counters[.fencedWrites] += 1
-      case .refused? where run.model.creation(of: lock) != token:
+      case .refused?:
+        run.model.takeRefusal(under: lock, token: token)
         run.counters[.fencedOutWrites] += 1
       case let answer: run.fail("a write with the token \(token) got \(String(describing: answer))")
       }
