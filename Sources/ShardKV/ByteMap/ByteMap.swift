@@ -28,12 +28,14 @@ package struct ByteMap: @unchecked Sendable {
     package let key: UnsafeRawBufferPointer
     package let value: UnsafeRawBufferPointer
     package let marks: EntryMarks
+    let entry: KeyEntry
 
     @inline(__always)
     init(_ entry: KeyEntry) {
       key = entry.key
       value = entry.value
       marks = entry.marks
+      self.entry = entry
     }
   }
 

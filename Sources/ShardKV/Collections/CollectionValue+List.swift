@@ -36,15 +36,15 @@ extension CollectionValue {
 
   /// Visits the elements at these positions until `body` returns `false`.
   func forEachElement(
-    _ positions: Range<Int>, isReversed: Bool = false, _ body: (ArraySlice<UInt8>) -> Bool
+    _ positions: Range<Int>, isReversed: Bool = false, _ body: (RunBytes) -> Bool
   ) {
     forEach(positions, .list, isReversed: isReversed) { element, _ in body(element) }
   }
 
-  func listElement(_ position: Int) -> [UInt8]? {
-    var found: [UInt8]?
+  func listElement(_ position: Int) -> RunBytes? {
+    var found: RunBytes?
     forEachElement(position..<position + 1) { element in
-      found = Array(element)
+      found = element
       return false
     }
     return found

@@ -37,10 +37,10 @@ extension CollectionValue {
   }
 
   /// The value of a field; `nil`: the hash does not have it.
-  func value(of field: UnsafeRawBufferPointer) -> [UInt8]? {
+  func value(of field: UnsafeRawBufferPointer) -> RunBytes? {
     if hasExpired(field) { return nil }
     let (spot, element) = find(field, .fields)
-    return element.map { Array(spot.run.value($0)) }
+    return element.map { spot.run.value($0) }
   }
 
   /// Sets a field, which loses its deadline unless `keepsDeadline`. Returns whether it is new.
@@ -104,7 +104,7 @@ extension CollectionValue {
   }
 
   /// Visits all fields or members until `body` returns `false`.
-  func forEach(_ body: (_ name: ArraySlice<UInt8>, _ value: ArraySlice<UInt8>) -> Bool) {
+  func forEach(_ body: (_ name: RunBytes, _ value: RunBytes) -> Bool) {
     forEach(0..<count, names, body)
   }
 
@@ -112,10 +112,10 @@ extension CollectionValue {
   func all(_ part: ElementRange.Part) -> ElementRange { ElementRange(self, names, 0..<count, part) }
 
   /// The element with this number in the order in which they are stored.
-  func element(_ number: Int) -> (name: [UInt8], value: [UInt8])? {
-    var found: (name: [UInt8], value: [UInt8])?
+  func element(_ number: Int) -> (name: RunBytes, value: RunBytes)? {
+    var found: (name: RunBytes, value: RunBytes)?
     forEach(number..<number + 1, names) { name, value in
-      found = (Array(name), Array(value))
+      found = (name, value)
       return false
     }
     return found

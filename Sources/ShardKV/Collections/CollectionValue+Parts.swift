@@ -20,7 +20,7 @@ extension CollectionValue {
       number += 1
       return true
     }
-    return (part.bytes, (number < count || hasDeadlines) && number > first ? number : nil)
+    return (part.bytes.asArray, (number < count || hasDeadlines) && number > first ? number : nil)
   }
 
   /// The deadlines of a hash follow all its fields, in parts that have the number of their order
@@ -28,7 +28,7 @@ extension CollectionValue {
   private func deadlinePart(from first: Int, bytesMax: Int) -> (value: [UInt8], next: Int?) {
     let part: Run = part(of: .deadlines, from: first, bytesMax: bytesMax)
     let end: Int = first + part.count
-    return (part.bytes, part.count > 0 && end < size(.deadlines) ? count + end : nil)
+    return (part.bytes.asArray, part.count > 0 && end < size(.deadlines) ? count + end : nil)
   }
 
   /// Whether this part of a hash has deadlines instead of fields.
@@ -47,7 +47,7 @@ extension CollectionValue {
     let (index, start) = ((first - 1) >> Self.placeBits, (first - 1) & (1 << Self.placeBits - 1))
     let order = ElementOrder.ofStream[min(index, ElementOrder.ofStream.count - 1)]
     let part: Run = part(of: order, from: start, bytesMax: bytesMax)
-    return (part.bytes, part.count == 0 ? nil : streamPlace(index, start + part.count))
+    return (part.bytes.asArray, part.count == 0 ? nil : streamPlace(index, start + part.count))
   }
 
   private func part(of order: ElementOrder, from start: Int, bytesMax: Int) -> Run {

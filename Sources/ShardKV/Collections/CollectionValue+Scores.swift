@@ -94,7 +94,7 @@ extension CollectionValue {
   /// Visits the members with these ranks until `body` returns `false`.
   func forEachMember(
     _ range: Range<Int>, isReversed: Bool = false,
-    _ body: (_ member: ArraySlice<UInt8>, _ score: Double) -> Bool
+    _ body: (_ member: RunBytes, _ score: Double) -> Bool
   ) {
     forEach(range, .scores, isReversed: isReversed) { name, _ in
       body(name.dropFirst(Score.byteCount), Score.value(name))
@@ -102,10 +102,10 @@ extension CollectionValue {
   }
 
   /// The member with this rank.
-  func member(_ rank: Int) -> (member: [UInt8], score: Double)? {
-    var found: (member: [UInt8], score: Double)?
+  func member(_ rank: Int) -> (member: RunBytes, score: Double)? {
+    var found: (member: RunBytes, score: Double)?
     forEachMember(rank..<rank + 1) { member, score in
-      found = (Array(member), score)
+      found = (member, score)
       return false
     }
     return found

@@ -54,7 +54,7 @@ extension CollectionValue {
 
   func forEachEntry(
     _ range: Range<Int>, isReversed: Bool = false,
-    _ body: (StreamID, ArraySlice<UInt8>) -> Bool
+    _ body: (StreamID, RunBytes) -> Bool
   ) {
     forEach(range, .entries, isReversed: isReversed) { body(StreamID($0), $1) }
   }
@@ -97,10 +97,10 @@ extension CollectionValue {
   }
 
   func group(_ name: [UInt8]) -> Group? {
-    value(of: name, .groups).map { Self.group(name, $0[...]) }
+    value(of: name, .groups).map { Self.group(name, RunBytes($0)) }
   }
 
-  private static func group(_ name: [UInt8], _ value: ArraySlice<UInt8>) -> Group {
+  private static func group(_ name: [UInt8], _ value: RunBytes) -> Group {
     let read = value.dropFirst(StreamID.byteCount)
     return Group(
       name: name, last: StreamID(value),
@@ -153,11 +153,11 @@ extension CollectionValue {
   }
 
   func consumer(_ name: [UInt8], of group: Group) -> Consumer? {
-    value(of: group.prefix + name, .consumers).map { Self.consumer(name, $0[...]) }
+    value(of: group.prefix + name, .consumers).map { Self.consumer(name, RunBytes($0)) }
   }
 
   /// Below feature level 6 a consumer has only one time.
-  private static func consumer(_ name: [UInt8], _ times: ArraySlice<UInt8>) -> Consumer {
+  private static func consumer(_ name: [UInt8], _ times: RunBytes) -> Consumer {
     Consumer(
       name: name, seen: StreamState.number(times), active: StreamState.number(times.suffix(8)))
   }
@@ -197,10 +197,10 @@ extension CollectionValue {
   }
 
   func delivery(_ id: StreamID, of group: Group) -> Delivery? {
-    value(of: group.prefix + id.bytes, .pending).map { Self.delivery(id, $0[...]) }
+    value(of: group.prefix + id.bytes, .pending).map { Self.delivery(id, RunBytes($0)) }
   }
 
-  private static func delivery(_ id: StreamID, _ value: ArraySlice<UInt8>) -> Delivery {
+  private static func delivery(_ id: StreamID, _ value: RunBytes) -> Delivery {
     Delivery(
       id: id, consumer: Array(value.dropFirst(16)), time: StreamState.number(value),
       count: StreamState.number(value.dropFirst(8)))

@@ -88,7 +88,7 @@ struct CollectionValue: Sendable {
     let flags = isConverted ? Flag.isConverted : 0
     if var small = small.take() {
       small.flags = flags
-      return small.bytes
+      return small.bytes.asArray
     }
     var bytes = [flags | Flag.isLarge]
     withUnsafeBytes(of: UInt64(count).littleEndian) { bytes.append(contentsOf: $0) }
@@ -114,10 +114,10 @@ struct CollectionValue: Sendable {
   }
 
   private func run(_ element: ByteMap.Element, _ order: ElementOrder) -> (key: [UInt8], run: Run) {
-    (Array(element.key), Run(copying: element.value, hasValues: order.hasValues))
+    (Array(element.key), Run(stored: element, hasValues: order.hasValues))
   }
 
-  private func prefix(_ order: ElementOrder) -> [UInt8] { RunStore.key(number, order.number) }
+  func prefix(_ order: ElementOrder) -> [UInt8] { RunStore.key(number, order.number) }
 
   /// The key of the first run of an order.
   private func firstKey(_ order: ElementOrder) -> [UInt8] {
@@ -144,9 +144,13 @@ struct CollectionValue: Sendable {
   var storedCount: Int { storedSize(home) }
 
   /// The run that has, or would have, an element with this sort key.
-  private func run(of sortKey: some Sequence<UInt8>, _ order: ElementOrder) -> ([UInt8], Run) {
+  private func run(of sortKey: some Collection<UInt8>, _ order: ElementOrder) -> ([UInt8], Run) {
     let prefix = prefix(order)
-    let end = prefix + sortKey + [0]
+    var end: [UInt8] = []
+    end.reserveCapacity(prefix.count + sortKey.count + 1)
+    end += prefix
+    end += sortKey
+    end.append(0)
     let before = end.withUnsafeBytes { store.map.weight(below: $0) }
     let found = store.map.withEntry(ofElement: before - 1) { element, _ in
       element.key.starts(with: prefix) ? run(element, order) : nil
@@ -215,7 +219,7 @@ struct CollectionValue: Sendable {
   /// Visits the elements with these numbers until `body` returns `false`.
   func forEach(
     _ range: Range<Int>, _ order: ElementOrder, isReversed: Bool = false,
-    _ body: (_ name: ArraySlice<UInt8>, _ value: ArraySlice<UInt8>) -> Bool
+    _ body: (_ name: RunBytes, _ value: RunBytes) -> Bool
   ) {
     var rest = range.clamped(to: 0..<size(order))
     while !rest.isEmpty {
@@ -247,8 +251,8 @@ struct CollectionValue: Sendable {
 
   /// Replaces `removed` elements from a position on, which must be in the same run.
   mutating func replace(
-    _ spot: consuming Spot, _ order: ElementOrder, removing removed: Int, with added: [UInt8] = [],
-    count addedCount: Int = 0
+    _ spot: consuming Spot, _ order: ElementOrder, removing removed: Int,
+    with added: consuming [UInt8] = [], count addedCount: Int = 0
   ) {
     hasChanged = true
     var run = Run(hasValues: false)
@@ -256,19 +260,23 @@ struct CollectionValue: Sendable {
     swap(&run, &spot.run)
     if spot.key == nil { small = nil }
     run.replace(at: spot.place, removing: removed, with: added, count: addedCount)
+    let addedEnd = spot.place + added.count
+    // A long element would otherwise be in memory once more while its run is stored.
+    _ = consume added
     if order == home { count = max(0, count + addedCount - removed) }
     guard let key = spot.key else {
-      small = run
-      if run.bytes.count > Run.bytesMax { enlarge() }
+      let isTooLong = run.bytes.count > Run.bytesMax
+      small = consume run
+      if isTooLong { enlarge() }
       return
     }
     var growth = Growth.inside
     if run.bytes.count > Run.bytesMax {
-      let atEnd = spot.place + added.count == run.bytes.count
+      let atEnd = addedEnd == run.bytes.count
       let isFirst = order.kind == .listed && spot.index == 0 && number(of: spot, order) == 0
       growth = atEnd ? .end : isFirst ? .start : .inside
     }
-    put(run, at: key, order, growth: growth)
+    put(consume run, at: key, order, growth: growth)
   }
 
   /// Removes the elements with these numbers.
@@ -288,7 +296,7 @@ struct CollectionValue: Sendable {
     var runs: [Run] = []
     for (place, run) in store.runs(number) where place.first == ElementOrder.list.number {
       store.remove(RunStore.key(number) + place)
-      runs.append(Run(run.bytes, hasValues: false))
+      runs.append(run)
     }
     for (index, run) in runs.enumerated() {
       store.put(prefix(.list) + ListPlace.place(index, of: runs.count), run)
@@ -299,15 +307,14 @@ struct CollectionValue: Sendable {
   mutating func enlarge() {
     guard let run = small.take() else { return }
     number = store.changes + 1
-    put(run, at: firstKey(home), home, growth: .inside)
-    guard kind == .sortedSet else { return }
     var members = Run(hasValues: true)
-    for element in run.elements {
+    for element in kind == .sortedSet ? run.elements : [] {
       let name = run.name(element)
       let entry = Run.element(name.dropFirst(8), value: name.prefix(8))
       members.replace(at: members.bytes.count, removing: 0, with: entry, count: 1)
     }
-    put(members, at: prefix(.fields), .fields, growth: .inside)
+    put(consume run, at: firstKey(home), home, growth: .inside)
+    if kind == .sortedSet { put(consume members, at: prefix(.fields), .fields, growth: .inside) }
   }
 
   /// Where a run has become longer.
@@ -315,16 +322,17 @@ struct CollectionValue: Sendable {
     case start, inside, end
   }
 
-  private mutating func put(_ run: Run, at key: [UInt8], _ order: ElementOrder, growth: Growth) {
+  /// Stores a run that has changed, which may be divided, or joined with the next one.
+  mutating func put(_ run: consuming Run, at key: [UInt8], _ order: ElementOrder, growth: Growth) {
     if run.count == 0 { return removeRun(key, order) }
-    if run.bytes.count > Run.bytesMax, run.count > 1 { return divide(run, at: key, order, growth) }
+    if run.bytes.count > Run.bytesMax, run.count > 1 {
+      return divide(consume run, at: key, order, growth)
+    }
     if run.bytes.count < Run.bytesMin, let next = self.next(after: key, order),
       run.bytes.count + next.run.bytes.count <= Run.joinedMax
     {
-      var joined = run
-      joined.append(next.run)
+      run.append(next.run)
       store.remove(next.key)
-      return store.put(key, joined)
     }
     store.put(key, run)
   }
@@ -345,41 +353,5 @@ struct CollectionValue: Sendable {
       return false
     }
     return found
-  }
-
-  private mutating func divide(
-    _ run: Run, at key: [UInt8], _ order: ElementOrder, _ growth: Growth
-  ) {
-    let prefix = prefix(order)
-    let elements = run.elements
-    // Damaged runs can have fewer elements than they say, or the same one twice.
-    guard elements.count > 1 else { return store.put(key, run) }
-    let parts: (low: Run, high: Run)
-    let place: [UInt8]
-    if order.kind == .hashed {
-      (parts, place) = Self.dividedByHash(run, elements, order)
-      guard parts.low.count > 0, isShort(place.count) else { return store.put(key, run) }
-    } else {
-      guard let cut = cut(run, elements, order, growth) else { return store.put(key, run) }
-      let start = elements[cut].start
-      parts = (
-        run.part(Run.headBytes..<start, count: cut),
-        run.part(start..<run.bytes.count, count: elements.count - cut)
-      )
-      if order.kind == .listed {
-        let here = Array(key.dropFirst(RunStore.prefixBytes))
-        if growth == .start {
-          put(parts.high, at: key, order, growth: .inside)
-          return put(parts.low, at: prefix + ListPlace.before(here), order, growth: .inside)
-        }
-        let next = next(after: key, order).map { Array($0.key.dropFirst(RunStore.prefixBytes)) }
-        place = next.map { ListPlace.between(here, $0) } ?? ListPlace.after(here)
-      } else {
-        place = Self.bound(Array(run.name(elements[cut - 1])), Array(run.name(elements[cut])))
-      }
-    }
-    // In this order neither part is joined with the other again.
-    put(parts.high, at: prefix + place, order, growth: .inside)
-    put(parts.low, at: key, order, growth: .inside)
   }
 }

@@ -15,7 +15,7 @@ struct Run: Sendable {
   /// Flags and number.
   static let headBytes = 3
 
-  private(set) var bytes: [UInt8]
+  private(set) var bytes: RunBytes
   let hasValues: Bool
 
   /// The positions of an element's parts.
@@ -27,22 +27,34 @@ struct Run: Sendable {
   }
 
   init(hasValues: Bool) {
-    bytes = [0, 0, 0]
+    bytes = RunBytes([0, 0, 0])
     self.hasValues = hasValues
   }
 
   /// A copy of a run in memory, with room for some more bytes.
   init(copying run: UnsafeRawBufferPointer, hasValues: Bool) {
-    self.init([], hasValues: hasValues)
-    guard run.count >= Self.headBytes else { return }
-    bytes = []
+    var bytes: [UInt8] = []
     bytes.append(addingCapacity: run.count + Self.spareBytes) { $0.append(copying: run) }
+    self.init(bytes, hasValues: hasValues)
+  }
+
+  /// A run of a ``RunStore``. One with a long element is not copied before it is changed.
+  init(stored run: ByteMap.Element, hasValues: Bool) {
+    guard run.value.count > Self.bytesMax else {
+      self.init(copying: run.value, hasValues: hasValues)
+      return
+    }
+    self.init(RunBytes(retaining: run), hasValues: hasValues)
   }
 
   private static let spareBytes = 64
 
   init(_ bytes: [UInt8], hasValues: Bool) {
-    self.bytes = bytes.count < Self.headBytes ? [0, 0, 0] : bytes
+    self.init(RunBytes(bytes.count < Self.headBytes ? [0, 0, 0] : bytes), hasValues: hasValues)
+  }
+
+  private init(_ bytes: RunBytes, hasValues: Bool) {
+    self.bytes = bytes
     self.hasValues = hasValues
   }
 
@@ -52,10 +64,11 @@ struct Run: Sendable {
     run.count >= headBytes ? Int(run[1]) | Int(run[2]) << 8 : 0
   }
 
-  var count: Int { Int(bytes[1]) | Int(bytes[2]) << 8 }
+  @inline(__always)
+  var count: Int { bytes.withUnsafeBytes { Self.count($0) } }
   var flags: UInt8 {
     get { bytes[0] }
-    set { bytes[0] = newValue }
+    set { bytes.withUnsafeMutableBytes { $0[0] = newValue } }
   }
 
   /// The element that begins at this position; `nil`: the run ends there.
@@ -135,8 +148,8 @@ struct Run: Sendable {
     return found
   }
 
-  func name(_ element: Element) -> ArraySlice<UInt8> { bytes[element.name] }
-  func value(_ element: Element) -> ArraySlice<UInt8> { bytes[element.value] }
+  func name(_ element: Element) -> RunBytes { bytes[element.name] }
+  func value(_ element: Element) -> RunBytes { bytes[element.value] }
 
   /// The first element with this name, or whose name ends with it after so many other bytes.
   func element(named name: UnsafeRawBufferPointer, after skipped: Int = 0) -> Element? {
@@ -146,6 +159,7 @@ struct Run: Sendable {
   }
 
   /// The same in a run in memory.
+  @inline(__always)
   static func element(
     named name: UnsafeRawBufferPointer, after skipped: Int = 0, in run: UnsafeRawBufferPointer,
     hasValues: Bool
@@ -235,40 +249,31 @@ struct Run: Sendable {
 
   /// Replaces `removed` elements from a position on by others, which are given as bytes.
   mutating func replace(at place: Int, removing removed: Int, with added: [UInt8], count: Int) {
-    let (old, end) = (bytes.count, removed == 0 ? place : end(ofElements: removed, from: place))
-    let growth = added.count - (end - place)
-    if growth > 0 {
-      bytes.append(addingCapacity: growth) { $0.append(repeating: 0, count: growth) }
-    }
-    bytes.withUnsafeMutableBytes { bytes in
-      if growth != 0 {
-        UnsafeMutableRawBufferPointer(rebasing: bytes[(end + growth)..<(old + growth)]).copyMemory(
-          from: UnsafeRawBufferPointer(rebasing: bytes[end..<old]))
-      }
-      added.withUnsafeBytes {
-        UnsafeMutableRawBufferPointer(rebasing: bytes[place..<place + added.count]).copyMemory(
-          from: $0)
-      }
-    }
-    if growth < 0 { bytes.removeLast(-growth) }
+    let end = removed == 0 ? place : end(ofElements: removed, from: place)
+    added.withUnsafeBytes { bytes.replace(place..<end, with: $0) }
     setCount(self.count - removed + count)
   }
 
   private mutating func setCount(_ count: Int) {
-    bytes[1] = UInt8(truncatingIfNeeded: count)
-    bytes[2] = UInt8(truncatingIfNeeded: count >> 8)
+    bytes.withUnsafeMutableBytes {
+      $0[1] = UInt8(truncatingIfNeeded: count)
+      $0[2] = UInt8(truncatingIfNeeded: count >> 8)
+    }
   }
 
-  /// The elements in a range of positions as another run.
-  func part(_ range: Range<Int>, count: Int) -> Run {
-    var part = Run(hasValues: hasValues)
-    part.bytes += bytes[range]
-    part.setCount(count)
-    return part
+  /// These elements as another run.
+  func part(_ elements: [Element]) -> Run {
+    var part: [UInt8] = []
+    part.reserveCapacity(elements.reduce(Self.headBytes) { $0 + $1.end - $1.start })
+    let count: Int = elements.count
+    part += [0, UInt8(truncatingIfNeeded: count), UInt8(truncatingIfNeeded: count >> 8)]
+    for element in elements { part += bytes[element.start..<element.end] }
+    return Run(part, hasValues: hasValues)
   }
 
   mutating func append(_ other: Run) {
-    bytes += other.bytes.dropFirst(Self.headBytes)
+    let end: Int = bytes.count
+    other.bytes.dropFirst(Self.headBytes).withUnsafeBytes { bytes.replace(end..<end, with: $0) }
     setCount(count + other.count)
   }
 

@@ -22,7 +22,10 @@ struct RunStore: Sendable {
 
   mutating func put(_ key: [UInt8], _ run: Run) {
     changes += 1
-    let changed = map.put(key, run.bytes, ByteMap.Update(version: 1, modified: changes))
+    let update = ByteMap.Update(version: 1, modified: changes)
+    let changed = key.withUnsafeBytes { key in
+      run.bytes.withUnsafeBytes { map.put(key, $0, update) }
+    }
     notes?.append(Note(key: key, number: changes, old: changed.oldModified, isRemoval: false))
   }
 

@@ -23,8 +23,18 @@ enum Score {
   }
 
   static func value(_ bytes: some Sequence<UInt8>) -> Double {
-    let ordered = bytes.prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-    return Double(bitPattern: ordered >> 63 == 1 ? ordered & ~(1 << 63) : ~ordered)
+    value(ordered: bytes.prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) })
+  }
+
+  /// The same, without a step for each byte.
+  static func value(_ bytes: RunBytes) -> Double {
+    bytes.withUnsafeBytes {
+      $0.count < byteCount ? value($0) : value(ordered: $0.loadUnaligned(as: UInt64.self).bigEndian)
+    }
+  }
+
+  private static func value(ordered: UInt64) -> Double {
+    Double(bitPattern: ordered >> 63 == 1 ? ordered & ~(1 << 63) : ~ordered)
   }
 
   static let byteCount = 8

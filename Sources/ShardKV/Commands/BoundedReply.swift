@@ -63,7 +63,7 @@ struct EntryRoom {
   /// Adds an entry, even if it does not fit. Returns whether there is room for more.
   @discardableResult
   mutating func add(
-    _ id: StreamID, _ fields: ArraySlice<UInt8>, to replies: inout [RESPReply]
+    _ id: StreamID, _ fields: RunBytes, to replies: inout [RESPReply]
   ) -> Bool {
     let entry = CommandFunction.entry(id, fields)
     left -= ReplyBudget.bytes(of: entry)

@@ -29,7 +29,7 @@ struct ElementRange: Sendable {
   }
 
   /// Takes elements until `body`, which gets their names and values, returns `false`.
-  mutating func takeElements(while body: (ArraySlice<UInt8>, ArraySlice<UInt8>) -> Bool) {
+  mutating func takeElements(while body: (RunBytes, RunBytes) -> Bool) {
     var taken = 0
     collection.forEach(numbers, order, isReversed: isReversed) { name, value in
       taken += 1
@@ -45,7 +45,7 @@ struct ElementRange: Sendable {
   }
 
   /// Takes whole elements until `body`, which gets their texts, returns `false`.
-  mutating func take(while body: (ArraySlice<UInt8>) -> Bool) {
+  mutating func take(while body: (RunBytes) -> Bool) {
     takeElements { [part] name, value in
       switch part {
       case .name: return body(name)
@@ -71,6 +71,12 @@ extension CommandCall {
     var reply = LongText(self)
     if var elements { elements.take { reply.add($0) } }
     return reply.finish(&self, as: form)
+  }
+
+  /// Answers with one element, which is only copied if the reply has room for it.
+  mutating func answer(withElement element: RunBytes?) -> RESPReply {
+    guard let element else { return .null }
+    return element.count > replyBytesMax ? refuseReply() : .bulk(Array(element))
   }
 
   /// Content for a ``StreamedReply``.

@@ -19,7 +19,7 @@ extension CommandFunction {
     CommandFunction("hget") { call in
       let hash = try call.collection(1, .hash)
       if call.wantsLongAnswer, let hash { return call.answer(inParts: [hash.text(of: call[2])]) }
-      return hash?.value(of: call[2]).map { .bulk($0) } ?? .null
+      return call.answer(withElement: hash?.value(of: call[2]))
     },
     CommandFunction("hmget") { call in
       let hash = try call.collection(1, .hash)
@@ -30,7 +30,7 @@ extension CommandFunction {
       var reply = LongText(call)
       for place in 2..<call.count {
         let value = hash?.value(of: call[place])
-        guard value.map({ reply.add($0[...]) }) ?? reply.addNull() else { break }
+        guard value.map({ reply.add($0) }) ?? reply.addNull() else { break }
       }
       return reply.finish(&call)
     },
@@ -61,7 +61,7 @@ extension CommandFunction {
     CommandFunction("hincrby") { call in
       let amount = try call.integer(3)
       let old = try call.collection(1, .hash)?.value(of: call[2])
-      guard let number = old.map({ strictInteger($0) }) ?? 0 else {
+      guard let number = old.map({ $0.withUnsafeBytes { strictInteger($0) } }) ?? 0 else {
         throw CommandError("ERR hash value is not an integer")
       }
       let (sum, overflows) = number.addingReportingOverflow(amount)
@@ -73,7 +73,7 @@ extension CommandFunction {
       guard let amount = LongDouble(Array(call[3])) else { throw CommandError.notAFloat }
       guard !amount.isInfinite else { throw CommandError("ERR value is NaN or Infinity") }
       let old = try call.collection(1, .hash)?.value(of: call[2])
-      guard let number = LongDouble(old ?? [UInt8(ascii: "0")]) else {
+      guard let number = LongDouble(old?.asArray ?? [UInt8(ascii: "0")]) else {
         throw CommandError("ERR hash value is not a float")
       }
       guard let sum = number.adding(amount) else {

@@ -48,7 +48,7 @@ extension CommandFunction {
       {
         return call.answer(inParts: [list.text(element.name, at: spot)])
       }
-      return list.listElement(position).map { .bulk($0) } ?? .null
+      return call.answer(withElement: list.listElement(position))
     },
     CommandFunction("lrange") { call in
       let (start, end) = (try call.integer(2), try call.integer(3))
@@ -205,7 +205,7 @@ extension CommandCall {
   ) throws(CommandError) -> RESPReply {
     let element = try change(1, .list) { list in
       let position = from == .left ? 0 : list.count - 1
-      let element = list.listElement(position) ?? []
+      let element = list.listElement(position)?.asArray ?? []
       list.removeElements(position..<position + 1)
       element.withUnsafeBytes { list.push($0, at: to) }
       return element

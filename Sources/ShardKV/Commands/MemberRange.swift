@@ -101,12 +101,12 @@ enum MemberRange {
 
 extension MemberRange.Bound<MemberRange.NameBound> {
   /// Whether a name is on the right side of this end of a range.
-  fileprivate func admits(_ name: [UInt8], isLow: Bool) -> Bool {
+  fileprivate func admits(_ name: some Collection<UInt8>, isLow: Bool) -> Bool {
     switch value {
     case .least: isLow
     case .most: !isLow
     case .name(let bound):
-      bound == name
+      bound.elementsEqual(name)
         ? !isExclusive
         : isLow ? bound.lexicographicallyPrecedes(name) : name.lexicographicallyPrecedes(bound)
     }

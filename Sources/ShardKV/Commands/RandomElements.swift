@@ -21,7 +21,7 @@ extension CommandCall {
       }
       var random = generator(1)
       let element = collection.chosenElement(random.next(in: 0..<collection.count))
-      return element.map { .bulk($0.name) } ?? .null
+      return element.map { .bulk(Array($0.name)) } ?? .null
     }
     if valueOption == nil, count > 3 { throw .syntax }
     let wanted = try integer(2)
@@ -43,7 +43,7 @@ extension CommandCall {
     var reply = BoundedReply(self)
     for place in places(wanted, of: collection.count, reply) {
       guard let element = collection.chosenElement(place), reply.add(element.name),
-        !withValues || reply.add(element.value)
+        !withValues || reply.add(element.value())
       else { break }
     }
     if reply.isExcessive { return refuseReply() }
@@ -81,10 +81,11 @@ extension SeededGenerator {
 }
 
 extension CollectionValue {
-  fileprivate func chosenElement(_ number: Int) -> (name: [UInt8], value: RESPReply)? {
+  /// The value is only copied when it is asked for.
+  fileprivate func chosenElement(_ number: Int) -> (name: RunBytes, value: () -> RESPReply)? {
     guard kind == .sortedSet else {
-      return element(number).map { ($0.name, .bulk($0.value)) }
+      return element(number).map { name, value in (name, { .bulk(Array(value)) }) }
     }
-    return member(number).map { ($0.member, .double($0.score)) }
+    return member(number).map { member, score in (member, { .double(score) }) }
   }
 }

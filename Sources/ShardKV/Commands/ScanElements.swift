@@ -17,7 +17,7 @@ extension CommandCall {
     let pattern = options.pattern.map { GlobPattern($0) }
     var reply = BoundedReply(self)
     let next = collection.scan(from: cursor, looks: Int(clamping: options.count)) { name, value in
-      guard pattern?.matches(name) ?? true, !collection.hasExpired(name) else { return }
+      guard pattern?.matches(Array(name)) ?? true, !collection.hasExpired(name) else { return }
       reply.add(name)
       if let value, !options.omitsValues { reply.add(value) }
     }
@@ -31,20 +31,20 @@ extension CollectionValue {
   /// changes: they are in the order of a hash, and the cursor is its upper part.
   /// - Returns: where the scan continues; 0: it is over.
   func scan(
-    from cursor: UInt64, looks: Int, _ body: (_ name: [UInt8], _ value: [UInt8]?) -> Void
+    from cursor: UInt64, looks: Int, _ body: (_ name: RunBytes, _ value: RunBytes?) -> Void
   ) -> UInt64 {
     let order = kind == .set ? ElementOrder.members : .fields
-    func visit(_ name: ArraySlice<UInt8>, _ value: ArraySlice<UInt8>) {
+    func visit(_ name: RunBytes, _ value: RunBytes) {
       switch kind {
-      case .set: body(Array(name), nil)
-      case .sortedSet: body(Array(name), DoubleText.bytes(Score.value(value)))
-      default: body(Array(name), Array(value))
+      case .set: body(name, nil)
+      case .sortedSet: body(name, RunBytes(DoubleText.bytes(Score.value(value))))
+      default: body(name, value)
       }
     }
     guard isLarge else {
       if kind == .sortedSet {
         forEachMember(0..<count) { member, score in
-          body(Array(member), DoubleText.bytes(score))
+          body(member, RunBytes(DoubleText.bytes(score)))
           return true
         }
       } else {
@@ -60,9 +60,7 @@ extension CollectionValue {
     var current = Optional(run(ofHash: position << Self.cursorShift, order))
     while let (key, run) = current {
       for element in run.elements {
-        let hash = run.bytes.withUnsafeBytes {
-          ElementOrder.hash(UnsafeRawBufferPointer(rebasing: $0[element.name]))
-        }
+        let hash = run.name(element).withUnsafeBytes(ElementOrder.hash)
         guard hash >> Self.cursorShift >= position else { continue }
         visit(run.name(element), run.value(element))
         looksLeft -= 1

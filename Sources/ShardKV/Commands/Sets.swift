@@ -34,7 +34,7 @@ extension CommandFunction {
     CommandFunction("sinter", "sunion", "sdiff") { call in
       let members = try call.combinedMembers(call.keys)
       var reply = LongText(call)
-      for member in members { if !reply.add(member[...]) { break } }
+      for member in members { if !reply.add(RunBytes(member)) { break } }
       return reply.finish(&call, as: .set)
     },
     CommandFunction("sinterstore", "sunionstore", "sdiffstore") { call in

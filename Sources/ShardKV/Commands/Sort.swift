@@ -56,7 +56,7 @@ extension CommandCall {
         return keys.read(name, now: now) { $0.marks.kind == .string ? Array($0.value) : nil } ?? nil
       }
       let hash = (try? keys.collection(name, .hash, now: now)) ?? nil
-      return Array(rest[(arrow + 2)...]).withUnsafeBytes { hash?.value(of: $0) }
+      return Array(rest[(arrow + 2)...]).withUnsafeBytes { hash?.value(of: $0)?.asArray }
     }
   }
 }

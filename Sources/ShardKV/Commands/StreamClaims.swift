@@ -40,7 +40,7 @@ extension CommandCall {
         if claim.onlyIDs {
           replies.append(id.reply)
         } else {
-          room.add(id, fields[...], to: &replies)
+          room.add(id, RunBytes(fields), to: &replies)
         }
       }
       return .array(replies)
@@ -101,7 +101,7 @@ extension CommandCall {
         if withoutFields {
           replies.append(delivery.id.reply)
         } else {
-          room.add(delivery.id, fields[...], to: &replies)
+          room.add(delivery.id, RunBytes(fields), to: &replies)
         }
       }
       let next = looked < deliveries.count ? deliveries[looked].id : .zero

@@ -133,7 +133,7 @@ extension CollectionValue {
     forEachDelivery(of: group, from: next) { delivery in
       guard delivery.consumer == consumer else { return true }
       if let fields = fields(of: delivery.id) {
-        room.add(delivery.id, fields[...], to: &replies)
+        room.add(delivery.id, RunBytes(fields), to: &replies)
         again.append(delivery)
       } else {
         replies.append(.array([delivery.id.reply, .nullArray]))

@@ -64,11 +64,11 @@ extension CommandFunction {
   ]
 
   /// An entry as clients get it.
-  static func entry(_ id: StreamID, _ fields: ArraySlice<UInt8>) -> RESPReply {
+  static func entry(_ id: StreamID, _ fields: RunBytes) -> RESPReply {
     .array([id.reply, .array(Self.fields(fields))])
   }
 
-  static func fields(_ bytes: ArraySlice<UInt8>) -> [RESPReply] {
+  static func fields(_ bytes: RunBytes) -> [RESPReply] {
     let run = Run([0, 0, 0] + bytes, hasValues: false)
     return run.elements.map { .bulk(Array(run.name($0))) }
   }

@@ -124,7 +124,7 @@ struct LongText {
 
   /// Returns whether there is room for more.
   @discardableResult
-  mutating func add(_ text: ArraySlice<UInt8>) -> Bool {
+  mutating func add(_ text: RunBytes) -> Bool {
     guard let answers else { return objects.add(text) }
     guard objects.take(bytes: text.count) else { return false }
     text.withUnsafeBytes { answers.pointee.writer.bulk($0) }

@@ -87,7 +87,7 @@ extension RunStore {
       guard element.key.starts(with: prefix) else { return false }
       // Runs are copied as they are, whatever their elements look like.
       found.append(
-        (Array(element.key.dropFirst(prefix.count)), Run(Array(element.value), hasValues: false)))
+        (Array(element.key.dropFirst(prefix.count)), Run(stored: element, hasValues: false)))
       return true
     }
     return found

@@ -80,7 +80,7 @@ package struct ReplyBudget {
     let way =
       switch command?.group {
       case _ where command?.name.hasSuffix("scan") == true: "use a smaller COUNT"
-      case .hash: "use HSCAN"
+      case .hash where command?.name != "hget": "use HSCAN"
       case .set: "use SSCAN"
       case .sortedSet: "use ZSCAN, or a smaller range"
       default: "request less at a time"

@@ -34,7 +34,7 @@ extension Namespace {
       part.replace(at: part.bytes.count, removing: 0, with: element, count: 1)
       return part.bytes.count < bytesMax
     }
-    return (part.bytes, first + part.count <= saved.count ? first + part.count : nil)
+    return (part.bytes.asArray, first + part.count <= saved.count ? first + part.count : nil)
   }
 
   /// Replaces the namespace by an empty one that waits for the rows of a backup. It continues above
