@@ -61,8 +61,9 @@ struct ScriptThread {
         batches.wakeup.wait()
         for batch in batches.takeAll() {
           if var engine {
-            engine.batch = batch.number
-            results.send(.scripts(batch.run(&engine)))
+            engine.begin(batch: batch.number, growthMax: batch.engineGrowthMax)
+            let ran: ScriptResults = batch.run(&engine)
+            results.send(.scripts(engine.lacksMemory ? ran.discarded(wanting: bytesMax) : ran))
           } else {
             results.send(.scripts(batch.run(&missing)))
           }

@@ -21,7 +21,7 @@ struct Bench {
       let layout = ShardLayout(mapping: .slots, shardCount: 4)
     else { throw CommandError(LuaEngine.problem ?? "no layout") }
     self.engine = engine
-    engine.batch = 1
+    engine.begin(batch: 1)
     let (group, identity) = (GroupID(1), GroupIdentity(rawValue: 2))
     var configuration = Configuration(layout: layout)
     configuration.number = configuration.number.next

@@ -46,6 +46,22 @@ import Testing
     }
   }
 
+  /// Whatever the script does with the error, because it would not have got one with more memory.
+  @Test(arguments: [
+    "return #('x'):rep(2000000)", "local _, s = pcall(string.rep, 'x', 2000000) return #s",
+    "while not pcall(string.rep, 'x', 2000000) do end return 2000000",
+  ])
+  func aBatchCanLackMemory(_ script: String) throws {
+    var bench = try Bench(bytesMax: 8 << 20)
+    bench.engine.begin(batch: 2, growthMax: 1 << 20)
+    #expect(bench.eval("return #('x'):rep(1000)") == "1000" && !bench.engine.lacksMemory)
+    _ = bench.eval(script)
+    _ = bench.eval("return 1")
+    #expect(bench.engine.lacksMemory)
+    bench.engine.begin(batch: 3, growthMax: 8 << 20)
+    #expect(bench.eval(script) == "2000000" && !bench.engine.lacksMemory)
+  }
+
   /// Scripts may use them as loops.
   @Test(arguments: [
     "local function f(n) if n == 0 then return 'end' end return f(n - 1) end return f(1000000)",

@@ -20,15 +20,19 @@ struct ScriptSchedulerTests {
     scripts.add(try request(line), of: client(number), group.machine, hasEngine: true, now: now)
   }
 
-  /// Runs the next batch, and returns its entry.
-  private mutating func runBatch() throws -> ProposedWrite {
+  private mutating func resultsOfBatch() -> ScriptResults {
     let (number, jobs) = scripts.begin(seeing: .zero, now: 0)
     var engine = PlainEngine()
     let batch = ScriptBatch(
       number: number, jobs.map { .request($0.request) }, on: group.machine, after: [],
       level: .newest, time: group.now.wall, refusesGrowth: false, allowsDebug: false,
       random: SeededGenerator(seed: 1))
-    let step = scripts.finished(batch.run(&engine))
+    return batch.run(&engine)
+  }
+
+  /// Runs the next batch, and returns its entry.
+  private mutating func runBatch() throws -> ProposedWrite {
+    let step = scripts.finished(resultsOfBatch())
     return try #require(step.flatMap { if case .propose(let write) = $0 { write } else { nil } })
   }
 
@@ -88,6 +92,67 @@ struct ScriptSchedulerTests {
       runs += 1
     }
     #expect(runs == (isCache ? 6 : 1) && !scripts.isBusy)
+  }
+
+  private mutating func discardBatch() {
+    let step = scripts.finished(resultsOfBatch().discarded(wanting: 8_000))
+    let effects = effects()
+    #expect(step == nil && effects == [] && !scripts.isRunning && !scripts.isReady)
+  }
+
+  private mutating func measure(room: Int, isFreeing: Bool = false, at seconds: UInt64 = 0) {
+    var memory = MemoryAllowance()
+    (memory.scriptRoom, memory.requests.isFreeing) = (room, isFreeing)
+    scripts.measured(memory, now: seconds * second)
+  }
+
+  private mutating func admit(room: Int) -> Int? { scripts.admit(room: room) }
+
+  @Test mutating func aBatchThatOutgrowsTheFreeMemoryRunsAgainWhenThereIsMore() throws {
+    try add("EVAL set,k1,a1 1 b x", of: 1)
+    #expect(admit(room: 2_000) == 2_000 && scripts.lackingBytes == 0 && !scripts.holdsLargeWrites)
+    discardBatch()
+    measure(room: 3_000)
+    #expect(!scripts.isReady && scripts.lackingBytes == 5_000)
+    measure(room: 9_000)
+    #expect(scripts.isReady && scripts.holdsLargeWrites && scripts.lackingBytes == 0)
+    #expect(admit(room: 8_500) == 8_500)
+    scripts.complete(try runBatch().requester, .result(.ok), now: 0)
+    let effects = effects()
+    #expect(effects == ["1 result", "committed"] && !scripts.holdsLargeWrites)
+  }
+
+  @Test mutating func itRunsAnywayWhenNothingIsFreed() throws {
+    try add("EVAL set,k1,a1 1 b x", of: 1)
+    discardBatch()
+    measure(room: 2_000, at: 10)
+    measure(room: 2_000, isFreeing: true, at: 13)
+    measure(room: 2_000, at: 16)
+    #expect(!scripts.isReady)
+    measure(room: 2_000, at: 17)
+    #expect(scripts.isReady && admit(room: -1) == .max / 2)
+    _ = try runBatch()
+    #expect(admit(room: 2_000) == 2_000)
+  }
+
+  @Test mutating func itIsDiscardedFiveTimesAtMost() throws {
+    try add("EVAL set,k1,a1 1 b x", of: 1)
+    var runs = 0
+    while admit(room: 2_000) == 2_000, runs < 10 {
+      discardBatch()
+      measure(room: 9_000)
+      runs += 1
+    }
+    #expect(runs == 5 && scripts.isReady)
+  }
+
+  @Test mutating func aBatchWaitsForLargeCommandsThatItsCopyHasNoRoomFor() throws {
+    try add("EVAL set,k1,a1 1 b x", of: 1)
+    #expect(admit(room: -1) == nil)
+    measure(room: -1)
+    #expect(!scripts.isReady && scripts.holdsLargeWrites && scripts.lackingBytes == 0)
+    measure(room: 2_000)
+    #expect(scripts.isReady && admit(room: 2_000) == 2_000 && !scripts.holdsLargeWrites)
   }
 
   @Test mutating func aScriptThatDoesNotEndRefusesWritesAndIsGivenUp() throws {

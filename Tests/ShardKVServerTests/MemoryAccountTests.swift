@@ -45,6 +45,16 @@ struct MemoryAccountTests {
     #expect(cache.dataMax == 210 && !cache.account.holdsWrites && cache.account.level == .enough)
   }
 
+  @Test func scriptsGetWhatWritesHaveNotReserved() {
+    var cache = Process(evicts: true)
+    cache.measure(data: 210, free: 22)
+    #expect(cache.account.scriptRoom == 8 << 20)
+    cache.account.reserve(4 << 20)
+    #expect(cache.account.scriptRoom == 4 << 20)
+    cache.measure(data: 210, free: 32)
+    #expect(cache.account.scriptRoom == 2 << 20)
+  }
+
   @Test func aCacheMakesRoomForReadsOfTheLog() {
     var cache = Process(evicts: true)
     cache.measure(data: 210, free: 22)

@@ -35,7 +35,11 @@ package final class LuaEngine: ScriptEngine {
   private let bytesMax: Int
   private let version: String
   /// The number of the present batch, for ``ScriptStop``.
-  package var batch: UInt64 = 0
+  private var batch: UInt64 = 0
+  /// The size in bytes up to which Lua may grow in this batch.
+  private var bytesGranted: Int = .max
+  /// Whether a script of this batch needed more than that. Then none of its results counts.
+  package private(set) var lacksMemory: Bool = false
 
   private var state: LuaState
   private var compiled: [SHA1: Compiled] = [:]
@@ -63,6 +67,11 @@ package final class LuaEngine: ScriptEngine {
     self.version = version
     state = Self.makeState(bytesMax, version)
     loadPrelude()
+  }
+
+  /// Begins a batch, in which Lua's memory may grow by so many bytes.
+  package func begin(batch: UInt64, growthMax: Int = .max / 2) {
+    (self.batch, bytesGranted, lacksMemory) = (batch, state.bytes + growthMax, false)
   }
 
   private static func makeState(_ bytesMax: Int, _ version: String) -> LuaState {
@@ -135,6 +144,7 @@ package final class LuaEngine: ScriptEngine {
   }
 
   package func run(_ call: ScriptCall, on stage: inout ScriptStage) -> ScriptEnd {
+    if lacksMemory { return .ended(.scriptKilled) }
     let compiled: Compiled
     do throws(CommandError) {
       compiled = try function(for: call.text, call.digest)
@@ -172,7 +182,7 @@ package final class LuaEngine: ScriptEngine {
     let limit = call.part == .functions ? Self.processorTime + Self.loadNanoseconds : nil
     let status = withUnsafeMutablePointer(to: &stage) { stage in
       state.call(
-        handler: 1,
+        handler: 1, bytesGranted: bytesGranted,
         { [unowned self] function, state in
           functions.run(function, self.state, state, on: stage)
         },
@@ -181,12 +191,13 @@ package final class LuaEngine: ScriptEngine {
             || limit.map { Self.processorTime > $0 } ?? false
         })
     }
+    lacksMemory = state.lacksMemory
     // The stage knows what the answer of an interrupted script is.
     let isVoid = stage.isInterrupted || status == LuaLibrary.memoryError && stage.isGuessing
     let isInterrupted = isVoid && !(state.isStopped && stop.isFor(batch))
     let end = isInterrupted ? .finished(.null) : self.end(status, call)
     lua.setTop(main, 0)
-    if state.bytes > bytesMax / 4 {
+    if state.bytes > bytesMax / 4 || lacksMemory {
       state.collect()
       if state.bytes > bytesMax / 2 { startAgain() }
     }

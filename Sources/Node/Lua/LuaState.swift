@@ -33,6 +33,9 @@ final class LuaState {
   var library: LuaLibrary { lua }
   private let bytesMax: Int
   private(set) var bytes = 0
+  private var bytesGranted: Int = .max
+  /// Whether the last call was refused memory only because it was granted too little.
+  private(set) var lacksMemory: Bool = false
   private(set) var isPatient = true
   /// Whether the script that runs must end.
   private(set) var isStopped = false
@@ -114,10 +117,13 @@ final class LuaState {
   }
 
   /// Calls the function on top, and leaves its result, or the error as `handler` has changed it.
+  /// - Parameter bytesGranted: a limit for this call that may be lower than that of the state.
   /// - Returns: `nil` if there was no error, otherwise Lua's number for its kind.
   func call(
-    handler: Int32, _ functions: @escaping Functions, mustStop: @escaping () -> Bool
+    handler: Int32, bytesGranted: Int = .max, _ functions: @escaping Functions,
+    mustStop: @escaping () -> Bool
   ) -> Int32? {
+    (self.bytesGranted, lacksMemory) = (bytesGranted, false)
     (self.functions, self.mustStop, isStopped) = (functions, mustStop, false)
     _ = lua.setHook(
       main, Self.look, LuaLibrary.countMask, Self.instructionsBetweenLooks)
@@ -134,7 +140,7 @@ final class LuaState {
 
   /// Whether the script must end; asked by functions that take long.
   func looks() -> Bool {
-    isStopped = isStopped || mustStop()
+    isStopped = isStopped || lacksMemory || mustStop()
     return isStopped
   }
 
@@ -153,10 +159,16 @@ final class LuaState {
     }
   }
 
+  private func admits(_ size: Int) -> Bool {
+    guard size <= bytesMax else { return false }
+    if size > bytesGranted { lacksMemory = true }
+    return size <= bytesGranted
+  }
+
   private static let allocate: LuaLibrary.Allocator = { place, old, oldSize, newSize in
     if let engine = engine(at: place) {
       let growth = newSize - (old == nil ? 0 : oldSize)
-      if growth > 0, !engine.isPatient, engine.bytes + growth > engine.bytesMax { return nil }
+      if growth > 0, !engine.isPatient, !engine.admits(engine.bytes + growth) { return nil }
       engine.bytes += growth
     }
     if newSize > 0 { return realloc(old, newSize) }

@@ -37,6 +37,9 @@ package struct ScriptBatch: Sendable {
   fileprivate let random: SeededGenerator
   /// The memory that large requests can still take, in bytes.
   package var spareBytes = Int.max
+  /// How many bytes the engine may grow. If it needs more, its results must be
+  /// ``ScriptResults/discarded(wanting:)``.
+  package var engineGrowthMax: Int = .max / 2
 
   package init(
     number: UInt64, _ tasks: [Work], on machine: ShardGroupMachine,
@@ -135,4 +138,13 @@ package struct ScriptResults: Sendable {
   let keyCounts: KeyCounts
   /// The keys that they have read, for eviction.
   package var readKeys: [[UInt8]] = []
+  /// How many bytes must be free for the engine before the batch runs again; `nil`: it counts.
+  var wantedBytes: Int?
+
+  /// The results of the same batch if all of it must run again, once so many bytes are free.
+  package func discarded(wanting bytes: Int) -> ScriptResults {
+    ScriptResults(
+      number: number, results: results.map { _ in nil }, handedOn: [], continued: [], entry: nil,
+      messages: [], lines: lines, counts: (0, 0), keyCounts: KeyCounts(), wantedBytes: bytes)
+  }
 }

@@ -92,6 +92,7 @@ package struct ScriptScheduler: Sendable {
   private var nextNumber: UInt64 = 1
   private var search = ScriptSearch()
   private var large = LargeScripts()
+  private var engine: EngineMemory = EngineMemory()
   /// Writes of other clients that wait for the end of the batch.
   private var held = Queue<ProposedWrite>()
   /// Whether the thread does not answer, so that no script can run.
@@ -106,18 +107,20 @@ package struct ScriptScheduler: Sendable {
 
   /// Whether writes of clients must wait.
   package var isRunning: Bool { running?.usesKeys ?? false || isInParts }
+  /// Whether those that need much memory must wait.
+  package var holdsLargeWrites: Bool { isRunning || engine.hasPriority }
   /// Whether the thread has a copy of the state.
   package var retainsState: Bool { hasBatch || isInParts }
   private var hasBatch: Bool { if case .some = running { true } else { false } }
   /// Whether a batch can begin.
-  package var isReady: Bool { !retainsState && !waiting.isEmpty }
+  package var isReady: Bool { !retainsState && !waiting.isEmpty && !engine.isWaiting }
   /// Whether a request waits for an answer.
   package var isBusy: Bool {
     hasBatch || !waiting.isEmpty || !held.isEmpty || !ran.isEmpty || !unconfirmed.isEmpty
       || !search.isEmpty || !large.isEmpty
   }
-  /// How many more bytes of memory a script with large arguments waits for.
-  package var lackingBytes: Int { large.lackingBytes }
+  /// How many more bytes of memory scripts wait for.
+  package var lackingBytes: Int { max(large.lackingBytes, engine.lackingBytes) }
   private var hasLargeJob: Bool {
     waiting.contains(where: \.isLarge) || running?.jobs.contains(where: \.isLarge) == true
       || ran.contains { $0.jobs.contains(where: \.isLarge) }
@@ -163,6 +166,7 @@ package struct ScriptScheduler: Sendable {
 
   /// Takes a measurement of the memory.
   package mutating func measured(_ memory: MemoryAllowance, now: UInt64) {
+    engine.measured(memory, now: now)
     let isBehindOther = !large.isEmpty && hasLargeJob
     if let job = large.measured(memory, isBehindOther: isBehindOther, now: now) {
       waiting.append(job)
@@ -220,6 +224,10 @@ package struct ScriptScheduler: Sendable {
     Requester(part: .scripts, request: batch)
   }
 
+  /// Decides whether the next batch can begin with this ``MemoryAllowance/scriptRoom``.
+  /// - Returns: its ``ScriptBatch/engineGrowthMax``; `nil`: it waits for memory.
+  package mutating func admit(room: Int) -> Int? { engine.admit(room: room) }
+
   /// Begins the next batch, whose scripts see the entries up to `seen`.
   package mutating func begin(seeing seen: LogIndex, now: UInt64) -> (number: UInt64, [Job]) {
     let jobs = Array(waiting.prefix(Self.batchMax))
@@ -243,10 +251,11 @@ package struct ScriptScheduler: Sendable {
     counts.ended += UInt64(results.counts.ended)
     if let running, running.number == results.number {
       self.running = nil
+      engine.finished(wanting: results.wantedBytes)
       let places = results.results.indices.filter { !results.handedOn.contains($0) }
       waiting.insert(
         contentsOf: places.filter { results.results[$0] == nil }.map { running.jobs[$0] }, at: 0)
-      if !places.isEmpty || results.entry != nil {
+      if results.wantedBytes == nil, !places.isEmpty || results.entry != nil {
         ran.append(Ran(jobs: running.jobs, seen: running.seen, results: results))
       }
       for job in results.handedOn.map({ running.jobs[$0] })
@@ -343,6 +352,7 @@ package struct ScriptScheduler: Sendable {
     let jobs =
       waiting + ran.flatMap(\.answered) + (running?.jobs ?? []) + search.abandon() + large.abandon()
     (waiting, ran, running) = ([], [], nil)
+    engine.finished(wanting: nil)
     for requester in jobs.map(\.requester) + held.removeAll().flatMap(\.requesters) {
       effects.append(.complete(requester, .refused(.notReady)))
     }

@@ -50,8 +50,9 @@ package enum ServiceEvent: Sendable {
   /// The group's clock, in milliseconds since 1970.
   case clockRead(UInt64)
   /// Scripts may run at this time of the group's clock. `proposed` are the entries after the
-  /// applied state. `refusesGrowth`: there is no space for more data.
-  case scriptsMayRun(proposed: [Entry], time: UInt64, refusesGrowth: Bool)
+  /// applied state. `refusesGrowth`: there is no space for more data. `room`: see
+  /// ``MemoryAllowance/scriptRoom``.
+  case scriptsMayRun(proposed: [Entry], time: UInt64, refusesGrowth: Bool, room: Int)
   indirect case scriptsFinished(ScriptResults)
   /// Whether what scripts have written is still being proposed in parts.
   case scriptWrites(areInParts: Bool)
@@ -79,7 +80,8 @@ package enum ServiceAction: Sendable {
   case countReplicas(Requester, upTo: LogIndex)
   /// Report the group's clock with ``ServiceEvent/clockRead(_:)``.
   case readClock
-  /// Report what scripts need with ``ServiceEvent/scriptsMayRun(proposed:time:refusesGrowth:)``.
+  /// Report what scripts need with
+  /// ``ServiceEvent/scriptsMayRun(proposed:time:refusesGrowth:room:)``.
   case prepareScripts
   /// Pass this to the thread for scripts.
   indirect case scripts(ScriptOrder)

@@ -94,7 +94,7 @@ package enum Wait: Sendable {
   /// The request's shard has not arrived, or it writes a locked key. `orScripts`: it also waits
   /// while scripts run.
   indirect case data(ServiceRequest, orScripts: Bool)
-  /// Scripts run on a copy of the state, which must stay right.
+  /// Scripts run on a copy of the state, which must stay right, or wait for memory.
   case scripts
   /// Memory is about to be freed. The node itself knows when.
   case memory

@@ -33,6 +33,8 @@ struct LongProposals: Sendable {
   private var queues: [[Command]] = Lane.allCases.map { _ in [] }
   /// For each lane its entries that may not be applied yet.
   private var entries: [[LogIndex]] = Lane.allCases.map { _ in [] }
+  /// The entries that carry out commands and may not be applied yet, with what they allocate.
+  private var growths: [(index: LogIndex, bytes: Int)] = []
   /// When an entry was last proposed, or memory freed for one, in monotonic nanoseconds.
   private var progressAt: UInt64 = 0
   private(set) var count = 0
@@ -67,6 +69,11 @@ struct LongProposals: Sendable {
     entries[Int(lane.rawValue)].count { $0 > applied }
   }
 
+  /// How many bytes the commands behind this index allocate in a copy of the state.
+  func growth(after applied: LogIndex) -> Int {
+    growths.reduce(0) { $1.index > applied ? $0 + $1.bytes : $0 }
+  }
+
   /// The lanes whose parts in the state may belong to a command of this leader.
   func busyLanes(applied: LogIndex) -> [Lane] {
     Lane.allCases.filter { first(of: $0) != nil || entryCount(of: $0, after: applied) > 0 }
@@ -78,11 +85,14 @@ struct LongProposals: Sendable {
   /// Memory is being freed for the waiting commands, so their time limit begins again.
   mutating func noteProgress(now: UInt64) { progressAt = now }
 
-  /// Notes an entry with so many more bytes of the first command.
+  /// Notes an entry with so many more bytes of the first command; 0: the one that carries it out.
   mutating func proposed(
     bytes: Int, of lane: Lane, at index: LogIndex, applied: LogIndex, now: UInt64
   ) {
     let place = Int(lane.rawValue)
+    if bytes == 0, case let command = queues[place][0] {
+      growths = growths.filter { $0.index > applied } + [(index, command.count + command.growth)]
+    }
     queues[place][0].rest.removeFirst(bytes)
     entries[place] = entries[place].filter { $0 > applied } + [index]
     progressAt = now

@@ -153,6 +153,10 @@ struct MemoryAccount: Sendable {
     space.map { min($0.outputMax - $0.output, processRoom - reserve / 8) } ?? .max / 2
   }
 
+  /// How much a batch of scripts can take. It has a part of the margin, so that usual ones never
+  /// wait.
+  var scriptRoom: Int { max(0, processRoom - reserved) + reserve / 16 }
+
   /// Whether the process has only the margin for work that has begun.
   var isProcessFull: Bool { processRoom <= 0 }
 

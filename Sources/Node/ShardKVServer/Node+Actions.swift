@@ -64,7 +64,7 @@ extension Node {
       tell(
         .scriptsMayRun(
           proposed: raft.entries(after: applied), time: raft.nextStamp(),
-          refusesGrowth: refusesGrowth))
+          refusesGrowth: refusesGrowth, room: scriptRoom))
     case .scripts(let order): effects.scripts.append(order)
     }
   }

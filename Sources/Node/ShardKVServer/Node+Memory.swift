@@ -33,7 +33,9 @@ extension Node {
     callers.limitRequests(to: allowance, readsOldest: usage.awaitsCommittedWrites)
     http.limitRequests(to: allowance)
     if allowance.isFreeing { waiters.long.noteProgress(now: now.monotonic) }
-    tell(.memoryMeasured(capacity.memory.allowance))
+    var parts: MemoryAllowance = capacity.memory.allowance
+    parts.scriptRoom = scriptRoom
+    tell(.memoryMeasured(parts))
     if case let isShort = capacity.memory.isShort(now: now.monotonic), isShort != capacity.isShort {
       capacity.isShort = isShort
       tell(.memoryChanged(isShort: isShort))
@@ -43,6 +45,9 @@ extension Node {
     noteGroupCapacity()
     if let event = capacity.memory.event(after: before) { effects.events.append(event) }
   }
+
+  /// See ``MemoryAllowance/scriptRoom``.
+  var scriptRoom: Int { capacity.memory.scriptRoom - waiters.long.growth(after: applied) }
 
   /// Takes note of deletes at once while writes are refused, because their clients expect that the
   /// next write is accepted.
@@ -63,7 +68,9 @@ extension Node {
   mutating func noteRetaining() {
     guard capacity.memory.space != nil else { return }
     capacity.memory.noteRetaining()
-    tell(.memoryMeasured(capacity.memory.allowance))
+    var parts: MemoryAllowance = capacity.memory.allowance
+    parts.scriptRoom = scriptRoom
+    tell(.memoryMeasured(parts))
   }
 
   /// Whether committed entries wait for memory. A leader lets new writes wait instead, so that it

@@ -278,9 +278,10 @@ extension ShardGroupService {
     return step.map { ServiceAction($0) } ?? outbox.popFirst()
   }
 
-  mutating func beginScripts(after proposed: [Entry], time: UInt64, refusesGrowth: Bool)
-    -> ScriptBatch
+  mutating func beginScripts(after proposed: [Entry], time: UInt64, refusesGrowth: Bool, room: Int)
+    -> ServiceAction?
   {
+    guard let growthMax = scripts.admit(room: room) else { return nil }
     let (number, jobs) = scripts.begin(seeing: proposed.last?.index ?? .zero, now: now.monotonic)
     let tasks = jobs.map { job -> ScriptBatch.Work in
       guard job.requester.origin == .coordinator else { return .request(job.request) }
@@ -290,8 +291,8 @@ extension ShardGroupService {
       number: number, tasks, on: machine, after: proposed, level: level, time: time,
       refusesGrowth: refusesGrowth, allowsDebug: settings.redis.allowsDebug,
       random: SeededGenerator(seed: random.next()))
-    batch.spareBytes = memory.requests.spare
-    return batch
+    (batch.spareBytes, batch.engineGrowthMax) = (memory.requests.spare, growthMax)
+    return .scripts(.run(batch))
   }
 
   mutating func finishScripts(_ results: ScriptResults) -> ServiceAction? {

@@ -157,7 +157,7 @@ extension ShardGroupService {
     switch wait {
     case .configuration(let number): number > machine.configuration.number
     case .data(let request, let orScripts): orScripts && scripts.isRunning || awaitsData(request)
-    case .scripts: scripts.isRunning
+    case .scripts: scripts.holdsLargeWrites
     case .memory: false
     case .keys(let keys): machine.isLocked(keys)
     case .shards(let shards, let serial): machine.hasLocks(in: shards, upTo: serial)

@@ -159,8 +159,8 @@ package struct ShardGroupService: NodeService {
     case .replicasCounted(let requester, let count):
       redis.counted(requester, replicas: count, isFinal: false)
     case .clockRead(let time): transactions.noteClock(time, now: now.monotonic)
-    case .scriptsMayRun(let proposed, let time, let refusesGrowth):
-      return .scripts(.run(beginScripts(after: proposed, time: time, refusesGrowth: refusesGrowth)))
+    case .scriptsMayRun(let proposed, let time, let refusesGrowth, let room):
+      return beginScripts(after: proposed, time: time, refusesGrowth: refusesGrowth, room: room)
     case .scriptsFinished(let results): return finishScripts(results)
     case .scriptWrites(let areInParts): scripts.isInParts = areInParts
     case .wasBusy(let begin, let duration): scripts.wasBusy(since: begin, for: duration)

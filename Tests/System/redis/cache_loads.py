@@ -24,6 +24,16 @@ def peak(store, node):
   return (most - files) << 10
 
 
+def growth(store, nodes, work):
+  """By how much each process grows at most during the work."""
+  for node in nodes:
+    # Sets the peak to the present size: see proc_pid_clear_refs(5).
+    pathlib.Path(f"/proc/{store.process(node)}/clear_refs").write_text("5")
+  before = [peak(store, node) for node in nodes]
+  work()
+  return [peak(store, node) - size for node, size in zip(nodes, before, strict=True)]
+
+
 class Cache:
   """A group of three whose database 1 is a cache."""
 
@@ -176,6 +186,30 @@ class Cache:
   def script(self):
     with pytest.raises(redis.ResponseError, match="needs more than"):
       self.client().eval("local t = {} for i = 1, 2000 do t[i] = string.rep('x', 1e6) .. i end", 0)
+
+  def hungry_scripts(self):
+    """Each needs most of what a script may have, while writes keep the process as large as it may
+    be."""
+    client, is_done = self.client(0), False
+    script = """local t = {}
+      for i = 1, ARGV[1] do t[i] = string.rep('x', 1e5) .. i end
+      return redis.call('incr', 'runs')"""
+
+    def write():
+      nonlocal is_done
+      try:
+        together(self.pipelines, self.large_offsets)
+      finally:
+        is_done = True
+
+    def run():
+      runs = 0
+      while not is_done:
+        runs += 1
+        assert client.eval(script, 0, self.limit // 40 // 100_000) == runs
+        self.script()
+
+    together(write, run)
 
   def await_catch_up(self, follower):
     last = int(self.store.node_status(self.store.wait_leader(1))["lastIndex"])

@@ -11,7 +11,7 @@ import time
 import pytest
 import redis
 
-from cache_loads import MIB, NODES, Cache, together
+from cache_loads import MIB, NODES, Cache, growth, together
 from processes import LUA, PATIENCE, wait_for
 
 # On a busy machine, writes could wait for a snapshot for so long that they are refused.
@@ -29,7 +29,7 @@ def cache(start_store, size):
            "very_many_writers", "many_http_writers", "many_native_writers", "many_pipelines",
            "many_pipelines_at_a_follower",
            *(pytest.param(load, marks=pytest.mark.needs(LUA))
-             for load in ("scripts_that_write", "scripts_with_large_arguments"))])
+             for load in ("scripts_that_write", "scripts_with_large_arguments", "hungry_scripts"))])
 def test_a_load_stays_below_the_limit(cache, load):
   if load not in ("pipelines", "larger_values", "large_offsets"):
     cache.write("page", 10_000, 1)
@@ -42,6 +42,39 @@ def test_a_load_stays_below_the_limit(cache, load):
 def test_all_loads_together(cache):
   together(cache.pipelines, cache.larger_values, cache.large_offsets, cache.readers, cache.script)
   cache.check()
+
+
+def test_long_elements_need_no_more_memory_than_is_reserved(start_store):
+  """Nothing is reserved for reading one, and a write must not keep a copy for each division of its
+  run."""
+  cache, value = Cache(start_store, 1024 * MIB), os.urandom(16 * MIB)
+  client, nodes = cache.client(0), [cache.store.wait_leader(1), cache.follower()]
+
+  def measure(command, answer):
+    def work():
+      assert client.execute_command(*command) == answer
+      for node in NODES:
+        cache.await_catch_up(node)
+
+    sizes = [size / len(value) for size in growth(cache.store, nodes, work)]
+    print(f"{command[0]}: leader {sizes[0]:.2f}, follower {sizes[1]:.2f} times the element")
+    return sizes
+
+  client.hset("hash", mapping=dict.fromkeys(range(100), ""))
+  client.rpush("list", *range(100))
+  client.sadd("set", *range(100))
+  for command, answer in [(("HSET", "hash", "long", value), 1), (("SADD", "set", value), 1),
+                          (("LINSERT", "list", "BEFORE", 50, value), 101)]:
+    leader, follower = measure(command, answer)
+    assert leader < 5.5 and follower < 4.5
+  for command, answer in [
+    (("HGET", "hash", "long"), value), (("HMGET", "hash", "long", "none"), [value, None]),
+    (("HSTRLEN", "hash", "long"), len(value)), (("HEXISTS", "hash", "long"), True),
+    (("LINDEX", "list", 50), value), (("LRANGE", "list", 49, 50), [b"49", value]),
+    (("LPOS", "list", 99), 100), (("SMEMBERS", "set"), {value, *(b"%d" % n for n in range(100))}),
+  ]:
+    # The parts of an answer that wait to be sent take up to 8 MiB.
+    assert max(measure(command, answer)) < 0.9
 
 
 def test_large_offsets_fill_a_database_that_keeps_its_keys(cache):
