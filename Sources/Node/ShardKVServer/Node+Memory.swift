@@ -33,9 +33,7 @@ extension Node {
     callers.limitRequests(to: allowance, readsOldest: usage.awaitsCommittedWrites)
     http.limitRequests(to: allowance)
     if allowance.isFreeing { waiters.long.noteProgress(now: now.monotonic) }
-    var parts: MemoryAllowance = capacity.memory.allowance
-    parts.scriptRoom = scriptRoom
-    tell(.memoryMeasured(parts))
+    tell(.memoryMeasured(memoryAllowance))
     if case let isShort = capacity.memory.isShort(now: now.monotonic), isShort != capacity.isShort {
       capacity.isShort = isShort
       tell(.memoryChanged(isShort: isShort))
@@ -44,6 +42,12 @@ extension Node {
     raft.hasRoom = hasRoom
     noteGroupCapacity()
     if let event = capacity.memory.event(after: before) { effects.events.append(event) }
+  }
+
+  private var memoryAllowance: MemoryAllowance {
+    var allowance: MemoryAllowance = capacity.memory.allowance
+    allowance.scriptRoom = scriptRoom
+    return allowance
   }
 
   /// See ``MemoryAllowance/scriptRoom``.
@@ -68,9 +72,7 @@ extension Node {
   mutating func noteRetaining() {
     guard capacity.memory.space != nil else { return }
     capacity.memory.noteRetaining()
-    var parts: MemoryAllowance = capacity.memory.allowance
-    parts.scriptRoom = scriptRoom
-    tell(.memoryMeasured(parts))
+    tell(.memoryMeasured(memoryAllowance))
   }
 
   /// Whether committed entries wait for memory. A leader lets new writes wait instead, so that it
