@@ -188,8 +188,8 @@ class Cache:
       self.client().eval("local t = {} for i = 1, 2000 do t[i] = string.rep('x', 1e6) .. i end", 0)
 
   def hungry_scripts(self):
-    """Each needs most of what a script may have, while writes keep the process as large as it may
-    be."""
+    """Scripts that need much of their sixteenth of the limit, while writes keep the process as
+    large as it may be."""
     client, is_done = self.client(0), False
     script = """local t = {}
       for i = 1, ARGV[1] do t[i] = string.rep('x', 1e5) .. i end
