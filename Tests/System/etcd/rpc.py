@@ -31,22 +31,28 @@ class Client(Gateway):
     self.channel = (grpc.secure_channel(target, tls, OPTIONS) if tls
                     else grpc.insecure_channel(target, OPTIONS))
 
-  def stream(self, path, bodies):
-    """Any call, as one with a stream in each direction."""
+  @staticmethod
+  def method(path):
+    """Its name in gRPC, and the functions that encode a request and decode a response."""
     service, name = METHODS[path.removeprefix("kv/") if "/lease/" in path else path].split("/")
     method = rpc_pb2.DESCRIPTOR.services_by_name[service].methods_by_name[name]
     request, response = map(message_factory.GetMessageClass,
                             (method.input_type, method.output_type))
-    return self.channel.stream_stream(
+    return (
       f"/etcdserverpb.{service}/{name}",
       lambda body: json_format.ParseDict(body, request(), True).SerializeToString(),
       lambda data: json_format.MessageToDict(
-        response.FromString(data), preserving_proto_field_name=True),
-    )(iter(bodies), metadata=self.metadata, timeout=None if path == "watch" else PATIENCE)
+        response.FromString(data), preserving_proto_field_name=True))
+
+  def stream(self, path, bodies):
+    """Any call, as one with a stream in each direction."""
+    return self.channel.stream_stream(*self.method(path))(
+      iter(bodies), metadata=self.metadata, timeout=None if path == "watch" else PATIENCE)
 
   def post(self, path, body):
     try:
-      return list(self.stream(path, [body]))[0]
+      return self.channel.unary_unary(*self.method(path))(
+        body, metadata=self.metadata, timeout=PATIENCE)
     except grpc.RpcError as error:
       return {"code": error.code().value[0], "message": error.details()}
 
