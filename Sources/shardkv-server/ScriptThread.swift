@@ -10,7 +10,6 @@ import Wire
 struct ScriptThread {
   /// Long patterns need a deep stack; the system allocates only what is used.
   private static let stackBytes = 64 << 20
-  private static let scriptBytesMax = 256 << 20
 
   private let batches = Mailbox<ScriptBatch>()
   private let results = Mailbox<NodeInput>()
@@ -26,7 +25,7 @@ struct ScriptThread {
   ///   - memoryMax: the limit of the process; `nil`: there is none.
   ///   - version: the Redis version that scripts see.
   init(memoryMax: Int?, version: String) {
-    bytesMax = min(Self.scriptBytesMax, (memoryMax ?? .max) / 16)
+    bytesMax = ScriptBatch.scriptBytesMax(memoryMax: memoryMax ?? .max)
     self.version = version
   }
 

@@ -20,13 +20,14 @@ struct ScriptSchedulerTests {
     scripts.add(try request(line), of: client(number), group.machine, hasEngine: true, now: now)
   }
 
-  private mutating func resultsOfBatch() -> ScriptResults {
+  private mutating func resultsOfBatch(writeBytes: (Int, Int) = (.max / 2, 0)) -> ScriptResults {
     let (number, jobs) = scripts.begin(seeing: .zero, now: 0)
     var engine = PlainEngine()
-    let batch = ScriptBatch(
+    var batch = ScriptBatch(
       number: number, jobs.map { .request($0.request) }, on: group.machine, after: [],
       level: .newest, time: group.now.wall, refusesGrowth: false, allowsDebug: false,
       random: SeededGenerator(seed: 1))
+    batch.writeBytes = writeBytes
     return batch.run(&engine)
   }
 
@@ -120,6 +121,21 @@ struct ScriptSchedulerTests {
     scripts.complete(try runBatch().requester, .result(.ok), now: 0)
     let effects = effects()
     #expect(effects == ["1 result", "committed"] && !scripts.holdsLargeWrites)
+  }
+
+  @Test mutating func writesThatOutgrowTheFreeMemoryWaitForTheirShareAndThenFail() throws {
+    try add("EVAL set,k1,a1 1 b x", of: 1)
+    _ = scripts.finished(resultsOfBatch(writeBytes: (10, 20)))
+    #expect(!scripts.isReady && scripts.lackingBytes == 20)
+    measure(room: 20)
+    let results = resultsOfBatch(writeBytes: (20, 20))
+    _ = scripts.finished(results)
+    #expect(results.entry == nil && scripts.counts.ended == 1 && scripts.lackingBytes == 0)
+  }
+
+  @Test mutating func aScriptHasMemoryToStoreItsArguments() throws {
+    try add("EVAL set,k1,a1 1 b " + String(repeating: "x", count: 5_000), of: 1)
+    #expect(resultsOfBatch(writeBytes: (1_000, 1_000)).entry != nil)
   }
 
   @Test mutating func itRunsAnywayWhenNothingIsFreed() throws {

@@ -102,6 +102,16 @@ struct ScriptStageTests {
     #expect(stage.writes == nil)
   }
 
+  @Test(arguments: ["incr 0a", "publish channel text"])
+  func whatAScriptWritesOrPublishesNeedsMemory(_ line: String) {
+    var stage = Self.stage(TestMachine.alone())
+    stage.budget = ScriptWriteBudget(limit: 10_000)
+    for _ in 0..<100 { _ = (stage.call(Self.words("get 0a")), stage.call(Self.words("del 0a"))) }
+    #expect(!stage.budget.isShort)
+    let calls = (0..<100).prefix { _ in !stage.call(Self.words(line)).isError }.count
+    #expect(30..<50 ~= calls && stage.isInterrupted)
+  }
+
   @Test func scriptsSeeAllKeysAndFreeMemory() {
     var group = TestMachine.alone()
     _ = group.run("SET 0a 5", "SET 1b 5", "SET 2c 5")

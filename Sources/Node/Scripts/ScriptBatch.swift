@@ -40,6 +40,12 @@ package struct ScriptBatch: Sendable {
   /// How many bytes the engine may grow. If it needs more, its results must be
   /// ``ScriptResults/discarded(wanting:)``.
   package var engineGrowthMax: Int = .max / 2
+  /// The bytes of memory for what the scripts write. If they need more, they fail; or, if they were
+  /// granted less than is assured, they run again once that is free.
+  package var writeBytes: (granted: Int, assured: Int) = (.max / 2, 0)
+
+  /// The bytes of memory that a script may have in a process with this limit.
+  package static func scriptBytesMax(memoryMax: Int) -> Int { min(256 << 20, memoryMax / 16) }
 
   package init(
     number: UInt64, _ tasks: [Work], on machine: ShardGroupMachine,
@@ -74,6 +80,7 @@ package struct ScriptBatch: Sendable {
       random: random)
     // The stage may still exist when its entry is applied.
     stage.growthMax = spareBytes / 2
+    stage.budget = ScriptWriteBudget(limit: writeBytes.granted)
     var run = ScriptRun(consume stage)
     var results = [StoreResult?](repeating: nil, count: tasks.count)
     var handedOn: [Int] = []
@@ -92,10 +99,12 @@ package struct ScriptBatch: Sendable {
         continued.append((requester, script))
       }
     }
-    return ScriptResults(
+    let ran: ScriptResults = ScriptResults(
       number: number, results: results, handedOn: handedOn, continued: continued,
       entry: run.stage.entry, messages: run.stage.published, lines: run.stage.lines,
       counts: run.counts, keyCounts: run.stage.keyCounts, readKeys: run.stage.readKeys)
+    let runsAgain: Bool = run.stage.budget.isExceeded && writeBytes.granted < writeBytes.assured
+    return runsAgain ? ran.discarded(wanting: writeBytes.assured) : ran
   }
 
   private static func result(

@@ -292,6 +292,8 @@ extension ShardGroupService {
       refusesGrowth: refusesGrowth, allowsDebug: settings.redis.allowsDebug,
       random: SeededGenerator(seed: random.next()))
     (batch.spareBytes, batch.engineGrowthMax) = (memory.requests.spare, growthMax)
+    let assured: Int = ScriptBatch.scriptBytesMax(memoryMax: Int(clamping: memory.limit))
+    batch.writeBytes = (granted: min(growthMax, max(room, assured)), assured: assured)
     return .scripts(.run(batch))
   }
 

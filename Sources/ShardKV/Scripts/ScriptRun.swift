@@ -21,6 +21,7 @@ package struct ScriptRun: Sendable {
 
   /// Enough for one entry.
   private static let entryBytes = 512 << 10
+  private var isFull: Bool { stage.writtenBytes > Self.entryBytes || stage.budget.isShort }
 
   package init(_ stage: ScriptStage) { self.stage = stage }
 
@@ -36,7 +37,7 @@ package struct ScriptRun: Sendable {
       // A later command is the first when it is sent again.
       needsOtherGroups = place == 0 && stage.obstacle == .otherGroups
       // Later commands must not overtake one that is sent again.
-      isOver = isOver || stage.writtenBytes > Self.entryBytes || !outcome.isReply
+      isOver = isOver || isFull || !outcome.isReply
       return outcome
     }
   }
@@ -69,7 +70,7 @@ package struct ScriptRun: Sendable {
       case .notReady: return .notReady
       }
     }
-    isOver = stage.writtenBytes > Self.entryBytes
+    isOver = isFull
     return .result(.applied(replies))
   }
 
@@ -152,6 +153,7 @@ package struct ScriptRun: Sendable {
     stage.begin(
       isReadOnly: isReadOnly || command.description.flags.contains(.readOnly),
       database: ScriptCommand.database(of: arguments))
+    stage.budget.allow(arguments)
     let end = 3 + command.keys.count
     var call = ScriptCall(
       text: text, digest: digest,

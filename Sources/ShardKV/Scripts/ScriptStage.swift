@@ -17,6 +17,7 @@ package struct ScriptStage: Sendable {
   /// How many bytes the commands of all scripts may allocate besides their arguments.
   package var growthMax = Int.max
   private var growth = GrowthEstimate(isRetaining: true)
+  package var budget: ScriptWriteBudget = ScriptWriteBudget()
   /// The keys that scripts have only read, if a database evicts by that.
   package private(set) var readKeys: [[UInt8]] = []
   /// Whether the present script's reads count as uses of their keys.
@@ -28,7 +29,7 @@ package struct ScriptStage: Sendable {
 
   /// The shards that scripts have used, as they were before.
   private var used: [Int: ScriptWrites.Used] = [:]
-  private var written: [KeyedCommand] = []
+  private var written: KeyedCommands = []
   private(set) var writtenBytes = 0
   private(set) var texts: [[UInt8]] = []
   private var messages: [ChannelMessage] = []
@@ -114,7 +115,7 @@ package struct ScriptStage: Sendable {
   /// Forgets what was written since then. The stage itself still has it, so that nothing more may
   /// run on it.
   mutating func cut(to mark: Mark) {
-    written.removeLast(written.count - mark.written)
+    written = KeyedCommands(written.prefix(mark.written))
     messages.removeLast(messages.count - mark.messages)
     writtenBytes = mark.bytes
   }
@@ -152,9 +153,7 @@ package struct ScriptStage: Sendable {
   var writes: ScriptWrites? {
     guard !written.isEmpty || !texts.isEmpty else { return nil }
     return ScriptWrites(
-      time: time, used: used.keys.sorted().compactMap { used[$0] },
-      commands: KeyedCommands(written),
-      texts: texts)
+      time: time, used: used.keys.sorted().compactMap { used[$0] }, commands: written, texts: texts)
   }
 
   /// What the scripts have found.
@@ -216,7 +215,9 @@ package struct ScriptStage: Sendable {
       let (stored, arguments) = try description.stored(arguments, in: database)
       if let command = KeyedCommand(stored, stored.keys(in: arguments)) {
         if case .some = planner { return rehearse(command) }
+        let count: Int = written.count
         let reply = execute(command, placeOf: place(of: Array(command.keys)))
+        if written.count > count, let error = charge(for: arguments) { return error }
         if case .error(let text, .tooLong) = reply { excess = text }
         return reply
       }
@@ -237,7 +238,7 @@ package struct ScriptStage: Sendable {
       case .server(.wait) where description.name == "wait": return .integer(0)
       case .messages(.publish(let message)):
         messages.append(message)
-        return .integer(0)
+        return charge(for: arguments) ?? .integer(0)
       default: return .error(Self.notAllowed)
       }
     } catch {
@@ -330,6 +331,17 @@ package struct ScriptStage: Sendable {
     growth = before
     refusal = CommandError("\(Self.outOfMemory) Nothing was changed")
     return false
+  }
+
+  /// Counts a call that the stage keeps.
+  /// - Returns: the error with which the script ends, if there is no memory for that.
+  private mutating func charge(for command: RESPRequest) -> RESPReply? {
+    budget.add(command)
+    guard budget.isExceeded else { return nil }
+    refusal = CommandError(
+      "\(Self.outOfMemory) The script writes more than fits into the free memory. Nothing was "
+        + "changed")
+    return refusal.map { .error($0.text) }
   }
 
   /// A locked key counts as one whose shard has not arrived yet.

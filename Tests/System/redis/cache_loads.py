@@ -183,6 +183,17 @@ class Cache:
 
     together(*(functools.partial(write, name) for name in range(16)))
 
+  def scripts_with_many_calls(self):
+    """Lua needs little for them, but each call is kept until the script ends."""
+    client, few = self.client(), self.limit // 16 // 300
+    keys = client.dbsize()
+    for call in ("'zadd', 'z', i, i", "'publish', 'channel', i", "'set', i, ('x'):rep(1e4)"):
+      with pytest.raises(redis.ResponseError, match="writes more than fits"):
+        client.eval(f"for i = 1, ARGV[1] do redis.call({call}) end", 0, 20 * few)
+    assert not client.exists("z", 1) and client.dbsize() > keys / 2
+    client.eval("for i = 1, ARGV[1] do redis.call('zadd', 'z', i, i) end", 0, few)
+    assert client.zcard("z") == few
+
   def script(self):
     with pytest.raises(redis.ResponseError, match="needs more than"):
       self.client().eval("local t = {} for i = 1, 2000 do t[i] = string.rep('x', 1e6) .. i end", 0)

@@ -29,7 +29,8 @@ def cache(start_store, size):
            "very_many_writers", "many_http_writers", "many_native_writers", "many_pipelines",
            "many_pipelines_at_a_follower",
            *(pytest.param(load, marks=pytest.mark.needs(LUA))
-             for load in ("scripts_that_write", "scripts_with_large_arguments", "hungry_scripts"))])
+             for load in ("scripts_that_write", "scripts_with_large_arguments", "hungry_scripts",
+                          "scripts_with_many_calls"))])
 def test_a_load_stays_below_the_limit(cache, load):
   if load not in ("pipelines", "larger_values", "large_offsets"):
     cache.write("page", 10_000, 1)
