@@ -139,6 +139,11 @@ package struct ScriptScheduler: Sendable {
     running.map { Double(now - min(now, $0.since)) / 1e9 } ?? 0
   }
 
+  /// How long the present scripts have made writes wait.
+  package func holdTime(_ now: UInt64) -> UInt64 {
+    running.map { $0.usesKeys ? now - min(now, $0.since) : 0 } ?? 0
+  }
+
   /// Whether writes are refused, because the present scripts take too long.
   private func refusesWrites(_ now: UInt64) -> Bool {
     running.map { now >= $0.since + Self.busyAfter } ?? false

@@ -61,6 +61,7 @@ extension Node {
       tell(.replicasCounted(requester, raft.progress.count { !$0.isInDoubt && $0.match >= index }))
     case .readClock: tell(.clockRead(raft.nextStamp()))
     case .prepareScripts:
+      proposeBeforeScripts()
       tell(
         .scriptsMayRun(
           proposed: raft.entries(after: applied), time: raft.nextStamp(),

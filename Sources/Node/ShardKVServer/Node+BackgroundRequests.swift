@@ -38,21 +38,36 @@ extension Node {
     return backgroundRequests.lookTime(applied: applied, service: service.nextBackgroundRequests)
   }
 
+  /// Proposes what has become due while scripts ran. The next look would be too late for that if
+  /// one batch follows the other.
+  mutating func proposeBeforeScripts() {
+    guard service.nextBackgroundRequests <= now.monotonic, nextBackgroundLook < .max else { return }
+    proposeOwnCommands(makeLeaderContext())
+  }
+
+  private mutating func makeLeaderContext() -> LeaderContext {
+    var context: LeaderContext = LeaderContext(
+      now: now, term: raft.term, record: record, nonce: random.next(), shardRoom: shardRoom)
+    context.busyLanes = waiters.long.busyLanes(applied: applied)
+    return context
+  }
+
+  private mutating func proposeOwnCommands(_ context: LeaderContext) {
+    guard backgroundRequests.mayPropose(applied: applied) else { return }
+    for payload in service.leaderProposals(context) {
+      guard let id = raft.propose(payload) else { break }
+      backgroundRequests.noteProposal(at: id.index)
+    }
+  }
+
   private mutating func beginBackgroundRequests() {
     guard now.monotonic >= nextBackgroundLook else { return }
     let isDone = bindMembers()
     backgroundRequests.beginLook(
       applied: applied, isDone: isDone,
       pause: settings.backgroundLookMilliseconds * nanosecondsPerMillisecond, now: now.monotonic)
-    var context = LeaderContext(
-      now: now, term: raft.term, record: record, nonce: random.next(), shardRoom: shardRoom)
-    context.busyLanes = waiters.long.busyLanes(applied: applied)
-    if backgroundRequests.mayPropose(applied: applied) {
-      for payload in service.leaderProposals(context) {
-        guard let id = raft.propose(payload) else { break }
-        backgroundRequests.noteProposal(at: id.index)
-      }
-    }
+    let context: LeaderContext = makeLeaderContext()
+    proposeOwnCommands(context)
     let deadline =
       now.monotonic + settings.backgroundTimeoutMilliseconds * nanosecondsPerMillisecond
     for request in service.backgroundRequests(context) where mayBegin(request) {

@@ -299,6 +299,7 @@ extension ShardGroupService {
 
   mutating func finishScripts(_ results: ScriptResults) -> ServiceAction? {
     keyUses.add(machine.noteUse(of: results.readKeys))
+    namespaces.writesWaited(for: scripts.holdTime(now.monotonic), now: now.monotonic)
     let step = scripts.finished(results)
     if excessData > 0 { isHurried = true }
     takeScriptEffects()

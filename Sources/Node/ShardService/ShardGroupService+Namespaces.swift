@@ -75,6 +75,6 @@ extension ShardGroupService {
   mutating func namespaceProposals() -> [[UInt8]] {
     guard namespaces.deadline <= now.monotonic, level.allowsNamespaces else { return [] }
     // Running scripts would have to start again if their shards changed.
-    return namespaces.proposals(mayTrim: !scripts.isRunning, now: now.monotonic).map(entry)
+    return scripts.isRunning ? [] : namespaces.proposals(now: now.monotonic).map(entry)
   }
 }

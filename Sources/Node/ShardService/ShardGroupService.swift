@@ -163,7 +163,9 @@ package struct ShardGroupService: NodeService {
       return beginScripts(after: proposed, time: time, refusesGrowth: refusesGrowth, room: room)
     case .scriptsFinished(let results): return finishScripts(results)
     case .scriptWrites(let areInParts): scripts.isInParts = areInParts
-    case .wasBusy(let begin, let duration): scripts.wasBusy(since: begin, for: duration)
+    case .wasBusy(let begin, let duration):
+      scripts.wasBusy(since: begin, for: duration)
+      namespaces.writesWaited(for: duration, now: now.monotonic)
     case .writeTimedOut(let requester, .peer(.store(let request), _, _), let level):
       return .reply(
         requester, scripts.answer(toDelayed: request, from: level, now: now.monotonic).reply)

@@ -18,7 +18,7 @@ import redis
 from by_hand import Cluster
 from gateway import Gateway, Namespace, Refused, etcd_programs, revision, span, text
 from load import Load
-from processes import PATIENCE, ROOT, SERVER, Command, until, wait_for
+from processes import LUA, PATIENCE, ROOT, SERVER, Command, until, wait_for
 
 FAULTS = (Refused, OSError, http.client.HTTPException)
 
@@ -89,6 +89,30 @@ def test_the_lock_of_a_dead_holder_is_free_in_time_even_if_the_leader_dies(start
   assert time.monotonic() - began < 4 + 4
 
 
+@pytest.mark.needs(LUA)
+def test_leases_end_between_scripts_and_make_none_run_again(single):
+  client, store = at(single), redis.Redis(*single.redis_address("g1n1"), retry=None)
+  # DBSIZE uses all shards.
+  script = "for _ = 1, 1e7 do end return redis.call('set', 'keys', redis.call('dbsize'))"
+  for seconds in (2, 3, 4):
+    client.grant(seconds)
+  with Load(*[lambda: store.eval(script, 0)] * 2) as load:
+    wait_for(lambda: "leases" not in client("lease/leases"), PATIENCE, "leases stay", 0.1)
+  assert single.metric("g1n1", r'shardkv_redis_scripts_total\S*"finished"') == load.count
+
+
+@pytest.mark.quiet
+@pytest.mark.needs(LUA)
+def test_a_lease_can_be_renewed_after_a_long_script(single):
+  client = at(single)
+  with socket.create_connection(single.redis_address("g1n1")) as link:
+    lease = client.grant(2)
+    link.sendall(b'EVAL "while true do end" 0\r\n')
+    time.sleep(3)
+    redis.Redis(*single.redis_address("g1n1")).script_kill()
+    assert client("lease/keepalive", ID=lease).get("TTL") == "2"
+
+
 def test_the_members_are_the_present_replicas_even_if_they_are_down(start_store):
   store = start_store(groups=1, controllers=1)
 
@@ -101,6 +125,17 @@ def test_the_members_are_the_present_replicas_even_if_they_are_down(start_store)
   check(*store.nodes(1))
   store.control("replace", leader)
   check(*sorted({*store.nodes(1), "g1n4"} - {leader}))
+
+
+def test_a_learner_that_has_never_run_has_no_name(single, ports):
+  single.patient.start("group", "add", 1, f"5f0c2e9a11d04b77=127.0.0.1:{next(ports)}", log="a.log")
+
+  def members():
+    return at(single)("cluster/member/list")["members"]
+
+  wait_for(lambda: len(members()) == 2, PATIENCE, "the learner is not added")
+  assert sorted(("isLearner" in one, "name" in one) for one in members()) == [
+    (False, True), (True, False)]
 
 
 def test_streams_end_when_their_node_stops_or_finds_no_leader(start_store):

@@ -30,6 +30,8 @@ struct EtcdMembers: Sendable {
       let url: String? =
         replica.id == own ? ownURL(replica.peer) : urls.first { $0.replica == replica.id }?.url
       if let url, !url.isEmpty { member.clientURLs = [Array(url.utf8)] }
+      // etcdctl shows a member without a name as "unstarted".
+      if url == nil, member.isLearner { member.name = [] }
       return member
     }
     return response

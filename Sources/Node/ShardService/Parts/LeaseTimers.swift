@@ -10,6 +10,9 @@ struct LeaseTimers: Sendable {
   private struct Timer: Sendable {
     let renewal: UInt64
     let end: UInt64
+    /// Whether its expiry has waited for a renewal that was held up. That happens only once, so
+    /// that leases also end if one script follows the other.
+    var isPostponed: Bool = false
   }
 
   private struct Known: Sendable {
@@ -27,6 +30,8 @@ struct LeaseTimers: Sendable {
   /// When to look at each lease, which may have been renewed or ended since. Only a leader has it.
   private var looks: TimerHeap<(name: NamespaceName, id: Int64)>?
   private var graceEnd: UInt64 = 0
+  /// Until then, renewals may arrive that were held up.
+  private var backlogEnd: UInt64 = 0
 
   var count: Int { known.values.reduce(0) { $0 + $1.timers.count } }
   /// When to call ``takeExpired(now:max:)``.
@@ -38,6 +43,11 @@ struct LeaseTimers: Sendable {
   }
 
   mutating func endLeading() { looks = nil }
+
+  /// The leader has taken no renewal for this time, until now.
+  mutating func renewalsWaited(for duration: UInt64, now: UInt64) {
+    backlogEnd = max(backlogEnd, now + min(duration, Self.grace))
+  }
 
   private mutating func rebuildLooks() {
     looks = TimerHeap()
@@ -97,8 +107,15 @@ struct LeaseTimers: Sendable {
     var expired: [(NamespaceName, NamespaceOperation)] = []
     while deadline <= now, expired.count < count, let (name, id) = looks?.popFirst()?.kind {
       guard let timer = known[name]?.timers[id] else { continue }
-      if timer.end <= now { expired.append((name, .expire(id, renewal: timer.renewal))) }
-      looks?.push((name, id), at: timer.end <= now ? now + Self.retry : timer.end)
+      if now < timer.end {
+        looks?.push((name, id), at: timer.end)
+      } else if now < backlogEnd, !timer.isPostponed {
+        known[name]?.timers[id]?.isPostponed = true
+        looks?.push((name, id), at: backlogEnd)
+      } else {
+        expired.append((name, .expire(id, renewal: timer.renewal)))
+        looks?.push((name, id), at: now + Self.retry)
+      }
     }
     return expired
   }

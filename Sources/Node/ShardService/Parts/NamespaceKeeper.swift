@@ -44,6 +44,11 @@ struct NamespaceKeeper: Sendable {
     return held.takeDue(at: .max).map(\.requester)
   }
 
+  /// A script or a long turn has held up all writes for this time, until now.
+  mutating func writesWaited(for duration: UInt64, now: UInt64) {
+    leases.renewalsWaited(for: duration, now: now)
+  }
+
   mutating func review(_ machine: ShardGroupMachine, now: UInt64) {
     let namespaces: [Namespace] = machine.namespaces.compactMap(machine.namespace)
     leases.note(namespaces, now: now)
@@ -127,10 +132,9 @@ struct NamespaceKeeper: Sendable {
 
   // What the leader proposes by itself.
 
-  /// - Parameter mayTrim: whether entries that only remove history are welcome.
-  mutating func proposals(mayTrim: Bool, now: UInt64) -> [NamespaceRequest] {
+  mutating func proposals(now: UInt64) -> [NamespaceRequest] {
     var operations: [NamespaceName: [NamespaceOperation]] = [:]
-    for name in untrimmed.sorted() where mayTrim { operations[name] = [] }
+    for name in untrimmed.sorted() { operations[name] = [] }
     for (name, expiry) in leases.takeExpired(now: now, max: NamespaceRequest.operationsMax) {
       operations[name, default: []].append(expiry)
     }
