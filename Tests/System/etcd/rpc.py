@@ -44,11 +44,6 @@ class Client(Gateway):
       lambda data: json_format.MessageToDict(
         response.FromString(data), preserving_proto_field_name=True))
 
-  def stream(self, path, bodies):
-    """Any call, as one with a stream in each direction."""
-    return self.channel.stream_stream(*self.method(path))(
-      iter(bodies), metadata=self.metadata, timeout=None if path == "watch" else PATIENCE)
-
   def post(self, path, body):
     try:
       return self.channel.unary_unary(*self.method(path))(
@@ -65,7 +60,8 @@ class WatchStream(Watch):
     self.requests = queue.Queue()
     for request in requests:
       self.requests.put(request)
-    self.responses = client.stream("watch", iter(self.requests.get, None))
+    self.responses = client.channel.stream_stream(*client.method("watch"))(
+      iter(self.requests.get, None), metadata=client.metadata)
     self.created = self.next()
 
   def next(self):
