@@ -18,7 +18,7 @@ x-variables: &variables # Options of shardkv-server and shardkv-cli.
   SHARDKV_REQUIRE_LOGIN: "true"
 
 x-node: &node
-  image: shardkv:0.3
+  image: shardkv:0.4
   restart: unless-stopped
   secrets: [{ source: password, mode: 0444 }]
   cap_drop: [ALL]

@@ -44,7 +44,7 @@ spec:
                   matchLabels: { app: shardkv, group: g1 }
       containers:
         - name: node
-          image: shardkv:0.3
+          image: shardkv:0.4
           args:
             - run
             - --create

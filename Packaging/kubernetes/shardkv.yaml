@@ -84,7 +84,7 @@ spec:
                   matchLabels: { app: shardkv, group: c }
       containers:
         - name: node
-          image: shardkv:0.3
+          image: shardkv:0.4
           args:
             - run
             - --create

@@ -15,7 +15,7 @@ spec:
     seccompProfile: { type: RuntimeDefault }
   containers:
     - name: client
-      image: shardkv:0.3
+      image: shardkv:0.4
       command: [shardkv-cli, watch, --interval=60, status]
       envFrom:
         - configMapRef: { name: shardkv }

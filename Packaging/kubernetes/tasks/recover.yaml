@@ -16,7 +16,7 @@ spec:
     seccompProfile: { type: RuntimeDefault }
   containers:
     - name: recover
-      image: shardkv:0.3
+      image: shardkv:0.4
       args: [recover, --data=/data/node, --yes]
       envFrom:
         - configMapRef: { name: shardkv }

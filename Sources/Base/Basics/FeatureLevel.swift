@@ -19,8 +19,9 @@ package struct FeatureLevel: RawRepresentable, Hashable, Comparable, Sendable,
   package static let four = FeatureLevel(rawValue: 4)
   package static let five = FeatureLevel(rawValue: 5)
   package static let six = FeatureLevel(rawValue: 6)
+  package static let seven = FeatureLevel(rawValue: 7)
   /// The highest level that this program supports.
-  package static let newest = six
+  package static let newest = seven
 
   package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 

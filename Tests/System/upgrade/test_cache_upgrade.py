@@ -7,11 +7,11 @@ import pytest
 import redis
 
 from processes import PATIENCE, Command, wait_for
-from released import unpack, versions
+from released import in_turn, level, unpack, versions
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", versions("level5.py"))
+@pytest.mark.parametrize("release", versions("level5.py", in_turn))
 def test_a_cache_is_upgraded(release, folder, start_store):
   """Caches exist from feature level 5 on."""
   old_programs = unpack(release / "programs.tar.xz", folder / "released")
@@ -37,7 +37,8 @@ def test_a_cache_is_upgraded(release, folder, start_store):
   follower = redis.Redis(*store.redis_address("g1n1"))
   wait_for(lambda: follower.info()["maxmemory_policy"] == "allkeys-lfu", PATIENCE, "no policy")
   use_each_leader()
-  released.expect(0, "allkeys-lru", "eviction")
+  # A program that does not know a policy is told the most similar one.
+  released.expect(0, "allkeys-lru" if level(release) < 6 else "allkeys-lfu", "eviction")
   released.expect(0, "", "status")
   released.expect(0, "", "put", "key", "value")
   assert "rebuil" not in store.logs()

@@ -46,6 +46,16 @@ def test_an_upgrade_is_rolled_back_repeated_and_confirmed(start_store, old_progr
   assert "rebuil" not in store.logs()
 
 
+def run_checks(release, store, salt):
+  """The release's own programs look for all that it has stored."""
+  # With -P, Python does not take the types.py beside them for its own.
+  python, port = Command(sys.executable, "-P"), store.redis_address("g1n1")[1]
+  python.expect(0, "", release / "check.py", port, salt)
+  for name, mode in (("types.py", "check"), ("level5.py", "check"), ("level6.py", "restored")):
+    if (release / name).exists():
+      python.expect(0, "", release / name, mode, port, salt)
+
+
 @pytest.mark.needs(LUA)
 @pytest.mark.parametrize("release", versions("programs.tar.xz"))
 @pytest.mark.xdist_group("released-ports")
@@ -56,19 +66,17 @@ def test_a_released_folder_opens_whole(release, folder, ports):
   salt = re.search(r'"key":"([a-z]+):plain:0"', store.find().patient("export"))[1]
   for number in range(0, 400, 8):
     assert store.patient("get", f"{salt}:plain:{number}") == f"{salt}-{number}"
-  # With -P, Python does not take the types.py beside them for its own.
-  python, port = Command(sys.executable, "-P"), store.redis_address("g1n1")[1]
-  python.expect(0, "", release / "check.py", port, salt)
-  for name in ("types.py", "level5.py"):
-    if (release / name).exists():
-      python.expect(0, "", release / name, "check", port, salt)
+  run_checks(release, store, salt)
 
 
+@pytest.mark.needs(LUA)
 @pytest.mark.parametrize("release", versions("backup.tar.xz"))
 def test_a_released_backup_is_restored(release, start_store):
   unpack(release / "backup.tar.xz", ".")
-  cli = start_store(groups=1).patient
+  store = start_store(groups=1)
+  cli = store.patient
   cli("backup", "verify", "backup")
   cli("restore", "backup", "--progress", ".")
   exported = pathlib.Path("export.jsonl").read_text()
   assert sorted(cli("export").splitlines()) == sorted(exported.splitlines())
+  run_checks(release, store, re.search(r'"key":"([a-z]+):plain:0"', exported)[1])
