@@ -90,10 +90,10 @@ let package = Package(
       program(
         "shardkv-cli",
         [
-          "Access", "Arguments", "Backup", "Basics", "CLinux", "Clerk", "ClusterView", "Cuts",
+          "Access", "Arguments", "Backup", "Basics", "CLinux", "Clerk", "ClusterView",
           "Daemon", "EtcdMessages", "EventLoop", "KVClient", "KeyFiles", "LiveCopy",
           "LoadGenerator", "RDB", "RESP", "RedisCommands", "RedisSource", "ShardKV", "ShardMap",
-          "StoreRequests", "TLS", "Wire",
+          "StoreRequests", "TLS", "Transfers", "Wire",
         ], .none),
       program(
         "shardkv-proxy",
@@ -102,7 +102,7 @@ let package = Package(
           "HTTPProxy", "Links", "MongoProxy", "Proxy", "ProxyAdmin", "ProxyOptions", "RedisProxy",
           "Settings", "TLS",
         ]),
-      program("shardkv-sim", ["Arguments", "Basics", "Simulation"]),
+      program("shardkv-sim", ["Arguments", "Basics", "Simulation", "TransferSimulation"]),
       .plugin(name: "MakeConstants", capability: .buildTool(), path: "Plugins"),
     ],
     // Shared by all other targets.
@@ -144,7 +144,7 @@ let package = Package(
             "RedisCommands",
           ]),
         target("ClusterView", ["Basics", "Clerk", "Raft", "ShardMap", "Wire"], .none),
-        target("Backup", ["Basics", "Checksums", "ShardKV", "ShardMap", "Wire"]),
+        target("Backup", ["Basics", "Checksums", "RedisCommands", "ShardKV", "ShardMap", "Wire"]),
         target(
           "Cuts",
           ["Basics", "Clerk", "RDB", "RESP", "ShardKV", "ShardMap", "StoreRequests", "Wire"]),
@@ -157,6 +157,12 @@ let package = Package(
           [
             "Arguments", "Backup", "Basics", "RDB", "RESP", "RedisCommands", "ShardKV", "ShardMap",
             "StoreRequests", "Wire",
+          ]),
+        target(
+          "Transfers",
+          [
+            "Backup", "Basics", "Clerk", "Cuts", "KeyFiles", "RDB", "RESP", "RedisCommands",
+            "ShardKV", "ShardMap", "StoreRequests", "Wire",
           ]),
         target(
           "StoreRequests",
@@ -327,6 +333,12 @@ let package = Package(
             "RedisPort", "ReplicaRecovery", "Scripts", "Services", "Sessions", "ShardKV",
             "ShardKVServer", "ShardMap", "ShardService", "StoreRequests", "Wire",
           ]),
+        target(
+          "TransferSimulation",
+          [
+            "Backup", "Basics", "Clerk", "EtcdMessages", "KeyFiles", "RDB", "RESP", "RedisCommands",
+            "ShardKV", "ShardMap", "Simulation", "StoreRequests", "Transfers",
+          ], .none),
         target("LoadGenerator", ["Basics", "Clerk", "KVClient", "ShardMap", "Wire"]),
         target("Fuzzing", ["Arguments", "Basics"]),
         program("resp-fuzz", ["Basics", "Fuzzing", "RESP"]),
@@ -387,7 +399,7 @@ let package = Package(
           "Admin", "Balancing", "Basics", "Metrics", "Proxy", "ProxyAdmin", "Raft", "Reports",
           "Sessions", "ShardMap", "Wire",
         ]),
-      tests("BackupTests", ["Backup", "Basics", "ShardMap"]),
+      tests("BackupTests", ["Backup", "Basics", "ShardKV", "ShardMap"]),
       tests("ShardMapTests", ["ShardMap", "Basics"]),
       tests("SessionsTests", ["Sessions", "Basics"]),
       tests(
@@ -461,7 +473,7 @@ let package = Package(
           "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "Cuts", "KVClient", "KeyFiles",
           "LiveCopy", "LoadGenerator", "RDB", "RESP", "Raft", "RedisCommands", "RedisPort",
           "Sessions",
-          "ShardKV", "ShardMap", "Simulation", "StoreRequests", "Wire", "shardkv-cli",
+          "ShardKV", "ShardMap", "Simulation", "StoreRequests", "Transfers", "Wire", "shardkv-cli",
         ]),
     ],
   ].flatMap { $0 }

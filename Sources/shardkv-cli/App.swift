@@ -6,15 +6,8 @@ import Daemon
 import Glibc
 import KVClient
 import ShardMap
+import Transfers
 import Wire
-
-extension Failure {
-  /// - Parameter reason: the code from a node. If the user may not log in or lacks a right, all
-  ///   commands exit with ``ExitCode/usage``.
-  init(_ code: ExitCode, _ message: String, because reason: Reason.Code?) {
-    self.init(reason?.isDenial == true ? .usage : code, message)
-  }
-}
 
 /// A command with its options.
 struct App {

@@ -4,6 +4,7 @@ import Glibc
 import KVClient
 import KeyFiles
 import RDB
+import Transfers
 
 let formatFlag = Flag(
   "format", value: "jsonl|resp", choices: DumpFormat.allCases.map(\.rawValue),
@@ -42,51 +43,33 @@ extension App {
     // Nobody wants JSON in dump.rdb.
     let name: String =
       try parsed.choice("format", of: exportFormats) ?? (path.hasSuffix(".rdb") ? "rdb" : "jsonl")
-    guard let format = DumpFormat(rawValue: name) else {
-      return try exportRDB(to: path, name == "rdb" ? .redis : .valkey)
+    let format = DumpFormat(rawValue: name)
+    guard format != nil || path != "-" || !Console.isTerminal else {
+      throw Failure(.usage, "an RDB file is not for a terminal: name a FILE, such as dump.rdb")
     }
-    var file: WholeFile?
-    if path != "-" {
-      clients.catchSignals([SIGINT, SIGTERM])
-      file = try WholeFile(path)
-    }
-    var (count, leftOut, librariesLeftOut) = (0, 0, 0)
-    var databases: Set<Int> = []
-    var line = ProgressLine(isWanted: file != nil || !Console.isTerminal)
-    func write(_ bytes: [UInt8]) throws(Failure) {
+    let line = ProgressLine(isWanted: path != "-" || !Console.isTerminal, isReported: format == nil)
+    let host = CommandHost(clients, line)
+    let client = try transferClient(host, patience: format == nil ? patience(seconds: 30) : nil)
+    if path != "-" || format == nil { clients.catchSignals([SIGINT, SIGTERM]) }
+    let file = path == "-" ? nil : try WholeFile(path)
+    var job = ExportJob(client) { bytes throws(Failure) in
       if let file { try file.write(bytes) } else { Console.data(bytes) }
     }
     do {
-      try walk(detail: .lifetimes) { found, share throws(Failure) in
-        let whole = found.filter { !$0.isTooLarge }
-        count += whole.count
-        leftOut += found.count - whole.count
-        if format == .resp { databases.formUnion(whole.map(\.database)) }
-        try write(format.bytes(whole))
-        line.show(clients.now.monotonic) {
-          "\(grouped(count)) keys, \(fixed(share * 100, 0)) % of the shards"
-        }
-        if clients.takeSignals().isEmpty { return true }
-        throw Failure(.interrupted, "interrupted")
-      }
-      let libraries = try libraries()
-      if let bytes = format.bytes(libraries: libraries) {
-        try write(bytes)
-      } else {
-        librariesLeftOut = libraries.count
-      }
+      defer { host.clear() }
+      if let format { try job.run(format) } else { try job.run(name == "rdb" ? .redis : .valkey) }
       try file?.finish()
     } catch {
-      line.clear()
       file?.discard()
       let rest =
         file == nil
-        ? "\(counted(count)) written before that." : "\(path) was not written: run 'export' again."
+        ? "The output is incomplete: \(counted(job.keys)) written before that."
+        : "\(path) was not written: run 'export' again."
       throw Failure(error.code, "\(error.message)\n\(rest)")
     }
-    line.clear()
-    if file != nil { Console.message("\(counted(count)) exported to \(path)") }
-    if let last = databases.max(), last > 0 {
+    if file != nil { Console.message("\(counted(job.keys)) exported to \(path)") }
+    let (leftOut, librariesLeftOut) = job.leftOut
+    if case let last = job.lastDatabase, last > 0 {
       Console.message(
         "The commands select databases up to \(last). A server without them, such as a Redis "
           + "Cluster, would put their keys into database 0.")
@@ -108,9 +91,6 @@ extension App {
     return try parsed.choice("format", of: names).flatMap { DumpFormat(rawValue: $0) }
   }
 }
-
-/// `1 key`, `1,234 keys`
-func counted(_ keys: Int) -> String { keys == 1 ? "1 key" : "\(grouped(keys)) keys" }
 
 /// Creates a file under a temporary name and renames it when it is complete. Only its owner can
 /// read it. Pipes and devices are written directly.

@@ -3,6 +3,7 @@ import Clerk
 import ClusterView
 import KVClient
 import ShardMap
+import Transfers
 
 extension App {
   /// How long to wait for the controllers before asking other nodes, in nanoseconds.

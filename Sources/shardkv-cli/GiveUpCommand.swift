@@ -136,11 +136,11 @@ extension App {
     var lines = ["Nobody can reach \(silent)."]
     if !data.lost.isEmpty {
       lines.append(
-        "Lost for good: the data of \(Self.shards(data.lost)), which will start empty.")
+        "Lost for good: the data of \(named(shards: data.lost)), which will start empty.")
     }
     if !data.kept.isEmpty {
       lines.append(
-        "\(Self.shards(data.kept)) had not moved completely, and will continue with the data that "
+        "\(named(shards: data.kept)) had not moved completely, and will continue with the data that "
           + "the previous group has kept.")
     }
     return lines + [
@@ -163,7 +163,7 @@ extension App {
       guard clients.pause(milliseconds: 100, before: deadline) else {
         throw Failure(
           .unavailable,
-          "the data is given up, but \(Self.shards(waiting)) cannot be used yet: 'shardkv-cli "
+          "the data is given up, but \(named(shards: waiting)) cannot be used yet: 'shardkv-cli "
             + "status' shows what is missing")
       }
     }

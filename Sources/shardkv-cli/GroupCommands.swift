@@ -1,6 +1,7 @@
 import Basics
 import Clerk
 import ShardMap
+import Transfers
 import Wire
 
 /// The replicas of one group: `group members`, `add`, `remove`, `replace` and `transfer`.

@@ -4,9 +4,8 @@ import Clerk
 import Glibc
 import KVClient
 import KeyFiles
-import RDB
 import ShardMap
-import StoreRequests
+import Transfers
 
 let importCommand = Command(
   "import", operands: "[FILE|URL]", count: 0...1,
@@ -46,26 +45,25 @@ extension App {
     }
     let format = try dumpFormat()
     let source = try ImportSource(parsed.operands.first ?? "-")
-    let configuration = try configurationWithGroups()
+    let host = CommandHost(clients, ProgressLine(isWanted: !source.isTerminal))
+    let client = try transferClient(host)
     if source.isTerminal { Console.message("Type lines, then press Ctrl-D.") }
     clients.catchSignals([SIGINT, SIGTERM])
     var run = ImportRun(
-      source: source, parser: ImportParser(format: format, now: 0),
-      queue: ImportQueue(configuration.layout), clients: clients,
-      clockLead: clockLead(configuration), timeout: timeout)
-    var line = ProgressLine(isWanted: !source.isTerminal)
+      client, source: source, parser: ImportParser(format: format, now: 0),
+      clockLead: clockLead(client.configuration))
     let start = clients.now.monotonic
     do {
-      try run.run { run, now in line.show(now) { run.progress(since: start) } }
+      defer { host.clear() }
+      try run.run()
     } catch {
-      line.clear()
       throw Failure(
         error.code,
         "\(error.message)\nStored so far: \(counted(run.queue.doneCount)). Fix the problem, then "
           + "import the file again: that does no harm to keys that are already stored.")
     }
-    line.clear()
-    let areLoaded = load(libraries: run.parser.libraries, configuration)
+    let areLoaded = try client.load(
+      run.parser.libraries.map { .loadLibrary($0, isReplacing: true) })
     let code = try report(run, start)
     return code == .done && !areLoaded ? .no : code
   }
@@ -108,7 +106,7 @@ extension App {
           + "Import the file again to store the rest.")
       return .interrupted
     }
-    let nanoseconds = run.clients.now.monotonic - start
+    let nanoseconds = clients.now.monotonic - start
     let rest = expired > 0 ? "; \(grouped(expired)) expired and skipped" : ""
     Console.message(
       "\(counted(count)) imported in \(lasting(milliseconds: nanoseconds / 1_000_000))\(rest)")
@@ -125,130 +123,8 @@ extension App {
   }
 }
 
-/// Reads a file and stores its keys in all shards at the same time.
-struct ImportRun {
-  var source: ImportSource
-  var parser: ImportParser
-  var queue: ImportQueue
-  let clients: Clients
-  /// The difference between the clock for expiry times and this machine's, in milliseconds.
-  private let clockLead: Int64
-  let timeout: UInt64
-  /// The first mistake in the file. The rest was not read.
-  private(set) var mistake: ImportError?
-  private(set) var isInterrupted = false
-  /// The number of the last line or command.
-  private(set) var lastPlace = 0
-  private var isAtBeginning: Bool = true
-  private var flights: [OperationID: Flight] = [:]
-  /// Batches that were answered.
-  private var answers = 0
-
-  /// An open request. A busy cluster may need long for one, so it only fails if `timeout` is over
-  /// and no other batch was stored since then.
-  private struct Flight {
-    var shard: ShardID
-    var since: UInt64
-    /// The number of answers when it was sent.
-    var answers: Int
-  }
-
-  init(
-    source: ImportSource, parser: ImportParser, queue: ImportQueue, clients: Clients,
-    clockLead: Int64, timeout: UInt64
-  ) {
-    self.source = source
-    self.parser = parser
-    self.queue = queue
-    self.clients = clients
-    self.clockLead = clockLead
-    self.timeout = timeout
-  }
-
-  /// Runs until the whole file is stored. After an interruption, everything up to the reported
-  /// position is stored.
-  mutating func run(_ progress: (ImportRun, UInt64) -> Void) throws(Failure) {
-    while true {
-      let wantsMore = !source.isAtEnd && mistake == nil && !isInterrupted
-      let hasRoom = wantsMore && queue.bytes < ImportQueue.bytesMax
-      if hasRoom { try read() }
-      for (shard, request) in queue.takeBatches() { send(request, to: shard) }
-      if !wantsMore, flights.isEmpty { break }
-      // Answers and a slow pipe must not wait for each other.
-      let isWaiting = !hasRoom || source.isStalled
-      let pause = isWaiting ? (hasRoom ? 5 : 100) * nanosecondsPerMillisecond : 0
-      for end in clients.turn(until: clients.now.monotonic + pause) { try finish(end) }
-      if let refusal = queue.refusal {
-        mistake = ImportError(place: "\(parser.unit) \(refusal.place)", reason: refusal.reason)
-      }
-      if !clients.takeSignals().isEmpty {
-        if isInterrupted { throw Failure(.interrupted, "interrupted") }
-        isInterrupted = true
-      }
-      progress(self, clients.now.monotonic)
-    }
-  }
-
-  private mutating func read() throws(Failure) {
-    // Without open requests, it can wait for a slow pipe.
-    guard let bytes = try source.read(patience: flights.isEmpty ? 100 : 0) else { return }
-    defer { isAtBeginning = false }
-    if isAtBeginning, let reason = Self.otherKind(ofFileThatBegins: bytes) {
-      mistake = ImportError(place: "byte 0", reason: reason)
-      return
-    }
-    parser.now = Int64(clamping: clients.now.wall) + clockLead
-    parser.append(bytes, isLast: source.isAtEnd)
-    do throws(ImportError) {
-      while let item = try parser.next() {
-        lastPlace = item.place
-        queue.add(item)
-      }
-    } catch {
-      mistake = error
-    }
-  }
-
-  /// What to do with a file that has neither lines nor commands.
-  private static func otherKind(ofFileThatBegins head: [UInt8]) -> String? {
-    if head.starts(with: [0x1F, 0x8B]) { return "it is compressed: unpack it with gunzip" }
-    return RDBFile.isOne(head) ? "an RDB file cannot be read from a pipe: save it first" : nil
-  }
-
-  private mutating func send(_ request: StoreRequest, to shard: ShardID, since: UInt64? = nil) {
-    let id = clients.submit(.store(request, at: shard), timeout: timeout)
-    flights[id] = Flight(
-      shard: shard, since: since ?? clients.now.monotonic, answers: answers)
-  }
-
-  private mutating func finish(_ end: Clients.Finished) throws(Failure) {
-    guard let flight = flights.removeValue(forKey: end.operation) else { return }
-    let shard = flight.shard
-    let isGoingOn = answers > flight.answers
-    let hasTime = clients.now.monotonic < flight.since + timeout
-    switch try end.outcome.storeResult() {
-    case .success(let result):
-      if !result.replies.isEmpty { answers += 1 }
-      if let rest = queue.take(result, of: shard) { send(rest, to: shard) }
-    case .failure(let error)
-    where [.outcomeUnknown, .unavailable].contains(error.code) && (isGoingOn || hasTime):
-      send(queue.again(shard), to: shard, since: isGoingOn ? nil : flight.since)
-    case .failure(let error):
-      throw Failure(App.failure(error, .no).code, error.message + error.lastAsked)
-    }
-  }
-
-  /// `123,456 keys, 45 % of backup.jsonl, 80,000 keys/s`
-  func progress(since start: UInt64) -> String {
-    let seconds = Double(clients.now.monotonic - start) / 1e9
-    let share = source.share.map { ", \(fixed($0 * 100, 0)) % of \(source.name)" } ?? ""
-    let rate = seconds > 0 ? Int(Double(queue.doneCount) / seconds) : 0
-    return "\(counted(queue.doneCount))\(share), \(grouped(rate)) keys/s"
-  }
-}
-
 /// A file or standard input.
-struct ImportSource {
+struct ImportSource: ImportInput {
   let name: String
   private let descriptor: Int32
   /// `nil`: not a regular file.
@@ -272,8 +148,6 @@ struct ImportSource {
   /// `nil`: not a regular file.
   var share: Double? { size.map { min(1, Double(offset) / Double($0)) } }
 
-  /// Returns the next bytes, or none at the end; `nil`: none arrived within `patience`
-  /// milliseconds.
   mutating func read(patience: Int32) throws(Failure) -> [UInt8]? {
     var ready = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
     isStalled = poll(&ready, 1, patience) < 1

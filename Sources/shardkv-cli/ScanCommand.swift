@@ -1,6 +1,7 @@
 import KeyFiles
 import Arguments
 import Basics
+import Transfers
 
 /// Commands for all keys.
 let bulkCommands = [
@@ -28,7 +29,11 @@ extension App {
     let isWithValues = !parsed.isOn("keys-only")
     var left = limit ?? .max
     if left == 0 { return .done }
-    try walk(prefix: prefix, detail: isWithValues ? .values : .keys) { found, _ in
+    let client = try transferClient(CommandHost(clients))
+    var walk = ClusterWalk(
+      shardCount: client.configuration.layout.shardCount, prefix: prefix,
+      detail: isWithValues ? .values : .keys)
+    try walk.run(client) { found, _ in
       var text = ""
       for entry in found.prefix(left) {
         text += isJSON ? entry.document.text : Self.line(entry)

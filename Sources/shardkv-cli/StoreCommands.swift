@@ -5,32 +5,7 @@ import RedisCommands
 import ShardKV
 import ShardMap
 import StoreRequests
-
-extension ClerkOperation {
-  /// A request to the owner of a shard.
-  static func store(_ request: StoreRequest, at shard: ShardID) -> ClerkOperation {
-    .redis(shard, work: request.encoded(), isWrite: request.isWrite)
-  }
-
-  static func keyspace(_ topic: KeyspaceQuestion.Topic, of shard: ShardID) -> ClerkOperation {
-    let shards = shard.index..<shard.index + 1
-    return .store(.keyspace(KeyspaceQuestion(topic: topic, shards: shards)), at: shard)
-  }
-}
-
-extension ClerkOutcome {
-  /// The result of a ``StoreRequest``, or the error. Throws if the reply belongs to another
-  /// request.
-  func storeResult() throws(Failure) -> Result<StoreResult, ClerkError> {
-    switch self {
-    case .failed(let error): return .failure(error)
-    case .reply(.redis(let bytes)):
-      if let result = try? StoreResult(encoded: bytes) { return .success(result) }
-    case .reply: break
-    }
-    throw Failure(.internalError, "unexpected answer of the store: \(self)")
-  }
-}
+import Transfers
 
 extension App {
   /// Executes commands on a key together and at most once.

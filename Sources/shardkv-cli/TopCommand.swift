@@ -4,6 +4,7 @@ import Clerk
 import ClusterView
 import ShardMap
 import StoreRequests
+import Transfers
 
 extension App {
   func top() throws -> ExitCode {

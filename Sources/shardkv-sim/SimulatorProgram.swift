@@ -17,7 +17,8 @@ enum SimulatorProgram {
   private static let focusFlag = Flag(
     "focus", value: "WHAT",
     help: "Use with every seed what only some use: parts (of long commands), transactions, "
-      + "stored-log, memory, fields or namespaces (default: what the planted bug needs)")
+      + "stored-log, memory, fields or namespaces; or run backups and restores instead: transfers "
+      + "(default: what the planted bug needs)")
 
   static let table = CommandLineTable(
     program: "shardkv-sim",
@@ -124,12 +125,11 @@ enum SimulatorProgram {
     guard let seed = UInt64(command.operands[0]) else {
       throw UsageError("'\(command.operands[0])' is not a seed; expected a whole number")
     }
-    let options = SwarmOptions(
+    let result = Worker.simulate(
       seed: seed, seconds: try command.integer("seconds", in: 8...100_000) ?? 60,
-      bugs: try bug(command)?.bug ?? [], focus: try focus(command))
-    LineOutput.write("seed \(seed): \(options)")
-    let run = SwarmRun(options, tracer: command.isOn("trace") ? { LineOutput.write($0) } : nil)
-    let result = run.run()
+      bugs: try bug(command)?.bug ?? [], focus: try focus(command),
+      tracer: command.isOn("trace") ? { LineOutput.write($0) } : nil,
+      describe: { LineOutput.write("seed \(seed): \($0)") })
     LineOutput.write("totals: \(result.totals)")
     LineOutput.write("seed \(seed): \(result.failure?.description ?? "fine")")
     LineOutput.write("seed \(seed): trace \(hexadecimal(result.traceHash))")

@@ -1,6 +1,7 @@
 import Basics
 import Glibc
 import Simulation
+import TransferSimulation
 
 /// The side of a worker process: runs one seed and reports on stdout, so that a trap or an endless
 /// loop is the failure of that seed alone.
@@ -38,15 +39,26 @@ enum Worker {
     }
   }
 
+  /// Runs one seed in this process.
+  /// - Parameter describe: gets the options that the seed has chosen.
+  static func simulate(
+    seed: UInt64, seconds: Int, bugs: PlantedBugs, focus: SwarmOptions.Focus?,
+    tracer: ((String) -> Void)? = nil, describe: (SwarmOptions) -> Void = { _ in }
+  ) -> SwarmResult {
+    if focus == .transfers { return TransferRun(seed: seed, bugs: bugs, tracer: tracer).run() }
+    let options = SwarmOptions(seed: seed, seconds: seconds, bugs: bugs, focus: focus)
+    describe(options)
+    return SwarmRun(options, tracer: tracer).run()
+  }
+
   /// `arguments`: seed, virtual seconds, planted bugs, focus.
   static func run(_ arguments: [String]) -> Int32 {
     guard arguments.count == 4, let seed = UInt64(arguments[0]), let seconds = Int(arguments[1]),
       let bugs = UInt128(arguments[2])
     else { return SimulatorProgram.ExitCode.usage }
-    let options = SwarmOptions(
+    let result = simulate(
       seed: seed, seconds: seconds, bugs: PlantedBugs(rawValue: bugs),
       focus: SwarmOptions.Focus(rawValue: arguments[3]))
-    let result = SwarmRun(options).run()
     let report = Report(
       code: SimulatorProgram.code(of: result.failure),
       hash: SimulatorProgram.hexadecimal(result.traceHash), values: result.totals.values,

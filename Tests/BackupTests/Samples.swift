@@ -16,7 +16,9 @@ struct StoredFiles: BackupFiles {
 /// Makes backups of one shard as a client does.
 enum Samples {
   static let layout = {
-    guard let layout = ShardLayout(mapping: .slots, shardCount: 2) else { fatalError("no layout") }
+    guard let layout = ShardLayout(mapping: .firstByte, shardCount: 2) else {
+      fatalError("no layout")
+    }
     return layout
   }()
 

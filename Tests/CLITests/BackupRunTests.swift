@@ -8,6 +8,7 @@ import ShardMap
 import Simulation
 import Testing
 
+@testable import Transfers
 @testable import shardkv_cli
 
 /// Backups of a simulated cluster while clients move money between keys of one shard, shards move

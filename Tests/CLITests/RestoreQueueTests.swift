@@ -6,6 +6,7 @@ import ShardKV
 import ShardMap
 import Testing
 
+@testable import Transfers
 @testable import shardkv_cli
 
 /// How keys of a backup become entries, and how an interrupted restore goes on.
@@ -66,7 +67,7 @@ struct RestoreQueueTests {
       if number < 40, number % 7 > 0 { queue.done(entry, RestoreCounts(stored: 1, expired: 0)) }
     }
     let states = try #require(
-      RestoreProgress.decode(RestoreProgress.encode(first.states), shardCount: 8))
+      ProgressFormat.decode(ProgressFormat.encode(first.states), shardCount: 8))
     #expect(states == first.states)
     var second = try queue(states)
     fill(&second)
@@ -111,16 +112,16 @@ struct RestoreQueueTests {
   }
 
   @Test func damagedProgressIsNoneAndNeverTraps() {
-    let bytes = RestoreProgress.encode(Self.states)
-    #expect(RestoreProgress.decode(bytes, shardCount: 8) == Self.states)
-    #expect(RestoreProgress.decode(bytes, shardCount: 7) == nil)
+    let bytes = ProgressFormat.encode(Self.states)
+    #expect(ProgressFormat.decode(bytes, shardCount: 8) == Self.states)
+    #expect(ProgressFormat.decode(bytes, shardCount: 7) == nil)
     for length in bytes.indices {
-      #expect(RestoreProgress.decode(Array(bytes[..<length]), shardCount: 8) == nil)
+      #expect(ProgressFormat.decode(Array(bytes[..<length]), shardCount: 8) == nil)
     }
     for bit in 0..<bytes.count * 8 {
       var damaged = bytes
       damaged[bit / 8] ^= 1 << UInt8(bit % 8)
-      #expect(RestoreProgress.decode(damaged, shardCount: 8) == nil)
+      #expect(ProgressFormat.decode(damaged, shardCount: 8) == nil)
     }
   }
 
@@ -135,7 +136,8 @@ struct RestoreQueueTests {
     // Clients removed 20, or some more entries were stored.
     #expect(state.isThere(ticket(changes: 170, keys: 40), isReplacing: false))
     #expect(state.isThere(ticket(changes: 170, keys: 80), isReplacing: false))
-    #expect(state.isThere(ticket(changes: 150, keys: 10), isReplacing: true))
+    #expect(state.isThere(ticket(changes: 150, keys: 50), isReplacing: true))
+    #expect(!state.isThere(ticket(changes: 150, keys: 10), isReplacing: true), "FLUSHALL")
     #expect(!state.isThere(ticket(changes: 150, keys: 0), isReplacing: false), "FLUSHALL")
     #expect(!state.isThere(ticket(changes: 0, keys: 0), isReplacing: false), "another cluster")
   }

@@ -8,6 +8,7 @@ import Simulation
 import StoreRequests
 import Testing
 
+@testable import Transfers
 @testable import shardkv_cli
 
 /// A backup is restored into a simulated cluster while shards move, replicas crash, and whoever

@@ -5,6 +5,7 @@ import ShardMap
 import StoreRequests
 import Testing
 
+@testable import Transfers
 @testable import shardkv_cli
 
 struct WalkTests {

@@ -63,18 +63,38 @@ struct HeldShardTests {
     let state = try #require(machine.hold(machine.layout.shard(of: Self.keys[0])))
     var counts: Set<Int> = []
     for size in stride(from: 1_000, to: 200_000, by: 7_000) {
-      var (held, question) = (HeldShards(pieceBytesMax: size), BackupQuestion(ticket: 7))
+      var (held, question) = (HeldShards(pieceBytesMax: size, bugs: []), BackupQuestion(ticket: 7))
       var answer: BackupAnswer? = held.begin(
-        question, state, machine.group, machine.identity, index: LogIndex(1), now: 0)
+        question, of: ShardID(3), state, machine.group, machine.identity, index: LogIndex(1), now: 0
+      )
       var keys: Set<[UInt8]> = []
       while case .piece(let piece)? = answer {
         keys.formUnion(try Self.records(piece).map(\.key))
         question.after = piece.next
-        answer = piece.next == nil ? nil : held.answer(question, now: 0)
+        answer = piece.next == nil ? nil : held.answer(question, of: ShardID(3), now: 0)
       }
       counts.insert(keys.count { $0.starts(with: "{a}".utf8) })
     }
     #expect(counts == [5])
+  }
+
+  /// As version 0.3.0 of the command line sends them when it starts again.
+  @Test func repeatedTicketsDoNotMixShardsOrCuts() throws {
+    var leader = try UpgradedLeader.make()
+    _ = try leader.ask("MSET {a}1 one {a}2 two", leader.seat.table.redis(1))
+    let machine = leader.seat.table.service.machine
+    let state = try #require(machine.hold(ShardID(3)))
+    var held = HeldShards(pieceBytesMax: 1, bugs: [])
+    let question = BackupQuestion(ticket: 7, cut: 1)
+    _ = held.begin(
+      question, of: ShardID(3), state, machine.group, machine.identity, index: LogIndex(1), now: 0)
+    let answers = [
+      held.answer(question, of: ShardID(3), now: 0), held.answer(question, of: ShardID(2), now: 0),
+      held.answer(BackupQuestion(ticket: 7, cut: 2), of: ShardID(3), now: 0),
+    ]
+    #expect(answers.map { $0 != nil } == [true, false, false])
+    held.release(cut: 1)
+    #expect(held.deadline == .max)
   }
 
   /// A follower with two long values, and the first piece that it gave of them.

@@ -16,6 +16,10 @@ extension FeatureLevel {
   /// The keys of restored backups in the log.
   package static let restores = three
 
+  /// Shards count the keys of each restore, and show a collection only when all of it is there.
+  package static let trackedRestores = seven
+  package var tracksRestores: Bool { self >= .trackedRestores }
+
   /// A note in the membership that the group continued from copies of its folders.
   package static let resumedGroups = three
   package var marksResumedGroups: Bool { self >= .resumedGroups }

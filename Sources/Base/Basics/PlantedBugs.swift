@@ -232,6 +232,17 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
   /// The bugs that need clients of a namespace.
   package static var inNamespaces: Self { Self(rawValue: 0b1_1111_1111 << 109) }
 
+  /// A backup that starts again repeats its tickets, and nodes tell shards apart only by those.
+  package static var backupTicketsRepeat: Self { Self(rawValue: 1 << 124) }
+  /// A piece that has only the end of a large collection ends the backup of its shard.
+  package static var backupEndsAtCollection: Self { Self(rawValue: 1 << 125) }
+  /// A restore believes that the shards still have what it has stored.
+  package static var restoreUnaudited: Self { Self(rawValue: 1 << 126) }
+  /// The bugs of backups and restores.
+  package static var inTransfers: Self {
+    [.backupTicketsRepeat, .backupEndsAtCollection, .restoreUnaudited]
+  }
+
   /// All planted bugs with their names for `shardkv-sim --bug`.
   package static let named: [(name: String, bug: PlantedBugs)] = [
     ("reply-before-disk", .replyBeforeDisk),
@@ -311,6 +322,9 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
     ("flushes-unlocked", .flushesUnlocked),
     ("cuts-unpaused", .cutsUnpaused),
     ("cuts-without-decisions", .cutsWithoutDecisions),
+    ("backup-tickets-repeat", .backupTicketsRepeat),
+    ("backup-ends-at-collection", .backupEndsAtCollection),
+    ("restore-unaudited", .restoreUnaudited),
     ("reads-replaced-entries", .readsReplacedEntries),
     ("replays-uncommitted", .replaysUncommitted),
     ("stored-memberships-forgotten", .storedMembershipsForgotten),

@@ -94,3 +94,11 @@ package func table(_ header: [String], _ rows: [[String]], right: Set<Int> = [])
 package func padded(_ digits: String, to width: Int) -> String {
   String(repeating: "0", count: max(0, width - digits.count)) + digits
 }
+
+/// `1 key`, `1,234 keys`
+package func counted(_ keys: Int) -> String { keys == 1 ? "1 key" : "\(grouped(keys)) keys" }
+
+/// `shard 3`, `shards 0-31 40`
+package func named(shards numbers: [Int]) -> String {
+  "\(numbers.count == 1 ? "shard" : "shards") \(ranges(numbers))"
+}

@@ -257,7 +257,7 @@ extension RedisPort {
       // FUNCTION LOAD would fail at a group that is asked again for its later shards.
       sweep.answered.insert(configuration.owner(of: ShardID(asked.shards.lowerBound)))
     case .commands, .multiExec, .nativeTransaction, .versions, .values, .ok, .elsewhere,
-      .backup, .restore, .longAnswer, .prepared, .outcome, .observed, .changes, .census:
+      .backup, .unchanged, .restore, .longAnswer, .prepared, .outcome, .observed, .changes, .census:
       break
     }
     // This replica may not have applied it yet.

@@ -223,7 +223,9 @@ extension [CommandOutcome] {
 extension KeyspaceQuestion.Topic {
   fileprivate var readsKeys: Bool {
     switch self {
-    case .count, .matching, .scan, .scanFrom, .anyKey, .database, .restoreTicket: true
+    case .count, .matching, .scan, .scanFrom, .anyKey, .database, .restoreTicket, .restoreAudit,
+      .unchanged:
+      true
     case .flush, .flushEverywhere, .raiseRevisions, .scripts, .notify, .supply, .census,
       .suspendExpiry:
       false

@@ -9,13 +9,13 @@ import Wire
 extension ShardGroupService {
   /// The answer if the shard is held already; `nil`: its present state is wanted.
   mutating func continueBackup(_ question: BackupQuestion, of shard: ShardID) -> Reply.Body? {
-    if let answer = backups.answer(question, now: now.monotonic) {
+    if let answer = backups.answer(question, of: shard, now: now.monotonic) {
       return reply(answer, to: question, of: shard)
     }
     guard let cut = question.cut else { return nil }
     let answer = cuts.shard(shard, of: cut).map {
       backups.begin(
-        question, $0.state, identity.group, identity.groupIdentity, index: $0.index,
+        question, of: shard, $0.state, identity.group, identity.groupIdentity, index: $0.index,
         now: now.monotonic)
     }
     return reply(answer ?? .lost, to: question, of: shard)
@@ -28,8 +28,8 @@ extension ShardGroupService {
   ) -> Reply.Body {
     guard let state = machine.hold(shard) else { return machine.refusal(of: shard) }
     let answer = backups.begin(
-      question, state, identity.group, identity.groupIdentity, index: applied, isOlder: isOlder,
-      now: now.monotonic)
+      question, of: shard, state, identity.group, identity.groupIdentity, index: applied,
+      isOlder: isOlder, now: now.monotonic)
     return reply(answer, to: question, of: shard)
   }
 
@@ -74,6 +74,7 @@ extension ShardGroupService {
     case .release:
       leadership?.pause.end(ticket, now: time)
       cuts.release(ticket)
+      backups.release(cut: ticket)
       return .done
     }
   }

@@ -41,6 +41,12 @@ extension ShardGroupService {
     }
     guard let traffic = leadership?.traffic else { return }
     if machine.suspendsExpiry { status.notices.append(.liveCopy) }
+    if let name = machine.namespaces.first(where: { machine.namespace($0)?.isUnfinished == true }) {
+      let text =
+        "The namespace \(name) is not served, because its restore is unfinished. If 'shardkv-cli "
+        + "restore' has stopped, run it again."
+      status.notices.append(NodeStatus.Notice("restore", text))
+    }
     if let text = transactions.notice(LockReport(machine, now: now)) {
       status.notices.append(NodeStatus.Notice("locks", text))
     }

@@ -104,7 +104,7 @@ package struct ShardGroupService: NodeService {
       requestsMax: settings.requestsMax, optimisticReadsMax: settings.optimisticReadsMax,
       bugs: settings.bugs)
     migration = Migration(identity, Migration.Settings(settings))
-    backups = HeldShards(pieceBytesMax: settings.backupPieceBytes)
+    backups = HeldShards(pieceBytesMax: settings.backupPieceBytes, bugs: settings.bugs)
   }
 
   var isLeading: Bool { if case .some = leadership { true } else { false } }

@@ -29,6 +29,8 @@ struct Keyspace: Sendable {
   var changes: UInt64 = 0
   /// The earliest deadline; `UInt64.max`: there is none.
   private(set) var firstDeadline = UInt64.max
+  /// The earliest ``RestoreRecord/deadline``; `UInt64.max`: there is none. Derived from `runs`.
+  var firstRestoreDeadline = UInt64.max
   /// The feature level that a program needs to read the keys.
   private(set) var level = FeatureLevel.zero
   /// The highest revision that a key had when this process removed it. Not part of the state.
@@ -60,7 +62,7 @@ struct Keyspace: Sendable {
   private static let entryBytes = 64
 
   /// When ``removeExpired(now:max:except:)`` has something to do; `UInt64.max`: it has nothing.
-  var firstDuty: UInt64 { hasWaste ? 0 : firstExpiry }
+  var firstDuty: UInt64 { hasWaste ? 0 : min(firstExpiry, firstRestoreDeadline) }
 
   /// When the next key or field expires; `UInt64.max`: none does.
   var firstExpiry: UInt64 { isExpirySuspended ? .max : min(firstDeadline, fields.first) }
@@ -168,17 +170,23 @@ struct Keyspace: Sendable {
     case expired
   }
 
+  /// Why a key of a backup is skipped; `nil`: it can be stored.
+  func obstacle(
+    toRestoring key: UnsafeRawBufferPointer, deadline: UInt64, replacing last: UInt64, now: UInt64
+  ) -> Restored? {
+    if deadline != 0, deadline < now { return .expired }
+    return read(key, now: now) { $0.marks.modified > last } == true ? .kept : nil
+  }
+
   /// Sets a key with the version, kind and deadline from a backup; deadline 0: none.
   /// - Parameter last: the newest change of an existing key that may be overwritten.
   mutating func restore(
     _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, version: UInt64,
     deadline: UInt64, kind: ValueKind = .string, replacing last: UInt64, now: UInt64
   ) -> Restored {
-    if deadline != 0, deadline < now { return .expired }
-    let isKept = map.withElement(of: key) { element in
-      element.marks.isAlive(at: now) && element.marks.modified > last
+    if let obstacle = obstacle(toRestoring: key, deadline: deadline, replacing: last, now: now) {
+      return obstacle
     }
-    if isKept == true { return .kept }
     discardRuns(of: key)
     changes += 1
     if kind == .stream {
@@ -200,6 +208,7 @@ struct Keyspace: Sendable {
   mutating func removeExpired(
     now: UInt64, max: Int, except isKept: ([UInt8]) -> Bool = { _ in false }
   ) -> [[UInt8]] {
+    if firstRestoreDeadline < now { expireRestores(now: now) }
     if hasWaste { removeWaste(max: max) }
     guard firstDeadline < now, max > 0, !isExpirySuspended else { return [] }
     var keys: [[UInt8]] = []
@@ -238,7 +247,7 @@ struct Keyspace: Sendable {
       fields = FieldDeadlines()
       runs = RunStore()
       hasWaste = false
-      firstDeadline = .max
+      (firstDeadline, firstRestoreDeadline) = (.max, .max)
       (lending, newestRemoved) = (nil, changes)
     }
     return [map, index, fields.map, runs.map].filter { !$0.isEmpty } + (lending?.maps ?? [])

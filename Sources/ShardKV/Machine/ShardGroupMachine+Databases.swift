@@ -80,7 +80,8 @@ extension ShardGroupMachine {
     var (room, left) = (max, 0)
     for shard in range {
       let count = keyCount(database, shards[shard].keys.map)
-      guard count < shards[shard].keys.map.count else {
+      shards[shard].keys.endRestores { $1.tally.contains(database: database) }
+      guard count < shards[shard].keys.map.count || shards[shard].keys.hasRestores else {
         if count > 0 { discarded += shards[shard].keys.removeKeys() }
         noteDeadline(shard)
         continue

@@ -5,7 +5,10 @@ import RedisCommands
 /// large hash. They have its keys and leases, but no history.
 extension Namespace {
   /// The positions of the rows that a backup has.
-  private var savedRows: Range<Int> { position(of: row(.keys))..<position(of: end(of: .attached)) }
+  var savedRows: Range<Int> { position(of: row(.keys))..<position(of: end(of: .attached)) }
+
+  /// Whether a restore has yet to store some of its rows.
+  package var isUnfinished: Bool { head.missingRows > 0 }
 
   /// The value of its key: a run without elements, the revision, the number of rows to come, and
   /// the time. Rows that a restore has yet to store count too, so the copy is unfinished as well.
@@ -62,8 +65,9 @@ extension Namespace {
   }
 
   /// Adds the next rows of a backup. Does nothing unless the restore has stored `before` rows.
-  mutating func restore(part value: UnsafeRawBufferPointer, before: Int) {
-    guard head.missingRows > 0, head.restoredRows == before else { return }
+  /// - Returns: whether it has added them.
+  mutating func restore(part value: UnsafeRawBufferPointer, before: Int) -> Bool {
+    guard head.missingRows > 0, head.restoredRows == before else { return false }
     let part: Run = Run(Array(value), hasValues: true)
     for element in part.elements {
       guard let table = part.name(element).first.flatMap({ Table(rawValue: $0) }),
@@ -74,5 +78,6 @@ extension Namespace {
     head.restoredRows &+= Int64(part.count)
     head.missingRows = max(0, head.missingRows - Int64(part.count))
     save()
+    return true
   }
 }

@@ -185,7 +185,10 @@ extension Keyspace {
   ) -> Bool {
     var isStored: Bool = false
     change(namespace: name, bugs: bugs) { namespace in
-      if let before { return namespace.restore(part: part, before: before) }
+      if let before {
+        _ = namespace.restore(part: part, before: before)
+        return
+      }
       isStored = isReplacing || namespace.lastChange == 0 || namespace.head.missingRows > 0
       if isStored { namespace.restore(firstPart: part, clock: clock) }
     }
@@ -195,6 +198,7 @@ extension Keyspace {
   /// Removes all keys but not the namespaces, and returns what takes long to free.
   mutating func removeKeys() -> [ByteMap] {
     guard level.allowsNamespaces, !Namespace.names(in: runs).isEmpty else { return removeAll() }
+    endRestores { _, _ in true }
     var kept: RunStore = RunStore()
     swap(&kept, &runs)
     let removed: [ByteMap] = removeAll()

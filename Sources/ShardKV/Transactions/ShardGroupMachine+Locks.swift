@@ -33,7 +33,8 @@ extension ShardGroupMachine {
     case .flush(let range), .flushDatabase(_, let range), .suspendExpiry(let range, _):
       locks.hasLocks(in: range)
     case .swapDatabases: true
-    case .restore(let keys): keys.shard(in: layout).map { locks.hasLocks(in: $0.index) } ?? false
+    case .restore(let keys) where keys.count > 0:
+      keys.shard(in: layout).map { locks.hasLocks(in: $0.index) } ?? false
     default: false
     }
   }

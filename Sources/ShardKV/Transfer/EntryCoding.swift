@@ -52,6 +52,17 @@ extension ByteReader {
     return (key, try blob("value"), marks)
   }
 
+  /// Like ``entry(_:)``, with the positions of the key and the value instead of copies.
+  package mutating func placesOfEntry(_ tag: UInt8) throws(ByteError) -> (
+    key: Range<Int>, marks: EntryMarks?, value: Range<Int>
+  ) {
+    let kind = tag == EntryTag.ofKind ? try valueKind() : .string
+    let key = try place("key")
+    var marks = try marks()
+    marks.kind = kind
+    return (key, marks, try place("value"))
+  }
+
   mutating func valueKind() throws(ByteError) -> ValueKind {
     guard let kind = ValueKind(rawValue: try u8("kind of value")) else {
       throw .newer(field: "kind of value", offset: offset - 1)

@@ -1,11 +1,12 @@
 import Basics
 import EtcdMessages
+import RedisCommands
 import ShardMap
 
 /// The keys of a shard in the state after one entry of the log, even if they change later. Creating
 /// this takes O(1); whatever changes while it exists is in memory twice.
 package struct HeldShard: Sendable {
-  /// Unlike the map of the shard, it has a key for each namespace.
+  /// Unlike the map of the shard, it has a key for each namespace, and none for a live copy.
   private var map: ByteMap
   let runs: RunStore
   /// The change number of the shard.
@@ -21,6 +22,9 @@ package struct HeldShard: Sendable {
     changes = keys.changes
     level = keys.level
     self.clock = clock
+    if map.withElement(of: DatabaseNames.liveCopy, { _ in true }) != nil {
+      _ = map.remove(DatabaseNames.liveCopy)
+    }
     for name in Namespace.names(in: runs) {
       let namespace: Namespace = Namespace(name, in: runs, changes: changes)
       let marks: EntryMarks = EntryMarks(
@@ -28,6 +32,9 @@ package struct HeldShard: Sendable {
       map.put(name.key, namespace.firstPart(at: clock), ByteMap.Update(marks))
     }
   }
+
+  /// The number of keys, including expired ones.
+  var count: Int { map.count }
 
   /// Visits the keys in the order of their bytes until `body` returns `false`; with a `cursor` only
   /// those after it. Expired keys are included.

@@ -38,6 +38,7 @@ extension Keyspace {
 
   private mutating func noteRun(_ changed: ByteMap.Changed, _ key: EntryKey) {
     if key.bytes.first == Namespace.mark { noteNamespace() }
+    if key.bytes.first == RestoreRecord.mark { noteRestores() }
     lending?.note(
       key.bytes, changed.marks.modified, after: changed.oldModified, isRemoval: false,
       isRun: key.isRun)
@@ -51,6 +52,7 @@ extension Keyspace {
         of: key.bytes, number, after: map.remove(key.bytes) ?? EntryMarks(version: 0))
     }
     let old = runs.take(key.bytes)
+    if key.bytes.first == RestoreRecord.mark { noteRestores() }
     lending?.note(key.bytes, number, after: old, isRemoval: true, isRun: true)
   }
 

@@ -6,14 +6,16 @@ import RedisCommands
 /// size depends only on that of single elements.
 package struct RDBPiece {
   package var bytes: [UInt8] { output.bytes }
-  /// The number of keys that begin in it.
-  package private(set) var keys: Int = 0
+  /// The keys that begin in it, and the elements that it has.
+  package private(set) var written = ShardDigest()
   /// The cursor of the next piece; `nil`: this is the last one.
   package private(set) var next: [UInt8]?
 
   private var output: RDBOutput
   private let bytesMax: Int
   private var database: Int?
+  /// The elements of the present collection in this piece.
+  private var elements = 0
   private var isFull: Bool { output.bytes.count >= bytesMax }
 
   /// The most keys that a piece looks at.
@@ -69,12 +71,10 @@ package struct RDBPiece {
   // Each of the following functions returns where the next piece continues; `nil`: all is written.
 
   private mutating func begin(_ element: ByteMap.Element, _ shard: HeldShard) -> Place? {
-    if element.marks.kind == .namespace || element.key.elementsEqual(DatabaseNames.liveCopy) {
-      return nil
-    }
+    if element.marks.kind == .namespace { return nil }
     let (number, name): (Int, [UInt8]) = DatabaseNames.split(Array(element.key))
     if number != database { output.select(number) }
-    (database, keys) = (number, keys + 1)
+    database = number
     let kind: RDBOutput.Kind =
       switch element.marks.kind {
       case .string, .namespace: .string
@@ -87,6 +87,7 @@ package struct RDBPiece {
     let expires: Bool =
       kind == .hash && CollectionValue.firstDeadline(ofHash: element.value) != .max
     output.key(name, deadline: element.marks.deadline, kind, hasFieldDeadlines: expires)
+    written.add(element.key, element.marks, length: kind == .string ? element.value.count : 0)
     guard kind == .string else { return add(element, from: Place(), shard) }
     output.string(element.value)
     return nil
@@ -96,6 +97,8 @@ package struct RDBPiece {
     -> Place?
   {
     let value: CollectionValue = CollectionValue(element.value, element.marks.kind, shard.runs)
+    elements = 0
+    defer { written.add(elements: elements, of: element.key) }
     if value.kind == .stream { return add(stream: value, from: place) }
     let first: UInt64? = value.hasDeadlines ? value.firstDeadline : nil
     if place.item == 0 { output.beginHash(count: value.count, firstDeadline: first) }
@@ -106,7 +109,7 @@ package struct RDBPiece {
       case .sortedSet: output.member(name.dropFirst(Score.byteCount), Score.value(name))
       default: output.string(name)
       }
-      item += 1
+      (item, elements) = (item + 1, elements + 1)
       return !isFull
     }
     return isFull && item < value.count ? Place(item: item) : nil
@@ -142,7 +145,9 @@ package struct RDBPiece {
     if first == 0 { output.length(UInt64((stream.count + size - 1) / size)) }
     for item in stride(from: first, to: stream.count, by: size) {
       if isFull, item > first { return item }
-      output.node(stream.portableEntries(item..<item + size)[...])
+      let entries = stream.portableEntries(item..<item + size)
+      output.node(entries[...])
+      elements += entries.count
     }
     output.endEntries(
       of: RDBStream(stream.stream), count: stream.count,

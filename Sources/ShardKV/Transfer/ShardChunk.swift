@@ -25,11 +25,12 @@ struct ShardChunk {
       state.keys.loseRuns { $0 >= ElementOrder.groups.number }
     }
     var writer = ByteWriter(reserving: min(sizes.max, state.keys.bytes) + 1_024)
-    if !state.keys.level.usesLeveledFormats {
+    let needed = max(state.keys.level, state.keys.hasRestores ? .trackedRestores : .zero)
+    if !needed.usesLeveledFormats {
       writer.u8(version)
     } else {
       writer.u8(leveledVersion)
-      writer.u8(state.keys.level.rawValue)
+      writer.u8(needed.rawValue)
     }
     let versionBytes = writer.count
     writer.shardID(shard)

@@ -1,4 +1,5 @@
 import Basics
+import ShardKV
 import ShardMap
 
 /// A backup with its files.
@@ -60,6 +61,11 @@ package struct BackupChain {
 
   package var newest: BackupManifest { volumes[volumes.count - 1].manifest }
 
+  /// The latest backup that has more than twice the keys of the newest one; `nil`: none has.
+  package var lastBeforeLoss: BackupManifest? {
+    volumes.last { newest.hasLostMostKeys(of: $0.manifest) }?.manifest
+  }
+
   /// The keys of a shard at the time of the newest backup.
   package func entries(of shard: ShardID) -> ShardEntries { ShardEntries(volumes, shard) }
 }
@@ -71,7 +77,7 @@ package struct ShardEntries {
   private var open: (source: Int, key: [UInt8])?
   private let newest: BackupVolume
   private let expected: ShardBackup
-  private var keys = 0
+  private(set) var tally = RecordTally()
   private var bytes = 0
 
   fileprivate init(_ volumes: [BackupVolume], _ shard: ShardID) {
@@ -96,17 +102,32 @@ package struct ShardEntries {
         while try sources[older].peek()?.key == key { sources[older].skip() }
       }
       guard case .entry(let entry)? = try sources[newest].take() else { continue }
-      keys += 1
+      try checkShard(of: key)
+      tally.add(entry)
       bytes += entry.bytes
       if entry.kind != .string { open = (newest, key) }
       return entry
     }
+    let keys = tally.digest.keys
     guard keys == expected.keys, bytes == expected.bytes else {
       throw newest.fault(
         "shard \(expected.shard) has \(keys) keys of \(bytes) bytes, and should have "
           + "\(expected.keys) of \(expected.bytes)")
     }
+    if let difference = expected.digest?.difference(to: tally.digest) {
+      throw newest.fault("shard \(expected.shard) differs from its source: \(difference)")
+    }
     return nil
+  }
+
+  /// Version 0.3.0 can save one shard in the place of another. A digest rules that out.
+  private func checkShard(of key: [UInt8]) throws(BackupFault) {
+    guard expected.digest == nil, case let shard = newest.manifest.layout.shard(of: key),
+      shard != expected.shard
+    else { return }
+    throw newest.fault(
+      "shard \(expected.shard) has the keys of shard \(shard) instead of its own, which can happen "
+        + "when a backup of version 0.3.0 starts again: make a new full backup")
   }
 
   /// More elements of the last key; `nil`: it has no more.
@@ -118,6 +139,7 @@ package struct ShardEntries {
       return nil
     }
     bytes += part.count
+    tally.add(part: part, of: key)
     return part
   }
 

@@ -11,6 +11,7 @@ package struct BackupDifference {
   /// All keys of the shard, whichever backup contains them.
   package private(set) var keys = 0
   package private(set) var bytes = 0
+  package private(set) var tally = RecordTally()
   /// Entries written for this backup.
   package private(set) var entries = 0
   package private(set) var removed = 0
@@ -54,9 +55,10 @@ package struct BackupDifference {
     let before = head?.key == record.key ? head : nil
     if before != nil { head = try old.next() }
     switch record {
-    case .more(_, let part):
+    case .more(let key, let part):
       // The node sends elements only for changed keys.
       bytes += part.count
+      tally.add(part: part, of: key)
       record.write(into: &writer)
     case .entry(let entry): add(entry, isChanged: true, into: &writer)
     case .kept(let key, let modified, let deadline):
@@ -77,6 +79,7 @@ package struct BackupDifference {
 
   private mutating func add(_ entry: BackupEntry, isChanged: Bool, into writer: inout ByteWriter) {
     keys += 1
+    tally.add(entry)
     bytes += entry.bytes
     guard isChanged else { return }
     entries += 1

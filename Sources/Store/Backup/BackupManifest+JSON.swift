@@ -1,5 +1,6 @@
 import Basics
 import Checksums
+import ShardKV
 import ShardMap
 import Wire
 
@@ -128,6 +129,11 @@ extension ShardBackup {
     if level.usesLeveledFormats {
       fields.append(JSON.Field(name: "level", value: .integer(Int(level.rawValue))))
     }
+    if let digest {
+      let sum = padded(String(digest.sum, radix: 16), to: 16)
+      fields.append(JSON.Field(name: "elements", value: .integer(digest.elements)))
+      fields.append(JSON.Field(name: "digest", value: .string(sum)))
+    }
     if isMissing { fields.append(JSON.Field(name: "missing", value: .bool(true))) }
     if isOlder { fields.append(JSON.Field(name: "older", value: .bool(true))) }
     return .object(fields)
@@ -172,6 +178,12 @@ extension ShardBackup {
       guard level <= .newest else {
         throw .badField("level", problem: "is \(level), which needs a newer program")
       }
+    }
+    if object.has("digest") {
+      guard let sum = UInt64(try object.text("digest"), radix: 16) else {
+        throw .badField("digest", problem: "is not hexadecimal")
+      }
+      digest = ShardDigest(keys: keys, elements: Int(try object.counter64("elements")), sum: sum)
     }
     isMissing = object.has("missing") ? try object.flag("missing") : false
     isOlder = object.has("older") ? try object.flag("older") : false

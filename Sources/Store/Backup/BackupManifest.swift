@@ -1,4 +1,5 @@
 import Basics
+import ShardKV
 import ShardMap
 
 /// A file with keys.
@@ -36,6 +37,11 @@ package struct ShardBackup: Hashable, Sendable {
   /// All keys of the shard with their size, including those in earlier backups.
   package var keys = 0
   package var bytes = 0
+  /// What the source has counted; `nil`: the node or the command was older than version 0.4.0.
+  package var digest: ShardDigest?
+  /// See ``RecordTally/unfinishedNamespaces``. Known to the command that makes the backup, and not
+  /// part of the manifest's file.
+  package var unfinishedNamespaces: [[UInt8]] = []
   /// Entries in this backup, including deleted keys.
   package var entries = 0
   package var removed = 0
@@ -107,6 +113,22 @@ package struct BackupManifest: Hashable, Sendable {
   package var absent: [ShardID] {
     shards.filter { $0.isMissing && $0.group == .none }.map(\.shard)
   }
+
+  /// Shards with data that was not compared with its source.
+  package var unchecked: [ShardID] {
+    shards.filter { $0.digest == nil && $0.group != .none }.map(\.shard)
+  }
+
+  /// Whether it claims one moment, but has two states of a group. Version 0.3.0 can write that.
+  package var mixesMoments: Bool {
+    isOfOneMoment
+      && Dictionary(grouping: shards, by: \.group).values.contains { shards in
+        shards.contains { $0.logIndex != shards[0].logIndex }
+      }
+  }
+
+  /// Whether it has fewer than half as many keys as an earlier backup.
+  package func hasLostMostKeys(of earlier: BackupManifest) -> Bool { keys < earlier.keys - keys }
 
   package var keys: Int { shards.reduce(0) { $0 + $1.keys } }
   package var bytes: Int { shards.reduce(0) { $0 + $1.bytes } }

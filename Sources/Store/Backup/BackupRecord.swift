@@ -26,6 +26,10 @@ package struct BackupEntry: Hashable, Sendable {
     self.deadline = deadline
   }
 
+  var marks: EntryMarks {
+    EntryMarks(version: version, modified: modified, deadline: deadline, kind: kind)
+  }
+
   package var bytes: Int { more.reduce(key.count + value.count) { $0 + $1.count } }
 }
 
@@ -75,6 +79,18 @@ package enum BackupRecord: Hashable, Sendable {
     }
   }
 
+  /// Finds the parts of the next record of a full backup. More elements have no marks.
+  static func places(from reader: inout ByteReader) throws(ByteError) -> (
+    key: Range<Int>, marks: EntryMarks?, value: Range<Int>
+  ) {
+    switch try reader.u8("kind of record") {
+    case let tag where tag == EntryTag.string || tag == EntryTag.ofKind:
+      return try reader.placesOfEntry(tag)
+    case Tag.more: return (try reader.place("key"), nil, try reader.place("elements"))
+    default: throw .malformed(field: "kind of record", offset: reader.offset - 1)
+    }
+  }
+
   /// Writes a ``kept(key:modified:deadline:)`` record without copying the key.
   package static func write(
     kept key: UnsafeRawBufferPointer, modified: UInt64, deadline: UInt64,
@@ -96,11 +112,7 @@ package enum BackupRecord: Hashable, Sendable {
   package func write(into writer: inout ByteWriter) {
     switch self {
     case .entry(let entry):
-      writer.entry(
-        entry.key, entry.value,
-        EntryMarks(
-          version: entry.version, modified: entry.modified, deadline: entry.deadline,
-          kind: entry.kind))
+      writer.entry(entry.key, entry.value, entry.marks)
       for part in entry.more { Self.write(more: part, of: entry.key, into: &writer) }
     case .more(let key, let part): Self.write(more: part, of: key, into: &writer)
     case .removed(let key):

@@ -12,6 +12,11 @@ package struct ChainFolders: Hashable, Sendable {
     "incremental-" + padded("\(number)", to: 4)
   }
 
+  /// The reverse of ``name(_:)``; `nil`: this is another name.
+  package static func number(of name: String) -> Int? {
+    Int(name.dropFirst("incremental-".count)).flatMap { $0 > 0 && name == Self.name($0) ? $0 : nil }
+  }
+
   /// - Parameters:
   ///   - names: all entries of the full backup's folder.
   ///   - place: the path of that folder with a slash, for errors; may be empty.
@@ -20,13 +25,7 @@ package struct ChainFolders: Hashable, Sendable {
   package init(
     among names: some Sequence<String>, place: String, hasManifest: (String) -> Bool
   ) throws(BackupFault) {
-    var numbers = Set<Int>()
-    for name in names where name.hasPrefix("incremental-") {
-      guard let number = Int(name.dropFirst("incremental-".count)), number > 0,
-        name == Self.name(number)
-      else { continue }
-      numbers.insert(number)
-    }
+    var numbers = Set(names.compactMap(Self.number))
     var next = Self.name(1)
     while numbers.contains(finished.count + 1), hasManifest(next) {
       finished.append(next)

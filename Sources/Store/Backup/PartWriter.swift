@@ -65,6 +65,19 @@ package struct PartWriter: Sendable {
 
   /// Adds complete records, sorted by key.
   package mutating func add(_ records: [UInt8]) {
+    var (reader, start) = (ByteReader(records), 0)
+    // After a flush, an incremental backup has the removals of all keys at once.
+    while records.count - start > PartFormat.blockBytesMax, case let end = reader.offset,
+      (try? BackupRecord(from: &reader)) != nil
+    {
+      guard reader.offset - start > Self.formerBlockBytesMax else { continue }
+      add(block: Array(records[start..<end]))
+      start = end
+    }
+    add(block: start == 0 ? records : Array(records[start...]))
+  }
+
+  private mutating func add(block records: [UInt8]) {
     guard !records.isEmpty else { return }
     invariant(records.count <= PartFormat.blockBytesMax, "a block of \(records.count) bytes")
     length(records.count)

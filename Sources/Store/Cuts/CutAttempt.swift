@@ -146,16 +146,25 @@ package struct CutAttempt: Sendable {
       guard answer != .noMemory else { throw .noMemory(group) }
       guard answer != .tooMany else { throw .tooMany(group) }
       return answer
-    case .reply(.refused(.invalid(let reason))):
-      throw reason.code == .unreadable || reason.code == nil
-        ? .olderProgram(group) : .refused(reason)
+    case _ where outcome.isUnreadable: throw .olderProgram(group)
+    case .reply(.refused(.invalid(let reason))): throw .refused(reason)
     case .failed(let error) where error.code == .invalid:
-      throw error.reason == .unreadable || error.reason == nil
-        ? .olderProgram(group) : .refused(Reason(error.message, error.reason))
+      throw .refused(Reason(error.message, error.reason))
     case .reply(let body): problem = "group \(group) answers \(body)"
     case .failed(let error): problem = error.message
     }
     let shard = configuration.shards.firstIndex { $0.owner == group } ?? 0
     throw .unavailable(ShardID(shard), problem)
+  }
+}
+
+extension ClerkOutcome {
+  /// Whether the node's program does not know the request. The oldest ones give no code for that.
+  package var isUnreadable: Bool {
+    switch self {
+    case .reply(.refused(.invalid(let reason))): reason.code ?? .unreadable == .unreadable
+    case .failed(let error): error.code == .invalid && error.reason ?? .unreadable == .unreadable
+    case .reply: false
+    }
   }
 }

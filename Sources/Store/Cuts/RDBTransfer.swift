@@ -2,6 +2,7 @@ import Basics
 import Clerk
 import RDB
 import RESP
+import ShardKV
 import ShardMap
 import StoreRequests
 
@@ -39,6 +40,10 @@ package struct RDBTransfer: Sendable {
   package private(set) var notBefore: UInt64 = 0
   /// The number of keys so far.
   package private(set) var keys: Int = 0
+  /// The shards whose nodes are too old to prove them.
+  package private(set) var unchecked: [Int] = []
+  /// What the file has of the present shard.
+  private var written = ShardDigest()
 
   /// - Parameters:
   ///   - hasKeys: `false`: the file has only the functions.
@@ -85,7 +90,7 @@ package struct RDBTransfer: Sendable {
     case .shard(let shard, let ticket, let after):
       guard let cut else { return [] }
       var question: BackupQuestion = BackupQuestion(ticket: ticket, after: after, cut: cut.ticket)
-      question.dialect = dialect
+      (question.dialect, question.wantsProof) = (dialect, unchecked.last != shard.index)
       let piece: ClerkOperation = .redisAt(
         address: cut.holders[shard.index], shard, work: StoreRequest.backup(question).encoded())
       guard now >= keptAt + Self.keepInterval else { return [piece] }
@@ -122,9 +127,14 @@ package struct RDBTransfer: Sendable {
       for code in libraries { output.library(code) }
       (records, output, next) = (output.bytes, RDBOutput(dialect), ShardID(0))
     case .shard(let shard, let ticket, _):
+      if outcomes[0].isUnreadable, unchecked.last != shard.index {
+        unchecked.append(shard.index)
+        return []
+      }
       guard let piece = try piece(of: shard, in: outcomes[0]) else {
         return try retry("the node with shard \(shard) does not send it", now: now)
       }
+      try check(piece, of: shard)
       (records, keys, next) = (piece.records, keys + piece.entries, ShardID(shard.index + 1))
       if let after = piece.next {
         (stage, progressAt) = (.shard(shard, ticket: ticket, after: after), now)
@@ -158,6 +168,17 @@ package struct RDBTransfer: Sendable {
         throw Failure(.unavailable, "cannot read shard \(shard): \(problem)")
       }
     }
+  }
+
+  /// Throws at the last piece of a shard if the file differs from the source.
+  private mutating func check(_ piece: BackupPiece, of shard: ShardID) throws(Failure) {
+    if let part = piece.written { written.add(part) }
+    guard piece.next == nil, unchecked.last != shard.index else { return }
+    guard let proof = piece.proof else {
+      throw Failure(.internalError, "the node has sent shard \(shard) without its digest")
+    }
+    try proof.check(written, of: shard, cut: cut?.ticket)
+    written = ShardDigest()
   }
 
   private mutating func retry(_ problem: String, now: UInt64) throws(Failure) -> [UInt8] {

@@ -26,14 +26,16 @@ package struct BackupKeys: RestoreSource {
   private static let keysPerTurn = 64
 
   private let chain: BackupChain
+  private let skipped: Set<ShardID>
   private let bytes: Int
   private var lanes: [Lane]
   private var turn = 0
   private var keysLeft = Self.keysPerTurn
   private var bytesRead = 0
 
-  package init(_ chain: BackupChain) {
-    self.chain = chain
+  /// - Parameter skipped: shards of the backup that are left out.
+  package init(_ chain: BackupChain, without skipped: [ShardID] = []) {
+    (self.chain, self.skipped) = (chain, Set(skipped))
     bytes = chain.newest.bytes
     let shards = chain.newest.layout.shardCount
     let count = min(Self.lanesMax, shards)
@@ -57,8 +59,8 @@ package struct BackupKeys: RestoreSource {
         bytesRead += entry.bytes
         return entry
       }
-      if let shard = lanes[turn].shards.popFirst() {
-        lanes[turn].entries = chain.entries(of: ShardID(shard))
+      if let shard = lanes[turn].shards.popFirst().map({ ShardID($0) }) {
+        lanes[turn].entries = skipped.contains(shard) ? nil : chain.entries(of: shard)
       } else {
         lanes.remove(at: turn)
         (turn, keysLeft) = (0, Self.keysPerTurn)

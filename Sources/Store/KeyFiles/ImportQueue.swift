@@ -1,6 +1,7 @@
 import RedisCommands
 import Basics
 import RESP
+import ShardKV
 import ShardMap
 import StoreRequests
 
@@ -24,7 +25,10 @@ package struct ImportQueue {
   private var sentCount = 0
   /// Bytes waiting and under way.
   package private(set) var bytes = 0
-  private(set) var count = 0
+  /// Commands without an answer.
+  package private(set) var count = 0
+  /// By shard: a bit for the database of each key so far.
+  package private(set) var databases: [UInt64]
   /// Stored keys. One that the file replaces counts again.
   package private(set) var doneCount = 0
   /// The first command in the file that the store refused.
@@ -33,6 +37,7 @@ package struct ImportQueue {
   package init(_ layout: ShardLayout) {
     self.layout = layout
     waiting = Array(repeating: Queue(), count: layout.shardCount)
+    databases = Array(repeating: 0, count: layout.shardCount)
     sent = Array(repeating: [], count: layout.shardCount)
   }
 
@@ -41,6 +46,7 @@ package struct ImportQueue {
     let shard = layout.shard(of: key).index
     if waiting[shard].isEmpty, sent[shard].isEmpty { ready.append(shard) }
     waiting[shard].append(item)
+    databases[shard] |= RestoreTally.bit(ofDatabaseOf: key)
     bytes += item.bytes
     count += 1
   }

@@ -19,35 +19,13 @@ package struct RestoreTotals: Hashable {
   }
 }
 
-/// The progress of one shard.
-package struct ShardRestore: Hashable {
-  package var ticket: RestoreTicket
-  /// All entries up to this number are stored.
-  package var done: UInt64 = 0
-  /// For those entries.
-  package var totals = RestoreTotals()
-
-  package init(ticket: RestoreTicket, done: UInt64 = 0, totals: RestoreTotals = RestoreTotals()) {
-    self.ticket = ticket
-    self.done = done
-    self.totals = totals
-  }
-
-  /// Whether the shard still contains what was restored, judged by its current ticket: it counts
-  /// all changes, and each removes at most one key.
-  package func isThere(_ now: RestoreTicket, isReplacing: Bool) -> Bool {
-    let changes = Int(now.changes) - Int(ticket.changes) - totals.stored
-    return changes >= 0 && now.keys + changes >= ticket.keys + (isReplacing ? 0 : totals.stored)
-  }
-}
-
 /// Distributes the keys of a backup to the shards.
 ///
 /// Keys are grouped into numbered entries by their order alone. So an interrupted restore creates
 /// the same entries again, and the shards recognize them.
 package struct RestoreQueue {
   /// The size of an entry.
-  static let entryBytes = 512 << 10
+  package static let entryBytes = 512 << 10
   /// The limit for all incomplete entries. Above it, the largest is completed.
   static let openBytesMax = 32 << 20
   /// The limit for complete entries. Above it, no more keys are read.
@@ -67,7 +45,9 @@ package struct RestoreQueue {
 
   private struct Lane {
     var state: ShardRestore
-    var open = RestoredKeys.Builder()
+    var open: RestoredKeys.Builder
+    /// The number of complete entries when the last key began.
+    var cutAtKey: UInt64 = 0
     /// The number of complete entries.
     var cut: UInt64 = 0
     /// The entry where an interrupted restore would continue.
@@ -76,6 +56,8 @@ package struct RestoreQueue {
     var ahead: [UInt64: RestoreTotals] = [:]
   }
 
+  /// Whether the shards count the keys, and stage collections.
+  package let isTracked: Bool
   private let layout: ShardLayout
   private let isReplacing: Bool
   private let entryBytes: Int
@@ -96,7 +78,9 @@ package struct RestoreQueue {
     self.layout = layout
     self.entryBytes = entryBytes
     self.isReplacing = isReplacing
-    lanes = states.map { Lane(state: $0, saved: $0.done) }
+    isTracked = states.allSatisfy { $0.id != nil }
+    let empty = RestoredKeys.Builder(isTracked: isTracked)
+    lanes = states.map { Lane(state: $0, open: empty, saved: $0.done) }
     for state in states { totals += state.totals }
   }
 
@@ -113,16 +97,20 @@ package struct RestoreQueue {
 
   package mutating func add(
     key: [UInt8], value: [UInt8], version: UInt64, deadline: UInt64, kind: ValueKind = .string,
-    before: Int? = nil
+    before: Int? = nil, isContinued: Bool = false
   ) {
     let shard = layout.shard(of: key).index
     let bytes = lanes[shard].open.bytes
     lanes[shard].open.add(
-      key: key, value: value, version: version, deadline: deadline, kind: kind, before: before)
+      key: key, value: value, version: version, deadline: deadline, kind: kind, before: before,
+      isContinued: isContinued)
+    if before == nil { lanes[shard].cutAtKey = lanes[shard].cut }
     openBytes += lanes[shard].open.bytes - bytes
     // Collections are added element by element, which is slower.
     let limit = kind == .string ? entryBytes : entryBytes / 8
-    if lanes[shard].open.bytes >= limit { cut(shard) }
+    // A staged collection must not wait for the shard's next keys, which may be hours away.
+    let endsStaged = isTracked && !isContinued && lanes[shard].cut > lanes[shard].cutAtKey
+    if lanes[shard].open.bytes >= limit || endsStaged { cut(shard) }
     if openBytes > Self.openBytesMax {
       var longest = 0
       for index in lanes.indices where lanes[index].open.bytes > lanes[longest].open.bytes {
@@ -139,7 +127,7 @@ package struct RestoreQueue {
 
   private mutating func cut(_ shard: Int) {
     let keys = lanes[shard].open
-    lanes[shard].open = RestoredKeys.Builder()
+    lanes[shard].open = RestoredKeys.Builder(isTracked: isTracked)
     lanes[shard].cut += 1
     openBytes -= keys.bytes
     guard lanes[shard].cut > lanes[shard].state.done else {
@@ -171,11 +159,14 @@ package struct RestoreQueue {
   /// The request for an entry, which can be repeated.
   package func request(_ entry: Entry) throws(ByteError) -> StoreRequest {
     let lane = lanes[entry.shard.index]
+    let tracking = lane.state.id.map {
+      RestoredKeys.Tracking(entry.shard, id: $0, databases: entry.keys.databases)
+    }
     return .restore(
       try RestoredKeys(
         entry: entry.keys.entry(
-          lane.state.ticket, number: entry.number, first: lane.saved + 1, isReplacing: isReplacing))
-    )
+          lane.state.ticket, number: entry.number, first: lane.saved + 1, isReplacing: isReplacing,
+          tracking: tracking)))
   }
 
   package mutating func done(_ entry: Entry, _ counts: RestoreCounts) {

@@ -37,12 +37,19 @@ package struct ShardWalk {
   /// Whether the next value fills an answer, so that its expiry time does not fit behind it. Then
   /// both are read by a transaction, whose answer is not divided.
   private var isNextLong = false
+  /// `nil`: the keys are not compared with the shard.
+  private var audit: ExportAudit?
   private(set) var found: [StoredKey] = []
   package private(set) var foundBytes = 0
 
-  /// - Parameter valueCount: a good start value, from another shard.
-  package init(_ shard: ShardID, prefix: [UInt8], detail: Detail, valueCount: Int = Self.valuesMin)
-  {
+  /// - Parameters:
+  ///   - valueCount: a good start value, from another shard.
+  ///   - isAudited: whether to prove that no key is missing. Only for all keys with their values.
+  package init(
+    _ shard: ShardID, prefix: [UInt8], detail: Detail, valueCount: Int = Self.valuesMin,
+    isAudited: Bool = false
+  ) {
+    audit = isAudited ? ExportAudit() : nil
     self.shard = shard
     self.prefix = prefix
     self.detail = detail
@@ -70,8 +77,11 @@ package struct ShardWalk {
       let list = KeyedCommands(commands.compactMap(\.self))
       return isNextLong ? .multiExec(Transaction(commands: list)) : .commands(list)
     }
-    if isListed { return nil }
     let shards = shard.index..<shard.index + 1
+    if let request = audit?.request {
+      return .keyspace(KeyspaceQuestion(topic: .unchanged(request), shards: shards))
+    }
+    if isListed { return nil }
     return .keyspace(
       KeyspaceQuestion(
         topic: .scan(after: after, looks: Self.looksMax, pattern: pattern), shards: shards))
@@ -80,7 +90,10 @@ package struct ShardWalk {
   /// Processes the answer to ``question``. Ignores a refusal because the shard has moved.
   package mutating func take(_ result: StoreResult) throws(Failure) {
     switch result {
-    case .scanned(let keys, let next):
+    case .unchanged(let keys): try audit?.take(keys, of: shard)
+    case .scanned(let listed, let next):
+      let keys = listed.filter { $0 != DatabaseNames.liveCopy }
+      audit?.begin(after: after, through: next?.after)
       if detail == .keys {
         for key in keys { add(StoredKey(key: key)) }
       } else {
@@ -99,6 +112,10 @@ package struct ShardWalk {
     default: throw Failure(.internalError, "unexpected answer of the store")
     }
   }
+
+  /// Goes on without the comparison, because the shard's leader does not know it.
+  /// - Returns: whether there was one.
+  package mutating func waiveAudit() -> Bool { audit.take() != nil }
 
   /// The keys since the last call.
   package mutating func takeFound() -> [StoredKey] {
@@ -150,6 +167,7 @@ package struct ShardWalk {
 
   private mutating func add(_ entry: StoredKey) {
     found.append(entry)
+    audit?.add(entry)
     foundBytes += entry.key.count + (entry.value?.count ?? 0) + Self.upkeepBytes
   }
 }

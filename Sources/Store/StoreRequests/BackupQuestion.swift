@@ -1,5 +1,6 @@
 import Basics
 import RDB
+import ShardKV
 import ShardMap
 
 /// Asks a replica for the next piece of a shard for a backup. With the first request the replica
@@ -20,6 +21,9 @@ package struct BackupQuestion: Hashable, Sendable {
   package var cut: UInt64?
   /// With a cut: the records are parts of an RDB file; `nil`: they are those of a backup.
   package var dialect: RDBDialect?
+  /// Whether the last piece should have a ``ShardProof``. Programs below feature level 7 cannot
+  /// read such a request.
+  package var wantsProof = false
 
   package init(
     ticket: UInt64, after: [UInt8]? = nil, since: UInt64? = nil, takesOlder: Bool = false,
@@ -65,6 +69,42 @@ package enum BackupAnswer: Hashable, Sendable {
   case busy
 }
 
+/// What a replica has counted in the state that it was sending, apart from the walk that sent it.
+package struct ShardProof: Hashable, Sendable {
+  private let shard: ShardID
+  /// The ticket of the cut from which the state is; 0: none.
+  private let cut: UInt64
+  package let digest: ShardDigest
+
+  package init(_ shard: ShardID, cut: UInt64?, _ digest: ShardDigest) {
+    (self.shard, self.cut, self.digest) = (shard, cut ?? 0, digest)
+  }
+
+  /// Throws a failure with the code `damagedData` unless this proves the copy.
+  package func check(_ copy: ShardDigest, of wanted: ShardID, cut wantedCut: UInt64?)
+    throws(Failure)
+  {
+    let difference: String? =
+      shard != wanted
+      ? "the node has sent shard \(shard)"
+      : cut != wantedCut ?? 0 ? "the node has sent another moment" : digest.difference(to: copy)
+    guard let difference else { return }
+    throw Failure(
+      .damagedData, "the copy of shard \(wanted) differs from its source: \(difference)")
+  }
+
+  fileprivate func write(into writer: inout ByteWriter) {
+    writer.shardID(shard)
+    writer.u64(cut)
+    digest.write(into: &writer)
+  }
+
+  fileprivate init(from reader: inout ByteReader) throws(ByteError) {
+    self.init(
+      try reader.shardID("shard"), cut: try reader.u64("cut"), try ShardDigest(from: &reader))
+  }
+}
+
 /// Some keys of a captured shard, in the order of their bytes.
 package struct BackupPiece: Hashable, Sendable {
   package var group: GroupID
@@ -91,6 +131,10 @@ package struct BackupPiece: Hashable, Sendable {
   package var bytes = 0
   /// The next piece begins after this key; `nil`: this is the last piece.
   package var next: [UInt8]?
+  /// With ``BackupQuestion/wantsProof``: what a piece of an RDB file has, since such pieces cannot
+  /// be read one by one, and in the last piece of each kind what all of them should have.
+  package var written: ShardDigest?
+  package var proof: ShardProof?
 
   package init(
     group: GroupID, identity: GroupIdentity, logIndex: UInt64, clock: UInt64, changes: UInt64
@@ -119,8 +163,12 @@ extension BackupAnswer {
       writer.varint(piece.entries)
       writer.varint(piece.bytes)
       writer.optional(piece.next)
-      writer.reserve(piece.records.count + 10)
+      writer.reserve(piece.records.count + 100)
       writer.blob(piece.records)
+      guard piece.written != nil || piece.proof != nil else { break }
+      writer.u8(piece.written == nil ? 0 : 1)
+      piece.written?.write(into: &writer)
+      piece.proof?.write(into: &writer)
     case .lost: writer.u8(2)
     case .busy: writer.u8(3)
     }
@@ -144,6 +192,10 @@ extension BackupAnswer {
       piece.bytes = try reader.count("bytes")
       piece.next = try reader.optionalBlob("key")
       piece.records = try reader.blob("records")
+      if !reader.isAtEnd, try reader.u8("digest") == 1 {
+        piece.written = try ShardDigest(from: &reader)
+      }
+      if !reader.isAtEnd { piece.proof = try ShardProof(from: &reader) }
       self = .piece(piece)
     case 2: self = .lost
     case 3: self = .busy

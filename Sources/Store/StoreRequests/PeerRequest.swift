@@ -26,13 +26,16 @@ package enum PeerRequest: Sendable {
     /// Programs below level 6 answer that they cannot read these.
     case prepareWithTerms = 12, withdrawal, atomicRun, observe, changes, prepareFlush, cut
     case namespace = 19
+    /// Programs below level 7 answer that they cannot read this.
+    case provenBackup = 24
   }
 
   /// Throws if the kind is unknown, or its fields are invalid.
   package init(encoded bytes: [UInt8]) throws(ByteError) {
     var reader = ByteReader(bytes)
     switch try reader.kindOfWork() {
-    case .entry, .versions, .keyspace, .backup, .transact, .values, .atomicRun, .observe:
+    case .entry, .versions, .keyspace, .backup, .transact, .values, .atomicRun, .observe,
+      .provenBackup:
       self = .store(try StoreRequest(encoded: bytes))
     case .prepare, .prepareWithTerms, .prepareFlush, .resolve, .outcome:
       self = .transaction(try TransactionMessage(encoded: bytes))

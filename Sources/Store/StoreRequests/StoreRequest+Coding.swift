@@ -36,7 +36,7 @@ extension StoreRequest {
       writer.kindOfWork(.observe)
       writer.groupRead(question)
     case .backup(let question):
-      writer.kindOfWork(.backup)
+      writer.kindOfWork(question.wantsProof ? .provenBackup : .backup)
       question.write(into: &writer)
     }
     return writer.bytes
@@ -67,6 +67,10 @@ extension StoreRequest {
       guard start <= end else { throw .malformed(field: "shards", offset: reader.offset) }
       self = .keyspace(KeyspaceQuestion(topic: try Self.topic(&reader), shards: start..<end))
     case .backup: self = .backup(try BackupQuestion(from: &reader))
+    case .provenBackup:
+      var question = try BackupQuestion(from: &reader)
+      question.wantsProof = true
+      self = .backup(question)
     case .transact: self = .nativeTransaction(try reader.numberedTransaction())
     case .values: self = .values(try reader.arguments())
     default: throw reader.wrongKind
@@ -90,6 +94,12 @@ extension StoreRequest {
       let looks = try reader.count("looks")
       return .scanFrom(cursor: cursor, looks: looks, pattern: try reader.optionalBlob("pattern"))
     case 7: return .restoreTicket
+    case 20: return .restoreAudit(try reader.u64("restore"))
+    case 21:
+      return .unchanged(
+        UnchangedKeys.Request(
+          after: try reader.optionalBlob("key"), through: try reader.optionalBlob("key"),
+          since: try reader.varint("change")))
     case 8:
       let least = try reader.varint("revision")
       guard least <= KeyspaceQuestion.leastRevisionMax else {
@@ -132,6 +142,14 @@ extension ByteWriter {
       varint(looks)
       optional(pattern)
     case .restoreTicket: u8(7)
+    case .restoreAudit(let id):
+      u8(20)
+      u64(id)
+    case .unchanged(let request):
+      u8(21)
+      optional(request.after)
+      optional(request.through)
+      varint(request.since)
     case .raiseRevisions(let least):
       u8(8)
       varint(least)

@@ -78,7 +78,7 @@ package enum StoreRequest: Equatable, Sendable {
     case .multiExec(let transaction): transaction.growsData
     case .nativeTransaction(let request): request.transaction.growsData
     case .versions, .values, .keyspace, .backup, .observe: false
-    case .restore: true
+    case .restore(let keys): keys.count > 0
     }
   }
 
@@ -192,6 +192,11 @@ package struct KeyspaceQuestion: Equatable, Sendable {
     case flush
     /// For one shard: what a restore must know about it.
     case restoreTicket
+    /// The same, and what the shard has counted for the restore with this id. Programs below
+    /// feature level 7 cannot read this, or the next.
+    case restoreAudit(UInt64)
+    /// For one shard: what an export must contain.
+    indirect case unchanged(UnchangedKeys.Request)
     /// Lets the revisions of keys continue above this one; see
     /// ``ShardGroupMachine/Command/raiseRevisions(_:above:)``.
     case raiseRevisions(above: UInt64)
@@ -242,6 +247,7 @@ package struct KeyspaceQuestion: Equatable, Sendable {
       case .database: .databases
       case .supply: .collections
       case .restoreTicket: .restores
+      case .restoreAudit: .trackedRestores
       case .flushEverywhere: .atomicFlushes
       case .suspendExpiry: .suspendedExpiry
       default: .zero

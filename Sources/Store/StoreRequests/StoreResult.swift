@@ -26,7 +26,8 @@ package enum StoreResult: Hashable, Sendable {
   case restore(RestoreAnswer)
   /// The receiver does not serve all of the shards.
   case elsewhere
-  case backup(BackupAnswer)
+  indirect case backup(BackupAnswer)
+  indirect case unchanged(UnchangedKeys)
   /// The answer of one group, which the front combines with others or passes on.
   case scripts(RESPReply)
   /// The answer to the first command is long, and the node at this address has it for an
@@ -108,6 +109,9 @@ extension StoreResult {
     case .restore(let answer):
       writer.u8(13)
       answer.write(into: &writer)
+    case .unchanged(let keys):
+      writer.u8(26)
+      keys.write(into: &writer)
     case .nativeTransaction(let answer): return answer.encoded()
     case .values(let found):
       writer.u8(ResultKind.values)
@@ -214,11 +218,12 @@ extension StoreResult {
 }
 
 extension ByteReader {
-  /// Reads a result that only programs of feature level 6 ask for.
+  /// Reads a result that only programs from feature level 6 on ask for.
   fileprivate mutating func newerResult(_ kind: UInt8) throws(ByteError) -> StoreResult {
     switch kind {
     case 20: return .observed(try observed())
     case 21: return .changes(try KeyChanges(from: &self))
+    case 26: return .unchanged(try UnchangedKeys(from: &self))
     case 22:
       var databases: [InfoFacts.Database] = []
       for _ in 0..<(try count("number of databases", limit: DatabaseNames.count)) {

@@ -132,6 +132,7 @@ struct StateSamples {
     let transaction = Transaction(conditions: watched, commands: commands.prefix(2))
     apply(ShardGroupMachine.encode(.multiExec(transaction)), to: 0)
     apply(Self.restored, to: 0)
+    apply(ValueSamples.trackedEntry(Self.restoreTicket), to: 0)
     for seed in 1...6 { apply(EtcdFuzzer.entry(seed: UInt64(seed)), to: 0) }
     // What a script writes, and what else clients can set for a group.
     var stage = ScriptStage(
@@ -174,8 +175,9 @@ struct StateSamples {
       replicas: [ReplicaAddress(id: ReplicaID(rawValue: 1), peer: "a:1")]), began: 5)
 
   /// An entry with keys that were restored from a backup.
-  static let restored = ValueSamples.entry(
-    RestoreTicket(session: SessionID(issued: 1_000, nonce: 3), changes: 4, keys: 2))
+  static let restored = ValueSamples.entry(restoreTicket)
+  private static let restoreTicket = RestoreTicket(
+    session: SessionID(issued: 1_000, nonce: 3), changes: 4, keys: 2)
 
   static let commands: [KeyedCommand] = [
     "SET 0b x PX 100000", "INCR 0n", "SET 1c y", "APPEND 0b z", "MGET 0a 0b", "GETRANGE 0b 0 1",
@@ -243,7 +245,8 @@ struct StateSamples {
       .multiExec(Transaction(conditions: [], commands: commands)),
       .versions([[], [0, 255], [48]]), question(.count), question(.matching([42])),
       question(.scan(after: [7], looks: 10, pattern: [42, 97])), question(.anyKey),
-      question(.flush), question(.restoreTicket),
+      question(.flush), question(.restoreTicket), question(.restoreAudit(7)),
+      question(.unchanged(UnchangedKeys.Request(after: [1], through: nil, since: 9))),
       question(.supply(for: [Array("blpop".utf8), [1], [0x30]])), question(.notify("KEA")),
       question(.scripts(.load([1, 2]))), question(.scripts(.exists([[], [49]]))),
       question(.scripts(.text([49]))), question(.scripts(.kill)),
@@ -282,6 +285,7 @@ struct StateSamples {
     var piece = BackupPiece(
       group: GroupID(4), identity: GroupIdentity(rawValue: 2), logIndex: 9, clock: 1, changes: 5)
     (piece.records, piece.next) = ([1, 2, 3], [7])
+    (piece.written, piece.proof) = (ShardDigest(), ShardProof(ShardID(1), cut: 2, ShardDigest()))
     let replies: [RESPReply] = [
       .ok, .null, .error("ERR no"), .integer(-9), .bulk("text"), .double(1.5), .boolean(true),
       .array([.bulk("a"), .array([.null])]), .map([.init(.bulk("k"), .integer(1))]),

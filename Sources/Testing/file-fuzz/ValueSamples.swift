@@ -1,6 +1,7 @@
 import RDB
 import RedisCommands
 import ShardKV
+import ShardMap
 
 /// Values of all types, in the forms that clients and files can give to the store.
 enum ValueSamples {
@@ -56,6 +57,27 @@ enum ValueSamples {
       }
     }
     return keys.entry(ticket, number: 2, first: 1, isReplacing: true)
+  }
+
+  /// The same in a tracked restore, which stages the collections and leaves the last unfinished.
+  static func trackedEntry(_ ticket: RestoreTicket) -> [UInt8] {
+    var keys = RestoredKeys.Builder(isTracked: true)
+    for (key, value) in values {
+      let parts = PortableParts(value)
+      let more = parts.kind == .stream ? parts.more : parts.kind == .string ? [] : [parts.value]
+      var count: Int?
+      for (place, part) in ([parts.value] + more).enumerated() {
+        keys.add(
+          key: text(key), value: part, version: 5, deadline: 0, kind: parts.kind, before: count,
+          isContinued: place < more.count)
+        count = (count ?? 0) + part.withUnsafeBytes(ShardDigest.elements)
+      }
+    }
+    keys.add(
+      key: text("0x"), value: [0, 1, 0, 0], version: 1, deadline: 0, kind: .list, isContinued: true)
+    return keys.entry(
+      ticket, number: 3, first: 1, isReplacing: true,
+      tracking: RestoredKeys.Tracking(ShardID(0), id: 7, databases: 1))
   }
 
   /// Types and values as RDB files have them: those that are written here, and older and packed

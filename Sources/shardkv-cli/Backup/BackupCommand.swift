@@ -1,11 +1,10 @@
 import Arguments
 import Backup
 import Basics
-import Cuts
 import EventLoop
 import Glibc
-import StoreRequests
 import ShardMap
+import Transfers
 import Wire
 
 let backupCommand = Command(
@@ -39,17 +38,22 @@ let backupCommand = Command(
       "rate", value: "BYTES",
       help: "Read at most this much per second, such as 50MiB; at least 1MiB. Default: as fast as "
         + "possible, but slowly while clients write."),
+    Flag(
+      "compare", variable: "",
+      help: "With verify: compare all keys with the cluster, and exit with 1 if they differ."),
+    untilFlag,
   ],
   details: """
     All keys are saved as they were at one moment, with versions and deadlines; for that, writes
     pause for some milliseconds. If it is not possible, the command warns and goes shard by shard.
+    Each shard is compared with a count and a digest that its node takes separately.
     DIR contains a backup once manifest.json exists. Only the owner of DIR can read it.
     '-' writes the same files to standard output as a tar archive. 'backup verify' reads every byte
     and names damaged files. 'backup list' shows the backups in a folder, the newest last.
     Examples: shardkv-cli backup /backups/monday
               shardkv-cli backup /backups/monday --incremental
               shardkv-cli backup - | ssh store 'cat > monday.tar'
-              shardkv-cli backup verify /backups/monday
+              shardkv-cli backup verify /backups/monday --compare
               shardkv-cli backup list /backups
     More: docs/guides/backups.md
     """)
@@ -58,49 +62,40 @@ extension App {
   func backup() throws -> ExitCode {
     let operands = parsed.operands
     if operands.count == 2, operands[0] == "verify" { return try verifyBackup(operands[1]) }
+    for flag in ["compare", "until"] where parsed.isGiven(flag) {
+      throw Failure(.usage, "--\(flag) belongs to 'backup verify DIR'")
+    }
     if operands.count == 2, operands[0] == "list" { return try listBackups(in: operands[1]) }
     let path = try backupPath()
     let isIncremental = parsed.isOn("incremental")
-    // At a lower rate, replicas would discard the shard between requests.
-    let rate = UInt64(try parsed.integer("rate", in: 1 << 20...1 << 50) ?? 0)
+    let rate = try backupRate()
     let keep = try backupsToKeep(path)
     let before = isIncremental ? try lastBackup(in: path) : nil
     if isIncremental, before == nil {
       Console.message("\(path) has no backup yet: making a full one.")
     }
     clients.catchSignals([SIGINT, SIGTERM])
-    let configuration = try configurationWithGroups()
+    let host = CommandHost(clients)
+    let client = try transferClient(host, patience: backupPatience)
+    let configuration = client.configuration
     let (cluster, replicas) = try survey(configuration)
     if let before { try Self.check(before.newest, fits: configuration, of: cluster) }
 
     let output = try path == "-" ? .archive : Self.newFolder(path, after: before)
-    let began = clients.now
-    var run = BackupRun(
-      BackupID(rawValue: .random(in: 1 ... .max)), configuration, before: before, rate: rate,
-      patience: backupPatience, isPartial: parsed.isOn("available"),
-      seed: .random(in: .min ... .max))
-    for (address, status) in replicas {
-      run.note(
-        address, leads: status.role == .leader, applied: status.appliedIndex.rawValue)
-    }
+    var job = BackupJob(client, of: cluster, write: output.write)
+    (job.before, job.rate, job.replicas) = (before, rate, replicas)
+    (job.consistency, job.isPartial) = (consistency, parsed.isOn("available"))
+    let began = Loop.now().monotonic
     do {
-      try readShards(&run, into: output)
-      var manifest = BackupManifest(
-        backup: run.backup, base: before?.newest.backup, cluster: cluster,
-        layout: configuration.layout, configuration: configuration.number,
-        configurationMadeAt: configuration.madeAt, began: began.wall,
-        ended: clients.now.wall, program: programVersion,
-        shards: run.done.sorted { $0.shard < $1.shard }.map { shard in
-          if shard.isMissing { return shard }
-          var shard = shard
-          shard.recoveries = configuration.record(of: shard.group)?.recoveries ?? 0
-          return shard
-        })
-      manifest.isOfOneMoment = run.cut != nil
-      let missing = Set(manifest.shards.lazy.filter(\.isMissing).map(\.shard))
-      manifest.scripts = scripts(configuration, without: missing)
+      defer { host.clear() }
+      let manifest = try job.run()
       try output.finish(manifest)
-      tell(manifest, output, seconds: Double(Loop.now().monotonic - began.monotonic) / 1e9)
+      host.clear()
+      tell(manifest, output, seconds: Double(Loop.now().monotonic - began) / 1e9)
+      Self.warn(ofUnfinished: manifest.shards.flatMap(\.unfinishedNamespaces))
+      if let last = before?.newest, manifest.hasLostMostKeys(of: last) {
+        Console.message(Self.warning(ofLossSince: last, manifest))
+      }
     } catch {
       if case .folder(let folder) = output {
         folder.discard()
@@ -121,20 +116,18 @@ extension App {
     return .done
   }
 
-  /// Executes the run at one moment if that is possible and wanted.
-  private func readShards(_ run: inout BackupRun, into output: BackupOutput) throws(Failure) {
-    if !parsed.isOn("shard-by-shard") {
-      let policy = CutPolicy(
-        patience: backupPatience, isPartial: parsed.isOn("available"), now: clients.now.monotonic)
-      guard let reason = try executeAtOneMoment(&run, output, policy) else { return }
-      if parsed.isOn("one-moment") {
-        throw Failure(.unavailable, "cannot save all shards at one moment: \(reason)")
-      }
-      Console.message(
-        "Warning: \(reason). So the shards are saved at different moments, and the backup can "
-          + "contain a part of a transaction.")
+  private var consistency: BackupJob.Consistency {
+    parsed.isOn("shard-by-shard")
+      ? .shardByShard : parsed.isOn("one-moment") ? .oneMoment : .oneMomentIfPossible
+  }
+
+  /// The value of `--rate`, or 0. Below its minimum, replicas would drop shards between requests.
+  func backupRate() throws(Failure) -> UInt64 {
+    do {
+      return UInt64(try parsed.integer("rate", in: 1 << 20...1 << 50) ?? 0)
+    } catch {
+      throw Failure(.usage, error.description)
     }
-    try execute(&run, output)
   }
 
   /// The destination: a folder or `-`.
@@ -180,7 +173,7 @@ extension App {
 
   /// How long a shard may deliver nothing, such as while a group has no leader, in nanoseconds.
   private var backupPatience: UInt64 {
-    let patience = parsed.isGiven("timeout") ? timeout : 60_000 * nanosecondsPerMillisecond
+    let patience = patience(seconds: 60)
     // Longer than an election.
     return parsed.isOn("available") ? min(patience, 5_000 * nanosecondsPerMillisecond) : patience
   }

@@ -22,6 +22,36 @@ final class OpenFile {
     self.init(path, descriptor: descriptor)
   }
 
+  /// Creates a file in `TMPDIR` that is gone when the program ends.
+  /// - Parameter name: what it will contain, for messages.
+  static func temporary(_ name: String) throws(BackupFault) -> OpenFile {
+    var path = Array("\(temporaryFolder)/shardkv-backup-XXXXXX".utf8CString)
+    let descriptor = mkstemp(&path)
+    guard descriptor >= 0 else {
+      throw BackupFault(
+        temporaryFolder, "cannot create a file here: \(String(cString: strerror(errno)))")
+    }
+    unlink(path)
+    return OpenFile(name, descriptor: descriptor)
+  }
+
+  private static var temporaryFolder: String {
+    getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
+  }
+
+  /// Adds bytes to a temporary file, and returns their position.
+  @discardableResult
+  func append(_ bytes: [UInt8]) throws(BackupFault) -> Range<Int> {
+    let start = size ?? 0
+    if let code = Console.write(bytes, to: descriptor) {
+      throw BackupFault(
+        Self.temporaryFolder,
+        "cannot store a copy of \(path): \(String(cString: strerror(code))). "
+          + "Set TMPDIR to another folder")
+    }
+    return start..<start + bytes.count
+  }
+
   deinit { close(descriptor) }
 
   /// `nil`: not a regular file.
@@ -103,24 +133,42 @@ final class ArchiveFiles: BackupFiles {
 typealias FoundBackup = (chain: BackupChain, missing: String?)
 
 enum BackupStore {
+  /// The most incremental backups to open, and the latest time at which one may have begun.
+  private typealias Limit = (increments: Int, time: UInt64)
+
   /// Opens a full backup with all incremental ones, from a folder or a tar archive. `-` reads an
-  /// archive from standard input.
-  static func open(_ path: String) throws(BackupFault) -> FoundBackup {
+  /// archive from standard input. The folder of an incremental backup ends the chain there.
+  /// - Parameter until: leaves out those that began later, in milliseconds since 1970.
+  static func open(_ path: String, until: UInt64? = nil) throws(BackupFault) -> FoundBackup {
     var status = stat()
     if path != "-", stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR {
-      return try folder(path)
+      let (full, number) = increment(at: path) ?? (path, .max)
+      return try folder(full, (number, until ?? .max))
     }
     return try archive(
-      path == "-" ? standardInput() : OpenFile(path, fault: path))
+      path == "-" ? standardInput() : OpenFile(path, fault: path), (.max, until ?? .max))
   }
 
-  private static func folder(_ path: String) throws(BackupFault) -> FoundBackup {
+  /// For the folder of a finished incremental backup: that of its full backup, and its number.
+  static func increment(at path: String) -> (folder: String, number: Int)? {
+    guard (try? BackupVolume(BackupFolder(path)))?.manifest.base != nil,
+      let resolved = realpath(path, nil)
+    else { return nil }
+    defer { free(resolved) }
+    var parts = String(cString: resolved).split(separator: "/")
+    guard let number = parts.popLast().flatMap({ ChainFolders.number(of: String($0)) }) else {
+      return nil
+    }
+    return ("/" + parts.joined(separator: "/"), number)
+  }
+
+  private static func folder(_ path: String, _ limit: Limit) throws(BackupFault) -> FoundBackup {
     let path = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
     guard let names = Files.names(in: path) else {
       throw BackupFault(path, "cannot read the folder: \(String(cString: strerror(errno)))")
     }
     return try chain(
-      among: names, place: path + "/",
+      among: names, place: path + "/", limit,
       hasManifest: { access("\(path)/\($0)/\(BackupManifest.name)", F_OK) == 0 },
       files: { BackupFolder($0.isEmpty ? path : "\(path)/\($0)") })
   }
@@ -131,7 +179,7 @@ enum BackupStore {
     (Array("BZh".utf8), "bzcat"),
   ]
 
-  private static func archive(_ file: OpenFile) throws(BackupFault) -> FoundBackup {
+  private static func archive(_ file: OpenFile, _ limit: Limit) throws(BackupFault) -> FoundBackup {
     guard let size = file.size else { throw BackupFault(file.path, "this is not a regular file") }
     let beginning = try file.read(at: 0, count: 4, fault: file.path)
     if let program = compressions.first(where: { beginning.starts(with: $0.mark) })?.program {
@@ -159,7 +207,7 @@ enum BackupStore {
       among: folders.filter { $0.hasPrefix(root) }.map {
         String($0.dropFirst(root.count).dropLast())
       },
-      place: "\(file.path): \(root)", hasManifest: { hasManifest("\(root)\($0)/") },
+      place: "\(file.path): \(root)", limit, hasManifest: { hasManifest("\(root)\($0)/") },
       files: {
         ArchiveFiles(file, contents.files, folder: $0.isEmpty ? root : "\(root)\($0)/")
       })
@@ -169,13 +217,20 @@ enum BackupStore {
   ///   - names: the entries of the full backup's folder.
   ///   - files: opens a folder inside it; an empty name is the folder itself.
   private static func chain(
-    among names: [String], place: String, hasManifest: (String) -> Bool,
+    among names: [String], place: String, _ limit: Limit, hasManifest: (String) -> Bool,
     files: (String) -> any BackupFiles
   ) throws(BackupFault) -> FoundBackup {
-    let full = try BackupVolume(files(""))
+    var volumes = [try BackupVolume(files(""))]
+    // What comes after the wanted backup may be damaged or missing.
+    while true {
+      let name = ChainFolders.name(volumes.count)
+      if volumes.count > limit.increments { return (try BackupChain(volumes), nil) }
+      guard hasManifest(name) else { break }
+      let next = try BackupVolume(files(name))
+      if next.manifest.began > limit.time { return (try BackupChain(volumes), nil) }
+      volumes.append(next)
+    }
     let folders = try ChainFolders(among: names, place: place, hasManifest: hasManifest)
-    var volumes = [full]
-    for name in folders.finished { volumes.append(try BackupVolume(files(name))) }
     return (
       try BackupChain(volumes), folders.unfinished.map { "\(place)\($0)/\(BackupManifest.name)" }
     )
@@ -187,26 +242,14 @@ enum BackupStore {
     let name = "standard input"
     let input = OpenFile(name, descriptor: dup(STDIN_FILENO))
     if input.size != nil { return input }
-    let folder = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
-    var path = Array("\(folder)/shardkv-backup-XXXXXX".utf8CString)
-    let descriptor = mkstemp(&path)
-    guard descriptor >= 0 else {
-      throw BackupFault(folder, "cannot create a file here: \(String(cString: strerror(errno)))")
-    }
-    unlink(path)
-    let copy = OpenFile(name, descriptor: descriptor)
+    let copy = try OpenFile.temporary(name)
     var block = [UInt8](repeating: 0, count: 1 << 20)
     while true {
       let count = Glibc.read(STDIN_FILENO, &block, block.count)
       if count == 0 { return copy }
       if count < 0, errno == EINTR { continue }
       guard count > 0 else { throw BackupFault(name, String(cString: strerror(errno))) }
-      if let code = Console.write(Array(block[..<count]), to: descriptor) {
-        throw BackupFault(
-          folder,
-          "cannot store a copy of standard input: \(String(cString: strerror(code))). "
-            + "Set TMPDIR to another folder")
-      }
+      try copy.append(Array(block[..<count]))
     }
   }
 }

@@ -1,13 +1,19 @@
 import Backup
 import Basics
+import EtcdMessages
 import ShardMap
 
-/// Gaps of a backup that was made with --available.
+/// What a backup lacks, or may lack.
 extension App {
-  static func shards(_ shards: [ShardID]) -> String { Self.shards(shards.map(\.index)) }
+  static func shards(_ shards: [ShardID]) -> String { named(shards: shards.map(\.index)) }
 
-  static func shards(_ numbers: [Int]) -> String {
-    "\(numbers.count == 1 ? "shard" : "shards") \(ranges(numbers))"
+  /// Warns of namespaces, given by their keys, that were saved during their own restore.
+  static func warn(ofUnfinished namespaces: [[UInt8]]) {
+    for name in namespaces.compactMap({ NamespaceName(key: $0) }) {
+      Console.message(
+        "Warning: this backup has only a part of the namespace \(name), whose restore was "
+          + "unfinished. It cannot be served from this backup, and replaces no existing one.")
+    }
   }
 
   /// Sentences about shards that are missing or may be older than the others.
@@ -32,6 +38,16 @@ extension App {
         "The last changes of \(shards(older.map(\.shard))) may be missing, because their group has "
           + "no leader. They are as of \(time) or later.")
     }
+    if backup.mixesMoments {
+      lines.append(
+        "This backup started again and mixes two moments, so it can contain a part of a "
+          + "transaction: make a new one.")
+    }
+    if !backup.unchecked.isEmpty {
+      lines.append(
+        "This backup cannot prove that it has all keys of \(shards(backup.unchecked)): that needs "
+          + "version 0.4.0 of the nodes and of the command that makes it.")
+    }
     return lines
   }
 }
@@ -40,6 +56,10 @@ extension BackupManifest {
   var missingShards: JSON {
     .array(shards.filter(\.isMissing).map { .integer($0.shard.index) })
   }
+
+  var uncheckedShards: JSON { .array(unchecked.map { .integer($0.index) }) }
+
+  var oneMoment: JSON { .bool(isOfOneMoment && !mixesMoments) }
 
   var olderShards: JSON { .array(shards.filter(\.isOlder).map { .integer($0.shard.index) }) }
 }

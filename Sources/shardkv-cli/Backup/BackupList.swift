@@ -27,12 +27,12 @@ extension App {
       }
     }
     chains.sort { ($0.chain.newest.began, $0.path) < ($1.chain.newest.began, $1.path) }
-    let rows: [[String]] = chains.map { Self.row(of: $0.chain, at: $0.path) }
+    let rows: [[String]] = chains.flatMap { Self.rows(of: $0.chain, at: $0.path) }
     show(
       JSON.fields(["backups": .array(chains.map { Self.json(of: $0.chain, at: $0.path) })]),
       rows.isEmpty
         ? ["\(folder) contains no backups."]
-        : table(["PATH", "TIME", "KEYS", "SIZE", "MISSING SHARDS"], rows, right: [2, 3]))
+        : table(["PATH", "TIME", "KEYS", "SIZE", "MISSING SHARDS", "KIND"], rows, right: [2, 3]))
     return .done
   }
 
@@ -47,12 +47,18 @@ extension App {
     return names.contains { $0 == BackupManifest.name || $0.hasSuffix(".skb") }
   }
 
-  private static func row(of chain: BackupChain, at path: String) -> [String] {
-    let newest: BackupManifest = chain.newest
-    return [
-      path, UniversalTime(milliseconds: newest.began).text, grouped(newest.keys),
-      sized(newest.bytes), newest.absent.isEmpty ? "none" : "\(newest.absent.count)",
-    ]
+  /// A row for the full backup, and one for each incremental one.
+  private static func rows(of chain: BackupChain, at path: String) -> [[String]] {
+    let manifests = chain.volumes.map(\.manifest)
+    return manifests.enumerated().map { number, one in
+      let isLoss = number > 0 && one.hasLostMostKeys(of: manifests[number - 1])
+      return [
+        path, one.time, grouped(one.keys), sized(one.bytes),
+        one.absent.isEmpty ? "none" : "\(one.absent.count)",
+        (number == 0 ? "full" : ChainFolders.name(number))
+          + (isLoss ? " (most keys have gone)" : ""),
+      ]
+    }
   }
 
   private static func json(of chain: BackupChain, at path: String) -> JSON {
@@ -61,7 +67,14 @@ extension App {
       "path": .string(path), "backup": .string("\(newest.backup)"),
       "backups": .integer(chain.volumes.count), "keys": .integer(newest.keys),
       "bytes": .integer(newest.bytes), "began": .count(newest.began),
-      "missing": newest.missingShards, "oneMoment": .bool(newest.isOfOneMoment),
+      "missing": newest.missingShards, "oneMoment": newest.oneMoment,
+      "chain": .array(
+        chain.volumes.map(\.manifest).map {
+          .fields([
+            "backup": .string("\($0.backup)"), "began": .count($0.began), "keys": .integer($0.keys),
+            "bytes": .integer($0.bytes),
+          ])
+        }),
     ])
   }
 }

@@ -1,63 +1,11 @@
 import Backup
 import Basics
-import Clerk
-import EventLoop
 import Glibc
 import KVClient
 import ShardMap
 import Wire
 
 extension App {
-  /// How often the nodes are told that a cut is still needed, in nanoseconds.
-  private static let reminderPause = 5_000 * nanosecondsPerMillisecond
-
-  /// Executes a run until all shards are done, or its cut is lost.
-  func execute(_ run: inout BackupRun, _ output: BackupOutput) throws(Failure) {
-    var waiting: [OperationID: ShardID] = [:]
-    var refresh: OperationID?
-    var line = ProgressLine()
-    defer { line.clear() }
-    var remindAt = clients.now.monotonic + Self.reminderPause
-    while !run.isDone, run.lossOfCut == nil {
-      if clients.now.monotonic >= remindAt {
-        remindAt = clients.now.monotonic + Self.reminderPause
-        for operation in run.cut?.operations(.keep) ?? [] {
-          _ = clients.submit(operation, timeout: BackupRun.questionNanoseconds)
-        }
-      }
-      for question in try run.takeQuestions(now: clients.now.monotonic) {
-        let operation = ClerkOperation.redisAt(
-          address: question.address, question.shard, work: question.request.encoded())
-        let id = clients.submit(operation, timeout: BackupRun.questionNanoseconds)
-        waiting[id] = question.shard
-      }
-      // The last shards may just have been left out, and then no outcome would end the wait.
-      if run.isDone { return }
-      if run.wantsConfiguration, refresh == nil {
-        refresh = clients.submit(.query(nil), timeout: timeout)
-      }
-      for end in try turnOfBackup(until: run.deadline) {
-        if end.operation == refresh {
-          refresh = nil
-          run.learn(clients.configuration ?? run.configuration)
-        } else if let shard = waiting.removeValue(forKey: end.operation) {
-          let parts = try run.take(end.outcome, of: shard, now: clients.now.monotonic)
-          for (name, bytes) in parts { try output.write(name, bytes) }
-        }
-      }
-      line.show(clients.now.monotonic) {
-        "\(sized(run.bytes)) read, \(fixed(run.share * 100, 0)) % of the shards"
-      }
-    }
-  }
-
-  /// Waits for outcomes, at most until this monotonic time. Throws after a signal.
-  func turnOfBackup(until deadline: UInt64) throws(Failure) -> [Clients.Finished] {
-    let finished = clients.turn(until: deadline)
-    guard clients.takeSignals().isEmpty else { throw Failure(.interrupted, "interrupted") }
-    return finished
-  }
-
   /// Asks the replicas of all groups for their status, which also contains the cluster's id.
   func survey(
     _ configuration: Configuration
@@ -75,6 +23,9 @@ extension App {
   /// The backups that an incremental one continues; `nil`: the folder is empty.
   func lastBackup(in path: String) throws(Failure) -> BackupChain? {
     if access("\(path)/\(BackupManifest.name)", F_OK) != 0, errno == ENOENT { return nil }
+    if let (folder, _) = BackupStore.increment(at: path) {
+      throw Failure(.no, "\(path) is an incremental backup: name its full backup, \(folder)")
+    }
     do {
       return try BackupStore.open(path).chain
     } catch {
@@ -128,7 +79,8 @@ extension App {
         "bytes": .integer(manifest.bytes), "entries": .integer(manifest.entries),
         "removed": .integer(manifest.removed), "fileBytes": .integer(manifest.fileBytes),
         "seconds": .number(seconds), "missing": manifest.missingShards,
-        "older": manifest.olderShards, "oneMoment": .bool(manifest.isOfOneMoment),
+        "older": manifest.olderShards, "oneMoment": manifest.oneMoment,
+        "unchecked": manifest.uncheckedShards,
       ])
       if path == nil { Console.message(document.text) } else { Console.line(document.text) }
       return
@@ -144,44 +96,5 @@ extension App {
       "\(what), written \(place): \(sized(manifest.fileBytes)) in \(fixed(seconds, 1)) s "
         + "(\(rate)/s).")
     for line in Self.gaps(of: manifest) { Console.message(line) }
-  }
-
-  func verifyBackup(_ path: String) throws(Failure) -> ExitCode {
-    do {
-      let found = try BackupStore.open(path)
-      let (chain, newest) = (found.chain, found.chain.newest)
-      var line = ProgressLine()
-      defer { line.clear() }
-      for shard in newest.shards {
-        var entries = chain.entries(of: shard.shard)
-        while try entries.next() != nil {}
-        line.show(Loop.now().monotonic) {
-          "\(shard.shard.index + 1) of \(newest.shards.count) shards are whole"
-        }
-      }
-      line.clear()
-      let backups = chain.volumes.count == 1 ? "1 backup" : "\(chain.volumes.count) backups"
-      if let missing = found.missing {
-        throw BackupFault(
-          missing,
-          "the file is missing, so this backup is unfinished or damaged. Still restorable: "
-            + "\(backups) with \(counted(newest.keys)), from "
-            + "\(UniversalTime(milliseconds: newest.began).text)")
-      }
-      let summary =
-        "\(backups) with \(counted(newest.keys)) of \(sized(newest.bytes)), from "
-        + "\(UniversalTime(milliseconds: newest.began).text): no damage found."
-      show(
-        JSON.fields([
-          "whole": .bool(true), "backup": .string("\(newest.backup)"),
-          "backups": .integer(chain.volumes.count), "keys": .integer(newest.keys),
-          "bytes": .integer(newest.bytes), "began": .count(newest.began),
-          "missing": newest.missingShards, "older": newest.olderShards,
-          "oneMoment": .bool(newest.isOfOneMoment),
-        ]), [summary] + Self.gaps(of: newest))
-      return .done
-    } catch {
-      throw Failure(.damagedData, "the backup is damaged or incomplete: \(error)")
-    }
   }
 }

@@ -4,6 +4,7 @@ import LiveCopy
 import RedisCommands
 import ShardMap
 import StoreRequests
+import Transfers
 import Wire
 
 /// The cluster as a live copy uses it. All its requests may be repeated, so they are sent until
@@ -44,7 +45,12 @@ struct CopyTarget {
   /// Waits. Throws after a signal.
   func pause(milliseconds: UInt64) throws(Failure) {
     let end: UInt64 = app.clients.now.monotonic + milliseconds * nanosecondsPerMillisecond
-    repeat { _ = try app.turnOfBackup(until: end) } while app.clients.now.monotonic < end
+    try client.pause(until: end)
+  }
+
+  var client: TransferClient {
+    TransferClient(
+      CommandHost(app.clients), configuration, timeout: app.timeout, patience: app.timeout)
   }
 
   /// The replies to operations, in their order. Those that find no leader are sent again.
@@ -53,7 +59,7 @@ struct CopyTarget {
     var hasTold: Bool = false
     while case let open = found.indices.filter({ found[$0] == nil }), !open.isEmpty {
       for (place, outcome) in zip(
-        open, try app.outcomes(of: open.map { operations[$0] }, timeout: app.timeout))
+        open, try client.outcomes(of: open.map { operations[$0] }, timeout: app.timeout))
       {
         switch outcome {
         case .reply(.refused(.invalid(let reason))):

@@ -58,7 +58,7 @@ final class CopyVerification {
       return Console.message("Functions are not compared: the source refuses FUNCTION DUMP.")
     }
     try waitForCopy()
-    let ours: Set<[UInt8]> = Set(try app.libraries())
+    let ours: Set<[UInt8]> = Set(try target.client.libraries())
     for code in theirs.symmetricDifference(ours).sorted(by: { $0.lexicographicallyPrecedes($1) }) {
       let side: String = ours.contains(code) ? "cluster" : "source"
       note(Array(code.prefix { $0 != 0x0A }), "only the \(side) has this library of functions")

@@ -5,6 +5,7 @@ import Glibc
 import KeyFiles
 import LiveCopy
 import RedisSource
+import Transfers
 
 /// The RDB files of a live copy: receives them, keeps them until they are stored, and stores them.
 struct FirstLoad {
@@ -16,7 +17,7 @@ struct FirstLoad {
 
   init(_ app: App, _ target: CopyTarget) throws(Failure) {
     (self.app, self.target, prefix) = (app, target, "copy-\(target.cluster)-")
-    folder = try RestoreProgress.makeFolder(app.parsed["progress"])
+    folder = try ProgressFile.makeFolder(app.parsed["progress"])
   }
 
   func makeFeed(_ connection: RedisConnection, after stream: CopyRecord.Stream?) throws(SourceError)
@@ -86,7 +87,7 @@ struct FirstLoad {
       unlink("\(folder)/\(name)")
     }
     for (feed, stream) in zip(feeds, streams) {
-      try RestoreProgress(name(of: stream), in: folder).remove()
+      try ProgressFile(name(of: stream), in: folder).remove()
       guard rename(feed.path, path(of: stream)) == 0 else { throw .file(feed.path, "rename") }
     }
   }
@@ -97,14 +98,18 @@ struct FirstLoad {
     let (path, name): (String, RestoreName) = (
       path(of: record.streams[place]), name(of: record.streams[place])
     )
-    let keys: StrictRDBKeys = StrictRDBKeys(
-      try App.reading { () throws(BackupFault) in try RDBKeys(path) })
-    let progress: RestoreProgress = try RestoreProgress(name, in: folder)
-    let run: RestoreRun
+    let start = try App.reading { () throws(BackupFault) in try RDBKeys(path) }
+    var keys = StrictRDBKeys(start)
+    let host = CommandHost(app.clients, ProgressLine(isReported: true))
+    let client = TransferClient(
+      host, target.configuration, timeout: app.timeout, patience: app.patience(seconds: 60))
+    let run: RestoreResult
     do {
-      run = try app.store(
-        keys, app.begin(name, progress, target.configuration.layout), name, progress,
-        target.configuration.layout)
+      defer { host.clear() }
+      run = try RestoreJob(client, name, ProgressFile(name, in: folder)).run {
+        keys = StrictRDBKeys(start)
+        return keys
+      }
     } catch {
       throw keys.fault.map { Failure(.no, $0) } ?? error
     }
@@ -114,7 +119,6 @@ struct FirstLoad {
     next.streams[place].isLoaded = true
     next.streams[place].position.database = keys.file.streamDatabase
     next = try target.commit(next, after: record)
-    progress.remove()
     unlink(path)
     Console.message(
       "Loaded \(counted(run.totals.keys)) in \(lasting(milliseconds: run.milliseconds)).")

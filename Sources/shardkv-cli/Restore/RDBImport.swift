@@ -1,29 +1,48 @@
 import Arguments
 import Backup
 import Basics
+import EventLoop
+import Glibc
 import KeyFiles
 import RDB
 import ShardKV
 import ShardMap
+import Transfers
 
 extension App {
   func importRDB(_ path: String) throws -> ExitCode {
-    let configuration = try configurationWithGroups()
+    let host = CommandHost(clients, ProgressLine(isReported: true))
+    defer { host.clear() }
+    let client = try transferClient(host, patience: patience(seconds: 60))
     func open() throws(Failure) -> RDBKeys {
       try Self.reading { () throws(BackupFault) in try RDBKeys(path) }
     }
     var checked = try open()
     try check(&checked, path)
     try refuse(checked, path)
-    let (cluster, _) = try survey(configuration)
+    let (cluster, _) = try survey(client.configuration)
     let name = RestoreName(
       backup: BackupID(rawValue: checked.checksum), cluster: cluster, prefix: [], isReplacing: true)
-    let progress = try RestoreProgress(name, in: parsed["progress"])
-    let states = try begin(name, progress, configuration.layout)
-    let run = try store(open(), states, name, progress, configuration.layout)
-    let areLoaded = load(libraries: checked.libraries, configuration)
-    let code = report(run, progress)
-    return code == .done && !areLoaded ? .no : code
+    var job = RestoreJob(client, name, try ProgressFile(name, in: parsed["progress"]))
+    job.scripts = checked.libraries.map { .loadLibrary($0, isReplacing: true) }
+    clients.catchSignals([SIGINT, SIGTERM])
+    let result = try job.run(open)
+    host.clear()
+    return report(result)
+  }
+
+  /// Reads all keys first, to find damage before anything is stored.
+  private func check(_ keys: inout RDBKeys, _ name: String) throws(Failure) {
+    var line = ProgressLine(isReported: true)
+    defer { line.clear() }
+    try Self.reading { () throws(BackupFault) in
+      var count = 0
+      while try keys.next() != nil {
+        count += 1
+        guard count.isMultiple(of: 1_000) else { continue }
+        line.show(Loop.now().monotonic) { "Checking \(name): \(fixed(keys.share * 100, 0)) %" }
+      }
+    }
   }
 
   /// Reports keys of other databases. Throws if keys cannot be stored.

@@ -1,14 +1,12 @@
 import Arguments
 import Backup
 import Basics
-import Clerk
-import EventLoop
+import EtcdMessages
 import Glibc
 import KVClient
 import KeyFiles
-import ShardKV
 import ShardMap
-import StoreRequests
+import Transfers
 
 let restoreCommand = Command(
   "restore", operands: "DIR|-", count: 1...1,
@@ -25,10 +23,17 @@ let restoreCommand = Command(
         "Restore only keys of these shards, such as 0-31,40. The cluster may have keys, and keeps "
         + "them."),
     Flag(
+      "only-namespace", value: "NAME", variable: "",
+      help: "Restore only this namespace of etcd's API. The cluster may have keys, and keeps them."),
+    untilFlag,
+    Flag(
+      "skip-damaged", variable: "",
+      help: "Leave out the damaged shards of the backup, and name them, instead of failing."),
+    Flag(
       "overwrite",
       help:
-        "With --prefix or --only-shards: replace existing keys, except those that clients change "
-        + "meanwhile."),
+        "With --prefix, --only-shards or --only-namespace: replace existing keys, except those "
+        + "that clients change meanwhile."),
     Flag("rate", value: "BYTES", help: "Store at most this much per second, such as 50MiB."),
     Flag(
       "progress", value: "DIR",
@@ -38,10 +43,12 @@ let restoreCommand = Command(
   details: """
     DIR is a folder or tar archive that 'backup' has written; '-' reads an archive from standard
     input. Keys get back their values, versions and deadlines. Expired keys are skipped. The cluster
-    may have other groups and another number of shards. Without --prefix and --only-shards it must
-    be empty. The whole backup is checked before the first key is stored.
+    may have other groups and another number of shards. Unless only a part is restored, it must be
+    empty. The whole backup is checked before the first key is stored. The folder of an incremental
+    backup restores the state at that backup.
     If the restore is interrupted, run the same command again: it continues where it stopped.
     Examples: shardkv-cli restore /backups/monday
+              shardkv-cli restore /backups/week --until 2026-12-20T14:02Z
               shardkv-cli restore monday.tar --prefix user: --overwrite --rate 20MiB
     More: docs/guides/backups.md
     """)
@@ -50,50 +57,99 @@ extension App {
   func restore() throws -> ExitCode {
     let rate = try parsed.integer("rate") ?? 0
     let shards = try parsed["only-shards"].map { try Self.shardNumbers($0) }
-    let isPartial = parsed.isGiven("prefix") || shards != nil
+    let namespace = try onlyNamespace()
+    let isPartial = parsed.isGiven("prefix") || shards != nil || namespace != nil
     let prefix = isPartial ? Array((parsed["prefix"] ?? "").utf8) : nil
     let isReplacing = parsed.isOn("overwrite")
     if isReplacing, prefix == nil {
       throw UsageError(
-        "--overwrite needs --prefix or --only-shards: without them the cluster must be empty")
+        "--overwrite needs --prefix, --only-shards or --only-namespace: without them the cluster "
+          + "must be empty")
     }
-    if case let path = parsed.operands[0], path != "-", access(path, F_OK) != 0 {
-      throw Failure(.damagedData, "cannot open \(path): \(String(cString: strerror(errno)))")
+    let chain = try backupToRestore(parsed.operands[0])
+    let host = CommandHost(clients, ProgressLine(isReported: true))
+    defer { host.clear() }
+    let client = try transferClient(host, patience: patience(seconds: 60))
+    if let last = shards?.max(), case let count = client.configuration.layout.shardCount,
+      last >= count
+    {
+      Console.message("Warning: --only-shards names shard \(last), but the last is \(count - 1).")
     }
-    if case let path = parsed.operands[0], path != "-", RDBKeys.isOne(path) {
-      throw Failure(.damagedData, "\(path) is an RDB file, not a backup: use 'shardkv-cli import'")
-    }
-    let found = try Self.reading { () throws(BackupFault) in
-      try BackupStore.open(parsed.operands[0])
-    }
-    let chain = found.chain
-    if let missing = found.missing {
-      Console.message(
-        "\(missing) is missing, so that backup is unfinished or damaged. Restoring the one before "
-          + "it, from \(UniversalTime(milliseconds: chain.newest.began).text).")
-    }
-    for line in Self.gaps(of: chain.newest) { Console.message(line) }
-    let configuration = try configurationWithGroups()
-    let (cluster, _) = try survey(configuration)
+    let (cluster, _) = try survey(client.configuration)
     try warnOfNamesake(of: chain.newest, cluster)
+    let check = try checkBeforeRestore(chain, namespace)
 
-    let name = RestoreName(
-      backup: chain.newest.backup, cluster: cluster, prefix: prefix, isReplacing: isReplacing,
-      shards: shards)
-    let progress = try RestoreProgress(name, in: parsed["progress"])
-    try raiseRevisions(configuration.layout, above: chain.newest)
-    let states = try begin(name, progress, configuration.layout)
-    var checked = BackupKeys(chain)
-    try check(&checked, "the backup")
-    let run = try store(
-      BackupKeys(chain), states, name, progress, rate: rate, configuration.layout)
-    let scripts = chain.newest.scripts
-    if prefix == nil {
-      restore(scripts.map { .load($0) }, configuration)
-    } else if let remark = Self.remark(onMissing: scripts.count) {
+    var name = RestoreName(
+      backup: chain.newest.backup, cluster: cluster, prefix: prefix, isReplacing: isReplacing)
+    (name.shards, name.only) = (shards, namespace?.key)
+    name.damagedShards = check.faults.map(\.shard)
+    name.skippedKeys = isReplacing ? check.unfinishedNamespaces : []
+    var job = RestoreJob(client, name, try ProgressFile(name, in: parsed["progress"]))
+    job.rate = rate
+    clients.catchSignals([SIGINT, SIGTERM])
+    let result = try job.run(chain)
+    host.clear()
+    if isPartial, namespace == nil, let remark = Self.remark(onMissing: chain.newest.scripts.count)
+    {
       Console.message(remark)
     }
-    return report(run, progress)
+    if namespace != nil, result.totals.kept > 0 {
+      throw Failure(.no, "the cluster already has this namespace: add --overwrite to replace it")
+    }
+    return report(result)
+  }
+
+  private func onlyNamespace() throws(UsageError) -> NamespaceName? {
+    guard let text = parsed["only-namespace"] else { return nil }
+    for flag in ["prefix", "only-shards"] where parsed.isGiven(flag) {
+      throw UsageError("--only-namespace and --\(flag) exclude each other")
+    }
+    guard let name = NamespaceName(trimmed(text).utf8) else {
+      throw UsageError("--only-namespace: a name has \(NamespaceName.rule)")
+    }
+    return name
+  }
+
+  private func backupToRestore(_ path: String) throws(Failure) -> BackupChain {
+    let until = try until()
+    if path != "-", access(path, F_OK) != 0 {
+      throw Failure(.damagedData, "cannot open \(path): \(String(cString: strerror(errno)))")
+    }
+    if path != "-", RDBKeys.isOne(path) {
+      throw Failure(.damagedData, "\(path) is an RDB file, not a backup: use 'shardkv-cli import'")
+    }
+    let (chain, missing) = try Self.reading { () throws(BackupFault) in
+      try BackupStore.open(path, until: until)
+    }
+    if let missing {
+      Console.message(
+        "\(missing) is missing, so that backup is unfinished or damaged. Restoring the one before "
+          + "it, from \(chain.newest.time).")
+    }
+    try Self.check(chain, until: until)
+    for line in Self.gaps(of: chain.newest) { Console.message(line) }
+    return chain
+  }
+
+  /// Reads all keys first, to find damage before anything is stored.
+  private func checkBeforeRestore(_ chain: BackupChain, _ namespace: NamespaceName?) throws(Failure)
+    -> BackupCheck
+  {
+    let check = Self.check(chain)
+    if let damage = check.damage, !parsed.isOn("skip-damaged") {
+      throw Failure(.damagedData, "damaged or incomplete: \(damage)\nNothing was stored.")
+    }
+    for (shard, fault) in check.faults { Console.message("Leaving out shard \(shard): \(fault)") }
+    Self.warn(ofUnfinished: check.unfinishedNamespaces)
+    let whole = check.namespaces.filter { !check.unfinishedNamespaces.contains($0) }
+    if let namespace, !whole.contains(namespace.key) {
+      let names = whole.compactMap { NamespaceName(key: $0)?.description }.sorted()
+      throw Failure(
+        .no,
+        "the backup has no complete namespace \(namespace). It has: "
+          + (names.isEmpty ? "none" : names.joined(separator: ", ")))
+    }
+    return check
   }
 
   /// Parses a list such as `0-31,40`.
@@ -120,9 +176,6 @@ extension App {
     return "\(omitted) not restored, because --prefix and --only-shards restore only keys. Load "
       + "what the cluster lacks with SCRIPT LOAD and FUNCTION LOAD."
   }
-
-  /// How long all groups may store nothing, such as while a group has no leader.
-  private static let restorePatience = 60_000 * nanosecondsPerMillisecond
 
   static func reading<Result>(_ body: () throws(BackupFault) -> Result) throws(Failure) -> Result {
     do {
@@ -152,119 +205,7 @@ extension App {
         + "could have it applied twice: restart clients whose time limit is that long.")
   }
 
-  /// Raises the revisions of new changes above all those of the old cluster, including the time
-  /// after the backup. So old fencing tokens remain lower than new ones.
-  private func raiseRevisions(_ layout: ShardLayout, above backup: BackupManifest) throws(Failure) {
-    let least = backup.highestRevision + ShardGroupMachine.lostRevisionsMax
-    let operations = (0..<layout.shardCount).map {
-      ClerkOperation.keyspace(.raiseRevisions(above: least), of: ShardID($0))
-    }
-    for outcome in clients.runAll(operations, timeout: timeout) {
-      switch try outcome.storeResult() {
-      case .success(.ok): break
-      // Groups with an older feature level have no revisions.
-      case .failure(let error) where error.code == .invalid: break
-      case .failure(let error): throw Self.failure(error, .no)
-      case .success:
-        throw Failure(.unavailable, "a shard is not served now. Nothing was stored.")
-      }
-    }
-  }
-
-  func restoreTickets(_ layout: ShardLayout) throws(Failure) -> [RestoreTicket] {
-    let shards = (0..<layout.shardCount).map { ShardID($0) }
-    let outcomes = clients.runAll(
-      shards.map { .keyspace(.restoreTicket, of: $0) }, timeout: timeout)
-    var tickets: [RestoreTicket] = []
-    for (shard, outcome) in zip(shards, outcomes) {
-      switch try outcome.storeResult() {
-      case .success(.restore(.ticket(let ticket))): tickets.append(ticket)
-      case .success:
-        throw Failure(.unavailable, "shard \(shard) is not served now. Nothing was stored.")
-      case .failure(let error) where error.code == .invalid:
-        throw Failure(
-          .no,
-          "the group of shard \(shard) cannot restore backups yet: upgrade all nodes, then run "
-            + "'shardkv-cli upgrade --confirm'. Nothing was stored.")
-      case .failure(let error): throw Self.failure(error, .no)
-      }
-    }
-    return tickets
-  }
-
-  /// Continues an interrupted restore with the same name, or starts a new one.
-  func begin(
-    _ name: RestoreName, _ progress: RestoreProgress, _ layout: ShardLayout
-  ) throws(Failure) -> [ShardRestore] {
-    let tickets = try restoreTickets(layout)
-    if let states = progress.read(shardCount: tickets.count) {
-      let isThere = zip(states, tickets).allSatisfy {
-        $0.isThere($1, isReplacing: name.isReplacing)
-      }
-      if isThere {
-        let count = states.reduce(0) { $0 + $1.totals.keys }
-        Console.message(
-          "Continuing an interrupted restore after \(counted(count)) (\(progress.path)).")
-        return states
-      }
-      Console.message(
-        "The keys of an interrupted restore no longer exist: starting from the beginning.")
-    }
-    let count = tickets.reduce(0) { $0 + $1.keys }
-    guard name.prefix != nil || count == 0 else {
-      throw Failure(
-        .no,
-        "the cluster already has \(counted(count)), but a full restore needs an empty cluster. Add "
-          + "--prefix PREFIX to restore only keys with that prefix, or --prefix '' for all keys. "
-          + "Existing keys stay unless you add --overwrite.")
-    }
-    let states = tickets.map { ShardRestore(ticket: $0) }
-    try progress.write(states)
-    return states
-  }
-
-  /// Reads all keys first, to find damage before anything is stored.
-  func check(_ keys: inout some RestoreSource, _ name: String) throws(Failure) {
-    var line = ProgressLine(isReported: true)
-    defer { line.clear() }
-    try Self.reading { () throws(BackupFault) in
-      var count = 0
-      while try keys.next() != nil {
-        count += 1
-        guard count.isMultiple(of: 1_000) else { continue }
-        line.show(Loop.now().monotonic) { "Checking \(name): \(fixed(keys.share * 100, 0)) %" }
-      }
-    }
-  }
-
-  func store(
-    _ keys: some RestoreSource, _ states: [ShardRestore], _ name: RestoreName,
-    _ progress: RestoreProgress, rate: Int = 0, _ layout: ShardLayout
-  ) throws(Failure) -> RestoreRun {
-    clients.catchSignals([SIGINT, SIGTERM])
-    let queue = RestoreQueue(layout, states, isReplacing: name.isReplacing)
-    let patience = parsed.isGiven("timeout") ? timeout : Self.restorePatience
-    var run = RestoreRun(
-      keys, RestoreRequests(queue, patience: patience, rate: rate, now: clients.now.monotonic),
-      progress, clients: clients, timeout: timeout
-    ) {
-      $0.key.starts(with: name.prefix ?? [])
-        && name.shards?.contains(layout.shard(of: $0.key).index) ?? true
-    }
-    var line = ProgressLine(isReported: true)
-    defer { line.clear() }
-    do {
-      try run.run { run, now in line.show(now) { run.text } }
-    } catch {
-      throw Failure(
-        error.code,
-        "\(error.message)\nStored so far: \(counted(run.totals.stored)). "
-          + "Run the same command again to continue.")
-    }
-    return run
-  }
-
-  func report(_ run: RestoreRun, _ progress: RestoreProgress) -> ExitCode {
+  func report(_ run: RestoreResult) -> ExitCode {
     let totals = run.totals
     if run.isInterrupted {
       Console.message(
@@ -272,19 +213,23 @@ extension App {
           + "continue.")
       return .interrupted
     }
-    progress.remove()
     var text = "\(counted(totals.stored)) restored in \(lasting(milliseconds: run.milliseconds))"
     if totals.kept > 0 { text += "; \(grouped(totals.kept)) existing keys kept" }
     if totals.expired > 0 { text += "; \(grouped(totals.expired)) expired and skipped" }
     if isJSON {
       let document = JSON.fields([
         "restored": .integer(totals.stored), "kept": .integer(totals.kept),
-        "overdue": .integer(totals.expired), "bytes": .integer(run.requests.queue.doneBytes),
-        "milliseconds": .count(run.milliseconds),
+        "overdue": .integer(totals.expired), "bytes": .integer(run.bytes),
+        "milliseconds": .count(run.milliseconds), "gone": .integer(run.gone),
       ])
       Console.line(document.text, after: text)
     }
     Console.message(text)
-    return .done
+    if run.gone > 0 {
+      Console.message(
+        "Warning: at least \(grouped(run.gone)) of these keys no longer exist: they have expired, "
+          + "or were evicted or deleted by clients.")
+    }
+    return run.hasScripts ? .done : .no
   }
 }

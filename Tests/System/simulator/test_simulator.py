@@ -13,7 +13,8 @@ HISTORY = Command("awk", "-f", pathlib.Path(__file__).with_name("make-history.aw
 @pytest.mark.parametrize("options, seeds", [
   ("--first 21", (40, 1000)), ("--seconds 20 --focus transactions", (60, 2000)),
   ("--seconds 20 --focus fields", (30, 1000)), ("--seconds 20 --focus namespaces", (30, 3000)),
-], ids=["everything", "transactions", "fields", "namespaces"])
+  ("--focus transfers", (60, 2000)),
+], ids=["everything", "transactions", "fields", "namespaces", "transfers"])
 def test_random_clusters(size, options, seeds):
   SIM.expect(0, "failures=0", "run", "--seeds", size(*seeds), *options.split())
 
@@ -69,3 +70,13 @@ def test_a_wrong_history_is_explained():
   file.write_text(
     lines + '{"client":1,"op":"get","key":"k","call":2,"return":1,"result":"ok","output":null}\n')
   SIM.expect(64, 'line 5001: the field "return" is before "call"', "check", file)
+
+
+@pytest.mark.parametrize("bug, text", [
+  ("backup-tickets-repeat", "differs from its source: the node has sent"),
+  ("backup-ends-at-collection", "differs from its source: the source has"),
+  ("restore-unaudited", "has succeeded, but"),
+])
+def test_an_incomplete_copy_is_noticed(bug, text):
+  """The first two by the backup's own comparison, without help from the simulator."""
+  SIM.expect(3, text, "run", "--bug", bug, "--verify-replays", 0, "--seeds", 200)

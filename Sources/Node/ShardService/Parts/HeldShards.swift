@@ -10,7 +10,7 @@ import StoreRequests
 /// Only this process has them: when one was dropped, the backup starts that shard again.
 struct HeldShards: Sendable {
   /// The most shards at a time. Few, because everything that changes in the meantime is in memory
-  /// twice.
+  /// twice. Each cut may have as many besides, since it keeps its shards anyway.
   static let countMax = 4
   /// A shard is dropped after so long without a request. The time is long, because a backup that
   /// writes over a slow network asks rarely.
@@ -19,15 +19,25 @@ struct HeldShards: Sendable {
   private static let looksMax = 4_096
 
   private struct Held: Sendable {
-    let ticket: UInt64
+    /// The first request.
+    let question: BackupQuestion
+    let shard: ShardID
     let state: HeldShard
+    var census: ShardCensus
     /// An empty piece with everything that the pieces have in common.
     let head: BackupPiece
     var usedAt: UInt64
+
+    /// Continues the census, and returns its result for the last piece.
+    mutating func prove(isLast: Bool) -> ShardProof? {
+      census.advance(in: state)
+      return isLast ? ShardProof(shard, cut: question.cut, census.finish(in: state)) : nil
+    }
   }
 
   /// The size of a piece: ``NodeSettings/backupPieceBytes``.
   private let pieceBytesMax: Int
+  private let bugs: PlantedBugs
   private var held: [Held] = []
   /// Dropped states. They are freed where nothing waits for it.
   private var discarded: [any Sendable] = []
@@ -38,7 +48,9 @@ struct HeldShards: Sendable {
   private var activity = ClientActivity()
   private var entryCount: UInt64 = 0
 
-  init(pieceBytesMax: Int) { self.pieceBytesMax = pieceBytesMax }
+  init(pieceBytesMax: Int, bugs: PlantedBugs) {
+    (self.pieceBytesMax, self.bugs) = (pieceBytesMax, bugs)
+  }
 
   mutating func noteEntry() { entryCount &+= 1 }
 
@@ -48,10 +60,15 @@ struct HeldShards: Sendable {
   }
 
   /// The next piece of a shard that is held; `nil`: call ``begin`` first.
-  mutating func answer(_ question: BackupQuestion, now: UInt64) -> BackupAnswer? {
-    guard let place = held.firstIndex(where: { $0.ticket == question.ticket }) else {
-      return question.after == nil ? nil : .lost
+  mutating func answer(_ question: BackupQuestion, of shard: ShardID, now: UInt64) -> BackupAnswer?
+  {
+    // Version 0.3.0 of the command line repeats its tickets when it starts again.
+    let found = held.firstIndex {
+      $0.question.ticket == question.ticket
+        && ($0.shard == shard && $0.question.cut == question.cut
+          || bugs.contains(.backupTicketsRepeat))
     }
+    guard let place = found else { return question.after == nil ? nil : .lost }
     held[place].usedAt = now
     var piece: BackupPiece = held[place].head
     if let dialect = question.dialect {
@@ -59,10 +76,12 @@ struct HeldShards: Sendable {
         let part = try? RDBPiece(
           of: held[place].state, after: question.after, dialect, bytesMax: pieceBytesMax)
       else { return .lost }
-      (piece.records, piece.entries, piece.next) = (part.bytes, part.keys, part.next)
+      (piece.records, piece.entries, piece.next) = (part.bytes, part.written.keys, part.next)
+      if question.wantsProof { piece.written = part.written }
     } else {
       piece = self.piece(of: held[place].state, question, piece)
     }
+    if question.wantsProof { piece.proof = held[place].prove(isLast: piece.next == nil) }
     activity.note(entryCount, now: now)
     piece.isBusy = activity.isBusy
     if piece.next == nil { giveUp(place) }
@@ -71,17 +90,29 @@ struct HeldShards: Sendable {
 
   /// Holds the state of a shard after the entry at `index`, and returns its first piece.
   mutating func begin(
-    _ question: BackupQuestion, _ state: HeldShard, _ group: GroupID, _ identity: GroupIdentity,
-    index: LogIndex, isOlder: Bool = false, now: UInt64
+    _ question: BackupQuestion, of shard: ShardID, _ state: HeldShard, _ group: GroupID,
+    _ identity: GroupIdentity, index: LogIndex, isOlder: Bool = false, now: UInt64
   ) -> BackupAnswer {
-    guard held.count < Self.countMax, !isShort else { return .busy }
+    // A repeated request may have waited for its read together with the first.
+    if let answer = answer(question, of: shard, now: now) { return answer }
+    guard held.count(where: { $0.question.cut == question.cut }) < Self.countMax,
+      held.count < Self.countMax * (CutRequest.heldMax + 1), !isShort
+    else { return .busy }
     var head = BackupPiece(
       group: group, identity: identity, logIndex: index.rawValue, clock: state.clock,
       changes: state.changes)
     head.level = state.level
     head.isOlder = isOlder
-    held.append(Held(ticket: question.ticket, state: state, head: head, usedAt: now))
-    return answer(question, now: now) ?? .lost
+    let census = ShardCensus(isForRDB: question.dialect != nil)
+    held.append(
+      Held(question: question, shard: shard, state: state, census: census, head: head, usedAt: now))
+    return answer(question, of: shard, now: now) ?? .lost
+  }
+
+  /// Drops the shards of a cut that its backup has given up.
+  mutating func release(cut: UInt64) {
+    if bugs.contains(.backupTicketsRepeat) { return }
+    while let place = held.firstIndex(where: { $0.question.cut == cut }) { giveUp(place) }
   }
 
   /// Drops shards that no backup has asked for lately.
@@ -129,6 +160,7 @@ struct HeldShards: Sendable {
       let size = element.key.count + (isChanged ? element.value.count : 0)
       guard looksLeft > 0, writer.count == 0 || writer.count + size <= pieceBytesMax else {
         // The piece may have only the end of a collection.
+        if last == nil, bugs.contains(.backupEndsAtCollection) { return false }
         piece.next =
           BackupCursor(key: last.map { Array($0) } ?? start?.key ?? [], element: nil).bytes
         return false

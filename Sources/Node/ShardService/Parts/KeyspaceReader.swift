@@ -58,6 +58,15 @@ struct KeyspaceReader: Sendable {
       guard shards.count == 1 else { return .elsewhere }
       let ticket = machine.restoreTicket(for: ShardID(shards.lowerBound), nonce: random.next())
       return ticket.map { .restore(.ticket($0)) } ?? .elsewhere
+    case .restoreAudit(let id):
+      guard shards.count == 1, case let shard = ShardID(shards.lowerBound),
+        let ticket = machine.restoreTicket(for: shard, nonce: random.next())
+      else { return .elsewhere }
+      return .restore(.audit(ticket, machine.restoreTally(id, in: shard)))
+    case .unchanged(let request):
+      guard shards.count == 1 else { return .elsewhere }
+      return machine.unchangedKeys(request, in: ShardID(shards.lowerBound), now: now)
+        .map { .unchanged($0) } ?? .elsewhere
     case .census: return .census(machine.census)
     // These are no reads.
     case .flush, .flushEverywhere, .raiseRevisions, .suspendExpiry, .notify, .supply,

@@ -5,6 +5,8 @@ extension SwarmOptions {
   package enum Focus: String, CaseIterable, Sendable {
     case parts, transactions, memory, fields, namespaces
     case storedLog = "stored-log"
+    /// Backups, restores, exports and imports, which have a run of their own.
+    case transfers
 
     /// The focus with which to search for a planted bug; `nil`: it needs none.
     package init?(toFind bug: PlantedBugs) {
@@ -14,6 +16,8 @@ extension SwarmOptions {
         self = .storedLog
       } else if PlantedBugs.inNamespaces.contains(bug) {
         self = .namespaces
+      } else if PlantedBugs.inTransfers.contains(bug) {
+        self = .transfers
       } else if bug == .snapshotWithoutParts {
         self = .parts
       } else {

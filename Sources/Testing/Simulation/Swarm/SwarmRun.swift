@@ -6,14 +6,6 @@ import ShardKVServer
 import ShardMap
 import Wire
 
-/// The result of one run.
-package struct SwarmResult: Sendable {
-  package var seed: UInt64
-  package var failure: SimulationFailure?
-  package var traceHash: UInt64 = 0
-  package var totals = SwarmTotals()
-}
-
 /// One run with one seed: clients use a cluster during faults, and then all faults end. After that
 /// the cluster must become quiet, all acknowledged writes must be readable, and every history must
 /// be linearizable.

@@ -35,6 +35,10 @@ package enum SwarmCount: Int, CaseIterable, Sendable {
   case checkedTransactions
   /// Backups of one moment whose keys were checked, and flushes that were acknowledged.
   case checkedBackups, flushes
+  /// Restores and imports that were compared with their source, and commands that did not succeed.
+  case checkedTransfers, failedTransfers
+  /// Backups that started again, restores that continued, and those that stored lost keys again.
+  case restartedBackups, resumedRestores, repeatedRestores
   /// Faults that were aimed at such transactions, and requests about them that arrived twice.
   case struckTransactions, repeatedRequests
   /// Redis clients that left while they waited for elements, nodes that were asked before they had

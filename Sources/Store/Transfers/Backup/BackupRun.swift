@@ -192,6 +192,7 @@ struct BackupRun {
     guard let place = fetches.firstIndex(where: { $0.fetch.shard == shard }) else { return [] }
     fetches[place].isAsked = false
     let address = fetches[place].fetch.replica ?? ""
+    if outcome.isUnreadable, fetches[place].fetch.waiveProof() { return [] }
     switch outcome {
     case .reply(.redis(let bytes)):
       guard case .backup(let answer)? = try? StoreResult(encoded: bytes) else {
@@ -239,12 +240,7 @@ struct BackupRun {
   private mutating func take(
     _ piece: BackupPiece, at place: Int, now: UInt64
   ) throws(Failure) -> [(name: String, bytes: [UInt8])] {
-    let progress: ShardFetch.Progress
-    do {
-      progress = try fetches[place].fetch.take(piece)
-    } catch {
-      throw Failure(.damagedData, "\(error)")
-    }
+    let progress = try fetches[place].fetch.take(piece)
     bytes += piece.bytes
     fetches[place].failingSince = nil
     if let address = fetches[place].fetch.replica { choice.note(address, leads: piece.isOfLeader) }

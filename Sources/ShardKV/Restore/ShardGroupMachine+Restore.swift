@@ -14,6 +14,11 @@ extension ShardGroupMachine {
     return RestoreTicket(session: session, changes: keys.changes, keys: count)
   }
 
+  /// What a served shard has counted for the restore with this id.
+  package func restoreTally(_ id: UInt64, in shard: ShardID) -> RestoreTally {
+    shards[shard.index].keys.restoreRecord(id)?.tally ?? RestoreTally()
+  }
+
   mutating func restore(_ keys: RestoredKeys) -> RestoreAnswer {
     guard let shard = keys.shard(in: layout), canServe(shard) else { return .elsewhere }
     switch shards[shard.index].sessions.admit(keys.id, clock: clock) {
@@ -21,6 +26,48 @@ extension ShardGroupMachine {
     case .repeated(let code): return .done(RestoreCounts(code: code))
     case .new: break
     }
+    let counts = keys.tracking.map { restore(keys, $0) } ?? restoreUntracked(keys, in: shard)
+    noteDeadline(shard.index)
+    shards[shard.index].sessions.record(keys.id, answer: counts.code, clock: clock)
+    return .done(counts)
+  }
+
+  private mutating func restore(_ keys: RestoredKeys, _ tracking: RestoredKeys.Tracking)
+    -> RestoreCounts
+  {
+    var counts = RestoreCounts(stored: 0, expired: 0)
+    let (shard, row) = (tracking.shard.index, RestoreRecord.row(tracking.id))
+    if keys.items.isEmpty, tracking.databases == 0 {
+      shards[shard].keys.endRestores { found, _ in found == row }
+      return counts
+    }
+    var record = shards[shard].keys.restoreRecord(tracking.id) ?? RestoreRecord()
+    keys.entry.withUnsafeBytes { bytes in
+      for item in keys.items {
+        let part = RestoredPart(
+          item: item, key: UnsafeRawBufferPointer(rebasing: bytes[item.key]),
+          value: UnsafeRawBufferPointer(rebasing: bytes[item.value]), last: keys.last,
+          now: expiryTime(in: shard, at: clock), clock: clock, rules: rules, bugs: bugs)
+        guard let result = shards[shard].keys.restore(part, staged: &record.staged) else {
+          continue
+        }
+        record.tally.keys &+= 1
+        if result == .expired { counts.expired += 1 }
+        guard result == .stored else { continue }
+        counts.stored += 1
+        if listsEvents, item.kind != .namespace {
+          events.append(KeyEvent(.general, "restore", Array(part.key)))
+        }
+      }
+    }
+    record.usedAt = clock
+    record.tally.databases |= tracking.databases
+    shards[shard].keys.save(record, at: row)
+    return counts
+  }
+
+  /// The entries of programs below feature level 7, which build collections under their own keys.
+  private mutating func restoreUntracked(_ keys: RestoredKeys, in shard: ShardID) -> RestoreCounts {
     var counts = RestoreCounts(stored: 0, expired: 0)
     let now: UInt64 = expiryTime(in: shard.index, at: clock)
     keys.entry.withUnsafeBytes { bytes in
@@ -52,8 +99,6 @@ extension ShardGroupMachine {
         }
       }
     }
-    noteDeadline(shard.index)
-    shards[shard.index].sessions.record(keys.id, answer: counts.code, clock: clock)
-    return .done(counts)
+    return counts
   }
 }

@@ -1,5 +1,6 @@
 import Backup
 import Basics
+import ShardKV
 import ShardMap
 import StoreRequests
 
@@ -24,6 +25,7 @@ struct ShardFetch {
   private var question: BackupQuestion?
   private var part: PartWriter?
   private var difference: BackupDifference?
+  private var tally = RecordTally()
   private var result: ShardBackup?
 
   init(_ shard: ShardID, backup: BackupID, before: BackupChain?) {
@@ -42,9 +44,16 @@ struct ShardFetch {
     question = BackupQuestion(
       ticket: ticket, since: before?.newest.shards[shard.index].changes, takesOlder: takesOlder,
       cut: cut)
-    part = nil
-    result = nil
+    question?.wantsProof = true
+    (part, result, tally) = (nil, nil, RecordTally())
     difference = before.map { BackupDifference(from: $0.entries(of: shard)) }
+  }
+
+  /// Asks without a proof from now on, because the replica's program knows none.
+  /// - Returns: whether that changes the request.
+  mutating func waiveProof() -> Bool {
+    defer { question?.wantsProof = false }
+    return question?.wantsProof == true
   }
 
   /// Discards what the replica has sent, because it cannot continue.
@@ -67,7 +76,25 @@ struct ShardFetch {
 
   var request: StoreRequest? { question.map { .backup($0) } }
 
-  mutating func take(_ piece: BackupPiece) throws(BackupFault) -> Progress {
+  /// Throws if the piece cannot be read, or if it is the last and the shard differs from its proof.
+  mutating func take(_ piece: BackupPiece) throws(Failure) -> Progress {
+    var progress: Progress
+    do {
+      progress = try add(piece)
+    } catch {
+      throw Failure(.damagedData, "\(error)")
+    }
+    guard progress.result != nil else { return progress }
+    let copy = difference?.tally ?? tally
+    progress.result?.unfinishedNamespaces = copy.unfinishedNamespaces
+    guard question?.wantsProof == true else { return progress }
+    guard let proof = piece.proof else { throw .unexpectedAnswer }
+    try proof.check(copy.digest, of: shard, cut: question?.cut)
+    progress.result?.digest = proof.digest
+    return progress
+  }
+
+  private mutating func add(_ piece: BackupPiece) throws(BackupFault) -> Progress {
     var shard =
       result ?? ShardBackup(shard: self.shard, group: piece.group, identity: piece.identity)
     if result == nil {
@@ -89,6 +116,7 @@ struct ShardFetch {
       shard.entries = difference?.entries ?? 0
       shard.removed = difference?.removed ?? 0
     } else {
+      try tally.add(records: records)
       shard.keys += piece.entries
       shard.bytes += piece.bytes
       shard.entries += piece.entries

@@ -1,12 +1,13 @@
-import KeyFiles
 import Basics
 import Clerk
+import Cuts
+import KeyFiles
 import ShardMap
 import StoreRequests
 
 /// Reads all keys of a cluster. Several shards are asked at the same time, but their keys are
 /// returned in the order of the shards, so that equal data gives equal output.
-struct ClusterWalk {
+package struct ClusterWalk {
   /// Shards that are asked at the same time.
   static let widthMax = 8
   /// Bytes that each later shard may buffer until its turn.
@@ -20,8 +21,15 @@ struct ClusterWalk {
   private var asked: Set<ShardID> = []
   private var nextShard = 0
   private var valueCount = ShardWalk.valuesMin
+  private let isAudited: Bool
+  /// The shards whose leaders are too old for an audit.
+  private(set) var unchecked: [Int] = []
 
-  init(shardCount: Int, prefix: [UInt8] = [], detail: ShardWalk.Detail) {
+  /// See ``ShardWalk`` for the parameters.
+  package init(
+    shardCount: Int, prefix: [UInt8] = [], detail: ShardWalk.Detail, isAudited: Bool = false
+  ) {
+    self.isAudited = isAudited
     self.shardCount = shardCount
     self.prefix = prefix
     self.detail = detail
@@ -36,7 +44,9 @@ struct ClusterWalk {
   mutating func takeQuestions() -> [(shard: ShardID, request: StoreRequest)] {
     while walks.count < Self.widthMax, nextShard < shardCount {
       walks.append(
-        ShardWalk(ShardID(nextShard), prefix: prefix, detail: detail, valueCount: valueCount))
+        ShardWalk(
+          ShardID(nextShard), prefix: prefix, detail: detail, valueCount: valueCount,
+          isAudited: isAudited))
       nextShard += 1
     }
     var questions: [(ShardID, StoreRequest)] = []
@@ -57,6 +67,13 @@ struct ClusterWalk {
     valueCount = walks[place].valueCount
   }
 
+  private mutating func waiveAudit(of shard: ShardID) -> Bool {
+    guard let place = walks.firstIndex(where: { $0.shard == shard }), walks[place].waiveAudit()
+    else { return false }
+    unchecked.append(shard.index)
+    return true
+  }
+
   /// The next keys in order.
   mutating func takeFound() -> [StoredKey] {
     var found: [StoredKey] = []
@@ -69,33 +86,32 @@ struct ClusterWalk {
   }
 }
 
-extension App {
-  /// Passes all keys that start with `prefix` to `body` in batches, until it returns `false`.
+extension ClusterWalk {
+  /// Passes the keys to `body` in batches, until it returns `false`.
   ///
   /// - Parameter body: also receives the completed share of all shards.
-  func walk(
-    prefix: [UInt8] = [], detail: ShardWalk.Detail,
-    _ body: ([StoredKey], Double) throws(Failure) -> Bool
+  package mutating func run(
+    _ client: TransferClient, _ body: ([StoredKey], Double) throws(Failure) -> Bool
   ) throws(Failure) {
-    let configuration = try configurationWithGroups()
-    var walk = ClusterWalk(
-      shardCount: configuration.layout.shardCount, prefix: prefix, detail: detail)
     // With the number of answers at the time of the request. A timeout only counts if there was no
     // answer since then, because the cluster or the reader of the output may be slow.
     var waiting: [OperationID: (shard: ShardID, answers: Int)] = [:]
     var answers = 0
-    while !walk.isDone {
-      for (shard, request) in walk.takeQuestions() {
-        waiting[clients.submit(.store(request, at: shard), timeout: timeout)] = (shard, answers)
+    while !isDone {
+      for (shard, request) in takeQuestions() {
+        let id = client.host.submit(.store(request, at: shard), timeout: client.timeout)
+        waiting[id] = (shard, answers)
       }
-      for end in clients.turn(until: .max) {
+      for end in try client.turn(until: .max) {
         guard let (shard, before) = waiting.removeValue(forKey: end.operation) else { continue }
         switch try end.outcome.storeResult() {
         case .success(let result):
           answers += 1
-          try walk.take(result, of: shard)
+          try take(result, of: shard)
         case .failure(let error) where error.code == .unavailable && answers > before:
-          try walk.take(.elsewhere, of: shard)
+          try take(.elsewhere, of: shard)
+        case .failure where end.outcome.isUnreadable && waiveAudit(of: shard):
+          try take(.elsewhere, of: shard)
         case .failure(let error):
           throw Failure(
             .unavailable,
@@ -103,8 +119,8 @@ extension App {
               + "'shardkv-cli status' shows which nodes are up.", because: error.reason)
         }
       }
-      let found = walk.takeFound()
-      let share = Double(walk.doneCount) / Double(max(1, walk.shardCount))
+      let found = takeFound()
+      let share = Double(doneCount) / Double(max(1, shardCount))
       if !(try body(found, share)) { return }
     }
   }

@@ -1,4 +1,5 @@
 import Basics
+import RedisCommands
 import Sessions
 
 /// A shard's answer to a client that restores a backup.
@@ -11,6 +12,27 @@ package enum RestoreAnswer: Hashable, Sendable {
   case expired
   /// Nothing was done: this group does not serve the shard, or the keys are in several shards.
   case elsewhere
+  /// A new ticket, and what the shard has counted for a tracked restore.
+  indirect case audit(RestoreTicket, RestoreTally)
+}
+
+/// What a shard has received of one restore or import, and not lost since.
+package struct RestoreTally: Hashable, Sendable {
+  /// The keys that it has stored, kept, or skipped as expired.
+  package var keys: UInt64
+  /// A bit for each of their databases; 0: the shard has no record of the restore.
+  package var databases: UInt64
+
+  package init(keys: UInt64 = 0, databases: UInt64 = 0) {
+    (self.keys, self.databases) = (keys, databases)
+  }
+
+  /// The bit in ``databases`` for a key with this stored name.
+  package static func bit(ofDatabaseOf key: [UInt8]) -> UInt64 {
+    key.first == 0 ? 1 << UInt64(DatabaseNames.split(key).database) : 1
+  }
+
+  func contains(database: Int) -> Bool { databases >> UInt64(database) & 1 == 1 }
 }
 
 /// How many keys of a backup were stored or skipped as expired. The others already existed, and
@@ -78,6 +100,11 @@ extension RestoreAnswer {
       writer.varint(counts.expired)
     case .expired: writer.u8(3)
     case .elsewhere: writer.u8(4)
+    case .audit(let ticket, let tally):
+      writer.u8(5)
+      ticket.write(into: &writer)
+      writer.varint(tally.keys)
+      writer.varint(tally.databases)
     }
   }
 
@@ -89,6 +116,10 @@ extension RestoreAnswer {
       self = .done(RestoreCounts(stored: stored, expired: try reader.count("expired keys")))
     case 3: self = .expired
     case 4: self = .elsewhere
+    case 5:
+      self = .audit(
+        try RestoreTicket(from: &reader),
+        RestoreTally(keys: try reader.varint("keys"), databases: try reader.varint("databases")))
     default: throw .malformed(field: "answer", offset: reader.offset)
     }
   }

@@ -15,12 +15,29 @@ package struct RestoredKeys: Equatable, Sendable {
     var kind: ValueKind
     /// How many elements the collection has before these are added; `nil`: this is the key's value.
     var before: Int?
+    /// In a tracked restore: whether more parts of this key follow.
+    var isContinued: Bool
+  }
+
+  /// Names the record in which a shard counts the keys of a restore, from feature level 7 on.
+  package struct Tracking: Sendable {
+    let shard: ShardID
+    /// A random number.
+    let id: UInt64
+    /// A bit for each database whose flush must remove the record from now on. With none, and
+    /// without keys, the entry itself removes it.
+    let databases: UInt64
+
+    package init(_ shard: ShardID, id: UInt64, databases: UInt64) {
+      (self.shard, self.id, self.databases) = (shard, id, databases)
+    }
   }
 
   /// Prevents that a repeated entry is applied again.
   package let id: WriteID
   /// Existing keys that have changed after this change number are not overwritten.
   package let last: UInt64
+  let tracking: Tracking?
   let items: [Item]
   /// The feature level that a program needs to read the entry.
   package let level: FeatureLevel
@@ -33,10 +50,10 @@ package struct RestoredKeys: Equatable, Sendable {
   /// The size of the whole entry.
   package var bytes: Int { entry.count }
 
-  /// The shard that contains all keys; `nil`: they are in several, or there are no keys.
+  /// The shard that contains all keys; `nil`: they are in several, or it is unknown.
   package func shard(in layout: ShardLayout) -> ShardID? {
-    guard let first = items.first else { return nil }
-    let shard = layout.shard(of: entry, in: first.key)
+    guard let shard = tracking?.shard ?? items.first.map({ layout.shard(of: entry, in: $0.key) })
+    else { return nil }
     return items.allSatisfy { layout.shard(of: entry, in: $0.key) == shard } ? shard : nil
   }
 
@@ -54,18 +71,27 @@ package struct RestoredKeys: Equatable, Sendable {
     level = hasKinds ? max(.collections, ShardGroupMachine.rules(of: entry)) : .restores
     id = try reader.writeID()
     last = try reader.varint("last change")
+    tracking =
+      level.tracksRestores
+      ? Tracking(
+        try reader.shardID("shard"), id: try reader.u64("restore"),
+        databases: try reader.varint("databases")) : nil
+    let flags = Self.moreFlag | (level.tracksRestores ? Self.continuedFlag : 0)
     let count = try reader.count("number of keys", limit: reader.remaining / Self.itemBytesMin)
     var items: [Item] = []
     items.reserveCapacity(count)
     for _ in 0..<count {
       var before: Int?
-      var kind = ValueKind.string
+      var (kind, isContinued) = (ValueKind.string, false)
       if hasKinds {
         let code = try reader.u8("kind of value")
-        guard let known = ValueKind(rawValue: code & ~Self.moreFlag) else {
+        guard let known = ValueKind(rawValue: code & ~flags) else {
           throw .newer(field: "kind of value", offset: reader.offset - 1)
         }
-        kind = known
+        (kind, isContinued) = (known, code & Self.continuedFlag != 0)
+        guard kind != .string || !isContinued else {
+          throw .malformed(field: "kind of value", offset: reader.offset - 1)
+        }
         if code & Self.moreFlag != 0 { before = try reader.count("number of elements") }
       }
       let version = try reader.lowerHalf("version")
@@ -87,7 +113,8 @@ package struct RestoredKeys: Equatable, Sendable {
       guard isUsable, isNamed else { throw .malformed(field: "value", offset: value.lowerBound) }
       items.append(
         Item(
-          key: key, value: value, version: version, deadline: deadline, kind: kind, before: before))
+          key: key, value: value, version: version, deadline: deadline, kind: kind, before: before,
+          isContinued: isContinued))
     }
     self.items = items
     self.entry = entry
@@ -97,6 +124,8 @@ package struct RestoredKeys: Equatable, Sendable {
 
   /// Marks more elements of a collection.
   fileprivate static let moreFlag: UInt8 = 0x10
+  /// Marks a part that is not the last one.
+  fileprivate static let continuedFlag: UInt8 = 0x20
 
   /// Two numbers and two lengths.
   private static let itemBytesMin = 4
@@ -106,17 +135,19 @@ extension RestoredKeys {
   /// Collects the keys of one entry.
   package struct Builder: Sendable {
     private var writer = ByteWriter()
-    /// For each key, where it begins in the bytes, and the kind of its value.
-    private var kinds: [(start: Int, kind: ValueKind, before: Int?)] = []
+    /// For each key, where it begins in the bytes, and the kind of its value with the flags.
+    private var kinds: [(start: Int, code: UInt8, before: Int?)] = []
     private var itemCount = 0
     /// The feature level that a program needs to read the entry.
-    private var level = FeatureLevel.restores
-    /// The number of keys.
+    private var level: FeatureLevel
+    /// The number of keys. One in parts counts with its last if tracked, else with its first.
     package private(set) var count = 0
     /// Whether there are elements for collections of earlier entries, which must be applied first.
     package private(set) var hasMore = false
+    /// A bit for the database of each key.
+    package private(set) var databases: UInt64 = 0
 
-    package init() {}
+    package init(isTracked: Bool = false) { level = isTracked ? .trackedRestores : .restores }
 
     /// The size of the keys and values with their marks.
     package var bytes: Int { writer.count }
@@ -125,11 +156,15 @@ extension RestoredKeys {
     ///   - version: from 1 on.
     ///   - deadline: the last millisecond since 1970 in which the key exists; 0: none.
     ///   - before: for more elements of a collection: how many it has without them.
+    ///   - isContinued: whether more parts of this key follow.
     package mutating func add(
       key: [UInt8], value: [UInt8], version: UInt64, deadline: UInt64, kind: ValueKind = .string,
-      before: Int? = nil
+      before: Int? = nil, isContinued: Bool = false
     ) {
-      kinds.append((writer.count, kind, before))
+      let isStaged = isContinued && level.tracksRestores
+      let flags = (before == nil ? 0 : moreFlag) | (isStaged ? continuedFlag : 0)
+      kinds.append((writer.count, kind.rawValue | flags, before))
+      databases |= RestoreTally.bit(ofDatabaseOf: key)
       writer.varint(version)
       writer.varint(deadline)
       writer.blob(key)
@@ -138,10 +173,11 @@ extension RestoredKeys {
       if kind != .string { level = max(level, .collections) }
       if value.count > Limits.valueBytesMax(at: .smallValues) { level = max(level, .largeValues) }
       if kind == .hash, before != nil, CollectionValue.hasDeadlines(part: value) {
-        level = .newerRedis
+        level = max(level, .newerRedis)
       }
-      if kind == .namespace { level = .namespaces }
-      if before == nil { count += 1 } else { hasMore = true }
+      if kind == .namespace { level = max(level, .namespaces) }
+      if level.tracksRestores ? !isContinued : before == nil { count += 1 }
+      if flags != 0 { hasMore = true }
     }
 
     /// The bytes of the entry.
@@ -151,15 +187,23 @@ extension RestoredKeys {
     ///   - first: the lowest number that may still be sent, or sent again.
     ///   - isReplacing: also overwrite existing keys, unless they have changed since the ticket was
     ///     issued.
+    ///   - tracking: required if the builder is tracked.
     package func entry(
-      _ ticket: RestoreTicket, number: UInt64, first: UInt64, isReplacing: Bool
+      _ ticket: RestoreTicket, number: UInt64, first: UInt64, isReplacing: Bool,
+      tracking: Tracking? = nil
     ) -> [UInt8] {
+      invariant(level.tracksRestores == (tracking != nil), "only tracked entries name a record")
       let hasKinds = level.allowsCollections
       var entry = ByteWriter(reserving: writer.count + 64 + (hasKinds ? itemCount : 0))
       entry.raw(ShardGroupMachine.headOfRestore(level))
       entry.writeID(
         WriteID(session: ticket.session, sequence: number, firstUnanswered: first))
       entry.varint(isReplacing ? ticket.changes : 0)
+      if let tracking {
+        entry.shardID(tracking.shard)
+        entry.u64(tracking.id)
+        entry.varint(tracking.databases)
+      }
       entry.varint(itemCount)
       guard hasKinds else {
         entry.raw(writer.bytes)
@@ -167,7 +211,7 @@ extension RestoredKeys {
       }
       let bytes = writer.bytes
       for (place, item) in kinds.enumerated() {
-        entry.u8(item.kind.rawValue | (item.before == nil ? 0 : RestoredKeys.moreFlag))
+        entry.u8(item.code)
         if let before = item.before { entry.varint(before) }
         let end = place + 1 < itemCount ? kinds[place + 1].start : bytes.count
         bytes[item.start..<end].withUnsafeBytes { entry.raw($0) }

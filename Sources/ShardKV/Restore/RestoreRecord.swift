@@ -1,0 +1,110 @@
+import RedisCommands
+
+/// What a shard knows of an unfinished restore or import. It is a row among the shard's runs, so
+/// snapshots and moves carry it and no command can name it. It is lost together with the keys that
+/// it counts, which is how the client learns of a flush.
+struct RestoreRecord: Sendable {
+  /// A collection whose parts are arriving. Clients do not see it before the last one.
+  struct Staged: Sendable {
+    /// The hash of its key.
+    let key: UInt64
+    let kind: UInt8
+    /// The elements so far, as ``ShardDigest`` counts them.
+    var elements: Int
+    /// The value that the key will get; empty if the key is skipped.
+    var head: [UInt8]
+  }
+
+  /// No collection has a number that begins with this byte.
+  static let mark: UInt8 = 0xFE
+  /// How long an unused record and its staged collection are kept, in milliseconds.
+  private static let life: (record: UInt64, staged: UInt64) = (30 * 86_400_000, 3_600_000)
+
+  /// The replicated clock at its last entry.
+  var usedAt: UInt64 = 0
+  var tally = RestoreTally()
+  var staged: Staged?
+
+  /// When the staged collection is dropped or, without one, the record.
+  var deadline: UInt64 { usedAt &+ (staged == nil ? Self.life.record : Self.life.staged) }
+
+  static func row(_ id: UInt64) -> [UInt8] { [mark] + RunStore.key(id) }
+
+  init() {}
+
+  init(_ row: UnsafeRawBufferPointer) {
+    let bytes = row.after(Run.headBytes)
+    usedAt = keyWord(bytes, at: 0)
+    tally = RestoreTally(keys: keyWord(bytes, at: 8), databases: keyWord(bytes, at: 16))
+    guard bytes.count > 40 else { return }
+    staged = Staged(
+      key: keyWord(bytes, at: 24), kind: bytes[40], elements: Int(bytes.number(at: 32)),
+      head: Array(bytes.after(41)))
+  }
+
+  /// As a run with one element, like the rows of namespaces.
+  var run: Run {
+    var bytes: [UInt8] = [0, 1, 0]
+    for number in [usedAt, tally.keys, tally.databases] { bytes += RunStore.key(number) }
+    if let staged {
+      bytes += RunStore.key(staged.key) + Int64(staged.elements).orderedBytes
+      bytes += [staged.kind] + staged.head
+    }
+    return Run(bytes, hasValues: false)
+  }
+}
+
+extension Keyspace {
+  var hasRestores: Bool { firstRestoreDeadline != .max }
+
+  func restoreRecord(_ id: UInt64) -> RestoreRecord? {
+    runs.map.withElement(of: RestoreRecord.row(id)) { RestoreRecord($0.value) }
+  }
+
+  var restoreRecords: [(row: [UInt8], record: RestoreRecord)] {
+    var found: [([UInt8], RestoreRecord)] = []
+    let rows = NameRange(start: [RestoreRecord.mark], end: [RestoreRecord.mark + 1])
+    _ = runs.map.forEach(in: rows, after: nil) {
+      found.append((Array($0.key), RestoreRecord($0.value)))
+      return true
+    }
+    return found
+  }
+
+  mutating func save(_ record: RestoreRecord, at row: [UInt8]) {
+    changeRuns { $0.put(row, record.run) }
+    noteRestores()
+  }
+
+  /// Call this after the row of a record was stored or removed.
+  mutating func noteRestores() {
+    firstRestoreDeadline = restoreRecords.reduce(.max) { min($0, $1.record.deadline) }
+  }
+
+  /// Removes records with their staged collections.
+  mutating func endRestores(where isOver: (_ row: [UInt8], RestoreRecord) -> Bool) {
+    guard hasRestores else { return }
+    for (row, record) in restoreRecords where isOver(row, record) {
+      discard(record.staged)
+      changeRuns { $0.remove(row) }
+    }
+    noteRestores()
+  }
+
+  /// Frees what abandoned restores have left.
+  mutating func expireRestores(now: UInt64) {
+    for (row, var record) in restoreRecords where record.deadline < now && record.staged != nil {
+      discard(record.staged.take())
+      save(record, at: row)
+    }
+    endRestores { $1.deadline < now }
+  }
+
+  mutating func discard(_ staged: RestoreRecord.Staged?) {
+    guard let number = staged?.head.withUnsafeBytes({ CollectionValue.number(ofLarge: $0) }) else {
+      return
+    }
+    changeRuns { $0.discard(number) }
+    hasWaste = true
+  }
+}

@@ -1,0 +1,54 @@
+import Basics
+import Clerk
+import EventLoop
+import KVClient
+import Transfers
+
+/// This process as the host of a backup, restore, import or export.
+final class CommandHost: TransferHost {
+  private let clients: Clients
+  private var line: ProgressLine
+
+  init(_ clients: Clients, _ line: ProgressLine = ProgressLine()) {
+    (self.clients, self.line) = (clients, line)
+  }
+
+  var now: Moment { Loop.now() }
+
+  func submit(_ operation: ClerkOperation, timeout: UInt64) -> OperationID {
+    clients.submit(operation, timeout: timeout)
+  }
+
+  func turn(until deadline: UInt64) -> [Finished] {
+    clients.turn(until: deadline).map { ($0.operation, $0.outcome) }
+  }
+
+  func takeInterruption() -> Bool { !clients.takeSignals().isEmpty }
+
+  func randomNumber() -> UInt64 { .random(in: .min ... .max) }
+
+  func say(_ message: String) {
+    line.clear()
+    Console.message(message)
+  }
+
+  func show(progress: () -> String) { line.show(clients.now.monotonic, progress) }
+
+  /// Removes the progress line.
+  func clear() { line.clear() }
+}
+
+extension App {
+  /// - Parameter patience: how long a group may be unavailable; `nil`: as long as one request.
+  func transferClient(_ host: CommandHost, patience: UInt64? = nil) throws(Failure)
+    -> TransferClient
+  {
+    TransferClient(
+      host, try configurationWithGroups(), timeout: timeout, patience: patience ?? timeout)
+  }
+
+  /// The value of `--timeout` if it is given, else this time, in nanoseconds.
+  func patience(seconds: UInt64) -> UInt64 {
+    parsed.isGiven("timeout") ? timeout : seconds * 1_000 * nanosecondsPerMillisecond
+  }
+}

@@ -1,0 +1,147 @@
+"""What an operator does with backups: goes back in time, restores a part, compares, uploads."""
+
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import time
+
+import pytest
+
+import conda
+from namespace import etcd_keys, put_etcd_keys
+from processes import LUA, PATIENCE, ROOT, Command, run, wait_for
+from sources import LIBRARY, ours
+
+
+@pytest.fixture
+def store(start_store):
+  return start_store(routing="proxy", controllers=1, groups=1, replicas=1, shards=4)
+
+
+def restore(store):
+  return store.patient.plus("restore", "--progress=state")
+
+
+def test_the_state_before_a_flush_is_restored(store):
+  client = ours(store)
+  for day in ("monday", "tuesday"):
+    client.set(day, 1)
+    store.patient("backup", "week", "--incremental")
+    time.sleep(1)
+  client.flushall()
+  store.patient.expect(0, "most keys have gone", "backup", "week", "--incremental")
+  times = re.findall(r"\S+Z", store.cli("backup", "list", "week"))
+  assert len(times) == 3
+  restore(store).expect(0, f"--until {times[1]}", "week")
+  restore(store).expect(1, "name an earlier folder", "week", "--until", "2020-01-01 00:00Z")
+  restore(store).expect(64, "+02:00", "week", "--until", times[0][:-1], TZ="EET-2")
+  run("tar", "-cf", "week.tar", "week")
+  pathlib.Path("week/incremental-0002/manifest.json").write_text("damaged")
+  for count, *words in ((1, "week", "--until", times[0]), (2, "week.tar", "--until", times[1]),
+                        (2, "week/incremental-0001/")):
+    client.flushall()
+    restore(store)(*words)
+    assert client.dbsize() == count
+
+
+def test_an_interrupted_restore_begins_again_after_a_flush(store):
+  client = ours(store)
+  client.mset({number: "v" * 16_000 for number in range(500)})
+  store.patient("backup", "backup")
+  client.flushall()
+  command = restore(store).plus("backup", "--prefix", "", "--overwrite")
+  process = command.start("--rate", "100KiB")
+  wait_for(client.dbsize, PATIENCE, "nothing is restored")
+  process.send_signal(signal.SIGINT)
+  assert process.wait() == 130
+  client.flushall()
+  command.expect(0, "500 keys restored")
+  assert client.dbsize() == 500
+
+
+@pytest.mark.needs(LUA)
+def test_a_comparison_names_what_differs(store):
+  client = ours(store)
+  client.mset({"missing": 1, "deadline": 1, "same": 1})
+  client.rpush("value", *range(20_000))
+  client.hset("fields", mapping={"brief": 1, "lasting": 1})
+  client.function_load(LIBRARY)
+  client.pipeline().hpexpire("fields", 1000, "brief").set("brief", 1, px=1000).execute()
+  store.patient("backup", "backup")
+  wait_for(lambda: not client.exists("brief"), PATIENCE, "it does not expire")
+  compare = store.patient.plus("backup", "verify", "backup", "--compare")
+  compare()
+  client.pipeline().rename("missing", "extra").expire("deadline", 999).execute()
+  client.lmove("value", "value")
+  client.function_flush()
+  found = json.loads(compare.expect(1, "", "--json"))["comparison"]
+  assert found["missingScripts"] == 1 and found["differences"] == [
+    {"key": kind, "kind": kind} for kind in ("deadline", "extra", "missing", "value")]
+
+
+def test_the_whole_shards_of_a_damaged_backup_are_restored(store):
+  ours(store).mset(dict.fromkeys(range(100), 1))
+  store.patient("backup", "backup")
+  ours(store).flushall()
+  os.remove("backup/shard-0002-0001.skb")
+  restore(store).expect(65, "--skip-damaged", "backup")
+  restore(store).expect(0, "Leaving out shard 2", "backup", "--skip-damaged")
+  lost = json.loads(pathlib.Path("backup/manifest.json").read_text())["shards"][2]["keys"]
+  assert ours(store).dbsize() == 100 - lost
+
+
+def test_one_namespace_is_restored_and_an_unfinished_one_is_named(store):
+  put_etcd_keys(store, {f"/key{number}": b"v" * 100_000 for number in range(20)})
+  saved = etcd_keys(store)
+  ours(store).set("key", "old")
+  store.patient("backup", "backup")
+  ours(store).set("key", "new")
+  put_etcd_keys(store, {"/later": b""})
+  restore(store).expect(1, "It has: default", "backup", "--only-namespace", "defaul")
+  command = restore(store).plus("backup", "--only-namespace", "default")
+  command.expect(1, "add --overwrite")
+  process = command.start("--overwrite", "--rate", "1KiB")
+  wait_for(lambda: "restore is unfinished" in store.cli.attempt("status")[1], PATIENCE, "no notice")
+  process.kill()
+  process.wait()
+  warning = "only a part of the namespace default"
+  store.patient.expect(0, warning, "backup", "part")
+  store.patient.expect(0, warning, "backup", "verify", "part")
+  command("--overwrite")
+  assert ours(store).get("key") == b"new"
+  restore(store).expect(0, warning, "part", "--prefix", "", "--overwrite")
+  assert etcd_keys(store) == saved
+
+
+def test_the_recipes_for_s3_work_and_hide_no_failure(store, ports, folder):
+  programs, address = conda.install("rclone", "rclone"), f"127.0.0.1:{next(ports)}"
+  remote = {"TYPE": "s3", "PROVIDER": "Rclone", "ENDPOINT": f"http://{address}",
+            "ACCESS_KEY_ID": "id", "SECRET_ACCESS_KEY": "secret"}
+  environment = {name: value for name, value in store.environment.items()
+                 if not name.startswith("AWS_")} | {
+    "PATH": f"{programs}:{os.path.dirname(store.cli.words[0])}:{os.environ['PATH']}",
+    "XDG_STATE_HOME": str(folder), "SHARDKV_ENDPOINTS": store.peer("c1"),
+    **{f"RCLONE_CONFIG_STORE_{name}": value for name, value in remote.items()}}
+  shell = Command("bash", "-c", environment=environment)
+  os.makedirs("s3/backups")
+  subprocess.Popen([f"{programs}/rclone", "serve", "s3", "--auth-key=id,secret", "--addr", address,
+                    "s3"])
+  shell.wait_for("backups", "rclone lsd store:")
+  upload, download, weekly = re.findall(
+    r"(?s)```bash\n(.*?)```", pathlib.Path(ROOT, "docs/guides/backups.md").read_text())
+  for day in ("monday", "tuesday"):
+    ours(store).set(day, os.urandom(3 << 20))
+    shell(weekly)
+  shell(upload)
+  ours(store).flushall()
+  shell(download)
+  shutil.rmtree("week")
+  shell("rclone copy store:backups/week week && shardkv-cli backup verify week --compare")
+  whole = pathlib.Path("s3/backups/monday.tar").read_bytes()
+  store.kill("g1n1")
+  shell.expect(69, "", upload)
+  assert pathlib.Path("s3/backups/monday.tar").read_bytes() == whole
