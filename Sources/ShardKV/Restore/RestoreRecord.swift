@@ -17,6 +17,8 @@ struct RestoreRecord: Sendable {
 
   /// No collection has a number that begins with this byte.
   static let mark: UInt8 = 0xFE
+  /// The most records of a shard.
+  static let countMax = 1_024
   /// How long an unused record and its staged collection are kept, in milliseconds.
   private static let life: (record: UInt64, staged: UInt64) = (30 * 86_400_000, 3_600_000)
 
@@ -61,7 +63,16 @@ extension Keyspace {
     runs.map.withElement(of: RestoreRecord.row(id)) { RestoreRecord($0.value) }
   }
 
-  var restoreRecords: [(row: [UInt8], record: RestoreRecord)] {
+  /// A new record. At the limit it replaces the one that has been unused for the longest time.
+  mutating func beginRestore() -> RestoreRecord {
+    if case let all = restoreRecords, all.count >= RestoreRecord.countMax {
+      let oldest = all.min { $0.record.usedAt < $1.record.usedAt }?.row
+      endRestores { row, _ in row == oldest }
+    }
+    return RestoreRecord()
+  }
+
+  private var restoreRecords: [(row: [UInt8], record: RestoreRecord)] {
     var found: [([UInt8], RestoreRecord)] = []
     let rows = NameRange(start: [RestoreRecord.mark], end: [RestoreRecord.mark + 1])
     _ = runs.map.forEach(in: rows, after: nil) {

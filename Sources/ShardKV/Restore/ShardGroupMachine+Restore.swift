@@ -41,7 +41,7 @@ extension ShardGroupMachine {
       shards[shard].keys.endRestores { found, _ in found == row }
       return counts
     }
-    var record = shards[shard].keys.restoreRecord(tracking.id) ?? RestoreRecord()
+    var record = shards[shard].keys.restoreRecord(tracking.id) ?? shards[shard].keys.beginRestore()
     keys.entry.withUnsafeBytes { bytes in
       for item in keys.items {
         let part = RestoredPart(

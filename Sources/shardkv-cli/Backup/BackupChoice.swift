@@ -9,7 +9,7 @@ let untilFlag = Flag(
 
 /// Which backup of a chain `restore` and `backup verify` read.
 extension App {
-  /// The value of `--until`: the last millisecond of its second, since 1970.
+  /// The value of `--until` in milliseconds since 1970. Without a fraction, the end of its second.
   func until() throws(Failure) -> UInt64? {
     guard let text = parsed["until"] else { return nil }
     guard let time = TypedTime(text) else {
@@ -29,7 +29,7 @@ extension App {
         "--until: '\(text)' has no time zone. Add Z for UTC, which 'backup list' shows, or "
           + "\(local.tm_gmtoff < 0 ? "-" : "+")\(offset) for the time of this machine.")
     }
-    return time.seconds * 1_000 + 999
+    return time.seconds * 1_000 + (time.millisecond ?? 999)
   }
 
   /// Tells the user what to know about the newest backup of a chain. Throws if it is too late.
@@ -43,7 +43,7 @@ extension App {
             + "\(UniversalTime(milliseconds: until).text): name an earlier folder")
       }
       Console.message("Using the backup from \(newest.time), with \(counted(newest.keys)).")
-      if newest.ended > until {
+      if newest.ended / 1_000 > until / 1_000 {
         let end = UniversalTime(milliseconds: newest.ended).text
         Console.message("It ran until \(end), so it can contain changes up to then.")
       }
@@ -52,8 +52,10 @@ extension App {
   }
 
   static func warning(ofLossSince earlier: BackupManifest, _ newest: BackupManifest) -> String {
-    "Warning: most keys have gone. This backup has \(grouped(newest.keys)), and an earlier one "
-      + "\(grouped(earlier.keys)), which 'restore --until \(earlier.time)' brings back."
+    // The next backup may be of the same second.
+    let time = "\(earlier.time.dropLast()).\(padded("\(earlier.began % 1_000)", to: 3))Z"
+    return "Warning: most keys have gone. This backup has \(grouped(newest.keys)), and an earlier one "
+      + "\(grouped(earlier.keys)), which 'restore --until \(time)' brings back."
   }
 }
 

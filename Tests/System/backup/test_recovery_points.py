@@ -34,15 +34,15 @@ def test_the_state_before_a_flush_is_restored(store):
     time.sleep(1)
   client.flushall()
   store.patient.expect(0, "most keys have gone", "backup", "week", "--incremental")
-  times = re.findall(r"\S+Z", store.cli("backup", "list", "week"))
+  times = re.findall(r"\S+\dZ", store.cli("backup", "list", "week"))
   assert len(times) == 3
-  restore(store).expect(0, f"--until {times[1]}", "week")
+  advice = re.search(r"--until (\S+)'", restore(store).expect(0, "most keys have gone", "week"))[1]
   restore(store).expect(1, "name an earlier folder", "week", "--until", "2020-01-01 00:00Z")
   restore(store).expect(64, "+02:00", "week", "--until", times[0][:-1], TZ="EET-2")
   run("tar", "-cf", "week.tar", "week")
   pathlib.Path("week/incremental-0002/manifest.json").write_text("damaged")
   for count, *words in ((1, "week", "--until", times[0]), (2, "week.tar", "--until", times[1]),
-                        (2, "week/incremental-0001/")):
+                        (2, "week.tar", "--until", advice), (2, "week/incremental-0001/")):
     client.flushall()
     restore(store)(*words)
     assert client.dbsize() == count
@@ -120,7 +120,7 @@ def test_one_namespace_is_restored_and_an_unfinished_one_is_named(store):
 def test_the_recipes_for_s3_work_and_hide_no_failure(store, ports, folder):
   programs, address = conda.install("rclone", "rclone"), f"127.0.0.1:{next(ports)}"
   remote = {"TYPE": "s3", "PROVIDER": "Rclone", "ENDPOINT": f"http://{address}",
-            "ACCESS_KEY_ID": "id", "SECRET_ACCESS_KEY": "secret"}
+            "ACCESS_KEY_ID": "test-id", "SECRET_ACCESS_KEY": "test-secret"}
   environment = {name: value for name, value in store.environment.items()
                  if not name.startswith("AWS_")} | {
     "PATH": f"{programs}:{os.path.dirname(store.cli.words[0])}:{os.environ['PATH']}",
@@ -128,8 +128,8 @@ def test_the_recipes_for_s3_work_and_hide_no_failure(store, ports, folder):
     **{f"RCLONE_CONFIG_STORE_{name}": value for name, value in remote.items()}}
   shell = Command("bash", "-c", environment=environment)
   os.makedirs("s3/backups")
-  subprocess.Popen([f"{programs}/rclone", "serve", "s3", "--auth-key=id,secret", "--addr", address,
-                    "s3"])
+  subprocess.Popen([f"{programs}/rclone", "serve", "s3", "--auth-key=test-id,test-secret",
+                    "--addr", address, "s3"])
   shell.wait_for("backups", "rclone lsd store:")
   upload, download, weekly = re.findall(
     r"(?s)```bash\n(.*?)```", pathlib.Path(ROOT, "docs/guides/backups.md").read_text())
