@@ -54,7 +54,8 @@ struct TransactionEdgeScenarios {
       #expect(try client.error(of: line).hasPrefix("TRYAGAIN"))
       #expect(try client.ask("EXISTS \(a)") == .integer(1))
     }
-    let error = try client.error(of: "FUNCTION FLUSH")
+    #expect(try client.error(of: "FUNCTION FLUSH").hasPrefix("TRYAGAIN"))
+    let error = try client.error(of: "SCRIPT LOAD incr,k1")
     #expect(error.hasPrefix("ERR partly carried out") && !error.contains("was changed"), "\(error)")
   }
 

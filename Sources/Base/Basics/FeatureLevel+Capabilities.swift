@@ -46,6 +46,10 @@ extension FeatureLevel {
   /// Keyspace notifications.
   package static let keyspaceEvents = four
 
+  /// Functions, scripts and keyspace notifications have versions, and move with the shards.
+  package static let sharedState: FeatureLevel = seven
+  package var versionsSharedState: Bool { self >= .sharedState }
+
   /// Revisions that never repeat.
   package static let uniqueRevisions = four
   package var hasUniqueRevisions: Bool { self >= .uniqueRevisions }

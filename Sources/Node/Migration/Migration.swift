@@ -18,6 +18,8 @@ package struct Migration: Sendable {
     let pollMilliseconds: UInt64
     let shardChunkBytes: Int
     let moveRate: UInt64
+    /// Whether Redis clients send changes of the shared state to each group themselves.
+    package var expectsRepeats: Bool = false
 
     package init(pollMilliseconds: UInt64, shardChunkBytes: Int, moveRate: UInt64) {
       self.pollMilliseconds = pollMilliseconds
@@ -35,6 +37,7 @@ package struct Migration: Sendable {
   private var controllers = ControllerHistory()
   private var copies: ShardCopies { didSet { schedule() } }
   private var orphans = OrphanShards()
+  private var shared = SharedStateSync()
   private var recovery = RecoveryState() { didSet { isBehind = recovery.cause != nil } }
   private var activity = ClientActivity()
   /// The term of the latest requests.
@@ -148,6 +151,7 @@ package struct Migration: Sendable {
       term = leader.term
       copies.begin()
       orphans.begin()
+      shared = SharedStateSync()
       registration.beginTerm(now: now)
     }
     var operations: [(BackgroundRequest.Key, ClerkOperation)] = []
@@ -161,6 +165,9 @@ package struct Migration: Sendable {
     }
     if level.allowsShardCopies {
       operations += copies.questions(machine, leader).map { (.copy($0), $1) }
+    }
+    if level.versionsSharedState {
+      operations += shared.requests(machine, givenUp: givenUp, now: now)
     }
     func request(_ key: BackgroundRequest.Key, _ operation: ClerkOperation) -> BackgroundRequest {
       BackgroundRequest(key: key, operation: operation, term: leader.term)
@@ -194,6 +201,7 @@ package struct Migration: Sendable {
       return (.orphan(shard, left: left), orphans.question(shard, left: left))
     case .pull(let shard, let left, let group, let record, let cursor):
       if copies.rests(shard, now: now) { return nil }
+      if level.versionsSharedState, !shared.mayPull(from: group, left: left) { return nil }
       let request = ClerkOperation.toGroup(
         group, record, .shardData(shard, left: left, cursor: cursor))
       return (.pull(shard, left: left), request)
@@ -222,6 +230,9 @@ package struct Migration: Sendable {
           .warning("shard \(shard) starts empty, because the group that had its data was given up"))
       }
       return [command]
+    case (.sharedState, _), (.sharedComparison, _):
+      guard let news = shared.finished(request, outcome, machine) else { return [] }
+      return [.share(.merge(news, expectsRepeats: settings.expectsRepeats))]
     case (.configuration, .reply(let reply)): return follow(reply, request, machine, now: now)
     case (.registration, .reply(.done)):
       if case .register(_, let record) = request.operation {
@@ -313,7 +324,11 @@ package struct Migration: Sendable {
     {
       return commands
     }
-    if let theirs { return adopt(theirs, request, machine, now: now).map { [$0] } ?? [] }
+    if let theirs {
+      guard let adoption = adopt(theirs, request, machine, now: now) else { return [] }
+      guard level.versionsSharedState else { return [adoption] }
+      return SharedStateSync.commands(before: theirs, machine) + [adoption]
+    }
     if isNewest {
       controllers.confirm()
       expectReadyShards(machine, now: now)

@@ -43,6 +43,10 @@ package struct BackgroundRequest: Sendable {
     case orphan(ShardID, left: ConfigNumber)
     /// Asks a group for the newest configuration that it knows.
     case newest(GroupID)
+    /// Fetches the shared state from the source of arriving shards.
+    case sharedState(from: GroupID, left: ConfigNumber)
+    /// Asks another group for changes of the shared state that this one has missed.
+    case sharedComparison
   }
 
   package var key: Key

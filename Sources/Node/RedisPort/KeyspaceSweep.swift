@@ -35,6 +35,8 @@ struct KeyspaceSweep: Sendable {
   var form = Form.newest
   /// Whether a flush may be one transaction. Groups below feature level 6 refuse that.
   var mayBeAtomic = true
+  /// `nil`: the command changes no shared state, or each group executes it by itself.
+  var sharedWrite: SharedWrite?
   /// The database that the client has selected.
   let database: Int
 
@@ -48,6 +50,7 @@ struct KeyspaceSweep: Sendable {
   /// those.
   mutating func noteEffect(of command: KeyspaceCommand, _ result: StoreResult) {
     if case .scripts(.error) = result { return }
+    if case .shared = result { return }
     let hasKilled = command == .scripts(.kill) && result == .scripts(.integer(1))
     if command.isWrite || hasKilled { hasEffect = true }
   }
@@ -133,8 +136,25 @@ extension KeyspaceCommand {
 }
 
 extension RedisPort {
+  /// The state before the first request of a command.
+  func beginSweep(_ command: KeyspaceCommand, database: Int) -> KeyspaceSweep {
+    var sweep = KeyspaceSweep(command, database: database, layout)
+    if settings.routing == .proxy {
+      sweep.sharedWrite = SharedWrite(command, shardCount: layout.shardCount)
+    }
+    return sweep
+  }
+
   /// The next request, for the group that owns the shard `sweep.next`; `nil` at the end.
   func question(for command: KeyspaceCommand, _ sweep: inout KeyspaceSweep) -> KeyspaceQuestion? {
+    if server.knowsLevel, !server.replica.level.versionsSharedState { sweep.sharedWrite = nil }
+    if let write = sweep.sharedWrite { return write.request }
+    if settings.routing == .redirect, command.changesSharedState,
+      !configuration.shards.contains(where: { $0.owner == ownGroup })
+    {
+      // Clients also send these to masters without slots, which have no shard to wait for.
+      return topic(of: command, sweep).map { .init(topic: $0, shards: sweep.end..<sweep.end) }
+    }
     var end = sweep.end
     if settings.routing == .proxy || command.needsWholeShards {
       func owner(_ shard: Int) -> GroupID { configuration.owner(of: ShardID(shard)) }
@@ -238,6 +258,14 @@ extension RedisPort {
   ) -> RESPReply? {
     guard let asked = sweep.question else { return .null }
     sweep.question = nil
+    if sweep.sharedWrite != nil {
+      let reply = sweep.sharedWrite?.take(result)
+      // This replica may not have applied them yet.
+      if let new = sweep.sharedWrite?.notifications, let letters = KeyNotifications(new.letters) {
+        learn(letters, version: new.version)
+      }
+      return reply
+    }
     sweep.next = asked.shards.upperBound
     if case .flush = command, case .count(let left) = result, left > 0 {
       sweep.next = asked.shards.lowerBound
@@ -257,7 +285,7 @@ extension RedisPort {
       // FUNCTION LOAD would fail at a group that is asked again for its later shards.
       sweep.answered.insert(configuration.owner(of: ShardID(asked.shards.lowerBound)))
     case .commands, .multiExec, .nativeTransaction, .versions, .values, .ok, .elsewhere,
-      .backup, .restore, .longAnswer, .prepared, .outcome, .observed, .changes, .census:
+      .backup, .restore, .longAnswer, .prepared, .outcome, .observed, .changes, .census, .shared:
       break
     }
     // This replica may not have applied it yet.
@@ -302,6 +330,13 @@ extension RedisPort {
   /// The leader does not understand the question.
   /// - Returns: whether the next request will have the form of a released version.
   func asksAsReleased(_ client: RedisClient) -> Bool {
+    if case .shared? = client.pipeline.sweep?.question?.topic {
+      guard client.pipeline.sweep?.hasEffect == false else { return false }
+      client.pipeline.sweep?.question = nil
+      client.pipeline.sweep?.sharedWrite = nil
+      client.pipeline.phase = .new
+      return true
+    }
     if case .flushEverywhere? = client.pipeline.sweep?.question?.topic {
       client.pipeline.sweep?.question = nil
       client.pipeline.sweep?.mayBeAtomic = false

@@ -5,6 +5,7 @@ import RESP
 import RedisCommands
 import RedisSessions
 import ServerReplies
+import ShardKV
 import ShardMap
 import StoreRequests
 
@@ -76,8 +77,12 @@ extension RedisPort {
     }
   }
 
-  /// Takes the keyspace notifications in force, for CONFIG GET.
-  package mutating func learn(_ notifications: KeyNotifications) {
+  /// Takes the keyspace notifications in force, for CONFIG GET, unless it shows a newer version.
+  package mutating func learn(_ notifications: KeyNotifications, version: SharedVersion? = nil) {
+    if let version {
+      guard version >= notificationsVersion else { return }
+      notificationsVersion = version
+    }
     server.settings.notifications = notifications
   }
 

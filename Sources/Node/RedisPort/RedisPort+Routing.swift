@@ -99,6 +99,8 @@ extension RedisPort {
     guard client.pipeline.isWrite, let request = client.request else {
       return .action(.read(requester))
     }
+    // Some steps of a `SharedWrite` only read.
+    if client.pipeline.stage == .tail, !request.isWrite { return .action(.read(requester)) }
     if !fits(client, at: replica.level) { return .answered }
     return .action(.write(requester, request))
   }
@@ -135,7 +137,7 @@ extension RedisPort {
       pipeline.isAtomicRun = isTouching && chooseAtomicRun(&pipeline)
       if !pipeline.isAtomicRun { chooseRun(&pipeline, from: first) }
     case (.tail, .keyspace(let command, _)):
-      var sweep = pipeline.sweep ?? KeyspaceSweep(command, database: pipeline.database, layout)
+      var sweep = pipeline.sweep ?? beginSweep(command, database: pipeline.database)
       sweep.question = question(for: command, &sweep)
       pipeline.sweep = sweep
     case (.tail, _), (.idle, _): break

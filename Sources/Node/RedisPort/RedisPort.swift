@@ -120,6 +120,8 @@ package struct RedisPort: Sendable {
   var pause: Pause?
   /// Where scans continue that a leader of the released version has answered.
   var cursors = ScanCursors()
+  /// The version of the keyspace notifications that CONFIG GET shows.
+  var notificationsVersion: SharedVersion = .none
   package internal(set) var counters = RedisCounters()
 
   var events: [LogEvent] = []

@@ -113,6 +113,7 @@ package struct ScriptBatch: Sendable {
     switch request {
     case .commands(let commands): .commands(run.run(commands, &engine))
     case .multiExec(let transaction): .multiExec(run.run(transaction, &engine))
+    case .keyspace(let question) where !run.require(oneOf: question.shards): .elsewhere
     case .keyspace(let question):
       switch question.topic {
       case .scripts(.load(let text)): .scripts(run.load(text, &engine))

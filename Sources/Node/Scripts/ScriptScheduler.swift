@@ -213,9 +213,16 @@ package struct ScriptScheduler: Sendable {
   }
 
   /// Takes the answer of another group.
-  package mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) {
-    let (text, released) = search.answered(operation, outcome)
-    if let text {
+  /// - Parameter expectsRepeats: see ``SharedChange/merge(_:expectsRepeats:)``.
+  package mutating func answered(
+    _ operation: OperationID, _ outcome: ClerkOutcome, expectsRepeats: Bool = false
+  ) {
+    let (found, released) = search.answered(operation, outcome)
+    if case .library(let update)? = found {
+      // Held writes are proposed before the next batch begins, which therefore sees the library.
+      let entry = ShardGroupMachine.encode(.share(.merge(update, expectsRepeats: expectsRepeats)))
+      held.append(ProposedWrite(entry, for: Self.requester(0)))
+    } else if case .text(let text)? = found {
       let load = KeyspaceQuestion(topic: .scripts(.load(text)), shards: 0..<0)
       // Nobody waits for the answer.
       waiting.append(Job(requester: Self.requester(0), request: .keyspace(load)))
@@ -328,7 +335,9 @@ package struct ScriptScheduler: Sendable {
     switch completion {
     case .result(.ok):
       for case (let job, let result?) in zip(batch.jobs, batch.results.results) {
-        effects.append(.complete(job.requester, .result(result)))
+        // The shard of a load has left. A refusal makes every sender try again.
+        let hasLeft = if case .elsewhere = result { true } else { false }
+        effects.append(.complete(job.requester, hasLeft ? .refused(.notReady) : .result(result)))
       }
       effects.append(.committed(batch.results.messages, batch.results.keyCounts))
     case .result: repeatJobs(batch.answered, now: now)

@@ -124,9 +124,11 @@ struct BackgroundRequests: Sendable {
 }
 
 extension BackgroundRequest {
-  /// The group that gets the request; `nil`: the controllers get it.
+  /// The group that gets the request; `nil`: the controllers get it, or it is a comparison, which
+  /// has its own pace and must not delay moves.
   fileprivate var askedGroup: GroupIdentity? {
-    if case .toGroup(_, let record, _) = operation { record.identity } else { nil }
+    guard case .toGroup(_, let record, _) = operation, key != .sharedComparison else { return nil }
+    return record.identity
   }
 }
 

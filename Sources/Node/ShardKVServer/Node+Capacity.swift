@@ -103,7 +103,8 @@ extension Node {
   /// else is small.
   mutating func mayBegin(_ request: BackgroundRequest) -> Bool {
     switch request.key {
-    case .pull, .copy:
+    case .sharedComparison: return !refusesWrites
+    case .pull, .copy, .sharedState:
       guard refusesGrowth || capacity.memory.isTight else { return true }
       effects.rarePaths.insert(.errandPutOffForRoom)
       return false

@@ -225,7 +225,7 @@ extension KeyspaceQuestion.Topic {
     switch self {
     case .count, .matching, .scan, .scanFrom, .anyKey, .database, .restoreTicket: true
     case .flush, .flushEverywhere, .raiseRevisions, .scripts, .notify, .supply, .census,
-      .suspendExpiry:
+      .suspendExpiry, .shared:
       false
     }
   }

@@ -224,12 +224,17 @@ extension ShardGroupService {
     }
   }
 
-  /// Answers the new owner of a frozen shard.
+  /// Answers the new owner of a frozen shard, or a group that asks for the shared state.
   private mutating func chunk(of shard: ShardID, left: ConfigNumber, _ cursor: [UInt8])
     -> Reply.Body
   {
-    switch machine.shardChunk(
-      shard, left: left, cursor: cursor, bytesMax: settings.shardChunkBytes, level: level)
+    if let summary = SharedSummary(cursor: cursor) {
+      return machine.sharedUpdate(for: summary, left: left, bytesMax: settings.shardChunkBytes)
+        .map { .shardChunk($0.encoded()) } ?? .refused(.notReady)
+    }
+    return
+      switch machine.shardChunk(
+        shard, left: left, cursor: cursor, bytesMax: settings.shardChunkBytes, level: level)
     {
     case .chunk(let bytes): .shardChunk(bytes)
     case .notReady: .refused(.notReady)

@@ -29,12 +29,16 @@ extension ShardGroupService {
     case .writes(let outputs): return .replies(replies(toWrites: outputs, in: entry))
     case .transacted(.expired): return .reply(.refused(.sessionExpired))
     case .transacted(.wrongGroup): return .reply(machine.wrongGroup(entry))
-    case .transacted(.notReady), .partsMissing: return .reply(.refused(.notReady))
+    case .transacted(.notReady), .partsMissing, .notServed: return .reply(.refused(.notReady))
     case .multiExec(let outcome): result = .multiExec(outcome)
     case .transacted(.answer(let answer)): result = .nativeTransaction(answer)
     case .shardsChanged(let isDone), .scripted(let isDone): result = isDone ? .ok : .elsewhere
     case .flushed(let left): result = left.map { .count($0) } ?? .elsewhere
     case .answered(let reply): result = .scripts(reply)
+    case .merged:
+      // A shard may be waiting for this entry.
+      isHurried = true
+      result = .shared(machine.sharedChanges(after: .max))
     case .restored(let answer): (result, namespaces.needsReview) = (.restore(answer), true)
     case .namespace(let output): return .reply(applied(output))
     case .repeatedInNamespace(let id, let count):
@@ -136,7 +140,7 @@ extension ShardGroupService {
     let counts = machine.takeKeyCounts()
     if isLeading { redis.count(counts) }
     redis.learn(machine.evictionPolicies)
-    if notifier.follow(machine.notifications) { redis.learn(notifier.inForce) }
+    followNotifications()
     defer { machine.listsEvents = needsEvents }
     guard machine.listsEvents else {
       // Clients have begun to track keys since the last entry.
@@ -156,6 +160,12 @@ extension ShardGroupService {
     if settings.redis.routing == .proxy, isLeading, machine.configuration.groups.count > 1 {
       notifier.relay(messages)
     }
+  }
+
+  @inline(__always)
+  private mutating func followNotifications() {
+    guard notifier.follow(machine.notifications, machine.notificationsVersion) else { return }
+    redis.learn(notifier.inForce, version: machine.notificationsVersion)
   }
 
   private var needsEvents: Bool {
@@ -205,6 +215,7 @@ extension ShardGroupService {
     namespaces.needsReview = true
     if redis.clientCount > 0 { refreshMap() }
     isFlushLocked = machine.locks.flush != nil
+    followNotifications()
     // Any key may have changed.
     machine.listsEvents = needsEvents
     if redis.tracksKeys { redis.invalidateAll() }

@@ -197,7 +197,8 @@ package struct ShardGroupService: NodeService {
     case .census:
       if let client = census.answered(operation, outcome) { outbox.append(.report(client)) }
     case .transfer: transfer.answered(operation, outcome)
-    case .scriptSearch: scripts.answered(operation, outcome)
+    case .scriptSearch:
+      scripts.answered(operation, outcome, expectsRepeats: settings.redis.routing == .redirect)
     case .transactions: transactions.answered(operation, outcome)
     case .departures: transactions.answeredDeparture(operation, outcome)
     case .nobody, .backgroundRequests, .copyCheck, .reachability, .groupSearch, .http, .etcd:
@@ -290,5 +291,6 @@ extension Migration.Settings {
     self.init(
       pollMilliseconds: settings.pollMilliseconds, shardChunkBytes: settings.shardChunkBytes,
       moveRate: settings.moveRate)
+    expectsRepeats = settings.redis.routing == .redirect
   }
 }

@@ -30,6 +30,10 @@ package enum Output: Hashable, Sendable {
   case flushed(left: Int?)
   /// The answer for a client.
   case answered(RESPReply)
+  /// A ``SharedUpdate`` was merged.
+  case merged
+  /// A ``SharedChange`` was not applied, because the group serves none of its shards.
+  case notServed
   case restored(RestoreAnswer)
   /// The result of ``ScriptWrites``. `isApplied`: the shards were as the scripts had found them;
   /// otherwise nothing was done, and the scripts must run again.

@@ -65,6 +65,9 @@ extension ShardGroupMachine {
     case swapDatabases(Int, Int)
     /// FUNCTION DELETE, or with `nil` FUNCTION FLUSH.
     case deleteLibrary([UInt8]?)
+    /// Changes the state that all groups share, if this one serves one of these shards, or none are
+    /// named.
+    indirect case share(SharedChange, serving: Range<Int> = 0..<0)
     /// The policies by which the leader chooses keys for `evict`.
     case follow(EvictionPolicies, changedAt: UInt64 = 0)
     /// Deletes keys because memory runs out.
@@ -119,6 +122,7 @@ extension ShardGroupMachine {
     case followDated = 39
     case suspendExpiry = 40
     case namespace = 41
+    case share = 42
 
     /// The feature level that a program needs to read the command, unless the entry names it.
     var level: FeatureLevel {
@@ -142,6 +146,7 @@ extension ShardGroupMachine {
       case .followDated: .datedEviction
       case .suspendExpiry: .suspendedExpiry
       case .namespace: .namespaces
+      case .share: .sharedState
       default: .zero
       }
     }
@@ -170,6 +175,7 @@ extension ShardGroupMachine {
       .raiseRevisions, .scripted, .forgetScripts, .notify, .flushDatabase, .swapDatabases,
       .deleteLibrary, .locks, .writes, .suspendExpiry, .namespace:
       writer.leveledVersion(rules)
+    case .share: writer.leveledVersion(max(rules, .sharedState))
     case .write where rules.allowsLargeValues: writer.leveledVersion(rules)
     default: writer.u8(version)
     }
@@ -224,7 +230,7 @@ extension ShardGroupMachine {
     case .parts(let step): writer.step(step)
     case .locks(let step): writer.lockStep(step)
     case .raiseRevisions, .scripted, .forgetScripts, .flushDatabase, .deleteLibrary, .swapDatabases,
-      .notify, .suspendExpiry, .namespace:
+      .notify, .suspendExpiry, .namespace, .share:
       encodeLeveled(command, into: &writer)
     }
     return writer.bytes
@@ -251,6 +257,9 @@ extension ShardGroupMachine {
       writer.u8(Tag.deleteLibrary.rawValue)
       writer.u8(name == nil ? 0 : 1)
       writer.blob(name ?? [])
+    case .share(let change, let shards):
+      writer.shards(Tag.share.rawValue, shards)
+      writer.sharedChange(change)
     case .swapDatabases(let one, let other):
       writer.u8(Tag.swapDatabases.rawValue)
       writer.varint(one)
@@ -323,6 +332,9 @@ extension ShardGroupMachine {
       let isNamed = try reader.u8("name") == 1
       let name = try reader.blob("library")
       command = .deleteLibrary(isNamed ? name : nil)
+    case .share:
+      let shards = try reader.shards()
+      command = .share(try reader.sharedChange(), serving: shards)
     case .swapDatabases:
       let one = try reader.count("database", limit: DatabaseNames.count - 1)
       command = .swapDatabases(

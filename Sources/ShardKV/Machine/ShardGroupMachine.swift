@@ -27,6 +27,7 @@ package struct ShardGroupMachine: Sendable {
   /// All shards of the layout, by number.
   var shards: [Shard]
   var scripts = ScriptTexts()
+  var shared = SharedVersions()
   /// The parts of long commands that are not complete yet.
   package internal(set) var parts = CommandParts()
   /// The command in parts while it is applied. Not part of the state.
@@ -140,18 +141,13 @@ package struct ShardGroupMachine: Sendable {
     case .scripted(let writes):
       defer { if clock < stamp { advanceClock(to: stamp) } }
       return .scripted(isApplied: apply(writes))
-    case .notify(let letters):
-      notifications = letters
-      return .shardsChanged(isWhole: true)
+    case .notify(let letters): return apply(SharedChange.notify(letters))
     case .flushDatabase(let database, let range):
       return .flushed(left: flush(database: database, in: range))
     case .swapDatabases(let one, let other): return .answered(swapDatabases(one, other))
-    case .deleteLibrary(let name):
-      let isThere = scripts.removeLibrary(name) || name == nil
-      return .answered(isThere ? .ok : .error(CommandError.noSuchLibrary.text))
-    case .forgetScripts:
-      scripts.removeAll()
-      return .shardsChanged(isWhole: true)
+    case .deleteLibrary(let name): return apply(SharedChange.deleteLibrary(name))
+    case .forgetScripts: return apply(SharedChange.flushScripts)
+    case .share(let change, let range): return apply(change, serving: range)
     case .follow(let policies, let time): (eviction.policies, eviction.changedAt) = (policies, time)
     case .evict(let keys): evict(keys)
     case .parts(let step): return apply(step, stamp: stamp)

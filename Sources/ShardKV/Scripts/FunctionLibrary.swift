@@ -17,6 +17,8 @@ struct FunctionLibrary: Hashable, Sendable {
   let code: [UInt8]
   let functions: [Function]
 
+  var key: LibraryKey { LibraryKey(name: name) }
+
   /// What a stored library ends with, after the length of its description.
   private static let mark: [UInt8] = [0] + Array("lib".utf8)
 
@@ -123,7 +125,7 @@ extension ScriptRun {
     guard let libraries = RDBPayload.libraries(payload) else {
       return .error("ERR DUMP payload version or checksum are wrong")
     }
-    if policy == .flush, !stage.libraries.isEmpty {
+    if policy == .flush, !stage.libraries.allSatisfy({ isRepeat(of: $0, libraries) }) {
       return .error("ERR delete the libraries with FUNCTION FLUSH before you restore others")
     }
     let before = self
@@ -144,7 +146,8 @@ extension ScriptRun {
     do throws(CommandError) {
       let name = try FunctionLibrary.name(in: code)
       let others = stage.libraries.filter { option($0.name) != option(name) }
-      if !isReplacing, others.count < stage.libraries.count {
+      let present = stage.libraries.first { option($0.name) == option(name) }
+      if !isReplacing, let present, !isRepeat(of: present, [code]) {
         throw CommandError("ERR Library '", bytes: name, "' already exists")
       }
       guard others.reduce(code.count, { $0 + $1.code.count }) <= ScriptTexts.bytesMax else {
@@ -160,6 +163,11 @@ extension ScriptRun {
     } catch {
       return .error(error.text)
     }
+  }
+
+  /// Whether a client loads a library that has reached this group from another one before it.
+  private func isRepeat(of library: FunctionLibrary, _ codes: [[UInt8]]) -> Bool {
+    stage.machine.shared.awaitingRepeat.contains(library.key) && codes.contains(library.code)
   }
 
   private mutating func functions(

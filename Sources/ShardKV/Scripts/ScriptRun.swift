@@ -74,6 +74,15 @@ package struct ScriptRun: Sendable {
     return .result(.applied(replies))
   }
 
+  /// Makes the entry depend on one of these shards, which takes what is loaded along when it moves.
+  /// - Returns: `false` if shards are named, but the group serves none of them.
+  package mutating func require(oneOf shards: Range<Int>) -> Bool {
+    guard stage.machine.rules.versionsSharedState, !shards.isEmpty else { return true }
+    guard let shard = stage.machine.served(in: shards).first else { return false }
+    _ = stage.use(shard)
+    return true
+  }
+
   /// SCRIPT LOAD: the answer is the script's SHA-1.
   package mutating func load(_ text: [UInt8], _ engine: inout some ScriptEngine) -> RESPReply {
     // From another group or a backup, which has checked it.

@@ -8,13 +8,19 @@ struct ScriptTexts: Sendable {
   static let countMax = 1_024
   static let bytesMax = 8 << 20
 
-  private struct Item: Sendable {
+  struct Item: Sendable {
     let digest: SHA1
     let text: [UInt8]
+    /// When it was loaded, as the time of a ``SharedVersion``; 0 below feature level 7.
+    var time: UInt64
+
+    init(_ text: [UInt8], time: UInt64) {
+      (digest, self.text, self.time) = (SHA1(of: text), text, time)
+    }
   }
 
   /// In the order in which they were added.
-  private var items: [Item] = []
+  private(set) var items: [Item] = []
   /// The number of each script: its position in `items` plus `removed`.
   private var numbers: [SHA1: Int] = [:]
   private var removed = 0
@@ -50,18 +56,24 @@ struct ScriptTexts: Sendable {
   func contains(_ digest: SHA1) -> Bool { numbers[digest] != nil }
 
   /// Adds a script, unless it is known or longer than all of them may be together.
-  mutating func add(_ text: [UInt8]) {
-    if let library = FunctionLibrary(stored: text) {
-      _ = removeLibrary(library.name)
-      libraries.append(library)
-      libraries.sort { $0.name.lexicographicallyPrecedes($1.name) }
-      return
-    }
-    let digest = SHA1(of: text)
+  mutating func add(_ text: [UInt8], time: UInt64 = 0) {
+    if let library = FunctionLibrary(stored: text) { return add(library) }
+    add(Item(text, time: time))
+  }
+
+  /// Adds a library, in the place of one with the same name.
+  mutating func add(_ library: FunctionLibrary) {
+    _ = removeLibrary(library.name)
+    libraries.append(library)
+    libraries.sort { $0.name.lexicographicallyPrecedes($1.name) }
+  }
+
+  private mutating func add(_ item: Item) {
+    let (digest, text) = (item.digest, item.text)
     guard numbers[digest] == nil, text.count <= Self.bytesMax else { return }
     while items.count >= Self.countMax || bytes + text.count > Self.bytesMax { removeFirst() }
     numbers[digest] = removed + items.count
-    items.append(Item(digest: digest, text: text))
+    items.append(item)
     bytes += text.count
   }
 
@@ -77,6 +89,18 @@ struct ScriptTexts: Sendable {
     let kept = libraries
     self = ScriptTexts()
     libraries = kept
+  }
+
+  /// Removes the scripts that were loaded before this time.
+  mutating func removeAll(before time: UInt64) {
+    let kept = items.filter { $0.time >= time }
+    removeAll()
+    for item in kept { add(item) }
+  }
+
+  /// Reads the time of each script, which ``encoded()`` does not contain.
+  mutating func readTimes(from reader: inout ByteReader) throws(ByteError) {
+    for place in items.indices { items[place].time = try reader.varint("time of a script") }
   }
 
   /// The form in snapshots.

@@ -28,7 +28,7 @@ extension ShardGroupMachine {
   mutating func apply(_ writes: ScriptWrites) -> Bool {
     guard writes.used.allSatisfy({ isUnchanged($0, since: writes.time) }) else { return false }
     if locksOut(writes.commands.lazy.flatMap(\.keys)) { return false }
-    for text in writes.texts { scripts.add(text) }
+    for text in writes.texts { store(text) }
     // They were counted when the scripts ran.
     let counts = keyCounts
     for command in writes.commands { _ = perform(command, at: writes.time) }

@@ -28,6 +28,8 @@ enum SnapshotTag: UInt8 {
   case part = 10
   /// When the eviction policies were changed, after the head. Only at level 6.
   case evictionTime = 11
+  /// A part of the versions of the shared state, after the scripts. Only at level 7.
+  case versions = 12
 }
 
 enum ShardSnapshotFormat {
@@ -138,6 +140,7 @@ extension ShardGroupMachine {
           writer.varint(machine.eviction.changedAt)
         }
         if !machine.scripts.isEmpty { records.append((.scripts, machine.scripts.encoded()[...])) }
+        if !machine.shared.isBlank { records.append((.versions, machine.encodedVersions()[...])) }
         if !machine.locks.isBlank { records.append((.locks, machine.locks.encoded()[...])) }
       }
       sectionNumber += 1
@@ -205,6 +208,7 @@ extension ShardGroupMachine {
     private var hasHead = false
     private var hasEnd = false
     private var scripts: [UInt8] = []
+    private var versions: [UInt8] = []
     private var locks: [UInt8] = []
     /// The shard of the last head, to which the next pieces belong.
     private var shard: Int?
@@ -258,6 +262,7 @@ extension ShardGroupMachine {
               ticket: try reader.u64("ticket"), since: try reader.varint("first change"),
               began: try reader.varint("time of a lending")))
         case .scripts: scripts += try reader.blob("scripts")
+        case .versions: versions += try reader.blob("versions")
         case .locks: locks += try reader.blob("locks")
         case .notifications: machine.notifications = try reader.text("notifications")
         case .eviction: machine.eviction.policies = try reader.evictionPolicies()
@@ -265,6 +270,7 @@ extension ShardGroupMachine {
         case .part: try machine.parts.decode(from: &reader)
         case .end:
           if !scripts.isEmpty { machine.scripts = try ScriptTexts(encoded: scripts) }
+          if !versions.isEmpty { try machine.restoreVersions(versions) }
           if !locks.isEmpty { machine.locks = try LockTable(encoded: locks, machine.layout) }
           machine.findDeadlines()
           hasEnd = true

@@ -43,6 +43,7 @@ extension ShardGroupMachine {
         }
         if machine.eviction.changedAt > 0 { writer.varint(machine.eviction.changedAt) }
         if !machine.scripts.isEmpty { writer.blob(machine.scripts.encoded()) }
+        if !machine.shared.isBlank { writer.blob(machine.encodedVersions()) }
         if !machine.locks.isBlank { writer.blob(machine.locks.encoded()) }
         return (0, writer.bytes)
       }

@@ -100,6 +100,7 @@ extension StoreRequest {
     case 10: return .notify(try reader.text("notifications"))
     case 12: return .supply(for: RESPRequest(try reader.blobs("command")))
     case 13: return .census
+    case 16: return .shared(try SharedRequest(from: &reader))
     case 15: return .suspendExpiry(try reader.count("switch", limit: 1) == 1)
     case 14:
       let number = try reader.count("database", limit: DatabaseNames.count)
@@ -149,6 +150,9 @@ extension ByteWriter {
       u8(12)
       blobs(Array(command))
     case .census: u8(13)
+    case .shared(let request):
+      u8(16)
+      request.write(into: &self)
     case .suspendExpiry(let isOn):
       u8(15)
       u8(isOn ? 1 : 0)

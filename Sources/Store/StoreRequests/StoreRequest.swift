@@ -63,7 +63,7 @@ package enum StoreRequest: Equatable, Sendable {
   package var right: Right {
     if case .keyspace(let question) = self {
       switch question.topic {
-      case .flush, .flushEverywhere, .notify, .suspendExpiry, .database(_, .flush):
+      case .flush, .flushEverywhere, .notify, .suspendExpiry, .database(_, .flush), .shared:
         return .administer
       default: break
       }
@@ -161,6 +161,9 @@ package enum StoreRequest: Equatable, Sendable {
     case .nativeTransaction(let request): command = .nativeTransaction(request)
     case .restore(let keys): command = .restore(keys)
     case .keyspace(let question):
+      if level.versionsSharedState, let change = question.topic.sharedChange {
+        return ShardGroupMachine.encode(.share(change, serving: question.shards), rules: level)
+      }
       switch question.topic {
       case .raiseRevisions(let least): command = .raiseRevisions(question.shards, above: least)
       case .suspendExpiry(let isOn): command = .suspendExpiry(question.shards, isOn)
@@ -199,6 +202,8 @@ package struct KeyspaceQuestion: Equatable, Sendable {
     case scripts(ScriptCommand)
     /// Sets the keyspace notifications.
     case notify(String)
+    /// Programs below feature level 7 cannot read this.
+    case shared(SharedRequest)
     /// A question about one database. The others, but `flush`, concern the stored names of all
     /// keys.
     case database(Int, DatabaseQuestion)
@@ -218,7 +223,7 @@ package struct KeyspaceQuestion: Equatable, Sendable {
     fileprivate var isWrite: Bool {
       switch self {
       case .flush, .flushEverywhere, .raiseRevisions, .notify, .database(_, .flush),
-        .database(_, .swap), .suspendExpiry:
+        .database(_, .swap), .suspendExpiry, .shared(.merge):
         true
       case .scripts(let command): command.isWrite
       default: false
@@ -239,6 +244,7 @@ package struct KeyspaceQuestion: Equatable, Sendable {
       case .raiseRevisions: .uniqueRevisions
       case .scripts: .scripts
       case .notify: .keyspaceEvents
+      case .shared: .sharedState
       case .database: .databases
       case .supply: .collections
       case .restoreTicket: .restores

@@ -37,6 +37,7 @@ package enum StoreResult: Hashable, Sendable {
   indirect case observed(GroupReadAnswer)
   indirect case changes(KeyChanges)
   case census([InfoFacts.Database])
+  indirect case shared(SharedReply)
 
   private static let backupKind: UInt8 = 12
 
@@ -134,6 +135,9 @@ extension StoreResult {
     case .census(let databases):
       writer.u8(22)
       writer.census(databases)
+    case .shared(let reply):
+      writer.u8(23)
+      reply.write(into: &writer)
     }
     return writer.bytes
   }
@@ -214,7 +218,7 @@ extension StoreResult {
 }
 
 extension ByteReader {
-  /// Reads a result that only programs of feature level 6 ask for.
+  /// Reads a result that only programs from feature level 6 on ask for.
   fileprivate mutating func newerResult(_ kind: UInt8) throws(ByteError) -> StoreResult {
     switch kind {
     case 20: return .observed(try observed())
@@ -228,6 +232,7 @@ extension ByteReader {
             meanLifeMilliseconds: try varint("time to live")))
       }
       return .census(databases)
+    case 23: return .shared(try SharedReply(from: &self))
     default: throw .malformed(field: "kind of result", offset: offset)
     }
   }

@@ -11,6 +11,7 @@ struct KeyspaceNotifier: Sendable {
   private(set) var inForce: KeyNotifications
   /// What clients have set.
   private var letters: String?
+  private var version: SharedVersion = .none
   private var others = MessageRelay(for: .notifications)
 
   init(_ initial: KeyNotifications) {
@@ -19,10 +20,10 @@ struct KeyspaceNotifier: Sendable {
   }
 
   /// Takes the letters in the replicated state.
-  /// - Returns: whether they have changed.
-  mutating func follow(_ new: String?) -> Bool {
-    guard new != letters else { return false }
-    letters = new
+  /// - Returns: whether they were set again.
+  mutating func follow(_ new: String?, _ newVersion: SharedVersion = .none) -> Bool {
+    guard new != letters || new != nil && newVersion != version else { return false }
+    (letters, version) = (new, newVersion)
     inForce = new.flatMap { KeyNotifications($0) } ?? initial
     return true
   }

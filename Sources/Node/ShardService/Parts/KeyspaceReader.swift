@@ -59,9 +59,11 @@ struct KeyspaceReader: Sendable {
       let ticket = machine.restoreTicket(for: ShardID(shards.lowerBound), nonce: random.next())
       return ticket.map { .restore(.ticket($0)) } ?? .elsewhere
     case .census: return .census(machine.census)
+    case .shared(.changes(let time)): return .shared(machine.sharedChanges(after: time))
+    case .shared(.library(let name)): return .shared(machine.sharedLibrary(withFunction: name))
     // These are no reads.
     case .flush, .flushEverywhere, .raiseRevisions, .suspendExpiry, .notify, .supply,
-      .database(_, .flush),
+      .database(_, .flush), .shared(.merge),
       .database(_, .swap):
       return .elsewhere
     }

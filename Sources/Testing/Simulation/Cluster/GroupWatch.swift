@@ -363,7 +363,7 @@ package final class GroupWatch {
     case .write, .writes, .commands, .multiExec, .nativeTransaction, .flush, .restore,
       .raiseRevisions, .scripted, .suspendExpiry,
       .forgetScripts, .notify, .flushDatabase, .swapDatabases, .deleteLibrary, .follow, .evict,
-      .parts, .locks, .namespace:
+      .parts, .locks, .namespace, .share:
       break
     case .adopt, .installChunk, .deleteShard, .confirmDeleted, .lend, .endLending, .stage, .unstage,
       .adoptKeeping, .startEmpty, .reroute:

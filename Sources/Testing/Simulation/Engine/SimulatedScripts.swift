@@ -9,6 +9,8 @@ import ShardKVServer
 /// words by `,`. The last command gives the answer. `k1` is the first key and `a1` the first
 /// argument. `if k1 a1` ends the script with 0 unless the key contains the argument, and
 /// `unless k1` if the key is missing. `each,del,k1` calls a command for each member of a set.
+///
+/// A library has one function: its second line is the name, and its third the text that it returns.
 package struct PlainEngine: ScriptEngine {
   package init() {}
 
@@ -18,6 +20,12 @@ package struct PlainEngine: ScriptEngine {
 
   package func run(_ call: ScriptCall, on stage: inout ScriptStage) -> ScriptEnd {
     if let error = check(call.text) { return .invalid(error) }
+    if call.part != .whole {
+      let lines = call.text.split(separator: UInt8(ascii: "\n")).map { RESPReply.bulk(Array($0)) }
+      guard lines.count == 3 else { return .invalid(CommandError("ERR a library has three lines")) }
+      return .finished(
+        call.part == .functions ? .array([.array([lines[1], .null, .array([])])]) : lines[2])
+    }
     var reply = RESPReply.null
     for statement in call.text.split(separator: UInt8(ascii: ";")) {
       var words = statement.split(separator: UInt8(ascii: ",")).map { word in

@@ -70,7 +70,12 @@ package final class LabRedisClient {
 
   /// Sends a request without waiting. The answer is passed to `then`.
   package func begin(_ line: String, then: @escaping (Answer) -> Void) {
-    process.submit(line.split(separator: " ").map { Array($0.utf8) }, to: address, completion: then)
+    begin(words: line.split(separator: " ").map { String($0) }, then: then)
+  }
+
+  /// The same for a request whose arguments contain spaces.
+  package func begin(words: [String], then: @escaping (Answer) -> Void) {
+    process.submit(words.map { Array($0.utf8) }, to: address, completion: then)
     lab.simulator.wake(host)
   }
 
