@@ -227,7 +227,7 @@ extension KeyspaceQuestion.Topic {
       .unchanged:
       true
     case .flush, .flushEverywhere, .raiseRevisions, .scripts, .notify, .supply, .census,
-      .suspendExpiry:
+      .suspendExpiry, .shared:
       false
     }
   }

@@ -38,6 +38,7 @@ package enum StoreResult: Hashable, Sendable {
   indirect case observed(GroupReadAnswer)
   indirect case changes(KeyChanges)
   case census([InfoFacts.Database])
+  indirect case shared(SharedReply)
 
   private static let backupKind: UInt8 = 12
 
@@ -138,6 +139,9 @@ extension StoreResult {
     case .census(let databases):
       writer.u8(22)
       writer.census(databases)
+    case .shared(let reply):
+      writer.u8(23)
+      reply.write(into: &writer)
     }
     return writer.bytes
   }
@@ -233,6 +237,7 @@ extension ByteReader {
             meanLifeMilliseconds: try varint("time to live")))
       }
       return .census(databases)
+    case 23: return .shared(try SharedReply(from: &self))
     default: throw .malformed(field: "kind of result", offset: offset)
     }
   }

@@ -58,6 +58,7 @@ extension TransferClient {
   private func lists(_ command: ScriptCommand, without unavailable: Set<ShardID>) throws(Failure)
     -> [RESPReply]
   {
+    try refreshConfiguration()
     let shards = configuration.shardOfEachGroup.filter { !unavailable.contains($0) }
     var found: [RESPReply] = []
     for result in try results(of: shards.map { .keyspace(.scripts(command), of: $0) }) {

@@ -68,9 +68,11 @@ struct KeyspaceReader: Sendable {
       return machine.unchangedKeys(request, in: ShardID(shards.lowerBound), now: now)
         .map { .unchanged($0) } ?? .elsewhere
     case .census: return .census(machine.census)
+    case .shared(.changes(let time)): return .shared(machine.sharedChanges(after: time))
+    case .shared(.library(let name)): return .shared(machine.sharedLibrary(withFunction: name))
     // These are no reads.
     case .flush, .flushEverywhere, .raiseRevisions, .suspendExpiry, .notify, .supply,
-      .database(_, .flush),
+      .database(_, .flush), .shared(.merge),
       .database(_, .swap):
       return .elsewhere
     }
