@@ -86,7 +86,7 @@ struct LuaJSONWriter {
     var next = 1
     for pair in sorted {
       let index = Int(pair.key.asNumber ?? 0)
-      guard bytes.count + 5 * (index - next) <= Self.bytesMax else {
+      guard bytes.count + 5 * min(index - next, Self.bytesMax) <= Self.bytesMax else {
         throw LuaError("Cannot serialise: too long")
       }
       while next <= index {

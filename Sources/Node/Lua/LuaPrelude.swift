@@ -11,7 +11,7 @@ enum LuaPrelude {
     local getinfo, setfenv, compile, setmetatable = debug.getinfo, setfenv, loadstring, setmetatable
     local sub, byte, rep = string.sub, string.byte, string.rep
     local concat, insert, each = table.concat, table.insert, string.gmatch
-    local spread, collect = unpack, collectgarbage
+    local spread, collect, modf = unpack, collectgarbage, math.modf
 
     -- The innermost line of the script that runs, and what it has called.
     local function place()
@@ -51,6 +51,13 @@ enum LuaPrelude {
       if type(value) == 'string' then return value end
       if type(value) == 'number' then return tostring(value) end
       wrong(number, name, 'string', value)
+    end
+    -- The library converts strings to numbers, and cuts numbers to 32 bits. So a guard checks the
+    -- result of `integer`, and passes that on instead of the original argument.
+    local function integer(value, number, name)
+      local whole = modf(tonumber(value) or wrong(number, name, 'number', value))
+      if whole > -2^31 and whole < 2^31 then return whole end
+      fail("bad argument #" .. number .. " to '" .. name .. "' (number out of range)")
     end
 
     -- Searches: Lua's own cannot be ended, and long patterns overflow the stack.
@@ -110,9 +117,8 @@ enum LuaPrelude {
     -- Loops in C that no limit ends.
     function string.rep(s, count)
       s = text(s, 1, 'rep')
-      if not tonumber(count) then wrong(2, 'rep', 'number', count) end
-      if s == '' then return '' end
-      return rep(s, count)
+      if s == '' and tonumber(count) then return '' end
+      return rep(s, integer(count, 2, 'rep'))
     end
 
     local hidden = {}
@@ -128,13 +134,27 @@ enum LuaPrelude {
       hidden[shown] = real
       return shown
     end
+    -- A table with 32 elements can have a length above 2^29. Long shifts run in Lua, where they can
+    -- be interrupted.
+    local shiftMax, remove = 2^18, table.remove
     function table.insert(list, ...)
       admit(list, 'insert')
-      local number = ...
-      if select('#', ...) == 2 and type(number) == 'number' and number < 0 then
-        fail("bad argument #2 to 'insert' (position out of bounds)")
-      end
-      return insert(list, ...)
+      if select('#', ...) ~= 2 then return insert(list, ...) end
+      local position, value = ...
+      position = integer(position, 2, 'insert')
+      if position < 0 then fail("bad argument #2 to 'insert' (position out of bounds)") end
+      if #list - position < shiftMax then return insert(list, position, value) end
+      for index = #list, position, -1 do rawset(list, index + 1, rawget(list, index)) end
+      rawset(list, position, value)
+    end
+    function table.remove(list, position)
+      if type(list) ~= 'table' then wrong(1, 'remove', 'table', list) end
+      if position == nil then return remove(list) end
+      position = integer(position, 2, 'remove')
+      if position < 1 or #list - position < shiftMax then return remove(list, position) end
+      local value = rawget(list, position)
+      for index = position, #list do rawset(list, index, rawget(list, index + 1)) end
+      return value
     end
 
     local environment
@@ -167,9 +187,9 @@ enum LuaPrelude {
       end
       return setmetatable(list, other)
     end
-    function globals.collectgarbage(what, ...)
+    function globals.collectgarbage(what, size)
       if what == nil or what == 'collect' or what == 'count' or what == 'step' then
-        return collect(what, ...)
+        return collect(what, size and integer(size, 2, 'collectgarbage'))
       end
       return 0
     end
@@ -195,12 +215,14 @@ enum LuaPrelude {
     function globals.unpack(list, ...)
       local first, last = ...
       if type(list) ~= 'table' then wrong(1, 'unpack', 'table', list) end
-      if first and not tonumber(first) then wrong(2, 'unpack', 'number', first) end
-      if last and not tonumber(last) then wrong(3, 'unpack', 'number', last) end
       -- The stack of a function has 8000 places, also for its arguments.
       local room = 7999 - select('#', ...)
-      if not ((last or #list) - (first or 1) < room) then fail('too many results to unpack') end
-      return spread(list, ...)
+      local span = (last and tonumber(last) or #list) - (first and tonumber(first) or 1)
+      if span >= room then fail('too many results to unpack') end
+      if first == nil and last == nil then return spread(list) end
+      first = first == nil and 1 or integer(first, 2, 'unpack')
+      if last == nil then return spread(list, first) end
+      return spread(list, first, integer(last, 3, 'unpack'))
     end
     -- CVE-2025-46818: the metatable of all texts belongs to every script.
     getmetatable('').__metatable = false

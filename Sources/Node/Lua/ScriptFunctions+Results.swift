@@ -96,7 +96,7 @@ extension ScriptFunctions {
     var text = Array("ERR unknown error".utf8)
     if case .text(let message)? = field("err") { text = message }
     if case .number(let line)? = field("line") {
-      text += Array(" script: \(script), on @user_script:\(Int(line)).".utf8)
+      text += Array(" script: \(script), on @user_script:\(Self.whole(line)).".utf8)
     }
     return .error(Self.line(text))
   }

@@ -179,7 +179,8 @@ struct ScriptFunctions {
       guard values.count == 1 else {
         throw LuaError("redis.setresp() requires one argument.")
       }
-      guard let number = values[0].asNumber, let known = RESPVersion(rawValue: Int(number)) else {
+      let number = values[0].asNumber.flatMap { Int(exactly: $0.rounded(.towardZero)) }
+      guard let number, let known = RESPVersion(rawValue: number) else {
         throw LuaError("RESP version must be 2 or 3.")
       }
       version = known
