@@ -41,6 +41,7 @@ let importCommand = Command(
 extension App {
   func importKeys() throws -> ExitCode {
     if let code = try liveCopy() { return code }
+    try AppendOnlyFolder.check(parsed.operands.first ?? "-")
     if let path = parsed.operands.first, path != "-", RDBKeys.isOne(path) {
       return try importRDB(path)
     }

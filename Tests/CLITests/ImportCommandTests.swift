@@ -111,6 +111,46 @@ struct ImportCommandTests {
     #expect(throws: ImportError.self) { try Self.items(["SELECT 16"]) }
   }
 
+  @Test func anExpiredHashOfManyPartsLeavesNothing() throws {
+    let value = "$1000000\r\n" + String(repeating: "v", count: 1_000_000) + "\r\n"
+    let fields = (0..<5).map { "*4\r\n$5\r\nHMSET\r\n$1\r\nh\r\n$1\r\n\($0)\r\n" + value }
+    let file = Self.text(fields.joined() + "PEXPIREAT h 1")
+    let items = try ImportTests().items(file, piece: 256 << 10)
+    #expect(items.first?.storesKey == true)
+    #expect(Self.answers(items, to: ["EXISTS h"]) == [.integer(0)])
+  }
+
+  @Test(arguments: [0, 40])
+  func fieldsKeepTheirDeadlines(between: Int) throws {
+    let first = ["HMSET h a 1", "HPEXPIREAT h 1 FIELDS 1 a", "HMSET h b 1 c 1 d 1"]
+    let last = [
+      "HPEXPIREAT h \(Self.soon) FIELDS 2 b c", "HPERSIST h FIELDS 1 c",
+      "HPEXPIREAT h 1 FIELDS 1 d",
+      "HSETEX h PXAT \(Self.soon) FIELDS 1 e 1", "HSETEX over PXAT 1 FIELDS 1 a 1",
+      "PEXPIREAT over \(Self.soon)",
+    ]
+    let items = try Self.items(first + (0..<between).map { "SET other\($0) 1" } + last)
+    let wanted = [-2, Self.soon, -1, -2, Self.soon].map { RESPReply.integer($0) }
+    #expect(Self.answers(items, to: ["HPEXPIRETIME h FIELDS 5 a b c d e"]) == [.array(wanted)])
+    #expect(!items.contains { $0.command.keys.first == Self.text("over") })
+  }
+
+  @Test func aRestoredListIsNotReplacedByItsNextElement() {
+    let list = DumpFormat.resp.bytes([StoredKey(key: [0x6C], collection: Self.collections[0])])
+    #expect(throws: ImportError.self) { try ImportTests().items(list + Self.text("RPUSH l a")) }
+  }
+
+  @Test(arguments: ["MULTI", "INCR a", "LPOP l", "rpush l a", "DEL a b"])
+  func aLogOfChangesIsRefusedBeforeItsFirstKey(change: String) throws {
+    var parser = ImportParser(format: nil, now: Self.now)
+    let keys = (0..<40).map { "SET other\($0) 1\r\n" }.joined()
+    parser.append(Self.text("*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n" + keys), isLast: false)
+    #expect(try parser.next() == nil)
+    parser.append(Self.text(change + "\r\n"), isLast: true)
+    let error = #expect(throws: ImportError.self) { try parser.next() }
+    #expect(error?.reason.hasSuffix(AppendOnlyLog.advice) == true)
+  }
+
   /// Two databases can have keys with the same name.
   @Test func linesNameTheirDatabase() throws {
     let lines = (0..<2).map { #"{"db":\#($0),"key":"a","ttl":-1,"type":"string","value":"x"}"# }

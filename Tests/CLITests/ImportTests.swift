@@ -176,10 +176,10 @@ struct ImportTests {
     let keys = items.compactMap {
       $0.command.keys.first.map { String(decoding: $0, as: UTF8.self) }
     }
-    // Tools write so few commands between a key and its end.
-    let isFar = between > HeldItems.countMax
-    #expect(
-      keys == ["b", "c"] + (isFar ? ["d"] : []) + (0..<between).map { "other\($0)" } + ["g", "g"])
+    // Tools write so few commands between a key and its end. After more, it is stored and deleted.
+    let far = between > HeldItems.countMax ? ["d"] : []
+    let wanted = [["b", "c"], far, (0..<between).map { "other\($0)" }, far, ["g", "g"]]
+    #expect(keys == Array(wanted.joined()))
     #expect(parser.expiredCount == 4)
   }
 

@@ -8,10 +8,14 @@ import ShardMap
 /// Collects the commands of a file that build one collection, such as RPUSH. The collection then
 /// replaces the key at once, because a repeated import would otherwise add elements twice.
 struct BuiltCollections {
+  /// Commands for the deadlines of a hash's fields.
+  static let fieldExpiring = ["hexpire", "hpexpire", "hexpireat", "hpexpireat", "hpersist"]
   /// Commands whose repetition changes nothing.
-  private static let repeatable = ["hset", "hmset", "sadd", "zadd"]
+  private static let repeatable = ["hset", "hmset", "hsetex", "sadd", "zadd"] + fieldExpiring
   static let names =
-    repeatable + ["rpush", "lpush", "xadd", "xclaim", "xgroup create", "xsetid"]
+    repeatable + [
+      "rpush", "lpush", "xadd", "xclaim", "xgroup create", "xgroup createconsumer", "xsetid",
+    ]
 
   /// Above this size of all arguments, the oldest collections are stored, unless a list or stream
   /// is being built: later commands could not be added to that.
@@ -26,18 +30,26 @@ struct BuiltCollections {
   /// Hashes of the names of stored keys. Later commands must add to these.
   private var stored: Set<UInt64> = []
 
-  private static func hash(_ key: [UInt8]) -> UInt64 {
+  static func hash(_ key: [UInt8]) -> UInt64 {
     var hash = StableHash()
     hash.add(key)
     return hash.value
   }
 
-  /// Whether the latest command added to a list or stream, and the other collections are small.
-  private var isOrdered = false
+  /// The list or stream to which the latest command added.
+  private var orderedKey: [UInt8]?
+
+  /// Whether a list or stream is being built, and the other collections are small.
+  private var isOrdered: Bool {
+    orderedKey.flatMap { sizes[$0] }.map { bytes - $0 <= Self.bytesMax } ?? false
+  }
 
   var isFull: Bool { bytes > (isOrdered ? Self.orderedBytesMax : Self.bytesMax) }
 
   func has(_ key: [UInt8]) -> Bool { sizes[key] != nil }
+
+  /// Notes that a RESTORE stores the key, so that later commands add to it.
+  mutating func noteStored(_ key: [UInt8]) { stored.insert(Self.hash(key)) }
 
   /// Whether the key is already stored, so that the command must go to the store.
   func isLate(_ command: KeyedCommand, _ key: [UInt8]) throws(ValueError) -> Bool {
@@ -46,7 +58,8 @@ struct BuiltCollections {
       throw ValueError(
         "the commands for one list or stream can have \(Self.orderedBytesMax >> 20) MiB if they "
           + "follow each other; otherwise \(Self.bytesMax >> 20) MiB, and "
-          + "\(HeldItems.countMax) other keys between them: import an RDB file instead")
+          + "\(HeldItems.countMax) other keys between them, and none can follow its RESTORE: "
+          + "import an RDB file instead")
     }
     return true
   }
@@ -61,9 +74,7 @@ struct BuiltCollections {
     let size = command.arguments.argumentBytes
     sizes[key, default: 0] += size
     bytes += size
-    isOrdered =
-      !Self.repeatable.contains(command.description.name)
-      && bytes - sizes[key, default: 0] <= Self.bytesMax
+    orderedKey = Self.repeatable.contains(command.description.name) ? nil : key
     if store.content(of: key, now: time) != nil { return true }
     remove(key)
     return false
@@ -74,17 +85,13 @@ struct BuiltCollections {
     stored.remove(Self.hash(key))
     guard let size = sizes.removeValue(forKey: key) else { return }
     bytes -= size
-    isOrdered = false
     if let command = KeyedCommand([Array("DEL".utf8), key]) { _ = store.run(command, now: 0) }
   }
 
   /// The command that stores the collection; `nil`: it has expired.
   mutating func take(_ key: [UInt8], now: Int64) -> KeyedCommand? {
     let time = UInt64(clamping: now)
-    defer {
-      remove(key)
-      stored.insert(Self.hash(key))
-    }
+    defer { remove(key) }
     guard let deadline = store.content(of: key, now: time)?.marks.deadline,
       let dump = KeyedCommand([Array("DUMP".utf8), key]),
       case .bulk(let payload) = store.run(dump, now: time)

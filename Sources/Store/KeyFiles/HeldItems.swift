@@ -7,12 +7,27 @@ struct HeldItems {
   static let countMax = 32
 
   private var items: [ImportItem] = []
+  /// Hashes of the keys whose commands can no longer be taken back.
+  private var released: Set<UInt64> = []
 
   var isFull: Bool { items.count >= Self.countMax }
 
   mutating func add(_ item: ImportItem) { items.append(item) }
 
   mutating func popFirst() -> ImportItem? { items.isEmpty ? nil : items.removeFirst() }
+
+  /// Notes that a command for this key goes to the store.
+  mutating func release(_ key: [UInt8]) { released.insert(BuiltCollections.hash(key)) }
+
+  /// Undoes the file's commands for a key that has expired. What was stored already is deleted,
+  /// because it would stay without a deadline, and perhaps in part.
+  mutating func expire(_ key: [UInt8], at place: Int) {
+    takeBack(key)
+    guard released.contains(BuiltCollections.hash(key)),
+      let command = KeyedCommand([Array("DEL".utf8), key])
+    else { return }
+    add(ImportItem(place: place, command: command, storesKey: false))
+  }
 
   /// Removes all commands for a key.
   mutating func takeBack(_ key: [UInt8]) {

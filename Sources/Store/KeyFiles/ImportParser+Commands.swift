@@ -8,30 +8,42 @@ import RedisCommands
 extension ImportParser {
   /// The next command that no later one can cancel. Commands before a mistake are returned first.
   mutating func nextCommand() throws(ImportError) -> ImportItem? {
-    while mistake == nil, !isFull {
-      do {
-        guard let item = try readCommand() else { break }
-        if item.isOver, let key = item.command.keys.first {
-          held.takeBack(key)
+    if log.isUndecided { return nil }
+    while true {
+      holdCommands()
+      // The buffer is full, or the file has ended.
+      guard isFull || isWhole || mistake != nil, var item = held.popFirst() else { break }
+      guard item.storesKey, let key = item.command.keys.first else { return item }
+      if item.isFirstOfMany {
+        guard let command = collections.take(key, now: now) else {
           expiredCount += 1
-        } else {
-          held.add(item)
+          continue
         }
-      } catch {
-        mistake = error
-      }
-    }
-    // The buffer is full, or the file has ended.
-    while isFull || isWhole || mistake != nil, var item = held.popFirst() {
-      guard item.isFirstOfMany, let key = item.command.keys.first else { return item }
-      if let command = collections.take(key, now: now) {
         item.command = command
-        return item
+        collections.noteStored(key)
       }
-      expiredCount += 1
+      held.release(key)
+      return item
     }
     if let mistake { throw mistake }
     return nil
+  }
+
+  /// Reads commands until enough are held back, the bytes run out, or there is a mistake.
+  private mutating func holdCommands() {
+    do {
+      while mistake == nil, let item = try readCommand() {
+        if item.isOver, let key = item.command.keys.first { expire(key) } else { held.add(item) }
+      }
+    } catch {
+      mistake = error
+    }
+  }
+
+  private mutating func expire(_ key: [UInt8]) {
+    held.expire(key, at: commands)
+    collections.remove(key)
+    expiredCount += 1
   }
 
   private var isFull: Bool { held.isFull || collections.isFull }
@@ -39,9 +51,10 @@ extension ImportParser {
   private mutating func readCommand() throws(ImportError) -> ImportItem? {
     let place = "command \(commands + 1)"
     do {
-      while let arguments = try requests.next() {
+      while !isFull, let arguments = try requests.next().map(Array.init) {
+        if AppendOnlyLog.isTimestamp(arguments) { continue }
         commands += 1
-        if let item = try item(Array(arguments)) { return item }
+        if let item = try item(arguments) { return item }
       }
     } catch let error as ValueError {
       throw ImportError(place: "command \(commands)", reason: error.description)
@@ -50,7 +63,7 @@ extension ImportParser {
     } catch {
       throw ImportError(place: place, reason: "\(error)")
     }
-    if isWhole, requests.bufferedBytes > 0 {
+    if isWhole, !isFull, requests.bufferedBytes > 0 {
       throw ImportError(place: place, reason: "the file ends in the middle of this command")
     }
     return nil
@@ -59,44 +72,64 @@ extension ImportParser {
   private static let storing = ["set", "setex", "psetex", "restore"]
   private static let replacing = storing + ["del", "unlink"]
   private static let expiring = ["expire", "pexpire", "expireat", "pexpireat", "persist"]
+  /// What Redis remembers for XADD with IDMP, which is not served. RDB files lose it, too.
+  private static let skipped = ["xidmprecord", "xcfgset"]
+  static let supported =
+    replacing + expiring + BuiltCollections.names + skipped + ["select", "function load"]
+
+  /// The name of a command in lower case, with its subcommand.
+  static func name(of arguments: [[UInt8]]) -> String {
+    let first = option(arguments.first ?? [])
+    let isContainer = ["xgroup", "function"].contains(first) && arguments.count > 1
+    return isContainer ? "\(first) \(option(arguments[1]))" : first
+  }
 
   /// `nil`: the command selected a database, has a library, or belongs to an unfinished collection.
   private mutating func item(_ arguments: [[UInt8]]) throws(ValueError) -> ImportItem? {
-    let first = option(arguments.first ?? [])
-    if first == "select", arguments.count == 2 {
+    let name = Self.name(of: arguments)
+    switch name {
+    case "select" where arguments.count == 2:
       database = try use(database: Int64(String(decoding: arguments[1], as: UTF8.self)) ?? -1)
-      return nil
-    }
-    let isContainer = ["xgroup", "function"].contains(first) && arguments.count > 1
-    let name = isContainer ? "\(first) \(option(arguments[1]))" : first
-    if name == "function load" {
-      try addLibrary(arguments.dropFirst(2))
-      return nil
-    }
-    let builds = BuiltCollections.names.contains(name)
-    guard builds || Self.replacing.contains(name) || Self.expiring.contains(name) else {
-      let names =
-        Self.replacing + Self.expiring + BuiltCollections.names + ["select", "function load"]
+    case "function load": try addLibrary(arguments.dropFirst(2))
+    case "xnack":
       throw ValueError(
-        "\(shown(Array(name.utf8))) is not supported: only \(names.joined(separator: ", "))")
+        "a stream has pending entries that XNACK has released: claim or acknowledge them first")
+    case _ where Self.skipped.contains(name): break
+    case _ where Self.supported.contains(name):
+      return try item(name, stored(name == "restore" ? Self.replacing(arguments) : arguments))
+    default:
+      let names = Self.supported.joined(separator: ", ")
+      throw ValueError("\(shown(Array(name.utf8))) is not supported: only \(names)")
     }
-    let arguments = try stored(name == "restore" ? Self.replacing(arguments) : arguments)
+    return nil
+  }
+
+  /// The same for a command on one key, which has the prefix of its database.
+  private mutating func item(
+    _ name: String, _ arguments: [[UInt8]]
+  ) throws(ValueError) -> ImportItem? {
     let (command, key) = try Self.keyed(arguments)
+    let isForFields = BuiltCollections.fieldExpiring.contains(name)
+    if key == lastExpired {
+      if isForFields || Self.expiring.contains(name) { return nil }
+      lastExpired = nil
+      expiredCount -= 1
+    }
     if Self.replacing.contains(name) {
       if collections.has(key) { held.takeBack(key) }
       collections.remove(key)
-    } else if collections.has(key) {
-      if try !collections.run(command, on: key, now: now) {
-        held.takeBack(key)
-        expiredCount += 1
-      }
-      return nil
-    } else if builds {
-      if try collections.isLate(command, key) {
+      if name == "restore" { collections.noteStored(key) }
+    } else if collections.has(key) || BuiltCollections.names.contains(name) {
+      let isFirst = !collections.has(key)
+      if isFirst, try collections.isLate(command, key) || isForFields {
         return ImportItem(place: commands, command: command, storesKey: false)
       }
-      _ = try collections.run(command, on: key, now: now)
-      return ImportItem(place: commands, command: command, isFirstOfMany: true)
+      guard try collections.run(command, on: key, now: now) else {
+        expire(key)
+        lastExpired = key
+        return nil
+      }
+      return isFirst ? ImportItem(place: commands, command: command, isFirstOfMany: true) : nil
     }
     let isOver = try Self.checked(arguments, now: now).isOver
     return ImportItem(

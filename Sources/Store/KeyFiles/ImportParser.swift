@@ -51,6 +51,9 @@ package struct ImportParser {
   var database = 0
   var held = HeldItems()
   var collections = BuiltCollections()
+  private(set) var log: AppendOnlyLog
+  /// The collection that has expired last. If only its first fields have, the others follow.
+  var lastExpired: [UInt8]?
   /// The first mistake. The rest of the file is ignored.
   var mistake: ImportError?
   private(set) var isWhole = false
@@ -70,6 +73,7 @@ package struct ImportParser {
   package init(format: DumpFormat?, now: Int64) {
     self.format = format
     self.now = now
+    log = AppendOnlyLog(requests)
   }
 
   /// The meaning of an item's number.
@@ -80,10 +84,11 @@ package struct ImportParser {
     let text = encoding.decode(bytes, isLast: isLast)
     isWhole = isLast
     if format == nil, let first = text.first {
-      format = first == UInt8(ascii: "*") ? .resp : .jsonl
+      format = "*#".utf8.contains(first) ? .resp : .jsonl
     }
     // The last command may lack its newline.
     if format == .resp {
+      if let refusal = log.examine(text, isLast: isLast) { mistake = refusal }
       requests.append(isLast ? text + Array("\r\n".utf8) : text)
     } else {
       lines.append(text)
