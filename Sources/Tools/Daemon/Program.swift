@@ -16,7 +16,8 @@ extension CommandLineTable {
     let name = name ?? program
     func report(_ failure: Failure) -> ExitCode {
       if !failure.isLogged {
-        EventLog.put("\(name): \(failure.message)\n", on: STDERR_FILENO)
+        let message = maskingPasswords(in: failure.message, of: arguments)
+        EventLog.put("\(name): \(message)\n", on: STDERR_FILENO)
       }
       return failure.code
     }
