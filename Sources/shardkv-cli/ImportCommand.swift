@@ -25,7 +25,7 @@ let importCommand = Command(
     Keys that exist get the values of the file; other keys stay as they are. So you can run an
     interrupted import again. A mistake in the file stops the import with exit code 65; everything
     before it is stored.
-    Also reads an RDB file of Redis up to 8.8 or Valkey up to 9, such as dump.rdb, but not from
+    Also reads an RDB file of Redis up to 8.10 or Valkey up to 9, such as dump.rdb, but not from
     a pipe: all of it is checked first, and keys that cannot be stored are listed.
     With a URL it copies a running Redis or Valkey into an empty cluster, as a replica does:
     redis://[USER[:PASSWORD]@]HOST[:PORT] for a server or any node of a cluster, rediss://… with

@@ -69,13 +69,24 @@ struct RDBFileTests {
     #expect(throws: RDBError("this is not an RDB file", at: 0)) {
       try SampleFile.read(Array("*1\r\n$4\r\nPING\r\n".utf8))
     }
-    for head in ["REDIS0015", "VALKEY081"] {
+    for head in ["REDIS0016", "VALKEY081"] {
       let error = #expect(throws: RDBError.self) {
         try SampleFile.read(SampleFile.file([], head: head))
       }
       #expect(error?.text.contains("too new") == true)
     }
     #expect(RDBFile.isOne(Array("VALKEY080".utf8)) && !RDBFile.isOne(Array("key,value".utf8)))
+  }
+
+  @Test func versionFifteenIsReadExceptForHashTemplates() throws {
+    let plain = SampleFile.file([0, 1, 0x73, 1, 0x74], head: "REDIS0015")
+    #expect(try keys(SampleFile.read(plain))["s"]?.value.get() == .string([0x74]))
+    for type: UInt8 in [0xF2, 30, 32] {
+      let error = #expect(throws: RDBError.self) {
+        try SampleFile.read(SampleFile.file([type, 1, 0x68], head: "REDIS0015"))
+      }
+      #expect(error?.isUnsupported == true && error?.text.contains("hash templates") == true)
+    }
   }
 
   /// What only modules have is read, so that the rest can be used.

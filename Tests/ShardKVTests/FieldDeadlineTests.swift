@@ -132,6 +132,24 @@ struct FieldDeadlineTests {
     }
   }
 
+  @Test(arguments: [
+    ("HPEXPIREAT 0h 6000 XX GT FIELDS 2 a b", "*2 :1 :0", false),
+    ("HPEXPIREAT 0h 4000 LT XX FIELDS 2 a b", "*2 :1 :0", false),
+    ("HPEXPIREAT 0h 9223372036854775807 FIELDS 1 a", "*1 :1", false),
+    ("HSETEX 0h PXAT 253402300799000 FIELDS 1 a 2", ":1", false),
+    ("GEOSEARCHSTORE 0t 0g BYPOLYGON 3 0 0 0 5 5 0", ":1", true),
+  ])
+  func optionsOfValkeyWaitForLevelSeven(line: String, reply: String, isForClients: Bool) {
+    for (level, isCopying) in [(FeatureLevel.six, true), (.seven, true), (.seven, false)] {
+      var group = Self.alone()
+      group.level = level
+      group.apply(.suspendExpiry(0..<1, isCopying))
+      _ = group.run("HSET 0h b 1", "HSETEX 0h PXAT 5000 FIELDS 1 a 1", "GEOADD 0g 1 1 a 4 4 b")
+      let isAccepted = level == .seven && (isCopying || isForClients)
+      #expect(group.run(line)[0].hasPrefix(isAccepted ? reply : "-ERR"))
+    }
+  }
+
   @Test func scriptsMayUseBlockingPopsOnlyAtTheNewestLevel() {
     var group = Self.alone()
     _ = group.run("RPUSH 0l a")

@@ -114,6 +114,11 @@ extension FeatureLevel {
   /// Shards can keep their keys beyond their deadlines, during a live copy from Redis.
   package static let suspendedExpiry = six
 
+  /// BYPOLYGON, payloads of RDB version 15, and during a live copy Valkey's conditions and limits
+  /// for the deadlines of fields.
+  package static let newerSources: FeatureLevel = seven
+  package var allowsNewerSources: Bool { self >= .newerSources }
+
   /// A forwarded EXEC that has waited for memory or scripts may be answered like a single command
   /// that must be sent again, without using up its time limit.
   package static let delayedTransactions = six

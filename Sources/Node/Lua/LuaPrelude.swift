@@ -311,6 +311,8 @@ enum LuaPrelude {
       REPL_NONE = 0, REPL_AOF = 1, REPL_SLAVE = 2, REPL_REPLICA = 2, REPL_ALL = 3,
       REDIS_VERSION = version, REDIS_VERSION_NUM = versionNumber,
     })
+    -- Valkey's name for the same table.
+    globals.server = globals.redis
 
     environment = setmetatable({}, {
       __index = setmetatable(globals, {

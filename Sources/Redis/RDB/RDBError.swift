@@ -17,12 +17,21 @@ package struct RDBError: Error, Hashable, Sendable {
     self.isForeign = isForeign
   }
 
-  /// - Parameter subject: such as `the file`.
-  package static func tooNew(_ subject: String, _ version: Int) -> RDBError {
-    unsupported(
+  /// - Parameters:
+  ///   - subject: such as `the file`.
+  ///   - versionMax: the newest version that the reader accepts.
+  package static func tooNew(
+    _ subject: String, _ version: Int, versionMax: Int = RDBInput.versionMax
+  ) -> RDBError {
+    let release = versionMax == RDBInput.levelSixVersionMax ? "8.8" : "8.10"
+    return unsupported(
       "\(subject) has version \(version) of the RDB format, which is too new: this program reads "
-        + "up to \(RDBInput.versionMax) (Redis 8.8), and \(RDBInput.valkeyVersion) (Valkey 9)",
+        + "up to \(versionMax) (Redis \(release)), and \(RDBInput.valkeyVersion) (Valkey 9)",
       at: 0)
+  }
+
+  static func hashTemplates(at offset: UInt64) -> RDBError {
+    unsupported("it uses hash templates of Redis 8.10, which cannot be read or skipped", at: offset)
   }
 
   static func unsupported(_ text: String, at offset: UInt64) -> RDBError {

@@ -87,6 +87,7 @@ package struct RDBFile {
         if name.elementsEqual("repl-stream-db".utf8) {
           streamDatabase = max(0, Int(String(decoding: text, as: UTF8.self)) ?? 0)
         }
+      case 0xF2 where !input.isOfValkey: throw .hashTemplates(at: start)
       case 0xF3:
         throw .unsupported(
           input.isOfValkey ? "the server was importing slots" : "a key has metadata of a module",

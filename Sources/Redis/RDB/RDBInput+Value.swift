@@ -1,9 +1,11 @@
 /// Values by the numbers of their types in RDB files.
 extension RDBInput {
-  /// The newest version of the format that can be read, that of Redis 8.8.
-  package static let versionMax = 14
+  /// The newest version of the format that can be read, that of Redis 8.10.
+  package static let versionMax = 15
+  /// The same at feature level 6, that of Redis 8.8.
+  package static let levelSixVersionMax: Int = 14
   /// The same below feature level 6, that of Redis 7.4 and 8.0.
-  static let formerVersionMax: Int = 12
+  package static let formerVersionMax: Int = 12
   /// The version of Valkey 9. Older ones have Redis' versions.
   static let valkeyVersion = 80
 
@@ -33,6 +35,7 @@ extension RDBInput {
     case 28:
       throw .unsupported(
         "it is an array of Redis 8.8, which cannot be stored or skipped", at: offset)
+    case 29...32 where !isOfValkey: throw .hashTemplates(at: offset)
     default: throw fault("a value has the unknown type \(type)")
     }
   }

@@ -62,7 +62,7 @@ package struct RDBOutput {
   }
 
   /// Redis does not start with a file that has a later deadline of a field. Valkey allows them.
-  private static let deadlineMax: UInt64 = 1 << 48 - 1
+  package static let deadlineMax: UInt64 = 1 << 48 - 1
 
   /// - Parameter firstDeadline: the earliest one of its fields; `nil`: none has one.
   package mutating func beginHash(count: Int, firstDeadline: UInt64?) {

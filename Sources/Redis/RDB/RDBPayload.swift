@@ -54,13 +54,12 @@ package enum RDBPayload {
   /// Whether the checksum is right and the version can be read.
   /// - Parameters:
   ///   - acceptsValkey: whether the payload may have the version of Valkey 9.
-  ///   - acceptsRedis8: whether it may have those of Redis 8.6 and 8.8.
+  ///   - versionMax: the newest of Redis' versions that it may have.
   package static func isWhole(
-    _ bytes: [UInt8], acceptsValkey: Bool = false, acceptsRedis8: Bool = true
+    _ bytes: [UInt8], acceptsValkey: Bool = false, versionMax: Int = RDBInput.versionMax
   ) -> Bool {
     guard let version = checkedVersion(of: bytes) else { return false }
-    return version <= (acceptsRedis8 ? RDBInput.versionMax : RDBInput.formerVersionMax)
-      || acceptsValkey && version == RDBInput.valkeyVersion
+    return version <= versionMax || acceptsValkey && version == RDBInput.valkeyVersion
   }
 
   /// The version of the format; `nil`: the checksum is wrong.

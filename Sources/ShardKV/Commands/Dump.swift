@@ -34,12 +34,16 @@ extension CommandFunction {
       if life < 0 { throw CommandError("ERR Invalid TTL value, must be >= 0") }
       let payload = Array(call[3])
       let isNewer: Bool = call.rules.hasNewerRedis
+      let newest =
+        call.rules.allowsNewerSources
+        ? RDBInput.versionMax : isNewer ? RDBInput.levelSixVersionMax : RDBInput.formerVersionMax
       guard
         RDBPayload.isWhole(
-          payload, acceptsValkey: call.rules.correctsCommands, acceptsRedis8: isNewer)
+          payload, acceptsValkey: call.rules.correctsCommands, versionMax: newest)
       else {
         let version: Int? = isNewer ? RDBPayload.checkedVersion(of: payload) : nil
-        let reason: String = version.map { " (\(RDBError.tooNew("it", $0).text))" } ?? ""
+        let reason =
+          version.map { " (\(RDBError.tooNew("it", $0, versionMax: newest).text))" } ?? ""
         throw CommandError("ERR DUMP payload version or checksum are wrong\(reason)")
       }
       let expandable =

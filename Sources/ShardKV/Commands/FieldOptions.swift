@@ -19,6 +19,8 @@ struct FieldOptions {
   private(set) var expiry: Expiry?
   /// `nx`, `xx`, `gt`, `lt`, `fnx` or `fxx`.
   private(set) var condition: String?
+  /// Whether XX stands beside the condition.
+  private var needsDeadline: Bool = false
 
   /// HTTL and similar commands, which have no options.
   init(plain call: CommandCall) throws(CommandError) {
@@ -56,6 +58,10 @@ struct FieldOptions {
       }
     }
     if fields.isEmpty { throw Self.missing }
+    if conditions == ["xx", "gt"] || conditions == ["xx", "lt"], Self.followsSource(call) {
+      conditions.remove("xx")
+      (condition, needsDeadline) = (conditions.first, true)
+    }
     if conditions.count > 1 { throw CommandError("ERR Multiple condition flags specified") }
   }
 
@@ -102,7 +108,7 @@ struct FieldOptions {
     case "nx": old == 0
     case "xx": old != 0
     case "gt": old != 0 && deadline > old
-    case "lt": old == 0 || deadline < old
+    case "lt": old == 0 ? !needsDeadline : deadline < old
     default: true
     }
   }
@@ -128,10 +134,16 @@ struct FieldOptions {
     guard amount >= 0 else { throw CommandError("ERR invalid expire time, must be >= 0") }
     let factor: Int64 = unit.hasPrefix("ex") ? 1_000 : 1
     let base: Int64 = unit.hasSuffix("at") ? 0 : Int64(clamping: call.clock)
-    guard amount <= deadlineMax / factor, amount * factor <= deadlineMax - base else {
+    let latest = followsSource(call) ? Int64.max : deadlineMax
+    guard amount <= latest / factor, amount * factor <= latest - base else {
       throw .expireTime(call.description.name)
     }
     return UInt64(base + amount * factor)
+  }
+
+  /// Whether a live copy writes the key. Its source may be Valkey, which accepts more than Redis.
+  private static func followsSource(_ call: CommandCall) -> Bool {
+    call.rules.allowsNewerSources && call.keyspace(1).isExpirySuspended
   }
 
   private static let twice: CommandError = CommandError(

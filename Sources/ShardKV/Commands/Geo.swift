@@ -102,6 +102,23 @@ extension CommandCall {
     return point
   }
 
+  /// The arguments of the BYPOLYGON at `place`, which then is the position of the last one.
+  fileprivate func polygon(_ place: inout Int) throws(CommandError) -> GeoPolygon {
+    guard let number = strictInteger(self[place + 1]) else {
+      throw CommandError("ERR invalid number of vertices")
+    }
+    guard number >= 3, number <= (count - place - 2) / 2 else {
+      throw CommandError("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices")
+    }
+    guard number <= GeoPolygon.verticesMax else {
+      throw CommandError("ERR a polygon may have at most \(GeoPolygon.verticesMax) vertices")
+    }
+    var vertices: [GeoPoint] = []
+    for index in 1...Int(number) { vertices.append(try point(place + 2 * index)) }
+    place += 1 + 2 * vertices.count
+    return GeoPolygon(vertices)
+  }
+
   /// The length of a unit in meters.
   fileprivate func unit(_ place: Int) throws(CommandError) -> Double {
     switch option(place) {
@@ -144,6 +161,7 @@ private struct GeoSearch {
   private enum Area {
     case circle(radius: Double)
     case box(width: Double, height: Double)
+    case polygon(GeoPolygon)
   }
 
   /// `nil`: the key does not exist.
@@ -213,6 +231,11 @@ private struct GeoSearch {
     let left = call.count - place - 1
     switch call.option(place) {
     case "storedist" where target != nil: storesDistances = true
+    case "bypolygon"
+    where call.rules.allowsNewerSources && left >= 2 && (isPolygon || !hasCenter && area == nil):
+      let polygon = try call.polygon(&place)
+      (area, center, hasCenter) = (.polygon(polygon), polygon.centroid, true)
+    case _ where isPolygon: try readOption(call, &place, mayStore: false)
     case "frommember" where left >= 1 && (!hasCenter || isFromMember):
       if let set { center = try Self.point(of: place + 1, in: set, call) }
       (hasCenter, isFromMember) = (true, true)
@@ -238,6 +261,7 @@ private struct GeoSearch {
   }
 
   private var isFromMember = false
+  private var isPolygon: Bool { if case .polygon? = area { true } else { false } }
   private var isBox: Bool { if case .box? = area { true } else { false } }
 
   private mutating func readOption(
@@ -316,19 +340,24 @@ private struct GeoSearch {
       guard center.latitudeDistance(to: point) <= height / 2 else { return nil }
       let across = point.distance(to: GeoPoint(center.longitude, point.latitude))
       return across <= width / 2 ? center.distance(to: point) : nil
+    case .polygon(let polygon): return polygon.contains(point) ? center.distance(to: point) : nil
     }
   }
 
   /// Ranges of scores that contain the area, in ascending order. They are those of a few cells of
   /// one size.
   private static func scores(around center: GeoPoint, _ area: Area) -> [Range<UInt64>] {
-    let (side, along) =
-      switch area {
-      case .circle(let radius): (radius, radius)
-      case .box(let width, let height): (width / 2, height / 2)
-      }
     // A little more, because of rounding.
-    let reach = center.reach(side * 1.000_001, along * 1.000_001)
+    let more = 1.000_001
+    return switch area {
+    case .circle(let radius): scores(around: center, center.reach(radius * more, radius * more))
+    case .box(let width, let height):
+      scores(around: center, center.reach(width / 2 * more, height / 2 * more))
+    case .polygon(let polygon): scores(around: polygon.middle, polygon.reach)
+    }
+  }
+
+  private static func scores(around center: GeoPoint, _ reach: GeoPoint.Reach) -> [Range<UInt64>] {
     let size = UInt64(1) << UInt64(GeoPoint.steps)
     func latitude(_ value: Double) -> UInt64 {
       let range = GeoPoint.latitudes

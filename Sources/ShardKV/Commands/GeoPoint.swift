@@ -13,7 +13,7 @@ struct GeoPoint: Equatable {
   private static let earthRadius = 6_372_797.560856
   /// How often longitude and latitude are halved.
   static let steps = 26
-  private static let degree = Double.pi / 180
+  static let degree = Double.pi / 180
 
   init(_ longitude: Double, _ latitude: Double) {
     self.longitude = longitude
@@ -87,9 +87,11 @@ struct GeoPoint: Equatable {
     Self.earthRadius * abs(other.latitude * Self.degree - latitude * Self.degree)
   }
 
+  typealias Reach = (longitude: Double?, latitude: Double)
+
   /// How far away places may be in degrees, if they are at most so many meters to the side and
   /// along. `nil`: they can have any longitude.
-  func reach(_ width: Double, _ height: Double) -> (longitude: Double?, latitude: Double) {
+  func reach(_ width: Double, _ height: Double) -> Reach {
     let latitude = height / Self.earthRadius / Self.degree
     let farthest = abs(self.latitude) + latitude
     guard farthest < 90, width / Self.earthRadius < .pi else { return (nil, latitude) }

@@ -34,7 +34,7 @@ def test_files_of_todays_servers_are_imported(store, start_redis, package):
   pathlib.Path("marked.rdb").write_bytes(
     pathlib.Path(source.folder, "dump.rdb").read_bytes() + b"0f" * 20)
   store.cli("import", "marked.rdb", "--progress=state")
-  pathlib.Path("next.rdb").write_bytes(b"REDIS0015\xff")
+  pathlib.Path("next.rdb").write_bytes(b"REDIS0016\xff")
   assert "damaged" not in store.cli.expect(65, "too new", "import", "next.rdb")
 
 
