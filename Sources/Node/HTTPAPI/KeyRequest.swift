@@ -2,6 +2,7 @@ import Admin
 import Basics
 import Clerk
 import HTTP
+import RedisCommands
 import ShardMap
 import Wire
 
@@ -32,6 +33,8 @@ struct KeyRequest: Sendable {
     let noneMatch = try head.fields.entityTags("If-None-Match")
     switch head.method {
     case "GET", "HEAD": action = .get(match: match, noneMatch: noneMatch)
+    case "PUT" where key == DatabaseNames.liveCopy, "DELETE" where key == DatabaseNames.liveCopy:
+      throw HTTPError(status: 400, code: "invalid", message: DatabaseNames.liveCopyRefusal)
     case "PUT":
       try Self.checkBody(of: head)
       life = try head.target.parameter("ttl").map(Self.life)

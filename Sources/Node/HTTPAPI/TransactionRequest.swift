@@ -100,6 +100,7 @@ enum TransactionRequest {
     guard known.isWrite else {
       throw bad("command \(number) only reads, and a transaction returns no replies")
     }
+    if known.keys.hasCopyRecord { throw bad("command \(number): \(DatabaseNames.liveCopyRefusal)") }
     return command
   }
 

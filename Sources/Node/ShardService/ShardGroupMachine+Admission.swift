@@ -24,6 +24,8 @@ extension ShardGroupMachine {
       .reply(.refused(.needsHigherLimits))
     case .tooLarge: .reply(.refused(.tooLarge(at: level)))
     case .answered(let answer): .reply(.written(answer))
+    case nil where key.first == 0 && key == DatabaseNames.liveCopy:
+      .reply(.refused(.invalid(Reason(DatabaseNames.liveCopyRefusal))))
     case nil:
       if let problem = RequestSize(operation).problem(sizes) {
         .reply(.refused(.invalid(Reason(problem))))

@@ -293,6 +293,7 @@ package struct RedisSession: Sendable {
     }
     let keys = stored.command.keys(in: stored.arguments)
     guard !keys.isEmpty else { return (description, keys) }
+    if description.flags.contains(.write), keys.hasCopyRecord { throw .reservedKey }
     let refusal = facts.refusal(
       of: keys.slots, mayBeStale: isReadOnly && description.mayBeStale,
       isAsking: isAsking)

@@ -214,6 +214,7 @@ package struct ScriptStage: Sendable {
     do throws(CommandError) {
       let (stored, arguments) = try description.stored(arguments, in: database)
       if let command = KeyedCommand(stored, stored.keys(in: arguments)) {
+        if command.isWrite, command.keys.hasCopyRecord { throw .reservedKey }
         if case .some = planner { return rehearse(command) }
         let count: Int = written.count
         let reply = execute(command, placeOf: place(of: Array(command.keys)))

@@ -68,7 +68,12 @@ package enum StoreRequest: Equatable, Sendable {
       default: break
       }
     }
-    return isWrite ? .write : .read
+    guard isWrite else { return .read }
+    let commands =
+      if case .nativeTransaction(let request) = self { request.transaction.commands } else {
+        keyedCommands ?? []
+      }
+    return commands.contains(where: \.keys.hasCopyRecord) ? .administer : .write
   }
 
   /// Whether the request may make the data grow.

@@ -48,9 +48,11 @@ package struct KeyedCommand: Sendable {
       let positions = request.positions
       let name = places[positions.lowerBound].range
       guard let brief = CommandTable.standard.brief(named: name, of: bytes), brief.isDirect,
-        right >= brief.right
+        right >= brief.right, let facts = CommandFacts(brief, bytes, places, at: positions),
+        !facts.flags.contains(.write)
+          || !facts.keyPlaces.hasCopyRecord(bytes, places, from: positions.lowerBound)
       else { return nil }
-      return CommandFacts(brief, bytes, places, at: positions)
+      return facts
     }
     guard let found else { return nil }
     self.init(found, request)
