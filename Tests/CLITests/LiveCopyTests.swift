@@ -1,6 +1,12 @@
+import Arguments
 import Basics
 import LiveCopy
 import RESP
+import RedisCommands
+import ShardKV
+import ShardMap
+import Simulation
+import StoreRequests
 import Testing
 
 /// The parts of a live copy that need no server. `file-fuzz` damages their input.
@@ -26,9 +32,102 @@ struct LiveCopyTests {
 
   @Test func aPasswordMayHaveAnyCharacterAndIsInNoMessage() throws {
     #expect(try SourceURL("redis://:a@b/c%3A%@h").password == Array("a@b/c:%".utf8))
-    for text in ["redis://:secret@h/2", "redis://:secret@h?x", "redis://:secret@", "x://secret"] {
+    for text in [
+      "redis://:secret@h/2", "redis://:secret@h?x", "redis://:secret@", "x://secret",
+      "redis://u:secret.h:1", "redis://h:1,password=secret", "redis://:p@12345",
+    ] {
       let failure = #expect(throws: Failure.self) { try SourceURL(text) }
       #expect(failure?.code == .usage && failure?.message.contains("secret") == false)
+    }
+  }
+
+  @Test(arguments: [
+    ("no redis://u:a=b@c@h", "no redis://u:***@h"), ("no 'redis://u:a'", "no 'redis://u:***'"),
+    ("write redis://HOST", "write redis://HOST"),
+  ])
+  func quotedArgumentsLoseTheirPasswords(message: String, masked: String) {
+    #expect(maskingPasswords(in: message, of: ["a@b", "redis://u:a=b@c@h"]) == masked)
+  }
+
+  @Test(arguments: [
+    ("XADD x MAXLEN = 9 LIMIT 5 1-1 limit 1", "XADD x MAXLEN = 9 1-1 limit 1"),
+    ("XADD x LIMIT 5 KEEPREF NOMKSTREAM MINID 0-1 1-1 a b", "XADD x NOMKSTREAM MINID 0-1 1-1 a b"),
+    ("XTRIM limit MINID = 1-1 LIMIT 1 LIMIT 2", "XTRIM limit MINID = 1-1"),
+  ])
+  func trimmingLosesItsLimit(sent: String, applied: String) throws {
+    var batcher = ChangeBatcher(from: StreamPosition(offset: 0), isOnlyMaster: true)
+    batcher.append(Self.stream(sent))
+    #expect(Self.lines(try batcher.next()) == [applied])
+  }
+
+  @Test(arguments: [(0, 10), (2, 0), (1, 3)])
+  func aRaisedFenceRemembersTheSettings(replicas: Int, lag: Int) {
+    let own = [WriteFence.replicasName: replicas, WriteFence.lagName: lag]
+    var settings = own
+    func fence() -> WriteFence {
+      WriteFence(
+        replicas: settings[WriteFence.replicasName] ?? -1, lag: settings[WriteFence.lagName] ?? -1)
+    }
+    for words in fence().raising { settings[words[2]] = Int(words[3]) }
+    #expect(fence().wasRaised && settings[WriteFence.lagName] != 0)
+    for words in fence().lowering { settings[words[2]] = Int(words[3]) }
+    #expect(settings == own)
+  }
+
+  @Test func onlyAdministratorsMayChangeTheRecord() {
+    let commands = [
+      KeyedCommand("DEL", DatabaseNames.liveCopy), KeyedCommand("DEL", [0]),
+      KeyedCommand("GET", DatabaseNames.liveCopy),
+    ]
+    let rights = commands.compactMap(\.self).map { StoreRequest.commands([$0]).right }
+    #expect(rights == [.administer, .write, .read])
+  }
+
+  @Test func aNativeClientCannotPutTheRecord() throws {
+    let layout = try #require(ShardLayout(mapping: .slots, shardCount: 1))
+    var settings = LabCluster.Settings(layout: layout)
+    settings.groups = [(GroupID(1), 1)]
+    let lab = LabCluster(settings)
+    try lab.join([GroupID(1)])
+    let outcome = try lab.makeClient().outcome(
+      of: .write(key: DatabaseNames.liveCopy, .put(value: [1])))
+    #expect("\(outcome)".contains("reserved for live copies"))
+  }
+
+  @Test func onlyWastedSnapshotsStopACopy() throws {
+    var budget = SnapshotBudget()
+    let loss = SourceError("closed")
+    for time: UInt64 in [0, 0, .max, 0, 0] {
+      try budget.note(loss, hadSnapshot: true, followedFor: time)
+      try budget.note(loss, hadSnapshot: false, followedFor: 0)
+    }
+    #expect(throws: SourceError.self) { try budget.note(loss, hadSnapshot: true, followedFor: 0) }
+  }
+
+  /// The first command runs for many numbers `#`; each of the others changes the key.
+  @Test(arguments: [
+    ["APPEND k #", "PEXPIREAT k 9000"], ["RPUSH k #", "LMOVE k k LEFT RIGHT"],
+    ["SADD k m#", "SREM k m7"], ["ZADD k #.1 m#", "ZADD k -inf m7"],
+    ["HSET k f# #", "HPEXPIREAT k 9000 FIELDS 1 f7"],
+    [
+      "XADD k #-0 a b", "XGROUP CREATE k g 0", "XREADGROUP GROUP g c STREAMS k >", "XACK k g 7-0",
+      "XADD k 18446744073709551615-18446744073709551615 a b",
+    ],
+  ])
+  func pagesGiveTheDigestOfThePayload(lines: [String]) throws {
+    var store = ScratchStore()
+    func ask(_ words: [[UInt8]]) throws -> RESPReply {
+      store.run(try #require(KeyedCommand(words)), now: 1).inVersionTwo
+    }
+    func run(_ line: String) throws -> RESPReply {
+      try ask(line.split(separator: " ").map { Array($0.utf8) })
+    }
+    for number in 1...600 { _ = try run(lines[0].replacing("#", with: "\(number)")) }
+    for line in lines.dropFirst() {
+      let before = try PagedDigest.of(Array("k".utf8), at: ask)
+      _ = try run(line)
+      let whole = try KeyDigest(dump: run("DUMP k"), deadline: run("PEXPIRETIME k"), now: 1)
+      #expect(try PagedDigest.of(Array("k".utf8), at: ask) == whole && whole != before)
     }
   }
 

@@ -84,19 +84,31 @@ package enum ChangeTranslation: Equatable, Sendable {
     }
     switch name {
     case "set": return without(["ifeq", "ifne", "ifdeq", "ifdne"], count: 2, in: 3..<Int.max)
-    case "xadd", "xtrim":
-      // The options end before the ID, which has a dash like no option but that of MINID.
-      let end: Int =
-        words.indices.dropFirst(2).first { place in
-          name == "xadd" && words[place].contains(UInt8(ascii: "-"))
-            && !["minid", "=", "~"].contains(option(words[place - 1]))
-        } ?? words.count
-      return without(["keepref"], count: 1, in: min(2, end)..<end)
+    case "xadd", "xtrim": return exactlyTrimming(words)
     case "hsetex":
       let end: Int = words.indices.dropFirst(2).first { option(words[$0]) == "fields" } ?? 0
       return without(["nx", "xx"], count: 1, in: min(2, end)..<end)
     default: return words
     }
+  }
+
+  /// XADD or XTRIM without KEEPREF, which is the default, and without LIMIT. A master replaces `~`
+  /// with the exact result, so its replicas ignore the limit.
+  private static func exactlyTrimming(_ words: [[UInt8]]) -> [[UInt8]] {
+    var (kept, rest) = (Array(words.prefix(2)), words.dropFirst(2))
+    while let name = rest.first.map(option) {
+      let hasSign = ["=", "~"].contains(rest.dropFirst().first.map(option))
+      let count: Int
+      switch name {
+      case "keepref", "nomkstream": count = 1
+      case "limit": count = 2
+      case "maxlen", "minid": count = hasSign ? 3 : 2
+      default: return kept + rest
+      }
+      if name != "keepref", name != "limit" { kept += rest.prefix(count) }
+      rest = rest.dropFirst(count)
+    }
+    return kept
   }
 
   private static func stored(_ words: [[UInt8]], in database: Int) throws(Failure) -> [[UInt8]] {

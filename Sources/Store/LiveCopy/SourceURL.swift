@@ -19,6 +19,11 @@ package struct SourceURL: Equatable, Sendable {
   /// Whether an operand is meant as a URL, and not as a file.
   package static func isOne(_ text: String) -> Bool { text.contains("://") }
 
+  /// Whether an operand that names no file may be a mistyped URL, which no message must repeat.
+  package static func mayHavePassword(_ text: String) -> Bool {
+    text.contains { ":@=".contains($0) }
+  }
+
   /// Throws a usage error, which never repeats the password.
   package init(_ typed: String) throws(Failure) {
     let parts: [Substring] = typed.drop(while: \.isWhitespace).split(
@@ -56,10 +61,20 @@ package struct SourceURL: Equatable, Sendable {
     let all: [String] = text.split(separator: ",").map { host in
       host.hasSuffix("]") || !host.contains(":") ? "\(host):\(port)" : String(host)
     }
-    guard !all.isEmpty, all.allSatisfy({ Endpoint($0) != nil }) else {
+    guard !all.isEmpty, all.allSatisfy(isAddress) else {
       throw mistake("write the address as HOST:PORT")
     }
     return all
+  }
+
+  /// Addresses are printed and stored, so a login that lacks its `@` must not pass for one.
+  private static func isAddress(_ text: String) -> Bool {
+    guard let host = Endpoint(text)?.host else { return false }
+    let isNumeric = host.prefix { $0 != "%" }.allSatisfy { $0.isHexDigit || ":.".contains($0) }
+    if isNumeric, host.count(where: { $0 == ":" }) > 1 { return true }
+    // The resolver would take a plain number for an IPv4 address.
+    return !host.allSatisfy(\.isNumber)
+      && host.allSatisfy { $0.isLetter || $0.isNumber || ".-_".contains($0) }
   }
 
   /// The bytes of a text with escapes such as `%40`. Other percent signs stay.

@@ -12,16 +12,28 @@ package final class RedisConnection: @unchecked Sendable {
   package var patience: Int32
   private let descriptor: Int32
   private var session: TLSSession?
-  private var parser: ReplyParser = ReplyParser()
+  /// MEMORY USAGE only estimates, so a payload can be far larger than expected.
+  private var parser = ReplyParser(
+    limits: ReplyLimits(bulkBytesMax: 1 << 30, elementsMax: 1 << 22, depthMax: 16))
   private var room: [UInt8] = [UInt8](repeating: 0, count: 256 << 10)
 
-  /// - Parameter tls: `nil`: it is not encrypted.
-  init(to address: String, tls: TLSContext?, patience: Int32) throws(SourceError) {
+  /// - Parameters:
+  ///   - tls: `nil`: it is not encrypted.
+  ///   - isTyped: whether the address is from the URL. If no such host exists, it may be a part of
+  ///     the password, so the error does not name it.
+  init(to address: String, tls: TLSContext?, patience: Int32, isTyped: Bool = false)
+    throws(SourceError)
+  {
     (self.address, self.patience) = (address, patience)
     guard let endpoint = Endpoint(address) else {
       throw SourceError("this is no address", isPermanent: true).at(address)
     }
-    do { descriptor = try Self.connect(endpoint, patience: patience) } catch {
+    let list: UnsafeMutablePointer<addrinfo>
+    do { list = try Self.resolve(endpoint) } catch {
+      throw isTyped ? SourceError("has an unknown host: \(error.message)") : error.at(address)
+    }
+    defer { freeaddrinfo(list) }
+    do { descriptor = try Self.connect(list, patience: patience) } catch {
       throw error.at(address)
     }
     guard let tls else { return }
@@ -39,7 +51,9 @@ package final class RedisConnection: @unchecked Sendable {
 
   deinit { close(descriptor) }
 
-  private static func connect(_ endpoint: Endpoint, patience: Int32) throws(SourceError) -> Int32 {
+  private static func resolve(_ endpoint: Endpoint) throws(SourceError) -> UnsafeMutablePointer<
+    addrinfo
+  > {
     var hints: addrinfo = addrinfo()
     hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
     var list: UnsafeMutablePointer<addrinfo>?
@@ -47,7 +61,12 @@ package final class RedisConnection: @unchecked Sendable {
     guard status == 0, let first = list else {
       throw SourceError(String(cString: gai_strerror(status)))
     }
-    defer { freeaddrinfo(list) }
+    return first
+  }
+
+  private static func connect(_ first: UnsafeMutablePointer<addrinfo>, patience: Int32)
+    throws(SourceError) -> Int32
+  {
     var problem: Int32 = 0
     for entry in sequence(first: first, next: { $0.pointee.ai_next }) {
       let socket: Int32 = Glibc.socket(

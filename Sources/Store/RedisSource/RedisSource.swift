@@ -39,7 +39,13 @@ package final class RedisSource {
   {
     guard let password else { return }
     try connection.send([[Array("AUTH".utf8)] + (user.map { [$0] } ?? []) + [password]])
-    _ = try connection.checked(try connection.reply(), to: "the login")
+    guard case .error(let text, _) = try connection.reply() else { return }
+    // The server needs no password. The variable may still be set for another source.
+    let needless = ["ERR AUTH <password> called without any", "ERR Client sent AUTH, but no"]
+    if needless.contains(where: { text.starts(with: $0.utf8) }) { return }
+    // The error for an unknown command quotes its arguments.
+    let reason = text.prefix { !"'`\"".utf8.contains($0) }
+    throw SourceError(refused: "the login", reason).at(connection.address)
   }
 
   /// The servers that have the keys now. A single server is only asked the first time.
@@ -68,7 +74,8 @@ package final class RedisSource {
 
   private func greet(_ address: String) throws(SourceError) -> RedisConnection {
     let connection: RedisConnection = try RedisConnection(
-      to: address, tls: tls, patience: contacts.count > 1 ? Self.shortPatience : Self.patience)
+      to: address, tls: tls, patience: contacts.count > 1 ? Self.shortPatience : Self.patience,
+      isTyped: url.addresses.contains(address))
     if url.masterName == nil {
       try logIn(connection, user: url.user, password)
     } else if let sentinelPassword {
@@ -86,7 +93,7 @@ package final class RedisSource {
         parts.count == 2,
         case (.bulk(let host), .bulk(let port)) = (parts[0], parts[1])
       else {
-        throw SourceError("the sentinel knows no master '\(name)'", isPermanent: true).at(
+        throw SourceError("the sentinel knows no master of this name", isPermanent: true).at(
           connection.address)
       }
       return [

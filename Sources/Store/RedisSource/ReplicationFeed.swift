@@ -22,7 +22,11 @@ package final class ReplicationFeed: Sendable {
     package fileprivate(set) var heardAt: UInt64 = Loop.now().monotonic
     /// Why nothing more arrives.
     package var failure: SourceError?
-    fileprivate var stored: UInt64 = 0
+    /// How often the master has asked for an acknowledgement, as WAIT and SHUTDOWN do. Only
+    /// requests near the end of what has arrived are counted.
+    package fileprivate(set) var ackRequests: Int = 0
+    /// The offset that the master is told.
+    fileprivate var stored: UInt64 = 1
     fileprivate var isStopped: Bool = false
   }
 
@@ -71,8 +75,15 @@ package final class ReplicationFeed: Sendable {
   /// Removes and returns the next changes; none: all that have arrived were taken.
   package func takeChanges(max: Int) throws(SourceError) -> [UInt8] { try spool.take(max: max) }
 
-  /// The cluster has everything before this offset. WAIT at the master counts on it.
-  package func acknowledge(_ offset: UInt64) { shared.withLock { $0.stored = offset } }
+  /// The cluster has everything before this offset.
+  ///
+  /// FAILOVER chooses the first replica that has acknowledged exactly the master's offset. So the
+  /// master is told one byte less, or 1 instead of 0: no command ends there. WAIT still counts the
+  /// copy, because its request for an acknowledgement lengthens the stream.
+  /// - Parameter isExact: for a master that shuts down, and waits for the exact offset first.
+  package func acknowledge(_ offset: UInt64, isExact: Bool = false) {
+    shared.withLock { $0.stored = isExact ? offset : max(2, offset) - 1 }
+  }
 
   /// Ends the thread soon, and deletes the file unless it was renamed.
   package func stop() {
@@ -129,7 +140,11 @@ package final class ReplicationFeed: Sendable {
       shared.withLock { $0.isStreaming = true }
     case .changes(let bytes):
       try spool.append(bytes)
-      shared.withLock { $0.received += UInt64(bytes.count) }
+      let asks = bytes.suffix(64).contains("\r\nGETACK\r\n".utf8)
+      shared.withLock { state in
+        state.received += UInt64(bytes.count)
+        if asks { state.ackRequests += 1 }
+      }
     }
   }
 }

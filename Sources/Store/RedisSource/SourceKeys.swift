@@ -22,6 +22,18 @@ package struct SourceKeys {
 
   package var connections: [RedisConnection] { masters.map(\.connection) }
 
+  /// Throws if a server is a replica that is cut off from its master, so that its keys may be old.
+  package func checkLinks() throws(SourceError) {
+    for connection in connections {
+      guard let status = try connection.information("replication")["master_link_status"],
+        status != "up"
+      else { continue }
+      throw SourceError(
+        "it is a replica whose link to its master is down, so its keys may be out of date"
+      ).at(connection.address)
+    }
+  }
+
   /// Calls `body` with all keys, some at a time. A key may come twice.
   package func scan(_ body: ([[UInt8]]) throws -> Void) throws {
     for connection in connections {
@@ -66,9 +78,9 @@ package struct SourceKeys {
   }
 
   /// Those of these keys that the source does not have.
-  package func missing(_ keys: [[UInt8]]) throws(SourceError) -> [[UInt8]] {
+  package func missing(_ keys: [[UInt8]]) throws -> [[UInt8]] {
     var found: [[UInt8]] = []
-    try forEachPart(of: keys) { connection, part throws(SourceError) in
+    try forEachPart(of: keys) { connection, part in
       try connection.send(part.map { [Array("EXISTS".utf8), $0.name] })
       for key in part
       where try connection.checked(try connection.reply(), to: "EXISTS") == .integer(0) {
@@ -78,9 +90,9 @@ package struct SourceKeys {
     return found
   }
 
-  package func digests(of keys: [[UInt8]]) throws(SourceError) -> [KeyDigest] {
-    var digests: [KeyDigest] = Array(repeating: .tooLarge, count: keys.count)
-    try forEachPart(of: keys) { connection, part throws(SourceError) in
+  package func digests(of keys: [[UInt8]]) throws -> [KeyDigest] {
+    var digests: [KeyDigest?] = Array(repeating: nil, count: keys.count)
+    try forEachPart(of: keys) { connection, part in
       // DUMP of a huge key would hold the server up. A server that refuses to say has none.
       try connection.send(part.map { [Array("MEMORY".utf8), Array("USAGE".utf8), $0.name] })
       var (batches, room): ([[Key]], Int64) = ([], 0)
@@ -102,8 +114,14 @@ package struct SourceKeys {
           digests[key.place] = KeyDigest(dump: dump, deadline: deadline, now: now)
         }
       }
+      for key in part where digests[key.place] == nil {
+        digests[key.place] = try PagedDigest.of(key.name) { command in
+          try connection.send([command])
+          return try connection.reply()
+        }
+      }
     }
-    return digests
+    return digests.compactMap(\.self)
   }
 
   /// The position of a key in a list, and its name in its database.
@@ -111,8 +129,8 @@ package struct SourceKeys {
 
   /// Calls `body` with the keys of each master and database, which is selected then.
   private func forEachPart(
-    of keys: [[UInt8]], _ body: (RedisConnection, [Key]) throws(SourceError) -> Void
-  ) throws(SourceError) {
+    of keys: [[UInt8]], _ body: (RedisConnection, [Key]) throws -> Void
+  ) throws {
     var parts: [Int: [Key]] = [:]
     for (place, key) in keys.enumerated() {
       let (database, name): (Int, [UInt8]) = DatabaseNames.split(key)

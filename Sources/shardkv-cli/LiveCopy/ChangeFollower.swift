@@ -20,6 +20,8 @@ struct ChangeFollower {
     var batcher: ChangeBatcher
     /// Offsets that had arrived at these times and are not stored yet, the oldest first.
     var arrivals: [(offset: UInt64, at: UInt64)] = []
+    /// The feed's `ackRequests` when the master last said that it does not shut down.
+    var explainedRequests: Int = 0
   }
 
   private let app: App
@@ -69,6 +71,7 @@ struct ChangeFollower {
       if isIdle { try target.pause(milliseconds: 5) }
       guard now >= checkedAt + Self.checkInterval else { continue }
       try check(isIdle: isIdle)
+      for place in lanes.indices { releaseIfShuttingDown(place) }
       checkedAt = now
     }
   }
@@ -90,6 +93,21 @@ struct ChangeFollower {
     guard let present = try? source.masters(), present != masters else { return }
     guard present.map(\.slots) == masters.map(\.slots) else { throw Self.slotsMoved }
     throw SourceError("has another master now")
+  }
+
+  /// A master that shuts down pauses its writers, asks for acknowledgements, and waits up to 10 s
+  /// for exact ones. If it does not answer INFO, it just waits that long.
+  private mutating func releaseIfShuttingDown(_ place: Int) {
+    let (state, stored) = (lanes[place].feed.state, record.streams[place].position.offset)
+    guard state.ackRequests > lanes[place].explainedRequests, state.received == stored else {
+      return
+    }
+    let facts = try? source.connect(to: masters[place]).information("server")
+    if facts?["shutdown_in_milliseconds"] == nil {
+      lanes[place].explainedRequests = state.ackRequests
+    } else {
+      lanes[place].feed.acknowledge(stored, isExact: true)
+    }
   }
 
   private mutating func measureLag() -> (bytes: UInt64, nanoseconds: UInt64) {

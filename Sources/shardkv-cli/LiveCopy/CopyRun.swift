@@ -17,6 +17,9 @@ struct CopyRun {
   private let follows: Bool
   /// As it is stored; `nil`: there is none yet.
   private var record: CopyRecord?
+  /// Whether this command has displaced any other. Until then it changes nothing in the cluster.
+  private var hasTakenOver: Bool = false
+  private var snapshots = SnapshotBudget()
   /// Whether the stored positions are useless.
   private var beginsAgain: Bool
   /// Whether the source has ever answered, so that a failure is probably not a mistake in its URL.
@@ -33,16 +36,9 @@ struct CopyRun {
 
   mutating func run() throws -> ExitCode {
     do {
-      // A mistake in the URL must not displace a command that runs. A known source may be in the
-      // middle of a failover.
-      hasReachedSource = try target.readRecord()?.source == source.url.name
-      do {
-        _ = try source.masters()
-      } catch {
-        guard !error.isPermanent, hasReachedSource else { throw error }
-        noteLoss(error)
-      }
-      try takeOver()
+      try checkCluster()
+      // A known source may be in the middle of a failover.
+      hasReachedSource = record?.source == source.url.name
       while try !attempt() {}
       try target.finish()
       return app.done(
@@ -56,7 +52,7 @@ struct CopyRun {
         "the source cannot continue the copy and has only \(counted(shrunk.keys.source)), as after "
           + "a restart without persistence. The cluster has \(counted(shrunk.keys.cluster)) of it: "
           + "'import --abandon' keeps them, and --restart deletes them")
-    } catch let failure as Failure where record != nil {
+    } catch let failure as Failure where record != nil && failure.code != .usage {
       let advice: String =
         failure.code == .no
         ? "The copy has stopped before that. Remove the cause, and run this command again with "
@@ -66,29 +62,45 @@ struct CopyRun {
     }
   }
 
-  /// Makes an earlier command that still runs fail at its next batch.
-  private mutating func takeOver() throws {
-    while let found = try target.readRecord() {
-      guard follows || beginsAgain || !found.isLoaded else {
-        throw Failure(
-          .usage,
-          "a live copy from \(found.source) is not finished: add --follow, --cut-over or --restart")
-      }
-      do {
-        record = try target.commit(found, after: found)
-        return try target.suspendExpiry()
-      } catch is CopyTarget.Displaced {
-        continue
-      } catch let failure as Failure where failure.code == .noRoom && beginsAgain {
-        // A full cluster only accepts deletions. The record goes first, since it promises the keys.
-        try target.finish()
-        try target.clear()
-        return
-      }
+  /// Reads the record. Throws if this command may not copy into the cluster.
+  private mutating func checkCluster() throws(Failure) {
+    try target.checkAccess()
+    record = try target.readRecord()
+    if let record {
+      guard record.isLoaded, !follows, !beginsAgain else { return }
+      throw Failure(
+        .usage,
+        "a live copy from \(record.source) is not finished: add --follow, --cut-over or --restart")
     }
     guard case let count = try target.keyCount(), count > 0 else { return }
     throw Failure(
       .no, "the cluster already has \(counted(count)), but a live copy needs an empty cluster")
+  }
+
+  /// Reads how far an earlier command has got. Throws if its copy has ended.
+  private mutating func refreshRecord() throws {
+    guard !hasTakenOver, record != nil else { return }
+    guard let found = try target.readRecord() else { throw CopyTarget.Displaced() }
+    record = found
+  }
+
+  /// Makes an earlier command that still runs fail at its next batch. Call this only once the
+  /// source has accepted this one.
+  private mutating func takeOver() throws {
+    while !hasTakenOver {
+      try refreshRecord()
+      do {
+        record = try record.map { try target.commit($0, after: $0) }
+      } catch is CopyTarget.Displaced {
+        continue
+      } catch let failure as Failure where failure.code == .noRoom && app.parsed.isOn("restart") {
+        // A full cluster only accepts deletions. The record goes first, since it promises the keys.
+        try target.finish()
+        try target.clear()
+        record = nil
+      }
+      hasTakenOver = true
+    }
   }
 
   private func explainEnd() throws(Failure) -> ExitCode {
@@ -110,15 +122,17 @@ struct CopyRun {
   private mutating func attempt() throws -> Bool {
     var feeds: [ReplicationFeed] = []
     defer { for feed in feeds { feed.stop() } }
+    var followedSince: UInt64?
     do {
+      try refreshRecord()
       let masters: [SourceMaster] = try source.masters()
       let known: [CopyRecord.Stream] = beginsAgain ? [] : record?.streams ?? []
       guard known.isEmpty || known.map(\.slots) == masters.map(\.slots) else {
         throw ChangeFollower.slotsMoved
       }
-      for (place, master) in masters.enumerated() {
-        feeds.append(
-          try load.makeFeed(source.connect(to: master), after: known.isEmpty ? nil : known[place]))
+      // No master forks unless all can be reached.
+      for (place, connection) in try masters.map(source.connect).enumerated() {
+        feeds.append(try load.makeFeed(connection, after: known.isEmpty ? nil : known[place]))
       }
       guard var current = try synchronize(feeds, masters, isContinuing: !known.isEmpty) else {
         return false
@@ -130,8 +144,12 @@ struct CopyRun {
       guard follows else { return true }
       var follower: ChangeFollower = ChangeFollower(app, source, target, masters, feeds, current)
       defer { record = follower.record }
+      followedSince = target.now
       try follower.run()
     } catch let error as SourceError where !error.isPermanent && hasReachedSource {
+      try snapshots.note(
+        error, hadSnapshot: feeds.contains { $0.state.fileOffset != nil },
+        followedFor: followedSince.map { target.now - $0 } ?? 0)
       noteLoss(error)
       try target.pause(milliseconds: 250)
     }
@@ -152,6 +170,10 @@ struct CopyRun {
     (hasReachedSource, isConnected) = (true, true)
     if isContinuing, var current = record {
       if answers.allSatisfy({ $0.fileOffset == nil }), load.hasFiles(of: current) {
+        try takeOver()
+        // The earlier command may have gone beyond the position that the masters were asked for.
+        guard record?.streams == current.streams else { return nil }
+        try target.suspendExpiry()
         for (place, answer) in answers.enumerated() where current.streams[place].isLoaded {
           current.streams[place].history = answer.history ?? ""
         }
@@ -166,8 +188,7 @@ struct CopyRun {
     }
     let states: [ReplicationFeed.State] = try load.wait(for: feeds, until: \.isStreaming)
     try checkSize(of: feeds, histories: states.map(\.history))
-    // A user without the right to this must not leave a record behind.
-    if record == nil { try target.suspendExpiry() }
+    try takeOver()
     var fresh: CopyRecord = CopyRecord(source: source.url.name)
     let hasLeftovers: Bool = record != nil
     record = try target.commit(fresh, after: record)

@@ -12,6 +12,9 @@ struct CopyTarget {
   /// The record is not the one that this command has last seen.
   struct Displaced: Error {}
 
+  /// The record was deleted while this command waited for the copy.
+  struct Ended: Error {}
+
   /// Why the commands of a transaction were not applied.
   struct Refusal: Error {
     let reason: String
@@ -20,6 +23,8 @@ struct CopyTarget {
   private let app: App
   let configuration: Configuration
   let cluster: ClusterID
+  /// How long requests are repeated while the cluster does not take them.
+  var outageNanosecondsMax: UInt64 = .max
 
   init(_ app: App) throws(Failure) {
     self.app = app
@@ -51,7 +56,11 @@ struct CopyTarget {
   private func replies(to operations: [ClerkOperation]) throws(Failure) -> [Reply.Body] {
     var found: [Reply.Body?] = operations.map { _ in nil }
     var hasTold: Bool = false
+    let began = now
     while case let open = found.indices.filter({ found[$0] == nil }), !open.isEmpty {
+      guard now - began <= outageNanosecondsMax else {
+        throw Failure(.unavailable, "the cluster does not answer: see 'shardkv-cli status'")
+      }
       for (place, outcome) in zip(
         open, try app.outcomes(of: open.map { operations[$0] }, timeout: app.timeout))
       {
@@ -101,7 +110,8 @@ struct CopyTarget {
     guard let record = CopyRecord(bytes) else {
       throw Failure(
         .damagedData,
-        "the key \(shown(DatabaseNames.liveCopy)) is not the position of a copy: delete it")
+        "the key \(shown(DatabaseNames.liveCopy)) is not the position of a copy: "
+          + "'import --abandon' deletes it")
     }
     return record
   }
@@ -138,6 +148,13 @@ struct CopyTarget {
   }
 
   // Changes that are no part of a transaction.
+
+  /// Throws unless every group lets this user begin and end a copy. It makes that request for an
+  /// empty range of shards, so nothing changes.
+  func checkAccess() throws(Failure) {
+    let question = KeyspaceQuestion(topic: .suspendExpiry(true), shards: 0..<0)
+    _ = try results(of: configuration.shardOfEachGroup.map { (.keyspace(question), at: $0) })
+  }
 
   func suspendExpiry() throws(Failure) { try sweep(.suspendExpiry(true)) }
 

@@ -24,8 +24,8 @@ final class CopyVerification {
   /// The first keys that differ, and the number of all.
   private var differences: [(key: [UInt8], text: String)] = []
   private var differenceCount: Int = 0
-  /// The numbers of keys that could not be compared.
-  private var (changing, tooLarge): (Int, Int) = (0, 0)
+  /// The number of keys that could not be compared.
+  private var changing: Int = 0
 
   init(_ app: App, _ source: RedisSource) throws {
     (self.app, target, self.source) = (app, try CopyTarget(app), try SourceKeys(source))
@@ -49,6 +49,7 @@ final class CopyVerification {
     try examineSuspects()
     line.clear()
     try compareFunctions()
+    try source.checkLinks()
     return report()
   }
 
@@ -70,13 +71,9 @@ final class CopyVerification {
     if differences.count < Self.listedMax { differences.append((key, text)) }
   }
 
-  /// Whether a key needs no other look, because it is equal or too large.
+  /// Whether a key needs no other look.
   private func isSettled(_ theirs: KeyDigest, _ ours: KeyDigest) -> Bool {
-    guard theirs == .tooLarge || ours == .tooLarge, theirs != .missing, ours != .missing else {
-      return theirs.difference(to: ours) == nil
-    }
-    tooLarge += 1
-    return true
+    theirs.difference(to: ours) == nil
   }
 
   private func suspect(_ keys: [[UInt8]]) throws {
@@ -86,6 +83,7 @@ final class CopyVerification {
   }
 
   private func waitForCopy() throws {
+    try source.checkLinks()
     if try target.readRecord() != nil { try target.waitForChanges(of: source.connections) }
   }
 
@@ -123,8 +121,8 @@ final class CopyVerification {
 
   // The cluster's keys.
 
-  private func digests(of keys: [[UInt8]]) throws(Failure) -> [KeyDigest] {
-    var found: [KeyDigest] = Array(repeating: .missing, count: keys.count)
+  private func digests(of keys: [[UInt8]]) throws -> [KeyDigest] {
+    var found: [KeyDigest?] = Array(repeating: nil, count: keys.count)
     var open: [ShardID: [Int]] = Dictionary(grouping: keys.indices) {
       target.configuration.layout.shard(of: keys[$0])
     }
@@ -146,27 +144,25 @@ final class CopyVerification {
           found[place] = KeyDigest(
             dump: replies[2 * index + 1], deadline: replies[2 * index], now: app.clients.now.wall)
         }
-        var rest: [Int] = Array(places.dropFirst(replies.count / 2))
-        // The value has found no room after the deadline, and only comes alone.
-        if replies.count == 1 {
-          found[rest.removeFirst()] = try digest(
-            ofLarge: keys[places[0]], deadline: replies[0], at: shard)
-        }
+        // A value that has found no room after its deadline is read in pages.
+        let rest = Array(places.dropFirst(replies.count == 1 ? 1 : replies.count / 2))
         open[shard] = rest.isEmpty ? nil : rest
         if replies.isEmpty { try target.pause(milliseconds: 20) }
       }
     }
-    return found
+    return try zip(keys, found).map { key, digest in
+      try digest ?? PagedDigest.of(key) { try self.reply(to: $0, on: key).inVersionTwo }
+    }
   }
 
-  private func digest(ofLarge key: [UInt8], deadline: RESPReply, at shard: ShardID) throws(Failure)
-    -> KeyDigest
-  {
-    let request: StoreRequest = .commands(
-      KeyedCommands([KeyedCommand([Array("DUMP".utf8), key])].compactMap(\.self)))
+  private func reply(to command: [[UInt8]], on key: [UInt8]) throws(Failure) -> RESPReply {
+    guard let command = KeyedCommand(command) else {
+      throw Failure(.internalError, "the comparison uses an unknown command")
+    }
+    let shard = target.configuration.layout.shard(of: key)
     while true {
-      if let dump = try target.results(of: [(request, at: shard)])[0].replies.first {
-        return KeyDigest(dump: dump, deadline: deadline, now: app.clients.now.wall)
+      if let reply = try target.results(of: [(.commands([command]), at: shard)])[0].replies.first {
+        return reply
       }
       try target.pause(milliseconds: 20)
     }
@@ -205,16 +201,15 @@ final class CopyVerification {
     if changing > 0 {
       lines.append("Not compared, because clients keep changing them: \(counted(changing)).")
     }
-    if tooLarge > 0 {
-      lines.append("Not compared, because they have more than 64 MiB: \(counted(tooLarge)).")
-    }
     let result: String =
       differenceCount == 0
       ? "no difference" : differenceCount == 1 ? "1 differs" : "\(grouped(differenceCount)) differ"
     app.show(
       .fields([
         "compared": .integer(compared), "different": .integer(differenceCount),
-        "changing": .integer(changing), "tooLarge": .integer(tooLarge),
+        "changing": .integer(changing),
+        // Keys of any size are compared, but scripts may read this field.
+        "tooLarge": .integer(0),
         "differences": .array(
           listed.map {
             .fields([

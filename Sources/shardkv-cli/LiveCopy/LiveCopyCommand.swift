@@ -30,6 +30,21 @@ let liveCopyFlags: [Flag] = [
   ),
 ]
 
+extension Failure {
+  /// The exit code and message for what a step of a live copy has thrown.
+  init(ofCopy error: any Error) {
+    self =
+      switch error {
+      case let failure as Failure: failure
+      case let error as SourceError:
+        Failure(error.isPermanent ? .no : .unavailable, "the source \(error.message)")
+      case let refusal as CopyTarget.Refusal: Failure(.no, refusal.reason)
+      case is CopyTarget.Ended: Failure(.no, "another command has ended the copy")
+      default: Failure(.internalError, "\(error)")
+      }
+  }
+}
+
 extension App {
   /// Carries out `import` if it concerns a running server; `nil`: it concerns a file.
   func liveCopy() throws -> ExitCode? {
@@ -39,6 +54,12 @@ extension App {
         "--\(steps[0]) and --\(steps[1]) are separate steps: run one after the other")
     }
     let typed: String? = parsed.operands.first.flatMap { SourceURL.isOne($0) ? $0 : nil }
+    if typed == nil, let path = parsed.operands.first, SourceURL.mayHavePassword(path),
+      access(path, F_OK) != 0
+    {
+      throw UsageError(
+        "there is no such file, and a URL must begin with redis://, rediss:// or redis+sentinel://")
+    }
     if parsed.isOn("restart"), typed == nil || steps.contains(where: { $0 != "follow" }) {
       throw UsageError("--restart needs a URL, and goes only with --follow")
     }
@@ -55,13 +76,15 @@ extension App {
     do {
       switch steps.first {
       case "verify": return try CopyVerification(self, source).run()
-      case "cut-over": return try cutOver(source)
+      case "cut-over":
+        var cutOver = CutOver(self, source)
+        return try cutOver.run()
       default:
         var run: CopyRun = try CopyRun(self, source, follows: !steps.isEmpty)
         return try run.run()
       }
-    } catch let error as SourceError {
-      throw Failure(error.isPermanent ? .no : .unavailable, "the source \(error.message)")
+    } catch {
+      throw Failure(ofCopy: error)
     }
   }
 
@@ -98,12 +121,17 @@ extension App {
 
   private func abandonCopy() throws -> ExitCode {
     let target: CopyTarget = try CopyTarget(self)
-    let record: CopyRecord? = try target.readRecord()
-    guard try record != nil || target.isExpirySuspended() else {
-      throw Failure(.no, "the cluster has no unfinished copy")
+    var rest = ""
+    do throws(Failure) {
+      let record = try target.readRecord()
+      if record == nil, try !target.isExpirySuspended() {
+        throw Failure(.no, "the cluster has no unfinished copy")
+      }
+      if record?.isLoaded != true { rest = " Its first load was not complete." }
+    } catch {
+      guard error.code == .damagedData else { throw error }
     }
     try target.finish()
-    let rest: String = record?.isLoaded == true ? "" : " Its first load was not complete."
     return done(
       "The copy is given up: keys expire again.\(rest)", .fields(["abandoned": .bool(true)]))
   }

@@ -10,6 +10,8 @@ from processes import ROOT, Command
 
 # The version that nodes report, and the newest servers.
 REDIS_7, REDIS_8, VALKEY_9 = "redis-server=7.4.7", "redis-server=8.8.0", "valkey-server=9.1.0"
+# The oldest source of a live copy.
+REDIS_6 = "redis-server=6.2.6"
 
 
 def install(name: str, *packages: str) -> str:
@@ -26,6 +28,6 @@ def install(name: str, *packages: str) -> str:
 
 
 def server(package: str) -> str:
-  """The path of REDIS_7, REDIS_8 or VALKEY_9."""
+  """The path of REDIS_6, REDIS_7, REDIS_8 or VALKEY_9."""
   name, version = package.split("=")
   return f"{install(f'{name}-{version}', package)}/{name}"
