@@ -406,6 +406,12 @@ let package = Package(
       tests("TLSTests", ["Basics", "Daemon", "EventLoop", "Links", "TLS"]),
       tests("DaemonTests", ["Arguments", "Daemon", "Settings"]),
       tests("ServerTests", ["shardkv-server", "Basics", "EventLoop", "TLS"]),
+      tests(
+        "ReloadTests",
+        [
+          "shardkv-proxy", "shardkv-server", "Access", "Arguments", "Basics", "Daemon", "Proxy",
+          "Services", "Settings", "Wire",
+        ]),
       tests("EventLoopTests", ["Access", "Basics", "EventLoop", "Links"]),
       tests("RaftTests", ["Basics", "Raft"]),
       tests(

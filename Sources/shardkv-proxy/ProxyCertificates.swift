@@ -44,9 +44,6 @@ struct ProxyCertificates {
     }
   }
 
-  /// Whether a file was replaced or saved again since the last call.
-  mutating func haveChanged() -> Bool { files.haveChanged() }
-
   /// The certificate that expires first; `nil`: there is none.
   var expiry: CertificateExpiry? { files.expiry }
 

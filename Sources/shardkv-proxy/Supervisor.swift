@@ -109,7 +109,6 @@ struct Supervisor<Mode: ProxyMode>: ~Copyable {
       if now.monotonic >= lookAt {
         lookAt = now.monotonic + Self.lookNanoseconds
         if let change = source.takeChange() { readSettingsAgain(change) }
-        if certificates.haveChanged() { readSettingsAgain("a certificate or key has changed") }
         noteExpiry()
       }
       watchSuccessor()
@@ -210,13 +209,13 @@ extension Supervisor {
   private mutating func readSettingsAgain(_ cause: String) {
     ServiceManager.tell(.reloading)
     defer { ServiceManager.tell(.reloaded) }
-    // The file is read now, so this change needs no second reading.
-    _ = source.takeChange()
     do throws(Failure) {
       let new = try GivenProxy<Mode>(&source)
       let newCertificates = try ProxyCertificates(new)
       try newCertificates.check(insteadOf: certificates)
-      admin.change(try new.admin())
+      let adminSettings = try new.admin()
+      try source.accept(new.effective, insteadOf: effective)
+      admin.change(adminSettings)
       certificates = newCertificates
       secureChecks()
       crew.tell(certificates.contexts)
@@ -277,6 +276,7 @@ extension Supervisor {
       return
     }
     do throws(Failure) {
+      try source.checkRestart(insteadOf: effective)
       let new = try Successor(sockets)
       successor = new
       log.write(.info, "SIGUSR2: process \(new.process) starts, and will take over")

@@ -125,13 +125,18 @@ private struct WorkerRun<Mode: ProxyMode>: ~Copyable {
 
   private func restrict(_ process: ProcessSettings) {
     for portKind in thread.portKinds { loop.restrict(portKind, to: process.rules) }
+    loop.applyRulesToOpenConnections()
   }
 
   private func take(_ contexts: ProxyContexts) {
-    for portKind in thread.portKinds { loop.secure(portKind, accepted: contexts.clients) }
+    for portKind in thread.portKinds {
+      loop.secure(portKind, accepted: contexts.clients)
+      if contexts.clients != nil { loop.closePlainConnections(at: portKind) }
+    }
     for portKind in [PortKind.secureProxyBackends, .secureProxyChecks] {
       contexts.secure(portKind, of: loop)
     }
+    loop.closeUntrustedConnections()
   }
 
   private mutating func takeMail() {

@@ -47,7 +47,7 @@ struct NodeEncryption {
     opened = mode == "allow" ? nil : client
   }
 
-  /// Applies to new connections. Closes incoming ones without TLS if the port now requires it.
+  /// Applies to new connections. Closes open ones that would now be refused.
   func secure(_ loop: Loop) {
     let entrances: [(PortKind, TLSContext?, [UInt8])] = [
       (.node, nodes, FrameCodec.encode(.goodbye(reason: Reason(Self.advice)))),
@@ -59,10 +59,8 @@ struct NodeEncryption {
       if context != nil, !takesPlain { loop.closePlainConnections(at: portKind) }
     }
     for portKind in [PortKind.peers, .clerk] { loop.secure(portKind, opened: opened) }
+    loop.closeUntrustedConnections()
   }
-
-  /// Whether a certificate, key or CA file was replaced since the last call.
-  mutating func haveFilesChanged() -> Bool { files.haveChanged() }
 
   /// The file that expires first; `nil`: no TLS.
   var expiry: CertificateExpiry? { files.expiry }

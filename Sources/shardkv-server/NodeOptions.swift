@@ -9,6 +9,7 @@ import Services
 import Settings
 import ShardKVServer
 import ShardMap
+import TLS
 
 extension NodeSettings {
   /// Throws if the settings contradict each other.
@@ -86,12 +87,28 @@ extension NodeAccess {
     {
       certifiedPorts = settings["tls-http"] == "mutual" ? [.node, .http] : [.node]
     }
+    readCertificateNames(settings)
     let allowed = settings.ranges("allow")
     isLimited = !allowed.isEmpty && !allowed.contains(where: \.isAll)
     guard !requiresLogin || nodePassword != nil else {
       throw UsageError(
         "--require-login applies to nodes, too: first set the same --node-password-file on all "
           + "of them")
+    }
+  }
+
+  private mutating func readCertificateNames(_ settings: EffectiveSettings) {
+    // Nodes often share a certificate, with each other and with a client.
+    let own = TLSSettings(certificate: settings["tls-cert"]).commonName
+    if let own { unlimitedCertificates.insert(own) }
+    for user in settings.tables("users") {
+      guard let certified = user["certificate-name"], certified != own else { continue }
+      let right = user["right"].flatMap { Right(rawValue: $0) } ?? .read
+      if right == .administer {
+        unlimitedCertificates.insert(certified)
+      } else {
+        limitedCertificates[certified] = Login(name: Array((user["name"] ?? "").utf8), right: right)
+      }
     }
   }
 }

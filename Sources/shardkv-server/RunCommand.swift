@@ -68,6 +68,7 @@ func serve(_ command: ParsedCommand) throws {
   if let sentence = recovery.survivor?.sentence { log.write(.info, sentence) }
   for sentence in given.sentences { log.write(.info, sentence) }
   for port in settings.openPorts { log.write(.warning, port.sentence) }
+  for notice in settings.accessNotices { log.write(.warning, notice.text) }
   do throws(Failure) {
     let node = try node(consume recovery, folder, settings)
     let storage = ServerStorage(folder, syncsInThread: given["sync"] != "loop", log)
@@ -114,12 +115,12 @@ private func run(
   let stop = try inputOutput { () throws(StorageError) in try server.run() }
   switch stop {
   case .drained: return
-  case .rebuild: throw Restart.failure()
+  case .rebuild: throw server.restart()
   case .dismissed(let reason):
     guard server.node.canTakeNewID else { throw Failure(.configuration, reason) }
     log.write(.warning, "the folder is new, so it is created again for a new replica")
     try inputOutput { () throws(StorageError) in try server.storage.supersede() }
-    throw Restart.failure()
+    throw server.restart()
   case .failed(let reason): throw Failure(.internalError, reason)
   }
 }

@@ -166,8 +166,6 @@ struct Server: ~Copyable {
   private mutating func readSettingsAgain(_ cause: String) {
     ServiceManager.tell(.reloading)
     defer { ServiceManager.tell(.reloaded) }
-    // Prevents a second reload for the same change.
-    _ = source.takeChange()
     var (kind, what) = ("settings", "settings")
     do {
       let new = try source.read()
@@ -175,12 +173,15 @@ struct Server: ~Copyable {
       (kind, what) = ("certificate", "certificates")
       let files = try NodeEncryption(new)
       try files.check(insteadOf: encryption)
+      (kind, what) = ("settings", "settings")
+      try source.accept(new, insteadOf: given)
       encryption = files
       encryption.secure(loop)
       upkeep.accepted()
       let changes = given.changes(to: new)
       given = given.taking(new)
       restrictPorts()
+      loop.applyRulesToOpenConnections()
       settings.httpPages.settings = Array(given.json.text.utf8)
       inputs.append(.settings(settings))
       log.least = new.logLevel
@@ -198,6 +199,17 @@ struct Server: ~Copyable {
       log.write(
         .error, "\(cause), but all settings stay as they are: \(error)", audit: .settings)
     }
+  }
+
+  /// Replaces this process with a new run, unless that would use half-written settings. Returns
+  /// only with an error.
+  func restart() -> Failure {
+    do {
+      try source.checkRestart(insteadOf: given)
+    } catch {
+      return Failure(error.code, "this replica must start again, but \(error.message)")
+    }
+    return Restart.failure()
   }
 
   private var lookAtRoomAt: UInt64 {
@@ -246,7 +258,6 @@ struct Server: ~Copyable {
     if now >= measureAt {
       measureAt = now + Self.measureNanoseconds
       if let change = source.takeChange() { readSettingsAgain(change) }
-      if encryption.haveFilesChanged() { readSettingsAgain("a certificate or key has changed") }
       restrictPorts()
       openLatePort()
       tellOfThisProcess()

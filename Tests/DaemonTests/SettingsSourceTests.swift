@@ -44,10 +44,10 @@ struct SettingsSourceTests {
     }
     let password = "a password file has changed"
     #expect(
-      changes == [nil, "the settings file has changed", nil, password, nil, password, nil])
+      changes == [nil, nil, "the settings file has changed", nil, password, nil, password])
     // A file that could not be read before can be readable with another owner or mode.
     chmod(names[1], 0o640)
-    let change = source.takeChange()
-    #expect(change == password)
+    changes = [source.takeChange(), source.takeChange(), source.takeChange()]
+    #expect(changes == [nil, password, nil])
   }
 }

@@ -107,6 +107,23 @@ struct NodeAccessTests {
     #expect(!isWelcome(try greet(&node, 3, nil, nil).1))
   }
 
+  @Test func connectedNativeClientsFollowAReload() throws {
+    var settings = Self.guarded
+    settings.access.requiresLogin = false
+    var node = try Lone(group: 4, settings: settings)
+    let clients = try [
+      greet(&node, 1, nil, nil), greet(&node, 2, "ada", "a"), greet(&node, 3, nil, "among nodes"),
+    ].map(\.0)
+    settings = Self.guarded
+    node.take([.settings(settings)])
+    #expect(clients.map { node.closed.contains($0) } == [true, false, false])
+    let reply = try node.ask(.openSession(ShardID(0)), on: clients[1])
+    #expect(String(describing: reply).contains("only has the right to read"))
+    settings.redis.accounts.users = []
+    node.take([.settings(settings)])
+    #expect(clients.map { node.closed.contains($0) } == [true, true, false])
+  }
+
   /// Its own password counts from the start on.
   @Test func aNodeDoesNotLockTheOthersOut() throws {
     var node = try Lone(group: 4)

@@ -105,7 +105,8 @@ package struct Accounts: Hashable, Sendable {
     if let user = users.first(where: { $0.name == login.name }) {
       return Login(name: user.name, right: user.right)
     }
-    return !login.isNamed && (password != nil || users.isEmpty) ? .everybody : nil
+    // A default user with fewer rights does not inherit those of a new common password.
+    return login == .everybody && (password != nil || users.isEmpty) ? .everybody : nil
   }
 
   /// Replaces the accounts. The previous common password is still accepted for some minutes.

@@ -3,8 +3,7 @@
 package struct AddressRules: Hashable, Sendable {
   /// The addresses that may connect; empty: all.
   package var allowed: [AddressRange] = []
-  /// The most connections of one address at a time, counted from when the limit was set; `nil`: no
-  /// limit.
+  /// The most connections of one address at a time; `nil`: no limit.
   package var perAddressMax: Int?
   /// Addresses to which the rules do not apply.
   package var exempt: [AddressRange] = []

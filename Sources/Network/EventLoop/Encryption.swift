@@ -14,7 +14,7 @@ final class Encryption {
   /// Whether the first byte was that of a TLS record.
   fileprivate var speaksTLS = true
   /// What happens to an accepted connection without TLS.
-  fileprivate let plain: PlainClients
+  fileprivate var plain: PlainClients
   fileprivate var servesPlain: Bool { if case .served = plain { true } else { false } }
 
   var waitingCount: Int { waiting.count }
@@ -63,10 +63,27 @@ extension Loop {
 
   /// Closes connections without TLS that were accepted at a port which now requires it.
   package func closePlainConnections(at portKind: PortKind) {
+    // A client that has sent nothing yet could still begin without TLS.
+    for connection in liveConnections where connection.id.portKind == portKind {
+      connection.encryption?.plain = contexts[portKind]?.plain ?? .refused([])
+    }
     let plain = connections.values.filter { connection in
       connection.id.portKind == portKind && connection.isAccepted && connection.encryption == nil
     }
     for connection in plain { fail(connection, "connections without TLS are no longer accepted") }
+  }
+
+  /// Closes the connections with TLS whose other side lacks a certificate that their port now
+  /// requires, or has one from an authority that is no longer trusted.
+  package func closeUntrustedConnections() {
+    for connection in liveConnections {
+      guard let session = connection.encryption?.session,
+        let port = contexts[connection.id.portKind],
+        let context = connection.isAccepted ? port.accepted : port.opened,
+        !session.isTrusted(by: context)
+      else { continue }
+      fail(connection, "it has no certificate from an authority that is still trusted")
+    }
   }
 
   /// Whether a TLS handshake is active, so that a connection may soon be reported.
@@ -161,7 +178,7 @@ extension Loop {
     handshakeCount -= 1
     if connection.isAccepted {
       admit(connection, from: own.origin)
-      if connection.id.portKind == .http, let name = own.session.certifiedName {
+      if [.http, .node].contains(connection.id.portKind), let name = own.session.certifiedName {
         reports.append(.certified(connection.id, name: name))
       }
     } else {

@@ -125,6 +125,14 @@ package final class Loop {
     }
   }
 
+  /// The connections that may still deliver bytes, including those in a TLS handshake.
+  var liveConnections: [Connection] {
+    slots.compactMap { slot in
+      guard case .connection(let connection) = slot.use else { return nil }
+      return connection.phase == .open || connection.phase == .handshake ? connection : nil
+    }
+  }
+
   /// Milliseconds until the earliest deadline, rounded up, so that no wait is too short and must be
   /// repeated; -1: forever.
   private func wait(_ deadline: UInt64?) -> Int32 {

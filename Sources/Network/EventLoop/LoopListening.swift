@@ -216,6 +216,24 @@ extension Loop {
     self.rules[portKind] = rules.isForAll ? nil : rules
   }
 
+  /// Closes the accepted connections of addresses that are no longer allowed, and counts the others
+  /// against the limit of their address.
+  package func applyRulesToOpenConnections() {
+    for connection in liveConnections where connection.isAccepted {
+      guard let rules = rules[connection.id.portKind],
+        let origin = SocketAddress(of: connection.descriptor, local: false)?.description,
+        let host = Endpoint(origin)?.host
+      else { continue }
+      if rules.refusal(of: host, connections: 0) == .stranger {
+        refuse("\(origin) is not in the list of allowed addresses (access.allow)")
+        fail(connection, "its address is no longer allowed")
+      } else if rules.perAddressMax != nil, connection.countedHost == nil {
+        connection.countedHost = host
+        connection.listener?.hosts.enter(host)
+      }
+    }
+  }
+
   /// The answer to a client that may not connect; `nil`: it may.
   private func refusal(
     of origin: String, at listener: Listener, by rules: AddressRules

@@ -11,6 +11,9 @@ package struct PortKind: RawRepresentable, Hashable, Comparable, Sendable {
 }
 
 extension PortKind {
+  /// Connections from replicas of the same group, other groups and native clients. They send
+  /// ``WireMessage``s.
+  package static let node = PortKind(rawValue: 1)
   /// HTTP clients of a node. The node's other ports have lower numbers.
   package static let http = PortKind(rawValue: 5)
 }
@@ -73,8 +76,8 @@ package enum LinkFault: Hashable, Sendable {
 package enum LinkInput: Sendable {
   /// A client has connected to the listening socket.
   case accepted(ConnectionID, from: String)
-  /// A client of ``PortKind/http`` has shown a valid certificate with this common name. It follows
-  /// ``accepted(_:from:)`` at once.
+  /// A client of ``PortKind/http`` or ``PortKind/node`` has shown a valid certificate with this
+  /// common name. It follows ``accepted(_:from:)`` at once.
   case certified(ConnectionID, name: String)
   /// A connection that this side requested is open.
   case connected(ConnectionID)

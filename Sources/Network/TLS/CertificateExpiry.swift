@@ -97,7 +97,7 @@ extension OpenSSL {
   private static let chainMax = 10
 
   /// The certificates in a PEM file, in order. The caller must free them.
-  fileprivate func readCertificates(in file: String) -> [Handle] {
+  func readCertificates(in file: String) -> [Handle] {
     defer { errors.clear() }
     guard let source = buffers.file(file, "r") else { return [] }
     defer { _ = buffers.free(source) }

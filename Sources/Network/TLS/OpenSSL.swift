@@ -140,6 +140,7 @@ struct SessionFunctions: Sendable {
   let version: @convention(c) (Handle?) -> UnsafePointer<CChar>?
   let isResumed: @convention(c) (Handle?) -> Int32
   let certificate: @convention(c) (Handle?) -> Handle?
+  let verifiedChain: @convention(c) (Handle?) -> Handle?
 
   fileprivate init(_ library: OpenSSL.Library) throws(TLSFailure) {
     new = try library.find("SSL_new")
@@ -162,6 +163,7 @@ struct SessionFunctions: Sendable {
     version = try library.find("SSL_get_version")
     isResumed = try library.find("SSL_session_reused")
     certificate = try library.find("SSL_get0_peer_certificate")
+    verifiedChain = try library.find("SSL_get0_verified_chain")
   }
 }
 
@@ -208,6 +210,7 @@ struct CertificateFunctions: Sendable {
   let element: @convention(c) (Handle?, Int32) -> Handle?
   let nameValue: @convention(c) (Handle?, UnsafeMutablePointer<Int32>?) -> Handle?
   let freeNames: @convention(c) (Handle?) -> Void
+  let publicKey: @convention(c) (Handle?) -> Handle?
   let subject: @convention(c) (Handle?) -> Handle?
   let issuer: @convention(c) (Handle?) -> Handle?
   let entryIndex: @convention(c) (Handle?, Int32, Int32) -> Int32
@@ -233,6 +236,7 @@ struct CertificateFunctions: Sendable {
     element = try library.find("OPENSSL_sk_value")
     nameValue = try library.find("GENERAL_NAME_get0_value")
     freeNames = try library.find("GENERAL_NAMES_free")
+    publicKey = try library.find("X509_get0_pubkey_bitstr")
     subject = try library.find("X509_get_subject_name")
     issuer = try library.find("X509_get_issuer_name")
     entryIndex = try library.find("X509_NAME_get_index_by_NID")

@@ -35,6 +35,8 @@ package final class TLSContext: Sendable {
 
   let library: OpenSSL
   let side: Side
+  /// The public keys in ``TLSSettings/authorities``; `nil`: that is not set.
+  let authorities: Set<[UInt8]>?
   /// The library counts its users, and locks what changes in it (SSL_CTX_new(3ssl)).
   private nonisolated(unsafe) let context: Handle
 
@@ -50,6 +52,7 @@ package final class TLSContext: Sendable {
     }
     self.library = library
     self.side = side
+    authorities = settings.authorities.map(library.publicKeys)
     self.context = context
     setUp()
     if let certificate = settings.certificate {

@@ -204,6 +204,19 @@ package final class TLSSession {
     isReady ? library.sessions.certificate(session).flatMap(library.ownName) : nil
   }
 
+  /// Whether the authorities of a newer context still vouch for the other side; `true` if it names
+  /// none. After an authority was removed, it is `false` for all unfinished and resumed sessions,
+  /// which have no verified chain (SSL_get0_verified_chain(3ssl)).
+  package func isTrusted(by newer: TLSContext) -> Bool {
+    guard let trusted = newer.authorities else { return true }
+    if context.authorities?.isSubset(of: trusted) == true { return true }
+    guard isReady, let chain = library.sessions.verifiedChain(session),
+      let root = library.certificates.element(chain, library.certificates.count(chain) - 1),
+      let key = library.publicKey(of: root)
+    else { return false }
+    return trusted.contains(key)
+  }
+
   /// Whether the session continues an earlier one, which is faster.
   package var isResumed: Bool { library.sessions.isResumed(session) == 1 }
 

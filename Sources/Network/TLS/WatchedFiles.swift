@@ -3,15 +3,13 @@ import Glibc
 /// Files that a running program reads again after they were replaced or saved, or got another owner
 /// or mode.
 package struct WatchedFiles: Sendable {
-  private var paths: [String] = []
-  private var versions: [Version?] = []
+  package let paths: [String]
+  private var versions: [Version?]
 
   /// Call this before the files are read, so that a change in the meantime is noticed.
-  package init(_ paths: [String] = []) { add(paths) }
-
-  package mutating func add(_ paths: [String]) {
-    self.paths += paths
-    versions += paths.map { Version($0) }
+  package init(_ paths: [String] = []) {
+    self.paths = paths
+    versions = paths.map { Version($0) }
   }
 
   /// Whether a file was replaced or saved since the last call.

@@ -7,18 +7,19 @@ struct EtcdCalls: Sendable {
   var front: EtcdFront
   private(set) var access: AccessRules
   /// The calls that last as long as their clients like.
-  private var openEnded: [CallID: (login: Login, name: NamespaceName)] = [:]
+  private var openEnded: [CallID: (login: Login, name: NamespaceName, certified: String?)] = [:]
   private(set) var isDraining: Bool = false
 
   init(_ front: EtcdFront, _ access: AccessRules) { (self.front, self.access) = (front, access) }
 
-  mutating func begin(_ method: EtcdMethod, by login: Login, isOpenEnded: Bool) throws(EtcdError)
-    -> CallID
-  {
+  /// - Parameter certifiedName: the common name in the client's certificate, if that is its login.
+  mutating func begin(
+    _ method: EtcdMethod, by login: Login, certifiedName: String? = nil, isOpenEnded: Bool
+  ) throws(EtcdError) -> CallID {
     if isOpenEnded, isDraining { throw .stopped }
     let name: NamespaceName = access.namespace(of: login)
     let id: CallID = front.begin(method, in: name, mayWrite: login.right >= .write)
-    if isOpenEnded { openEnded[id] = (login, name) }
+    if isOpenEnded { openEnded[id] = (login, name, certifiedName) }
     return id
   }
 
@@ -44,12 +45,17 @@ struct EtcdCalls: Sendable {
     return output
   }
 
-  /// Ends the streams of users who are gone, have a lower right, or have another namespace.
+  /// Ends the streams of users who are gone, or have a lower right, another namespace or another
+  /// certificate. Ends all streams if logins are switched on or off.
   mutating func change(_ access: AccessRules) {
+    let old = self.access
     self.access = access
-    for (id, call) in openEnded.sorted(by: { $0.key < $1.key })
-    where !access.upholds(call.login) || access.namespace(of: call.login) != call.name {
-      front.end(id, with: .invalidToken)
+    for (id, call) in openEnded.sorted(by: { $0.key < $1.key }) {
+      let isValid =
+        old.accounts.asksForLogin == access.accounts.asksForLogin && access.upholds(call.login)
+        && access.namespace(of: call.login) == call.name
+        && call.certified.map { access.certifiedUsers[$0] == old.certifiedUsers[$0] } != false
+      if !isValid { front.end(id, with: .invalidToken) }
     }
   }
 

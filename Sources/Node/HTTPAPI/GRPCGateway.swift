@@ -78,11 +78,14 @@ struct GRPCGateway: Sendable {
       purposes[call] = method == nil ? .health : .authenticate(from: client.from)
       return
     }
+    let token = request["token"] ?? request["authorization"]
     let login: Login = try etcd.access.etcdLogin(
-      token: request["token"] ?? request["authorization"], certifiedName: client.certifiedName,
+      token: token, certifiedName: client.certifiedName,
       isRemote: !isOfThisMachine(client.host), now: now)
     guard let method else { throw .notServed }
-    let id: CallID = try etcd.begin(method, by: login, isOpenEnded: method.isStreaming)
+    let id: CallID = try etcd.begin(
+      method, by: login, certifiedName: token == nil ? client.certifiedName : nil,
+      isOpenEnded: method.isStreaming)
     purposes[call] = .call(id)
     calls[id] = (call, method == .watch && request["hasleader"] != Array("true".utf8))
     port.admit(call, isStreaming: method.isStreaming)

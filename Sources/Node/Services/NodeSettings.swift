@@ -158,6 +158,8 @@ package struct NodeSettings: Sendable {
     redis.change(as: new.redis, now: now)
     historyBytesMax = new.historyBytesMax
     (http.accounts, http.namespaces) = (redis.accounts, new.http.namespaces)
+    (http.certifiedUsers, http.isEncrypted) = (new.http.certifiedUsers, new.http.isEncrypted)
+    httpPages.settings = new.httpPages.settings
     access.change(as: new.access)
   }
 }

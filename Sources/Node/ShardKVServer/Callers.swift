@@ -23,6 +23,7 @@ struct AcceptedLink: Sendable {
   var standing: Standing
   var decoder = FrameDecoder()
   var from: String
+  var identity = CallerIdentity()
   var login = Login.everybody
   var answers = AnswerForm.released
   /// Whether a large frame is arriving, which ``Callers/large`` counts.
@@ -105,6 +106,33 @@ struct Callers: Sendable {
     admission.note(0, of: connection)
     congested.remove(connection)
     forwarders.remove(connection)
+  }
+
+  mutating func certified(_ connection: ConnectionID, as name: String) {
+    links[connection]?.identity.certifiedName = name
+  }
+
+  /// The login of a caller with this hello; `nil`: it is refused.
+  /// - Parameter now: milliseconds since 1970.
+  mutating func logIn(
+    _ hello: Hello, on connection: ConnectionID, _ settings: NodeSettings, now: UInt64
+  ) -> Login? {
+    links[connection]?.identity.take(hello, settings, now: now)
+    return links[connection]?.identity.login(under: settings)
+  }
+
+  /// Gives all callers their rights under new settings, and returns those that have none.
+  mutating func renewLogins(under settings: NodeSettings) -> [ConnectionID] {
+    var refused: [ConnectionID] = []
+    for (connection, link) in links.sorted(by: { $0.key < $1.key }) {
+      if case .stranger = link.standing { continue }
+      if let login = link.identity.login(under: settings) {
+        links[connection]?.login = login
+      } else {
+        refused.append(connection)
+      }
+    }
+    return refused
   }
 
   mutating func greeted(

@@ -8,25 +8,26 @@ import Wire
 
 /// Who may do what at the port for nodes and native clients.
 extension Node {
-  /// The login of this hello; `nil`: a login is required, and the hello has no valid one.
-  func login(of hello: Hello) -> Login? {
-    guard settings.access.requiresLogin else { return .everybody }
-    guard let given = hello.credentials else { return nil }
-    if given.user == nil,
-      settings.access.nodePassword?.equalsInConstantTime(given.password) ?? false
-    {
-      return .everybody
+  /// Applies new settings to the callers that are connected.
+  mutating func renewLogins() {
+    for connection in callers.renewLogins(under: settings) {
+      tell(.withdrawn(request: nil, on: connection))
+      close(connection, "the settings have changed, and its login is no longer valid")
     }
-    let accounts = settings.redis.accounts
-    guard hello.replica == nil, accounts.asksForLogin else { return nil }
-    return accounts.logIn(given.user, given.password, at: now.wall)
   }
 
   mutating func refuseLogin(_ hello: Hello, from: String, on connection: ConnectionID) {
-    let reason =
+    var reason =
       hello.credentials == nil
       ? Reason("this node asks for a log-in, and got none", .loginRequired)
       : Reason("wrong user or password", .loginWrong)
+    if !settings.access.requiresLogin {
+      reason = Reason(
+        hello.replica == nil
+          ? "the certificate-name of this certificate was withdrawn: log in with a password"
+          : "the certificate of a user who may not administer cannot be that of a node",
+        .loginRequired)
+    }
     if let omitted = callers.refusals.admit(at: now.monotonic) {
       effects.events.append(
         LogEvent(.warning, "refused \(from): \(reason)\(omitted)", audit: .refusal))

@@ -46,7 +46,8 @@ extension Node {
       tell(.withdrawn(request: nil, on: connection))
     case .congested(let connection, let isCongested):
       callers.noteCongestion(isCongested, of: connection)
-    case .connected, .name, .certified: break
+    case .certified(let connection, let name): callers.certified(connection, as: name)
+    case .connected, .name: break
     }
   }
 
@@ -100,7 +101,7 @@ extension Node {
         let isExpected = settings.places != nil && identity.isJoiner && hello.replica != nil
         return close(connection, reason, isLogged: !isExpected)
       }
-      guard let login = login(of: hello) else {
+      guard let login = callers.logIn(hello, on: connection, settings, now: now.wall) else {
         return refuseLogin(hello, from: link.from, on: connection)
       }
       if let caller = hello.replica {

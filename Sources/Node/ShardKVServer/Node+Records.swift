@@ -60,7 +60,14 @@ extension Node {
           "require-login has no effect yet, because it would lock out the other nodes: restart "
             + "this node with node-password-file first", audit: .settings))
     }
+    if new.http.isEncrypted != settings.http.isEncrypted, settings.http.address != nil {
+      // The other replicas learn the URL from a hello.
+      for connection in peers.connections(to: roster.membership) {
+        if let place = peers.place(of: connection) { dropPeer(place, "this node has a new URL") }
+      }
+    }
     settings.change(as: new, now: now.wall)
+    renewLogins()
     tell(.settingsChanged(settings))
     http.pages.settings = new.httpPages.settings
     http.change(settings.http)

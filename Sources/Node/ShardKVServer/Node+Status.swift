@@ -29,7 +29,7 @@ extension Node {
       NodeStatus.Recovered(at: $0.madeAt, last: $0.last.index, isBehind: service.isBehind)
     }
     status.openPorts = settings.openPorts
-    status.notices = counters.notices
+    status.notices = counters.notices + settings.accessNotices
     if let obstacle = roster.copyCheck.obstacle ?? roster.search.obstacle {
       status.notices.append(NodeStatus.Notice("membership", obstacle))
     }

@@ -2,9 +2,6 @@ import Links
 
 /// The ports of a node's connections.
 extension PortKind {
-  /// Connections from replicas of the same group, other groups and native clients. They send
-  /// ``WireMessage``s.
-  package static let node = PortKind(rawValue: 1)
   /// Connections from Redis clients.
   package static let redis = PortKind(rawValue: 2)
   /// Connections to the other replicas of the group, for messages of this one. Their messages

@@ -112,6 +112,9 @@ package struct RedisProxy: ProxyWorker {
         lose(upstream, .closed, "TLS was switched \(settings.nodesUseTLS ? "on" : "off")")
       }
     }
+    for case let client? in clients.clients where client.session.isAuthenticated {
+      client.parser.limits = settings.limits.request
+    }
     guard isOther else { return }
     for client in clients.clients.compactMap(\.self)
     where !client.session.follow(settings.accounts) { end(client) }

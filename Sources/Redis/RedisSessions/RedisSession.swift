@@ -17,6 +17,8 @@ package struct RedisSession: Sendable {
   package internal(set) var version = RESPVersion.two
   /// The client's login; `nil`: the client can only log in.
   package internal(set) var login: Login?
+  /// Whether clients had to log in when this one connected.
+  private let isLoginRequired: Bool
   /// The number of failed logins.
   package private(set) var wrongPasswords = 0
   /// Whether replicas may answer (READONLY).
@@ -91,7 +93,8 @@ package struct RedisSession: Sendable {
 
   package init(id: Int64, settings: RedisServerSettings) {
     self.id = id
-    login = settings.accounts.asksForLogin ? nil : .everybody
+    isLoginRequired = settings.accounts.asksForLogin
+    login = isLoginRequired ? nil : .everybody
   }
 
   /// The name that the client has given; empty: none.
@@ -117,6 +120,8 @@ package struct RedisSession: Sendable {
 
   /// New accounts are in force. Returns whether the client may stay connected.
   package mutating func follow(_ accounts: Accounts) -> Bool {
+    // With logins a client is admitted for its password, and without them for its address.
+    guard accounts.asksForLogin == isLoginRequired else { return false }
     guard let login else { return true }
     self.login = accounts.renewed(login)
     return self.login != nil

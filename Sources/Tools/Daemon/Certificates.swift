@@ -4,7 +4,6 @@ import TLS
 
 /// The certificates, keys and CAs that a program has loaded. To reload them, create a new value.
 package struct Certificates: Sendable {
-  private var files = WatchedFiles()
   private var expiries: [CertificateExpiry] = []
 
   package init() {}
@@ -14,7 +13,6 @@ package struct Certificates: Sendable {
   package mutating func context(
     _ side: TLSContext.Side, _ settings: TLSSettings
   ) throws(Failure) -> TLSContext {
-    files.add(settings.files)
     do throws(TLSFailure) {
       let context = try TLSContext(side, settings)
       expiries += settings.expiries
@@ -23,9 +21,6 @@ package struct Certificates: Sendable {
       throw Failure(.configuration, error.description)
     }
   }
-
-  /// Whether a file was replaced or saved again since the last call.
-  package mutating func haveChanged() -> Bool { files.haveChanged() }
 
   /// The loaded certificate that expires first.
   package var expiry: CertificateExpiry? { expiries.min { $0.until < $1.until } }

@@ -92,6 +92,12 @@ package struct EffectiveSettings: Sendable {
     }
   }
 
+  /// The paths of all certificates, keys and authorities.
+  package var tlsFiles: [String] {
+    entries.filter { $0.setting.section == "tls" && $0.setting.kind == .path }
+      .compactMap { self[$0.setting.name] }
+  }
+
   package func origin(of name: String) -> SettingOrigin { entry(name).origin }
 
   /// Whether the value was given and replaces the default.

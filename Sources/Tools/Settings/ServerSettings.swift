@@ -147,7 +147,8 @@ package enum ServerSettings {
         "certificate-name", in: "users", .text, value: "NAME", example: "kube-apiserver",
         help:
           "Clients of gRPC whose certificate has this common name are this user, who then needs no "
-          + "password. It requires tls-http = \"mutual\"."),
+          + "password. Without require-login, so are native clients. "
+          + "It requires tls-http = \"mutual\"."),
     ]),
     Setting(
       "node-password-file", in: "access", .secretFile, example: "/etc/shardkv/node-password",

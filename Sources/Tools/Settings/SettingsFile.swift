@@ -5,6 +5,13 @@ package struct SettingsFile: Sendable {
   /// The name for messages.
   package var name: String
   package var document: ConfigDocument
+  /// Whether the file has nothing but white space.
+  package let isBlank: Bool
+  /// Whether the file shows where it ends: JSON by its last brace, TOML by ``endLine``.
+  package let hasEndMark: Bool
+
+  /// The optional last line of a TOML file, which proves that it was written to its end.
+  package static let endLine = "# end of settings"
 
   /// - Parameters:
   ///   - name: the path. A name that ends in `.json` means JSON, any other TOML.
@@ -13,6 +20,9 @@ package struct SettingsFile: Sendable {
     self.name = name
     let isJSON = name.lowercased().hasSuffix(".json")
     document = isJSON ? ConfigDocument(json: bytes) : ConfigDocument(toml: bytes)
+    let backwards = utf8(ofSaved: bytes).reversed().drop { $0 <= 0x20 }
+    isBlank = backwards.isEmpty
+    hasEndMark = isJSON || backwards.starts(with: Self.endLine.utf8.reversed())
   }
 }
 

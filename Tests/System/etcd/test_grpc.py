@@ -247,7 +247,7 @@ def test_tls_has_alpn_and_a_certificate_is_a_login(ports, certificates, secret):
 
   own = (*tls.TRUST, "--cert", "client.pem", "--key", "client.key")
   with Cluster(ports, TLS + USERS) as cluster:
-    cluster.join(*own)
+    cluster.join(*tls.TRUST, "--cert", "server.pem", "--key", "server.key")
     address = ("127.0.0.1", cluster.nodes[1].http)
     assert client("client").put("a", "mine") == 2
     # A token comes before the certificate, and a user's name is not that of a certificate.
@@ -260,6 +260,15 @@ def test_tls_has_alpn_and_a_certificate_is_a_login(ports, certificates, secret):
     # curl offers both versions.
     said = tls.curl(*own, "--include", "-d{}", "https://{}:{}/v3/kv/range".format(*address))
     assert said.startswith("HTTP/1.1 400") and "user name is empty" in said
+    withdrawn = client("client")
+    watch = withdrawn.watch(key=text("a"))
+    cluster.nodes[1].write(TLS.replace('name = "client"', 'name = "second"') + USERS)
+    cluster.nodes[1].program.wait_for("has changed: users is")
+    with pytest.raises(Refused, match="certificate-name .*client"):
+      withdrawn.put("a")
+    with pytest.raises(Refused, match="invalid auth token"):
+      watch.next()
+    assert client("second").get("a") == "mine"
   pathlib.Path("open.toml").write_text(TLS.replace('http = "mutual"', ""))
   Command(*SERVER.words).expect(64, "--tls-http mutual", "run", "-c", "open.toml", "--test")
 

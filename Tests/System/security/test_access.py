@@ -136,7 +136,7 @@ def test_nodes_go_on_though_their_address_is_not_allowed(cluster):
   wait_for(lambda: "ok" not in fetch(cluster, "/livez"), PATIENCE, "no stranger is refused")
   assert cluster.patient("get", "a", *ALL) == "1"
   for node in cluster.nodes:
-    node.write(SETTINGS + "connections-per-address = 1\n")
+    node.write(SETTINGS + "connections-per-address = 1\n# end of settings\n")
   wait_for(lambda: "ok" in fetch(cluster, "/livez"), PATIENCE, "nobody is let in again")
   wait_recorded(cluster, "is not in the list of allowed addresses", "allow is 10.0.0.0/8 by ")
 

@@ -51,6 +51,20 @@ def test_a_native_client_with_a_wrong_certificate_is_refused(ports, name):
       cause=lambda: cluster.cli.expect(69, "", "query", *TRUST, *own))
 
 
+def test_a_certificate_has_the_right_of_its_user_at_the_port_for_nodes(ports):
+  # The nodes' own name is that of a reader, too, and they must still work together.
+  users = "".join(
+    f'[[users]]\nname = "{name}"\ncertificate-name = "{name}"\n' for name in ("client", "server"))
+  nameless = (*TRUST, "--cert", "second.pem", "--key", "second.key")
+  with Cluster(ports, encryption() + 'http = "mutual"\n' + users) as cluster:
+    cluster.join(*nameless)
+    cluster.patient("put", "a", 1, *nameless)
+    assert cluster.patient("get", "a", *MEMBER) == "1"
+    for words in (("put", "a", 2), ("eviction", "allkeys-lru")):
+      cluster.patient.expect(64, "only has the right to read", *words, *MEMBER)
+    cluster.patient.wait_for("Set --require-login", "status", "--check", *MEMBER)
+
+
 def test_a_node_with_a_wrong_certificate_is_left_out(ports):
   with Cluster(ports, encryption(), groups=0, replicas=3) as cluster:
     cli, false = cluster.cli.plus(*MEMBER), cluster.nodes[2]

@@ -1,0 +1,43 @@
+/// What a settings file that was cut short would take away. Almost every prefix of a TOML file is
+/// valid, so the only sign of such a file is that settings are missing.
+extension EffectiveSettings {
+  /// Settings of nodes and proxies whose default admits or trusts more than another value.
+  private static let protections = [
+    "allow", "require-login", "admin-token-file", "tls-cert", "tls-ca", "tls-client-ca",
+    "tls-to-backends", "tls-backend-ca", "tls-backend-name",
+  ]
+
+  /// The protections of these settings that `new`, which is for the same table, leaves out, in
+  /// words for a message. One that `new` switches off with an explicit value is not among them.
+  package func protections(missingFrom new: EffectiveSettings) -> [String] {
+    let mutual = ["tls-redis", "tls-http"].filter { has($0) && self[$0] == "mutual" }
+    var names = (Self.protections.filter(isInUse) + mutual).filter { !new.isGiven($0) }
+    let logins = ["users", "redis-password-file", "password-file"]
+    if !logins.contains(where: new.isInUse) { names += logins.filter(isInUse) }
+    if has("routes"), Self.isCut(new.tables("routes"), from: tables("routes")) {
+      names.append("the end of the routes")
+    }
+    // Only the last user can be incomplete.
+    if has("users"), let last = new.tables("users").last, last.has("namespace"),
+      !last.isGiven("namespace"), let name = last["name"],
+      tables("users").contains(where: { $0["name"] == name && $0["namespace"] != last["namespace"] }
+      )
+    {
+      names.append("the namespace of \(name)")
+    }
+    return names
+  }
+
+  private func isInUse(_ name: String) -> Bool {
+    has(name) && (self[name] != nil || isOn(name) || !list(name).isEmpty || !tables(name).isEmpty)
+  }
+
+  /// Whether the new tables are the beginning of the old ones.
+  private static func isCut(_ new: [Self], from old: [Self]) -> Bool {
+    guard new != old, new.count <= old.count, old.starts(with: new.dropLast()) else { return false }
+    guard let last = new.last else { return true }
+    return zip(last.entries, old[new.count - 1].entries).allSatisfy {
+      $0.origin == .fallback || $0.value == $1.value
+    }
+  }
+}
