@@ -11,28 +11,25 @@ import Testing
 /// Each setting that reloads leaves the same state as a start with its new value. The cases come
 /// from the tables, and states are compared by reflection, so new settings are covered, too.
 struct ReloadEffectTests {
-  /// One line for each stored value, with its path.
-  private func fields(_ value: Any, _ path: String = "") -> Set<String> {
-    let mirror = Mirror(reflecting: value)
-    // Reflection is too slow for pages and tables of slots.
-    if mirror.displayStyle == .collection, mirror.children.count > 100,
-      let list = value as? any Hashable
-    {
-      return ["\(path) = \(list.hashValue)"]
-    }
-    if mirror.children.isEmpty { return ["\(path) = \(value)"] }
-    if mirror.displayStyle == .set || mirror.displayStyle == .dictionary {
-      return Set(mirror.children.map { "\(path) has \(fields($0.value).sorted())" })
-    }
-    return mirror.children.enumerated().reduce(into: []) { all, child in
-      all.formUnion(
-        fields(child.element.value, "\(path).\(child.element.label ?? "\(child.offset)")"))
+  /// The paths of the stored values that differ, except those with one of these endings.
+  private func differences(
+    _ left: Any, _ right: Any, except: [String], at path: String = ""
+  ) -> [String] {
+    func equalsRight<Value: Equatable>(_ value: Value) -> Bool { value == right as? Value }
+    if let value = left as? any Equatable, equalsRight(value) { return [] }
+    if except.contains(where: path.hasSuffix) { return [] }
+    let (ours, theirs) = (children(of: left), children(of: right))
+    guard ours.map(\.label) == theirs.map(\.label) else { return [path] }
+    if ours.isEmpty { return "\(left)" == "\(right)" ? [] : [path] }
+    return zip(ours, theirs).flatMap {
+      differences($0.value, $1.value, except: except, at: "\(path).\($0.label ?? "element")")
     }
   }
 
-  private func differences(_ left: Any, _ right: Any, except: [String]) -> [String] {
-    fields(left).symmetricDifference(fields(right))
-      .filter { line in !except.contains { line.contains($0) } }.sorted()
+  private func children(of value: Any) -> [Mirror.Child] {
+    let mirror = Mirror(reflecting: value)
+    guard mirror.displayStyle == .dictionary else { return Array(mirror.children) }
+    return mirror.children.sorted { "\($0.value)" < "\($1.value)" }
   }
 
   /// Flags that give a setting other values than its default.
