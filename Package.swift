@@ -337,7 +337,7 @@ let package = Package(
           "TransferSimulation",
           [
             "Backup", "Basics", "Clerk", "EtcdMessages", "KeyFiles", "RDB", "RESP", "RedisCommands",
-            "ShardKV", "ShardMap", "Simulation", "StoreRequests", "Transfers",
+            "ShardMap", "Simulation", "StoreRequests", "Transfers",
           ], .none),
         target("LoadGenerator", ["Basics", "Clerk", "KVClient", "ShardMap", "Wire"]),
         target("Fuzzing", ["Arguments", "Basics"]),

@@ -42,7 +42,8 @@ package struct ImportQueue {
   }
 
   package mutating func add(_ item: ImportItem) {
-    guard let key = item.command.keys.first else { return }
+    // Exports of version 0.3.0 may have the record of a live copy.
+    guard let key = item.command.keys.first, key != DatabaseNames.liveCopy else { return }
     let shard = layout.shard(of: key).index
     if waiting[shard].isEmpty, sent[shard].isEmpty { ready.append(shard) }
     waiting[shard].append(item)

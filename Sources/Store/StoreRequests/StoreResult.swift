@@ -110,9 +110,7 @@ extension StoreResult {
     case .restore(let answer):
       writer.u8(13)
       answer.write(into: &writer)
-    case .unchanged(let keys):
-      writer.u8(26)
-      keys.write(into: &writer)
+    case .unchanged(let keys): writer.unchanged(keys)
     case .nativeTransaction(let answer): return answer.encoded()
     case .values(let found):
       writer.u8(ResultKind.values)
@@ -244,6 +242,11 @@ extension ByteReader {
 }
 
 extension ByteWriter {
+  fileprivate mutating func unchanged(_ keys: UnchangedKeys) {
+    u8(26)
+    keys.write(into: &self)
+  }
+
   fileprivate mutating func census(_ databases: [InfoFacts.Database]) {
     varint(databases.count)
     for database in databases {

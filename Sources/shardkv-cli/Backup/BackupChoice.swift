@@ -54,7 +54,8 @@ extension App {
   static func warning(ofLossSince earlier: BackupManifest, _ newest: BackupManifest) -> String {
     // The next backup may be of the same second.
     let time = "\(earlier.time.dropLast()).\(padded("\(earlier.began % 1_000)", to: 3))Z"
-    return "Warning: most keys have gone. This backup has \(grouped(newest.keys)), and an earlier one "
+    return
+      "Warning: most keys have gone. This backup has \(grouped(newest.keys)), and an earlier one "
       + "\(grouped(earlier.keys)), which 'restore --until \(time)' brings back."
   }
 }

@@ -14,7 +14,7 @@ import pytest
 import conda
 from namespace import etcd_keys, put_etcd_keys
 from processes import LUA, PATIENCE, ROOT, Command, run, wait_for
-from sources import LIBRARY, ours
+from sources import LIBRARY, QUICK, Follower, ours, url
 
 
 @pytest.fixture
@@ -50,7 +50,7 @@ def test_the_state_before_a_flush_is_restored(store):
 
 def test_an_interrupted_restore_begins_again_after_a_flush(store):
   client = ours(store)
-  client.mset({number: "v" * 16_000 for number in range(500)})
+  client.mset(dict.fromkeys(range(500), "v" * 16_000))
   store.patient("backup", "backup")
   client.flushall()
   command = restore(store).plus("backup", "--prefix", "", "--overwrite")
@@ -81,6 +81,16 @@ def test_a_comparison_names_what_differs(store):
   found = json.loads(compare.expect(1, "", "--json"))["comparison"]
   assert found["missingScripts"] == 1 and found["differences"] == [
     {"key": kind, "kind": kind} for kind in ("deadline", "extra", "missing", "value")]
+
+
+def test_the_record_of_a_live_copy_is_not_copied(store, start_redis):
+  source = start_redis(*QUICK)
+  source.ask("SET", "key", "value")
+  Follower(store.patient, url(source)).wait_for()
+  store.patient.expect(0, "1 key,", "backup", "backup")
+  assert "live-copy" not in store.patient("export")
+  line = json.dumps({"key": "\0db16\0live-copy", "value": "from an earlier export"})
+  store.patient.expect(0, "0 keys imported", "import", given=line)
 
 
 def test_the_whole_shards_of_a_damaged_backup_are_restored(store):

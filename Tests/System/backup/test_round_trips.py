@@ -59,7 +59,7 @@ def contents(store):
   found = {"etcd": etcd_keys(store), "functions": ours(store).function_list(withcode=True)}
   for database in (0, 3):
     client = ours(store, db=database)
-    for key in client.keys():
+    for key in client.keys("*"):
       if (kind := client.type(key)) == b"stream":
         value = client.xrange(key), client.xinfo_groups(key), client.xpending(key, "group")
       else:
