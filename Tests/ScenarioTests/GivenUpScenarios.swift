@@ -31,8 +31,9 @@ struct GivenUpScenarios {
     try lab.run(milliseconds: lab.random(0...700))
     if seed % 3 == 0 { try stage.join(3) }
     try lab.run(milliseconds: lab.random(0...300))
-    let had = try touched(stage, by: lost)
+    // First, or it could get more shards while the configurations are read.
     lab.stop(lost)
+    let had = try touched(stage, by: lost)
     // What an operator may have tried before.
     if seed % 4 < 2 {
       try stage.leave(1)

@@ -50,7 +50,7 @@ struct KeyspaceSweep: Sendable {
   /// those.
   mutating func noteEffect(of command: KeyspaceCommand, _ result: StoreResult) {
     if case .scripts(.error) = result { return }
-    if case .shared = result { return }
+    if case .shared? = question?.topic { return }
     let hasKilled = command == .scripts(.kill) && result == .scripts(.integer(1))
     if command.isWrite || hasKilled { hasEffect = true }
   }
