@@ -53,6 +53,9 @@ struct RemoteWorkTests {
             topic: .supply(for: try command("BLPOP l 0").arguments), shards: 3..<4)),
         .restore(try RestoredKeys(entry: restored)),
         .keyspace(KeyspaceQuestion(topic: .census, shards: 3..<3)),
+        .keyspace(KeyspaceQuestion(topic: .shared(.changes(after: .max)), shards: 0..<1)),
+        .keyspace(KeyspaceQuestion(topic: .shared(.library(function: [102])), shards: 0..<1)),
+        .keyspace(KeyspaceQuestion(topic: .shared(.merge(.init(latest: 7))), shards: 0..<1)),
         .observe(try groupRead(expecting: nil)), .observe(try groupRead(expecting: witness)),
       ]
     }
