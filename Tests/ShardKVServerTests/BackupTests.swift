@@ -164,13 +164,14 @@ struct HeldShardTests {
   }
 
   @Test func onlySoManyAreHeld() throws {
-    var held = HeldShards(pieceBytesMax: 256 << 10)
+    var held = HeldShards(pieceBytesMax: 256 << 10, bugs: [])
     var seat = try Seat()
     _ = try Self.begin(&seat)
     let state = try #require(seat.table.service.machine.hold(ShardID(3)))
     func begin(_ ticket: UInt64) -> BackupAnswer {
       held.begin(
-        BackupQuestion(ticket: ticket), state, Seat.group, GroupIdentity(rawValue: 2),
+        BackupQuestion(ticket: ticket), of: ShardID(3), state, Seat.group,
+        GroupIdentity(rawValue: 2),
         index: LogIndex(4), now: 0)
     }
     for ticket in 1...UInt64(HeldShards.countMax) {
@@ -188,11 +189,12 @@ struct HeldShardTests {
     var seat = try Seat()
     _ = try Self.begin(&seat)
     let state = try #require(seat.table.service.machine.hold(ShardID(3)))
-    var held = HeldShards(pieceBytesMax: 256 << 10)
+    var held = HeldShards(pieceBytesMax: 256 << 10, bugs: [])
     let question = BackupQuestion(ticket: 1, since: state.changes - 1)
     guard
       case .piece(let piece) = held.begin(
-        question, state, Seat.group, GroupIdentity(rawValue: 2), index: LogIndex(4), now: 0)
+        question, of: ShardID(3), state, Seat.group, GroupIdentity(rawValue: 2), index: LogIndex(4),
+        now: 0)
     else {
       Issue.record("refused")
       return
