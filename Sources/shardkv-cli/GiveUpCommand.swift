@@ -140,8 +140,8 @@ extension App {
     }
     if !data.kept.isEmpty {
       lines.append(
-        "\(named(shards: data.kept)) had not moved completely, and will continue with the data that "
-          + "the previous group has kept.")
+        "\(named(shards: data.kept)) had not moved completely, and will continue with the data "
+          + "that the previous group has kept.")
     }
     return lines + [
       "If a replica returns later, it will serve nothing and keep its folder."

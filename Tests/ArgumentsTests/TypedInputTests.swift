@@ -127,8 +127,9 @@ struct TypedInputTests {
         names.formUnion(text.matches(of: #/SHARDKV_[A-Z][A-Z_]*[A-Z]/#).map { String($0.0) })
         // Those of the proxy name their variables themselves.
         if folder == "Sources/shardkv-proxy" { continue }
+        // A flag without a variable reads none, so the warning is right for it.
         names.formUnion(
-          text.matches(of: #/(?:Flag|Setting)\(\s*"([a-z-]+)"/#).map {
+          text.matches(of: #/(?:Flag|Setting)\(\s*"([a-z-]+)"(?!.*variable: "")/#).map {
             Flag(String($0.1), help: "").environmentName
           })
       }

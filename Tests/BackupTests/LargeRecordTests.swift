@@ -32,7 +32,7 @@ struct LargeRecordTests {
   @Test func partsOfCollectionsComeOneByOne() throws {
     var list = Samples.entry("a", "head")
     (list.kind, list.more) = (.list, [[1], [2], [3]])
-    let all = [list, Samples.entry("b", "")]
+    let all = [list, Samples.entry("c", "")]
     let files = Samples.backup(1, all.map { .entry($0) }, all: all)
     var entries = try BackupChain([BackupVolume(files)]).entries(of: ShardID(1))
     #expect(try entries.nextKey()?.more == [] && entries.nextPart() == [1])

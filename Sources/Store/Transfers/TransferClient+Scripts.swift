@@ -2,6 +2,7 @@ import Basics
 import Clerk
 import RESP
 import RedisCommands
+import ShardKV
 import ShardMap
 import StoreRequests
 
@@ -13,8 +14,12 @@ extension TransferClient {
   func scripts(without unavailable: Set<ShardID> = []) throws(Failure) -> [[UInt8]] {
     var seen: Set<[UInt8]> = []
     var texts: [[UInt8]] = []
-    for case .bulk(let text) in try lists(.all, without: unavailable)
-    where seen.insert(text).inserted { texts.append(text) }
+    for case .bulk(let text) in try lists(.all, without: unavailable) {
+      // While a library is replaced, groups have different code after the line with its name.
+      let isLibrary = SharedUpdate(unversionedLibrary: text) != nil
+      let name = isLibrary ? Array(text.prefix { $0 != 0x0A }) : text
+      if seen.insert(name).inserted { texts.append(text) }
+    }
     return texts
   }
 
@@ -59,7 +64,7 @@ extension TransferClient {
     -> [RESPReply]
   {
     try refreshConfiguration()
-    let shards = configuration.shardOfEachGroup.filter { !unavailable.contains($0) }
+    let shards = configuration.shardOfEachGroup.filter { !unavailable.contains($0) }.sorted()
     var found: [RESPReply] = []
     for result in try results(of: shards.map { .keyspace(.scripts(command), of: $0) }) {
       switch result {
