@@ -91,35 +91,3 @@ extension App {
     return try parsed.choice("format", of: names).flatMap { DumpFormat(rawValue: $0) }
   }
 }
-
-/// Creates a file under a temporary name and renames it when it is complete. Only its owner can
-/// read it. Pipes and devices are written directly.
-struct WholeFile {
-  private let path: String
-  private let partialPath: String?
-  private let descriptor: Int32
-
-  init(_ path: String) throws(Failure) {
-    self.path = path
-    var status = stat()
-    let isPlain = stat(path, &status) != 0 || status.st_mode & S_IFMT == S_IFREG
-    partialPath = isPlain ? path + ".partial" : nil
-    descriptor = open(partialPath ?? path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-    if descriptor < 0 { throw .file(partialPath ?? path, "write") }
-    // A file left by an interrupted export may have other permissions.
-    if partialPath != nil, fchmod(descriptor, 0o600) != 0 { throw .file(path, "write") }
-  }
-
-  func write(_ bytes: [UInt8]) throws(Failure) {
-    if let code = Console.write(bytes, to: descriptor) { throw .file(path, "write", code) }
-  }
-
-  func finish() throws(Failure) {
-    // Pipes do not support sync.
-    let isSynced = partialPath == nil || fsync(descriptor) == 0
-    guard isSynced, close(descriptor) == 0 else { throw .file(path, "write") }
-    if let partialPath, rename(partialPath, path) != 0 { throw .file(path, "write") }
-  }
-
-  func discard() { if let partialPath { unlink(partialPath) } }
-}

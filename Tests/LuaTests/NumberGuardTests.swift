@@ -10,7 +10,7 @@ import Testing
     ("unpack({7}, 0/0, 1)", "#2 to 'unpack' (number out of range)"),
     ("unpack({7}, false)", "#2 to 'unpack' (number expected, got boolean)"),
     ("table.insert({}, 2^32 - 5, 1)", "#2 to 'insert' (number out of range)"),
-    ("table.insert({}, '-5', 1)", "#2 to 'insert' (position out of bounds)"),
+    ("table.insert({}, '-500000', 1)", "#2 to 'insert' (position out of bounds)"),
     ("table.remove({7}, 2^32 + 1)", "#2 to 'remove' (number out of range)"),
     ("string.rep('a', 3 - 2^32)", "#2 to 'rep' (number out of range)"),
     ("collectgarbage('step', 1/0)", "#2 to 'collectgarbage' (number out of range)"),

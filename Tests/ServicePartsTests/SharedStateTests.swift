@@ -61,6 +61,20 @@ struct SharedStateTests {
     for group in groups { #expect(Set(group.machine.allScripts) == Set(expected.values)) }
   }
 
+  @Test func laterOfTwoLibrariesWithTheSameFunctionWins() throws {
+    let function = FunctionLibrary.Function(name: bytes("f"), description: nil, flags: [])
+    let texts = ["a", "b"].map {
+      FunctionLibrary(name: bytes($0), code: [], functions: [function]).stored
+    }
+    var (early, late) = (try Group(), try Group())
+    late.now.wall += 1
+    load([texts[0]], into: &early)
+    load([texts[1]], into: &late)
+    try handOver(from: early, to: &late)
+    try handOver(from: late, to: &early)
+    #expect(early.machine.allScripts == [texts[1]] && late.machine.allScripts == [texts[1]])
+  }
+
   @Test func snapshotKeepsVersions() throws {
     var (source, group) = (try Group(), try Group())
     for flush in [SharedChange.flushScripts, .deleteLibrary(nil)] { change(flush, in: &source) }

@@ -163,6 +163,20 @@ struct HeldShardTests {
     #expect(try Self.answer(try seat.table.ask(Self.body(next), on: seat.client)) == .lost)
   }
 
+  @Test func fullNodeHoldsAShardWhileLittleChanges() throws {
+    var (held, seat) = (HeldShards(pieceBytesMax: 1, bugs: []), try Seat())
+    _ = try Self.begin(&seat)
+    let state = try #require(seat.table.service.machine.hold(ShardID(3)))
+    held.memoryChanged(isShort: true)
+    _ = held.begin(
+      BackupQuestion(ticket: 1), of: ShardID(3), state, Seat.group, GroupIdentity(rawValue: 2),
+      index: LogIndex(4), now: 0)
+    #expect(1..<UInt64.max ~= held.deadline)
+    for _ in 0..<1_000 { held.noteEntry() }
+    held.expire(now: 0)
+    #expect(held.takeDiscarded().count == 1)
+  }
+
   @Test func onlySoManyAreHeld() throws {
     var held = HeldShards(pieceBytesMax: 256 << 10, bugs: [])
     var seat = try Seat()

@@ -11,7 +11,7 @@ struct TrackedRestoreTests {
 
   private var tally: RestoreTally { group.machine.restoreTally(7, in: ShardID(0)) }
 
-  private mutating func send(_ numbers: Int...) throws {
+  private mutating func send(_ numbers: Int..., flags: UInt64 = 0) throws {
     for number in numbers {
       let ticket = try #require(group.machine.restoreTicket(for: ShardID(0), nonce: UInt64(number)))
       var builder = RestoredKeys.Builder(isTracked: true)
@@ -21,7 +21,7 @@ struct TrackedRestoreTests {
         kind: .list, before: number == 0 ? nil : number, isContinued: number < 2)
       let entry = builder.entry(
         ticket, number: 1, first: 1, isReplacing: false,
-        tracking: .init(ShardID(0), id: 7, databases: builder.databases))
+        tracking: .init(ShardID(0), id: 7, databases: builder.databases | flags))
       _ = group.apply(.restore(try RestoredKeys(entry: entry)))
     }
   }
@@ -52,6 +52,43 @@ struct TrackedRestoreTests {
     _ = group.apply(.flushDatabase(database, 0..<1))
     try send(2)
     #expect(group.run("EXISTS 0list") == [":\(keys)"] && tally.keys == keys)
+  }
+
+  private mutating func beginOverwriting(id: UInt64) throws {
+    let ticket = try #require(group.machine.restoreTicket(for: ShardID(0), nonce: id))
+    let entry = RestoredKeys.Builder(isTracked: true).entry(
+      ticket, number: 1, first: 1, isReplacing: false,
+      tracking: .init(ShardID(0), id: id, databases: RestoreTally.overwritingFlag))
+    _ = group.apply(.restore(try RestoredKeys(entry: entry)))
+  }
+
+  @Test(arguments: [("HLEN 0list", "+list"), ("HSET 0list c new", "+hash")])
+  mutating func expiryOfFieldsIsNoWriteOfAClient(command: String, type: String) throws {
+    group.level = .newest
+    _ = group.run("HSET 0list a 1 b 2 c 3")
+    _ = group.run("HPEXPIREAT 0list 5000 FIELDS 1 a", "HPEXPIREAT 0list 7000 FIELDS 1 b")
+    try beginOverwriting(id: 7)
+    group.machine.advanceClock(to: 6_000)
+    _ = group.run(command)
+    group.machine.advanceClock(to: 8_000)
+    #expect(group.run("HLEN 0list") == [":1"])
+    try send(0, 1, 2)
+    #expect(group.run("TYPE 0list") == [type])
+  }
+
+  @Test mutating func displacedLiveCopyStoresNothing() throws {
+    _ = group.apply(.suspendExpiry(0..<1, true))
+    try beginOverwriting(id: 7)
+    _ = group.apply(.flushDatabase(0, 0..<1))
+    try send(0, 1, 2, flags: RestoreTally.overwritingFlag)
+    #expect(group.run("EXISTS 0list") == [":0"])
+  }
+
+  @Test mutating func laterRestoreIsNoticed() throws {
+    try beginOverwriting(id: 7)
+    #expect(!tally.isSuperseded)
+    try beginOverwriting(id: 8)
+    #expect(tally.isSuperseded)
   }
 
   @Test mutating func abandonedRestoreIsFreed() throws {

@@ -141,7 +141,14 @@ package final class TLSContext: Sendable {
     guard descriptor >= 0 else {
       throw TLSFailure("the \(what) \(file) cannot be read: \(String(cString: strerror(errno)))")
     }
-    close(descriptor)
+    defer { close(descriptor) }
+    // The library takes a part of a BEGIN line for a comment.
+    var tail = [UInt8](repeating: 0, count: 64)
+    let count = pread(descriptor, &tail, 64, max(0, lseek(descriptor, 0, SEEK_END) - 64))
+    let lastLine = tail.prefix(max(0, count)).reversed().prefix { $0 != 0x0A }.reversed()
+    if !lastLine.isEmpty, "-----BEGIN CERTIFICATE-----".utf8.starts(with: lastLine) {
+      throw TLSFailure("the \(what) \(file) cannot be used: it ends within a certificate")
+    }
   }
 
   /// Numbers from ssl.h and tls1.h.

@@ -142,7 +142,7 @@ enum LuaPrelude {
       if select('#', ...) ~= 2 then return insert(list, ...) end
       local position, value = ...
       position = integer(position, 2, 'insert')
-      if position < 0 then fail("bad argument #2 to 'insert' (position out of bounds)") end
+      if position < -shiftMax then fail("bad argument #2 to 'insert' (position out of bounds)") end
       if #list - position < shiftMax then return insert(list, position, value) end
       for index = #list, position, -1 do rawset(list, index + 1, rawget(list, index)) end
       rawset(list, position, value)

@@ -58,7 +58,11 @@ extension Keyspace {
   /// - Returns: how much work that was, in fields; at least 1.
   mutating func removeExpiredFields(of key: [UInt8], now: UInt64, max: Int) -> Int {
     key.withUnsafeBytes { name in
-      guard let version = read(name, now: 0, { $0.marks.version }) else { return 1 }
+      guard let old = read(name, now: 0, { $0.marks }) else { return 1 }
+      let version = old.version
+      defer {
+        if hasRestores { noteExpiry(from: old.modified, to: marks(of: key, now: 0)?.modified) }
+      }
       let removed: (result: Int, exists: Bool)? = try? change(name, .hash, now: 0, version: version)
       { hash in
         hash.now = now

@@ -80,7 +80,9 @@ extension ShardGroupMachine {
     var (room, left) = (max, 0)
     for shard in range {
       let count = keyCount(database, shards[shard].keys.map)
-      shards[shard].keys.endRestores { $1.tally.contains(database: database) }
+      // A live copy that begins again ends the load of an earlier one, even before its first key.
+      let isCopied = shards[shard].keys.isExpirySuspended
+      shards[shard].keys.endRestores { isCopied || $1.tally.contains(database: database) }
       guard count < shards[shard].keys.map.count || shards[shard].keys.hasRestores else {
         if count > 0 { discarded += shards[shard].keys.removeKeys() }
         noteDeadline(shard)

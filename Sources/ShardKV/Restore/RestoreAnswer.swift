@@ -20,8 +20,15 @@ package enum RestoreAnswer: Hashable, Sendable {
 package struct RestoreTally: Hashable, Sendable {
   /// The keys that it has stored, kept, or skipped as expired.
   package var keys: UInt64
-  /// A bit for each of their databases; 0: the shard has no record of the restore.
+  /// A bit for each of their databases, and the flags below; 0: the shard has no record.
   package var databases: UInt64
+
+  /// Set in all entries of a restore that overwrites keys. Its first one has no keys.
+  package static let overwritingFlag: UInt64 = 1 << 32
+  static let supersededFlag: UInt64 = 1 << 33
+
+  /// Whether it overwrites keys, and another restore or import has begun after it.
+  package var isSuperseded: Bool { databases & Self.supersededFlag != 0 }
 
   package init(keys: UInt64 = 0, databases: UInt64 = 0) {
     (self.keys, self.databases) = (keys, databases)

@@ -25,6 +25,9 @@ struct RestoreRecord: Sendable {
   /// The replicated clock at its last entry.
   var usedAt: UInt64 = 0
   var tally = RestoreTally()
+  /// For a restore that overwrites: the shard's change number when it began, else 0. It is also the
+  /// number of the runs that mark revisions which only the expiry of fields has caused since.
+  var since: UInt64 = 0
   var staged: Staged?
 
   /// When the staged collection is dropped or, without one, the record.
@@ -38,16 +41,17 @@ struct RestoreRecord: Sendable {
     let bytes = row.after(Run.headBytes)
     usedAt = keyWord(bytes, at: 0)
     tally = RestoreTally(keys: keyWord(bytes, at: 8), databases: keyWord(bytes, at: 16))
-    guard bytes.count > 40 else { return }
+    since = keyWord(bytes, at: 24)
+    guard bytes.count > 48 else { return }
     staged = Staged(
-      key: keyWord(bytes, at: 24), kind: bytes[40], elements: Int(bytes.number(at: 32)),
-      head: Array(bytes.after(41)))
+      key: keyWord(bytes, at: 32), kind: bytes[48], elements: Int(bytes.number(at: 40)),
+      head: Array(bytes.after(49)))
   }
 
   /// As a run with one element, like the rows of namespaces.
   var run: Run {
     var bytes: [UInt8] = [0, 1, 0]
-    for number in [usedAt, tally.keys, tally.databases] { bytes += RunStore.key(number) }
+    for number in [usedAt, tally.keys, tally.databases, since] { bytes += RunStore.key(number) }
     if let staged {
       bytes += RunStore.key(staged.key) + Int64(staged.elements).orderedBytes
       bytes += [staged.kind] + staged.head
@@ -64,12 +68,40 @@ extension Keyspace {
   }
 
   /// A new record. At the limit it replaces the one that has been unused for the longest time.
-  mutating func beginRestore() -> RestoreRecord {
+  mutating func beginRestore(isOverwriting: Bool) -> RestoreRecord {
     if case let all = restoreRecords, all.count >= RestoreRecord.countMax {
       let oldest = all.min { $0.record.usedAt < $1.record.usedAt }?.row
       endRestores { row, _ in row == oldest }
     }
-    return RestoreRecord()
+    for (row, var other) in restoreRecords where other.since > 0 && !other.tally.isSuperseded {
+      other.tally.databases |= RestoreTally.supersededFlag
+      changeRuns { $0.put(row, other.run) }
+    }
+    var record = RestoreRecord()
+    if isOverwriting {
+      changes += 1
+      record.since = changes
+    }
+    return record
+  }
+
+  /// Whether no client has written a key with this revision since an overwriting restore began.
+  func isUnwritten(_ revision: UInt64, since: UInt64) -> Bool {
+    since > 0
+      && (revision <= since
+        || runs.map.withElement(of: RunStore.key(since) + RunStore.key(revision)) { _ in } != nil)
+  }
+
+  /// Call this after the expiry of fields has changed the revision of a hash.
+  /// - Parameter new: `nil`: the hash is gone.
+  mutating func noteExpiry(from old: UInt64, to new: UInt64?) {
+    for since in restoreRecords.map(\.record.since) where isUnwritten(old, since: since) {
+      changeRuns { store in
+        store.remove(RunStore.key(since) + RunStore.key(old))
+        guard let new else { return }
+        store.put(RunStore.key(since) + RunStore.key(new), Run([0, 1, 0], hasValues: false))
+      }
+    }
   }
 
   private var restoreRecords: [(row: [UInt8], record: RestoreRecord)] {
@@ -98,6 +130,9 @@ extension Keyspace {
     for (row, record) in restoreRecords where isOver(row, record) {
       discard(record.staged)
       changeRuns { $0.remove(row) }
+      guard record.since > 0 else { continue }
+      changeRuns { $0.discard(record.since) }
+      hasWaste = true
     }
     noteRestores()
   }

@@ -41,12 +41,23 @@ extension ShardGroupMachine {
       shards[shard].keys.endRestores { found, _ in found == row }
       return counts
     }
-    var record = shards[shard].keys.restoreRecord(tracking.id) ?? shards[shard].keys.beginRestore()
+    let known = shards[shard].keys.restoreRecord(tracking.id)
+    let isOverwriting = tracking.databases & RestoreTally.overwritingFlag != 0
+    // After a flush, the rest of an old snapshot must not get among the keys of a newer one.
+    if isOverwriting, known == nil, !keys.items.isEmpty { return counts }
+    var record = known ?? shards[shard].keys.beginRestore(isOverwriting: isOverwriting)
     keys.entry.withUnsafeBytes { bytes in
       for item in keys.items {
+        let key = UnsafeRawBufferPointer(rebasing: bytes[item.key])
+        var last = max(keys.last, record.since)
+        if record.since > 0, let revision = shards[shard].keys.read(key, now: 0, \.marks.modified),
+          shards[shard].keys.isUnwritten(revision, since: record.since)
+        {
+          last = max(last, revision)
+        }
         let part = RestoredPart(
-          item: item, key: UnsafeRawBufferPointer(rebasing: bytes[item.key]),
-          value: UnsafeRawBufferPointer(rebasing: bytes[item.value]), last: keys.last,
+          item: item, key: key,
+          value: UnsafeRawBufferPointer(rebasing: bytes[item.value]), last: last,
           now: expiryTime(in: shard, at: clock), clock: clock, rules: rules, bugs: bugs)
         guard let result = shards[shard].keys.restore(part, staged: &record.staged) else {
           continue

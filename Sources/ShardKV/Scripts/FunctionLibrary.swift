@@ -129,8 +129,11 @@ extension ScriptRun {
       return .error("ERR delete the libraries with FUNCTION FLUSH before you restore others")
     }
     let before = self
-    for code in libraries {
-      let reply = loadLibrary(code, isReplacing: policy == .replace, &engine)
+    let names = libraries.map { option((try? FunctionLibrary.name(in: $0)) ?? []) }
+    for (place, code) in libraries.enumerated() {
+      let reply = loadLibrary(
+        code, isReplacing: policy == .replace, &engine,
+        ignoring: policy == .replace ? names[place...] : [])
       if reply.isError {
         self = before
         return reply
@@ -140,8 +143,10 @@ extension ScriptRun {
   }
 
   /// FUNCTION LOAD: the answer is the library's name.
+  /// - Parameter replaced: libraries that are about to be replaced, whose functions it may take.
   package mutating func loadLibrary(
-    _ code: [UInt8], isReplacing: Bool, _ engine: inout some ScriptEngine
+    _ code: [UInt8], isReplacing: Bool, _ engine: inout some ScriptEngine,
+    ignoring replaced: ArraySlice<String> = []
   ) -> RESPReply {
     do throws(CommandError) {
       let name = try FunctionLibrary.name(in: code)
@@ -154,7 +159,8 @@ extension ScriptRun {
         throw CommandError("ERR all libraries together can have \(ScriptTexts.bytesMax) bytes")
       }
       let functions = try functions(in: code, &engine)
-      let known = Set(others.flatMap { $0.functions.map { option($0.name) } })
+      let staying = others.filter { !replaced.contains(option($0.name)) }
+      let known = Set(staying.flatMap { $0.functions.map { option($0.name) } })
       for function in functions where known.contains(option(function.name)) {
         throw CommandError("ERR Function ", bytes: function.name, " already exists")
       }

@@ -87,6 +87,12 @@ package struct ScriptRun: Sendable {
   package mutating func load(_ text: [UInt8], _ engine: inout some ScriptEngine) -> RESPReply {
     // From another group or a backup, which has checked it.
     if let library = FunctionLibrary(stored: text) {
+      for function in library.functions where stage.machine.rules.versionsSharedState {
+        guard let (other, _) = stage.function(function.name), other.key != library.key else {
+          continue
+        }
+        return .error(CommandError("ERR Function ", bytes: function.name, " already exists").text)
+      }
       stage.add(text)
       return .bulk(library.name)
     }

@@ -90,6 +90,25 @@ extension ShardGroupMachine {
     return news == SharedUpdate() ? nil : news
   }
 
+  /// Two groups may have accepted libraries with a function of the same name. The later one wins.
+  private mutating func deleteShadowedLibraries() {
+    var names: Set<String> = []
+    let newestFirst = versionedLibraries.sorted {
+      ($0.version, $0.content.key) > ($1.version, $1.content.key)
+    }
+    for library in newestFirst {
+      let own = library.content.functions.map { option($0.name) }
+      if names.isDisjoint(with: own) {
+        names.formUnion(own)
+      } else {
+        _ = scripts.removeLibrary(library.content.name)
+        // A later version of it, which may lack that function, must still be able to arrive.
+        let above = SharedVersion(time: library.version.time, group: GroupID(rawValue: .max))
+        shared.noteDeletion(of: library.content.key, above)
+      }
+    }
+  }
+
   private mutating func merge(_ news: SharedUpdate, expectsRepeats: Bool) {
     shared.latest = max(shared.latest, news.latest, SharedVersion.rankMax)
     if news.flushes.libraries > 0 {
@@ -113,6 +132,7 @@ extension ShardGroupMachine {
     for (key, version) in news.tombstones.sorted(by: { $0.key < $1.key }) {
       shared.noteDeletion(of: key, version)
     }
+    if !news.libraries.isEmpty { deleteShadowedLibraries() }
     if news.flushes.scripts > 0 {
       shared.flushes.scripts = news.flushes.scripts
       scripts.removeAll(before: news.flushes.scripts)

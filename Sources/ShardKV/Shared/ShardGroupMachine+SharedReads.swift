@@ -21,7 +21,7 @@ extension ShardGroupMachine {
     return SharedVersion(time: max(age, 3), group: group)
   }
 
-  private var versionedLibraries: [SharedUpdate.Library] {
+  var versionedLibraries: [SharedUpdate.Library] {
     if scripts.libraries.isEmpty { return [] }
     let rank = rank
     return scripts.libraries.map { .init(content: $0, version: shared.libraries[$0.key] ?? rank) }

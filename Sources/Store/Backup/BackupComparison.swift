@@ -30,7 +30,8 @@ package struct BackupComparison {
   package let missingScripts: Int
 
   package init(_ backup: BackupChain, cluster: BackupChain) throws(BackupFault) {
-    missingScripts = Set(backup.newest.scripts).subtracting(cluster.newest.scripts).count
+    missingScripts =
+      Set(SavedScripts.fitting(backup.newest.scripts)).subtracting(cluster.newest.scripts).count
     var sums = [UInt64](repeating: 0, count: Int(Self.bucketCount))
     try Self.read(backup, at: cluster.newest) { key, summary in
       sums[Self.bucket(key)] &+= Self.hash(key, summary)

@@ -4,7 +4,7 @@ import Basics
 package struct ChainFolders: Hashable, Sendable {
   /// Folders with a manifest, oldest first.
   package private(set) var finished: [String] = []
-  /// The last folder if its manifest is missing, because the backup was interrupted or damaged.
+  /// The first folder without a manifest, because a backup or its upload was interrupted.
   package private(set) var unfinished: String?
 
   /// Folder names are numbered from 1.
@@ -32,7 +32,10 @@ package struct ChainFolders: Hashable, Sendable {
       numbers.remove(finished.count)
       next = Self.name(finished.count + 1)
     }
-    if numbers.remove(finished.count + 1) != nil { unfinished = next }
+    var number = finished.count + 1
+    while !hasManifest(Self.name(number)), numbers.remove(number) != nil {
+      (unfinished, number) = (next, number + 1)
+    }
     guard let later = numbers.min() else { return }
     throw BackupFault(
       "\(place)\(next)/\(BackupManifest.name)",

@@ -122,7 +122,8 @@ extension Journal {
 extension Recovery {
   /// The newest membership in the folder, committed or not.
   package var membership: Membership? {
-    for entry in state.entries.reversed() where entry.kind == .membership {
+    for entry in (state.storedMemberships + state.entries).reversed()
+    where entry.kind == .membership {
       if let membership = try? Membership(encoded: entry.payload) { return membership }
     }
     return state.snapshot?.membership

@@ -89,13 +89,19 @@ struct BuiltCollections {
   }
 
   /// The command that stores the collection; `nil`: it has expired.
-  mutating func take(_ key: [UInt8], now: Int64) -> KeyedCommand? {
+  mutating func take(_ key: [UInt8], now: Int64) throws(ValueError) -> KeyedCommand? {
     let time = UInt64(clamping: now)
     defer { remove(key) }
-    guard let deadline = store.content(of: key, now: time)?.marks.deadline,
-      let dump = KeyedCommand([Array("DUMP".utf8), key]),
-      case .bulk(let payload) = store.run(dump, now: time)
-    else { return nil }
+    guard let deadline = store.content(of: key, now: time)?.marks.deadline else { return nil }
+    guard let dump = KeyedCommand([Array("DUMP".utf8), key]),
+      case let reply = store.run(dump, now: time), !reply.isError
+    else {
+      throw ValueError(
+        "the commands for the key \(shown(key)) are too long to be stored in steps of "
+          + "\(Limits.payloadBytesMax >> 20) MiB: import an RDB file instead")
+    }
+    // All its fields may have expired.
+    guard case .bulk(let payload) = reply else { return nil }
     return KeyedCommand(DumpFormat.restore(key, payload, expiresAt: Int64(clamping: deadline)))
   }
 }

@@ -15,7 +15,13 @@ extension ImportParser {
       guard isFull || isWhole || mistake != nil, var item = held.popFirst() else { break }
       guard item.storesKey, let key = item.command.keys.first else { return item }
       if item.isFirstOfMany {
-        guard let command = collections.take(key, now: now) else {
+        let whole: KeyedCommand?
+        do {
+          whole = try collections.take(key, now: now)
+        } catch {
+          throw ImportError(place: "command \(item.place)", reason: "\(error)")
+        }
+        guard let command = whole else {
           expiredCount += 1
           continue
         }

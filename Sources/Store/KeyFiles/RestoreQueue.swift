@@ -159,8 +159,9 @@ package struct RestoreQueue {
   /// The request for an entry, which can be repeated.
   package func request(_ entry: Entry) throws(ByteError) -> StoreRequest {
     let lane = lanes[entry.shard.index]
+    let databases = entry.keys.databases | (isReplacing ? RestoreTally.overwritingFlag : 0)
     let tracking = lane.state.id.map {
-      RestoredKeys.Tracking(entry.shard, id: $0, databases: entry.keys.databases)
+      RestoredKeys.Tracking(entry.shard, id: $0, databases: databases)
     }
     return .restore(
       try RestoredKeys(

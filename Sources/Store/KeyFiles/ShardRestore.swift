@@ -26,10 +26,12 @@ package struct ShardRestore: Hashable {
 
   package init(ticket: RestoreTicket, id: UInt64? = nil) { (self.ticket, self.id) = (ticket, id) }
 
-  /// Whether the shard still has what an interrupted restore has stored.
+  /// Whether the shard still has what an interrupted restore has stored, as far as flushes,
+  /// recoveries and other restores are concerned.
   package func canContinue(at audit: ShardAudit, isReplacing: Bool) -> Bool {
     guard id != nil else { return isThere(audit.ticket, isReplacing: isReplacing) }
-    return audit.hasRecord && audit.tally?.keys ?? 0 >= totals.keys
+    return audit.hasRecord && audit.tally?.isSuperseded == false
+      && audit.tally?.keys ?? 0 >= totals.keys
   }
 
   /// At the end: whether the shard has counted the same keys. True if it cannot count.

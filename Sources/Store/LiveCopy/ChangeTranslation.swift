@@ -145,6 +145,10 @@ package enum ChangeTranslation: Equatable, Sendable {
         throw refusal([words[0]], "its payload cannot be read")
       }
       let flushes: Bool = words.last.map(option) == "flush"
+      // Functions may move between the libraries, so these cannot be replaced one by one.
+      if words.last.map(option) == "replace" {
+        return [.restoreLibraries(RDBPayload.bytes(libraries: libraries), .replace)]
+      }
       return (flushes ? [.deleteLibrary(nil)] : [])
         + libraries.map { .loadLibrary($0, isReplacing: true) }
     default: throw refusal([words[0]], "shardkv does not have this subcommand")

@@ -34,6 +34,8 @@ package struct CopyRecord: Equatable, Sendable {
   package var source: String
   /// Empty: the cluster may have keys of an earlier attempt, which must be deleted.
   package var streams: [Stream] = []
+  /// The recoveries of the cluster's groups before the copy began. A later one may lose writes.
+  package var recoveries: UInt64 = 0
 
   package init(source: String) { self.source = source }
 
@@ -45,7 +47,8 @@ package struct CopyRecord: Equatable, Sendable {
       "\(stream.slots) \(stream.history) \(stream.position.offset) \(stream.position.database) "
         + (stream.isLoaded ? "loaded" : "loading")
     }
-    return Array((["\(stamp)", source] + lines).joined(separator: "\n").utf8)
+    let last = recoveries > 0 ? ["recoveries \(recoveries)"] : []
+    return Array((["\(stamp)", source] + lines + last).joined(separator: "\n").utf8)
   }
 
   /// `nil`: these are not the ``bytes`` of a record.
@@ -55,6 +58,10 @@ package struct CopyRecord: Equatable, Sendable {
     (self.stamp, source) = (stamp, String(lines[1]))
     for line in lines.dropFirst(2) {
       let words: [Substring] = line.split(separator: " ")
+      if words.count == 2, words[0] == "recoveries", let count = UInt64(words[1]) {
+        recoveries = count
+        continue
+      }
       guard words.count == 5, let slots = UInt64(words[0]), let offset = UInt64(words[2]),
         offset <= Int64.max, let database = Int(words[3])
       else { return nil }

@@ -72,6 +72,19 @@ package final class RedisSource {
     throw failure ?? SourceError("there is no address")
   }
 
+  /// Throws while a sentinel of the URL replaces the master, because two servers then take writes.
+  /// Sentinels that do not answer are passed over.
+  package func checkNoFailover() throws(SourceError) {
+    guard let name = url.masterName else { return }
+    for address in contacts {
+      guard case .array(let fields)? = try? greet(address).ask("SENTINEL", "MASTER", name),
+        case .bulk(let flags)? = fields.drop(while: { $0 != .bulk("flags") }).dropFirst().first,
+        flags.contains("failover_in_progress".utf8)
+      else { continue }
+      throw SourceError("is in the middle of a failover")
+    }
+  }
+
   private func greet(_ address: String) throws(SourceError) -> RedisConnection {
     let connection: RedisConnection = try RedisConnection(
       to: address, tls: tls, patience: contacts.count > 1 ? Self.shortPatience : Self.patience,

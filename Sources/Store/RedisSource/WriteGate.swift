@@ -18,6 +18,7 @@ package final class WriteGate {
   /// What is in force at the server. A command counts from when it is sent until it is refused.
   private var isFenced: Bool
   private var pauseMilliseconds: UInt64 = 0
+  private var hasUnpaused = false
 
   /// Finds out what the server allows, and changes nothing. Throws if it is no master.
   package init(_ master: SourceMaster, of source: RedisSource) throws(SourceError) {
@@ -53,6 +54,13 @@ package final class WriteGate {
   package var reasonForLongPause: String? {
     if fence == nil { return "The source does not allow CONFIG GET and SET" }
     return fencesScripts ? nil : "Redis 6 cannot refuse the writes of scripts"
+  }
+
+  /// The number of keys in all databases, from lines such as `db0:keys=7,expires=0`.
+  package func keyCount() throws(SourceError) -> Int {
+    try connection.information("keyspace").values.reduce(0) { sum, line in
+      sum &+ (line.hasPrefix("keys=") ? Int(line.dropFirst(5).prefix { $0 != "," }) ?? 0 : 0)
+    }
   }
 
   /// Holds up the writers. A time of 0 only checks that the server allows it.
@@ -92,7 +100,9 @@ package final class WriteGate {
   }
 
   private func unpause(by server: RedisConnection) {
-    if (try? server.attempt(["CLIENT", "UNPAUSE"])) == .ok { pauseMilliseconds = 0 }
+    if (try? server.attempt(["CLIENT", "UNPAUSE"])) == .ok {
+      (pauseMilliseconds, hasUnpaused) = (0, true)
+    }
   }
 
   /// What happens to writes, and which commands end that, in sentences.
@@ -108,6 +118,10 @@ package final class WriteGate {
         pauseMilliseconds == Self.dayMilliseconds
         ? "a day" : lasting(milliseconds: pauseMilliseconds)
       parts.append("keeps its writers paused for \(time), or until 'CLIENT UNPAUSE'")
+    }
+    if parts.isEmpty, reasonForLongPause != nil, !hasUnpaused {
+      // Servers do not tell whether they are paused.
+      parts = ["was not changed. If an earlier cut-over has paused it, 'CLIENT UNPAUSE' ends that"]
     }
     if parts.isEmpty { parts = ["has its own settings, and takes writes as before"] }
     return "The source \(master.address) \(parts.joined(separator: ". It "))."

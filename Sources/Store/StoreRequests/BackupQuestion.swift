@@ -64,8 +64,7 @@ package enum BackupAnswer: Hashable, Sendable {
   case piece(BackupPiece)
   /// The replica no longer holds the shard: start it again, here or at another replica.
   case lost
-  /// The replica cannot hold another shard, because of its limit or its memory: try later, or ask
-  /// another replica.
+  /// The replica cannot hold another shard: try later, or ask another replica.
   case busy
 }
 

@@ -13,12 +13,12 @@ extension TransferClient {
   /// - Parameter unavailable: shards whose groups are not asked.
   func scripts(without unavailable: Set<ShardID> = []) throws(Failure) -> [[UInt8]] {
     var seen: Set<[UInt8]> = []
+    var names: Set<String> = []
     var texts: [[UInt8]] = []
     for case .bulk(let text) in try lists(.all, without: unavailable) {
-      // While a library is replaced, groups have different code after the line with its name.
-      let isLibrary = SharedUpdate(unversionedLibrary: text) != nil
-      let name = isLibrary ? Array(text.prefix { $0 != 0x0A }) : text
-      if seen.insert(name).inserted { texts.append(text) }
+      // While a library is replaced, groups have different code for it.
+      let isNew = SavedScripts.libraryName(text).map { names.insert($0).inserted }
+      if isNew ?? seen.insert(text).inserted { texts.append(text) }
     }
     return texts
   }

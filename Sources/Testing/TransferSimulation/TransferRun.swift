@@ -127,7 +127,7 @@ package final class TransferRun {
       let keys = try RDBKeys("export", size: file.count) { Array(file.dropFirst($0)) }
       let name = RestoreName(
         backup: BackupID(rawValue: 1), cluster: Self.cluster, prefix: [], isReplacing: true)
-      return try job(client, command, name, progress).run { keys }.isInterrupted ? nil : ()
+      return try job(client, command, name, progress).run(keys).isInterrupted ? nil : ()
     }
     try compare(target, with: expected, "import", isOfOneMoment: format == nil)
   }

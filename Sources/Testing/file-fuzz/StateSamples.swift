@@ -141,6 +141,10 @@ struct StateSamples {
     stage.add(long)
     if let entry = stage.entry { apply(entry, to: 0) }
     apply(ShardGroupMachine.encode(.notify("KEA")), to: 0)
+    let shared = SharedChange.merge(groups[0].sharedChanges(after: 0).update, expectsRepeats: true)
+    for change in [shared, .deleteLibrary([1])] {
+      apply(ShardGroupMachine.encode(.share(change)), to: 1)
+    }
     apply(ShardGroupMachine.encode(.flushDatabase(3, 0..<4)), to: 0)
     apply(ShardGroupMachine.encode(.swapDatabases(1, 2)), to: 0)
     // A command in parts, and one that stays incomplete.

@@ -69,7 +69,7 @@ extension App {
     let path = try backupPath()
     let isIncremental = parsed.isOn("incremental")
     let rate = try backupRate()
-    let keep = try backupsToKeep(path)
+    var keep = try backupsToKeep(path)
     let before = isIncremental ? try lastBackup(in: path) : nil
     if isIncremental, before == nil {
       Console.message("\(path) has no backup yet: making a full one.")
@@ -93,6 +93,10 @@ extension App {
       host.clear()
       tell(manifest, output, seconds: Double(Loop.now().monotonic - began) / 1e9)
       Self.warn(ofUnfinished: manifest.shards.flatMap(\.unfinishedNamespaces))
+      if keep != nil, manifest.shards.contains(where: { $0.isMissing || $0.isOlder }) {
+        Console.message("No older backup is deleted, because this one is incomplete.")
+        keep = nil
+      }
       if let last = before?.newest, manifest.hasLostMostKeys(of: last) {
         Console.message(Self.warning(ofLossSince: last, manifest))
       }

@@ -134,19 +134,24 @@ typealias FoundBackup = (chain: BackupChain, missing: String?)
 
 enum BackupStore {
   /// The most incremental backups to open, and the latest time at which one may have begun.
-  private typealias Limit = (increments: Int, time: UInt64)
+  private typealias Limit = (increments: Int, time: UInt64, endsAtDamage: Bool)
 
   /// Opens a full backup with all incremental ones, from a folder or a tar archive. `-` reads an
   /// archive from standard input. The folder of an incremental backup ends the chain there.
-  /// - Parameter until: leaves out those that began later, in milliseconds since 1970.
-  static func open(_ path: String, until: UInt64? = nil) throws(BackupFault) -> FoundBackup {
+  /// - Parameters:
+  ///   - until: leaves out those that began later, in milliseconds since 1970.
+  ///   - endsAtDamage: a missing or damaged manifest ends the chain, even if others follow.
+  static func open(_ path: String, until: UInt64? = nil, endsAtDamage: Bool = false)
+    throws(BackupFault) -> FoundBackup
+  {
     var status = stat()
     if path != "-", stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR {
       let (full, number) = increment(at: path) ?? (path, .max)
-      return try folder(full, (number, until ?? .max))
+      return try folder(full, (number, until ?? .max, endsAtDamage))
     }
     return try archive(
-      path == "-" ? standardInput() : OpenFile(path, fault: path), (.max, until ?? .max))
+      path == "-" ? standardInput() : OpenFile(path, fault: path),
+      (.max, until ?? .max, endsAtDamage))
   }
 
   /// For the folder of a finished incremental backup: that of its full backup, and its number.
@@ -225,6 +230,11 @@ enum BackupStore {
     while true {
       let name = ChainFolders.name(volumes.count)
       if volumes.count > limit.increments { return (try BackupChain(volumes), nil) }
+      if limit.endsAtDamage, (try? BackupVolume(files(name))) == nil,
+        names.contains(where: { ChainFolders.number(of: $0) ?? 0 >= volumes.count })
+      {
+        return (try BackupChain(volumes), "\(place)\(name)/\(BackupManifest.name)")
+      }
       guard hasManifest(name) else { break }
       let next = try BackupVolume(files(name))
       if next.manifest.began > limit.time { return (try BackupChain(volumes), nil) }

@@ -72,6 +72,10 @@ struct CopyRun {
         .usage,
         "a live copy from \(record.source) is not finished: add --follow, --cut-over or --restart")
     }
+    try checkEmpty()
+  }
+
+  private func checkEmpty() throws(Failure) {
     guard case let count = try target.keyCount(), count > 0 else { return }
     throw Failure(
       .no, "the cluster already has \(counted(count)), but a live copy needs an empty cluster")
@@ -191,6 +195,9 @@ struct CopyRun {
     try takeOver()
     var fresh: CopyRecord = CopyRecord(source: source.url.name)
     let hasLeftovers: Bool = record != nil
+    // While the snapshot arrived, another command may have copied the source and cut over.
+    if !hasLeftovers { try checkEmpty() }
+    fresh.recoveries = try target.recoveries()
     record = try target.commit(fresh, after: record)
     try target.suspendExpiry()
     if hasLeftovers { try target.clear() }

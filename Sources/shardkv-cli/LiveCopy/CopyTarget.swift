@@ -162,6 +162,11 @@ struct CopyTarget {
     _ = try results(of: configuration.shardOfEachGroup.map { (.keyspace(question), at: $0) })
   }
 
+  /// How often the groups were recovered without their majority.
+  func recoveries() throws(Failure) -> UInt64 {
+    try app.configurationWithGroups().groups.values.reduce(0) { $0 &+ $1.recoveries }
+  }
+
   func suspendExpiry() throws(Failure) { try sweep(.suspendExpiry(true)) }
 
   func isExpirySuspended() throws(Failure) -> Bool {
@@ -223,8 +228,11 @@ struct CopyTarget {
       return try apply(command)
     }
     // A library may be deleted already.
-    guard case .loadLibrary(let code, _) = command else { return }
+    if case .deleteLibrary = command { return }
     for case .scripts(.error(let text, _)) in results {
+      guard case .loadLibrary(let code, _) = command else {
+        throw Failure(.no, "cannot copy FUNCTION RESTORE: \(reason(text))")
+      }
       throw Failure(
         .no,
         "cannot copy the functions that begin with \(shown(Array(code.prefix { $0 != 0x0A }))): "

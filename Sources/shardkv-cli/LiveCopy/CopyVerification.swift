@@ -88,7 +88,7 @@ final class CopyVerification {
   }
 
   /// A key differs if the source has had the same value throughout two rounds, and the cluster
-  /// another one.
+  /// another one, or if the cluster has lacked it in all rounds.
   private func examineSuspects() throws {
     let all: [[UInt8]] = suspects.sorted { $0.lexicographicallyPrecedes($1) }
     suspects = []
@@ -96,6 +96,7 @@ final class CopyVerification {
       var open: [(key: [UInt8], steady: KeyDigest?)] = all[start...].prefix(Self.batchKeys).map {
         ($0, nil)
       }
+      var neverCopied = Set(open.map(\.key))
       for _ in 0..<Self.roundsMax where !open.isEmpty {
         let keys: [[UInt8]] = open.map(\.key)
         let before: [KeyDigest] = try source.digests(of: keys)
@@ -107,6 +108,7 @@ final class CopyVerification {
           if isSettled(before[place], ours[place]) || isSettled(after[place], ours[place]) {
             return nil
           }
+          if ours[place] != .missing { neverCopied.remove(keys[place]) }
           guard before[place] == after[place] else { return (keys[place], nil) }
           guard open[place].steady == after[place] else { return (keys[place], after[place]) }
           note(keys[place], after[place].difference(to: ours[place]) ?? "")
@@ -115,7 +117,9 @@ final class CopyVerification {
         // The two clocks may not agree yet that a key has expired.
         if !open.isEmpty { try target.pause(milliseconds: 100) }
       }
-      changing += open.count
+      for (key, _) in open {
+        if neverCopied.contains(key) { note(key, "only the source has it") } else { changing += 1 }
+      }
     }
   }
 

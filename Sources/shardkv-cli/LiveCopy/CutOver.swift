@@ -41,6 +41,8 @@ struct CutOver {
     let began = target.now
     do {
       try stopWrites(target)
+      try compareKeyCounts(target)
+      try source.checkNoFailover()
       guard try source.masters() == masters else { throw SourceError("has another master now") }
     } catch let ended as CopyTarget.Ended {
       // That may be another cut-over, whose clients have switched.
@@ -70,7 +72,12 @@ struct CutOver {
     guard masters.map(\.slots) == record.streams.map(\.slots) else {
       throw ChangeFollower.slotsMoved
     }
+    guard try target.recoveries() == record.recoveries else {
+      advice = "Copy again with --follow --restart."
+      throw Failure(.no, "a group was recovered during the copy, and may have lost changes")
+    }
     try target.checkAccess()
+    try source.checkNoFailover()
   }
 
   private func waitUntilClose(_ target: CopyTarget) throws {
@@ -95,6 +102,16 @@ struct CutOver {
     for gate in gates { try gate.close() }
     // In case this command was held up for longer than the pause.
     try target.waitForChanges(of: servers, milliseconds: Self.waitMilliseconds)
+  }
+
+  /// Throws if clients of the cluster have deleted or flushed copied keys. The source is counted
+  /// last, because its keys can only become fewer now.
+  private mutating func compareKeyCounts(_ target: CopyTarget) throws {
+    let ours = try target.keyCount()
+    let theirs = try gates.reduce(0) { try $0 + $1.keyCount() }
+    guard ours < theirs else { return }
+    advice = "Keep clients from writing to the cluster, and copy again with --follow --restart."
+    throw Failure(.no, "the source has \(counted(theirs)), but the cluster only \(grouped(ours))")
   }
 
   private func report(milliseconds: UInt64) -> ExitCode {

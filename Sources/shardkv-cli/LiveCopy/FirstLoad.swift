@@ -98,22 +98,24 @@ struct FirstLoad {
     let (path, name): (String, RestoreName) = (
       path(of: record.streams[place]), name(of: record.streams[place])
     )
-    let start = try App.reading { () throws(BackupFault) in try RDBKeys(path) }
-    var keys = StrictRDBKeys(start)
+    let keys = StrictRDBKeys(try App.reading { () throws(BackupFault) in try RDBKeys(path) })
     let host = CommandHost(app.clients, ProgressLine(isReported: true))
     let client = TransferClient(
       host, target.configuration, timeout: app.timeout, patience: app.patience(seconds: 60))
     let run: RestoreResult
     do {
       defer { host.clear() }
-      run = try RestoreJob(client, name, ProgressFile(name, in: folder)).run {
-        keys = StrictRDBKeys(start)
-        return keys
+      var job = RestoreJob(client, name, try ProgressFile(name, in: folder))
+      job.willStore = { () throws(Failure) in
+        guard try target.readRecord() == record else { throw Failure(.no, "the copy has changed") }
       }
+      run = try job.run(keys)
     } catch {
+      if error.code == .no, try target.readRecord() != record { throw CopyTarget.Displaced() }
       throw keys.fault.map { Failure(.no, $0) } ?? error
     }
     if run.isInterrupted { throw Failure(.interrupted, "interrupted") }
+    guard try target.readRecord() == record else { throw CopyTarget.Displaced() }
     try target.apply(.functions(keys.file.libraries.map { .loadLibrary($0, isReplacing: true) }))
     var next: CopyRecord = record
     next.streams[place].isLoaded = true

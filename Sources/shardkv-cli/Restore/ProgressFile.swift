@@ -44,7 +44,7 @@ struct ProgressFile: RestoreProgress {
   }
 
   func write(_ bytes: [UInt8]) throws(Failure) {
-    let file = try WholeFile(path)
+    let file = try WholeFile(path, waits: true)
     try file.write(bytes)
     try file.finish()
   }

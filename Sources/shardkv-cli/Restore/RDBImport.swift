@@ -26,7 +26,7 @@ extension App {
     var job = RestoreJob(client, name, try ProgressFile(name, in: parsed["progress"]))
     job.scripts = checked.libraries.map { .loadLibrary($0, isReplacing: true) }
     clients.catchSignals([SIGINT, SIGTERM])
-    let result = try job.run(open)
+    let result = try job.run(open())
     host.clear()
     return report(result)
   }

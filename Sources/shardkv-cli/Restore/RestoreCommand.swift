@@ -119,11 +119,11 @@ extension App {
       throw Failure(.damagedData, "\(path) is an RDB file, not a backup: use 'shardkv-cli import'")
     }
     let (chain, missing) = try Self.reading { () throws(BackupFault) in
-      try BackupStore.open(path, until: until)
+      try BackupStore.open(path, until: until, endsAtDamage: parsed.isOn("skip-damaged"))
     }
     if let missing {
       Console.message(
-        "\(missing) is missing, so that backup is unfinished or damaged. Restoring the one before "
+        "\(missing) is missing or damaged, so that backup is unusable. Restoring the one before "
           + "it, from \(chain.newest.time).")
     }
     try Self.check(chain, until: until)

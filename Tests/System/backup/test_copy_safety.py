@@ -13,6 +13,7 @@ import pytest
 import redis
 
 import conda
+from load import Load
 from processes import PATIENCE, Command, is_listening, wait_for
 from sources import QUICK, Follower, client, ours, url, verify
 
@@ -191,3 +192,42 @@ def test_no_mistake_prints_the_password(store, start_redis):
   ):
     code, said = store.cli.attempt(*words)
     assert code != 0 and "s3cret" not in said
+
+
+def test_a_flushed_copy_passes_neither_verification_nor_cut_over(store, source):
+  theirs = client(source)
+  theirs.set("counter", 1)
+  with Load(lambda: theirs.incr("counter"), pause=0.001):
+    assert verify(store, url(source), NO)["different"] == 1
+  follow(store, url(source))
+  ours(store).flushdb()
+  store.patient.expect(NO, "the cluster only 0", "import", url(source), "--cut-over")
+  assert theirs.set("still", "writable")
+
+
+def test_functions_may_move_between_restored_libraries(store, source):
+  def load(functions):
+    for name, function in zip("ab", functions, strict=True):
+      theirs.function_load(
+        f"#!lua name={name}\nredis.register_function('{function}', function() return '{name}' end)")
+
+  theirs = client(source)
+  load("fg")
+  payload = theirs.function_dump()
+  theirs.function_flush()
+  load("gf")
+  follow(store, url(source))
+  theirs.function_restore(payload, "REPLACE")
+  verify(store, url(source))
+  assert ours(store).fcall("f", 0) == b"a"
+
+
+def test_a_slow_copy_leaves_a_cluster_alone_that_has_got_keys(store, source):
+  source.ask("SET", "key", "old")
+  source.ask("CONFIG", "SET", "repl-diskless-sync-delay", 1000)
+  follower = Follower(store.cli, url(source))
+  wait_for(lambda: b"wait_bgsave" in source.ask("INFO").content, PATIENCE, "it does not connect")
+  ours(store).set("key", "new")
+  source.ask("CONFIG", "SET", "repl-diskless-sync-delay", 0)
+  follower.expect_end(NO, "needs an empty cluster")
+  assert ours(store).get("key") == b"new"

@@ -106,7 +106,8 @@ def test_a_backup_says_when_its_shards_have_different_moments(start_store):
   store.patient("backup", "plain", "--shard-by-shard")
   store.cli.expect(USAGE, "exclude each other", "backup", "x", "--one-moment", "--shard-by-shard")
   store.kill("g2n1")
-  store.cli.expect(0, "different moments", "backup", "rest", "--available", "--timeout", "1s")
+  store.cli.expect(0, "different moments", "backup", "rest", "--available", "--timeout", "1s",
+                   "--keep", 1)
   store.cli.expect(UNAVAILABLE, "cannot read shard", "backup", "none", "--timeout", "1s")
   assert not is_of_one_moment(store, "plain") and not is_of_one_moment(store, "rest")
 

@@ -1,5 +1,6 @@
 """What an operator does with backups: goes back in time, restores a part, compares, uploads."""
 
+import fcntl
 import json
 import os
 import pathlib
@@ -14,6 +15,7 @@ import pytest
 import conda
 from namespace import etcd_keys, put_etcd_keys
 from processes import LUA, PATIENCE, ROOT, Command, run, wait_for
+from resp import request
 from sources import LIBRARY, QUICK, Follower, ours, url
 
 
@@ -46,6 +48,25 @@ def test_the_state_before_a_flush_is_restored(store):
     client.flushall()
     restore(store)(*words)
     assert client.dbsize() == count
+  # A lost increment, and an upload that has stopped before the manifests.
+  for number, *options in ((1, "--skip-damaged"), (2,)):
+    os.remove(f"week/incremental-000{number}/manifest.json")
+    client.flushall()
+    restore(store).expect(0, "Restoring the one before", "week", *options)
+    assert client.keys() == [b"monday"]
+
+
+def test_two_exports_do_not_share_a_file(store):
+  with open("dump.rdb.partial", "wb") as first:
+    fcntl.flock(first, fcntl.LOCK_EX)
+    store.patient.expect(1, "another command is writing", "export", "dump.rdb")
+  store.patient("export", "dump.rdb")
+
+
+def test_a_command_that_is_too_long_for_an_import_is_not_skipped(store):
+  fields = [word for number in range(64) for word in (b"%d" % number, b"x" * (1 << 20))]
+  pathlib.Path("long.resp").write_bytes(request(b"HSET", b"key", *fields))
+  store.patient.expect(65, "import an RDB file", "import", "long.resp")
 
 
 def test_an_interrupted_restore_begins_again_after_a_flush(store):
@@ -81,6 +102,9 @@ def test_a_comparison_names_what_differs(store):
   found = json.loads(compare.expect(1, "", "--json"))["comparison"]
   assert found["missingScripts"] == 1 and found["differences"] == [
     {"key": kind, "kind": kind} for kind in ("deadline", "extra", "missing", "value")]
+  client.flushall()
+  client.function_load(LIBRARY.replace("name=copied", "name=other"))
+  restore(store).expect(1, "Function one already exists", "backup")
 
 
 def test_the_record_of_a_live_copy_is_not_copied(store, start_redis):

@@ -36,6 +36,9 @@ def test_a_group_and_then_the_controllers_recover(start_store):
   values = {f"key{number}": f"value{number}" for number in range(5)}
   for pair in values.items():
     store.patient("put", *pair)
+  # At a start, only the end of such a log is read into memory.
+  for _ in range(8):
+    store.patient.expect(0, "", "put", "long", "-", given="v" * 1_000_000)
   recover(store, "g1n1", 78, "in use by another process", "--yes")
   store.control("kill", "g1n1")
   recover(store, "g1n1", 78, "a majority of group 1 still exists", "--yes")
@@ -50,6 +53,7 @@ def test_a_group_and_then_the_controllers_recover(start_store):
   recover(store, "g1n1", 0, "and the only replica there", "--yes")
   store.control("start", "g1n1")
   store.cli.wait_for("", "put", "after", "loss", "--timeout", "1s")
+  assert store.connect().ask("HSET", "needs", "level", "4").content == 1
   assert {key: store.patient("get", key) for key in values} == values
   store.control("kill", "g1n1")
   recover(store, "g1n1", 78, "so no recovery is needed: start it", "--yes")

@@ -91,7 +91,7 @@ def test_half_written_files_open_nothing(target):
   pathlib.Path("secret").write_text("")
   target.reload(USER, "must have 1 to")
   whole = pathlib.Path("authority.pem").read_text()
-  for part in ("", whole[:len(whole) // 2]):
+  for part in ("", whole[:len(whole) // 2], whole + whole[:12]):
     pathlib.Path("ca.pem").write_text(part)
     target.reload(TLS + 'client-ca = "ca.pem"\n# end of settings\n', "cannot be used")
   client = target.connect()

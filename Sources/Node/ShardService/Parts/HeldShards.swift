@@ -15,6 +15,9 @@ struct HeldShards: Sendable {
   /// A shard is dropped after so long without a request. The time is long, because a backup that
   /// writes over a slow network asks rarely.
   static let idleNanoseconds = 60_000 * nanosecondsPerMillisecond
+  /// While memory is low, a shard is held only as long as that costs little: for so many entries,
+  /// and so long without a request.
+  private static let whenShort = (entries: UInt64(256), idle: 5_000 * nanosecondsPerMillisecond)
   /// The most keys that one piece looks at.
   private static let looksMax = 4_096
 
@@ -26,6 +29,8 @@ struct HeldShards: Sendable {
     var census: ShardCensus
     /// An empty piece with everything that the pieces have in common.
     let head: BackupPiece
+    /// The number of applied entries when it was taken.
+    let entryCount: UInt64
     var usedAt: UInt64
 
     /// Continues the census, and returns its result for the last piece.
@@ -56,7 +61,13 @@ struct HeldShards: Sendable {
 
   /// When the next shard expires, in monotonic nanoseconds.
   var deadline: UInt64 {
-    held.lazy.map { $0.usedAt + Self.idleNanoseconds }.min() ?? .max
+    held.isEmpty ? .max : held.reduce(.max) { min($0, deadline(of: $1)) }
+  }
+
+  private func deadline(of one: Held) -> UInt64 {
+    guard isShort else { return one.usedAt + Self.idleNanoseconds }
+    return one.usedAt
+      + (entryCount &- one.entryCount > Self.whenShort.entries ? 0 : Self.whenShort.idle)
   }
 
   /// The next piece of a shard that is held; `nil`: call ``begin`` first.
@@ -96,7 +107,7 @@ struct HeldShards: Sendable {
     // A repeated request may have waited for its read together with the first.
     if let answer = answer(question, of: shard, now: now) { return answer }
     guard held.count(where: { $0.question.cut == question.cut }) < Self.countMax,
-      held.count < Self.countMax * (CutRequest.heldMax + 1), !isShort
+      held.count < Self.countMax * (CutRequest.heldMax + 1)
     else { return .busy }
     var head = BackupPiece(
       group: group, identity: identity, logIndex: index.rawValue, clock: state.clock,
@@ -105,7 +116,9 @@ struct HeldShards: Sendable {
     head.isOlder = isOlder
     let census = ShardCensus(isForRDB: question.dialect != nil)
     held.append(
-      Held(question: question, shard: shard, state: state, census: census, head: head, usedAt: now))
+      Held(
+        question: question, shard: shard, state: state, census: census, head: head,
+        entryCount: entryCount, usedAt: now))
     return answer(question, of: shard, now: now) ?? .lost
   }
 
@@ -117,12 +130,12 @@ struct HeldShards: Sendable {
 
   /// Drops shards that no backup has asked for lately.
   mutating func expire(now: UInt64) {
-    while let place = held.firstIndex(where: { $0.usedAt + Self.idleNanoseconds <= now }) {
+    while let place = held.firstIndex(where: { deadline(of: $0) <= now }) {
       giveUp(place)
     }
   }
 
-  /// Drops everything while memory is low.
+  /// Drops everything when memory becomes low.
   mutating func memoryChanged(isShort: Bool) {
     self.isShort = isShort
     while isShort, !held.isEmpty { giveUp(held.count - 1) }

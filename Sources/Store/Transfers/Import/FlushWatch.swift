@@ -25,30 +25,13 @@ struct FlushWatch {
   /// Call this before keys are sent. Groups below feature level 7 are not watched.
   /// - Parameter databases: by shard, see ``RestoreTally/databases``.
   mutating func watch(_ databases: [UInt64]) throws(Failure) {
-    while seen != databases {
-      let new = seen.indices.filter { seen[$0] != databases[$0] }
-      var requests: [(shard: Int, operation: ClerkOperation)] = []
-      for (shard, audit) in zip(new, try client.audit(new.map { (ShardID($0), id) })) {
-        guard let audit else {
-          seen[shard] = databases[shard]
-          continue
-        }
-        let added = databases[shard] & ~seen[shard]
-        requests.append(
-          (shard, try client.change((ShardID(shard), id), databases: added, audit.ticket)))
-      }
-      let results = try client.results(of: requests.map(\.operation))
-      for ((shard, _), result) in zip(requests, results) {
-        switch result {
-        case .success(.restore(.done)):
-          watched[shard] |= databases[shard] & ~seen[shard]
-          seen[shard] = databases[shard]
-        case .success(.restore(.expired)): break
-        case .success: throw .unexpectedAnswer
-        case .failure(let error): throw Failure("cannot write to shard \(shard)", error)
-        }
-      }
+    guard seen != databases else { return }
+    let added = zip(databases, seen).map { $0 & ~$1 }
+    let changes = added.indices.filter { added[$0] != 0 }.map {
+      (record: (shard: ShardID($0), id: id), databases: added[$0])
     }
+    for shard in try client.add(changes) { watched[shard.index] |= added[shard.index] }
+    seen = databases
   }
 
   /// Removes the records. Throws if a shard has lost its own.

@@ -25,9 +25,6 @@ package struct RestoreResult {
 /// It succeeds only when each shard confirms that it has received as many keys as the source has
 /// for it, and lost none of them to a flush or a recovery.
 package struct RestoreJob {
-  /// How often the keys are stored before the restore gives up.
-  private static let roundsMax = 3
-
   /// Bytes per second; 0: no limit.
   package var rate = 0
   /// The size of a log entry.
@@ -36,6 +33,8 @@ package struct RestoreJob {
   private var revisionsAbove: UInt64?
   /// They are loaded after the keys.
   package var scripts: [ScriptCommand] = []
+  /// Can stop the restore before its first key, when the shards already watch for flushes.
+  package var willStore: () throws(Failure) -> Void = {}
 
   private let client: TransferClient
   private let name: RestoreName
@@ -49,13 +48,19 @@ package struct RestoreJob {
   package func run(_ chain: BackupChain) throws(Failure) -> RestoreResult {
     var job = self
     job.revisionsAbove = chain.newest.highestRevision + ShardGroupMachine.lostRevisionsMax
-    job.scripts = name.prefix == nil ? chain.newest.scripts.map { .load($0) } : []
-    return try job.run { BackupKeys(chain, without: name.damagedShards) }
+    if name.prefix == nil {
+      job.scripts = SavedScripts.fitting(chain.newest.scripts).map { .load($0) }
+      if case let excess = chain.newest.scripts.count - job.scripts.count, excess > 0 {
+        client.host.say(
+          "Leaving out \(grouped(excess)) scripts for which a group has no room. Clients send them "
+            + "again after NOSCRIPT.")
+      }
+    }
+    return try job.run(BackupKeys(chain, without: name.damagedShards))
   }
 
-  /// - Parameter open: returns the source at its beginning.
-  package func run(_ open: () throws(Failure) -> any RestoreSource) throws(Failure) -> RestoreResult
-  {
+  /// Stores the keys, and then the ``scripts``.
+  package func run(_ keys: any RestoreSource) throws(Failure) -> RestoreResult {
     let began = client.now
     var states = if let resumed = try resumedStates() { resumed } else { try newStates() }
     if states.contains(where: { $0.id == nil }) {
@@ -63,28 +68,31 @@ package struct RestoreJob {
         "Warning: below feature level 7, a flush or a write to a large collection during the "
           + "restore can lose data unnoticed. 'shardkv-cli upgrade' shows the level.")
     }
-    for round in 1...Self.roundsMax {
-      try progress.save(states)
-      let run = try store(open(), states)
-      states = run.requests.queue.states
-      var result = RestoreResult(
-        totals: run.totals, bytes: run.requests.queue.doneBytes,
-        milliseconds: (client.now - began) / nanosecondsPerMillisecond,
-        isInterrupted: run.isInterrupted)
-      if run.isInterrupted { return result }
-      let audits = try audit(states.map(\.id))
-      let lost = states.indices.filter { !trusts(states[$0].isConfirmed(by: audits[$0])) }
-      if lost.isEmpty {
-        result.gone = zip(states, audits).reduce(0) { $0 + $1.0.goneKeys(by: $1.1) }
-        return try finish(result, states, sourceKeys: run.keyCount)
-      }
-      try restart(lost, in: &states, audits, isTold: round < Self.roundsMax)
-    }
+    try willStore()
     try progress.save(states)
-    throw Failure(
-      .no,
-      "restored keys were lost \(Self.roundsMax) times, so the restore is incomplete. Stop the "
-        + "client that sends FLUSHALL, FLUSHDB or SWAPDB, then run the same command again.")
+    let run = try store(keys, states)
+    states = run.requests.queue.states
+    var result = RestoreResult(
+      totals: run.totals, bytes: run.requests.queue.doneBytes,
+      milliseconds: (client.now - began) / nanosecondsPerMillisecond,
+      isInterrupted: run.isInterrupted)
+    if run.isInterrupted { return result }
+    let audits = try audit(states.map(\.id))
+    let lost = states.indices.filter { !trusts(states[$0].isConfirmed(by: audits[$0])) }
+    guard lost.isEmpty else {
+      // A shard that has counted repeated keys twice would otherwise pass for complete next time.
+      for shard in lost where states[shard].canContinue(at: audits[shard], isReplacing: false) {
+        states[shard] = ShardRestore(ticket: audits[shard].ticket, id: client.host.randomNumber())
+      }
+      try progress.save(states)
+      throw Failure(
+        .no,
+        "the restore is incomplete: keys of \(named(shards: lost)) were lost meanwhile, usually by "
+          + "FLUSHALL, FLUSHDB or SWAPDB. Run the same command again to store all keys of these "
+          + "shards again, including those that clients have deleted.")
+    }
+    result.gone = zip(states, audits).reduce(0) { $0 + $1.0.goneKeys(by: $1.1) }
+    return try finish(result, states, sourceKeys: run.keyCount)
   }
 
   private func trusts(_ isConfirmed: Bool) -> Bool {
@@ -105,7 +113,7 @@ package struct RestoreJob {
       try client.endRecords(states)
       return nil
     }
-    try restart(lost, in: &states, audits, isTold: true)
+    try restart(lost, in: &states, audits)
     for shard in states.indices where audits[shard].tally == nil && audits[shard].ticket.keys == 0 {
       // The old session would take entries for stored that a flush has removed.
       states[shard].ticket.renew(from: audits[shard].ticket)
@@ -130,25 +138,33 @@ package struct RestoreJob {
       try raiseRevisions(above: revisionsAbove)
       audits = try audit(ids)
     }
-    return zip(ids, audits).map { ShardRestore(ticket: $1.ticket, id: $1.tally == nil ? nil : $0) }
+    let states = zip(ids, audits).map {
+      ShardRestore(ticket: $1.ticket, id: $1.tally == nil ? nil : $0)
+    }
+    try beginOverwriting(states.records(of: states.indices))
+    return states
   }
 
-  /// Lets these shards begin again, under new ids. Keys that clients have written since the first
-  /// beginning still stay.
-  private func restart(
-    _ shards: [Int], in states: inout [ShardRestore], _ audits: [ShardAudit], isTold: Bool
-  ) throws(Failure) {
-    if isTold, case let begun = shards.filter({ states[$0].done > 0 }), !begun.isEmpty {
+  /// Lets these shards begin again, under new ids.
+  private func restart(_ shards: [Int], in states: inout [ShardRestore], _ audits: [ShardAudit])
+    throws(Failure)
+  {
+    if case let begun = shards.filter({ states[$0].done > 0 }), !begun.isEmpty {
       client.host.say(
-        "Storing the keys of \(named(shards: begun)) again, because they may have been flushed or "
-          + "lost since.")
+        "Storing the keys of \(named(shards: begun)) again, because they may have been flushed, or "
+          + "replaced by another restore.")
     }
-    let records = shards.compactMap { shard in states[shard].id.map { (ShardID(shard), $0) } }
+    try client.endRecords(states.records(of: shards))
     for shard in shards {
-      states[shard] = ShardRestore(ticket: states[shard].ticket, id: client.host.randomNumber())
-      states[shard].ticket.renew(from: audits[shard].ticket)
+      states[shard] = ShardRestore(ticket: audits[shard].ticket, id: client.host.randomNumber())
     }
-    try client.endRecords(records)
+    try beginOverwriting(states.records(of: shards))
+  }
+
+  /// From now on these shards tell the writes of clients from the expiry of fields.
+  private func beginOverwriting(_ records: [TransferClient.Record]) throws(Failure) {
+    guard name.isReplacing else { return }
+    _ = try client.add(records.map { ($0, RestoreTally.overwritingFlag) })
   }
 
   private func store(_ keys: any RestoreSource, _ states: [ShardRestore]) throws(Failure)

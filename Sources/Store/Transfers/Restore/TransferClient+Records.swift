@@ -22,9 +22,33 @@ extension TransferClient {
     }
   }
 
+  /// Adds bits of ``RestoreTally/databases`` to records, which are created if necessary.
+  /// - Returns: the shards that have done so: all but those below feature level 7.
+  func add(_ changes: [(record: Record, databases: UInt64)]) throws(Failure) -> [ShardID] {
+    var (open, done) = (changes, [ShardID]())
+    while !open.isEmpty {
+      let known = zip(open, try audit(open.map(\.record))).compactMap { one, audit in
+        audit.map { (change: one, ticket: $0.ticket) }
+      }
+      let requests = try known.map { one throws(Failure) in
+        try change(one.change.record, databases: one.change.databases, one.ticket)
+      }
+      open = []
+      for (one, result) in zip(known.map(\.change), try results(of: requests)) {
+        switch result {
+        case .success(.restore(.done)): done.append(one.record.shard)
+        case .success(.restore(.expired)): open.append(one)
+        case .success: throw .unexpectedAnswer
+        case .failure(let error): throw Failure("cannot write to shard \(one.record.shard)", error)
+        }
+      }
+    }
+    return done
+  }
+
   /// The entry that adds databases to a record, or with 0 removes it.
   /// - Parameter ticket: one whose session is unused.
-  func change(_ record: Record, databases: UInt64, _ ticket: RestoreTicket) throws(Failure)
+  private func change(_ record: Record, databases: UInt64, _ ticket: RestoreTicket) throws(Failure)
     -> ClerkOperation
   {
     let entry = RestoredKeys.Builder(isTracked: true).entry(
@@ -53,6 +77,13 @@ extension TransferClient {
 
   /// - Parameter states: by shard.
   func endRecords(_ states: [ShardRestore]) throws(Failure) {
-    try endRecords(zip(shards, states).compactMap { shard, state in state.id.map { (shard, $0) } })
+    try endRecords(states.records(of: states.indices))
+  }
+}
+
+extension [ShardRestore] {
+  /// The records of these shards, if the restore is tracked.
+  func records(of shards: some Sequence<Int>) -> [TransferClient.Record] {
+    shards.compactMap { shard in self[shard].id.map { (ShardID(shard), $0) } }
   }
 }
