@@ -24,7 +24,7 @@ let restoreCommand = Command(
         + "them."),
     Flag(
       "only-namespace", value: "NAME", variable: "",
-      help: "Restore only this namespace of etcd's API. The cluster may have keys, and keeps them."),
+      help: "Restore only this namespace of etcd's API. The cluster keeps its other keys."),
     untilFlag,
     Flag(
       "skip-damaged", variable: "",
