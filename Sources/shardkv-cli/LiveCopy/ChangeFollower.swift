@@ -20,8 +20,9 @@ struct ChangeFollower {
     var batcher: ChangeBatcher
     /// Offsets that had arrived at these times and are not stored yet, the oldest first.
     var arrivals: [(offset: UInt64, at: UInt64)] = []
-    /// The feed's `ackRequests` when the master last said that it does not shut down.
-    var explainedRequests: Int = 0
+    /// The feed's `ackRequests` when the master last said that it does not shut down; `nil`: it
+    /// has not said so yet, and may have sent its request before this connection began.
+    var explainedRequests: Int?
   }
 
   private let app: App
@@ -99,7 +100,7 @@ struct ChangeFollower {
   /// for exact ones. If it does not answer INFO, it just waits that long.
   private mutating func releaseIfShuttingDown(_ place: Int) {
     let (state, stored) = (lanes[place].feed.state, record.streams[place].position.offset)
-    guard state.ackRequests > lanes[place].explainedRequests, state.received == stored else {
+    guard state.ackRequests != lanes[place].explainedRequests, state.received == stored else {
       return
     }
     let facts = try? source.connect(to: masters[place]).information("server")

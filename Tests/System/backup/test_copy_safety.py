@@ -44,8 +44,7 @@ def start_replica(start_redis, master):
   return replica
 
 
-def test_failover_passes_over_the_copy_and_shutdown_does_not_wait_for_it(
-    store, source, start_redis):
+def test_failover_passes_over_the_copy(store, source, start_redis):
   follow(store, url(source))
   replica, theirs = start_replica(start_redis, source), client(source)
   assert theirs.pipeline(transaction=False).set("a", 1).wait(2, 0).execute() == [True, 2]
@@ -53,10 +52,29 @@ def test_failover_passes_over_the_copy_and_shutdown_does_not_wait_for_it(
   wait_for(lambda: b"role:master" in replica.ask("INFO").content, PATIENCE, "no new master")
   client(replica).set("a", 2)
   wait_for(lambda: ours(store).get("a") == b"2", PATIENCE, "the copy does not go on")
-  follow(store, url(replica))
-  replica.ask("CONFIG", "SET", "shutdown-timeout", 1000)
-  replica.signal(signal.SIGTERM)
-  replica.process.wait(PATIENCE)
+
+
+@pytest.mark.parametrize("reconnects", [False, True])
+def test_shutdown_does_not_wait_for_the_copy(store, source, start_redis, reconnects):
+  """A paused replica delays the shutdown, so that the copy can connect in the middle of it."""
+  theirs, replica = client(source), start_replica(start_redis, source)
+  theirs.config_set("shutdown-timeout", 1000, "repl-timeout", 1000)
+  follower = follow(store, url(source))
+  replica.signal(signal.SIGSTOP)
+  theirs.set("a", 1)
+  source.signal(signal.SIGTERM)
+
+  def is_acknowledged():
+    facts = theirs.info("replication")
+    return facts.get("slave1", {}).get("offset") == facts["master_repl_offset"]
+
+  wait_for(is_acknowledged, PATIENCE, "no exact acknowledgement")
+  if reconnects:
+    follower.restart()
+    follower.wait_for()
+    wait_for(is_acknowledged, PATIENCE, "no exact acknowledgement on the new connection")
+  replica.signal(signal.SIGCONT)
+  source.process.wait(PATIENCE)
 
 
 def test_refused_commands_change_neither_the_source_nor_the_copy(
