@@ -1,11 +1,11 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// Every target: Swift 6 mode, warnings are errors, existentials are spelled out.
+/// Every target: Swift 6 mode, existentials are spelled out. scripts/build.sh makes warnings
+/// errors; here that would reach the builds of applications, too.
 let settings: [SwiftSetting] = [
   .swiftLanguageMode(.v6),
   .enableUpcomingFeature("ExistentialAny"),
-  .treatAllWarnings(as: .error),
 ]
 
 /// How much a release build optimizes a target. Most of its time goes into this.
@@ -21,7 +21,7 @@ enum Optimization: String {
 }
 
 /// - Parameter embedded: the folders whose files become constants of the target; `nil`: the plugin
-///   `MakeConstants` generates no source file for it.
+///   `KVMakeConstants` generates no source file for it.
 func target(
   _ name: String, _ dependencies: [Target.Dependency], embedded: [String]? = nil,
   _ optimization: Optimization = .normal
@@ -29,12 +29,14 @@ func target(
   .target(
     name: name, dependencies: dependencies, exclude: embedded ?? [],
     swiftSettings: settings + optimization.settings,
-    plugins: embedded == nil ? [] : ["MakeConstants"])
+    plugins: embedded == nil ? [] : ["KVMakeConstants"])
 }
 
-/// Targets that stand together in a folder of `Sources`.
+/// Targets that stand together in a folder of `Sources`, and their tests in the same of `Tests`.
 func folder(_ name: String, _ targets: [Target]) -> [Target] {
-  for target in targets { target.path = "Sources/\(name)/\(target.name)" }
+  for target in targets {
+    target.path = "\(target.isTest ? "Tests" : "Sources")/\(name)/\(target.name)"
+  }
   return targets
 }
 
@@ -50,6 +52,7 @@ func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
     name: name, dependencies: dependencies, swiftSettings: settings + Optimization.none.settings)
 }
 
+// Libraries have the prefix KV, because names must be unique among all packages of an application.
 // A target imports only the dependencies named here. TidyTests checks that, because the compiler
 // accepts transitive imports.
 let package = Package(
@@ -63,425 +66,595 @@ let package = Package(
   ],
   targets: [
     [
-      target("Raft", ["Basics"], .inlined),
-      target("ShardCtrler", ["Basics", "ShardMap", "Sessions", "Balancing"]),
+      target("Raft", ["KVBasics", "KVRaftMessages"], .inlined),
+      target("ShardCtrler", ["KVBalancing", "KVBasics", "KVSessions", "KVShardMap"]),
       target(
         "ShardKV",
         [
-          "Basics", "CSharedBlock", "EtcdMessages", "RDB", "RESP", "RedisCommands", "ShardMap",
-          "Sessions",
-        ], .inlined
-      ),
+          "KVBasics", "KVDataCommands", "KVEtcdMessages", "KVKeyspace", "KVNamespaces", "KVRDB",
+          "KVRESP", "KVRedisCommands", "KVSavedShards", "KVSessions", "KVShardCommands",
+          "KVShardMap",
+        ], .inlined),
       target(
         "KVClient",
         [
-          "Access", "Basics", "EtcdMessages", "Links", "ShardMap", "Wire", "Clerk", "EventLoop",
-          "TLS",
+          "KVAccess", "KVBasics", "KVClerk", "KVEtcdMessages", "KVEventLoop", "KVJSON", "KVLinks",
+          "KVShardMap", "KVTLS", "KVWire",
         ]),
       program(
         "shardkv-server",
         [
-          "Access", "Admin", "Arguments", "Basics", "Clerk", "ClusterView", "ControllerService",
-          "Daemon", "EtcdMessages", "EventLoop", "HTTPAPI", "Journal", "KVClient", "Links",
-          "LocalCluster", "Lua", "NodeParts", "Ports", "Raft", "RedisCommands", "RedisPort",
-          "ReplicaRecovery", "Scripts", "Services", "Settings", "ShardKVServer", "ShardMap",
-          "ShardService", "Storage", "TLS", "Wire",
+          "KVAccess", "KVAdmin", "KVArguments", "KVClerk", "KVClient", "KVClusterView",
+          "KVControllerService", "KVDaemon", "KVEtcdMessages", "KVEventLoop", "KVJournal",
+          "KVLinks", "KVLocalCluster", "KVLua", "KVNode", "KVPorts", "KVRedisPort",
+          "KVReplicaRecovery", "KVScripts", "KVServices", "KVSettings", "KVShardMap", "KVStorage",
+          "KVTLS",
         ]),
       program(
         "shardkv-cli",
         [
-          "Access", "Arguments", "Backup", "Basics", "CLinux", "Clerk", "ClusterView",
-          "Daemon", "EtcdMessages", "EventLoop", "KVClient", "KeyFiles", "LiveCopy",
-          "LoadGenerator", "RDB", "RESP", "RedisCommands", "RedisSource", "ShardKV", "ShardMap",
-          "StoreRequests", "TLS", "Transfers", "Wire",
+          "CKVLinux", "KVAccess", "KVArguments", "KVBackup", "KVBasics", "KVClerk", "KVClient",
+          "KVClusterView", "KVDaemon", "KVEtcdMessages", "KVEventLoop", "KVJSON", "KVKeyFiles",
+          "KVLiveCopy", "KVLoadGenerator", "KVRDB", "KVRESP", "KVRedisCommands", "KVRedisSource",
+          "KVShardMap", "KVStoreRequests", "KVTLS", "KVTransfers", "KVWire",
         ], .none),
       program(
         "shardkv-proxy",
         [
-          "Admin", "Arguments", "Balancing", "Basics", "Daemon", "EventLoop", "Ports", "HTTP",
-          "HTTPProxy", "Links", "MongoProxy", "Proxy", "ProxyAdmin", "ProxyOptions", "RedisProxy",
-          "Settings", "TLS",
+          "KVAdmin", "KVArguments", "KVBalancing", "KVBasics", "KVDaemon", "KVEventLoop", "KVHTTP",
+          "KVHTTPProxy", "KVJSON", "KVLinks", "KVMongoProxy", "KVPorts", "KVProxy", "KVProxyAdmin",
+          "KVProxyOptions", "KVRedisProxy", "KVSettings", "KVTLS",
         ]),
-      program("shardkv-sim", ["Arguments", "Basics", "Simulation", "TransferSimulation"]),
-      .plugin(name: "MakeConstants", capability: .buildTool(), path: "Plugins"),
+      program("shardkv-sim", ["KVArguments", "KVSimulation", "KVTransferSimulation"]),
+      .plugin(name: "KVMakeConstants", capability: .buildTool(), path: "Plugins"),
+      tests(
+        "CLITests",
+        [
+          "KVArguments", "KVBackup", "KVBasics", "KVClerk", "KVClient", "KVClusterView", "KVJSON",
+          "KVLoadGenerator", "KVRaftMessages", "KVShardMap", "KVSimulation", "KVWire", "Raft",
+          "shardkv-cli",
+        ]),
+      tests(
+        "KVClientTests",
+        [
+          "KVBasics", "KVClerk", "KVClient", "KVEtcdMessages", "KVEventLoop", "KVLinks",
+          "KVSessions", "KVShardMap", "KVWire", "Raft",
+        ]),
+      tests(
+        "ProgramTests",
+        [
+          "KVAccess", "KVArguments", "KVBasics", "KVDaemon", "KVEventLoop", "KVProxy", "KVServices",
+          "KVSettings", "KVTLS", "KVWire", "shardkv-proxy", "shardkv-server",
+        ]),
+      tests("RaftTests", ["KVBasics", "KVJSON", "KVRaftMessages", "Raft"]),
+      tests(
+        "ReferenceTests",
+        [
+          "KVArguments", "KVLocalCluster", "KVProxyOptions", "KVRedisCommands", "KVSettings",
+          "shardkv-cli", "shardkv-proxy", "shardkv-server",
+        ]),
+      tests(
+        "ScenarioTests",
+        [
+          "KVBalancing", "KVBasics", "KVChecksums", "KVClerk", "KVNode", "KVPorts", "KVRESP",
+          "KVRaftMessages", "KVRedisPort", "KVSessions", "KVShardMap", "KVSimulation", "KVWire",
+          "Raft",
+        ]),
+      tests("ShardCtrlerTests", ["KVBasics", "KVSessions", "KVShardMap", "ShardCtrler"]),
+      tests(
+        "ShardKVTests",
+        [
+          "KVBasics", "KVDataCommands", "KVEtcdMessages", "KVJSON", "KVKeyspace", "KVRDB", "KVRESP",
+          "KVRedisCommands", "KVSavedShards", "KVSessions", "KVShardCommands", "KVShardMap",
+          "ShardKV",
+        ]),
+      tests("TidyTests", []),
     ],
     // Shared by all other targets.
     folder(
       "Base",
       [
-        target("Basics", ["CSharedBlock"], .inlined),
-        .systemLibrary(name: "CChecksums"),
-        target("Checksums", ["CChecksums"], .inlined),
-        target("Access", ["Basics"], .inlined),
-        target("Balancing", ["Basics", "Checksums"], .inlined),
-        target("ShardMap", ["Basics", "Checksums"], .inlined),
-        target("Sessions", ["Basics"], .inlined),
-        target("EtcdMessages", ["Basics", "Sessions"]),
-        .target(name: "CSharedBlock"),
+        .systemLibrary(name: "CKVChecksums"),
+        .target(name: "CKVSharedBlock"),
+        target("KVAccess", ["KVBasics"], .inlined),
+        target("KVBalancing", ["KVBasics", "KVChecksums"], .inlined),
+        target("KVBasics", ["CKVSharedBlock"], .inlined),
+        target("KVChecksums", ["CKVChecksums"], .inlined),
+        target("KVJSON", ["KVBasics"], .inlined),
+        tests("KVAccessTests", ["KVAccess"]),
+        tests("KVBalancingTests", ["KVBalancing", "KVBasics", "KVChecksums"]),
+        tests("KVChecksumsTests", ["KVBasics", "KVChecksums"]),
       ]),
     // Connections: as inputs and effects, and as sockets of the event loop.
     folder(
       "Network",
       [
-        target("Links", [], .inlined),
-        target("Ports", ["Basics", "Links"], .inlined),
-        .systemLibrary(name: "CLinux"),
-        target("TLS", ["Basics"]),
-        target("EventLoop", ["Access", "Basics", "CLinux", "Links", "TLS"], .inlined),
+        .systemLibrary(name: "CKVLinux"),
+        target("KVEventLoop", ["CKVLinux", "KVAccess", "KVBasics", "KVLinks", "KVTLS"], .inlined),
+        target("KVLinks", [], .inlined),
+        target("KVPorts", ["KVBasics", "KVJSON", "KVLinks"], .inlined),
+        target("KVTLS", ["KVBasics", "KVJSON"]),
+        tests("KVEventLoopTests", ["KVAccess", "KVBasics", "KVEventLoop", "KVLinks"]),
+        tests("KVPortsTests", ["KVBasics", "KVLinks", "KVPorts"]),
+        tests("KVTLSTests", ["KVBasics", "KVDaemon", "KVEventLoop", "KVLinks", "KVTLS"]),
       ]),
-    // The files and messages of a store, routing and backups.
+    // What nodes and clients send to each other, and what a log contains.
     folder(
-      "Store",
+      "Protocol",
       [
-        target("Journal", ["Basics", "Checksums", "ShardMap", "Raft"]),
-        target("Storage", ["Basics", "CLinux", "CSharedBlock", "Journal", "EventLoop"], .inlined),
         target(
-          "Wire", ["Access", "Basics", "Checksums", "ShardMap", "Sessions", "Raft"], .inlined),
-        target(
-          "Clerk",
+          "KVClerk",
           [
-            "Access", "Basics", "Links", "ShardMap", "Sessions", "Balancing", "Wire",
-            "RedisCommands",
+            "KVAccess", "KVBalancing", "KVBasics", "KVCommandList", "KVLinks", "KVSessions",
+            "KVShardMap", "KVWire",
           ]),
-        target("ClusterView", ["Basics", "Clerk", "Raft", "ShardMap", "Wire"], .none),
-        target("Backup", ["Basics", "Checksums", "RedisCommands", "ShardKV", "ShardMap", "Wire"]),
+        target("KVRaftMessages", ["KVBasics"], .inlined),
+        target("KVSessions", ["KVBasics"], .inlined),
         target(
-          "Cuts",
-          ["Basics", "Clerk", "RDB", "RESP", "ShardKV", "ShardMap", "StoreRequests", "Wire"]),
-        target("LiveCopy", ["Basics", "RDB", "RESP", "RedisCommands", "ShardKV", "ShardMap"]),
-        target(
-          "RedisSource",
-          ["Basics", "EventLoop", "LiveCopy", "RDB", "RESP", "RedisCommands", "ShardMap", "TLS"]),
-        target(
-          "KeyFiles",
+          "KVShardCommands",
           [
-            "Arguments", "Backup", "Basics", "RDB", "RESP", "RedisCommands", "ShardKV", "ShardMap",
-            "StoreRequests", "Wire",
+            "KVBasics", "KVEtcdMessages", "KVKeyspace", "KVRESP", "KVRedisCommands", "KVSessions",
+            "KVShardMap",
+          ], .inlined),
+        target("KVShardMap", ["KVBasics", "KVChecksums"], .inlined),
+        target(
+          "KVStoreRequests",
+          [
+            "KVAccess", "KVBasics", "KVDataCommands", "KVEtcdMessages", "KVKeyspace", "KVPorts",
+            "KVRDB", "KVRESP", "KVRedisCommands", "KVSavedShards", "KVShardCommands", "KVShardMap",
+            "KVWire",
+          ], .inlined),
+        target(
+          "KVWire",
+          [
+            "KVAccess", "KVBasics", "KVChecksums", "KVJSON", "KVRaftMessages", "KVSessions",
+            "KVShardMap",
+          ], .inlined),
+        tests(
+          "KVClerkTests",
+          [
+            "KVBasics", "KVClerk", "KVLinks", "KVRaftMessages", "KVSessions", "KVShardMap",
+            "KVWire", "Raft",
           ]),
-        target(
-          "Transfers",
+        tests("KVSessionsTests", ["KVBasics", "KVSessions"]),
+        tests("KVShardMapTests", ["KVBasics", "KVShardMap"]),
+        tests(
+          "KVStoreRequestsTests",
           [
-            "Backup", "Basics", "Clerk", "Cuts", "KeyFiles", "RDB", "RESP", "RedisCommands",
-            "ShardKV", "ShardMap", "StoreRequests", "Wire",
+            "KVAccess", "KVBasics", "KVJSON", "KVKeyspace", "KVNodeFixtures", "KVRESP",
+            "KVRedisCommands", "KVRedisPort", "KVServices", "KVSessions", "KVShardCommands",
+            "KVShardMap", "KVShardService", "KVStoreRequests", "ShardKV",
           ]),
-        target(
-          "StoreRequests",
+        tests(
+          "KVWireTests",
           [
-            "Access", "Basics", "EtcdMessages", "RDB", "RESP", "RedisCommands", "ShardKV",
-            "ShardMap",
-          ],
-          .inlined),
+            "KVAccess", "KVBasics", "KVChecksums", "KVJSON", "KVRaftMessages", "KVSessions",
+            "KVShardMap", "KVWire", "Raft",
+          ]),
       ]),
-    // The Redis protocol, its files and its commands.
+    // Keys in memory, and Redis' commands on them.
+    folder(
+      "Engine",
+      [
+        target(
+          "KVDataCommands",
+          [
+            "KVBasics", "KVKeyspace", "KVRDB", "KVRESP", "KVRedisCommands", "KVSessions",
+            "KVShardMap",
+          ], .inlined),
+        target(
+          "KVKeyspace",
+          [
+            "CKVSharedBlock", "KVBasics", "KVRDB", "KVRESP", "KVRedisCommands", "KVSessions",
+            "KVShardMap",
+          ], .inlined),
+        tests("KVKeyspaceTests", ["KVBasics", "KVKeyspace", "ShardKV"]),
+      ]),
+    // The log and snapshots as files.
+    folder(
+      "Disk",
+      [
+        target("KVJournal", ["KVBasics", "KVChecksums", "KVRaftMessages", "KVShardMap", "Raft"]),
+        target(
+          "KVStorage", ["CKVLinux", "CKVSharedBlock", "KVBasics", "KVEventLoop", "KVJournal"],
+          .inlined),
+        tests(
+          "KVJournalTests",
+          [
+            "KVBasics", "KVJournal", "KVRaftMessages", "KVShardMap", "KVSimulation", "Raft",
+            "file-fuzz",
+          ]),
+        tests(
+          "KVStorageTests",
+          [
+            "CKVSharedBlock", "KVBasics", "KVEventLoop", "KVJournal", "KVRaftMessages",
+            "KVShardMap", "KVStorage", "Raft",
+          ]),
+      ]),
+    // The Redis protocol, its files, its port and its scripts.
     folder(
       "Redis",
       [
-        target("RESP", ["Basics"], .inlined),
-        target("RDB", []),
+        target("KVCommandList", ["KVRESP"], embedded: ["CommandList"]),
+        target("KVLua", ["KVBasics", "KVRESP", "KVRedisCommands", "ShardKV"]),
+        target("KVRDB", []),
+        target("KVRESP", ["KVBasics"], .inlined),
         target(
-          "RedisCommands", ["Access", "Basics", "RESP", "ShardMap"], embedded: ["CommandList"],
+          "KVRedisCommands", ["KVAccess", "KVBasics", "KVCommandList", "KVRESP", "KVShardMap"],
           .inlined),
-        target("ServerReplies", ["RESP", "RedisCommands", "ShardMap"], .none),
         target(
-          "RedisSessions",
-          ["Access", "Basics", "RESP", "RedisCommands", "ServerReplies", "ShardMap"], .inlined),
+          "KVRedisPort",
+          [
+            "KVAccess", "KVBasics", "KVDataCommands", "KVKeyspace", "KVLinks", "KVPorts", "KVRESP",
+            "KVRedisCommands", "KVRedisSessions", "KVServerReplies", "KVShardCommands",
+            "KVShardMap", "KVStoreRequests",
+          ], .inlined),
+        target(
+          "KVRedisSessions",
+          ["KVAccess", "KVBasics", "KVRESP", "KVRedisCommands", "KVServerReplies", "KVShardMap"],
+          .inlined),
+        target(
+          "KVScripts",
+          [
+            "KVBasics", "KVClerk", "KVDataCommands", "KVPorts", "KVRESP", "KVRaftMessages",
+            "KVRedisCommands", "KVShardCommands", "KVShardMap", "KVStoreRequests", "KVWire",
+            "ShardKV",
+          ], .inlined),
+        target("KVServerReplies", ["KVRESP", "KVRedisCommands", "KVShardMap"], .none),
+        tests(
+          "KVLuaTests",
+          [
+            "KVBasics", "KVLua", "KVRESP", "KVRedisCommands", "KVShardCommands", "KVShardMap",
+            "ShardKV",
+          ]),
+        tests("KVRDBTests", ["KVRDB"]),
+        tests("KVRESPTests", ["KVBasics", "KVRESP", "resp-fuzz"]),
+        tests(
+          "KVRedisCommandsTests",
+          [
+            "KVAccess", "KVBasics", "KVDataCommands", "KVFuzzing", "KVRESP", "KVRedisCommands",
+            "KVRedisSessions", "KVServerReplies", "KVShardMap", "ShardKV",
+          ]),
+        tests(
+          "KVRedisPortTests",
+          [
+            "KVBasics", "KVDataCommands", "KVLinks", "KVNode", "KVNodeFixtures", "KVRedisCommands",
+            "KVRedisPort", "KVServices", "KVShardCommands", "KVShardMap", "KVShardService",
+            "KVStoreRequests", "KVWire", "Raft", "ShardKV",
+          ]),
+        tests(
+          "KVScriptsTests",
+          [
+            "KVBasics", "KVClerk", "KVLinks", "KVNode", "KVNodeFixtures", "KVPorts", "KVRESP",
+            "KVRedisCommands", "KVScripts", "KVShardCommands", "KVShardMap", "KVSimulation",
+            "KVStoreRequests", "KVWire", "Raft", "ShardKV",
+          ]),
       ]),
     // HTTP messages, and the port for status and metrics that all programs have.
     folder(
       "HTTP",
       [
-        target("HTTP", ["Basics"], .inlined),
-        target("HTTP2", ["Basics"]),
-        target("GRPC", ["Basics", "HTTP2", "Links", "Ports"]),
         target(
-          "Admin", ["Basics", "Ports", "HTTP", "Links"], embedded: ["Dashboard"], .inlined),
+          "KVAdmin", ["KVBasics", "KVHTTP", "KVJSON", "KVLinks", "KVPorts"],
+          embedded: ["Dashboard"], .inlined),
+        target("KVGRPC", ["KVBasics", "KVHTTP2", "KVLinks", "KVPorts"]),
+        target("KVHTTP", ["KVBasics", "KVJSON"], .inlined),
+        target("KVHTTP2", ["KVBasics"]),
+        tests("KVGRPCTests", ["KVGRPC", "KVHTTP2", "KVLinks", "KVPorts"]),
+        tests("KVHTTPTests", ["KVBasics", "KVHTTP"]),
       ]),
-    // A node of the store: the server as a value, its ports, scripts and metrics.
+    // etcd's API, from its messages to its keys.
+    folder(
+      "Etcd",
+      [
+        target("KVEtcdMessages", ["KVBasics", "KVSessions"]),
+        target(
+          "KVEtcdPort",
+          [
+            "KVAccess", "KVAdmin", "KVBasics", "KVClerk", "KVEtcdMessages", "KVGRPC", "KVHTTP",
+            "KVHTTP2", "KVJSON", "KVLinks", "KVPorts", "KVWire",
+          ], .inlined),
+        target(
+          "KVEtcdService",
+          ["KVBasics", "KVEtcdMessages", "KVNamespaces", "KVPorts", "KVSessions", "KVShardMap"],
+          .inlined),
+        target(
+          "KVNamespaces",
+          ["KVBasics", "KVEtcdMessages", "KVKeyspace", "KVRedisCommands", "KVSessions"], .inlined),
+        tests(
+          "KVEtcdServiceTests",
+          [
+            "KVBasics", "KVEtcdMessages", "KVEtcdService", "KVLinks", "KVNodeFixtures", "KVPorts",
+            "KVShardCommands", "KVShardService", "ShardKV",
+          ]),
+      ]),
+    // Backups, restores, exports, imports and live copies.
+    folder(
+      "Transfer",
+      [
+        target(
+          "KVBackup",
+          [
+            "KVBasics", "KVChecksums", "KVClerk", "KVJSON", "KVKeyspace", "KVRDB", "KVRESP",
+            "KVRedisCommands", "KVSavedShards", "KVShardCommands", "KVShardMap", "KVStoreRequests",
+            "KVWire",
+          ]),
+        target(
+          "KVKeyFiles",
+          [
+            "KVArguments", "KVBackup", "KVBasics", "KVDataCommands", "KVJSON", "KVKeyspace",
+            "KVRDB", "KVRESP", "KVRedisCommands", "KVSavedShards", "KVShardCommands", "KVShardMap",
+            "KVStoreRequests", "KVWire",
+          ]),
+        target(
+          "KVLiveCopy",
+          [
+            "KVBasics", "KVDataCommands", "KVJSON", "KVRDB", "KVRESP", "KVRedisCommands",
+            "KVShardMap",
+          ]),
+        target(
+          "KVRedisSource",
+          [
+            "KVBasics", "KVEventLoop", "KVLiveCopy", "KVRDB", "KVRESP", "KVRedisCommands",
+            "KVShardMap", "KVTLS",
+          ]),
+        target(
+          "KVSavedShards",
+          ["KVBasics", "KVEtcdMessages", "KVKeyspace", "KVNamespaces", "KVRDB", "KVRedisCommands"]),
+        target(
+          "KVTransfers",
+          [
+            "KVBackup", "KVBasics", "KVClerk", "KVKeyFiles", "KVKeyspace", "KVRDB", "KVRESP",
+            "KVRedisCommands", "KVSavedShards", "KVShardCommands", "KVShardMap", "KVStoreRequests",
+            "KVWire",
+          ]),
+        tests(
+          "KVBackupTests",
+          ["KVBackup", "KVBasics", "KVKeyspace", "KVSavedShards", "KVShardMap", "ShardKV"]),
+        tests(
+          "KVLiveCopyTests",
+          [
+            "KVArguments", "KVBasics", "KVDataCommands", "KVJSON", "KVLiveCopy", "KVRESP",
+            "KVRedisCommands", "KVShardMap", "KVSimulation", "KVStoreRequests", "ShardKV",
+          ]),
+        tests(
+          "KVTransfersTests",
+          [
+            "KVBackup", "KVBasics", "KVClerk", "KVDataCommands", "KVJSON", "KVKeyFiles",
+            "KVKeyspace", "KVRDB", "KVRESP", "KVRedisCommands", "KVRedisPort", "KVSessions",
+            "KVShardCommands", "KVShardMap", "KVSimulation", "KVStoreRequests", "KVTransfers",
+            "ShardKV",
+          ]),
+      ]),
+    // A node of the store as a value, with its services.
     folder(
       "Node",
       [
-        target("Metrics", ["Admin", "Basics", "Raft", "ShardMap", "Wire"]),
         target(
-          "RedisPort",
+          "KVControllerService",
           [
-            "Access", "Basics", "Links", "Ports", "RESP", "RedisCommands", "RedisSessions",
-            "ServerReplies", "ShardKV", "ShardMap", "StoreRequests",
+            "KVBasics", "KVClerk", "KVJournal", "KVMetrics", "KVMigration", "KVPorts",
+            "KVRaftMessages", "KVServices", "KVSessions", "KVShardMap", "KVStoreRequests", "KVWire",
+            "ShardCtrler",
+          ], .none),
+        target(
+          "KVDiscovery",
+          [
+            "KVBasics", "KVClerk", "KVJournal", "KVPorts", "KVRaftMessages", "KVRedisCommands",
+            "KVShardMap", "KVWire",
           ], .inlined),
         target(
-          "HTTPAPI",
+          "KVHTTPAPI",
           [
-            "Access", "Admin", "Basics", "Clerk", "ClusterView", "EtcdFront", "EtcdMessages",
-            "GRPC", "HTTP2", "Ports", "HTTP", "Links", "NodeParts", "RedisCommands", "ShardMap",
-            "StoreRequests", "Wire",
+            "KVAccess", "KVAdmin", "KVBasics", "KVClerk", "KVClusterView", "KVEtcdMessages",
+            "KVEtcdPort", "KVGRPC", "KVHTTP", "KVJSON", "KVLinks", "KVPorts", "KVRedisCommands",
+            "KVShardMap", "KVStoreRequests", "KVWire",
           ], embedded: ["Dashboard"]),
-        target("EtcdFront", ["Basics", "Clerk", "EtcdMessages", "Wire"]),
-        target("Lua", ["Basics", "RESP", "RedisCommands", "ShardKV"]),
+        target("KVMetrics", ["KVAdmin", "KVBasics", "KVRaftMessages", "KVShardMap", "KVWire"]),
         target(
-          "NodeParts",
+          "KVMigration",
           [
-            "Basics", "Clerk", "Ports", "Raft", "RedisCommands", "ShardKV", "ShardMap",
-            "StoreRequests", "Wire",
-          ], .inlined),
-        target(
-          "Discovery",
-          [
-            "Basics", "Clerk", "Journal", "NodeParts", "Ports", "Raft", "RedisCommands", "ShardMap",
-            "Wire",
-          ], .inlined),
-        target(
-          "Reports",
-          [
-            "Admin", "Basics", "Discovery", "Metrics", "NodeParts", "Ports", "Raft",
-            "RedisCommands", "ShardKV", "ShardMap", "Wire",
+            "KVBasics", "KVClerk", "KVJournal", "KVKeyspace", "KVRaftMessages", "KVShardCommands",
+            "KVShardMap", "KVWire", "ShardKV",
           ], .none),
         target(
-          "ReplicaRecovery",
+          "KVNode",
           [
-            "Basics", "Clerk", "Journal", "NodeParts", "Raft", "Services", "ShardCtrler", "ShardKV",
-            "ShardMap", "Wire",
+            "KVAccess", "KVAdmin", "KVBackup", "KVClerk", "KVJournal", "KVLinks", "KVMetrics",
+            "KVPorts", "KVReplicaRecovery", "KVReports", "KVScripts", "KVServices",
+            "KVShardCommands", "KVShardMap", "KVStoreRequests",
+          ], .inlined),
+        target(
+          "KVReplicaRecovery",
+          [
+            "KVBasics", "KVClerk", "KVJournal", "KVRaftMessages", "KVServices", "KVShardMap",
+            "KVWire", "Raft", "ShardCtrler", "ShardKV",
           ], .none),
         target(
-          "Migration",
-          ["Basics", "Clerk", "Journal", "NodeParts", "Raft", "ShardKV", "ShardMap", "Wire"], .none),
-        target(
-          "Scripts",
+          "KVReports",
           [
-            "Basics", "Clerk", "Ports", "NodeParts", "RESP", "Raft", "RedisCommands", "ShardKV",
-            "ShardMap", "StoreRequests", "Wire",
-          ], .inlined),
-        target(
-          "Transactions",
-          [
-            "Basics", "Clerk", "Links", "Metrics", "NodeParts", "Ports", "RESP", "RedisCommands",
-            "ShardKV", "ShardMap", "StoreRequests", "Wire",
-          ], .inlined),
-        target(
-          "Services",
-          [
-            "Access", "Basics", "Clerk", "Ports", "HTTPAPI", "Journal", "Links", "Metrics",
-            "NodeParts", "Raft", "RedisPort", "Scripts", "ShardCtrler", "ShardKV", "ShardMap",
-            "StoreRequests", "Wire",
-          ], .inlined),
-        target(
-          "ControllerService",
-          [
-            "Basics", "Clerk", "Ports", "Journal", "Metrics", "NodeParts", "Raft", "Services",
-            "Sessions", "ShardCtrler", "ShardMap", "Wire",
+            "KVAdmin", "KVBasics", "KVDiscovery", "KVMetrics", "KVPorts", "KVRaftMessages",
+            "KVRedisCommands", "KVShardMap", "KVWire", "ShardKV",
           ], .none),
         target(
-          "ShardService",
+          "KVServices",
           [
-            "Backup", "Balancing", "Basics", "Clerk", "Cuts", "Discovery", "EtcdMessages",
-            "Journal", "Links", "Metrics", "Migration", "NodeParts", "Ports", "RESP", "Raft",
-            "RedisCommands", "RedisPort", "Reports", "Scripts", "Services", "Sessions", "ShardKV",
-            "ShardMap", "StoreRequests", "Transactions", "Wire",
+            "KVAccess", "KVBasics", "KVClerk", "KVDataCommands", "KVDiscovery", "KVHTTPAPI",
+            "KVJournal", "KVLinks", "KVMetrics", "KVMigration", "KVPorts", "KVRaftMessages",
+            "KVRedisPort", "KVScripts", "KVShardMap", "KVStoreRequests", "KVWire", "Raft",
+            "ShardCtrler", "ShardKV",
           ], .inlined),
         target(
-          "ShardKVServer",
+          "KVShardService",
           [
-            "Access", "Admin", "Backup", "Basics", "Clerk", "HTTPAPI", "Journal", "Links",
-            "Metrics", "NodeParts", "Ports", "Raft", "RedisCommands", "ReplicaRecovery", "Reports",
-            "Scripts", "Services", "ShardKV", "ShardMap", "StoreRequests", "Wire",
+            "KVBackup", "KVBalancing", "KVBasics", "KVClerk", "KVDataCommands", "KVDiscovery",
+            "KVEtcdMessages", "KVEtcdService", "KVJSON", "KVJournal", "KVKeyspace", "KVLinks",
+            "KVMetrics", "KVMigration", "KVNamespaces", "KVPorts", "KVRESP", "KVRaftMessages",
+            "KVRedisCommands", "KVRedisPort", "KVReports", "KVSavedShards", "KVScripts",
+            "KVServices", "KVSessions", "KVShardCommands", "KVShardMap", "KVStoreRequests",
+            "KVTransactions", "KVWire", "ShardKV",
           ], .inlined),
+        target(
+          "KVTransactions",
+          [
+            "KVBasics", "KVClerk", "KVDataCommands", "KVJSON", "KVLinks", "KVMetrics", "KVPorts",
+            "KVRESP", "KVRedisCommands", "KVShardCommands", "KVShardMap", "KVStoreRequests",
+            "KVWire", "ShardKV",
+          ], .inlined),
+        tests(
+          "KVHTTPAPITests",
+          [
+            "KVAccess", "KVAdmin", "KVBasics", "KVClerk", "KVHTTP", "KVHTTP2", "KVHTTPAPI",
+            "KVJSON", "KVLinks", "KVPorts", "KVRaftMessages", "KVRedisCommands", "KVShardCommands",
+            "KVShardMap", "KVStoreRequests", "KVWire", "Raft", "ShardKV",
+          ]),
+        tests(
+          "KVMetricsTests",
+          [
+            "KVAdmin", "KVBalancing", "KVBasics", "KVMetrics", "KVProxy", "KVProxyAdmin",
+            "KVRaftMessages", "KVReports", "KVSessions", "KVShardMap", "KVWire", "Raft",
+          ]),
+        tests(
+          "KVNodeFixtures",
+          [
+            "KVBasics", "KVClerk", "KVJournal", "KVLinks", "KVNode", "KVPorts", "KVRESP",
+            "KVRaftMessages", "KVRedisCommands", "KVScripts", "KVServices", "KVSessions",
+            "KVShardCommands", "KVShardMap", "KVShardService", "KVSimulation", "KVStoreRequests",
+            "KVWire", "Raft", "ShardKV",
+          ]),
+        tests(
+          "KVNodeTests",
+          [
+            "KVAccess", "KVBasics", "KVClerk", "KVControllerService", "KVJournal", "KVKeyspace",
+            "KVLinks", "KVMigration", "KVNode", "KVNodeFixtures", "KVPorts", "KVRaftMessages",
+            "KVRedisCommands", "KVRedisPort", "KVReplicaRecovery", "KVServices", "KVSessions",
+            "KVShardCommands", "KVShardMap", "KVShardService", "KVStoreRequests", "KVWire", "Raft",
+            "ShardKV",
+          ]),
+        tests(
+          "KVShardServiceTests",
+          [
+            "KVBackup", "KVBasics", "KVClerk", "KVKeyspace", "KVMigration", "KVNode",
+            "KVNodeFixtures", "KVPorts", "KVRESP", "KVRaftMessages", "KVRedisCommands",
+            "KVServices", "KVSessions", "KVShardCommands", "KVShardMap", "KVShardService",
+            "KVStoreRequests", "KVTransactions", "KVWire", "Raft", "ShardKV",
+          ]),
       ]),
     // The load balancer and database proxy.
     folder(
       "Proxy",
       [
-        target("Proxy", ["Admin", "Balancing", "Basics", "Ports", "Links"], .inlined),
         target(
-          "HTTPProxy", ["Access", "Balancing", "Basics", "Ports", "HTTP", "Links", "Proxy"],
+          "KVHTTPProxy",
+          ["KVAccess", "KVBalancing", "KVBasics", "KVHTTP", "KVLinks", "KVPorts", "KVProxy"],
           .inlined),
         target(
-          "MongoProxy", ["Access", "Balancing", "Basics", "Checksums", "Links", "Proxy"], .inlined),
+          "KVMongoProxy",
+          ["KVAccess", "KVBalancing", "KVBasics", "KVChecksums", "KVJSON", "KVLinks", "KVProxy"],
+          .inlined),
         target(
-          "RedisProxy",
+          "KVProxy", ["KVAdmin", "KVBalancing", "KVBasics", "KVJSON", "KVLinks", "KVPorts"],
+          .inlined),
+        target(
+          "KVProxyAdmin",
           [
-            "Access", "Admin", "Balancing", "Basics", "Links", "Ports", "Proxy", "RESP",
-            "RedisCommands", "RedisSessions", "ShardMap",
-          ], .inlined),
+            "KVAdmin", "KVBalancing", "KVBasics", "KVHTTP", "KVJSON", "KVLinks", "KVPorts",
+            "KVProxy",
+          ], embedded: ["Dashboard"], .none),
         target(
-          "ProxyAdmin", ["Admin", "Balancing", "Basics", "Ports", "HTTP", "Links", "Proxy"],
-          embedded: ["Dashboard"], .none),
-        target(
-          "ProxyOptions",
+          "KVProxyOptions",
           [
-            "Access", "Arguments", "Balancing", "Basics", "HTTPProxy", "MongoProxy", "Proxy",
-            "RedisProxy", "Settings",
+            "KVAccess", "KVArguments", "KVBalancing", "KVBasics", "KVHTTPProxy", "KVMongoProxy",
+            "KVProxy", "KVRedisProxy", "KVSettings",
           ], .none),
+        target(
+          "KVRedisProxy",
+          [
+            "KVAccess", "KVAdmin", "KVBalancing", "KVBasics", "KVCommandList", "KVLinks", "KVPorts",
+            "KVProxy", "KVRESP", "KVRedisCommands", "KVRedisSessions", "KVShardMap",
+          ], .inlined),
+        tests(
+          "KVProxyAdminTests",
+          [
+            "KVAdmin", "KVBalancing", "KVBasics", "KVHTTP", "KVLinks", "KVPorts", "KVProxy",
+            "KVProxyAdmin",
+          ]),
+        tests(
+          "KVProxyOptionsTests",
+          [
+            "KVAccess", "KVArguments", "KVBalancing", "KVHTTPProxy", "KVMongoProxy", "KVProxy",
+            "KVProxyOptions", "KVRedisProxy", "KVSettings",
+          ]),
+        tests(
+          "KVProxyTests",
+          [
+            "KVAccess", "KVBalancing", "KVBasics", "KVChecksums", "KVHTTP", "KVHTTPProxy",
+            "KVLinks", "KVMongoProxy", "KVPorts", "KVProxy",
+          ]),
+        tests(
+          "KVRedisProxyTests",
+          [
+            "KVAccess", "KVBalancing", "KVBasics", "KVCommandList", "KVLinks", "KVProxy", "KVRESP",
+            "KVRedisCommands", "KVRedisProxy", "KVRedisSessions",
+          ]),
       ]),
-    // Shared by the programs: command lines, settings, logs, the cluster on one machine.
+    // Shared by the programs: command lines, settings, logs, views of a cluster.
     folder(
       "Tools",
       [
-        target("Arguments", [], .none),
-        target("Settings", ["Access", "Arguments", "Basics", "ShardMap"], .none),
+        target("KVArguments", [], .none),
         target(
-          "Daemon", ["Arguments", "Basics", "Ports", "Settings", "TLS"], embedded: [],
+          "KVClusterView",
+          ["KVBasics", "KVClerk", "KVJSON", "KVRaftMessages", "KVShardMap", "KVWire"], .none),
+        target(
+          "KVDaemon", ["KVArguments", "KVBasics", "KVPorts", "KVSettings", "KVTLS"], embedded: [],
           .none),
-        target("LocalCluster", ["Arguments", "Basics", "Daemon", "Settings"], .none),
+        target(
+          "KVLoadGenerator", ["KVBasics", "KVClerk", "KVClient", "KVJSON", "KVShardMap", "KVWire"]),
+        target("KVLocalCluster", ["KVArguments", "KVBasics", "KVDaemon", "KVSettings"], .none),
+        target(
+          "KVSettings", ["KVAccess", "KVArguments", "KVBasics", "KVJSON", "KVShardMap"], .none),
+        tests("KVArgumentsTests", ["KVArguments"]),
+        tests("KVDaemonTests", ["KVArguments", "KVDaemon", "KVSettings"]),
+        tests("KVLocalClusterTests", ["KVArguments", "KVBasics", "KVDaemon", "KVLocalCluster"]),
+        tests("KVSettingsTests", ["KVAccess", "KVArguments", "KVBasics", "KVSettings"]),
       ]),
-    // Simulated clusters, fuzzers, and the load generator of `shardkv-cli bench`.
+    // Simulated clusters and fuzzers.
     folder(
       "Testing",
       [
+        target("KVFuzzing", ["KVArguments", "KVBasics"]),
         target(
-          "Simulation",
+          "KVSimulation",
           [
-            "Backup", "Basics", "Checksums", "Clerk", "ControllerService", "Cuts", "EtcdFront",
-            "EtcdMessages", "Journal", "Links", "NodeParts", "RESP", "Raft", "RedisCommands",
-            "RedisPort", "ReplicaRecovery", "Scripts", "Services", "Sessions", "ShardKV",
-            "ShardKVServer", "ShardMap", "ShardService", "StoreRequests", "Wire",
+            "KVBackup", "KVChecksums", "KVClerk", "KVControllerService", "KVEtcdMessages",
+            "KVEtcdPort", "KVJSON", "KVJournal", "KVLinks", "KVNode", "KVRESP", "KVRedisPort",
+            "KVReplicaRecovery", "KVScripts", "KVServices", "KVSessions", "KVShardCommands",
+            "KVShardMap", "KVStoreRequests",
           ]),
         target(
-          "TransferSimulation",
+          "KVTransferSimulation",
           [
-            "Backup", "Basics", "Clerk", "EtcdMessages", "KeyFiles", "RDB", "RESP", "RedisCommands",
-            "ShardMap", "Simulation", "StoreRequests", "Transfers",
+            "KVBackup", "KVClerk", "KVEtcdMessages", "KVKeyFiles", "KVRDB", "KVRESP", "KVShardMap",
+            "KVSimulation", "KVStoreRequests", "KVTransfers",
           ], .none),
-        target("LoadGenerator", ["Basics", "Clerk", "KVClient", "ShardMap", "Wire"]),
-        target("Fuzzing", ["Arguments", "Basics"]),
-        program("resp-fuzz", ["Basics", "Fuzzing", "RESP"]),
         program(
           "file-fuzz",
           [
-            "Basics", "Checksums", "ControllerService", "EtcdFront", "EtcdMessages", "Fuzzing",
-            "GRPC", "HTTP2", "Journal", "Links", "LiveCopy", "Ports", "RDB", "RESP", "Raft",
-            "RedisCommands", "ReplicaRecovery", "Services", "Sessions", "ShardCtrler", "ShardKV",
-            "ShardKVServer", "ShardMap", "ShardService", "StoreRequests",
+            "KVChecksums", "KVControllerService", "KVEtcdMessages", "KVEtcdPort", "KVFuzzing",
+            "KVGRPC", "KVHTTP2", "KVJournal", "KVKeyspace", "KVLinks", "KVLiveCopy", "KVNode",
+            "KVPorts", "KVRDB", "KVRESP", "KVReplicaRecovery", "KVServices", "KVSessions",
+            "KVShardCommands", "KVShardMap", "KVStoreRequests", "ShardCtrler",
+          ]),
+        program("resp-fuzz", ["KVBasics", "KVFuzzing", "KVRESP"]),
+        tests(
+          "KVSimulationTests",
+          [
+            "KVBasics", "KVClerk", "KVControllerService", "KVEtcdMessages", "KVJournal", "KVLinks",
+            "KVNode", "KVRaftMessages", "KVReplicaRecovery", "KVServices", "KVShardMap",
+            "KVShardService", "KVSimulation", "KVWire", "Raft",
           ]),
       ]),
-    [
-      tests(
-        "ShardKVServerTests",
-        [
-          "Access", "Backup", "Basics", "Clerk", "ControllerService", "Journal", "Links",
-          "NodeParts", "Ports", "RESP", "Raft", "RedisCommands", "RedisPort", "ReplicaRecovery",
-          "Scripts", "Services", "Sessions", "ShardKV", "ShardKVServer", "ShardMap", "ShardService",
-          "Simulation", "StoreRequests", "Transactions", "Wire",
-        ]),
-      tests(
-        "ServicePartsTests",
-        [
-          "Access", "Basics", "Clerk", "EtcdMessages", "Journal", "Links", "Migration", "NodeParts",
-          "Ports", "Raft", "RedisCommands", "Scripts", "Services", "Sessions", "ShardKV",
-          "ShardMap", "ShardService", "Simulation", "StoreRequests", "Transactions", "Wire",
-        ]),
-      tests("AccessTests", ["Access"]),
-      tests("ChecksumsTests", ["Checksums", "Basics"]),
-      tests("ArgumentsTests", ["Arguments"]),
-      tests("SettingsTests", ["Access", "Settings", "Arguments", "Basics"]),
-      tests("RESPTests", ["RESP", "resp-fuzz", "Basics"]),
-      tests("RDBTests", ["RDB"]),
-      tests("HTTPTests", ["HTTP", "Basics"]),
-      tests("GRPCTests", ["GRPC", "HTTP2", "Links", "Ports"]),
-      tests(
-        "HTTPAPITests",
-        [
-          "HTTP2", "HTTPAPI", "Access", "Admin", "Basics", "Clerk", "Ports", "HTTP", "Links",
-          "Raft", "ShardMap", "Wire", "RedisCommands", "ShardKV", "StoreRequests",
-        ]),
-      tests(
-        "RedisCommandsTests",
-        [
-          "Access", "Basics", "Fuzzing", "RESP", "RedisCommands", "RedisSessions", "ServerReplies",
-          "ShardKV", "ShardMap",
-        ]),
-      tests(
-        "LuaTests", ["Lua", "Basics", "RESP", "RedisCommands", "ShardKV", "ShardMap"]),
-      tests("PortsTests", ["Basics", "Ports", "Links"]),
-      tests("ClerkTests", ["Basics", "Links", "ShardMap", "Sessions", "Raft", "Wire", "Clerk"]),
-      tests(
-        "WireTests", ["Access", "Basics", "Checksums", "ShardMap", "Sessions", "Raft", "Wire"]),
-      tests(
-        "MetricsTests",
-        [
-          "Admin", "Balancing", "Basics", "Metrics", "Proxy", "ProxyAdmin", "Raft", "Reports",
-          "Sessions", "ShardMap", "Wire",
-        ]),
-      tests("BackupTests", ["Backup", "Basics", "ShardKV", "ShardMap"]),
-      tests("ShardMapTests", ["ShardMap", "Basics"]),
-      tests("SessionsTests", ["Sessions", "Basics"]),
-      tests(
-        "ShardKVTests",
-        ["EtcdMessages", "ShardKV", "RESP", "RedisCommands", "Sessions", "ShardMap", "Basics"]),
-      tests("BalancingTests", ["Balancing", "Basics", "Checksums"]),
-      tests("ShardCtrlerTests", ["ShardCtrler", "ShardMap", "Sessions", "Basics"]),
-      tests(
-        "KVClientTests",
-        [
-          "Basics", "Clerk", "EtcdMessages", "EventLoop", "KVClient", "Links", "Raft", "Sessions",
-          "ShardMap", "Wire",
-        ]
-      ),
-      tests("TidyTests", []),
-      tests("TLSTests", ["Basics", "Daemon", "EventLoop", "Links", "TLS"]),
-      tests("DaemonTests", ["Arguments", "Daemon", "Settings"]),
-      tests("ServerTests", ["shardkv-server", "Basics", "EventLoop", "TLS"]),
-      tests(
-        "ReloadTests",
-        [
-          "shardkv-proxy", "shardkv-server", "Access", "Arguments", "Basics", "Daemon", "Proxy",
-          "Services", "Settings", "Wire",
-        ]),
-      tests("EventLoopTests", ["Access", "Basics", "EventLoop", "Links"]),
-      tests("RaftTests", ["Basics", "Raft"]),
-      tests(
-        "SimulationTests",
-        [
-          "Basics", "Clerk", "ControllerService", "EtcdMessages", "Journal", "Links", "Raft",
-          "ReplicaRecovery", "Services", "ShardKVServer", "ShardMap", "ShardService", "Simulation",
-          "Wire",
-        ]),
-      tests(
-        "StorageTests",
-        ["Basics", "CSharedBlock", "EventLoop", "ShardMap", "Raft", "Journal", "Storage"]),
-      tests(
-        "ScenarioTests",
-        [
-          "Balancing", "Basics", "Checksums", "Clerk", "NodeParts", "RESP", "Raft", "RedisPort",
-          "Sessions", "ShardKVServer", "ShardMap", "Simulation", "Wire",
-        ]),
-      tests(
-        "JournalTests",
-        ["Basics", "ShardMap", "Raft", "Journal", "Simulation", "file-fuzz"]),
-      tests(
-        "ProxyTests",
-        [
-          "Access", "Balancing", "Basics", "Checksums", "Ports", "HTTP", "HTTPProxy", "Links",
-          "MongoProxy", "Proxy",
-        ]),
-      tests(
-        "ProxyAdminTests",
-        ["ProxyAdmin", "Admin", "Balancing", "Basics", "Ports", "HTTP", "Links", "Proxy"]),
-      tests(
-        "ProxyOptionsTests",
-        [
-          "Access", "Arguments", "Balancing", "Basics", "HTTPProxy", "MongoProxy", "Proxy",
-          "ProxyOptions", "RedisProxy", "Settings",
-        ]),
-      tests(
-        "RedisProxyTests",
-        [
-          "Access", "Balancing", "Basics", "Links", "Proxy", "RESP", "RedisCommands", "RedisProxy",
-          "RedisSessions",
-        ]),
-      tests(
-        "ReferenceTests",
-        [
-          "shardkv-cli", "shardkv-proxy", "shardkv-server", "Arguments", "LocalCluster",
-          "ProxyOptions", "RedisCommands", "Settings",
-        ]),
-      tests("LocalClusterTests", ["LocalCluster", "Arguments", "Basics", "Daemon"]),
-      tests(
-        "CLITests",
-        [
-          "Arguments", "Backup", "Basics", "Clerk", "ClusterView", "Cuts", "KVClient", "KeyFiles",
-          "LiveCopy", "LoadGenerator", "RDB", "RESP", "Raft", "RedisCommands", "RedisPort",
-          "Sessions",
-          "ShardKV", "ShardMap", "Simulation", "StoreRequests", "Transfers", "Wire", "shardkv-cli",
-        ]),
-    ],
   ].flatMap { $0 }
 )
 

@@ -1,7 +1,7 @@
 import Foundation
 import PackagePlugin
 
-/// Gives targets constants that nobody writes by hand: `Daemon` the name of the commit that is being
+/// Gives targets constants that nobody writes by hand: `KVDaemon` the name of the commit that is being
 /// built, others the files in their folder `Dashboard` or `CommandList`.
 ///
 /// It runs before every build, whoever starts it, and writes its file only when a constant changed:
@@ -13,7 +13,7 @@ import PackagePlugin
   func createBuildCommands(context: PluginContext, target: any Target) -> [Command] {
     let folder = context.pluginWorkDirectoryURL
     let (script, source) =
-      target.name == "Daemon"
+      target.name == "KVDaemon"
       ? (nameCommit, context.package.directoryURL)
       : (embedFiles, target.directoryURL)
     return [

@@ -20,7 +20,7 @@ others.
 HELP
 }
 
-OPTIONS=(-c release -debug-info-format none -Xswiftc -enable-testing)
+OPTIONS=(-c release -debug-info-format none -Xswiftc -enable-testing -Xswiftc -warnings-as-errors)
 
 for argument in "$@"; do
   case $argument in

@@ -15,7 +15,7 @@ packages in DIR or .build/packages:
 
 VERSION is the version of the programs with the time of the commit, such as 0.4.0+20261220.133000. It is
 higher than that of all earlier packages, and lower than the next release. With --release it is only 0.4.0:
-use this for the commit that changes the version in Sources/Base/Basics/Version.swift.
+use this for the commit that changes the version in Sources/Base/KVBasics/Version.swift.
 
 Environment
   SHARDKV_BIN          a folder of programs that are already built with

@@ -1,9 +1,9 @@
-import Basics
-import Clerk
-import EventLoop
-import Links
-import ShardMap
-import Wire
+import KVBasics
+import KVClerk
+import KVEventLoop
+import KVLinks
+import KVShardMap
+import KVWire
 
 /// Runs clerks and their event loop in one thread. Each request has a closure that is called in the
 /// same thread with the result.

@@ -1,7 +1,7 @@
-import Access
-import Clerk
-import EventLoop
-import Wire
+import KVAccess
+import KVClerk
+import KVEventLoop
+import KVWire
 
 /// Commands from tasks.
 enum ThreadCommand: Sendable {

@@ -1,9 +1,9 @@
-import Access
-import Basics
-import Clerk
-import EventLoop
-import ShardMap
-import Wire
+import KVAccess
+import KVBasics
+import KVClerk
+import KVEventLoop
+import KVShardMap
+import KVWire
 
 /// Several independent clerks with their own connections. Results arrive in batches.
 ///

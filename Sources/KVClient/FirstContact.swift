@@ -1,4 +1,4 @@
-import Links
+import KVLinks
 
 /// Explains why no endpoint was reached yet.
 ///

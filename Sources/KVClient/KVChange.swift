@@ -1,4 +1,4 @@
-import ShardMap
+import KVShardMap
 
 /// A condition for the changes of a transaction.
 public struct KVCondition: Hashable, Sendable {

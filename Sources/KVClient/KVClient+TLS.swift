@@ -1,4 +1,4 @@
-import TLS
+import KVTLS
 
 extension KVClient {
   /// Settings for TLS. Connections use TLS 1.2 or newer, and only to servers whose certificate is

@@ -1,6 +1,6 @@
-import Clerk
-import EventLoop
-import ShardMap
+import KVClerk
+import KVEventLoop
+import KVShardMap
 
 /// Operations on several keys. They can be in any groups, but an operation is much faster
 /// if they have a common tag in braces, such as `{user1}:name` and `{user1}:mail`. Transactions

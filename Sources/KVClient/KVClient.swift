@@ -1,10 +1,10 @@
-import Access
-import Basics
-import Clerk
-import EventLoop
-import ShardMap
+import KVAccess
+import KVBasics
+import KVClerk
+import KVEventLoop
+import KVShardMap
+import KVWire
 import Synchronization
-import Wire
 
 /// A client of a shardkv cluster.
 ///

@@ -1,5 +1,5 @@
-import Clerk
-import ShardMap
+import KVClerk
+import KVShardMap
 import Synchronization
 
 /// The reads and changes of one attempt of ``KVClient/transaction(holding:isolation:_:)``.

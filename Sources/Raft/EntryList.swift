@@ -1,3 +1,5 @@
+import KVRaftMessages
+
 /// Consecutive entries, in pieces of a fixed length. However many there are, appending one does not
 /// move the others, and removing some copies only a few.
 struct EntryList: Sendable {

@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 /// The state that only a leader has. It is new after each election.
 struct Leadership: Sendable {

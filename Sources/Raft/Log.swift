@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 /// The replicated log: everything after `base`, without gaps. Only its end is in memory.
 struct Log: Sendable {

@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 /// A change of a group's membership, which the leader carries out with ``RaftNode/propose(_:)``.
 ///

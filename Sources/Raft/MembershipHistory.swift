@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 /// The memberships in the log, so that a truncated one can be reverted.
 struct MembershipHistory: Sendable {
@@ -60,59 +61,5 @@ struct MembershipHistory: Sendable {
   mutating func compact(upTo index: LogIndex) {
     let kept = changes.lastIndex { $0.index <= index } ?? 0
     changes.removeFirst(kept)
-  }
-}
-
-extension Membership {
-  private static let version: UInt8 = 2
-  /// No group has more replicas than this. It limits what a damaged entry can cause.
-  package static let replicasMax = 64
-  package static let contextBytesMax = 2_048
-
-  /// The payload of a membership entry.
-  package func encoded() -> [UInt8] {
-    var writer = ByteWriter(reserving: 4 + 8 * (voters.count + outgoing.count + learners.count))
-    writer.u8(Self.version)
-    for replicas in [voters, outgoing, learners] {
-      writer.varint(replicas.count)
-      for replica in replicas { writer.u64(replica.rawValue) }
-    }
-    for replica in everyone { writer.blob(contexts[replica] ?? []) }
-    return writer.bytes
-  }
-
-  /// Reads the result of ``encoded()``.
-  /// - Throws: ``ByteError`` for anything else.
-  package init(encoded bytes: [UInt8]) throws(ByteError) {
-    var reader = ByteReader(bytes)
-    guard try reader.u8("membership version") == Self.version else {
-      throw .malformed(field: "membership version", offset: 0)
-    }
-    let voters = try Self.replicas(&reader, "voters")
-    let outgoing = try Self.replicas(&reader, "outgoing voters")
-    let learners = try Self.replicas(&reader, "learners")
-    var contexts: [ReplicaID: [UInt8]] = [:]
-    for replica in Set(voters + outgoing + learners).sorted() {
-      let count = try reader.count("context", limit: Self.contextBytesMax)
-      let context = try reader.raw(count: count, "context")
-      if !context.isEmpty { contexts[replica] = context }
-    }
-    try reader.finish("membership")
-    self.init(voters: voters, outgoing: outgoing, learners: learners, contexts: contexts)
-  }
-
-  private static func replicas(
-    _ reader: inout ByteReader, _ field: String
-  ) throws(ByteError) -> [ReplicaID] {
-    let count = try reader.count(field, limit: replicasMax)
-    var replicas: [ReplicaID] = []
-    for _ in 0..<count {
-      let replica = ReplicaID(rawValue: try reader.u64(field))
-      if let last = replicas.last, last >= replica {
-        throw .malformed(field: field, offset: reader.offset)
-      }
-      replicas.append(replica)
-    }
-    return replicas
   }
 }

@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 /// What a leader knows about another replica's log, and which messages are on their way.
 struct Progress: Sendable {

@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 /// Evaluates the answers of a group's voters (Raft §5.2, §5.3, §6).
 package enum Quorum {

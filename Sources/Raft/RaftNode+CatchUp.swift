@@ -1,4 +1,4 @@
-import Basics
+import KVRaftMessages
 
 /// Followers on their way from a snapshot to the end of the log. The leader's next snapshot would
 /// replace the one that they are receiving, or remove the entries that they need after it.

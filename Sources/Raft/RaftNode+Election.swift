@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 extension RaftNode {
   /// Whether there is an active leader, so that no other may be elected now. This is true within

@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 /// Reads for which this replica asks its leader. They are dropped when the leader or the term
 /// changes.
@@ -57,7 +58,7 @@ extension RaftNode {
     else { return }
     let question = followerReads.asked.remove(at: position)
     for context in question.contexts {
-      if let index, index.rawValue <= Self.numberMax {
+      if let index, index.rawValue <= raftNumberMax {
         upcoming.reads.append(.confirmed(context: context, index: index))
       } else {
         upcoming.reads.append(.dropped(context: context))

@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 extension RaftNode {
   /// Accepts the sender of a valid request of this term as the leader.

@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 extension RaftNode {
   /// Changes the membership: at once if only learners change, otherwise by joint consensus, in

@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 extension RaftNode {
   /// The most reads that may wait for their round.

@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 extension RaftNode {
   /// Whether ``takeReady(applying:)`` has anything to return.

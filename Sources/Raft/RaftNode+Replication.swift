@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 extension RaftNode {
   /// The size of the entries in one probe, in bytes. It is small, because a probe may have to be

@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 /// For a group with so many folders restored from copies that no replica certainly knows everything
 /// that was acknowledged. The group can continue. But it may already have done so elsewhere with

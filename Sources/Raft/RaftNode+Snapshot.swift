@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 /// A snapshot that a leader is sending to this replica.
 struct IncomingSnapshot: Sendable {

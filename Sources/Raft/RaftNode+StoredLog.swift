@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 /// Entries that are only on the disk, and that the shell must read.
 package struct WantedEntries: Hashable, Sendable {

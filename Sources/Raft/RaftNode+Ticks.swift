@@ -1,4 +1,4 @@
-import Basics
+import KVRaftMessages
 
 extension RaftNode {
   /// The number of the next tick that may have an effect, counted from 1; the ticks before it only

@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 /// Why the leadership was not transferred. Nothing has changed.
 package enum TransferRefusal: Hashable, Sendable {

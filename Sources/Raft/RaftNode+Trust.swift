@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 // Replica D is in doubt: it may have forgotten entries that it acknowledged, votes that it gave and
 // terms that it promised. The doubt is settled by an entry that the leader creates after it has
@@ -65,7 +66,7 @@ extension RaftNode {
   /// restored from a copy. Leaders of older versions only name doubts that this replica has
   /// reported.
   mutating func hearOfDoubt(_ settlement: Settlement?) {
-    guard let doubts = settlement?.doubts, doubts > trust.doubts, doubts <= Self.numberMax else {
+    guard let doubts = settlement?.doubts, doubts > trust.doubts, doubts <= raftNumberMax else {
       return
     }
     trust = Trust(doubts: doubts, cause: trust.cause ?? .tornTail)
@@ -91,7 +92,7 @@ extension RaftNode {
   ///   follower, and this replica still leads.
   mutating func note(_ report: TrustReport, at position: Int) -> Bool {
     let known = leadership.peers[position].trust
-    guard report.doubts >= known.doubts, report.doubts <= Self.numberMax else { return false }
+    guard report.doubts >= known.doubts, report.doubts <= raftNumberMax else { return false }
     if report.doubts > known.doubts {
       leadership.peers[position].trust = report
       forget(position)
@@ -166,7 +167,7 @@ extension RaftNode {
     guard peer.trust.isInDoubt, let index = peer.settlesAt else { return nil }
     // No log ever reaches the highest index, so the follower only hears of its doubt.
     return Settlement(
-      doubts: peer.trust.doubts, index: leadership.isResuming ? LogIndex(Self.numberMax) : index)
+      doubts: peer.trust.doubts, index: leadership.isResuming ? LogIndex(raftNumberMax) : index)
   }
 
   /// Whether a follower with this report counts for a quorum.

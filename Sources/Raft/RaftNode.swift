@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 /// Consensus of one replica of one group: a value that receives messages, ticks and proposals, and
 /// returns ``Ready``s. It uses no clock, file or socket (Ongaro and Ousterhout 2014; thesis 2014).
@@ -240,14 +241,10 @@ package struct RaftNode: Sendable {
     if timers.elapsed >= timers.timeout { campaign() }
   }
 
-  /// Higher terms and indexes are impossible: at a million elections per second they would take 10⁵
-  /// years.
-  static let numberMax = UInt64(1) << 62
-
   /// Handles a message of another replica. Invalid messages and those for other replicas are
   /// ignored; old, repeated and reordered messages do no harm.
   package mutating func step(_ message: Message) {
-    guard message.to == id, message.from != id, message.term.rawValue <= Self.numberMax else {
+    guard message.to == id, message.from != id, message.term.rawValue <= raftNumberMax else {
       return
     }
     if case .removed(let index) = message.body { return handleRemoved(at: index) }

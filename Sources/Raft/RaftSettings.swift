@@ -1,4 +1,4 @@
-import Basics
+import KVBasics
 
 /// The settings for the consensus of one group. A tick takes ``RaftSettings/tickMilliseconds``.
 package struct RaftSettings: Sendable {

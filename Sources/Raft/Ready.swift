@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 /// What must survive a crash besides the log: the term and vote of this replica (Raft §5.2).
 package struct HardState: Hashable, Sendable {
@@ -99,9 +100,4 @@ package struct WantedSection: Hashable, Sendable {
     self.snapshot = snapshot
     self.section = section
   }
-}
-
-/// The role of a replica.
-package enum Role: String, Sendable {
-  case follower, preCandidate, candidate, leader, learner
 }

@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 
 /// The latest report of another replica about its clock.
 struct ReportedClock: Sendable {

@@ -1,3 +1,5 @@
+import KVRaftMessages
+
 /// Consecutive entries that are only on the disk. Their terms are enough to compare logs, and take
 /// memory only where the term changes.
 package struct StoredEntries: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import Basics
-import ShardMap
+import KVBasics
+import KVShardMap
 
 /// Parts that can differ from the previous configuration, besides shards, cause and time. Most
 /// changes are moves, in which none of them differs.

@@ -1,5 +1,5 @@
-import Basics
-import ShardMap
+import KVBasics
+import KVShardMap
 
 /// All configurations that are kept, in blocks: each has one whole configuration and the changes
 /// after it.

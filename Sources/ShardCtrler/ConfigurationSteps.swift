@@ -1,5 +1,5 @@
-import Basics
-import ShardMap
+import KVBasics
+import KVShardMap
 
 extension Configuration {
   /// The configuration after all planned moves: each shard belongs to its target, and leaving

@@ -1,6 +1,6 @@
-import Basics
-import ShardMap
-import Sessions
+import KVBasics
+import KVSessions
+import KVShardMap
 
 extension ControllerMachine {
   /// A command in the controllers' log, made by ``plan(_:_:)`` and ``planRegistration(_:_:)``.

@@ -1,6 +1,6 @@
-import Basics
-import Sessions
-import ShardMap
+import KVBasics
+import KVSessions
+import KVShardMap
 
 /// Controllers that were recovered from one of them may lack the latest configurations. Groups have
 /// these in their own logs, and would wait forever for others with the same numbers.

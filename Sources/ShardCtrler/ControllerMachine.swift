@@ -1,6 +1,6 @@
-import Basics
-import Sessions
-import ShardMap
+import KVBasics
+import KVSessions
+import KVShardMap
 
 /// The state machine of the controllers: numbered configurations, one for each change by an
 /// operator.

@@ -1,7 +1,7 @@
-import Balancing
-import Basics
-import Sessions
-import ShardMap
+import KVBalancing
+import KVBasics
+import KVSessions
+import KVShardMap
 
 /// What the controllers' leader does with a command.
 package enum ControlPlan: Hashable, Sendable {

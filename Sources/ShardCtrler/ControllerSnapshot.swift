@@ -1,6 +1,6 @@
-import Basics
-import Sessions
-import ShardMap
+import KVBasics
+import KVSessions
+import KVShardMap
 
 /// The kinds of sections, in their order.
 private enum SectionKind: UInt8 {

@@ -1,4 +1,4 @@
-import ShardMap
+import KVShardMap
 
 /// How long the latest moves took, by the configuration that each has created.
 struct FinishedMoves: Sendable {

@@ -1,5 +1,5 @@
-import Basics
-import ShardMap
+import KVBasics
+import KVShardMap
 
 /// The binary form of targets in the controllers' logs and snapshots.
 extension ByteWriter {

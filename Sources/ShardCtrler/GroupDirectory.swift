@@ -1,5 +1,5 @@
-import Basics
-import ShardMap
+import KVBasics
+import KVShardMap
 
 /// The registered groups: for each number the newest incarnation, and older ones while a kept
 /// configuration names them.

@@ -1,6 +1,6 @@
-import Balancing
-import Basics
-import ShardMap
+import KVBalancing
+import KVBasics
+import KVShardMap
 
 /// The latest reports of the groups' leaders, and what the controllers' leader proposes because of
 /// them.

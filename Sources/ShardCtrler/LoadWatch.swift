@@ -1,6 +1,5 @@
-import Balancing
-import Basics
-import ShardMap
+import KVBalancing
+import KVShardMap
 
 /// The smoothed loads of all shards, and for how long they have been unevenly distributed.
 ///

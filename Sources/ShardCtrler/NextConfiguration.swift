@@ -1,6 +1,6 @@
-import Balancing
-import Basics
-import ShardMap
+import KVBalancing
+import KVBasics
+import KVShardMap
 
 /// Why a command is not possible, in words.
 struct PlanRefusal: Error {

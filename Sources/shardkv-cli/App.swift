@@ -1,13 +1,14 @@
-import Access
-import Arguments
-import Basics
-import Clerk
-import Daemon
 import Glibc
+import KVAccess
+import KVArguments
+import KVBasics
+import KVClerk
 import KVClient
-import ShardMap
-import Transfers
-import Wire
+import KVDaemon
+import KVJSON
+import KVShardMap
+import KVTransfers
+import KVWire
 
 /// A command with its options.
 struct App {

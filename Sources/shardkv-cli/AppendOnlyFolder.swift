@@ -1,7 +1,7 @@
-import Basics
-import Daemon
 import Glibc
-import KeyFiles
+import KVBasics
+import KVDaemon
+import KVKeyFiles
 
 /// The folder in which Redis 7 and Valkey keep a base, increments and a manifest.
 enum AppendOnlyFolder {

@@ -1,8 +1,9 @@
-import Basics
-import Clerk
-import LoadGenerator
-import ShardMap
-import Wire
+import KVBasics
+import KVClerk
+import KVJSON
+import KVLoadGenerator
+import KVShardMap
+import KVWire
 
 extension App {
   func bench() throws -> ExitCode {

@@ -1,8 +1,9 @@
-import Arguments
-import Basics
-import Clerk
-import LoadGenerator
-import ShardMap
+import KVArguments
+import KVBasics
+import KVClerk
+import KVJSON
+import KVLoadGenerator
+import KVShardMap
 
 extension BenchOptions {
   init(_ parsed: ParsedCommand) throws {

@@ -1,8 +1,8 @@
-import Basics
-import Clerk
-import EventLoop
+import KVBasics
+import KVClerk
 import KVClient
-import Transfers
+import KVEventLoop
+import KVTransfers
 
 /// This process as the host of a backup, restore, import or export.
 final class CommandHost: TransferHost {

@@ -1,4 +1,4 @@
-import Arguments
+import KVArguments
 import KVClient
 
 /// The command line of `shardkv-cli`.

@@ -1,8 +1,9 @@
-import Basics
-import Clerk
-import ClusterView
-import ShardMap
-import Wire
+import KVBasics
+import KVClerk
+import KVClusterView
+import KVJSON
+import KVShardMap
+import KVWire
 
 extension App {
   func query() throws -> ExitCode {

@@ -1,5 +1,5 @@
-import Basics
 import Glibc
+import KVBasics
 
 /// Prints data to standard output, and messages to standard error.
 enum Console {

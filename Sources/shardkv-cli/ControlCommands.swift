@@ -1,8 +1,9 @@
-import Clerk
-import ClusterView
-import Basics
-import ShardMap
-import Wire
+import KVBasics
+import KVClerk
+import KVClusterView
+import KVJSON
+import KVShardMap
+import KVWire
 
 extension App {
   func join() throws -> ExitCode {

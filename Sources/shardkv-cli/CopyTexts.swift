@@ -1,6 +1,6 @@
-import Basics
-import ClusterView
-import ShardMap
+import KVBasics
+import KVClusterView
+import KVShardMap
 
 // Texts about shards that are copied while their owners still serve them.
 

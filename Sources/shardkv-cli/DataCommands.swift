@@ -1,10 +1,11 @@
-import Arguments
-import Basics
-import Clerk
-import RedisCommands
-import ClusterView
-import ShardMap
-import Wire
+import KVArguments
+import KVBasics
+import KVClerk
+import KVClusterView
+import KVJSON
+import KVRedisCommands
+import KVShardMap
+import KVWire
 
 extension ReadConsistency {
   /// Parses `--from-any` and `--stale`.

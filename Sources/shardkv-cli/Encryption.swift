@@ -1,7 +1,7 @@
-import Arguments
-import Basics
+import KVArguments
+import KVBasics
 import KVClient
-import TLS
+import KVTLS
 
 /// Nodes read the same variables, so that one environment serves both.
 let encryptionFlags = [

@@ -1,7 +1,8 @@
-import Arguments
-import Basics
-import RedisCommands
-import ShardMap
+import KVArguments
+import KVBasics
+import KVJSON
+import KVRedisCommands
+import KVShardMap
 
 let evictionCommand = Command(
   "eviction", operands: "[POLICY]", count: 0...1,

@@ -1,10 +1,10 @@
-import Arguments
-import Basics
 import Glibc
+import KVArguments
+import KVBasics
 import KVClient
-import KeyFiles
-import RDB
-import Transfers
+import KVKeyFiles
+import KVRDB
+import KVTransfers
 
 let formatFlag = Flag(
   "format", value: "jsonl|resp", choices: DumpFormat.allCases.map(\.rawValue),

@@ -1,9 +1,9 @@
-import Basics
-import Clerk
-import ClusterView
+import KVBasics
+import KVClerk
 import KVClient
-import ShardMap
-import Transfers
+import KVClusterView
+import KVShardMap
+import KVTransfers
 
 extension App {
   /// How long to wait for the controllers before asking other nodes, in nanoseconds.

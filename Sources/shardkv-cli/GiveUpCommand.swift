@@ -1,10 +1,11 @@
-import Basics
-import Clerk
-import ClusterView
-import Daemon
 import Glibc
-import ShardMap
-import Wire
+import KVBasics
+import KVClerk
+import KVClusterView
+import KVDaemon
+import KVJSON
+import KVShardMap
+import KVWire
 
 /// The data in groups whose replicas are all lost.
 struct GivenUpData: Hashable {

@@ -1,8 +1,9 @@
-import Basics
-import Clerk
-import ShardMap
-import Transfers
-import Wire
+import KVBasics
+import KVClerk
+import KVJSON
+import KVShardMap
+import KVTransfers
+import KVWire
 
 /// The replicas of one group: `group members`, `add`, `remove`, `replace` and `transfer`.
 extension App {

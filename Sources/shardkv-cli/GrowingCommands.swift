@@ -1,4 +1,4 @@
-import Arguments
+import KVArguments
 
 /// Commands for groups and their shards.
 let growingCommands = [

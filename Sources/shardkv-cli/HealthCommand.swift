@@ -1,8 +1,8 @@
-import Basics
-import Clerk
-import ClusterView
-import ShardMap
-import Wire
+import KVBasics
+import KVClerk
+import KVClusterView
+import KVJSON
+import KVShardMap
 
 extension ClusterView {
   /// The exit code according to the nodes' status.

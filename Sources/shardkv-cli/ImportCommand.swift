@@ -1,11 +1,12 @@
-import Arguments
-import Basics
-import Clerk
 import Glibc
+import KVArguments
+import KVBasics
+import KVClerk
 import KVClient
-import KeyFiles
-import ShardMap
-import Transfers
+import KVJSON
+import KVKeyFiles
+import KVShardMap
+import KVTransfers
 
 let importCommand = Command(
   "import", operands: "[FILE|URL]", count: 0...1,

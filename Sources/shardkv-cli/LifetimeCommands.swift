@@ -1,7 +1,8 @@
-import Arguments
-import Basics
-import RESP
-import RedisCommands
+import KVArguments
+import KVBasics
+import KVJSON
+import KVRESP
+import KVRedisCommands
 
 /// Commands for a key's time to live, named after those of Redis.
 let lifetimeCommands = [

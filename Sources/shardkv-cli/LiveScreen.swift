@@ -1,5 +1,5 @@
-import Basics
 import Glibc
+import KVBasics
 import KVClient
 
 /// Shows changing text: in place on the alternate screen of a terminal, otherwise one report after

@@ -1,9 +1,10 @@
-import Arguments
-import Basics
-import Clerk
-import ClusterView
-import ShardMap
-import Wire
+import KVArguments
+import KVBasics
+import KVClerk
+import KVClusterView
+import KVJSON
+import KVShardMap
+import KVWire
 
 let loadCommands = [
   Command(

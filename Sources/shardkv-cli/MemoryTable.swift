@@ -1,7 +1,7 @@
-import Basics
-import ClusterView
-import ShardMap
-import Wire
+import KVBasics
+import KVClusterView
+import KVShardMap
+import KVWire
 
 extension ClusterView {
   /// What the replicas of shard groups use their memory for; empty if none tells.

@@ -1,7 +1,8 @@
-import Basics
-import Clerk
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVClerk
+import KVJSON
+import KVRedisCommands
+import KVShardMap
 
 /// Executes a command on one key at most once, even if its answer is lost.
 ///

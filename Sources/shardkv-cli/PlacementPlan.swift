@@ -1,6 +1,7 @@
-import Basics
-import ClusterView
-import ShardMap
+import KVBasics
+import KVClusterView
+import KVJSON
+import KVShardMap
 
 /// The moves between two configurations, with their reasons.
 struct PlacementPlan {

@@ -1,4 +1,4 @@
-import Basics
+import KVBasics
 
 /// Shows progress in a line that is updated in place on a terminal.
 struct ProgressLine {

@@ -1,7 +1,8 @@
-import KeyFiles
-import Arguments
-import Basics
-import Transfers
+import KVArguments
+import KVBasics
+import KVJSON
+import KVKeyFiles
+import KVTransfers
 
 /// Commands for all keys.
 let bulkCommands = [

@@ -1,4 +1,4 @@
-import Basics
+import KVBasics
 
 /// Splits a line into words like a shell: at whitespace, with '…', "…" and backslashes.
 enum ShellWords {

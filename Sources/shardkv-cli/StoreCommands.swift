@@ -1,11 +1,11 @@
-import Basics
-import Clerk
-import RESP
-import RedisCommands
-import ShardKV
-import ShardMap
-import StoreRequests
-import Transfers
+import KVBasics
+import KVClerk
+import KVJSON
+import KVRESP
+import KVRedisCommands
+import KVShardMap
+import KVStoreRequests
+import KVTransfers
 
 extension App {
   /// Executes commands on a key together and at most once.

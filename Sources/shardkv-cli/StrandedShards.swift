@@ -1,6 +1,6 @@
-import Basics
-import ClusterView
-import ShardMap
+import KVBasics
+import KVClusterView
+import KVShardMap
 
 /// Shards that are or become unavailable after a change, because it needs a group that has lost its
 /// majority as their source or target.

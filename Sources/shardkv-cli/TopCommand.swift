@@ -1,10 +1,11 @@
-import Arguments
-import Basics
-import Clerk
-import ClusterView
-import ShardMap
-import StoreRequests
-import Transfers
+import KVArguments
+import KVBasics
+import KVClerk
+import KVClusterView
+import KVJSON
+import KVShardMap
+import KVStoreRequests
+import KVTransfers
 
 extension App {
   func top() throws -> ExitCode {

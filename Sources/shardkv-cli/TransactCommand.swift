@@ -1,8 +1,9 @@
-import Arguments
-import Basics
-import RESP
-import RedisCommands
-import ShardMap
+import KVArguments
+import KVBasics
+import KVJSON
+import KVRESP
+import KVRedisCommands
+import KVShardMap
 
 let transactCommand = Command(
   "transact", operands: "COMMAND …", count: 1...TransactRequest.commandsMax,

@@ -1,7 +1,7 @@
-import Basics
-import ClusterView
-import ShardMap
-import Wire
+import KVBasics
+import KVClusterView
+import KVShardMap
+import KVWire
 
 /// Why a wait for moves continues.
 struct Unsettled: Hashable {

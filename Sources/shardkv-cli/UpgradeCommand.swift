@@ -1,8 +1,9 @@
-import Arguments
-import Basics
-import Clerk
-import ShardMap
-import Wire
+import KVArguments
+import KVBasics
+import KVClerk
+import KVJSON
+import KVShardMap
+import KVWire
 
 let upgradeCommand = Command(
   "upgrade", summary: "Show which nodes are upgraded, and enable the features of a new version.",

@@ -1,8 +1,8 @@
-import Basics
-import Clerk
-import ClusterView
 import Glibc
-import ShardMap
+import KVBasics
+import KVClerk
+import KVClusterView
+import KVShardMap
 
 extension App {
   /// Waits until all moves are done and the given groups have no data. Throws if there is no

@@ -1,6 +1,6 @@
-import Arguments
-import Basics
 import Glibc
+import KVArguments
+import KVBasics
 
 private let intervalFlag = Flag(
   "interval", short: "n", value: "SECONDS", default: "2", help: "Time between updates.")

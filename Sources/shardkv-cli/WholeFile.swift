@@ -1,5 +1,5 @@
-import Basics
 import Glibc
+import KVBasics
 
 /// Creates a file under a temporary name and renames it when it is complete. Only its owner can
 /// read it. Pipes and devices are written directly.

@@ -1,7 +1,7 @@
-import Arguments
-import Basics
-import Daemon
 import Glibc
+import KVArguments
+import KVBasics
+import KVDaemon
 
 // If the caller has closed a standard stream, a connection must not get its number. Here /dev/null
 // is opened in the wrong direction, so that reading or writing fails instead of losing data.

@@ -1,8 +1,8 @@
-import Basics
-import Daemon
-import EventLoop
-import HTTP
-import Links
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVHTTP
+import KVLinks
 
 /// One request to the admin port of a running proxy.
 struct AdminClient {

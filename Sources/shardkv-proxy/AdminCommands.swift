@@ -1,9 +1,9 @@
-import Arguments
-import Balancing
-import Basics
-import Daemon
 import Glibc
-import ProxyOptions
+import KVArguments
+import KVBalancing
+import KVBasics
+import KVDaemon
+import KVProxyOptions
 
 /// Commands for a running proxy, sent to its admin port.
 let adminCommands = [

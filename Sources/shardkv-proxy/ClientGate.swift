@@ -1,10 +1,10 @@
-import Basics
-import Daemon
-import EventLoop
-import Links
-import Ports
-import Proxy
-import ProxyOptions
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVLinks
+import KVPorts
+import KVProxy
+import KVProxyOptions
 import Synchronization
 
 /// The number of clients of all workers together.

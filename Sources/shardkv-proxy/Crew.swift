@@ -1,7 +1,7 @@
-import EventLoop
-import Ports
-import Proxy
-import ProxyOptions
+import KVEventLoop
+import KVPorts
+import KVProxy
+import KVProxyOptions
 
 /// All workers, as seen by the main thread.
 struct Crew<Mode: ProxyMode> {

@@ -1,9 +1,9 @@
-import Arguments
-import Basics
-import Daemon
-import ProxyAdmin
-import ProxyOptions
-import Settings
+import KVArguments
+import KVBasics
+import KVDaemon
+import KVProxyAdmin
+import KVProxyOptions
+import KVSettings
 
 /// The complete settings of a proxy, read and checked.
 struct GivenProxy<Mode: ProxyMode>: Sendable {

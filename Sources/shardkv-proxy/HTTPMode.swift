@@ -1,10 +1,10 @@
-import Basics
-import EventLoop
-import HTTP
-import HTTPProxy
-import Proxy
-import ProxyOptions
-import Settings
+import KVBasics
+import KVEventLoop
+import KVHTTP
+import KVHTTPProxy
+import KVProxy
+import KVProxyOptions
+import KVSettings
 import Synchronization
 
 /// `shardkv-proxy http`

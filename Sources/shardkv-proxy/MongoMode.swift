@@ -1,9 +1,9 @@
-import Basics
-import EventLoop
-import MongoProxy
-import Proxy
-import ProxyOptions
-import Settings
+import KVBasics
+import KVEventLoop
+import KVMongoProxy
+import KVProxy
+import KVProxyOptions
+import KVSettings
 
 /// `shardkv-proxy mongodb`
 enum MongoMode: ProxyMode {

@@ -1,7 +1,7 @@
-import Basics
-import Daemon
-import EventLoop
-import Proxy
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVProxy
 
 /// Resolves the names of backends for all loops of the process. Each lookup has its own thread,
 /// which ends with the answer.

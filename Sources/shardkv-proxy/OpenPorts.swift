@@ -1,5 +1,5 @@
-import Basics
-import Ports
+import KVBasics
+import KVPorts
 
 extension Sockets {
   /// Warnings about ports that other machines can reach and that need neither password nor

@@ -1,9 +1,9 @@
-import Arguments
-import Basics
-import Daemon
 import Glibc
-import ProxyOptions
-import Settings
+import KVArguments
+import KVBasics
+import KVDaemon
+import KVProxyOptions
+import KVSettings
 
 private let manualFile = "shardkv-proxy.toml"
 

@@ -1,5 +1,5 @@
 import Glibc
-import ProxyOptions
+import KVProxyOptions
 
 /// The number of processors that this process may use.
 func usableProcessors() -> Int {

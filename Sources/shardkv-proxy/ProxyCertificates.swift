@@ -1,9 +1,9 @@
-import Basics
-import Daemon
-import EventLoop
-import Links
-import ProxyOptions
-import TLS
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVLinks
+import KVProxyOptions
+import KVTLS
 
 /// The TLS contexts for new connections; `nil` where TLS is not used.
 struct ProxyContexts: Sendable {

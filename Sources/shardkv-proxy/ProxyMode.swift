@@ -1,7 +1,7 @@
-import Basics
-import EventLoop
-import Proxy
-import Settings
+import KVBasics
+import KVEventLoop
+import KVProxy
+import KVSettings
 
 /// A mode of the proxy: its settings, and the worker that makes its decisions. Each mode has its
 /// own file; the rest of the program is the same for all.

@@ -1,4 +1,4 @@
-import Settings
+import KVSettings
 
 /// A JSON document from a proxy's response, in which fields can be looked up by name.
 struct ReadJSON {

@@ -1,12 +1,12 @@
-import Arguments
-import Basics
-import Daemon
-import EventLoop
-import HTTPProxy
-import Proxy
-import ProxyOptions
-import RedisProxy
-import Settings
+import KVArguments
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVHTTPProxy
+import KVProxy
+import KVProxyOptions
+import KVRedisProxy
+import KVSettings
 
 /// `shardkv-proxy redis`
 enum RedisMode: ProxyMode {

@@ -1,10 +1,11 @@
-import Basics
-import Daemon
-import EventLoop
 import Glibc
-import Ports
-import Proxy
-import ProxyOptions
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVJSON
+import KVPorts
+import KVProxy
+import KVProxyOptions
 import Synchronization
 
 /// The access log, written by its own thread: a slow disk never delays a worker, but lines are

@@ -1,13 +1,13 @@
-import Arguments
-import Basics
-import Daemon
-import EventLoop
 import Glibc
-import Links
-import Ports
-import Proxy
-import ProxyOptions
-import Settings
+import KVArguments
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVLinks
+import KVPorts
+import KVProxy
+import KVProxyOptions
+import KVSettings
 
 /// Serves until the process is asked to stop.
 func serve<Mode: ProxyMode>(_ mode: Mode.Type, _ command: ParsedCommand) throws(Failure) {

@@ -1,8 +1,8 @@
-import Basics
-import Daemon
-import EventLoop
 import Glibc
-import ProxyOptions
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVProxyOptions
 
 /// The listening sockets of the process, both its own and inherited ones. Connections wait in each
 /// of them, so a worker must accept from each.

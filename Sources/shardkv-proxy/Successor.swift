@@ -1,7 +1,7 @@
-import Basics
-import Daemon
-import EventLoop
 import Glibc
+import KVBasics
+import KVDaemon
+import KVEventLoop
 
 /// The process that replaces this one: the same program file, perhaps a newer version, with the
 /// same arguments and the listening sockets.

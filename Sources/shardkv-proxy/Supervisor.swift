@@ -1,15 +1,16 @@
-import Admin
-import Basics
-import Daemon
-import EventLoop
 import Glibc
-import Links
-import Ports
-import Proxy
-import ProxyAdmin
-import ProxyOptions
-import Settings
-import TLS
+import KVAdmin
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVJSON
+import KVLinks
+import KVPorts
+import KVProxy
+import KVProxyAdmin
+import KVProxyOptions
+import KVSettings
+import KVTLS
 
 /// The main thread: signals, the admin port, the settings file, upgrades. It also distributes
 /// changes of backends, whether they come from workers or from operators. No request waits for it.

@@ -1,11 +1,11 @@
-import Basics
-import Daemon
-import EventLoop
 import Glibc
-import Links
-import Ports
-import Proxy
-import ProxyOptions
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVLinks
+import KVPorts
+import KVProxy
+import KVProxyOptions
 
 /// A message from the main thread to a worker's thread.
 enum WorkerMail<Settings: Sendable>: Sendable {

@@ -1,7 +1,7 @@
-import Basics
-import Daemon
-import EventLoop
 import Glibc
+import KVBasics
+import KVDaemon
+import KVEventLoop
 
 /// The output of `--version`.
 let version = "shardkv-proxy \(programVersion)"

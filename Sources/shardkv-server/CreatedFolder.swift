@@ -1,17 +1,17 @@
-import Arguments
-import Basics
-import Clerk
-import Daemon
-import EventLoop
 import Glibc
-import Journal
+import KVArguments
+import KVBasics
+import KVClerk
 import KVClient
-import Ports
-import Services
-import Settings
-import ShardKVServer
-import ShardMap
-import Storage
+import KVDaemon
+import KVEventLoop
+import KVJournal
+import KVNode
+import KVPorts
+import KVServices
+import KVSettings
+import KVShardMap
+import KVStorage
 
 /// Creates the folder for `run --create` if it is missing or its creation was interrupted.
 /// - Returns: where the replica finds its group; `nil`: a signal has ended the wait for the

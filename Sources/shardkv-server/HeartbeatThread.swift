@@ -1,10 +1,9 @@
-import Basics
-import EventLoop
-import Links
-import Raft
-import ShardKVServer
+import KVBasics
+import KVEventLoop
+import KVLinks
+import KVNode
+import KVWire
 import Synchronization
-import Wire
 
 /// Sends a leader's heartbeats while its node is busy with a long command, so that its followers do
 /// not elect another one, and tells the nodes that wait for its answers that it works.

@@ -1,7 +1,7 @@
-import Arguments
-import Basics
-import Journal
-import ShardMap
+import KVArguments
+import KVBasics
+import KVJournal
+import KVShardMap
 
 extension ReplicaIdentity {
   /// Parses the flags of `init`. Throws with the flag that is wrong.

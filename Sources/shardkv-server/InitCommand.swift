@@ -1,10 +1,10 @@
-import Arguments
-import Basics
-import Daemon
 import Glibc
-import Journal
-import ShardMap
-import Storage
+import KVArguments
+import KVBasics
+import KVDaemon
+import KVJournal
+import KVShardMap
+import KVStorage
 
 /// Creates a replica's folder.
 func initialize(_ command: ParsedCommand) throws {

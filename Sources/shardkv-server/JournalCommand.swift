@@ -1,9 +1,9 @@
-import Arguments
-import Basics
-import Daemon
 import Glibc
-import Journal
-import Storage
+import KVArguments
+import KVBasics
+import KVDaemon
+import KVJournal
+import KVStorage
 
 /// Shows or checks a data folder.
 func lookAtJournal(_ command: ParsedCommand) throws -> ExitCode {

@@ -1,7 +1,7 @@
-import Basics
-import Journal
-import Raft
-import ShardMap
+import KVJSON
+import KVJournal
+import KVRaftMessages
+import KVShardMap
 
 extension JournalText {
   var json: JSON {

@@ -1,7 +1,7 @@
-import Basics
-import Journal
-import Raft
-import ShardMap
+import KVBasics
+import KVJournal
+import KVRaftMessages
+import KVShardMap
 
 struct JournalText {
   var path: String

@@ -1,13 +1,13 @@
-import Arguments
-import Basics
-import Daemon
 import Glibc
-import Journal
-import Raft
-import ReplicaRecovery
-import ShardKVServer
-import ShardMap
-import Storage
+import KVArguments
+import KVBasics
+import KVDaemon
+import KVJournal
+import KVNode
+import KVRaftMessages
+import KVReplicaRecovery
+import KVShardMap
+import KVStorage
 
 /// Saves new addresses for the replicas of a group in a folder.
 ///

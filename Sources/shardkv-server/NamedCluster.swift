@@ -1,8 +1,8 @@
-import Arguments
-import Basics
-import EventLoop
-import Journal
-import ShardMap
+import KVArguments
+import KVBasics
+import KVEventLoop
+import KVJournal
+import KVShardMap
 
 /// A cluster whose ids are derived from its name, so that the same command line creates the folders
 /// on all machines.

@@ -1,7 +1,7 @@
-import Clerk
+import KVClerk
 import KVClient
-import Services
-import Settings
+import KVServices
+import KVSettings
 
 extension ClerkLoop {
   /// Asks other nodes with the password and the certificates of a node that does not serve yet.

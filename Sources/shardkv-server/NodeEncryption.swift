@@ -1,12 +1,12 @@
-import Basics
-import Daemon
-import EventLoop
-import Links
-import Ports
-import Settings
-import ShardKVServer
-import TLS
-import Wire
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVLinks
+import KVNode
+import KVPorts
+import KVSettings
+import KVTLS
+import KVWire
 
 /// The TLS contexts for the ports and outgoing connections of a node, as of the last reload.
 struct NodeEncryption {

@@ -1,15 +1,15 @@
-import Access
-import Arguments
-import Basics
-import EtcdMessages
-import HTTPAPI
+import KVAccess
+import KVArguments
+import KVBasics
+import KVEtcdMessages
+import KVHTTPAPI
+import KVNode
+import KVRedisPort
+import KVServices
+import KVSettings
+import KVShardMap
+import KVTLS
 import Raft
-import RedisPort
-import Services
-import Settings
-import ShardKVServer
-import ShardMap
-import TLS
 
 extension NodeSettings {
   /// Throws if the settings contradict each other.

@@ -1,6 +1,6 @@
-import Arguments
-import LocalCluster
-import Settings
+import KVArguments
+import KVLocalCluster
+import KVSettings
 
 let options = CommandLineTable(
   program: "shardkv-server",

@@ -1,18 +1,18 @@
-import Arguments
-import Basics
-import Clerk
-import Daemon
-import EventLoop
 import Glibc
-import Journal
+import KVArguments
+import KVBasics
+import KVClerk
 import KVClient
-import ReplicaRecovery
-import Services
-import Settings
-import ShardKVServer
-import ShardMap
-import Storage
-import Wire
+import KVDaemon
+import KVEventLoop
+import KVJournal
+import KVNode
+import KVReplicaRecovery
+import KVServices
+import KVSettings
+import KVShardMap
+import KVStorage
+import KVWire
 
 /// Makes a stopped replica the only member of its group, after the majority is lost for good.
 func recover(_ command: ParsedCommand) throws {

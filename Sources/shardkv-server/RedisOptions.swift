@@ -1,12 +1,12 @@
-import Access
-import Arguments
-import Basics
-import Daemon
 import Glibc
-import RedisCommands
-import RedisPort
-import Settings
-import ShardKVServer
+import KVAccess
+import KVArguments
+import KVBasics
+import KVDaemon
+import KVNode
+import KVRedisCommands
+import KVRedisPort
+import KVSettings
 
 extension RedisSettings {
   /// Throws if a password cannot be read, or a user is invalid.

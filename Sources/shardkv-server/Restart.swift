@@ -1,6 +1,6 @@
-import Basics
-import Daemon
 import Glibc
+import KVBasics
+import KVDaemon
 
 /// Replaces this process with a new run of the same program and arguments. The process id remains.
 /// All descriptors close on exec, which also releases the lock.

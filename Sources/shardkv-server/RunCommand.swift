@@ -1,25 +1,24 @@
-import Admin
-import Arguments
-import Basics
-import ClusterView
-import ControllerService
-import Daemon
-import EventLoop
 import Glibc
-import HTTPAPI
-import Journal
-import Links
-import Ports
-import Raft
-import RedisPort
-import ReplicaRecovery
-import Services
-import Settings
-import ShardKVServer
-import ShardMap
-import ShardService
-import Storage
-import Wire
+import KVAdmin
+import KVArguments
+import KVBasics
+import KVClusterView
+import KVControllerService
+import KVDaemon
+import KVEventLoop
+import KVHTTPAPI
+import KVJournal
+import KVLinks
+import KVNode
+import KVPorts
+import KVRedisPort
+import KVReplicaRecovery
+import KVServices
+import KVSettings
+import KVShardMap
+import KVShardService
+import KVStorage
+import KVWire
 
 /// Recovers a replica from its folder and serves until it is stopped.
 func serve(_ command: ParsedCommand) throws {

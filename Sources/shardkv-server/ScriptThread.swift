@@ -1,9 +1,8 @@
-import Basics
-import EventLoop
-import Lua
-import Scripts
-import ShardKVServer
-import Wire
+import KVEventLoop
+import KVLua
+import KVNode
+import KVScripts
+import KVWire
 
 /// Runs scripts in a thread, so that the event loop continues. The thread starts with the first
 /// script.

@@ -1,16 +1,15 @@
-import Access
-import Basics
-import Daemon
-import EventLoop
 import Glibc
-import Links
-import NodeParts
-import Ports
-import RedisCommands
-import Services
-import Settings
-import ShardKVServer
-import Storage
+import KVAccess
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVLinks
+import KVNode
+import KVPorts
+import KVRedisCommands
+import KVServices
+import KVSettings
+import KVStorage
 
 /// Runs one node: waits for events, passes them to the node, and executes its decisions.
 struct Server: ~Copyable {

@@ -1,10 +1,10 @@
-import Basics
-import Daemon
-import EventLoop
 import Glibc
-import Journal
-import ShardKVServer
-import Storage
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVJournal
+import KVNode
+import KVStorage
 
 /// The data folder of the event loop. The journal is written in the loop or in a thread; another
 /// thread does all slow work, so that a snapshot never delays a sync.

@@ -1,14 +1,14 @@
-import Arguments
-import Basics
-import Daemon
 import Glibc
-import Journal
-import Raft
-import ReplicaRecovery
-import ShardKVServer
-import ShardMap
-import Storage
-import Wire
+import KVArguments
+import KVBasics
+import KVDaemon
+import KVJSON
+import KVJournal
+import KVNode
+import KVRaftMessages
+import KVReplicaRecovery
+import KVShardMap
+import KVStorage
 
 /// Shows or checks one snapshot.
 func lookAtSnapshot(_ command: ParsedCommand) throws -> ExitCode {

@@ -1,8 +1,8 @@
-import Basics
-import EventLoop
 import Glibc
-import TLS
-import Wire
+import KVBasics
+import KVEventLoop
+import KVTLS
+import KVWire
 
 /// Problems of a node's files and ports that its operator must fix.
 struct Upkeep {

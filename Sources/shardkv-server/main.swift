@@ -1,11 +1,11 @@
-import Arguments
-import Basics
-import Daemon
-import EventLoop
 import Glibc
-import LocalCluster
-import Settings
-import ShardKVServer
+import KVArguments
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVLocalCluster
+import KVNode
+import KVSettings
 
 /// One line for `--version`.
 let version = "shardkv-server \(programVersion)"

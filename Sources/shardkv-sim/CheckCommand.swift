@@ -1,6 +1,6 @@
-import Arguments
 import Glibc
-import Simulation
+import KVArguments
+import KVSimulation
 
 /// `shardkv-sim check`: whether a recorded history is linearizable.
 struct CheckCommand {

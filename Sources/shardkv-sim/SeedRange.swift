@@ -1,7 +1,7 @@
-import Arguments
-import Basics
 import Glibc
-import Simulation
+import KVArguments
+import KVBasics
+import KVSimulation
 
 /// `shardkv-sim run`: gives seeds to worker processes and sums up what they report.
 struct SeedRange {

@@ -1,7 +1,8 @@
-import Arguments
-import Basics
 import Glibc
-import Simulation
+import KVArguments
+import KVBasics
+import KVJSON
+import KVSimulation
 
 /// The command line of `shardkv-sim`.
 enum SimulatorProgram {

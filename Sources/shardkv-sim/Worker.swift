@@ -1,7 +1,7 @@
-import Basics
 import Glibc
-import Simulation
-import TransferSimulation
+import KVBasics
+import KVSimulation
+import KVTransferSimulation
 
 /// The side of a worker process: runs one seed and reports on stdout, so that a trap or an endless
 /// loop is the failure of that seed alone.

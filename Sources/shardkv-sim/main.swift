@@ -1,7 +1,7 @@
-import Arguments
-import Basics
 import Glibc
-import Simulation
+import KVArguments
+import KVBasics
+import KVSimulation
 
 // Runs clusters in virtual time, seed by seed, each under its own mixture of faults.
 

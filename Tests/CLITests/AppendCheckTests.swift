@@ -1,6 +1,6 @@
 import Testing
 
-@testable import LoadGenerator
+@testable import KVLoadGenerator
 
 struct AppendCheckTests {
   /// Two appends one after the other and one beside them, all acknowledged, all to key 0.

@@ -1,9 +1,9 @@
-import Basics
-import Clerk
-import ClusterView
-import ShardMap
+import KVBasics
+import KVClerk
+import KVClusterView
+import KVShardMap
+import KVWire
 import Testing
-import Wire
 
 @testable import shardkv_cli
 

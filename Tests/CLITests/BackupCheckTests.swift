@@ -1,6 +1,6 @@
-import Backup
-import Basics
-import ShardMap
+import KVBackup
+import KVBasics
+import KVShardMap
 import Testing
 
 @testable import shardkv_cli

@@ -1,10 +1,10 @@
-import Arguments
-import Basics
-import Clerk
-import ShardMap
+import KVArguments
+import KVBasics
+import KVClerk
+import KVShardMap
 import Testing
 
-@testable import LoadGenerator
+@testable import KVLoadGenerator
 @testable import shardkv_cli
 
 struct BenchTests {

@@ -1,5 +1,5 @@
-import Arguments
-import Clerk
+import KVArguments
+import KVClerk
 import KVClient
 import Testing
 

@@ -1,8 +1,8 @@
-import Basics
-import ClusterView
-import ShardMap
+import KVBasics
+import KVClusterView
+import KVShardMap
+import KVWire
 import Testing
-import Wire
 
 struct ClusterJSONTests {
   /// The names of the document's fields, and their values as text.

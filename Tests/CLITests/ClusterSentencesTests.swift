@@ -1,9 +1,11 @@
-import Basics
-import ClusterView
+import KVBasics
+import KVClusterView
+import KVJSON
+import KVRaftMessages
+import KVShardMap
+import KVWire
 import Raft
-import ShardMap
 import Testing
-import Wire
 
 /// What people are told of a cluster.
 struct ClusterSentencesTests {

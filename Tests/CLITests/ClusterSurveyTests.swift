@@ -1,7 +1,7 @@
-import Basics
-import Clerk
-import ClusterView
-import ShardMap
+import KVBasics
+import KVClerk
+import KVClusterView
+import KVShardMap
 import Testing
 
 struct ClusterSurveyTests {

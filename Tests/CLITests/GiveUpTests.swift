@@ -1,8 +1,8 @@
-import Arguments
-import ClusterView
-import ShardMap
+import KVArguments
+import KVClusterView
+import KVShardMap
+import KVWire
 import Testing
-import Wire
 
 @testable import shardkv_cli
 

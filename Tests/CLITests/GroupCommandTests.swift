@@ -1,5 +1,5 @@
-import Basics
-import ShardMap
+import KVBasics
+import KVShardMap
 import Testing
 
 @testable import shardkv_cli

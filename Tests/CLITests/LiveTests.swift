@@ -1,9 +1,9 @@
-import Arguments
-import Basics
-import ClusterView
-import ShardMap
+import KVArguments
+import KVBasics
+import KVClusterView
+import KVShardMap
+import KVWire
 import Testing
-import Wire
 
 @testable import shardkv_cli
 

@@ -1,6 +1,7 @@
-import Arguments
-import Basics
 import Glibc
+import KVArguments
+import KVBasics
+import KVJSON
 import Testing
 
 @testable import shardkv_cli
@@ -21,7 +22,7 @@ struct OutputTests {
     let vectors = [
       "": "", "f": "Zg==", "fo": "Zm8=", "foo": "Zm9v", "foob": "Zm9vYg==", "foobar": "Zm9vYmFy",
     ]
-    for (plain, encoded) in vectors { #expect(JSON.base64(Array(plain.utf8)) == encoded) }
+    for (plain, encoded) in vectors { #expect(Base64.text(Array(plain.utf8)) == encoded) }
   }
 
   @Test func numbersForPeople() {

@@ -1,6 +1,6 @@
-import Clerk
+import KVClerk
+import KVWire
 import Testing
-import Wire
 
 @testable import shardkv_cli
 

@@ -1,10 +1,10 @@
-import Basics
-import Clerk
-import ClusterView
+import KVBasics
+import KVClerk
+import KVClusterView
+import KVShardMap
+import KVWire
 import Raft
-import ShardMap
 import Testing
-import Wire
 
 @testable import shardkv_cli
 

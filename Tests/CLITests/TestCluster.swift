@@ -1,9 +1,10 @@
-import Basics
-import Clerk
-import ClusterView
+import KVBasics
+import KVClerk
+import KVClusterView
+import KVRaftMessages
+import KVShardMap
+import KVWire
 import Raft
-import ShardMap
-import Wire
 
 /// Controllers and two groups, of three replicas each, whose first leads; group 1 owns shards 0 and
 /// 1, group 2 the others.

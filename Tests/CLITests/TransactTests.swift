@@ -1,10 +1,10 @@
-import Arguments
-import Basics
-import Clerk
-import ShardMap
-import Simulation
+import KVArguments
+import KVBasics
+import KVClerk
+import KVShardMap
+import KVSimulation
+import KVWire
 import Testing
-import Wire
 
 @testable import shardkv_cli
 

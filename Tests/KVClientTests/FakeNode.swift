@@ -1,11 +1,11 @@
-import Basics
-import EventLoop
+import KVBasics
 import KVClient
-import Links
+import KVEventLoop
+import KVLinks
+import KVSessions
+import KVShardMap
+import KVWire
 import Raft
-import Sessions
-import ShardMap
-import Wire
 
 /// A node that answers requests from a closure, in a thread of its own.
 final class FakeNode: Sendable {

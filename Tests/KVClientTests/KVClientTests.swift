@@ -1,9 +1,9 @@
-import Basics
-import Clerk
-import EventLoop
+import KVBasics
+import KVClerk
 import KVClient
-import Links
-import ShardMap
+import KVEventLoop
+import KVLinks
+import KVShardMap
 import Testing
 
 struct KVClientTests {

@@ -1,8 +1,8 @@
-import Basics
-import EtcdMessages
+import KVBasics
 import KVClient
-import Sessions
-import ShardMap
+import KVEtcdMessages
+import KVSessions
+import KVShardMap
 import Testing
 
 struct LockTests {

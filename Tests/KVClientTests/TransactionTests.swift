@@ -1,10 +1,10 @@
-import Basics
-import Clerk
+import KVBasics
+import KVClerk
 import KVClient
-import ShardMap
+import KVShardMap
+import KVWire
 import Synchronization
 import Testing
-import Wire
 
 /// Several keys in one step, and keys that expire.
 struct TransactionTests {

@@ -1,6 +1,5 @@
-import Testing
-
 import Raft
+import Testing
 
 /// Part B of the labs' Raft scenarios.
 struct AgreementScenarios {

@@ -1,4 +1,4 @@
-import Basics
+import KVBasics
 import Raft
 import Testing
 

@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 import Raft
 
 /// The helpers of the labs' testers.

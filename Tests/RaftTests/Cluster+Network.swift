@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 import Raft
 
 extension Cluster {

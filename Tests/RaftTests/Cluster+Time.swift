@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 import Raft
 
 /// Processes that are stopped, and clocks that run fast.

@@ -1,4 +1,6 @@
-import Basics
+import KVBasics
+import KVJSON
+import KVRaftMessages
 import Raft
 import Testing
 

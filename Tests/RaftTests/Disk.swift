@@ -1,3 +1,4 @@
+import KVRaftMessages
 import Raft
 
 /// What one replica has on its disk, and what is on its way there and would be lost in a crash.

@@ -1,6 +1,5 @@
-import Testing
-
 import Raft
+import Testing
 
 /// Part A of the labs' Raft scenarios.
 struct ElectionScenarios {

@@ -1,6 +1,7 @@
-import Basics
+import KVBasics
 import Testing
 
+@testable import KVRaftMessages
 @testable import Raft
 
 /// The log's entries in memory, beside a plain array.

@@ -1,3 +1,4 @@
+import KVRaftMessages
 import Raft
 
 /// What happens at a moment of simulated time.

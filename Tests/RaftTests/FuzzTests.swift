@@ -1,5 +1,6 @@
-import Basics
 import Foundation
+import KVBasics
+import KVRaftMessages
 import Raft
 import Testing
 

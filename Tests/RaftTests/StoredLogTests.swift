@@ -1,6 +1,7 @@
-import Basics
+import KVBasics
 import Testing
 
+@testable import KVRaftMessages
 @testable import Raft
 
 /// Entries that are only on the disk.

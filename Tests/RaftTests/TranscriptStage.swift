@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVRaftMessages
 import Raft
 
 /// Replicas that do nothing but what they are told, and a record of everything they do.

@@ -1,7 +1,7 @@
-import Arguments
+import KVArguments
 import Testing
 
-@testable import LocalCluster
+@testable import KVLocalCluster
 @testable import shardkv_cli
 @testable import shardkv_proxy
 @testable import shardkv_server

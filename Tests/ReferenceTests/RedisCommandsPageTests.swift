@@ -1,10 +1,10 @@
-import RedisCommands
+import KVRedisCommands
 import Testing
 
 struct RedisCommandsPageTests {
   @Test func thePageHasAllCommands() throws {
     var page = GeneratedPage(
-      "Redis commands", source: "Sources/Redis/RedisCommands/CommandList/commands.txt",
+      "Redis commands", source: "Sources/Redis/KVCommandList/CommandList/commands.txt",
       """
       The Redis commands that nodes support, and [those of Redis 7.4 that they do
       not](#not-supported). Their arguments and replies are those of Redis 7.4, except for [these

@@ -1,7 +1,7 @@
-import ProxyOptions
+import KVProxyOptions
 import Testing
 
-@testable import Settings
+@testable import KVSettings
 
 struct SettingsPageTests {
   @Test func thePageHasAllSettings() throws {

@@ -1,8 +1,8 @@
-import Basics
-import Clerk
-import ShardMap
-import Simulation
-import Wire
+import KVBasics
+import KVClerk
+import KVShardMap
+import KVSimulation
+import KVWire
 
 /// Somebody who lets a group join and leave without end, each time until the shards have moved: the
 /// "controller" of the 2025 labs.

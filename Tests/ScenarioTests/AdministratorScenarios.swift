@@ -1,5 +1,5 @@
-import ShardMap
-import Simulation
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// The scenarios of the 2025 sharded lab in which groups or administrators are gone in the middle

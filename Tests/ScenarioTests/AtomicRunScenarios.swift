@@ -1,9 +1,9 @@
-import Basics
-import RESP
-import ShardMap
+import KVBasics
+import KVRESP
+import KVShardMap
 import Testing
 
-@testable import Simulation
+@testable import KVSimulation
 
 /// Pipelines, reads and scripts that use many keys of several groups, and what they cost.
 struct AtomicRunScenarios {

@@ -1,5 +1,5 @@
-import Balancing
-import Checksums
+import KVBalancing
+import KVChecksums
 import Testing
 
 /// What takes too many choices for a debug build.

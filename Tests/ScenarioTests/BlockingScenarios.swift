@@ -1,7 +1,7 @@
-import RESP
-import RedisPort
-import ShardMap
-import Simulation
+import KVRESP
+import KVRedisPort
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// Clients that wait in blocking commands, at all nodes of two groups.

@@ -1,6 +1,6 @@
+import KVShardMap
+import KVSimulation
 import Raft
-import ShardMap
-import Simulation
 import Testing
 
 /// How many messages that are no replies the servers of a group of three send each other: what the

@@ -1,6 +1,6 @@
-import Basics
-import ShardMap
-import Simulation
+import KVBasics
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// A follower that takes seconds to restore a snapshot, while a client writes.

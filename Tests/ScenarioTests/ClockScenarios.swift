@@ -1,8 +1,8 @@
-import Basics
-import RESP
-import ShardKVServer
-import ShardMap
-import Simulation
+import KVBasics
+import KVNode
+import KVRESP
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// Most machines of a group have a wrong clock for a while: keys live as long as they were given

@@ -1,6 +1,6 @@
-import Basics
-import ShardMap
-import Simulation
+import KVBasics
+import KVShardMap
+import KVSimulation
 
 /// The load of the 2025 key-value labs: clients that read a key and then replace what they read,
 /// all at the same key, or at a hundred.

@@ -1,9 +1,9 @@
-import Basics
-import Clerk
-import ShardMap
-import Simulation
+import KVBasics
+import KVClerk
+import KVShardMap
+import KVSimulation
+import KVWire
 import Testing
-import Wire
 
 /// The two scenarios of the 2023 shard controller lab, and that of 2025, in virtual time: three
 /// controllers, ten or twelve shards, and groups that exist by their registration alone.

@@ -1,7 +1,7 @@
-import ShardMap
-import Simulation
+import KVShardMap
+import KVSimulation
+import KVWire
 import Testing
-import Wire
 
 /// Groups whose folders were restored from older copies while the rest of the cluster went on.
 struct CopyScenarios {

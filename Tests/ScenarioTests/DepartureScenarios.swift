@@ -1,8 +1,8 @@
-import RESP
-import ShardMap
+import KVRESP
+import KVShardMap
 import Testing
 
-@testable import Simulation
+@testable import KVSimulation
 
 /// Locks and decisions that wait for a group which does not answer.
 struct DepartureScenarios {

@@ -1,11 +1,11 @@
-import Basics
-import Clerk
-import RESP
-import ShardKVServer
-import ShardMap
-import Simulation
+import KVBasics
+import KVClerk
+import KVNode
+import KVRESP
+import KVShardMap
+import KVSimulation
+import KVWire
 import Testing
-import Wire
 
 /// Disks that others fill: what makes the data grow is refused, and all else goes on.
 struct DiskCapacityScenarios {

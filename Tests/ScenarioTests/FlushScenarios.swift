@@ -1,9 +1,9 @@
-import Basics
-import RESP
-import ShardMap
+import KVBasics
+import KVRESP
+import KVShardMap
 import Testing
 
-@testable import Simulation
+@testable import KVSimulation
 
 /// FLUSHALL and FLUSHDB with several groups.
 struct FlushScenarios {

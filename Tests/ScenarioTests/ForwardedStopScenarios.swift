@@ -1,7 +1,7 @@
-import Basics
-import RESP
-import ShardMap
-import Simulation
+import KVBasics
+import KVRESP
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// Redis clients of other nodes, while a node of one of two groups is asked to stop.

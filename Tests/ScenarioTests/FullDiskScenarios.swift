@@ -1,9 +1,9 @@
-import Basics
-import Clerk
-import ShardMap
-import Simulation
+import KVBasics
+import KVClerk
+import KVShardMap
+import KVSimulation
+import KVWire
 import Testing
-import Wire
 
 /// Disks that clients fill, and data folders that are deleted while their replicas run.
 struct FullDiskScenarios {

@@ -1,6 +1,6 @@
-import Basics
-import ShardMap
-import Simulation
+import KVBasics
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// Fuzz suites of Raft libraries, on whole servers: five of them, and a few clients that append

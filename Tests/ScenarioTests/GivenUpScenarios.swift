@@ -1,6 +1,6 @@
-import Basics
-import ShardMap
-import Simulation
+import KVBasics
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// Groups that are lost with all their replicas, and what is left of the cluster.

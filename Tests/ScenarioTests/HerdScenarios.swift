@@ -1,9 +1,9 @@
-import Basics
-import Clerk
-import ShardMap
-import Simulation
+import KVBasics
+import KVClerk
+import KVShardMap
+import KVSimulation
+import KVWire
 import Testing
-import Wire
 
 /// What a thousand clients do to a cluster when something changes, and it to them.
 struct HerdScenarios {

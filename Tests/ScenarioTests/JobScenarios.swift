@@ -1,9 +1,9 @@
-import Basics
 import Glibc
-import RESP
-import RedisPort
-import ShardMap
-import Simulation
+import KVBasics
+import KVRESP
+import KVRedisPort
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// Numbered jobs that pass through a list or a stream, while leaders fail and shards move.

@@ -1,5 +1,5 @@
-import ShardMap
-import Simulation
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// The scenarios of the key-value labs on one Raft group, in virtual time, with snapshots: those of

@@ -1,8 +1,8 @@
-import Basics
-import Clerk
-import RESP
-import ShardMap
-import Simulation
+import KVBasics
+import KVClerk
+import KVRESP
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// Large commands and long answers, at all nodes of two groups.

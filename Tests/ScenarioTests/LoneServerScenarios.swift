@@ -1,6 +1,6 @@
-import ShardKVServer
-import ShardMap
-import Simulation
+import KVNode
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// The scenarios of the 2025 lab with one server (`kvsrv`), and its lock. A Put that names a

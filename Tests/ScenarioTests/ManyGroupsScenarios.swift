@@ -1,8 +1,8 @@
-import Basics
-import RedisPort
-import ShardKVServer
-import ShardMap
-import Simulation
+import KVBasics
+import KVNode
+import KVRedisPort
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// Large clusters: what a node does for the others does not grow with their number.

@@ -1,8 +1,8 @@
-import Basics
-import RedisPort
-import ShardKVServer
-import ShardMap
-import Simulation
+import KVBasics
+import KVNode
+import KVRedisPort
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// Clients of Redis at several nodes of two groups: what they hear of keys, and how they are

@@ -1,5 +1,5 @@
-import ShardMap
-import Simulation
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// What a failure of the network leaves behind when it is over.

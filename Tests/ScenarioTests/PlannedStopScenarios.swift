@@ -1,7 +1,7 @@
-import Basics
-import Clerk
-import ShardMap
-import Simulation
+import KVBasics
+import KVClerk
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// Processes that are asked to stop while clients write.

@@ -1,10 +1,11 @@
-import Basics
-import Clerk
+import KVBasics
+import KVClerk
+import KVRaftMessages
+import KVShardMap
+import KVSimulation
+import KVWire
 import Raft
-import ShardMap
-import Simulation
 import Testing
-import Wire
 
 /// Majorities that are lost for good, and what people do about it.
 struct RecoveryScenarios {

@@ -1,9 +1,9 @@
-import Basics
-import RESP
-import RedisPort
-import ShardKVServer
-import ShardMap
-import Simulation
+import KVBasics
+import KVNode
+import KVRESP
+import KVRedisPort
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// Whole servers with clients of Redis, in virtual time: keys live as long as they were given,

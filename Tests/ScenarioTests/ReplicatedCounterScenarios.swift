@@ -1,8 +1,8 @@
-import Clerk
-import ShardMap
-import Simulation
+import KVClerk
+import KVShardMap
+import KVSimulation
+import KVWire
 import Testing
-import Wire
 
 /// The scenarios of the 2025 lab that replicates a counter (`rsm`). Here the counter is a key that
 /// each `Inc` makes a byte longer, so that the version that it is answered with is the count.

@@ -1,8 +1,8 @@
-import Basics
-import RESP
-import RedisPort
-import ShardMap
-import Simulation
+import KVBasics
+import KVRESP
+import KVRedisPort
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// Scripts of Redis clients in virtual time, while leaders fail and shards move.

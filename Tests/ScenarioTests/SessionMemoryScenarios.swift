@@ -1,5 +1,5 @@
-import Basics
-import Sessions
+import KVBasics
+import KVSessions
 import Testing
 
 /// What a server keeps of its clients. In the 2025 lab `MemPutManyClientsReliable` wants less than

@@ -1,6 +1,6 @@
-import Basics
-import ShardMap
-import Simulation
+import KVBasics
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// The scenarios of the sharded key-value lab in which clients work while shards move.

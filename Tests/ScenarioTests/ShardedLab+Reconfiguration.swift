@@ -1,9 +1,9 @@
-import Basics
-import Clerk
-import ShardMap
-import Simulation
+import KVBasics
+import KVClerk
+import KVShardMap
+import KVSimulation
+import KVWire
 import Testing
-import Wire
 
 /// What the scenarios of 2025 ask beside those of 2023.
 extension ShardedLab {

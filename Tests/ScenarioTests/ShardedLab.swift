@@ -1,6 +1,6 @@
-import Basics
-import ShardMap
-import Simulation
+import KVBasics
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// Groups of three servers, three controllers, and keys that hit all shards: the stage of the

@@ -1,5 +1,5 @@
-import ShardMap
-import Simulation
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// The scenarios of the sharded key-value lab that move shards between groups that come and go.

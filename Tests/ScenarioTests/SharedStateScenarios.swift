@@ -1,7 +1,7 @@
-import Basics
-import RESP
-import ShardMap
-import Simulation
+import KVBasics
+import KVRESP
+import KVShardMap
+import KVSimulation
 import Testing
 
 /// Functions, scripts and keyspace notifications while groups join, leave, drain and undrain.

@@ -1,11 +1,12 @@
-import Basics
-import Clerk
+import KVBasics
+import KVClerk
+import KVNode
+import KVRaftMessages
+import KVShardMap
+import KVSimulation
+import KVWire
 import Raft
-import ShardKVServer
-import ShardMap
-import Simulation
 import Testing
-import Wire
 
 /// One bit of one replica's memory changes by itself: it is found, and the replica gets its state
 /// anew from the others.

@@ -1,6 +1,6 @@
+import KVShardMap
+import KVSimulation
 import Raft
-import ShardMap
-import Simulation
 import Testing
 
 /// Who leads when some ways between the servers of a group are closed for good, each direction by

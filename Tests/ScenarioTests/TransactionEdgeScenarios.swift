@@ -1,9 +1,9 @@
-import Basics
-import RESP
-import ShardMap
+import KVBasics
+import KVRESP
+import KVShardMap
 import Testing
 
-@testable import Simulation
+@testable import KVSimulation
 
 /// Transactions over several groups where they meet clients that leave, errors, limits and time.
 struct TransactionEdgeScenarios {

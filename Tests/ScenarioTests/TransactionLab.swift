@@ -1,12 +1,12 @@
-import Basics
-import NodeParts
-import RESP
-import ShardKVServer
-import ShardMap
+import KVBasics
+import KVNode
+import KVPorts
+import KVRESP
+import KVShardMap
+import KVWire
 import Testing
-import Wire
 
-@testable import Simulation
+@testable import KVSimulation
 
 /// Groups with Redis ports, each with two shards. The routing is `proxy` by default.
 struct TransactionLab {

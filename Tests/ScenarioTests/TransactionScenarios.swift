@@ -1,10 +1,10 @@
-import Basics
-import Clerk
-import RESP
-import ShardMap
-import Simulation
+import KVBasics
+import KVClerk
+import KVRESP
+import KVShardMap
+import KVSimulation
+import KVWire
 import Testing
-import Wire
 
 /// Commands and transactions with keys of two groups.
 struct TransactionScenarios {

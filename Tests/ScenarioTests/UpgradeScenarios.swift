@@ -1,9 +1,9 @@
-import Basics
-import Clerk
-import ShardMap
-import Simulation
+import KVBasics
+import KVClerk
+import KVShardMap
+import KVSimulation
+import KVWire
 import Testing
-import Wire
 
 /// Nodes get a newer program one after the other, while clients go on.
 struct UpgradeScenarios {

@@ -1,7 +1,7 @@
-import Basics
-import Sessions
+import KVBasics
+import KVSessions
+import KVShardMap
 import ShardCtrler
-import ShardMap
 import Testing
 
 /// A controller as its leader drives it: registers, plans, applies. Every command is applied to a

@@ -1,6 +1,6 @@
-import Basics
+import KVBasics
+import KVShardMap
 import ShardCtrler
-import ShardMap
 import Testing
 
 /// Groups whose replicas are all lost, and groups that were created again.

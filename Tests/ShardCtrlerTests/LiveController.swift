@@ -1,6 +1,6 @@
-import Basics
+import KVBasics
+import KVShardMap
 import ShardCtrler
-import ShardMap
 import Testing
 
 /// A controller at level two whose groups report as their leaders do, in simulated time.

@@ -1,6 +1,6 @@
-import Basics
+import KVBasics
+import KVShardMap
 import ShardCtrler
-import ShardMap
 import Testing
 
 /// Shards that follow the load, with groups that measure as real ones do: late and not exactly.

@@ -1,6 +1,6 @@
-import Basics
+import KVBasics
+import KVShardMap
 import ShardCtrler
-import ShardMap
 import Testing
 
 /// Weights, policies and drains: what they do, what is refused, and what is written down of them.

@@ -1,6 +1,6 @@
-import Basics
+import KVBasics
+import KVShardMap
 import ShardCtrler
-import ShardMap
 import Testing
 
 /// Random operators: joins, leaves, weights, drains, policies, moves, one after the other. Each

@@ -1,7 +1,7 @@
-import Basics
-import Sessions
+import KVBasics
+import KVSessions
+import KVShardMap
 import ShardCtrler
-import ShardMap
 import Testing
 
 /// Commands that arrive again or late, and configurations that are asked for later.

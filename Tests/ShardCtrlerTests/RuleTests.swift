@@ -1,7 +1,7 @@
-import Basics
-import Sessions
+import KVBasics
+import KVSessions
+import KVShardMap
 import ShardCtrler
-import ShardMap
 import Testing
 
 /// What is refused and with which words, who may register, and where data is said to be.

@@ -1,9 +1,11 @@
-import Basics
-import RESP
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVRESP
+import KVRedisCommands
+import KVShardMap
 import Testing
 
+@testable import KVDataCommands
+@testable import KVKeyspace
 @testable import ShardKV
 
 /// Collections that grow from one run to many and shrink again, on replicas that begin with a

@@ -1,14 +1,17 @@
-import Basics
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVShardMap
 import Testing
 
+@testable import KVDataCommands
+@testable import KVKeyspace
+@testable import KVRedisCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// Commands that are in the log in parts, and values that are copied in parts.
 struct CommandPartsTests {
   private static let value = String(repeating: "0123456789", count: 3_000)
-  private static let payload = ShardGroupMachine.encode(
+  private static let payload = ShardCommand.encode(
     .commands([keyed("APPEND 0a \(value)")], spansShards: true), rules: .five)
 
   private static var limits: MachineLimits {
@@ -38,7 +41,7 @@ struct CommandPartsTests {
     try group.restart()
     #expect(group.machine.stateHash() == hash)
     Self.add(20_000..<Self.payload.count, in: 999, to: &group)
-    let finish = ShardGroupMachine.Command.parts(.finish(.clients, count: Self.payload.count))
+    let finish = ShardCommand.parts(.finish(.clients, count: Self.payload.count))
     #expect(group.apply(finish) == .commands([.reply(.integer(30_005))]))
     #expect(group.value(Array("0a".utf8)) == Array("first\(Self.value)".utf8))
     #expect(group.apply(finish) == .partsMissing)
@@ -70,8 +73,8 @@ struct CommandPartsTests {
   }
 
   @Test func olderProgramsStopAtAPart() {
-    let entry = ShardGroupMachine.encode(.parts(.add(.clients, offset: 0, [1])))
-    #expect(throws: ByteError.self) { try ShardGroupMachine.decode(entry, level: .four) }
+    let entry = ShardCommand.encode(.parts(.add(.clients, offset: 0, [1])))
+    #expect(throws: ByteError.self) { try ShardCommand.decode(entry, level: .four) }
   }
 
   /// Values change, grow and disappear while only their beginnings have arrived.

@@ -1,8 +1,9 @@
-import Basics
-import Sessions
-import ShardMap
+import KVBasics
+import KVSessions
+import KVShardMap
 import Testing
 
+@testable import KVDataCommands
 @testable import ShardKV
 
 /// A shard is copied while it is served, and changes hands when little is left.

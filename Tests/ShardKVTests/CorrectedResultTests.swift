@@ -1,9 +1,10 @@
-import Basics
-import RESP
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVRESP
+import KVShardMap
 import Testing
 
+@testable import KVKeyspace
+@testable import KVRedisCommands
 @testable import ShardKV
 
 /// Results that were wrong in released versions: entries of their groups keep them, so that all

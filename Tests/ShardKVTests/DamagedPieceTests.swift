@@ -1,8 +1,9 @@
-import Basics
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVRedisCommands
+import KVShardMap
 import Testing
 
+@testable import KVDataCommands
 @testable import ShardKV
 
 /// Chunks and sections with deadlines and a value that is cut, damaged at each place: they are

@@ -1,7 +1,8 @@
-import Basics
-import RedisCommands
+import KVBasics
+import KVRedisCommands
 import Testing
 
+@testable import KVKeyspace
 @testable import ShardKV
 
 /// Changes of one element in its place, beside the same changes of whole collections.

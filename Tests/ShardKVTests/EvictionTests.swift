@@ -1,8 +1,10 @@
-import Basics
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVShardMap
 import Testing
 
+@testable import KVKeyspace
+@testable import KVRedisCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// Which keys a group deletes when memory runs out.

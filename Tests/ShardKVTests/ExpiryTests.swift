@@ -1,9 +1,10 @@
-import Basics
-import RedisCommands
-import Sessions
-import ShardMap
+import KVBasics
+import KVRedisCommands
+import KVSessions
+import KVShardMap
 import Testing
 
+@testable import KVDataCommands
 @testable import ShardKV
 
 /// Keys with a deadline in one group: when they are there, and when they are removed. Key `0a` is

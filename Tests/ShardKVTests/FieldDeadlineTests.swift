@@ -1,9 +1,11 @@
-import Basics
-import RESP
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVJSON
+import KVRESP
+import KVShardMap
 import Testing
 
+@testable import KVDataCommands
+@testable import KVRedisCommands
 @testable import ShardKV
 
 /// Fields of hashes that expire, and shards in which a live copy has suspended all expiry.

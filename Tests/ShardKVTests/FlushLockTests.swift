@@ -1,8 +1,9 @@
-import Basics
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVShardMap
 import Testing
 
+@testable import KVRedisCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// The entries of flushes, of commits without a lock, and the state for a cut. Group 1 has the

@@ -1,8 +1,10 @@
-import Basics
-import RESP
-import RedisCommands
+import KVBasics
+import KVRESP
+import KVRedisCommands
 import Testing
 
+@testable import KVDataCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// Whether a leader notices that keys have changed between the two rounds of a read.

@@ -1,6 +1,6 @@
-import RedisCommands
 import Testing
 
+@testable import KVRedisCommands
 @testable import ShardKV
 
 /// What commands may allocate, by a state with strings of 1,000 and 3,000 bytes.

@@ -1,8 +1,10 @@
-import Basics
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVShardMap
 import Testing
 
+@testable import KVKeyspace
+@testable import KVRedisCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// The parts of a long command are joined as they arrive, and a value keeps that memory.
@@ -10,7 +12,7 @@ struct KeptValueTests {
   private static let value = String(repeating: "0123456789", count: 3_000)
 
   private static func payload(_ lines: String...) -> [UInt8] {
-    ShardGroupMachine.encode(
+    ShardCommand.encode(
       .commands(KeyedCommands(lines.map { keyed($0) }), spansShards: true), rules: .newest)
   }
 
@@ -63,7 +65,7 @@ struct KeptValueTests {
     let commands = KeyedCommands(lines.map { keyed($0.replacing("*", with: Self.value)) })
     let transaction = Transaction(
       conditions: [KeyCondition(key: [1], .absent)], commands: commands)
-    let forms: [(ShardGroupMachine.Command, [KeyCondition]?)] = [
+    let forms: [(ShardCommand, [KeyCondition]?)] = [
       (.commands(commands, spansShards: true), nil),
       (.multiExec(transaction, spansShards: true), transaction.conditions),
     ]
@@ -74,7 +76,7 @@ struct KeptValueTests {
         bytes += rest.prefix(7_001)
         rest.removeFirst(7_001)
       }
-      #expect(bytes == ShardGroupMachine.encode(command, rules: .newest))
+      #expect(bytes == ShardCommand.encode(command, rules: .newest))
       #expect(entry.isKeptAsValue == isKept)
     }
   }
@@ -103,7 +105,7 @@ struct KeptValueTests {
   }
 
   @Test func olderProgramsStopAtAFirstPart() {
-    let entry = ShardGroupMachine.encode(.parts(.begin(.clients, count: 5, [1])))
-    #expect(throws: ByteError.self) { try ShardGroupMachine.decode(entry, level: .five) }
+    let entry = ShardCommand.encode(.parts(.begin(.clients, count: 5, [1])))
+    #expect(throws: ByteError.self) { try ShardCommand.decode(entry, level: .five) }
   }
 }

@@ -1,10 +1,12 @@
-import Basics
-import RESP
-import RedisCommands
-import Sessions
-import ShardMap
+import KVBasics
+import KVRESP
+import KVSessions
+import KVShardMap
 import Testing
 
+@testable import KVKeyspace
+@testable import KVRedisCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// Values and replies above the limits of the released versions, and long elements.

@@ -1,9 +1,11 @@
-import Basics
-import RESP
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVJSON
+import KVRESP
+import KVShardMap
 import Testing
 
+@testable import KVRedisCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// The entries of transactions over several groups. Group 1 has the shards 0 to 2.

@@ -1,10 +1,13 @@
-import Basics
-import RESP
-import RedisCommands
-import Sessions
-import ShardMap
+import KVBasics
+import KVJSON
+import KVRESP
+import KVSessions
+import KVShardMap
 import Testing
 
+@testable import KVDataCommands
+@testable import KVRedisCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// Redis' commands and transactions through the log of one group. Keys that begin with `0` are in

@@ -1,9 +1,11 @@
-import Basics
-import RedisCommands
-import Sessions
-import ShardMap
+import KVBasics
+import KVSessions
+import KVShardMap
 import Testing
 
+@testable import KVDataCommands
+@testable import KVRedisCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// Commands as bytes in the log, whole and damaged.
@@ -11,7 +13,7 @@ struct LoggedRecordTests {
   private static let write = WriteID(
     session: SessionID(issued: 1, nonce: 1), sequence: .max, firstUnanswered: 3)
 
-  private static let records: [ShardGroupMachine.Command] = [
+  private static let records: [ShardCommand] = [
     .write(write, key: [1, 2, 3], .compareAndSet(expected: nil, value: [4])),
     .flush(3..<4_096),
     .commands([]),
@@ -27,7 +29,7 @@ struct LoggedRecordTests {
   ]
 
   /// Those that name the level that they need.
-  private static let leveledRecords: [ShardGroupMachine.Command] = [
+  private static let leveledRecords: [ShardCommand] = [
     .commands([keyed("MSET 0a 1 1a 2"), keyed("RENAME 0a 1b")], spansShards: true),
     .multiExec(
       Transaction(
@@ -47,7 +49,7 @@ struct LoggedRecordTests {
   ]
 
   /// Commands about shards, with the first level whose programs read them.
-  private static let shardRecords: [(ShardGroupMachine.Command, FeatureLevel)] = [
+  private static let shardRecords: [(ShardCommand, FeatureLevel)] = [
     (.adopt(Configuration(layout: layoutOfFour)), .zero),
     (.installChunk(ShardID(3), left: ConfigNumber(9), bytes: [1, 2]), .zero),
     (.deleteShard(ShardID(2), left: ConfigNumber(300)), .zero),
@@ -63,12 +65,12 @@ struct LoggedRecordTests {
   ]
 
   @Test(arguments: shardRecords)
-  func isReadFromItsLevelOn(_ record: ShardGroupMachine.Command, _ level: FeatureLevel) throws {
-    let bytes = ShardGroupMachine.encode(record)
-    #expect(try ShardGroupMachine.decode(bytes, level: level) == record)
+  func isReadFromItsLevelOn(_ record: ShardCommand, _ level: FeatureLevel) throws {
+    let bytes = ShardCommand.encode(record)
+    #expect(try ShardCommand.decode(bytes, level: level) == record)
     guard level > .zero else { return }
     let older = FeatureLevel(rawValue: level.rawValue - 1)
-    #expect(throws: ByteError.self) { try ShardGroupMachine.decode(bytes, level: older) }
+    #expect(throws: ByteError.self) { try ShardCommand.decode(bytes, level: older) }
   }
 
   private static func machine() -> TestMachine {
@@ -81,7 +83,7 @@ struct LoggedRecordTests {
   private static func apply(_ payload: [UInt8], to group: TestMachine) {
     var group = group
     let hash = group.machine.stateHash()
-    let isReadable = (try? ShardGroupMachine.decode(payload)) != nil
+    let isReadable = (try? ShardCommand.decode(payload)) != nil
     group.index += 1
     let isUnreadable = group.isUnreadable(payload)
     #expect(isUnreadable == !isReadable)
@@ -90,26 +92,26 @@ struct LoggedRecordTests {
   }
 
   @Test(arguments: records + leveledRecords) func isReadAsWritten(
-    _ record: ShardGroupMachine.Command
+    _ record: ShardCommand
   ) throws {
-    #expect(try ShardGroupMachine.decode(ShardGroupMachine.encode(record)) == record)
+    #expect(try ShardCommand.decode(ShardCommand.encode(record)) == record)
   }
 
   @Test(arguments: records + leveledRecords) func everyTruncationIsRefused(
-    _ record: ShardGroupMachine.Command
+    _ record: ShardCommand
   ) {
-    let bytes = ShardGroupMachine.encode(record)
+    let bytes = ShardCommand.encode(record)
     for cut in bytes.indices {
-      #expect(throws: ByteError.self) { try ShardGroupMachine.decode(Array(bytes[..<cut])) }
+      #expect(throws: ByteError.self) { try ShardCommand.decode(Array(bytes[..<cut])) }
     }
-    #expect(throws: ByteError.self) { try ShardGroupMachine.decode(bytes + [0]) }
+    #expect(throws: ByteError.self) { try ShardCommand.decode(bytes + [0]) }
   }
 
   @Test(arguments: records + leveledRecords) func everyFlippedBitIsBorne(
-    _ record: ShardGroupMachine.Command
+    _ record: ShardCommand
   ) {
     let group = Self.machine()
-    let bytes = ShardGroupMachine.encode(record)
+    let bytes = ShardCommand.encode(record)
     for bit in 0..<bytes.count * 8 {
       var damaged = bytes
       damaged[bit / 8] ^= 1 << UInt8(bit % 8)
@@ -119,10 +121,10 @@ struct LoggedRecordTests {
 
   @Test func otherDialectsAreRefused() {
     for record in Self.records.dropFirst(2) {
-      var bytes = ShardGroupMachine.encode(record)
+      var bytes = ShardCommand.encode(record)
       #expect(bytes[2] == 1)
       bytes[2] = 2
-      #expect(throws: ByteError.self) { try ShardGroupMachine.decode(bytes) }
+      #expect(throws: ByteError.self) { try ShardCommand.decode(bytes) }
     }
   }
 
@@ -135,13 +137,13 @@ struct LoggedRecordTests {
     let hash = group.machine.stateHash()
     for line in ["BITOP NOT 0b 0a", "BITFIELD 0a GET u8 0", "BITFIELD_RO 0a", "BITPOS 0a 1"] {
       let commands: KeyedCommands = [keyed("SET 0a 2"), keyed(line)]
-      for record: ShardGroupMachine.Command in [
+      for record: ShardCommand in [
         .commands(commands), .multiExec(Transaction(conditions: [], commands: commands)),
       ] {
-        let payload = ShardGroupMachine.encode(record)
+        let payload = ShardCommand.encode(record)
         let isUnreadable = group.isUnreadable(payload)
         #expect(isUnreadable)
-        #expect((try? ShardGroupMachine.decode(payload)) == record)
+        #expect((try? ShardCommand.decode(payload)) == record)
       }
     }
     #expect(group.machine.stateHash() == hash)
@@ -149,12 +151,12 @@ struct LoggedRecordTests {
 
   /// A released program stops at what it does not know, and a later one may know more than this.
   @Test(arguments: leveledRecords)
-  func leveledRecordsNeedTheirLevel(_ record: ShardGroupMachine.Command) {
-    var bytes = ShardGroupMachine.encode(record)
+  func leveledRecordsNeedTheirLevel(_ record: ShardCommand) {
+    var bytes = ShardCommand.encode(record)
     #expect(Array(bytes.prefix(2)) == [3, FeatureLevel.four.rawValue])
-    #expect(throws: ByteError.self) { try ShardGroupMachine.decode(bytes, level: .three) }
+    #expect(throws: ByteError.self) { try ShardCommand.decode(bytes, level: .three) }
     bytes[1] = FeatureLevel.newest.rawValue + 1
-    let error = #expect(throws: ByteError.self) { try ShardGroupMachine.decode(bytes) }
+    let error = #expect(throws: ByteError.self) { try ShardCommand.decode(bytes) }
     guard case .newer = error else {
       Issue.record("\(String(describing: error))")
       return
@@ -165,7 +167,7 @@ struct LoggedRecordTests {
     for tag: UInt8 in [6, 7] {
       for count: [UInt8] in [[0xFF, 0xFF, 0xFF, 0xFF, 0x0F], [5], [1, 0xFF, 0xFF, 0xFF, 0x7F]] {
         let bytes = [2, tag, 1] + count
-        #expect(throws: ByteError.self) { try ShardGroupMachine.decode(bytes) }
+        #expect(throws: ByteError.self) { try ShardCommand.decode(bytes) }
       }
     }
   }
@@ -191,7 +193,7 @@ struct LoggedRecordTests {
       }
       carriedOut += 1
       let isTransaction = random.chance(0.3)
-      let record: ShardGroupMachine.Command =
+      let record: ShardCommand =
         isTransaction
         ? .multiExec(Transaction(conditions: [], commands: [command, command]))
         : .commands([command])

@@ -1,7 +1,8 @@
-import RESP
-import RedisCommands
+import KVRESP
 import Testing
 
+@testable import KVDataCommands
+@testable import KVRedisCommands
 @testable import ShardKV
 
 /// Answers that are written in parts, from the state as it was when they began.

@@ -1,9 +1,11 @@
-import Basics
-import RESP
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVJSON
+import KVRESP
+import KVShardMap
 import Testing
 
+@testable import KVDataCommands
+@testable import KVRedisCommands
 @testable import ShardKV
 
 /// Commands and transactions whose replies are too long. Here the limit is a few hundred bytes.

@@ -1,8 +1,10 @@
-import Basics
-import Sessions
-import ShardMap
+import KVBasics
+import KVSessions
+import KVShardMap
 import Testing
 
+@testable import KVDataCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// Three groups, random configurations, and copies and migrations whose messages come late, twice
@@ -16,7 +18,7 @@ struct MachineSimulationTests {
 
     /// What a leader has asked its log or another group to do; carried out whenever chance wants.
     enum Parcel {
-      case command(Int, ShardGroupMachine.Command)
+      case command(Int, ShardCommand)
       case askChunk(Int, ShardID, left: ConfigNumber, GroupID, cursor: [UInt8])
       case askDeletion(Int, ShardID, left: ConfigNumber, GroupID)
       case askCopy(Int, StagedCopy)
@@ -52,7 +54,7 @@ struct MachineSimulationTests {
       machines = (1...3).map { TestMachine($0, layout: layoutOfFour, limits: limits, bugs: bugs) }
     }
 
-    mutating func apply(_ machine: Int, _ command: ShardGroupMachine.Command) -> Output {
+    mutating func apply(_ machine: Int, _ command: ShardCommand) -> Output {
       clock += UInt64(generator.next(in: 0...2))
       return machines[machine].apply(command, stamp: clock)
     }

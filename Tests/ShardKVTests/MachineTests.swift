@@ -1,8 +1,9 @@
-import Basics
-import Sessions
-import ShardMap
+import KVBasics
+import KVSessions
+import KVShardMap
 import Testing
 
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// One group that owns everything: writes, reads, limits.
@@ -50,7 +51,7 @@ struct MachineTests {
 
   @Test func aRepeatIsAnsweredAndChangesNothing() {
     var group = Self.group()
-    let append = ShardGroupMachine.Command.write(Self.id(1), key: [0], .append(value: [9]))
+    let append = ShardCommand.write(Self.id(1), key: [0], .append(value: [9]))
     #expect(group.apply(append) == .write(.written(version: 1)))
     #expect(group.apply(append) == .write(.written(version: 1)))
     #expect(group.value([0]) == [9])

@@ -1,7 +1,7 @@
-import Basics
-import RedisCommands
-import Sessions
-import ShardMap
+import KVBasics
+import KVRedisCommands
+import KVSessions
+import KVShardMap
 import Testing
 
 @testable import ShardKV

@@ -1,8 +1,9 @@
-import Basics
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVRedisCommands
+import KVShardMap
 import Testing
 
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// Keys with a deadline in a shard that moves. Keys that begin with `0` are in shard 0.

@@ -1,10 +1,12 @@
-import Basics
-import EtcdMessages
-import RedisCommands
-import Sessions
-import ShardMap
+import KVBasics
+import KVEtcdMessages
+import KVSessions
+import KVShardMap
 import Testing
 
+@testable import KVRedisCommands
+@testable import KVSavedShards
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// What a comparison with etcd cannot show: limits, and the other features of a shard.
@@ -68,8 +70,8 @@ struct NamespaceTests {
     #expect(try WatchResponse(protobuf: bytes).events.count { $0.kind == .delete } == 100)
   }
 
-  @Test(arguments: [ShardGroupMachine.Command.flush(0..<4), .flushDatabase(0, 0..<4)])
-  func flushesKeepNamespacesAndFreeCollections(flush: ShardGroupMachine.Command) throws {
+  @Test(arguments: [ShardCommand.flush(0..<4), .flushDatabase(0, 0..<4)])
+  func flushesKeepNamespacesAndFreeCollections(flush: ShardCommand) throws {
     var group = Self.group()
     group.perform(put("a"))
     let rows = group.machine.shards[0].keys.runs.map.count
@@ -179,9 +181,9 @@ struct NamespaceTests {
     group.perform(put("a"))
     try group.restart()
     #expect(group.machine.shards[0].keys.level == .six)
-    let entry = ShardGroupMachine.encode(
+    let entry = ShardCommand.encode(
       .namespace(NamespaceRequest(.standard, []), historyMax: 1), rules: .six)
-    #expect(throws: ByteError.self) { try ShardGroupMachine.decode(entry, level: .five) }
+    #expect(throws: ByteError.self) { try ShardCommand.decode(entry, level: .five) }
   }
 
   @Test func anExpiryMissesALeaseThatWasGrantedAgain() throws {

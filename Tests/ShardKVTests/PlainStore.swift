@@ -1,7 +1,8 @@
-import RedisCommands
-import RESP
-import ShardMap
+import KVRESP
+import KVShardMap
 
+@testable import KVDataCommands
+@testable import KVRedisCommands
 @testable import ShardKV
 
 /// What groups should answer and hold, whoever of them has a shard: one dictionary, in which

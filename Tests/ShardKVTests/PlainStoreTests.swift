@@ -1,10 +1,13 @@
-import Basics
-import RESP
-import RedisCommands
-import Sessions
-import ShardMap
+import KVBasics
+import KVRESP
+import KVSessions
+import KVShardMap
 import Testing
 
+@testable import KVDataCommands
+@testable import KVKeyspace
+@testable import KVRedisCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// Two groups against ``PlainStore``: random commands, transactions, native writes, snapshots,

@@ -1,8 +1,10 @@
-import Basics
-import Sessions
-import ShardMap
+import KVBasics
+import KVSessions
+import KVShardMap
 import Testing
 
+@testable import KVKeyspace
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// Keys of a backup come into a shard as they were, once, and never over what clients wrote since.
@@ -130,8 +132,8 @@ struct RestoreTests {
   @Test func damagedEntriesAreRefusedOrRead() throws {
     let keys: [Key] = [("0a", "A", 7, 0), ("0b", "B", 1 << 40, 9_000)]
     let sample = entry(try ticket(), 1, keys)
-    #expect(throws: ByteError.self) { try ShardGroupMachine.decode(sample, level: .two) }
-    #expect(throws: Never.self) { try ShardGroupMachine.decode(sample, level: .three) }
+    #expect(throws: ByteError.self) { try ShardCommand.decode(sample, level: .two) }
+    #expect(throws: Never.self) { try ShardCommand.decode(sample, level: .three) }
     #expect(throws: ByteError.self) { try RestoredKeys(entry: Array(sample.dropLast())) }
     #expect(throws: ByteError.self) { try RestoredKeys(entry: sample + [0]) }
     #expect(throws: ByteError.self) {

@@ -1,7 +1,10 @@
-import Basics
-import RedisCommands
+import KVBasics
+import KVJSON
 import Testing
 
+@testable import KVDataCommands
+@testable import KVKeyspace
+@testable import KVRedisCommands
 @testable import ShardKV
 
 /// The bytes of a long run are read where they are stored.

@@ -1,13 +1,15 @@
-import Basics
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVShardMap
 import Testing
 
+@testable import KVDataCommands
+@testable import KVKeyspace
+@testable import KVRedisCommands
 @testable import ShardKV
 
 /// Questions about all keys of a group.
 struct ScanTests {
-  private typealias Place = ShardGroupMachine.ScanPlace
+  private typealias Place = ScanPlace
 
   private static func glob(_ pattern: String) -> GlobPattern { GlobPattern(Array(pattern.utf8)) }
 

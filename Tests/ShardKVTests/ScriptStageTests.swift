@@ -1,9 +1,12 @@
-import Basics
-import RESP
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVJSON
+import KVRESP
+import KVShardMap
 import Testing
 
+@testable import KVDataCommands
+@testable import KVRedisCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// What scripts do to a copy of the state, and when the log may repeat it.

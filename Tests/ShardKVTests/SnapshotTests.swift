@@ -1,8 +1,10 @@
-import Basics
-import Sessions
-import ShardMap
+import KVBasics
+import KVSessions
+import KVShardMap
 import Testing
 
+@testable import KVDataCommands
+@testable import KVKeyspace
 @testable import ShardKV
 
 struct SnapshotTests {

@@ -1,9 +1,13 @@
-import Basics
-import RESP
-import RedisCommands
-import Sessions
-import ShardMap
+import KVBasics
+import KVJSON
+import KVRESP
+import KVSessions
+import KVShardMap
 
+@testable import KVDataCommands
+@testable import KVKeyspace
+@testable import KVRedisCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// The controller's rules, as far as configurations for these tests need them.
@@ -82,10 +86,10 @@ struct TestMachine {
   }
 
   @discardableResult
-  mutating func apply(_ command: ShardGroupMachine.Command, stamp: UInt64 = 0) -> Output {
+  mutating func apply(_ command: ShardCommand, stamp: UInt64 = 0) -> Output {
     index += 1
     return machine.apply(
-      index: index, stamp: stamp, payload: ShardGroupMachine.encode(command, rules: level))
+      index: index, stamp: stamp, payload: ShardCommand.encode(command, rules: level))
   }
 
   /// Whether the machine stops at these bytes instead of applying them.

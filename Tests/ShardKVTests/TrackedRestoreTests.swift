@@ -1,7 +1,9 @@
-import RDB
-import ShardMap
+import KVRDB
+import KVShardMap
 import Testing
 
+@testable import KVKeyspace
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// A list arrives in three entries. Clients see all of it or nothing, and the shard counts it.

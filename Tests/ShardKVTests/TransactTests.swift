@@ -1,10 +1,12 @@
-import Basics
-import RESP
-import RedisCommands
-import Sessions
-import ShardMap
+import KVBasics
+import KVJSON
+import KVRESP
+import KVSessions
+import KVShardMap
 import Testing
 
+@testable import KVRedisCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// Transactions of native clients: conditions, and commands that are carried out once, all or none.

@@ -1,8 +1,10 @@
-import Basics
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVShardMap
 import Testing
 
+@testable import KVKeyspace
+@testable import KVRedisCommands
+@testable import KVShardCommands
 @testable import ShardKV
 
 /// Keys with other kinds of values than strings, in all that is made of them.
@@ -56,7 +58,7 @@ struct ValueKindTests {
       #expect(throws: ByteError.self) { try RestoredKeys(entry: entry(wrong)) }
     }
     let entry = entry([0, 1, 0] + member)
-    #expect(throws: ByteError.self) { try ShardGroupMachine.decode(entry, level: .three) }
+    #expect(throws: ByteError.self) { try ShardCommand.decode(entry, level: .three) }
     group.apply(.restore(try RestoredKeys(entry: entry)))
     #expect(group.run("GET 0b", "TYPE 0a", "PEXPIRETIME 0a") == ["$1 A", "+zset", ":700"])
     #expect(group.run("ZSCORE 0a a") == ["$3 1.5"])

@@ -32,7 +32,7 @@ struct RulesTests {
     let raft = "Sources/Raft/Log.swift"
     #expect(imports("import Basics", "// import Wire", "let important = 1", path: raft) == [])
     #expect(imports("import Checksums", path: raft) == [])
-    #expect(imports("import Glibc", path: "Sources/Network/EventLoop/Poller.swift") == [])
+    #expect(imports("import Glibc", path: "Sources/Network/KVEventLoop/Poller.swift") == [])
     #expect(imports("", path: "Sources/Unknown/File.swift").count == 1)
     #expect(walls.allowed("CLinux") == nil)
     #expect(walls.isPure("Basics") && !walls.isPure("EventLoop"))
@@ -117,7 +117,7 @@ struct RulesTests {
     let files = [
       file("package struct Entry {", "  enum Kind {", "private struct Log {}", "enum Only {}"),
       file(
-        "enum Entry: Int {", "struct Log {", "  enum Kind {", path: "Sources/Store/Wire/A.swift"),
+        "enum Entry: Int {", "struct Log {", "  enum Kind {", path: "Sources/Protocol/KVWire/A.swift"),
     ]
     #expect(Rules.repeatedTypes(files) == ["Entry is declared in Raft and Wire"])
     #expect(Rules.repeatedTypes([files[0], files[0]]) == [])

@@ -16,7 +16,7 @@ struct SourceFile: Sendable {
     code = path.hasSuffix(".swift") ? Self.blanked(lines) : lines
   }
 
-  /// `Sources/Raft/Log.swift` and `Sources/Store/Wire/Frame.swift` are of `Raft` and `Wire`.
+  /// `Sources/Raft/Log.swift` and `Sources/Protocol/KVWire/Frame.swift` are of `Raft` and `Wire`.
   var target: String {
     let parts = path.split(separator: "/").dropFirst().map(String.init)
     guard let first = parts.first else { return "" }

@@ -1,5 +1,5 @@
-import EtcdMessages
-import EventLoop
+import KVEtcdMessages
+import KVEventLoop
 import Synchronization
 
 /// A lease that is renewed while the closure of ``KVNamespace/withLease(_:_:)`` runs. Its keys are

@@ -1,6 +1,6 @@
-import Basics
-import EtcdMessages
-import ShardMap
+import KVEtcdMessages
+import KVJSON
+import KVShardMap
 import Synchronization
 
 /// A lock that was acquired. Its holder may be paused and lose it at any moment, so what it guards

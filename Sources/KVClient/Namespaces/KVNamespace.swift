@@ -1,6 +1,6 @@
-import Clerk
-import EtcdMessages
-import Wire
+import KVClerk
+import KVEtcdMessages
+import KVWire
 
 extension KVClient {
   /// A keyspace of etcd's API. It exists from its first write on.

@@ -1,4 +1,4 @@
-import EtcdMessages
+import KVEtcdMessages
 
 extension KVNamespace {
   /// The keys that begin with `prefix`, in the order of their bytes, as they were at one moment.

@@ -1,4 +1,4 @@
-import EtcdMessages
+import KVEtcdMessages
 
 extension KVNamespace {
   /// The keys that begin with `prefix`, and then each of their changes.

@@ -1,6 +1,10 @@
-import Basics
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVDataCommands
+import KVKeyspace
+import KVRESP
+import KVRedisCommands
+import KVShardCommands
+import KVShardMap
 
 /// Which keys a group may delete when memory runs out, and when they were last used.
 struct Eviction: Sendable {
@@ -23,18 +27,6 @@ struct Eviction: Sendable {
   /// Not part of the state.
   var clock = UseClock()
   var random = SeededGenerator(seed: 1)
-}
-
-/// A key that the leader has chosen for deletion. It is kept if it was changed in the meantime.
-package struct EvictedKey: Hashable, Sendable {
-  package let key: [UInt8]
-  /// The revision that the key had.
-  package let revision: UInt64
-
-  package init(key: [UInt8], revision: UInt64) {
-    self.key = key
-    self.revision = revision
-  }
 }
 
 extension ShardGroupMachine {
@@ -64,7 +56,7 @@ extension ShardGroupMachine {
   // tells the others.
 
   /// Notes that the keys of a command in the log were used.
-  mutating func noteUse(of command: Command) {
+  mutating func noteUse(of command: ShardCommand) {
     switch command {
     case .write(_, let key, _): _ = noteUse(of: [key])
     case .writes(let writes): _ = noteUse(of: writes.map(\.key))

@@ -1,5 +1,7 @@
-import Basics
-import ShardMap
+import KVBasics
+import KVKeyspace
+import KVShardCommands
+import KVShardMap
 
 /// How the leader chooses keys for deletion. Comparing all keys would take too long, so it compares
 /// five times as many as it deletes.

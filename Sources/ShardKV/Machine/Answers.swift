@@ -1,8 +1,9 @@
-import Basics
-import RESP
-import RedisCommands
-import Sessions
-import ShardMap
+import KVKeyspace
+import KVNamespaces
+import KVRESP
+import KVSessions
+import KVShardCommands
+import KVShardMap
 
 /// The result of a committed command.
 package enum Output: Hashable, Sendable {
@@ -60,32 +61,6 @@ package enum Output: Hashable, Sendable {
   case unreadable(String)
 }
 
-/// The result of one Redis command.
-package enum CommandOutcome: Hashable, Sendable {
-  /// The command was carried out, or can never be; the reply says which.
-  case reply(RESPReply)
-  /// Nothing was done: another group owns the shard of the keys.
-  case wrongGroup
-  /// Nothing was done: this group owns the shard, but its data has not arrived yet.
-  case notReady
-  /// Nothing was done, neither for this command nor for the later ones, because earlier replies
-  /// leave too little space for its own (``MachineLimits/sharedReplyBytesMax``), or because one of
-  /// its keys is locked or in another group than the others. Send all of these commands again.
-  case later
-
-  package var isReply: Bool { if case .reply = self { true } else { false } }
-}
-
-/// The result of EXEC.
-package enum TransactionOutcome: Hashable, Sendable {
-  case result(Transaction.Result)
-  /// Nothing was done: another group owns the shard of the keys.
-  case wrongGroup
-  /// Nothing was done: this group owns the shard, but its data has not arrived yet, or a key is
-  /// locked.
-  case notReady
-}
-
 /// The result of a ``NumberedTransaction``.
 package enum TransactOutcome: Hashable, Sendable {
   case answer(TransactAnswer)
@@ -121,9 +96,9 @@ package enum ReadAnswer: Hashable, Sendable {
 
 /// A step of a migration that the group's leader must take.
 package enum Duty: Hashable, Sendable {
-  /// Ask the source for the chunk at `cursor`, and propose ``Command/installChunk(_:left:bytes:)``.
+  /// Ask the source for the chunk at `cursor`, and propose ``ShardCommand/installChunk(_:left:bytes:)``.
   case pull(ShardID, left: ConfigNumber, group: GroupID, from: GroupRecord, cursor: [UInt8])
-  /// Ask the source to delete its copy, and then propose ``Command/confirmDeleted(_:left:)``.
+  /// Ask the source to delete its copy, and then propose ``ShardCommand/confirmDeleted(_:left:)``.
   case requestDeletion(ShardID, left: ConfigNumber, group: GroupID, from: GroupRecord)
 }
 
@@ -139,7 +114,7 @@ package enum ChunkAnswer: Hashable, Sendable {
 /// A source's answer to the request to delete its copy.
 package enum DeletionAnswer: Hashable, Sendable {
   case alreadyDone
-  /// Propose ``Command/deleteShard(_:left:)``, then answer.
+  /// Propose ``ShardCommand/deleteShard(_:left:)``, then answer.
   case propose
   /// This replica does not know the migration yet.
   case notReady

@@ -1,8 +1,9 @@
-import Basics
-import RDB
-import RESP
-import RedisCommands
-import ShardMap
+import KVDataCommands
+import KVKeyspace
+import KVRDB
+import KVRESP
+import KVRedisCommands
+import KVShardMap
 
 /// How much memory commands may allocate besides their arguments, if they run one after the other
 /// on a state. A leader needs that before it proposes them, because replicas apply every entry.
@@ -142,11 +143,27 @@ extension ShardGroupMachine {
   }
 }
 
-extension Keyspace {
-  /// The size of an entry's value in bytes, with the elements that are stored apart from it.
-  /// These are counted one run after the other, and only until there are more than `max`.
-  func valueBytes(of entry: KeyEntry, max: Int = .max) -> Int {
-    let number = entry.marks.kind == .string ? nil : CollectionValue.number(ofLarge: entry.value)
-    return entry.value.count + (number.map { runs.bytes(of: $0, max: max) } ?? 0)
+extension ShardGroupMachine {
+  /// The keys that a command reads by the patterns of BY and GET.
+  func patternKeys(of command: KeyedCommand) -> [[UInt8]] {
+    guard command.facts.flags.contains(.readsPatterns), ownsAll,
+      command.arguments.dropFirst(2).contains(where: { $0.contains(UInt8(ascii: "*")) })
+    else { return [] }
+    var keys: [[UInt8]] = []
+    var call = makeReadingCall(now: clock)
+    withUnsafeMutablePointer(to: &keys) {
+      call.patternKeys = $0
+      _ = call.execute(command, in: nil, replyBytesMax: replyBytesMax)
+    }
+    return keys
+  }
+
+  /// How many bytes SORT may allocate for the values that its patterns find.
+  func patternBytes(of command: KeyedCommand) -> Int {
+    var call = makeReadingCall(now: clock)
+    call.measuresPatterns = true
+    guard case .integer(let bytes) = call.execute(command, in: nil, replyBytesMax: replyBytesMax)
+    else { return 0 }
+    return Int(bytes)
   }
 }

@@ -1,4 +1,4 @@
-import RedisCommands
+import KVKeyspace
 
 /// Looks for keys whose collections released versions have mixed up: elements of one are in
 /// another, or two keys have the same elements. It goes through all keys once, in small steps.

@@ -1,4 +1,6 @@
-import RedisCommands
+import KVDataCommands
+import KVKeyspace
+import KVRedisCommands
 
 /// The keys of some shards before a change, so that it can be undone. It costs nothing until
 /// something changes; then each changed path of a tree, and each changed value, is copied once.

@@ -1,6 +1,7 @@
-import RESP
-import RedisCommands
-import ShardMap
+import KVKeyspace
+import KVRESP
+import KVRedisCommands
+import KVShardMap
 
 extension ShardGroupMachine {
   /// How many clients with this blocking command could now get something from one of its keys. For

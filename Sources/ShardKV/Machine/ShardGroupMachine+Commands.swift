@@ -1,6 +1,10 @@
-import RESP
-import RedisCommands
-import ShardMap
+import KVDataCommands
+import KVKeyspace
+import KVNamespaces
+import KVRESP
+import KVRedisCommands
+import KVShardCommands
+import KVShardMap
 
 /// Redis commands, which are carried out from the log, or answered directly if they only read.
 extension ShardGroupMachine {

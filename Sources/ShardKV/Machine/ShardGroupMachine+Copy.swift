@@ -1,5 +1,8 @@
-import Basics
-import ShardMap
+import KVBasics
+import KVDataCommands
+import KVKeyspace
+import KVShardCommands
+import KVShardMap
 
 /// A shard is copied before it changes its owner, so that only the last changes remain to be sent
 /// while no group serves it. The owner lends the shard, and the group that will own it stages a
@@ -131,7 +134,7 @@ package struct StagedCopy: Hashable, Sendable {
 /// The owner's answer to a group that copies a shard.
 package enum CopyAnswer: Hashable, Sendable {
   case part(CopyPart)
-  /// Propose ``ShardGroupMachine/Command/lend(_:ticket:)`` first.
+  /// Propose ``ShardCommand/lend(_:ticket:)`` first.
   case lend(ticket: UInt64)
   /// Another group serves the shard.
   case elsewhere

@@ -1,6 +1,7 @@
-import Basics
-import RESP
-import RedisCommands
+import KVKeyspace
+import KVNamespaces
+import KVRESP
+import KVRedisCommands
 
 /// Numbered databases, whose keys have longer names (``DatabaseNames``).
 extension ShardGroupMachine {

@@ -1,4 +1,5 @@
-import RedisCommands
+import KVKeyspace
+import KVRedisCommands
 
 /// Fields of hashes that expire, and shards in which nothing does.
 extension ShardGroupMachine {

@@ -1,5 +1,6 @@
-import Basics
-import ShardMap
+import KVBasics
+import KVKeyspace
+import KVShardMap
 
 /// Shards whose data a group had that was given up, because all its replicas are lost.
 extension ShardGroupMachine {
@@ -18,8 +19,7 @@ extension ShardGroupMachine {
     }.map(\.shard)
   }
 
-  /// More changes in each second than a shard can have had since 1970.
-  static let changesPerMillisecondMax: UInt64 = 128
+
 
   /// Serves a shard without the data that is lost. Its revisions continue above those that clients
   /// may have seen, and writes of sessions from before are refused, because they may have been
@@ -30,7 +30,7 @@ extension ShardGroupMachine {
     else { return }
     clear(shard.index)
     shards[shard.index].keys.raiseChanges(
-      to: clock.multipliedClamped(by: Self.changesPerMillisecondMax))
+      to: clock.multipliedClamped(by: Keyspace.changesPerMillisecondMax))
     shards[shard.index].sessions.raiseFloor(to: clock)
     arriving.removeAll { $0 == shard }
     findDeadlines()

@@ -1,28 +1,15 @@
-import Basics
-import RDB
-import RESP
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVDataCommands
+import KVKeyspace
+import KVRDB
+import KVRESP
+import KVRedisCommands
+import KVShardCommands
+import KVShardMap
 
 /// Commands on all keys of the shards that this group serves, or of those whose numbers are in a
 /// range. They read the applied state, and do not list keys that have expired at `now`.
 extension ShardGroupMachine {
-  /// The position of a SCAN.
-  package struct ScanPlace: Hashable, Sendable {
-    /// The number of a shard; all shards before it are done.
-    package var shard: Int
-    /// The key in that shard after which the scan continues; `nil`: at its beginning.
-    package var after: [UInt8]?
-    /// Whether the scan must still return this key itself, if it exists.
-    package var isIncluded: Bool
-
-    package init(shard: Int = 0, after: [UInt8]? = nil, isIncluded: Bool = false) {
-      self.shard = shard
-      self.after = after
-      self.isIncluded = isIncluded
-    }
-  }
-
   /// DBSIZE, which as in Redis includes expired keys that were not removed yet.
   package func keyCount(in range: Range<Int>? = nil) -> Int {
     served(in: range).reduce(0) { $0 + shards[$1].keys.map.count }

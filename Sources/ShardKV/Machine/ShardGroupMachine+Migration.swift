@@ -1,6 +1,8 @@
-import Basics
-import Sessions
-import ShardMap
+import KVBasics
+import KVDataCommands
+import KVKeyspace
+import KVSessions
+import KVShardMap
 
 extension ShardGroupMachine {
   /// The configuration to request from the controllers; `nil`: the newest.

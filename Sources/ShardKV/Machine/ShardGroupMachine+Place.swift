@@ -1,6 +1,8 @@
-import RESP
-import RedisCommands
-import ShardMap
+import KVDataCommands
+import KVRESP
+import KVRedisCommands
+import KVShardCommands
+import KVShardMap
 
 /// Where the keys of a command are, from the view of this group.
 extension ShardGroupMachine {

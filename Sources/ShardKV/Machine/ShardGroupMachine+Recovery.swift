@@ -1,5 +1,6 @@
-import Basics
-import ShardMap
+import KVDataCommands
+import KVKeyspace
+import KVShardMap
 
 /// This group's old data of a shard, which replaces that of a source that has already deleted it.
 package struct KeptShard: Sendable {
@@ -22,7 +23,7 @@ extension ShardGroupMachine {
   package func keep(_ shard: ShardID) -> KeptShard? {
     guard shard.index < shards.count else { return nil }
     var state = shards[shard.index]
-    state.keys.raiseChanges(to: state.keys.changes + Self.lostRevisionsMax)
+    state.keys.raiseChanges(to: state.keys.changes + Keyspace.lostRevisionsMax)
     return KeptShard(state: state)
   }
 
@@ -45,8 +46,7 @@ extension ShardGroupMachine {
 
   // Revisions. Clients may know some that only the lost replicas gave out.
 
-  /// More changes than any shard can have had that are now lost.
-  package static let lostRevisionsMax: UInt64 = 1 << 32
+
 
   /// The highest revision that a key of this group ever had.
   package var highestRevision: UInt64 { shards.reduce(0) { max($0, $1.keys.changes) } }

@@ -1,7 +1,8 @@
-import Basics
-import RedisCommands
-import Sessions
-import ShardMap
+import KVBasics
+import KVKeyspace
+import KVRedisCommands
+import KVSessions
+import KVShardMap
 
 extension ShardGroupMachine {
   /// Why the leader should not propose a write; `nil`: it should. Entries that are not applied yet

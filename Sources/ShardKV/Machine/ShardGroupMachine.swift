@@ -1,7 +1,10 @@
-import Basics
-import RedisCommands
-import Sessions
-import ShardMap
+import KVBasics
+import KVDataCommands
+import KVKeyspace
+import KVRedisCommands
+import KVSessions
+import KVShardCommands
+import KVShardMap
 
 /// The state machine of a shard group: its shards with their sessions, and their migrations.
 ///
@@ -92,10 +95,10 @@ package struct ShardGroupMachine: Sendable {
   }
 
   private mutating func apply(_ payload: [UInt8], stamp: UInt64) -> Output {
-    rules = Self.rules(of: payload)
-    let command: Command
+    rules = ShardCommand.rules(of: payload)
+    let command: ShardCommand
     do {
-      command = try Self.decode(payload, level: limits.level)
+      command = try ShardCommand.decode(payload, level: limits.level)
     } catch {
       return .unreadable("\(error)")
     }
@@ -293,5 +296,13 @@ package struct ShardGroupMachine: Sendable {
   /// Whether this group owns the shard, but its data has not arrived yet.
   package func awaitsData(_ shard: ShardID) -> Bool {
     shard.index < shards.count && owns(shard) && shards[shard.index].status == .pulling
+  }
+}
+
+extension ShardGroupMachine {
+  /// Returns what the log's commands have found since the last call.
+  package mutating func takeKeyCounts() -> KeyCounts {
+    defer { keyCounts = KeyCounts() }
+    return keyCounts
   }
 }

@@ -1,5 +1,8 @@
-import Basics
-import EtcdMessages
+import KVBasics
+import KVEtcdMessages
+import KVKeyspace
+import KVNamespaces
+import KVShardCommands
 
 /// One item of a tracked restore, with the terms of its entry.
 struct RestoredPart {

@@ -1,7 +1,10 @@
-import EtcdMessages
-import RedisCommands
-import Sessions
-import ShardMap
+import KVEtcdMessages
+import KVKeyspace
+import KVNamespaces
+import KVRedisCommands
+import KVSessions
+import KVShardCommands
+import KVShardMap
 
 /// A client restores a backup with entries that it numbers in a session of their shard. So each is
 /// applied once, however often it is sent and wherever the shard moves.

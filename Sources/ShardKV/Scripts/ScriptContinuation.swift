@@ -1,6 +1,7 @@
-import Basics
-import RESP
-import RedisCommands
+import KVBasics
+import KVRESP
+import KVRedisCommands
+import KVShardCommands
 
 /// A pass of a ``TransactionPlanner`` that runs in the thread for scripts, because its commands
 /// include scripts or take long. Each pass runs the unfinished scripts from their beginning.

@@ -1,6 +1,6 @@
-import Basics
-import RESP
-import RedisCommands
+import KVBasics
+import KVRESP
+import KVRedisCommands
 
 /// A script with its arguments.
 package struct ScriptCall: Sendable {

@@ -1,6 +1,8 @@
-import Basics
-import RESP
-import RedisCommands
+import KVBasics
+import KVDataCommands
+import KVRESP
+import KVRedisCommands
+import KVShardCommands
 
 /// Carries out requests with scripts on a ``ScriptStage``, one after the other.
 package struct ScriptRun: Sendable {

@@ -1,5 +1,5 @@
-import RESP
-import RedisCommands
+import KVRESP
+import KVRedisCommands
 
 /// Commands of scripts on all keys.
 extension ScriptStage {

@@ -1,7 +1,10 @@
-import Basics
-import RESP
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVDataCommands
+import KVKeyspace
+import KVRESP
+import KVRedisCommands
+import KVShardCommands
+import KVShardMap
 
 /// The state on which scripts run: a copy of the group's state, with the entries that are proposed
 /// and not applied yet. It notes what the scripts write, so that one entry of the log can repeat
@@ -146,7 +149,7 @@ package struct ScriptStage: Sendable {
 
   /// The entry of the log with everything that the scripts have changed; `nil`: nothing.
   package var entry: [UInt8]? {
-    writes.map { ShardGroupMachine.encode(.scripted($0), rules: machine.rules) }
+    writes.map { ShardCommand.encode(.scripted($0), rules: machine.rules) }
   }
 
   /// Everything that the scripts have changed; `nil`: nothing.

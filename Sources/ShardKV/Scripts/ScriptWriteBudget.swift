@@ -1,4 +1,4 @@
-import RESP
+import KVRESP
 
 /// Limits the memory for what the scripts of a stage write and publish, all of which is kept until
 /// their entry is applied. Sizes are bytes.

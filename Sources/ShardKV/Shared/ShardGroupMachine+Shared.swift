@@ -1,7 +1,8 @@
-import Basics
-import RESP
-import RedisCommands
-import ShardMap
+import KVBasics
+import KVRESP
+import KVRedisCommands
+import KVShardCommands
+import KVShardMap
 
 /// Changes of the state that all groups share.
 extension ShardGroupMachine {
@@ -144,5 +145,33 @@ extension ShardGroupMachine {
     if news.eviction.changedAt > 0 {
       (eviction.policies, eviction.changedAt) = (news.eviction.policies, news.eviction.changedAt)
     }
+  }
+}
+
+extension ShardGroupMachine {
+  /// The versions of the shared state, as snapshots contain them.
+  func encodedVersions() -> [UInt8] {
+    var writer = ByteWriter()
+    writer.varint(shared.latest)
+    writer.flushTimes(shared.flushes)
+    writer.libraryVersions(shared.libraries)
+    writer.libraryVersions(shared.tombstones)
+    writer.sharedVersion(shared.notifications)
+    writer.digests(shared.awaitingRepeat.map(\.digest))
+    for script in scripts.items { writer.varint(script.time) }
+    return writer.bytes
+  }
+
+  /// Call this after the scripts have been restored.
+  mutating func restoreVersions(_ bytes: [UInt8]) throws(ByteError) {
+    var reader = ByteReader(bytes)
+    shared.latest = try reader.varint("latest version")
+    shared.flushes = try reader.flushTimes()
+    shared.libraries = try reader.libraryVersions()
+    shared.tombstones = try reader.libraryVersions()
+    shared.notifications = try reader.sharedVersion()
+    shared.awaitingRepeat = Set(try reader.digests().map { LibraryKey(digest: $0) })
+    try scripts.readTimes(from: &reader)
+    try reader.finish("versions")
   }
 }

@@ -1,5 +1,6 @@
-import Basics
-import ShardMap
+import KVKeyspace
+import KVShardCommands
+import KVShardMap
 
 /// What a group tells others about the state that they share.
 extension ShardGroupMachine {

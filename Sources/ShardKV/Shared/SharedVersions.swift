@@ -1,44 +1,5 @@
-import Basics
-import RedisCommands
-import ShardMap
-
-/// Orders the changes of the state that all groups share: libraries of functions, scripts and
-/// keyspace notifications. Of two changes to the same item, the one with the higher version wins.
-package struct SharedVersion: Hashable, Comparable, Sendable {
-  /// A hybrid logical clock: microseconds since 1970, but above every time that the group knew.
-  let time: UInt64
-  /// The group that made the change, which breaks ties.
-  let group: GroupID
-
-  /// Lower than the version of any item.
-  package static let none: SharedVersion = SharedVersion(time: 0, group: .none)
-  /// Times up to this one are ranks of items that were stored below feature level 7.
-  static let rankMax: UInt64 = 1 << 32
-
-  package static func < (left: Self, right: Self) -> Bool {
-    (left.time, left.group) < (right.time, right.group)
-  }
-}
-
-/// Identifies a library, in a fixed size however long its name is.
-struct LibraryKey: Hashable, Comparable, Sendable {
-  /// The SHA-1 of the name in lower case.
-  let digest: SHA1
-
-  init(digest: SHA1) { self.digest = digest }
-  init(name: [UInt8]) { digest = SHA1(of: Array(option(name).utf8)) }
-
-  static func < (left: Self, right: Self) -> Bool {
-    left.digest.digits.lexicographicallyPrecedes(right.digest.digits)
-  }
-}
-
-/// The times of the last FUNCTION FLUSH and SCRIPT FLUSH, which delete all items with earlier
-/// times; 0: there was none.
-struct FlushTimes: Hashable, Sendable {
-  var libraries: UInt64 = 0
-  var scripts: UInt64 = 0
-}
+import KVBasics
+import KVShardCommands
 
 /// The versions of a group's shared state. Blank below feature level 7.
 struct SharedVersions: Equatable, Sendable {

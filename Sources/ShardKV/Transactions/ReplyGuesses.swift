@@ -1,5 +1,6 @@
-import RESP
-import RedisCommands
+import KVDataCommands
+import KVRESP
+import KVRedisCommands
 
 /// Guesses the replies that a ``TransactionPlanner`` lacks, so that it finds many steps in one
 /// pass. A wrong guess costs time, and never changes a result.

@@ -1,22 +1,7 @@
-import Basics
-import RedisCommands
-import ShardMap
-
-/// Committed writes that their group may not have carried out yet.
-package struct PendingWrites: Equatable, Sendable {
-  package let id: TransactionID
-  package let group: GroupID
-  /// See ``GroupWrites/serial``.
-  package let serial: UInt64
-  package let commands: KeyedCommands
-
-  package init(_ id: TransactionID, group: GroupID, serial: UInt64, commands: KeyedCommands) {
-    self.id = id
-    self.group = group
-    self.serial = serial
-    self.commands = commands
-  }
-}
+import KVKeyspace
+import KVSavedShards
+import KVShardCommands
+import KVShardMap
 
 /// A group's part of a consistent cut: the states of all groups at one moment.
 extension ShardGroupMachine {

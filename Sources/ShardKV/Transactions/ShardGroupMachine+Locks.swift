@@ -1,8 +1,11 @@
-import Basics
-import RESP
-import RedisCommands
-import Sessions
-import ShardMap
+import KVBasics
+import KVDataCommands
+import KVKeyspace
+import KVRESP
+import KVRedisCommands
+import KVSessions
+import KVShardCommands
+import KVShardMap
 
 /// Transactions over several groups. While a key is locked, nothing but its transaction changes
 /// it: it does not expire, is not evicted, and its shard is not handed over.
@@ -28,7 +31,7 @@ extension ShardGroupMachine {
   }
 
   /// Whether the command would change keys that it does not name, and some of them are locked.
-  func sweepsLockedKeys(_ command: Command) -> Bool {
+  func sweepsLockedKeys(_ command: ShardCommand) -> Bool {
     switch command {
     case .flush(let range), .flushDatabase(_, let range), .suspendExpiry(let range, _):
       locks.hasLocks(in: range)

@@ -1,7 +1,7 @@
-import Basics
-import RESP
-import RedisCommands
-import ShardMap
+import KVDataCommands
+import KVRESP
+import KVRedisCommands
+import KVShardMap
 
 /// Commands with keys of several groups, as steps with keys of one.
 extension TransactionPlanner {

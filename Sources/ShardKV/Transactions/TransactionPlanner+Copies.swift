@@ -1,6 +1,6 @@
-import Basics
-import RESP
-import RedisCommands
+import KVDataCommands
+import KVRESP
+import KVRedisCommands
 
 /// Commands for which whole values travel between groups, as the payloads of DUMP.
 extension TransactionPlanner {

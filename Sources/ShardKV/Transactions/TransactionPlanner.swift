@@ -1,7 +1,6 @@
-import Basics
-import RESP
-import RedisCommands
-import ShardMap
+import KVRESP
+import KVRedisCommands
+import KVShardMap
 
 /// Finds out what the commands of a transaction over several groups answer and write, without
 /// having any key itself.

@@ -1,10 +1,11 @@
-import Basics
+import KVBasics
+import KVShardCommands
 
 /// Consecutive chunks of a shard in one answer. This makes copies fast over a slow network, and
 /// keeps entries of the log small.
 package struct CopyPart: Hashable, Sendable {
   package struct Chunk: Hashable, Sendable {
-    /// The chunk for ``ShardGroupMachine/Command/installChunk(_:left:bytes:)``.
+    /// The chunk for ``ShardCommand/installChunk(_:left:bytes:)``.
     package var bytes: [UInt8]
     /// Where the next chunk begins.
     package var next: [UInt8]

@@ -1,4 +1,5 @@
-import Basics
+import KVBasics
+import KVKeyspace
 
 // A copy of a shard that is still being served: first the entries that have not changed since it
 // was lent, then all changed ones in the order of their changes. Long values are divided. If such

@@ -1,4 +1,5 @@
-import Basics
+import KVKeyspace
+import KVNamespaces
 
 /// Keys that arrive from another replica, or from the previous owner of the shard.
 extension Keyspace {
@@ -37,7 +38,7 @@ extension Keyspace {
   }
 
   private mutating func noteRun(_ changed: ByteMap.Changed, _ key: EntryKey) {
-    if key.bytes.first == Namespace.mark { noteNamespace() }
+    if key.bytes.first == NamespaceLayout.mark { noteNamespace() }
     if key.bytes.first == RestoreRecord.mark { noteRestores() }
     lending?.note(
       key.bytes, changed.marks.modified, after: changed.oldModified, isRemoval: false,
@@ -72,12 +73,4 @@ extension Keyspace {
 
   /// Sets the change number, unless the present one is higher.
   mutating func raiseChanges(to number: UInt64) { changes = max(changes, number) }
-}
-
-extension ByteMap.Update {
-  /// An update that sets exactly these marks.
-  init(_ marks: EntryMarks) {
-    self.init(
-      version: marks.version, modified: marks.modified, deadline: marks.deadline, kind: marks.kind)
-  }
 }

@@ -1,6 +1,7 @@
-import Basics
-import Sessions
-import ShardMap
+import KVBasics
+import KVKeyspace
+import KVSessions
+import KVShardMap
 
 // Deadlines are times of the clock of the group that has the key. The clocks of groups are nearly
 // equal, and with a shard the later one is adopted, so that no expired key returns. But a clock

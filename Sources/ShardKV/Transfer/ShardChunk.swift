@@ -1,5 +1,6 @@
-import Basics
-import ShardMap
+import KVBasics
+import KVKeyspace
+import KVShardMap
 
 /// One message of a migration: a piece of a shard with its first and last position.
 struct ShardChunk {

@@ -1,30 +1,10 @@
-import Basics
-import Sessions
-import ShardMap
+import KVBasics
+import KVKeyspace
+import KVSessions
+import KVShardMap
 
 // A piece is a part of a shard's content as bytes, both for chunks of a migration and for
 // snapshots. It consists of items, each with a tag before it, and a closing tag.
-
-enum PieceTag: UInt8 {
-  case close = 0
-  /// ``EntryTag/string``.
-  case entry = 1
-  case part = 2
-  case session = 3
-  case floor = 4
-  case changes = 5
-  /// A key that was removed.
-  case gone = 6
-  /// ``EntryTag/ofKind``.
-  case entryOfKind = 7
-  /// A run of a collection, which is written like a string.
-  case run = 8
-  case partOfRun = 9
-  /// A run that was removed.
-  case goneRun = 10
-  /// Instead of ``changes``, for a shard whose expiry is suspended.
-  case changesWhileSuspended = 11
-}
 
 extension Shard {
   /// A value is divided only if its first part has at least this many bytes.

@@ -1,6 +1,9 @@
-import Basics
-import Sessions
-import ShardMap
+import KVBasics
+import KVDataCommands
+import KVKeyspace
+import KVSessions
+import KVShardCommands
+import KVShardMap
 
 // A snapshot is a sequence of sections. Each section has a version, a number, and records with a
 // tag before each. It contains nothing that differs between replicas at the same entry of the log.

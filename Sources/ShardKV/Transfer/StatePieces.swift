@@ -1,5 +1,7 @@
-import Basics
-import ShardMap
+import KVBasics
+import KVKeyspace
+import KVShardCommands
+import KVShardMap
 
 extension ShardGroupMachine {
   /// Increase this number whenever equal states result in other pieces than before.

@@ -1,5 +1,5 @@
-import Basics
-import Fuzzing
+import KVBasics
+import KVFuzzing
 
 /// Damages a folder as a faulty disk, a person or an attacker could.
 enum Damage {

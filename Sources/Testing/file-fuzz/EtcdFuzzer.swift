@@ -1,8 +1,8 @@
-import Basics
-import EtcdFront
-import EtcdMessages
-import Fuzzing
-import ShardKV
+import KVBasics
+import KVEtcdMessages
+import KVEtcdPort
+import KVFuzzing
+import KVShardCommands
 
 /// Gives damaged requests of etcd's API, as JSON and as Protocol Buffers, to their readers.
 /// Whatever they accept must be the same after it was written in both forms and read again.
@@ -101,6 +101,6 @@ struct EtcdFuzzer {
       operations.append(.keys(keys))
     }
     let request: NamespaceRequest = NamespaceRequest(.standard, operations + [.changes(history)])
-    return ShardGroupMachine.encode(.namespace(request, historyMax: 600), rules: .newest)
+    return ShardCommand.encode(.namespace(request, historyMax: 600), rules: .newest)
   }
 }

@@ -1,4 +1,4 @@
-import Fuzzing
+import KVFuzzing
 
 /// The inputs of `file-fuzz`: of eight, one is a data folder, one is what a Redis master sends to a
 /// live copy, one is a request of etcd's API, one is a connection of gRPC, and the others are

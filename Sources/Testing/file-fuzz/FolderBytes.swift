@@ -1,5 +1,5 @@
-import Fuzzing
-import Journal
+import KVFuzzing
+import KVJournal
 
 /// A data folder in memory. It has no crashes, so every write is durable.
 struct FolderBytes: Equatable {

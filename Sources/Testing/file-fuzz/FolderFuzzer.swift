@@ -1,13 +1,14 @@
-import Basics
-import ControllerService
-import Fuzzing
-import Journal
+import KVBasics
+import KVControllerService
+import KVFuzzing
+import KVJournal
+import KVNode
+import KVRaftMessages
+import KVReplicaRecovery
+import KVServices
+import KVShardMap
+import KVShardService
 import Raft
-import ReplicaRecovery
-import Services
-import ShardKVServer
-import ShardMap
-import ShardService
 
 /// Damages data folders and reads them. The memory for reading must be limited by the size of the
 /// folder, everything that is read must have been written at some time, and it must be the same

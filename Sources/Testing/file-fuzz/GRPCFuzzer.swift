@@ -1,9 +1,9 @@
-import Basics
-import Fuzzing
-import GRPC
-import HTTP2
-import Links
-import Ports
+import KVBasics
+import KVFuzzing
+import KVGRPC
+import KVHTTP2
+import KVLinks
+import KVPorts
 
 /// Gives damaged connections of gRPC, in pieces, to a port that echoes messages. It must send only
 /// whole frames, and keep nothing of a client that has left.

@@ -1,11 +1,12 @@
-import Basics
-import Fuzzing
-import Journal
+import KVBasics
+import KVFuzzing
+import KVJournal
+import KVNode
+import KVRaftMessages
+import KVShardMap
 import Raft
 import ShardCtrler
 import ShardKV
-import ShardKVServer
-import ShardMap
 
 /// A small data folder as a node leaves it, with everything that was ever written to it.
 struct Life {

@@ -1,8 +1,8 @@
-import Basics
-import Fuzzing
-import RDB
-import RedisCommands
-import ShardKV
+import KVBasics
+import KVFuzzing
+import KVRDB
+import KVRedisCommands
+import KVShardCommands
 
 /// Commands of clients on keys of all types, whose arguments are often extreme or those of others.
 enum RandomCommands {
@@ -45,6 +45,6 @@ enum RandomCommands {
   /// An entry with a few commands.
   static func entry(_ random: inout SeededGenerator) -> [UInt8] {
     let commands = (0..<random.next(in: 1...12)).compactMap { _ in KeyedCommand(next(&random)) }
-    return ShardGroupMachine.encode(.commands(KeyedCommands(commands)))
+    return ShardCommand.encode(.commands(KeyedCommands(commands)))
   }
 }

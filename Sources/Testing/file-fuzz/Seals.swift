@@ -1,4 +1,4 @@
-import Checksums
+import KVChecksums
 
 /// Corrects the checksums of damaged files as far as possible, so that the data behind them is
 /// read. A faulty disk does not do this, but a bug or an attacker could.

@@ -1,13 +1,14 @@
-import Basics
-import Fuzzing
-import RDB
-import Raft
-import RedisCommands
+import KVBasics
+import KVFuzzing
+import KVNode
+import KVRDB
+import KVRaftMessages
+import KVRedisCommands
+import KVShardCommands
+import KVShardMap
+import KVStoreRequests
 import ShardCtrler
 import ShardKV
-import ShardKVServer
-import ShardMap
-import StoreRequests
 
 /// Gives damaged bytes to the code that reads log entries, snapshot sections, chunks of shards,
 /// requests of other nodes, and values in the form of Redis. Accepted data must stay the same when
@@ -150,8 +151,8 @@ struct StateFuzzer: InputPlayer {
   }
 
   private func groupEntry(_ bytes: [UInt8]) throws(Finding) -> Any? {
-    guard let command = try? ShardGroupMachine.decode(bytes) else { return nil }
-    try same(command, try? ShardGroupMachine.decode(ShardGroupMachine.encode(command)))
+    guard let command = try? ShardCommand.decode(bytes) else { return nil }
+    try same(command, try? ShardCommand.decode(ShardCommand.encode(command)))
     switch command {
     // The effects of commands on values do not depend on how the commands are read.
     case .commands, .multiExec: return command
@@ -196,7 +197,7 @@ struct StateFuzzer: InputPlayer {
     var machine = samples.alone
     let key = Array(ValueSamples.values[0].key.utf8)
     let command = KeyedCommand([Array("RESTORE".utf8), key, [48], payload, Array("REPLACE".utf8)])
-    let entry = ShardGroupMachine.encode(.commands(KeyedCommands([command].compactMap(\.self))))
+    let entry = ShardCommand.encode(.commands(KeyedCommands([command].compactMap(\.self))))
     _ = machine.apply(index: 1_000_000, stamp: machine.clock, payload: entry)
     try use(machine)
     return value

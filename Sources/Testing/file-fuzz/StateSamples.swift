@@ -1,13 +1,18 @@
-import Basics
-import RESP
-import Raft
-import RedisCommands
-import Sessions
+import KVBasics
+import KVDataCommands
+import KVJSON
+import KVKeyspace
+import KVNode
+import KVRESP
+import KVRaftMessages
+import KVRedisCommands
+import KVSavedShards
+import KVSessions
+import KVShardCommands
+import KVShardMap
+import KVStoreRequests
 import ShardCtrler
 import ShardKV
-import ShardKVServer
-import ShardMap
-import StoreRequests
 
 /// Samples of all data that machines write to logs and snapshots or send to each other, made by a
 /// small cluster.
@@ -97,7 +102,7 @@ struct StateSamples {
   }
 
   private mutating func adopt() {
-    let command = ShardGroupMachine.encode(.adopt(controller.current))
+    let command = ShardCommand.encode(.adopt(controller.current))
     for group in groups.indices { apply(command, to: group) }
   }
 
@@ -120,17 +125,17 @@ struct StateSamples {
         session: SessionID(issued: 1_000 + UInt64(number % 2), nonce: 9),
         sequence: UInt64(number), firstUnanswered: UInt64(number / 2))
       let key = [UInt8(48 + number % 3), 97]
-      apply(ShardGroupMachine.encode(.write(id, key: key, operation)), to: 0)
+      apply(ShardCommand.encode(.write(id, key: key, operation)), to: 0)
       let twice = Array(repeating: NativeWrite(id, key: key, operation), count: 2)
-      if number == 0 { apply(ShardGroupMachine.encode(.writes(twice), rules: .newest), to: 0) }
+      if number == 0 { apply(ShardCommand.encode(.writes(twice), rules: .newest), to: 0) }
     }
     let commands = KeyedCommands(Self.commands)
-    apply(ShardGroupMachine.encode(.commands(commands)), to: 0)
+    apply(ShardCommand.encode(.commands(commands)), to: 0)
     let watched = [
       KeyCondition(key: [48, 98], revision: 3), KeyCondition(key: [48], revision: nil),
     ]
     let transaction = Transaction(conditions: watched, commands: commands.prefix(2))
-    apply(ShardGroupMachine.encode(.multiExec(transaction)), to: 0)
+    apply(ShardCommand.encode(.multiExec(transaction)), to: 0)
     apply(Self.restored, to: 0)
     apply(ValueSamples.trackedEntry(Self.restoreTicket), to: 0)
     for seed in 1...6 { apply(EtcdFuzzer.entry(seed: UInt64(seed)), to: 0) }
@@ -140,20 +145,20 @@ struct StateSamples {
     for command in commands { _ = stage.call(Array(command.arguments)) }
     stage.add(long)
     if let entry = stage.entry { apply(entry, to: 0) }
-    apply(ShardGroupMachine.encode(.notify("KEA")), to: 0)
+    apply(ShardCommand.encode(.notify("KEA")), to: 0)
     let shared = SharedChange.merge(groups[0].sharedChanges(after: 0).update, expectsRepeats: true)
     for change in [shared, .deleteLibrary([1])] {
-      apply(ShardGroupMachine.encode(.share(change)), to: 1)
+      apply(ShardCommand.encode(.share(change)), to: 1)
     }
-    apply(ShardGroupMachine.encode(.flushDatabase(3, 0..<4)), to: 0)
-    apply(ShardGroupMachine.encode(.swapDatabases(1, 2)), to: 0)
+    apply(ShardCommand.encode(.flushDatabase(3, 0..<4)), to: 0)
+    apply(ShardCommand.encode(.swapDatabases(1, 2)), to: 0)
     // A command in parts, and one that stays incomplete.
-    let whole = ShardGroupMachine.encode(.commands(commands))
+    let whole = ShardCommand.encode(.commands(commands))
     let steps: [CommandParts.Step] = [
       .begin(.clients, count: whole.count, whole[..<9]), .add(.clients, offset: 9, whole[9...]),
       .finish(.clients, count: whole.count), .drop(.clients), .add(.scripts, offset: 0, long[...]),
     ]
-    for step in steps { apply(ShardGroupMachine.encode(.parts(step)), to: 0) }
+    for step in steps { apply(ShardCommand.encode(.parts(step)), to: 0) }
     // Transactions over several groups, of which a decision stays.
     let (id, record) = (Self.lockOwner.id, Self.lockOwner.record)
     let writes = GroupWrites(group: GroupID(2), record: record, serial: 1, commands: commands)
@@ -199,14 +204,14 @@ struct StateSamples {
         case .chunk(let bytes) = groups[0].shardChunk(
           shard, left: left, cursor: cursor, bytesMax: 1)
       else { continue }
-      chunk = ShardGroupMachine.encode(.installChunk(shard, left: left, bytes: bytes))
+      chunk = ShardCommand.encode(.installChunk(shard, left: left, bytes: bytes))
       if shard.index % 2 == 0 { apply(chunk, to: 1) }
     }
     groupEntries.append(chunk)
-    groupEntries.append(ShardGroupMachine.encode(.deleteShard(ShardID(1), left: ConfigNumber(2))))
+    groupEntries.append(ShardCommand.encode(.deleteShard(ShardID(1), left: ConfigNumber(2))))
     groupEntries.append(
-      ShardGroupMachine.encode(.confirmDeleted(ShardID(0), left: ConfigNumber(2))))
-    groupEntries.append(ShardGroupMachine.encode(.flush(0..<4)))
+      ShardCommand.encode(.confirmDeleted(ShardID(0), left: ConfigNumber(2))))
+    groupEntries.append(ShardCommand.encode(.flush(0..<4)))
   }
 
   private mutating func takeSections() {
@@ -300,7 +305,7 @@ struct StateSamples {
       .commands(outcomes), .multiExec(.result(.applied(replies))),
       .multiExec(.result(.changed)), .multiExec(.result(.failed(CommandError("ERR why")))),
       .versions([nil, 3, 1 << 40]), .count(9), .keys(nil), .keys([[], [1]]),
-      .scanned([[5]], next: ShardGroupMachine.ScanPlace(shard: 3, after: [9])), .ok,
+      .scanned([[5]], next: ScanPlace(shard: 3, after: [9])), .ok,
       .prepared(.locked(.init(serial: 1, holds: true, replies: replies, shown: []))),
       .elsewhere, .scripts(.bulk("text")), .backup(.lost), .backup(.piece(piece)),
     ].map { (result: StoreResult) in result.encoded() }

@@ -1,8 +1,8 @@
-import Basics
-import Fuzzing
-import LiveCopy
-import RESP
-import RedisCommands
+import KVBasics
+import KVFuzzing
+import KVLiveCopy
+import KVRESP
+import KVRedisCommands
 
 /// Gives a live copy what a master sends after PSYNC, often damaged. The result must not depend on
 /// how the bytes arrive, nor on where the copy is interrupted and continued.

@@ -1,7 +1,9 @@
-import RDB
-import RedisCommands
-import ShardKV
-import ShardMap
+import KVKeyspace
+import KVRDB
+import KVRedisCommands
+import KVSavedShards
+import KVShardCommands
+import KVShardMap
 
 /// Values of all types, in the forms that clients and files can give to the store.
 enum ValueSamples {
@@ -37,7 +39,7 @@ enum ValueSamples {
         text("RESTORE"), text(key), text("0"), RDBPayload.bytes(value), text("REPLACE"),
       ])
     }
-    return ShardGroupMachine.encode(.commands(KeyedCommands(commands)))
+    return ShardCommand.encode(.commands(KeyedCommands(commands)))
   }()
 
   /// An entry that restores the values from a backup, with more elements for each collection.
@@ -137,6 +139,6 @@ enum ValueSamples {
         if let command = KeyedCommand(words) { commands.append(command) }
       }
     }
-    return ShardGroupMachine.encode(.commands(KeyedCommands(commands)))
+    return ShardCommand.encode(.commands(KeyedCommands(commands)))
   }()
 }

@@ -1,5 +1,5 @@
-import Fuzzing
 import Glibc
+import KVFuzzing
 
 // Gives damaged and random bytes to the code that reads data folders. Build and run it with
 // Tests/System/simulator/test_fuzz.py.

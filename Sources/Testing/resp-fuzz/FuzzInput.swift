@@ -1,6 +1,6 @@
-import Basics
-import Fuzzing
-import RESP
+import KVBasics
+import KVFuzzing
+import KVRESP
 
 /// The bytes of one input, and their meaning if it is known.
 struct FuzzInput {

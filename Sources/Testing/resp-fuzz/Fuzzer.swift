@@ -1,6 +1,6 @@
-import Basics
-import Fuzzing
-import RESP
+import KVBasics
+import KVFuzzing
+import KVRESP
 
 /// Gives each input to the parsers as a whole, in random pieces and byte by byte. The results must
 /// be the same, and the memory that the parsers hold must be limited by the size of the input.

@@ -1,5 +1,5 @@
-import Basics
-import Fuzzing
+import KVBasics
+import KVFuzzing
 
 /// Changes bytes, so that they become invalid or get another meaning.
 enum Mutation {

@@ -1,4 +1,4 @@
-import RESP
+import KVRESP
 
 /// The result of parsing an input and the bytes that followed it.
 struct ParseOutcome<Message: Equatable, Failure: Equatable>: Equatable {

@@ -1,6 +1,6 @@
-import Basics
-import Fuzzing
-import RESP
+import KVBasics
+import KVFuzzing
+import KVRESP
 
 /// Random replies as servers write them.
 enum RandomReply {

@@ -1,6 +1,6 @@
-import Basics
-import Fuzzing
-import RESP
+import KVBasics
+import KVFuzzing
+import KVRESP
 
 /// Random requests as clients write them, with their meaning.
 enum RandomRequest {

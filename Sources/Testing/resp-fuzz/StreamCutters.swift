@@ -1,4 +1,4 @@
-import RESP
+import KVRESP
 
 /// A parser of a stream, as the fuzzer uses it.
 protocol StreamCutter {

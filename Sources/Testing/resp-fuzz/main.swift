@@ -1,5 +1,5 @@
-import Fuzzing
 import Glibc
+import KVFuzzing
 
 // Gives random bytes to the parsers of the Redis protocol. Build and run it with
 // Tests/System/simulator/test_fuzz.py.

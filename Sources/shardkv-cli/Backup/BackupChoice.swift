@@ -1,7 +1,7 @@
-import Arguments
-import Backup
-import Basics
 import Glibc
+import KVArguments
+import KVBackup
+import KVBasics
 
 let untilFlag = Flag(
   "until", value: "TIME", variable: "",

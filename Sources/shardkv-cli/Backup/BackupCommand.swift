@@ -1,11 +1,10 @@
-import Arguments
-import Backup
-import Basics
-import EventLoop
 import Glibc
-import ShardMap
-import Transfers
-import Wire
+import KVArguments
+import KVBackup
+import KVBasics
+import KVEventLoop
+import KVShardMap
+import KVTransfers
 
 let backupCommand = Command(
   "backup", operands: "[verify|list] DIR|-", count: 1...2,

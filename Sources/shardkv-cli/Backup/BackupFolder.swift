@@ -1,7 +1,6 @@
-import Daemon
-import Backup
-import Basics
 import Glibc
+import KVBackup
+import KVDaemon
 
 final class OpenFile {
   let path: String

@@ -1,7 +1,8 @@
-import Backup
-import Basics
-import EtcdMessages
-import ShardMap
+import KVBackup
+import KVBasics
+import KVEtcdMessages
+import KVJSON
+import KVShardMap
 
 /// What a backup lacks, or may lack.
 extension App {

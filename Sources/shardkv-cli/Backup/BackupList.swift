@@ -1,7 +1,8 @@
-import Backup
-import Basics
-import Daemon
 import Glibc
+import KVBackup
+import KVBasics
+import KVDaemon
+import KVJSON
 
 extension App {
   /// Shows the backups in a folder, or the one that it is. It reads only their manifests.

@@ -1,7 +1,7 @@
-import Daemon
-import Backup
-import Basics
 import Glibc
+import KVBackup
+import KVBasics
+import KVDaemon
 
 /// The destination of a new backup: a folder, or standard output as a tar archive.
 enum BackupOutput {

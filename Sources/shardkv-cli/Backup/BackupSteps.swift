@@ -1,9 +1,10 @@
-import Backup
-import Basics
 import Glibc
+import KVBackup
+import KVBasics
 import KVClient
-import ShardMap
-import Wire
+import KVJSON
+import KVShardMap
+import KVWire
 
 extension App {
   /// Asks the replicas of all groups for their status, which also contains the cluster's id.

@@ -1,8 +1,9 @@
-import Backup
-import Basics
-import EventLoop
 import Glibc
-import Transfers
+import KVBackup
+import KVBasics
+import KVEventLoop
+import KVJSON
+import KVTransfers
 
 /// `backup verify`.
 extension App {

@@ -1,7 +1,7 @@
-import Daemon
-import Backup
-import Basics
 import Glibc
+import KVBackup
+import KVBasics
+import KVDaemon
 
 /// Deletes older backups after a new one, for `backup --keep`.
 struct OldBackupFolders {

@@ -1,5 +1,5 @@
-import Arguments
 import Glibc
+import KVArguments
 
 /// A date with a time as people type it: RFC 3339, also with a space and without seconds or a zone.
 struct TypedTime: Equatable {

@@ -1,6 +1,6 @@
-import Basics
-import LiveCopy
-import RedisSource
+import KVBasics
+import KVLiveCopy
+import KVRedisSource
 
 /// Applies the changes of a source's masters to the cluster, in batches that also store their
 /// position. Times are monotonic nanoseconds.

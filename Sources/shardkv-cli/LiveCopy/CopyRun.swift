@@ -1,6 +1,7 @@
-import Basics
-import LiveCopy
-import RedisSource
+import KVBasics
+import KVJSON
+import KVLiveCopy
+import KVRedisSource
 
 /// `import URL`: loads the keys of a source, follows its changes, and connects again after a break.
 struct CopyRun {

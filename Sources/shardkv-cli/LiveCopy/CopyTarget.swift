@@ -1,11 +1,13 @@
-import Basics
-import Clerk
-import LiveCopy
-import RedisCommands
-import ShardMap
-import StoreRequests
-import Transfers
-import Wire
+import KVBasics
+import KVClerk
+import KVJSON
+import KVLiveCopy
+import KVRESP
+import KVRedisCommands
+import KVShardMap
+import KVStoreRequests
+import KVTransfers
+import KVWire
 
 /// The cluster as a live copy uses it. All its requests may be repeated, so they are sent until
 /// they succeed.

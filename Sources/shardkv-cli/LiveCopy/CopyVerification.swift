@@ -1,10 +1,11 @@
-import Basics
-import LiveCopy
-import RESP
-import RedisCommands
-import RedisSource
-import ShardMap
-import StoreRequests
+import KVBasics
+import KVJSON
+import KVLiveCopy
+import KVRESP
+import KVRedisCommands
+import KVRedisSource
+import KVShardMap
+import KVStoreRequests
 
 /// `import URL --verify`: compares all keys of a source with those of the cluster, while clients
 /// may write. A key that differs is compared again when the copy has had time to catch up.

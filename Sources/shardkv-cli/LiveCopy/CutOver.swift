@@ -1,6 +1,7 @@
-import Basics
-import LiveCopy
-import RedisSource
+import KVBasics
+import KVJSON
+import KVLiveCopy
+import KVRedisSource
 
 /// `import URL --cut-over`: checks both sides, stops the source's writes, and ends the copy. Every
 /// failure says in which state it leaves the source.

@@ -1,11 +1,12 @@
-import Backup
-import Basics
-import Daemon
 import Glibc
-import KeyFiles
-import LiveCopy
-import RedisSource
-import Transfers
+import KVBackup
+import KVBasics
+import KVDaemon
+import KVJSON
+import KVKeyFiles
+import KVLiveCopy
+import KVRedisSource
+import KVTransfers
 
 /// The RDB files of a live copy: receives them, keeps them until they are stored, and stores them.
 struct FirstLoad {

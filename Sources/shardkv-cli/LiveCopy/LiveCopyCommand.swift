@@ -1,10 +1,11 @@
-import Arguments
-import Basics
-import Daemon
 import Glibc
-import LiveCopy
-import RedisSource
-import TLS
+import KVArguments
+import KVBasics
+import KVDaemon
+import KVJSON
+import KVLiveCopy
+import KVRedisSource
+import KVTLS
 
 let liveCopyFlags: [Flag] = [
   Flag("follow", help: "With a URL: after the keys, copy all changes until the cut-over."),

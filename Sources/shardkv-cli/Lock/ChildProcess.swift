@@ -1,4 +1,4 @@
-import CLinux
+import CKVLinux
 import Glibc
 
 /// How a process has ended.

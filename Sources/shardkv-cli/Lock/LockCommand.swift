@@ -1,10 +1,10 @@
-import Arguments
-import Basics
-import Daemon
-import EtcdMessages
 import Glibc
+import KVArguments
+import KVBasics
 import KVClient
-import ShardMap
+import KVDaemon
+import KVEtcdMessages
+import KVShardMap
 
 let lockCommand: Command = Command(
   "lock", operands: "NAME -- COMMAND …", count: 2...Int.max,

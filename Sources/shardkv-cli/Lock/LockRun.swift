@@ -1,5 +1,5 @@
-import Basics
 import Glibc
+import KVBasics
 import KVClient
 
 /// The course of `shardkv-cli lock`: waits for the lock, runs the command, and gives the lock back.

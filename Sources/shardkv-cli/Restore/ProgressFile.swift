@@ -1,8 +1,8 @@
-import Backup
-import Basics
-import Daemon
 import Glibc
-import Transfers
+import KVBackup
+import KVBasics
+import KVDaemon
+import KVTransfers
 
 /// The progress of a restore, in a file outside of the backup, which may be read-only.
 struct ProgressFile: RestoreProgress {

@@ -1,13 +1,14 @@
-import Arguments
-import Backup
-import Basics
-import EventLoop
 import Glibc
-import KeyFiles
-import RDB
-import ShardKV
-import ShardMap
-import Transfers
+import KVArguments
+import KVBackup
+import KVBasics
+import KVEventLoop
+import KVJSON
+import KVKeyFiles
+import KVRDB
+import KVRedisCommands
+import KVShardMap
+import KVTransfers
 
 extension App {
   func importRDB(_ path: String) throws -> ExitCode {

@@ -1,12 +1,13 @@
-import Arguments
-import Backup
-import Basics
-import EtcdMessages
 import Glibc
+import KVArguments
+import KVBackup
+import KVBasics
 import KVClient
-import KeyFiles
-import ShardMap
-import Transfers
+import KVEtcdMessages
+import KVJSON
+import KVKeyFiles
+import KVShardMap
+import KVTransfers
 
 let restoreCommand = Command(
   "restore", operands: "DIR|-", count: 1...1,

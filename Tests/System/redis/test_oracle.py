@@ -19,7 +19,7 @@ def test_replies_are_those_of_redis(test_programs, start_redis, folder, size, se
   # The model names the port for other nodes that Redis has by default.
   cluster.ask("CONFIG", "SET", "cluster-announce-bus-port", cluster.port + 10_000)
   said = Command("env", "-C", ROOT, f"{test_programs}/shardkvPackageTests.xctest").expect(
-    0, "", "--testing-library", "swift-testing", "--filter", r"^RedisCommandsTests\.AgainstRedis",
+    0, "", "--testing-library", "swift-testing", "--filter", r"^KVRedisCommandsTests\.AgainstRedis",
     SHARDKV_REDIS_PORT=str(plain.port), SHARDKV_REDIS_CLUSTER_PORT=str(cluster.port),
     SHARDKV_ORACLE_COMMANDS=size("5000", "100000"), SHARDKV_ORACLE_SEED=str(seed), **clock)
   assert re.search(r"Test run with [1-9]\d* tests .* passed", said) and "skipped" not in said

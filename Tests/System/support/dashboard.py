@@ -13,7 +13,7 @@ from processes import ROOT
 
 SOURCES = os.path.join(ROOT, "Sources")
 PAGE_BYTES_MAX = 60_000
-# As servers send it (Sources/HTTP/Admin/Response.swift).
+# As servers send it (Sources/HTTP/KVAdmin/Response.swift).
 POLICY = ("default-src 'self'; script-src 'self' 'unsafe-inline'; style-src 'self' "
           "'unsafe-inline'; img-src 'self' data:; base-uri 'none'; form-action 'none'; "
           "frame-ancestors 'none'")
@@ -29,7 +29,7 @@ States = dict[str, tuple[Document, str]]
 
 
 def page(target: str) -> bytes:
-  """The page of a target, put together as Sources/HTTP/Admin/Dashboard.swift does it."""
+  """The page of a target, put together as Sources/HTTP/KVAdmin/Dashboard.swift does it."""
   def read(path: str) -> str:
     with open(os.path.join(SOURCES, path), encoding="utf-8") as file:
       return file.read()

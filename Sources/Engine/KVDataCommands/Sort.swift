@@ -1,0 +1,227 @@
+import KVKeyspace
+import KVRESP
+import KVRedisCommands
+
+extension CommandFunction {
+  static let sorting = [
+    CommandFunction("sort", "sort_ro") { call in
+      let options = try SortOptions(call)
+      if call.measuresPatterns { return .integer(Int64(try options.patternBytes(call))) }
+      let elements = try options.ordered(call)
+      if call.patternKeys != nil {
+        // Only the names are wanted, and the values could take much memory together.
+        for element in elements { _ = try options.output(element, call) }
+        return .null
+      }
+      guard let key = options.target else {
+        var reply = BoundedReply(call)
+        for element in elements {
+          for value in try options.output(element, call) {
+            if let value { reply.add(value) } else { reply.add(.null) }
+          }
+          if reply.isExcessive { break }
+        }
+        return call.finish(reply)
+      }
+      var stored: [[UInt8]] = []
+      for element in elements { stored += try options.output(element, call).map { $0 ?? [] } }
+      let found = stored
+      return try call.store(found.count, .list, "sortstore", at: key) { list in
+        for element in found { element.withUnsafeBytes { list.push($0, at: .right) } }
+      }
+    }
+  ]
+}
+
+extension CommandCall {
+  /// Reads a key that BY or GET of SORT derives from an element; `nil`: there is no such value.
+  fileprivate func value(
+    _ pattern: [UInt8], _ element: [UInt8]
+  ) throws(CommandError) -> [UInt8]? {
+    if pattern == [UInt8(ascii: "#")] { return element }
+    guard let star = pattern.firstIndex(of: UInt8(ascii: "*")) else { return nil }
+    guard ownsAll else {
+      throw CommandError(
+        "ERR BY and GET read keys of other names, which only a cluster with one group can do")
+    }
+    // A field of a hash follows `->` behind the star.
+    let rest = pattern[(star + 1)...]
+    let arrow = rest.indices.dropLast(2).first {
+      rest[$0] == UInt8(ascii: "-") && rest[$0 + 1] == UInt8(ascii: ">")
+    }
+    let name = pattern[..<star] + element + rest[..<(arrow ?? rest.endIndex)]
+    patternKeys?.pointee.append(Array(name))
+    let keys = keyspace(named: Array(name))
+    return Array(name).withUnsafeBytes { name in
+      guard let arrow else {
+        return keys.read(name, now: now) { $0.marks.kind == .string ? Array($0.value) : nil } ?? nil
+      }
+      let hash = (try? keys.collection(name, .hash, now: now)) ?? nil
+      return Array(rest[(arrow + 2)...]).withUnsafeBytes { hash?.value(of: $0)?.asArray }
+    }
+  }
+}
+
+/// The arguments of SORT.
+private struct SortOptions {
+  private var isDescending = false
+  private var isAlphabetic = false
+  private var start: Int64 = 0
+  private var count: Int64 = -1
+  private var by: [UInt8]?
+  private var gets: [[UInt8]] = []
+  /// The position of the key that gets the result; `nil`: the client does.
+  private(set) var target: Int?
+
+  init(_ call: CommandCall) throws(CommandError) {
+    var place = 2
+    while place < call.count {
+      let left = call.count - place - 1
+      switch call.option(place) {
+      case "asc": isDescending = false
+      case "desc": isDescending = true
+      case "alpha": isAlphabetic = true
+      case "limit" where left >= 2:
+        start = try call.integer(place + 1)
+        count = try call.integer(place + 2)
+        place += 2
+      case "store" where left >= 1 && call.description.name == "sort":
+        target = place + 1
+        place += 1
+      case "by" where left >= 1:
+        by = Array(call[place + 1])
+        place += 1
+      case "get" where left >= 1:
+        gets.append(Array(call[place + 1]))
+        place += 1
+      default: throw .syntax
+      }
+      place += 1
+    }
+  }
+
+  /// The most bytes of the values that the patterns find, without keeping any of them.
+  func patternBytes(_ call: CommandCall) throws(CommandError) -> Int {
+    guard by != nil || !gets.isEmpty else { return 0 }
+    var (weights, outputs) = (0, [Int]())
+    for element in try elements(call, of: call.read(1) { $0.marks.kind } ?? .list) {
+      if let by { weights += try call.value(by, element)?.count ?? 0 }
+      var bytes = 0
+      for pattern in gets { bytes += try call.value(pattern, element)?.count ?? 0 }
+      outputs.append(bytes)
+    }
+    if (0..<Int64(outputs.count)).contains(count) {
+      outputs = Array(outputs.sorted().suffix(Int(count)))
+    }
+    // The output is collected, and then stored or written.
+    return weights + 2 * outputs.reduce(0, +)
+  }
+
+  private func elements(_ call: CommandCall, of kind: ValueKind) throws(CommandError) -> [[UInt8]] {
+    guard let value = try call.sortable(kind) else { return [] }
+    var elements: [[UInt8]] = []
+    switch kind {
+    case .list:
+      value.forEachElement(0..<value.count) {
+        elements.append(Array($0))
+        return true
+      }
+    case .sortedSet:
+      value.forEachMember(0..<value.count) { member, _ in
+        elements.append(Array(member))
+        return true
+      }
+    default:
+      value.forEach { member, _ in
+        elements.append(Array(member))
+        return true
+      }
+    }
+    return elements
+  }
+
+  /// The elements in their order, as far as LIMIT wants them.
+  func ordered(_ call: CommandCall) throws(CommandError) -> [[UInt8]] {
+    let kind = call.read(1) { $0.marks.kind } ?? .list
+    var elements = try elements(call, of: kind)
+    // A BY without a star means that nothing is sorted. The members of a set have no order, so they
+    // get one before they are stored.
+    let isUnsorted = by.map { !$0.contains(UInt8(ascii: "*")) } ?? false
+    if isUnsorted, kind == .set, target != nil {
+      elements.sort { $0.lexicographicallyPrecedes($1) }
+      if isDescending { elements.reverse() }
+    } else if isUnsorted {
+      if isDescending, kind != .set { elements.reverse() }
+    } else {
+      elements = try sorted(elements, call)
+    }
+    let first = Int(min(max(start, 0), Int64(elements.count)))
+    let size = count < 0 ? elements.count : Int(min(count, Int64(elements.count)))
+    return Array(elements[first...].prefix(size))
+  }
+
+  private func sorted(
+    _ elements: [[UInt8]], _ call: CommandCall
+  ) throws(CommandError) -> [[UInt8]] {
+    var weights: [[UInt8]?] = []
+    weights.reserveCapacity(elements.count)
+    for element in elements {
+      if let by { weights.append(try call.value(by, element)) } else { weights.append(element) }
+    }
+    if isAlphabetic {
+      // An element without a value is the lowest.
+      return order(elements) { one, other in
+        guard let left = weights[one], let right = weights[other] else {
+          return weights[one] == nil && weights[other] != nil
+            ? -1 : weights[one] != nil && weights[other] == nil ? 1 : 0
+        }
+        return Self.compare(left, right)
+      }
+    }
+    var scores: [Double] = []
+    scores.reserveCapacity(elements.count)
+    for weight in weights {
+      guard let weight, !weight.isEmpty else {
+        scores.append(0)
+        continue
+      }
+      let text = Array(weight.drop { $0 == 0x20 || (0x09...0x0D) ~= $0 })
+      guard let score = text.withUnsafeBytes({ strictDouble($0) }) else {
+        throw CommandError("ERR One or more scores can't be converted into double")
+      }
+      scores.append(score)
+    }
+    return order(elements) { one, other in
+      scores[one] == scores[other]
+        ? Self.compare(elements[one], elements[other]) : scores[one] < scores[other] ? -1 : 1
+    }
+  }
+
+  private func order(
+    _ elements: [[UInt8]], _ compare: (Int, Int) -> Int
+  ) -> [[UInt8]] {
+    elements.indices.sorted { one, other in
+      let order = compare(one, other)
+      return isDescending ? order > 0 : order < 0
+    }.map { elements[$0] }
+  }
+
+  private static func compare(_ one: [UInt8], _ other: [UInt8]) -> Int {
+    one == other ? 0 : one.lexicographicallyPrecedes(other) ? -1 : 1
+  }
+
+  /// What the client gets for an element: itself, or a value for each GET.
+  func output(_ element: [UInt8], _ call: CommandCall) throws(CommandError) -> [[UInt8]?] {
+    if gets.isEmpty { return [element] }
+    var values: [[UInt8]?] = []
+    for pattern in gets { values.append(try call.value(pattern, element)) }
+    return values
+  }
+}
+
+extension CommandCall {
+  fileprivate func sortable(_ kind: ValueKind) throws(CommandError) -> CollectionValue? {
+    guard [.list, .set, .sortedSet].contains(kind) else { throw .wrongType }
+    return try collection(1, kind)
+  }
+}

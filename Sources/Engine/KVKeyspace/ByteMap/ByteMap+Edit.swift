@@ -1,0 +1,362 @@
+import KVBasics
+
+extension ByteMap {
+  /// The marks of a key that a change sets, besides its value.
+  package struct Update {
+    /// The new version; `nil`: one more than before, or 1 for a new key.
+    var version: UInt64?
+    var modified: UInt64 = 0
+    /// The new deadline, where 0 is none; `nil`: unchanged.
+    var deadline: UInt64? = 0
+    /// `nil`: unchanged.
+    var kind: ValueKind? = .string
+    /// A key whose deadline is before this time counts as missing.
+    var now: UInt64 = 0
+  }
+
+  /// The effect of a change on a key.
+  package struct Changed {
+    package var marks = EntryMarks(version: 0)
+    /// The deadline of the old entry; 0: none.
+    var oldDeadline: UInt64 = 0
+    /// The number of the old entry's last change; 0: there was no entry.
+    package var oldModified: UInt64 = 0
+  }
+
+  /// Sets a value.
+  @discardableResult
+  package mutating func put(_ key: [UInt8], _ value: [UInt8], _ update: Update = Update()) -> Changed {
+    key.withUnsafeBytes { key in value.withUnsafeBytes { put(key, $0, update) } }
+  }
+
+  /// Sets a value from memory outside of this map.
+  mutating func put(
+    _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, _ update: Update
+  ) -> Changed {
+    change(Change(key, value, update, isWeighted: isWeighted)).changed
+  }
+
+  /// Appends bytes to a value, or creates the value.
+  @discardableResult
+  package mutating func append(
+    _ key: [UInt8], _ suffix: [UInt8], _ update: Update = Update(deadline: nil)
+  ) -> Changed {
+    key.withUnsafeBytes { key in suffix.withUnsafeBytes { append(key, $0, update) } }
+  }
+
+  /// Appends bytes from memory outside of this map to a value, or creates the value.
+  mutating func append(
+    _ key: UnsafeRawBufferPointer, _ suffix: UnsafeRawBufferPointer, _ update: Update
+  ) -> Changed {
+    change(Change(key, suffix, update, keepsValue: true, isWeighted: isWeighted)).changed
+  }
+
+  /// Changes a value in place, after it was extended with zeros to at least `countMin` bytes. A
+  /// missing key gets a new value.
+  mutating func edit<Result>(
+    _ key: UnsafeRawBufferPointer, countMin: Int, _ update: Update,
+    _ body: (UnsafeMutableRawBufferPointer) -> Result
+  ) -> (changed: Changed, result: Result) {
+    let none = UnsafeRawBufferPointer(start: nil, count: 0)
+    let done = change(Change(key, none, update, keepsValue: true, countMin: countMin))
+    // The map owns the entry, and no other map shares it any more.
+    let result = body(done.entry.unsafelyUnwrapped.mutableValue)
+    return (done.changed, result)
+  }
+
+  /// Changes a value in place, which has `count` bytes afterwards. While `body` changes it, it also
+  /// has all bytes that it had before.
+  /// - Parameter weight: how many elements are added; see ``Run``.
+  mutating func resize(
+    _ key: UnsafeRawBufferPointer, to count: Int, weight: Int = 0, _ update: Update,
+    _ body: (UnsafeMutableRawBufferPointer) -> Void
+  ) -> Changed {
+    let none = UnsafeRawBufferPointer(start: nil, count: 0)
+    var change = Change(
+      key, none, update, keepsValue: true, countMin: count, isWeighted: isWeighted)
+    change.weightAdded = weight
+    let done = self.change(change)
+    let entry = done.entry.unsafelyUnwrapped
+    body(entry.mutableValue)
+    let surplus = entry.value.count - count
+    if surplus > 0 {
+      entry.truncate(to: count)
+      bytes -= surplus
+    }
+    return done.changed
+  }
+
+  /// Removes a key and returns its marks; `nil`: the key does not exist.
+  package mutating func remove(_ key: [UInt8]) -> EntryMarks? { key.withUnsafeBytes { remove($0) } }
+
+  /// Removes a key and returns its marks; `nil`: the key does not exist.
+  mutating func remove(_ key: UnsafeRawBufferPointer) -> EntryMarks? {
+    let isWeighted = isWeighted
+    guard
+      let (size, marks, weight) = withElement(
+        of: key,
+        { ($0.key.count + $0.value.count, $0.marks, isWeighted ? Run.count($0.value) : 0) })
+    else { return nil }
+    let root = uniqueRoot()
+    Self.remove(key, from: root.view, weight: isWeighted ? weight : nil)
+    count -= 1
+    bytes -= size
+    let view = root.view
+    if view.count == 0 {
+      self.root = nil
+    } else if !view.isLeaf, view.count == 1 {
+      self.root = view.child(0).takeUnretainedValue()
+    }
+    return marks
+  }
+
+  private struct Change {
+    let key: UnsafeRawBufferPointer
+    let value: UnsafeRawBufferPointer
+    /// Whether `value` is appended to the present value instead of replacing it.
+    let keepsValue: Bool
+    /// The new value has at least so many bytes; the missing ones are zeros.
+    let countMin: Int
+    let update: Update
+    var changed = Changed()
+    /// The entry after the change.
+    var entry: KeyEntry?
+    var countAdded = 0
+    var bytesAdded = 0
+    let isWeighted: Bool
+    var weightAdded = 0
+    /// Whether the key is higher than all others, which probably means that keys arrive in
+    /// ascending order.
+    var isAtEnd = true
+
+    init(
+      _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, _ update: Update,
+      keepsValue: Bool = false, countMin: Int = 0, isWeighted: Bool = false
+    ) {
+      self.isWeighted = isWeighted
+      self.key = key
+      self.value = value
+      self.update = update
+      self.keepsValue = keepsValue
+      self.countMin = countMin
+    }
+
+    /// The marks of the new entry that replaces `old`; `nil`: there was none.
+    mutating func settle(after old: EntryMarks?) -> EntryMarks {
+      let marks = EntryMarks(
+        version: update.version ?? (old?.version ?? 0) + 1, modified: update.modified,
+        deadline: update.deadline ?? old?.deadline ?? 0,
+        kind: update.kind ?? old?.kind ?? .string)
+      changed.marks = marks
+      return marks
+    }
+  }
+
+  private mutating func change(_ change: Change) -> Change {
+    let root = uniqueRoot()
+    var done = change
+    Self.apply(&done, to: root.view)
+    count += done.countAdded
+    bytes += done.bytesAdded
+    if root.view.count == TreeNode.capacity {
+      let top = TreeNode.make(isLeaf: false)
+      let none = UnsafeRawBufferPointer(start: nil, count: 0)
+      top.view.insert(
+        KeyEntry.make(key: none, marks: Self.boundMarks, value: none), child: .passRetained(root),
+        at: 0)
+      Self.splitChild(of: top.view, at: 0, isAtEnd: done.isAtEnd, isWeighted: isWeighted)
+      self.root = top
+    }
+    return done
+  }
+
+  /// A bound between nodes is not a key.
+  private static var boundMarks: EntryMarks { EntryMarks(version: 1) }
+
+  /// The root, after it was copied if another map shares it.
+  private mutating func uniqueRoot() -> TreeNode {
+    if !isKnownUniquelyReferenced(&root) { root = root?.copy() ?? TreeNode.make(isLeaf: true) }
+    return root.unsafelyUnwrapped
+  }
+
+  /// A child of a node that only this map uses, after it was copied if another map shares it.
+  private static func uniqueChild(of view: NodeView, at index: Int) -> NodeView {
+    var child = view.child(index).takeRetainedValue()
+    if !isKnownUniquelyReferenced(&child) { child = child.copy() }
+    view.setChild(index, .passRetained(child))
+    return child.view
+  }
+
+  private static func apply(_ change: inout Change, to view: NodeView) {
+    guard !view.isLeaf else {
+      applyToLeaf(&change, view)
+      return
+    }
+    let index = view.childIndex(change.key)
+    if index + 1 < view.count { change.isAtEnd = false }
+    let child = uniqueChild(of: view, at: index)
+    apply(&change, to: child)
+    if change.isWeighted { view.setWeight(index, view.weight(index) + change.weightAdded) }
+    if child.count == TreeNode.capacity {
+      splitChild(of: view, at: index, isAtEnd: change.isAtEnd, isWeighted: change.isWeighted)
+    }
+  }
+
+  private static func applyToLeaf(_ change: inout Change, _ view: NodeView) {
+    let place = view.locate(change.key)
+    guard place.isFound else {
+      if place.index < view.count { change.isAtEnd = false }
+      let zeros = max(0, change.countMin - change.value.count)
+      let entry = KeyEntry.make(
+        key: change.key, marks: change.settle(after: nil), value: change.value, zeros: zeros)
+      view.insert(entry, at: place.index)
+      change.entry = entry
+      change.countAdded = 1
+      change.bytesAdded = change.key.count + change.value.count + zeros
+      if change.isWeighted { change.weightAdded = Run.count(change.value) }
+      return
+    }
+    change.isAtEnd = false
+    let entry = view.key(place.index)
+    let old = entry.marks
+    let isAlive = old.isAlive(at: change.update.now)
+    let marks = change.settle(after: isAlive ? old : nil)
+    change.changed.oldDeadline = old.deadline
+    change.changed.oldModified = old.modified
+    change.entry =
+      change.keepsValue && isAlive
+      ? extend(entry, at: place.index, view, marks, &change)
+      : replace(entry, at: place.index, view, marks, &change)
+  }
+
+  /// Sets the value of an entry, in place if possible. Returns the entry that has it.
+  private static func replace(
+    _ entry: KeyEntry, at index: Int, _ view: NodeView, _ marks: EntryMarks, _ change: inout Change
+  ) -> KeyEntry {
+    let zeros = max(0, change.countMin - change.value.count)
+    change.bytesAdded = change.value.count + zeros - entry.value.count
+    if change.isWeighted {
+      change.weightAdded = Run.count(change.value) - Run.count(entry.value)
+    }
+    if zeros == 0, entry.isUnique, entry.replaceValue(with: change.value, marks: marks) {
+      return entry
+    }
+    let next = KeyEntry.make(key: entry.key, marks: marks, value: change.value, zeros: zeros)
+    next.lastUse = entry.lastUse
+    view.setKey(index, next)
+    entry.release()
+    return next
+  }
+
+  /// Appends to the value of an entry, in place if possible. Returns the entry that has it.
+  private static func extend(
+    _ entry: KeyEntry, at index: Int, _ view: NodeView, _ marks: EntryMarks, _ change: inout Change
+  ) -> KeyEntry {
+    let zeros = max(0, change.countMin - entry.value.count - change.value.count)
+    change.bytesAdded = change.value.count + zeros
+    if entry.isUnique, entry.extendValue(by: change.value, zeros: zeros, marks: marks) {
+      return entry
+    }
+    // A value that has grown will probably grow again.
+    let spare = change.bytesAdded == 0 ? 0 : (entry.value.count + change.bytesAdded) / 4
+    let next = KeyEntry.make(
+      key: entry.key, marks: marks, value: entry.value, suffix: change.value, zeros: zeros,
+      spare: spare)
+    next.lastUse = entry.lastUse
+    view.setKey(index, next)
+    entry.release()
+    return next
+  }
+
+  /// Splits a full child into two.
+  private static func splitChild(
+    of parent: NodeView, at index: Int, isAtEnd: Bool, isWeighted: Bool
+  ) {
+    let left = uniqueChild(of: parent, at: index)
+    // Keys in ascending order leave full leaves behind. An inner node keeps at least `countMin`
+    // children on both sides, so that each of its leaves has a neighbour for merging.
+    let cut =
+      switch (left.isLeaf, isAtEnd) {
+      case (true, true): left.count - 1
+      case (false, true): left.count - TreeNode.countMin
+      default: left.count / 2
+      }
+    let right = TreeNode.make(isLeaf: left.isLeaf)
+    right.view.append(from: left, cut..<left.count)
+    left.truncate(to: cut)
+    parent.insert(
+      bound(between: left, and: right.view), child: .passRetained(right), at: index + 1)
+    left.fit(fence: parent.fence(ofChild: index))
+    right.view.fit(fence: parent.fence(ofChild: index + 1))
+    if isWeighted { weigh(childrenOf: parent, at: index) }
+  }
+
+  /// Counts the elements of two neighbouring children again.
+  private static func weigh(childrenOf parent: NodeView, at index: Int) {
+    for place in index...index + 1 where place < parent.count {
+      parent.setWeight(
+        place, parent.child(place)._withUnsafeGuaranteedRef { $0.view.totalWeight })
+    }
+  }
+
+  /// The shortest key that is above all keys of `left` and not above any key of `right`.
+  private static func bound(between left: NodeView, and right: NodeView) -> KeyEntry {
+    let next = right.key(0)
+    guard left.isLeaf else { return next.retain() }
+    let shared = left.count > 0 ? commonPrefix(left.key(left.count - 1).key, next.key) : 0
+    let key = UnsafeRawBufferPointer(rebasing: next.key.prefix(shared + 1))
+    let none = UnsafeRawBufferPointer(start: nil, count: 0)
+    return KeyEntry.make(key: key, marks: boundMarks, value: none)
+  }
+
+  /// Removes a key that exists.
+  /// - Parameter weight: the number of its elements; `nil`: the map has no weights.
+  private static func remove(
+    _ key: UnsafeRawBufferPointer, from view: NodeView, weight: Int?
+  ) {
+    guard !view.isLeaf else {
+      let place = view.locate(key)
+      invariant(place.isFound, "the key was not found in its leaf")
+      view.remove(at: place.index)
+      return
+    }
+    let index = view.childIndex(key)
+    let child = uniqueChild(of: view, at: index)
+    remove(key, from: child, weight: weight)
+    if let weight { view.setWeight(index, view.weight(index) - weight) }
+    if child.count < TreeNode.countMin {
+      let first = max(0, min(index, view.count - 2))
+      join(childrenOf: view, at: first)
+      if weight != nil { weigh(childrenOf: view, at: first) }
+    }
+  }
+
+  /// Merges two neighbouring children of which one has become small, or distributes their entries
+  /// evenly.
+  private static func join(childrenOf parent: NodeView, at index: Int) {
+    invariant(
+      index + 1 < parent.count,
+      "a child is too small in a node with \(parent.count) children")
+    let left = uniqueChild(of: parent, at: index)
+    let right = uniqueChild(of: parent, at: index + 1)
+    let total = left.count + right.count
+    if total <= TreeNode.capacity * 3 / 4 {
+      left.append(from: right, 0..<right.count)
+      parent.remove(at: index + 1)
+      left.fit(fence: parent.fence(ofChild: index))
+      return
+    }
+    let half = total / 2
+    if left.count < half {
+      let moved = half - left.count
+      left.append(from: right, 0..<moved)
+      right.removeFirst(moved)
+    } else {
+      right.prepend(from: left, half..<left.count)
+      left.truncate(to: half)
+    }
+    parent.replaceKey(at: index + 1, with: bound(between: left, and: right))
+    left.fit(fence: parent.fence(ofChild: index))
+    right.fit(fence: parent.fence(ofChild: index + 1))
+  }
+}

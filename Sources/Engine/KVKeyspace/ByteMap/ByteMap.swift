@@ -1,0 +1,121 @@
+import KVBasics
+
+/// A map from bytes to bytes, with a version and other marks for each key, in ascending order of
+/// the keys.
+///
+/// A copy-on-write B+tree: a copy of the map takes O(1) and shares everything, and the first change
+/// after it copies one path from the root to a leaf. Each entry is one allocation.
+///
+/// Unchecked sendable: a map changes only nodes and entries that no other map shares, and reference
+/// counts are atomic, so copies of a map are independent values.
+package struct ByteMap: @unchecked Sendable {
+  var root: TreeNode?
+  /// The number of keys.
+  package internal(set) var count = 0
+  /// The size of all keys and values in bytes.
+  package internal(set) var bytes = 0
+  /// Whether the nodes know how many elements their entries have: see ``Run``.
+  let isWeighted: Bool
+
+  package init() { isWeighted = false }
+
+  init(isWeighted: Bool) { self.isWeighted = isWeighted }
+
+  package var isEmpty: Bool { count == 0 }
+
+  /// An entry that is being read. Its bytes are valid only until the call that provides it returns.
+  package struct Element {
+    package let key: UnsafeRawBufferPointer
+    package let value: UnsafeRawBufferPointer
+    package let marks: EntryMarks
+    let entry: KeyEntry
+
+    @inline(__always)
+    init(_ entry: KeyEntry) {
+      key = entry.key
+      value = entry.value
+      marks = entry.marks
+      self.entry = entry
+    }
+  }
+
+  package func value(of key: [UInt8]) -> (value: [UInt8], version: UInt64)? {
+    withElement(of: key) { (Array($0.value), $0.marks.version) }
+  }
+
+  /// Reads an entry without copying it.
+  package func withElement<Result>(of key: [UInt8], _ body: (Element) -> Result) -> Result? {
+    key.withUnsafeBytes { key in
+      find(key).map { body(Element($0)) }
+    }
+  }
+
+  /// Reads an entry whose key is not in an array of its own, without copying it.
+  @inline(__always)
+  package func withElement<Result>(
+    of key: UnsafeRawBufferPointer, _ body: (Element) -> Result
+  ) -> Result? {
+    find(key).map { body(Element($0)) }
+  }
+
+  /// Visits the entries in ascending order until `body` returns `false`; with a `cursor` only those
+  /// whose key is above it.
+  package func forEach(after cursor: [UInt8]? = nil, _ body: (Element) -> Bool) {
+    guard let root else { return }
+    if let cursor {
+      _ = cursor.withUnsafeBytes { Self.visit(root.view, after: $0, body) }
+    } else {
+      _ = Self.visit(root.view, after: nil, body)
+    }
+  }
+
+  /// The entry of a key, which is valid while the map is not changed.
+  package func find(_ key: UnsafeRawBufferPointer) -> KeyEntry? {
+    guard let root else { return nil }
+    var view = root.view
+    while !view.isLeaf {
+      view = view.child(view.childIndex(key))._withUnsafeGuaranteedRef { $0.view }
+    }
+    let place = view.locate(key)
+    return place.isFound ? view.key(place.index) : nil
+  }
+
+  private static func visit(
+    _ view: NodeView, after cursor: UnsafeRawBufferPointer?, _ body: (Element) -> Bool
+  ) -> Bool {
+    guard !view.isLeaf else {
+      let place = cursor.map { view.locate($0) } ?? (index: 0, isFound: false)
+      for index in (place.isFound ? place.index + 1 : place.index)..<view.count {
+        guard body(Element(view.key(index))) else { return false }
+      }
+      return true
+    }
+    let start = cursor.map { view.childIndex($0) } ?? 0
+    for index in start..<view.count {
+      let child = view.child(index)._withUnsafeGuaranteedRef { $0.view }
+      guard visit(child, after: index == start ? cursor : nil, body) else { return false }
+    }
+    return true
+  }
+
+  /// A random entry, each with about the same probability; `nil` if there is none.
+  ///
+  /// Goes down by random places among all that a node has room for, and starts again at an empty
+  /// one. So a key in a full leaf is as likely as one in a small leaf. All leaves are at the same
+  /// depth.
+  package func withAnyElement<Result>(
+    _ random: inout SeededGenerator, _ body: (Element) -> Result
+  ) -> Result? {
+    guard let root else { return nil }
+    while true {
+      var view = root.view
+      var index = random.next(in: 0..<view.count)
+      while !view.isLeaf, index < view.count {
+        view = view.child(index)._withUnsafeGuaranteedRef { $0.view }
+        index = random.next(in: 0..<TreeNode.capacity)
+      }
+      guard index < view.count else { continue }
+      return body(Element(view.key(index)))
+    }
+  }
+}

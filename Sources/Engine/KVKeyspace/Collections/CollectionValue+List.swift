@@ -1,0 +1,52 @@
+/// Elements of a list by their position.
+extension CollectionValue {
+  package enum End {
+    case left, right
+  }
+
+  package mutating func push(_ element: UnsafeRawBufferPointer, at end: End) {
+    insert(element, at: end == .left ? 0 : count)
+  }
+
+  /// Inserts an element before the one that has this position now.
+  package mutating func insert(_ element: UnsafeRawBufferPointer, at position: Int) {
+    var spot = spot(position, .list)
+    if let key = spot.key, rules.correctsCommands,
+      ListPlace.isAtEdge(key.dropFirst(RunStore.prefixBytes))
+    {
+      spreadRuns()
+      spot = self.spot(position, .list)
+    }
+    replace(consume spot, .list, removing: 0, with: Run.element(element), count: 1)
+  }
+
+  /// Removes the element at an end of a list that has some, and returns it.
+  package mutating func pop(at end: End) -> [UInt8] {
+    let spot = spot(end == .left ? 0 : count - 1, .list)
+    let element = spot.run.element(at: spot.place).map { Array(spot.run.name($0)) }
+    replace(consume spot, .list, removing: 1)
+    return element ?? []
+  }
+
+  package mutating func setElement(_ position: Int, to element: UnsafeRawBufferPointer) {
+    replace(spot(position, .list), .list, removing: 1, with: Run.element(element), count: 1)
+  }
+
+  package mutating func removeElements(_ positions: Range<Int>) { remove(positions, .list) }
+
+  /// Visits the elements at these positions until `body` returns `false`.
+  package func forEachElement(
+    _ positions: Range<Int>, isReversed: Bool = false, _ body: (RunBytes) -> Bool
+  ) {
+    forEach(positions, .list, isReversed: isReversed) { element, _ in body(element) }
+  }
+
+  package func listElement(_ position: Int) -> RunBytes? {
+    var found: RunBytes?
+    forEachElement(position..<position + 1) { element in
+      found = element
+      return false
+    }
+    return found
+  }
+}

@@ -1,0 +1,189 @@
+import KVBasics
+import KVSessions
+
+/// Something that the leader of a namespace's group reads or changes. Leases are named by their
+/// IDs.
+package enum NamespaceOperation: Sendable {
+  indirect case keys(RequestOp)
+  case compact(revision: Int64)
+  case grant(Int64, seconds: Int64)
+  case renew(Int64)
+  case revoke(Int64)
+  /// Revokes a lease unless it was renewed after the renewal, or the grant, with this number.
+  case expire(Int64, renewal: UInt64)
+  case timeToLive(Int64, withKeys: Bool)
+  case leases
+  indirect case changes(HistoryRequest)
+  /// Has no result but the revision.
+  case revision
+  case status
+  /// The replicas of the group, named by their addresses for other nodes.
+  case members
+  /// The keys that hold locks or wait for them, as a ``RangeResponse``.
+  case locks
+  /// Fails unless this key of a lock, created at this revision, still proves it.
+  indirect case held([UInt8], created: Int64)
+
+  package var isWrite: Bool {
+    switch self {
+    case .keys(let operation): operation.isWrite
+    case .compact, .grant, .renew, .revoke, .expire: true
+    case .timeToLive, .leases, .changes, .revision, .status, .members, .locks, .held: false
+    }
+  }
+
+  /// Whether it must be applied only once. Repeating a renewal does no harm, and without a number
+  /// it does not wait behind the other writes of its client.
+  package var needsNumber: Bool { if case .renew = self { false } else { isWrite } }
+
+  /// Whether a full group refuses it.
+  package var growsData: Bool {
+    switch self {
+    case .keys(let operation): operation.hasPut
+    case .grant: true
+    default: false
+    }
+  }
+}
+
+/// A request for the events of a range, from a revision on.
+package struct HistoryRequest: ProtobufMessage {
+  package var key: [UInt8] = []
+  package var rangeEnd: [UInt8] = []
+  package var start: Int64 = 0
+  package var wantsPrevious: Bool = false
+  /// Whether the leader waits up to half a second for an event. It does so only for the sole
+  /// operation of a request.
+  package var waits: Bool = false
+
+  package init() {}
+
+  package mutating func code(_ fields: inout FieldCoder) {
+    fields.bytes(1, "key", &key)
+    fields.bytes(2, "range_end", &rangeEnd)
+    fields.signed(3, "start", &start)
+    fields.flag(4, "previous", &wantsPrevious)
+    fields.flag(5, "waits", &waits)
+  }
+}
+
+/// Independent operations on one namespace. If one of them writes, all are one entry of the log.
+package struct NamespaceRequest: Equatable, Sendable {
+  package let name: NamespaceName
+  package var operations: [NamespaceOperation]
+  /// The number of a write that is applied only once. A clerk appends it to ``encoded()``.
+  package var id: WriteID?
+
+  package static let operationsMax: Int = 256
+  /// The first bytes between nodes: the dialect, and this kind of work.
+  private static let head: [UInt8] = [1, 19]
+
+  package init(_ name: NamespaceName, _ operations: [NamespaceOperation]) {
+    (self.name, self.operations) = (name, operations)
+  }
+
+  package var isWrite: Bool { operations.contains(where: \.isWrite) }
+  package var growsData: Bool { operations.contains(where: \.growsData) }
+
+  /// Whether it may delete this key, or attach it to another lease and then end that.
+  package func mayDelete(_ key: [UInt8], attachedTo lease: Int64) -> Bool {
+    operations.contains { operation in
+      switch operation {
+      case .keys(let operation): operation.mayChange(key)
+      case .revoke(let id), .expire(let id, _): id == lease
+      default: false
+      }
+    }
+  }
+
+  package static func == (left: Self, right: Self) -> Bool { left.encoded() == right.encoded() }
+
+  package func encoded() -> [UInt8] {
+    var writer: ByteWriter = ByteWriter()
+    writer.raw(Self.head)
+    write(into: &writer)
+    if let id { writer.writeID(id) }
+    return writer.bytes
+  }
+
+  package init(encoded bytes: [UInt8]) throws(ByteError) {
+    var reader: ByteReader = ByteReader(bytes)
+    try reader.skip(Self.head.count, "kind of work")
+    try self.init(from: &reader)
+    if !reader.isAtEnd { id = try reader.writeID() }
+    try reader.finish("work")
+  }
+
+  /// Writes all but the ``id``. The numbers of the operations are in logs, and never change.
+  package func write(into writer: inout ByteWriter) {
+    writer.blob(name.bytes)
+    writer.varint(operations.count)
+    for operation in operations {
+      func put(_ kind: UInt8, _ numbers: Int64..., message: [UInt8]? = nil) {
+        writer.u8(kind)
+        for number in numbers { writer.varint(UInt64(bitPattern: number)) }
+        if let message { writer.blob(message) }
+      }
+      switch operation {
+      case .keys(let request): put(1, message: request.protobuf)
+      case .compact(let revision): put(2, revision)
+      case .grant(let id, let seconds): put(3, id, seconds)
+      case .renew(let id): put(4, id)
+      case .revoke(let id): put(5, id)
+      case .expire(let id, let renewal): put(6, id, Int64(bitPattern: renewal))
+      case .timeToLive(let id, let withKeys): put(7, id, withKeys ? 1 : 0)
+      case .leases: put(8)
+      case .changes(let request): put(9, message: request.protobuf)
+      case .revision: put(10)
+      case .status: put(11)
+      case .members: put(12)
+      case .locks: put(13)
+      case .held(let key, let created): put(14, created, message: key)
+      }
+    }
+  }
+
+  /// Refuses operations that can never succeed.
+  package init(from reader: inout ByteReader) throws(ByteError) {
+    guard let name = NamespaceName(try reader.blob("namespace")) else {
+      throw .malformed(field: "namespace", offset: reader.offset)
+    }
+    (self.name, operations) = (name, [])
+    for _ in 0..<(try reader.count("number of operations", limit: Self.operationsMax)) {
+      guard let operation = try Self.operation(&reader) else {
+        throw .malformed(field: "operation", offset: reader.offset)
+      }
+      operations.append(operation)
+    }
+  }
+
+  private static func operation(_ reader: inout ByteReader) throws(ByteError) -> NamespaceOperation?
+  {
+    func number() throws(ByteError) -> Int64 { Int64(bitPattern: try reader.varint("number")) }
+    switch try reader.u8("kind of operation") {
+    case 1:
+      let bytes: [UInt8] = try reader.blob("request")
+      return (try? RequestOp(validating: bytes)).map { .keys($0) }
+    case 2: return .compact(revision: try number())
+    case 3:
+      let (id, seconds): (Int64, Int64) = (try number(), try number())
+      return id != 0 && EtcdLimits.leaseSeconds ~= seconds ? .grant(id, seconds: seconds) : nil
+    case 4: return .renew(try number())
+    case 5: return .revoke(try number())
+    case 6: return .expire(try number(), renewal: UInt64(bitPattern: try number()))
+    case 7: return .timeToLive(try number(), withKeys: try number() != 0)
+    case 8: return .leases
+    case 9:
+      let bytes: [UInt8] = try reader.blob("request")
+      return (try? HistoryRequest(protobuf: bytes)).map { .changes($0) }
+    case 10: return .revision
+    case 11: return .status
+    case 12: return .members
+    case 13: return .locks
+    case 14:
+      let created: Int64 = try number()
+      return .held(try reader.blob("key"), created: created)
+    default: throw .newer(field: "kind of operation", offset: reader.offset - 1)
+    }
+  }
+}

@@ -1,0 +1,71 @@
+import KVAccess
+import KVEtcdMessages
+
+/// The calls of etcd's API at one node, by whichever protocol they have come, and their users.
+struct EtcdCalls: Sendable {
+  var front: EtcdFront
+  private(set) var access: EtcdAccess
+  /// The calls that last as long as their clients like.
+  private var openEnded: [CallID: (login: Login, name: NamespaceName, certified: String?)] = [:]
+  private(set) var isDraining: Bool = false
+
+  init(_ front: EtcdFront, _ access: EtcdAccess) { (self.front, self.access) = (front, access) }
+
+  /// - Parameter certifiedName: the common name in the client's certificate, if that is its login.
+  mutating func begin(
+    _ method: EtcdMethod, by login: Login, certifiedName: String? = nil, isOpenEnded: Bool
+  ) throws(EtcdError) -> CallID {
+    if isOpenEnded, isDraining { throw .stopped }
+    let name: NamespaceName = access.namespace(of: login)
+    let id: CallID = front.begin(method, in: name, mayWrite: login.right >= .write)
+    if isOpenEnded { openEnded[id] = (login, name, certifiedName) }
+    return id
+  }
+
+  /// The response to a request of Authenticate.
+  /// - Parameter now: milliseconds since 1970.
+  func authenticate(_ message: [UInt8], now: UInt64) throws(EtcdError) -> [UInt8] {
+    let login: AuthenticateRequest = try AuthenticateRequest(protobuf: message)
+    var response: AuthenticateResponse = AuthenticateResponse()
+    response.header = front.header(revision: 0)
+    response.token = try access.token(login.name, login.password, now: now)
+    return response.protobuf
+  }
+
+  /// Forgets a call whose client has left.
+  mutating func cancel(_ id: CallID) {
+    front.cancel(id)
+    openEnded[id] = nil
+  }
+
+  mutating func next() -> EtcdFront.Output? {
+    let output: EtcdFront.Output? = front.next()
+    if case .end(let id, _)? = output, !openEnded.isEmpty { openEnded[id] = nil }
+    return output
+  }
+
+  /// Ends the streams of users who are gone, or have a lower right, another namespace or another
+  /// certificate. Ends all streams if logins are switched on or off.
+  mutating func change(_ access: EtcdAccess) {
+    let old = self.access
+    self.access = access
+    for (id, call) in openEnded.sorted(by: { $0.key < $1.key }) {
+      let isValid =
+        old.accounts.asksForLogin == access.accounts.asksForLogin && access.upholds(call.login)
+        && access.namespace(of: call.login) == call.name
+        && call.certified.map { access.certifiedUsers[$0] == old.certifiedUsers[$0] } != false
+      if !isValid { front.end(id, with: .invalidToken) }
+    }
+  }
+
+  /// Ends all streams, so that their clients continue at another node.
+  mutating func drain() {
+    isDraining = true
+    for id in openEnded.keys.sorted() { front.end(id, with: .stopped) }
+  }
+}
+
+extension EtcdError {
+  /// Whether it belongs in the audit log.
+  var isWrongPassword: Bool { self == .wrongPassword || self == .invalidToken }
+}

@@ -1,0 +1,101 @@
+import KVAdmin
+import KVClerk
+import KVGRPC
+import KVLinks
+import KVPorts
+
+/// etcd's API at the HTTP port: connects its two gateways to the calls. Connections that begin as
+/// HTTP/2 are taken from the port, and served here.
+package struct EtcdServer<Resource: HTTPResource>: Sendable {
+  package typealias Port = HTTPPort<Resource>
+
+  /// With more, the port would refuse the requests of all other clients.
+  private static var countedBytesMax: Int { 96 << 20 }
+
+  private var calls: EtcdCalls
+  private var json = JSONGateway<Resource>()
+  private var grpc: GRPCGateway
+  /// What the port was told about the front's memory, in bytes.
+  private var countedBytes: Int = 0
+
+  // These are stored, because each turn of the node asks for them.
+
+  /// Whether ``advance(_:_:)`` has something to do.
+  package private(set) var hasWork: Bool = false
+  /// When it has even without an event, in monotonic nanoseconds.
+  package private(set) var deadline: UInt64 = .max
+  /// Whether clients of gRPC are connected, or were until this turn.
+  package private(set) var servesGRPC: Bool = false
+
+  package init(_ front: EtcdFront, _ access: EtcdAccess, _ limits: GRPCLimits, clients: ClientLimits) {
+    calls = EtcdCalls(front, access)
+    grpc = GRPCGateway(GRPCPort(limits, clients: clients))
+  }
+
+  package var counts: (calls: UInt64, watchers: Int) { (calls.front.callCount, calls.front.watcherCount) }
+  /// Whether a client of gRPC waits for an answer.
+  package var isBusy: Bool { grpc.port.callCount > 0 }
+  /// About how many bytes of memory the clients of gRPC take.
+  package var requestBytes: Int { servesGRPC ? grpc.port.heldBytes : 0 }
+
+  /// Gives an event of a connection to the port that serves it.
+  package mutating func handle(_ link: LinkInput, _ port: inout Port) {
+    let now: UInt64 = port.now.monotonic
+    if servesGRPC, grpc.port.serves(link.connection) {
+      grpc.port.handle(link, now: now)
+      hasWork = true
+    } else if case .received(let connection, let bytes) = link,
+      let (state, all) = port.releaseHTTP2(connection, bytes)
+    {
+      grpc.port.adopt(state, all, now: now)
+      (hasWork, servesGRPC) = (true, true)
+    } else {
+      port.handle(link)
+      if json.note(link, &calls, &port) { hasWork = true }
+    }
+  }
+
+  package mutating func execute(_ route: EtcdRoute, _ request: Port.Request, _ port: inout Port) {
+    json.execute(route, request, &calls, &port)
+    hasWork = true
+  }
+
+  package mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) {
+    calls.front.answered(operation, outcome)
+    hasWork = true
+  }
+
+  package mutating func change(_ access: EtcdAccess) {
+    calls.change(access)
+    hasWork = true
+  }
+
+  /// Sends clients to other nodes.
+  package mutating func drain() {
+    if calls.isDraining { return }
+    calls.drain()
+    grpc.port.drain()
+    hasWork = true
+  }
+
+  /// Takes requests and sends responses as far as one turn allows, and sends what the calls need
+  /// from leaders.
+  package mutating func advance(_ port: inout Port, _ clerk: inout Clerk) {
+    grpc.receive(&calls, &port)
+    while port.sendsMore, grpc.port.sendsMore, let output = calls.next() {
+      if !grpc.send(output, &calls) { json.send(output, &calls, &port) }
+    }
+    grpc.port.write(now: port.now.monotonic)
+    calls.front.advance(&clerk, now: port.now)
+    let held: Int = min(calls.front.heldBytes, Self.countedBytesMax)
+    port.heldBytes += held - countedBytes
+    (countedBytes, deadline) = (held, grpc.port.deadline)
+    hasWork = calls.front.hasWork || grpc.port.hasWork
+  }
+
+  /// Returns what must be done on the connections of gRPC, and the new log lines.
+  package mutating func flush(into links: inout [LinkEffect], _ events: inout [LogEvent], now: UInt64) {
+    grpc.port.flush(into: &links, &events, now: now)
+    servesGRPC = grpc.port.clientCount > 0
+  }
+}

@@ -1,0 +1,110 @@
+import KVBasics
+import KVClerk
+import KVEtcdMessages
+import KVWire
+
+/// Operations on their way to the leaders of their namespaces. Those of one turn share requests,
+/// and so entries of the log.
+struct OperationBatches<Purpose: Sendable>: Sendable {
+  struct Item: Sendable {
+    let name: NamespaceName
+    let operation: NamespaceOperation
+    /// About the size of the operation.
+    let bytes: Int
+    let purpose: Purpose
+  }
+
+  /// Operations share a request only if they can share its fate.
+  private enum Lane: Sendable {
+    case read
+    /// A read that the leader holds.
+    case wait
+    case renewal
+    /// A full group refuses the first kind of writes, but not the second.
+    case growth, cleanup
+
+    init(_ operation: NamespaceOperation) {
+      self =
+        switch operation {
+        case .changes(let request) where request.waits: .wait
+        case .renew: .renewal
+        default: operation.growsData ? .growth : operation.isWrite ? .cleanup : .read
+        }
+    }
+  }
+
+  private struct Batch: Sendable {
+    let lane: Lane
+    var items: [Item]
+    var bytes: Int
+  }
+
+  private static var batchBytes: Int { 512 << 10 }
+
+  private var unsent: [Batch] = []
+  private var sent: [OperationID: Batch] = [:]
+  /// The operations without a result, and their size.
+  private(set) var count: Int = 0
+  private(set) var bytes: Int = 0
+
+  var hasUnsent: Bool { !unsent.isEmpty }
+
+  mutating func add(_ item: Item) {
+    (count, bytes) = (count + 1, bytes + item.bytes)
+    let lane: Lane = Lane(item.operation)
+    guard lane != .wait,
+      let last = unsent.lastIndex(where: { $0.lane == lane && $0.items[0].name == item.name }),
+      unsent[last].items.count < NamespaceRequest.operationsMax,
+      unsent[last].bytes + item.bytes <= Self.batchBytes
+    else { return unsent.append(Batch(lane: lane, items: [item], bytes: item.bytes)) }
+    unsent[last].items.append(item)
+    unsent[last].bytes += item.bytes
+  }
+
+  mutating func send(_ settings: EtcdFront.Settings, _ clerk: inout Clerk, now: Moment) {
+    for batch in unsent {
+      let request: NamespaceRequest = NamespaceRequest(
+        batch.items[0].name, batch.items.map(\.operation))
+      let operation: ClerkOperation = .namespace(
+        key: request.name.key, work: request.encoded(),
+        isNumbered: request.operations.contains(where: \.needsNumber))
+      let deadline: UInt64 = now.monotonic + settings.timeout
+      sent[clerk.submit(operation, tag: settings.tag, deadline: deadline, now: now)] = batch
+    }
+    unsent.removeAll(keepingCapacity: true)
+  }
+
+  /// Takes an outcome of the clerk, and returns the operations that have ended.
+  mutating func answered(_ id: OperationID, _ outcome: ClerkOutcome) -> [(Item, NamespaceResult)] {
+    guard let batch = sent.removeValue(forKey: id) else { return [] }
+    (count, bytes) = (count - batch.items.count, bytes - batch.bytes)
+    guard case .reply(.redis(let encoded)) = outcome,
+      let results = try? NamespaceResult.decoded(encoded), results.count == batch.items.count
+    else {
+      let failure: NamespaceResult = NamespaceResult(.failure(Self.error(outcome)), at: 0)
+      return batch.items.map { ($0, failure) }
+    }
+    var ended: [(Item, NamespaceResult)] = []
+    for (item, result) in zip(batch.items, results) {
+      if case .later = result.outcome { add(item) } else { ended.append((item, result)) }
+    }
+    return ended
+  }
+
+  private static func error(_ outcome: ClerkOutcome) -> EtcdError {
+    guard case .failed(let error) = outcome else {
+      return EtcdError(.internal, "shardkv: the answer of the group's leader cannot be read")
+    }
+    switch error.code {
+    case .outcomeUnknown: return .timedOut
+    case .unavailable: return .noLeader
+    case .noRoom: return .noSpace
+    case .invalid where error.needsUpgrade:
+      return EtcdError(
+        .failedPrecondition,
+        "shardkv: etcd's API needs feature level \(FeatureLevel.namespaces): 'shardkv-cli upgrade' "
+          + "shows what to do")
+    case .invalid: return EtcdError(.internal, "shardkv: \(error.message)")
+    }
+  }
+}

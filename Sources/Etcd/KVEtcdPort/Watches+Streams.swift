@@ -1,0 +1,125 @@
+import KVBasics
+import KVEtcdMessages
+
+/// The streams of clients, and their requests.
+extension Watches {
+  mutating func open(_ id: CallID) { streams[id] = Stream() }
+
+  /// - Parameter size: that of the request, in bytes.
+  mutating func take(_ request: WatchRequest, bytes size: Int, of id: CallID) throws(EtcdError) {
+    guard bytes + size < Self.bytesMax else { throw .tooManyRequests }
+    requests.append((id, request, size + 128))
+    (bytes, hasNews) = (bytes + size + 128, true)
+    streams[id]?.unanswered += 1
+  }
+
+  mutating func endRequests(of id: CallID) {
+    streams[id]?.hasAllRequests = true
+    endIfDone(id)
+  }
+
+  mutating func setCongested(_ id: CallID, _ isCongested: Bool) {
+    streams[id]?.isCongested = isCongested
+    guard !isCongested, let stream = streams[id] else { return }
+    waitingReaders.append(
+      contentsOf: stream.watchers.values.filter { watchers[$0]?.state == .behind }.sorted())
+    hasNews = true
+  }
+
+  mutating func close(_ id: CallID) {
+    for number in streams.removeValue(forKey: id)?.watchers.values.sorted() ?? [] { remove(number) }
+    progressRequests[id] = nil
+  }
+
+  mutating func end(_ id: CallID, with error: EtcdError?) {
+    guard streams[id] != nil else { return }
+    close(id)
+    outbox.append(.output(.end(id, error)))
+  }
+
+  private mutating func endIfDone(_ id: CallID) {
+    guard let stream = streams[id], stream.hasAllRequests, stream.unanswered == 0,
+      stream.watchers.isEmpty
+    else { return }
+    end(id, with: nil)
+  }
+
+  /// Carries out the oldest requests, which arrived before the revision of this result was read.
+  mutating func answerRequests(_ count: Int, _ result: NamespaceResult) {
+    for _ in 0..<count {
+      guard let (id, request, size) = requests.popFirst() else { return }
+      bytes -= size
+      if case .failure(let error) = result.outcome { end(id, with: error) }
+      guard streams[id] != nil else { continue }
+      if let creation = request.create {
+        create(creation, in: id, revision: result.revision)
+      } else if let number = request.cancel.flatMap({ streams[id]?.watchers[$0.id] }) {
+        cancel(number, revision: result.revision)
+      } else if request.progress != nil, streams[id]?.watchers.isEmpty == false {
+        progressRequests[id] = result.revision
+      }
+      streams[id]?.unanswered -= 1
+      endIfDone(id)
+    }
+  }
+
+  private mutating func create(_ request: WatchCreateRequest, in id: CallID, revision: Int64) {
+    var request: WatchCreateRequest = request
+    if request.key.isEmpty { request.key = [0] }
+    request.filters = [.noPut, .noDelete].filter(request.filters.contains)
+    let span: KeySpan = KeySpan(request.key, request.rangeEnd)
+    let refusal: String? =
+      span.isEmpty
+      ? "mvcc: watcher range is empty"
+      : request.id != 0 && streams[id]?.watchers[request.id] != nil
+        ? "mvcc: duplicate watch ID provided on the WatchStream"
+        : bytes >= Self.bytesMax ? EtcdError.tooManyRequests.message : nil
+    if let refusal {
+      let response: EtcdFront.Output = output(to: id, id: -1, revision: revision) {
+        ($0.isCreated, $0.isCanceled, $0.reason) = (true, true, Array(refusal.utf8))
+      }
+      return outbox.append(.output(response))
+    }
+    var watcher: Watcher = Watcher(
+      stream: id, id: request.id != 0 ? request.id : takeFreeID(of: id), request: request,
+      span: span, next: request.start != 0 ? request.start : revision &+ 1)
+    lastNumber += 1
+    let position: Int64 = feed ?? revision &+ 1
+    if watcher.next < position {
+      watcher.state = .behind
+      waitingReaders.append(lastNumber)
+    }
+    (feed, watchers[lastNumber], bytes) = (position, watcher, bytes + watcher.bytes)
+    streams[id]?.watchers[watcher.id] = lastNumber
+    index.insert(lastNumber, span)
+    outbox.append(
+      .output(output(to: id, id: watcher.id, revision: revision) { $0.isCreated = true }))
+  }
+
+  private mutating func takeFreeID(of id: CallID) -> Int64 {
+    var free: Int64 = streams[id]?.nextID ?? 0
+    while streams[id]?.watchers[free] != nil { free += 1 }
+    streams[id]?.nextID = free + 1
+    return free
+  }
+
+  /// - Parameter compacted: the oldest revision that can be watched, if that is the reason.
+  mutating func cancel(_ number: UInt64, revision: Int64, compacted: Int64 = 0) {
+    guard let watcher = remove(number) else { return }
+    let response: EtcdFront.Output = output(to: watcher.stream, id: watcher.id, revision: revision)
+    {
+      ($0.isCanceled, $0.compacted) = (true, compacted)
+    }
+    outbox.append(.output(response))
+    endIfDone(watcher.stream)
+  }
+
+  @discardableResult
+  private mutating func remove(_ number: UInt64) -> Watcher? {
+    guard let watcher = watchers.removeValue(forKey: number) else { return nil }
+    index.remove(number, watcher.span)
+    streams[watcher.stream]?.watchers[watcher.id] = nil
+    bytes -= watcher.bytes
+    return watcher
+  }
+}

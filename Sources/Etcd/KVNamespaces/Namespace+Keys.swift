@@ -1,0 +1,144 @@
+import KVEtcdMessages
+import KVKeyspace
+
+/// A key of a namespace, where it is stored. Valid while the namespace is not changed.
+package struct KeyRecord {
+  package let key: UnsafeRawBufferPointer
+  /// Four numbers and the value; empty if the key does not exist.
+  package let content: UnsafeRawBufferPointer
+
+  package init(key: UnsafeRawBufferPointer, content: UnsafeRawBufferPointer) {
+    self.key = key
+    self.content = content
+  }
+
+  var exists: Bool { !content.isEmpty }
+  var created: Int64 { content.number(at: 0) }
+  var modified: Int64 { content.number(at: 8) }
+  var version: Int64 { content.number(at: 16) }
+  package var lease: Int64 { content.number(at: 24) }
+  var value: UnsafeRawBufferPointer { content.after(32) }
+  /// About its size in an answer.
+  func bytes(withValue: Bool = true) -> Int { key.count + (withValue ? content.count : 32) + 16 }
+
+  package static var missing: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: nil, count: 0) }
+
+  func message(withValue: Bool = true) -> KeyValue {
+    var message: KeyValue = KeyValue()
+    (message.key, message.value) = (Array(key), withValue ? Array(value) : [])
+    (message.created, message.modified) = (created, modified)
+    (message.version, message.lease) = (version, lease)
+    return message
+  }
+
+  static func content(of message: KeyValue) -> [UInt8] {
+    let numbers: (Int64, Int64, Int64, Int64) = (
+      message.created.bigEndian, message.modified.bigEndian, message.version.bigEndian,
+      message.lease.bigEndian
+    )
+    var content: [UInt8] = []
+    content.reserveCapacity(32 + message.value.count)
+    withUnsafeBytes(of: numbers) { content += $0 }
+    return content + message.value
+  }
+}
+
+/// The keys of a namespace, now and at earlier revisions.
+extension Namespace {
+  private func bounds(of span: KeySpan) -> (start: [UInt8], end: [UInt8]) {
+    (row(.keys, span.start), span.end.map { row(.keys, $0) } ?? end(of: .keys))
+  }
+
+  /// Visits the keys of a range in their order, until `body` returns `false`.
+  /// - Parameter earlier: see ``earlier(_:at:)``.
+  func forEachKey(in span: KeySpan, earlier: [KeyRecord] = [], _ body: (KeyRecord) -> Bool) {
+    var (waiting, goesOn): (ArraySlice<KeyRecord>, Bool) = (earlier[...], true)
+    func visit(_ record: KeyRecord) { if goesOn, record.exists { goesOn = body(record) } }
+    let (start, end): ([UInt8], [UInt8]) = bounds(of: span)
+    forEachRow(from: start, below: end) { key, content in
+      while let old = waiting.first, case let order = compareKeys(old.key, key, from: 0), order <= 0
+      {
+        visit(waiting.removeFirst())
+        if order == 0 { return goesOn }
+      }
+      visit(KeyRecord(key: key, content: content))
+      return goesOn
+    }
+    for old in waiting { visit(old) }
+  }
+
+  func keyCount(in span: KeySpan, earlier: [KeyRecord]) -> Int {
+    let (start, end): ([UInt8], [UInt8]) = bounds(of: span)
+    let present: Int =
+      span.isSingle
+      ? (content(of: start) == nil ? 0 : 1) : max(0, position(of: end) - position(of: start))
+    return earlier.reduce(present) { count, old in
+      count + (old.exists ? 1 : 0) - (content(of: row(.keys, old.key)) == nil ? 0 : 1)
+    }
+  }
+
+  /// The keys of a range that have changed after a revision, in their order, as they were at it.
+  func earlier(_ span: KeySpan, at revision: Int64) -> [KeyRecord] {
+    if span.isSingle {
+      return record(of: span.start, beforeChangeAfter: revision).map { [$0] } ?? []
+    }
+    var keys: [UnsafeRawBufferPointer] = []
+    forEachRow(from: row(.changes, (revision &+ 1).orderedBytes), below: end(of: .changes)) {
+      if span.contains($1) { keys.append($1) }
+      return true
+    }
+    keys.sort { compareKeys($0, $1, from: 0) < 0 }
+    return keys.indices.compactMap { place in
+      place > 0 && keys[place - 1].elementsEqual(keys[place])
+        ? nil : record(of: keys[place], beforeChangeAfter: revision)
+    }
+  }
+
+  /// A row of the table `past`. The key's length comes first, so that its rows stand together.
+  func pastRow(of key: some Collection<UInt8>, at revision: Int64) -> [UInt8] {
+    var place: [UInt8] = row(
+      .past, [UInt8(truncatingIfNeeded: key.count >> 8), UInt8(truncatingIfNeeded: key.count)])
+    place += key
+    withUnsafeBytes(of: revision.bigEndian) { place += $0 }
+    return place
+  }
+
+  func changeRow(at revision: Int64, number: Int64) -> [UInt8] {
+    row(.changes, revision.orderedBytes + number.orderedBytes.suffix(4))
+  }
+
+  /// What a key was at a revision; `nil`: it has not changed since.
+  func record(of key: some Collection<UInt8>, beforeChangeAfter revision: Int64) -> KeyRecord? {
+    guard key.count <= EtcdLimits.keyBytesMax else { return nil }
+    var found: KeyRecord?
+    forEachRow(from: pastRow(of: key, at: revision &+ 1), below: pastRow(of: key, at: .max)) {
+      found = KeyRecord(key: UnsafeRawBufferPointer(rebasing: $0.after(2).dropLast(8)), content: $1)
+      return false
+    }
+    return found
+  }
+
+  /// The present state of a key; `nil`: it does not exist.
+  package func message(of key: [UInt8]) -> KeyValue? {
+    key.withUnsafeBytes { name in
+      content(of: row(.keys, key)).map { KeyRecord(key: name, content: $0).message() }
+    }
+  }
+
+  /// Sets a key, or with `nil` deletes it, as a change of the next revision.
+  /// - Parameter number: how many changes that revision has before this one.
+  mutating func change(_ key: [UInt8], to new: KeyValue?, number: Int) {
+    let place: [UInt8] = row(.keys, key)
+    let old: [UInt8] = content(of: place).map { Array($0) } ?? []
+    let revision: Int64 = head.revision &+ 1
+    set(pastRow(of: key, at: revision), to: old)
+    set(changeRow(at: revision, number: Int64(number)), to: key)
+    set(place, to: new.map(KeyRecord.content))
+    let leases: (old: Int64, new: Int64) = (
+      old.withUnsafeBytes { $0.number(at: 24) }, new?.lease ?? 0
+    )
+    guard leases.old != leases.new else { return }
+    if leases.old != 0 { remove(row(.attached, leases.old.orderedBytes + key)) }
+    if leases.new != 0 { set(row(.attached, leases.new.orderedBytes + key), to: []) }
+  }
+}

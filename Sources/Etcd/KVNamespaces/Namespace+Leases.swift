@@ -1,0 +1,89 @@
+import KVEtcdMessages
+import KVKeyspace
+
+/// A lease as the state has it. It has no deadline there: each replica measures the time since it
+/// has applied the last renewal.
+package struct Lease: Hashable, Sendable {
+  package let id: Int64
+  /// Its time to live.
+  package let seconds: Int64
+  /// A number for its grant or last renewal, which no other one in the shard has.
+  package let renewal: UInt64
+}
+
+extension Namespace {
+  package func lease(_ id: Int64) -> Lease? {
+    rows.map.withElement(of: row(.leases, id.orderedBytes)) { element in
+      Lease(
+        id: id, seconds: element.value.number(at: Run.headBytes), renewal: element.marks.modified)
+    }
+  }
+
+  package var leases: [Lease] {
+    var ids: [Int64] = []
+    forEachRow(from: row(.leases), below: end(of: .leases)) { place, _ in
+      ids.append(place.number(at: 0))
+      return true
+    }
+    return ids.compactMap(lease)
+  }
+
+  /// The keys that are attached to a lease, in their order.
+  package func keys(ofLease id: Int64) -> [[UInt8]] {
+    var keys: [[UInt8]] = []
+    forEachRow(from: row(.attached, id.orderedBytes), below: end(of: .attached)) { place, _ in
+      guard place.number(at: 0) == id else { return false }
+      keys.append(Array(place.after(8)))
+      return true
+    }
+    return keys
+  }
+
+  /// Whether a key that has got a lock still proves it.
+  package func holds(_ key: [UInt8], created: Int64) -> Bool {
+    created > head.continuedAt && message(of: key)?.created == created
+  }
+
+  /// How many keys with leases ``lockKeys()`` looks at, how many it returns, and how many bytes of
+  /// each value.
+  private static let lockLimits: (looks: Int, keys: Int, valueBytes: Int) = (20_000, 1_000, 200)
+
+  /// The keys that follow the recipe of ``LockKey``, in the order of their leases.
+  func lockKeys() -> RangeResponse {
+    var response: RangeResponse = RangeResponse()
+    var (looks, lease, suffix): (Int, Int64, [UInt8]) = (0, 0, [])
+    forEachRow(from: row(.attached), below: end(of: .attached)) { place, _ in
+      response.hasMore = looks == Self.lockLimits.looks || response.count == Self.lockLimits.keys
+      if response.hasMore { return false }
+      looks += 1
+      if case let id = place.number(at: 0), id != lease {
+        (lease, suffix) = (id, LockKey.suffix(of: id))
+      }
+      guard place.after(8).suffix(suffix.count).elementsEqual(suffix),
+        var key = message(of: Array(place.after(8)))
+      else { return true }
+      key.value = Array(key.value.prefix(Self.lockLimits.valueBytes))
+      response.keys.append(key)
+      response.count += 1
+      return true
+    }
+    return response
+  }
+
+  /// Grants a lease, or renews it; with `nil` there is none to renew.
+  mutating func setLease(_ id: Int64, seconds: Int64?) -> LeaseResponse {
+    if let seconds { set(row(.leases, id.orderedBytes), to: seconds.orderedBytes) }
+    var response: LeaseResponse = LeaseResponse()
+    (response.id, response.timeToLive) = (id, seconds ?? 0)
+    return response
+  }
+
+  /// Removes a lease, and deletes its keys in one revision.
+  mutating func revoke(_ id: Int64) throws(EtcdError) {
+    guard lease(id) != nil else { throw .leaseNotFound }
+    let keys: [[UInt8]] = keys(ofLease: id)
+    for (number, key) in keys.enumerated() { change(key, to: nil, number: number) }
+    if !keys.isEmpty { head.revision &+= 1 }
+    remove(row(.leases, id.orderedBytes))
+  }
+}

@@ -1,0 +1,96 @@
+import KVHTTP2
+import KVLinks
+import KVPorts
+
+// Responses. Those to a call that has ended are dropped.
+extension GRPCPort {
+  static var stopping: HTTP2Error { HTTP2Error(.noError, "this node is stopping") }
+
+  /// Whether this turn may still send more.
+  package var sendsMore: Bool { bytesLeft > 0 }
+
+  /// Sends a message, which waits if the client reads slowly.
+  /// - Returns: whether the call has become congested: send no more until ``Event/drained(_:)``.
+  package mutating func send(_ message: [UInt8], to id: GRPCCallID) -> Bool {
+    guard let client = clients.client(of: id.connection),
+      let place = client.calls.index(forKey: id.stream)
+    else { return false }
+    if !client.calls.values[place].hasBegun { client.http.begin(GRPCStatus.head, on: id.stream) }
+    client.calls.values[place].hasBegun = true
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(GRPCCall.prefixBytes + message.count)
+    bytes.append(bigEndian: message.count, count: GRPCCall.prefixBytes)
+    bytes += message
+    let before: Int = client.http.unsentBytes
+    let waiting: Int = client.http.send(bytes, on: id.stream)
+    unsentBytes += client.http.unsentBytes - before
+    bytesLeft -= bytes.count
+    touch(client)
+    guard waiting > (unsentBytes > limits.congestionBytes.all ? 0 : limits.congestionBytes.stream),
+      !client.calls.values[place].isCongested
+    else { return false }
+    client.calls.values[place].isCongested = true
+    return true
+  }
+
+  /// Ends a call after its messages.
+  package mutating func finish(_ id: GRPCCallID, _ status: GRPCStatus) {
+    guard let client = clients.client(of: id.connection), let call = remove(id.stream, of: client)
+    else { return }
+    client.http.end(id.stream, with: status.trailers(hasBegun: call.hasBegun))
+    touch(client)
+  }
+
+  /// Tells all clients to make new calls elsewhere. Each connection ends with its last call.
+  package mutating func drain() {
+    isDraining = true
+    var all: [GRPCClient] = []
+    clients.forEach { all.append($0) }
+    for client in all where !client.http.isGoingAway {
+      client.http.goAway(Self.stopping)
+      touch(client)
+    }
+  }
+
+  mutating func touch(_ client: GRPCClient) {
+    if !client.isTouched { touched.append(client.connection) }
+    client.isTouched = true
+  }
+
+  /// Makes one piece of the bytes for each client. Call this after the responses of a turn.
+  package mutating func write(now: UInt64) {
+    let connections: [ConnectionID] = touched
+    touched = []
+    for connection in connections {
+      guard let client = clients.take(connection) else { continue }
+      let before: Int = client.http.unsentBytes
+      for stream in client.http.writeWaiting() where client.calls[stream]?.isCongested == true {
+        client.calls[stream]?.isCongested = false
+        events.append(.drained(GRPCCallID(connection: connection, stream: stream)))
+      }
+      unsentBytes += client.http.unsentBytes - before
+      clients.send(client.http.takeOutput(), to: connection)
+      client.isTouched = false
+      if client.http.hasWaiting { touch(client) }
+      client.state.isClosing = client.http.isGoingAway && client.http.streamCount == 0
+      settle(client, now: now)
+    }
+    while unsentBytes > limits.unsentBytesMax, let client = takeSlowest() {
+      let reason: String = "it does not read its responses, which use too much memory"
+      close(client, HTTP2Error(.enhanceYourCalm, reason), now: now)
+    }
+  }
+
+  private mutating func takeSlowest() -> GRPCClient? {
+    var slowest: GRPCClient?
+    clients.forEach { if $0.http.unsentBytes > slowest?.http.unsentBytes ?? 0 { slowest = $0 } }
+    return slowest.flatMap { clients.take($0.connection) }
+  }
+
+  /// Returns what must be done on connections, and the new log lines.
+  package mutating func flush(into links: inout [LinkEffect], _ log: inout [LogEvent], now: UInt64)
+  {
+    if !lines.isEmpty { (log, lines) = (log + lines, []) }
+    clients.flush(into: &links, now: now)
+  }
+}

@@ -1,0 +1,40 @@
+import KVBasics
+
+/// The state of the replica that a front must know before clients can start requests.
+package struct ReplicaState: Sendable {
+  /// The free disk space and memory of the group.
+  package enum Room: Sendable {
+    case enough
+    /// This replica has too little, but another one may have enough and become the leader, so
+    /// writes that may make the data grow wait for a moment.
+    case sought
+    /// Memory is about to be freed, so writes that may make the data grow wait for that.
+    case awaited
+    case noGrowth
+    case noWrites
+  }
+
+  package var now: Moment
+  package var isLeader = false
+  /// `nil`: the group has no leader, as far as known.
+  package var leader: ReplicaID?
+  /// Changes with the members and their addresses.
+  package var membershipRevision: UInt64 = 0
+  package var level = FeatureLevel.zero
+  /// The index of the last applied entry.
+  package var applied: UInt64 = 0
+  /// Whether the applied state has contained everything acknowledged at some time since this
+  /// process started.
+  package var isCaughtUp = false
+  /// Whether entries that are not applied yet must be read from the disk first.
+  package var isReplaying = false
+  /// Whether new requests must wait until the next leader is known.
+  package var holdsRequests = false
+  /// Whether the replica is about to stop.
+  package var isDraining = false
+  package var room = Room.enough
+  /// Whether the limit of active requests is reached.
+  package var isOverloaded = false
+
+  package init(now: Moment) { self.now = now }
+}

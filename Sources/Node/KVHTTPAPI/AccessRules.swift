@@ -1,0 +1,60 @@
+import KVAccess
+import KVAdmin
+import KVBasics
+import KVEtcdMessages
+import KVEtcdPort
+import KVHTTP
+
+/// Decides which requests are served, by their origin and login.
+struct AccessRules: Sendable {
+  private let origins: OriginRules
+  private let accounts: Accounts
+  let etcd: EtcdAccess
+
+  init(_ settings: HTTPSettings) {
+    origins = OriginRules(hosts: settings.hosts, setting: "--http-hosts")
+    accounts = settings.accounts
+    etcd = EtcdAccess(
+      accounts, namespaces: settings.namespaces, certifiedUsers: settings.certifiedUsers)
+  }
+
+  /// The resource that a request may use. Throws if the request is refused.
+  ///
+  /// - Parameter now: milliseconds since 1970.
+  func admit(
+    _ head: HTTPRequestHead, isRemote: Bool, now: UInt64
+  ) throws(HTTPError) -> Resource {
+    let wanted = Result { () throws(HTTPError) in try Resource(head) }
+    // Load balancers and supervisors use host names of their own, and these answers are no secret.
+    if case .success(let resource) = wanted, resource.isOpen { return resource }
+    try origins.check(head)
+    if case .failure = wanted, let route = etcd.route(head, isRemote: isRemote, now: now) {
+      return .etcd(route)
+    }
+    // Without a login, even the existence of a path is secret.
+    guard let login = accounts.asksForLogin ? accounts.logIn(head.fields.credentials, now: now) : .everybody
+    else {
+      throw HTTPError(
+        401, "unauthorized",
+        "this needs a user and password, or the password of Redis clients with any user name or "
+          + "as a Bearer token",
+        "WWW-Authenticate", "Basic realm=\"shardkv\", charset=\"UTF-8\"")
+    }
+    let resource = try wanted.get()
+    guard login.right >= resource.right else {
+      throw HTTPError(
+        status: 403, code: "notAllowed",
+        message: "this needs the right to \(resource.right), but \(login.text) may only "
+          + "\(login.right)")
+    }
+    if isRemote { try checkRemote(resource) }
+    return resource
+  }
+
+  /// Throws 403 if a client on another machine wants data of a store without a password, as the
+  /// Redis port does.
+  private func checkRemote(_ resource: Resource) throws(HTTPError) {
+    guard !accounts.asksForLogin, resource.isOfKeys else { return }
+    throw HTTPError(status: 403, code: "passwordNeeded", message: Accounts.passwordNeeded)
+  }
+}

@@ -1,0 +1,112 @@
+import KVBasics
+import KVPorts
+import KVRaftMessages
+import KVShardCommands
+
+/// The commands that need much memory, and wait for it in order. A leader puts the long ones among
+/// them into its log in parts. Each lane sends one after the other.
+struct LongProposals: Sendable {
+  typealias Lane = CommandParts.Lane
+
+  struct Command: Sendable {
+    /// The size of its payload, and the bytes that are not in the log yet.
+    let count: Int
+    var rest: ByteChain
+    let isKeptAsValue: Bool
+    /// Who waits for the result.
+    var proposal: Proposal
+    /// How many bytes it may allocate besides its arguments.
+    let growth: Int
+
+    init(_ entry: LongEntry, _ proposal: Proposal, growth: Int = 0) {
+      (count, rest, isKeptAsValue) = (entry.bytes.count, entry.bytes, entry.isKeptAsValue)
+      (self.proposal, self.growth) = (proposal, growth)
+    }
+
+    /// How many bytes are in the log.
+    var offset: Int { count - rest.count }
+  }
+
+  /// The most bytes of all commands, unless one alone has more.
+  private static let bytesMax = 256 << 20
+
+  private var queues: [[Command]] = Lane.allCases.map { _ in [] }
+  /// For each lane its entries that may not be applied yet.
+  private var entries: [[LogIndex]] = Lane.allCases.map { _ in [] }
+  /// The entries that carry out commands and may not be applied yet, with what they allocate.
+  private var growths: [(index: LogIndex, bytes: Int)] = []
+  /// When an entry was last proposed, or memory freed for one, in monotonic nanoseconds.
+  private var progressAt: UInt64 = 0
+  private(set) var count = 0
+  /// How many more bytes of memory the next command of a client waits for.
+  var lackingBytes = 0
+
+  /// Whether a command of this size can wait here.
+  func hasRoom(for bytes: Int) -> Bool {
+    count == 0 || self.bytes + bytes <= Self.bytesMax
+  }
+
+  /// The size of all commands.
+  var bytes: Int { queues.joined().reduce(0) { $0 + $1.count } }
+
+  /// The size of the commands of native clients and other nodes, without large ones.
+  var nativeBytes: Int {
+    queues.joined().reduce(0) {
+      $1.proposal.requester.origin == .native && $1.count <= LargeRequests.bytesMin
+        ? $0 + $1.count : $0
+    }
+  }
+
+  mutating func add(_ command: Command, to lane: Lane) {
+    queues[Int(lane.rawValue)].append(command)
+    count += 1
+  }
+
+  func first(of lane: Lane) -> Command? { queues[Int(lane.rawValue)].first }
+
+  /// How many entries of a lane are behind this index.
+  func entryCount(of lane: Lane, after applied: LogIndex) -> Int {
+    entries[Int(lane.rawValue)].count { $0 > applied }
+  }
+
+  /// How many bytes the commands behind this index allocate in a copy of the state.
+  func growth(after applied: LogIndex) -> Int {
+    growths.reduce(0) { $1.index > applied ? $0 + $1.bytes : $0 }
+  }
+
+  /// The lanes whose parts in the state may belong to a command of this leader.
+  func busyLanes(applied: LogIndex) -> [Lane] {
+    Lane.allCases.filter { first(of: $0) != nil || entryCount(of: $0, after: applied) > 0 }
+  }
+
+  /// Since when a command has waited while nothing was proposed, in monotonic nanoseconds.
+  func stallBegin(of command: Command) -> UInt64 { max(progressAt, command.proposal.since) }
+
+  /// Memory is being freed for the waiting commands, so their time limit begins again.
+  mutating func noteProgress(now: UInt64) { progressAt = now }
+
+  /// Notes an entry with so many more bytes of the first command; 0: the one that carries it out.
+  mutating func proposed(
+    bytes: Int, of lane: Lane, at index: LogIndex, applied: LogIndex, now: UInt64
+  ) {
+    let place = Int(lane.rawValue)
+    if bytes == 0, case let command = queues[place][0] {
+      growths = growths.filter { $0.index > applied } + [(index, command.count + command.growth)]
+    }
+    queues[place][0].rest.removeFirst(bytes)
+    entries[place] = entries[place].filter { $0 > applied } + [index]
+    progressAt = now
+  }
+
+  mutating func removeFirst(of lane: Lane) {
+    queues[Int(lane.rawValue)].removeFirst()
+    count -= 1
+    if lane == .clients { lackingBytes = 0 }
+  }
+
+  /// Returns all clients, none of whose commands was carried out, and starts again.
+  mutating func abandon() -> [Proposal] {
+    defer { self = LongProposals() }
+    return queues.joined().map(\.proposal)
+  }
+}

@@ -1,0 +1,124 @@
+import KVAdmin
+import KVDiscovery
+import KVMetrics
+import KVPorts
+import KVReports
+import KVServices
+import KVStoreRequests
+import KVWire
+import Raft
+import ShardKV
+
+/// What the service and the HTTP port need from their replica.
+extension Node {
+  /// Tells the service a fact, and executes what must follow at once.
+  @inline(__always)
+  mutating func tell(_ event: ServiceEvent) {
+    if let action = service.handle(event) { execute(action, replicaState) }
+  }
+
+  /// Starts requests of their clients, as many as one turn allows.
+  /// - Returns: whether anything was started that can continue at once.
+  mutating func serveOwnClients() -> Bool {
+    var hasBegun = false
+    noteHistory()
+    // This node's own knowledge, in case the controllers do not answer.
+    if http.hasWork, service.configurationNumber > clerk.suggestedNumber {
+      clerk.suggest(service.configuration)
+    }
+    // Actions change nothing else in it.
+    var state = replicaState
+    while let action = service.next(state, &clerk) {
+      execute(action, state)
+      state.isOverloaded = isOverloaded
+      if capacity.memory.holdsWrites, awaitsMemory { state.room = .awaited }
+      hasBegun = true
+    }
+    while http.hasWork, let action = http.next(replicaState, &clerk) {
+      switch action {
+      case .report(let requester): http.informed(requester, status())
+      case .measure(let requester, let format):
+        http.measured(requester, MetricsPage(reading(), format).bytes)
+      case .read(let requester):
+        waiters.reads.add(Reader(requester: requester, request: nil))
+        hasBegun = true
+      }
+    }
+    return hasBegun
+  }
+
+  mutating func execute(_ action: consuming ServiceAction, _ state: ReplicaState) {
+    switch consume action {
+    case .propose(let write): propose(write)
+    case .read(var requester):
+      (requester.operation, requester.since) = (RequestOperation.redisRead.rawValue, now.monotonic)
+      waiters.reads.add(Reader(requester: requester, request: nil))
+    case .reply(let requester, let body): reply(requester, body)
+    case .redirect(let requester): reply(requester, .refused(.wrongLeader(hint: leaderAddress)))
+    case .report(let requester): tell(.reported(requester, serverReport, state))
+    case .countReplicas(let requester, let index):
+      tell(.replicasCounted(requester, raft.progress.count { !$0.isInDoubt && $0.match >= index }))
+    case .readClock: tell(.clockRead(raft.nextStamp()))
+    case .prepareScripts:
+      proposeBeforeScripts()
+      tell(
+        .scriptsMayRun(
+          proposed: raft.entries(after: applied), time: raft.nextStamp(),
+          refusesGrowth: refusesGrowth, room: scriptRoom))
+    case .scripts(let order): effects.scripts.append(order)
+    }
+  }
+
+  mutating func propose(_ write: consuming ProposedWrite) {
+    let time = now.monotonic
+    func begin(_ requester: inout Requester) {
+      requester.begunAt = time
+      // A native request has its own measure.
+      if requester.origin == .native { return }
+      (requester.operation, requester.since) = (RequestOperation.redisWrite.rawValue, time)
+    }
+    begin(&write.requester)
+    for index in write.others.indices { begin(&write.others[index].requester) }
+    let isTaken =
+      write.long == nil && write.growth < GrowthEstimate.bytesMin
+      ? propose(write.payload, for: write.requester, others: write.others) : enqueue(write)
+    if isTaken { return }
+    for requester in write.requesters { reply(requester, .refused(.notReady)) }
+  }
+
+  var replicaState: ReplicaState {
+    var state = ReplicaState(now: now)
+    state.isLeader = raft.role == .leader
+    state.leader = raft.leader
+    state.membershipRevision = raft.membershipRevision
+    state.level = level
+    state.applied = applied.rawValue
+    state.isReplaying = raft.isOnlyOnDisk(applied.next)
+    let isBehind = isBehind
+    state.isCaughtUp = knowsWhatIsCommitted && !isBehind
+    state.holdsRequests = holdsRequests || isBehind
+    state.isDraining = succession.isDraining
+    if awaitsMemory {
+      state.room = .awaited
+    } else if refusesGrowth {
+      state.room = seeksCapacity ? .sought : refusesWrites ? .noWrites : .noGrowth
+    }
+    state.isOverloaded = isOverloaded
+    return state
+  }
+
+  private var isOverloaded: Bool { waiters.count >= settings.requestsMax }
+
+  private var serverReport: ServerReport {
+    var report = ServerReport(status: status())
+    report.followers = raft.progress.map {
+      NodeStatus.Follower(
+        replica: $0.id, match: $0.isInDoubt ? .zero : $0.match,
+        silentMilliseconds: $0.ticksSinceHeard * RaftSettings.tickMilliseconds)
+    }
+    report.isWritingSnapshot = disk.isWritingOwn
+    report.diskReserve = capacity.disk.reserve(settings)
+    report.process = counters.process
+    return report
+  }
+}

@@ -1,0 +1,383 @@
+import KVBasics
+import KVClerk
+import KVJournal
+import KVLinks
+import KVPorts
+import KVRaftMessages
+import KVServices
+import KVShardMap
+import KVWire
+
+/// The protocol versions that this program supports.
+package let protocolVersions = 1...1
+
+extension Node {
+  mutating func handle(_ link: LinkInput, _ clerkInputs: inout [LinkInput]) {
+    if case .name(_, let name, let problem) = link { return tellOfName(name, problem) }
+    switch link.connection.portKind {
+    case .redis: tell(.link(link))
+    case .sentinel: tell(.sentinelLink(link))
+    case .http: http.handle(link)
+    case .clerk: clerkInputs.append(link)
+    case .peers: handlePeer(link)
+    default: handleAccepted(link)
+    }
+  }
+
+  private mutating func tellOfName(_ name: String, _ problem: String?) {
+    effects.events.append(
+      problem.map { LogEvent(.warning, "\($0); its last known address stays in use") }
+        ?? LogEvent(.info, "\(name) resolves again"))
+  }
+
+  // Connections that others open.
+
+  private mutating func handleAccepted(_ link: LinkInput) {
+    switch link {
+    case .accepted(let connection, let from): accept(connection, from)
+    case .received(let connection, let bytes): receive(bytes, on: connection)
+    case .finished(let connection):
+      callers.ended(connection, now: now.monotonic)
+      tell(.withdrawn(request: nil, on: connection))
+      closeIfAnswered(connection)
+    case .closed(let connection, _, _):
+      outbox.drop(connection)
+      callers.remove(connection)
+      tell(.withdrawn(request: nil, on: connection))
+    case .congested(let connection, let isCongested):
+      callers.noteCongestion(isCongested, of: connection)
+    case .certified(let connection, let name): callers.certified(connection, as: name)
+    case .connected, .name: break
+    }
+  }
+
+  private mutating func accept(_ connection: ConnectionID, _ from: String) {
+    callers.accept(connection, from: from, now: now.monotonic)
+    if callers.count > settings.connectionsMax {
+      close(
+        connection,
+        "this node already has \(settings.connectionsMax) connections (--connections-max)")
+    }
+  }
+
+  private mutating func receive(_ bytes: [UInt8], on connection: ConnectionID) {
+    if let skipped = callers.received(bytes, on: connection) {
+      outbox.send(.reply(Reply(id: skipped, body: .refused(.noRoom))), on: connection)
+    }
+    do {
+      while let message = try callers.nextMessage(on: connection) {
+        handle(message, on: connection)
+      }
+      if let effect = callers.countInput(on: connection) { effects.links.append(effect) }
+    } catch {
+      effects.rarePaths.insert(.frameDamaged)
+      close(connection, "\(error)")
+    }
+  }
+
+  private mutating func handle(_ message: WireMessage, on connection: ConnectionID) {
+    if case .raft(let message) = message, message.to == identity.replica,
+      callers.isPeer(message.from, on: connection)
+    {
+      return take(message, on: connection)
+    }
+    if case .request(let request) = message, let login = callers.beginRequest(on: connection) {
+      return handle(request, on: connection, by: login)
+    }
+    guard let link = callers[connection] else { return }
+    switch (link.standing, message) {
+    // Without a welcome the other node sends no request, as if the port were closed already.
+    case (.stranger, .hello(let hello)) where hello.takesParts && succession.hasAnnouncedStop:
+      close(connection, nil)
+    case (.stranger, .hello(let hello)):
+      if let reason = hello.replica.flatMap({ farewell(to: $0) }) {
+        outbox.send(.dismissal(reason: reason), on: connection)
+        effects.events.append(LogEvent(.warning, "refused \(link.from): \(reason)"))
+        return close(connection, nil)
+      }
+      if let reason = refusal(of: hello) {
+        effects.rarePaths.insert(.helloRefused)
+        // The group looks for the replica that this one is about to replace.
+        let isExpected = settings.places != nil && identity.isJoiner && hello.replica != nil
+        return close(connection, reason, isLogged: !isExpected)
+      }
+      guard let login = callers.logIn(hello, on: connection, settings, now: now.wall) else {
+        return refuseLogin(hello, from: link.from, on: connection)
+      }
+      if let caller = hello.replica {
+        if isOvertaken(by: caller.recoveries) { return close(connection, nil) }
+        if holdsClaim(of: caller, on: connection) { return }
+        if let reason = problem(of: caller.from, caller.recoveries)
+          ?? problem(of: caller.from, caller.incarnation, knowing: caller.level)
+        {
+          outbox.send(.dismissal(reason: reason), on: connection)
+          effects.events.append(LogEvent(.warning, "refused \(link.from): \(reason)"))
+          return close(connection, nil)
+        }
+        noteStranger(caller)
+        tell(.greeted(by: caller.from, url: caller.url))
+      }
+      callers.greeted(
+        connection, as: hello.replica.map { .peer($0) } ?? .client, login, hello,
+        ownLevel: settings.level)
+      outbox.send(
+        .welcome(
+          Welcome(
+            version: protocolVersions.upperBound, cluster: identity.cluster, group: identity.group,
+            identity: identity.groupIdentity, replica: identity.replica,
+            incarnation: identity.incarnation, level: settings.level,
+            recoveries: hello.replica == nil ? nil : knownRecoveries)), on: connection)
+    case (.peer, .raft):
+      close(connection, "the message names another replica than the hello did")
+    case (.peer(let caller), .state(let report)):
+      counters.messagesReceived += 1
+      heard(report, from: caller.from)
+    case (.peer, .dismissal(let reason)): leave(because: reason)
+    case (.claimant, .raft), (.claimant, .state): break
+    case (_, .goodbye(let reason)):
+      effects.rarePaths.insert(.goodbyeReceived)
+      effects.events.append(LogEvent(.warning, "\(link.from) closed the connection: \(reason)"))
+      close(connection, nil)
+    default: close(connection, "this message is not allowed here")
+    }
+  }
+
+  /// Takes a message of the replica that has opened the connection.
+  private mutating func take(_ message: Message, on connection: ConnectionID) {
+    counters.messagesReceived += 1
+    if case .readIndex = message.body, isBehind { return }
+    if case .appendReply(let reply) = message.body {
+      switch reply.outcome {
+      case .matched(let index):
+        measures.roundTrips.matched(index, by: message.from, now: now.monotonic)
+      case .conflict(let previous, let hint):
+        if hint.index.next < previous { effects.rarePaths.insert(.conflictSkippedEntries) }
+      case .heard: break
+      }
+    }
+    if !roster.membership.includes(message.from),
+      case .peer(let caller)? = callers[connection]?.standing
+    {
+      noteStranger(caller)
+    }
+    raft.step(message)
+    noteFreshness(message)
+  }
+
+  /// Another replica has contacted this one. Even if it is not a member, it may need answers.
+  private mutating func noteStranger(_ caller: ReplicaHello) {
+    if roster.membership.includes(caller.from) { return }
+    peers.meetStranger(caller, now: now.monotonic)
+  }
+
+  /// Why the node refuses this hello; `nil`: it accepts it.
+  private func refusal(of hello: Hello) -> String? {
+    guard hello.versions.overlaps(protocolVersions) else {
+      let program = hello.programVersion.prefix(32)
+      let caller = program.isEmpty ? "the caller" : "the caller (shardkv \(program))"
+      return "this node supports protocol versions \(protocolVersions.lowerBound) to "
+        + "\(protocolVersions.upperBound), \(caller) supports \(hello.versions.lowerBound) to "
+        + "\(hello.versions.upperBound)"
+    }
+    if let cluster = hello.cluster, cluster != identity.cluster {
+      return "this node belongs to cluster \(identity.cluster), not to \(cluster)"
+    }
+    guard let caller = hello.replica else { return nil }
+    guard caller.group == identity.group, caller.identity == identity.groupIdentity,
+      hello.cluster == identity.cluster
+    else {
+      return
+        "this node is a replica of group \(identity.group) (\(identity.groupIdentity)), not of "
+        + "group \(caller.group) (\(caller.identity))"
+    }
+    guard caller.to == identity.replica else {
+      return "this is replica \(identity.replica), not \(caller.to)"
+    }
+    return nil
+  }
+
+  mutating func close(_ connection: ConnectionID, _ reason: String?, isLogged: Bool = true) {
+    if let reason {
+      outbox.send(.goodbye(reason: Reason(reason)), on: connection)
+      if isLogged {
+        effects.events.append(
+          LogEvent(.warning, "closed \(callers[connection]?.from ?? "a connection"): \(reason)"))
+      }
+    }
+    outbox.flush(connection, into: &effects.links)
+    effects.links.append(.close(connection))
+    callers.remove(connection)
+  }
+
+  /// A request on this connection was answered.
+  mutating func noteAnswer(on connection: ConnectionID) {
+    callers.endRequest(on: connection)
+    closeIfAnswered(connection)
+  }
+
+  private mutating func closeIfAnswered(_ connection: ConnectionID) {
+    if callers.isDone(connection) { close(connection, nil) }
+  }
+
+  /// Closes connections without a hello, and ended ones whose answers take too long.
+  mutating func expireHellos() {
+    for (connection, reason) in callers.takeOverdue(now: now.monotonic) {
+      switch reason {
+      case .ended: close(connection, nil)
+      // The connection stays open, because another node forwards all its clients' requests on it.
+      case .starved where callers.skipRequest(on: connection):
+        effects.links.append(.resume(connection))
+      case .starved:
+        close(connection, "this node has too little memory for such a large request at the moment")
+      case .silent:
+        effects.rarePaths.insert(.helloExpired)
+        close(connection, "no hello within \(settings.helloMilliseconds) ms")
+      }
+    }
+  }
+
+  // Connections to the other replicas, for messages of this one. Their messages arrive on their own
+  // connections.
+
+  private mutating func handlePeer(_ link: LinkInput) {
+    switch link {
+    case .connected(let connection): greet(connection)
+    case .received(let connection, let bytes): receiveFromPeer(bytes, on: connection)
+    case .closed(let connection, let reason, _):
+      outbox.drop(connection)
+      losePeer(connection, reason)
+    case .accepted, .congested, .finished, .name, .certified: break
+    }
+  }
+
+  mutating func connectPeers() {
+    while let place = peers.silentStranger(now: now.monotonic) {
+      dropPeer(place, "the replica is not a member")
+      peers.remove(at: place)
+    }
+    for (connection, address) in peers.openDue(now: now.monotonic, own: roster.ownAddress.peer) {
+      effects.links.append(.connect(connection, address))
+    }
+  }
+
+  private mutating func greet(_ connection: ConnectionID) {
+    guard let place = peers.place(of: connection) else { return }
+    peers[place].isOpen = true
+    outbox.send(
+      .hello(
+        Hello(
+          versions: protocolVersions, cluster: identity.cluster,
+          replica: ReplicaHello(
+            group: identity.group, identity: identity.groupIdentity, from: identity.replica,
+            to: peers[place].address.id, incarnation: identity.incarnation,
+            address: roster.ownAddress.peer, redis: roster.ownAddress.redis,
+            url: settings.http.url(peer: roster.ownAddress.peer) ?? "",
+            previous: roster.claimedIncarnation,
+            level: settings.level, recoveries: knownRecoveries),
+          programVersion: settings.redis.program.version,
+          credentials: settings.access.credentials)), on: connection)
+  }
+
+  private mutating func receiveFromPeer(_ bytes: [UInt8], on connection: ConnectionID) {
+    guard let place = peers.place(of: connection) else { return }
+    peers[place].decoder.append(bytes)
+    do {
+      while let message = try peers[place].decoder.next() {
+        switch message {
+        case .welcome(let welcome):
+          let replica = peers[place].address.id
+          if isOvertaken(by: welcome.recoveries) {
+            return dropPeer(
+              place,
+              "the replica was given up")
+          }
+          if let reason = problem(of: replica, welcome.recoveries)
+            ?? problem(of: replica, welcome.incarnation, knowing: welcome.level)
+          {
+            outbox.send(.dismissal(reason: reason), on: connection)
+            outbox.flush(connection, into: &effects.links)
+            return dropPeer(place, reason)
+          }
+          peers[place].isWelcome = true
+          peers[place].isMissed = false
+        case .dismissal(let reason): return leave(because: reason)
+        case .goodbye(let reason): dropPeer(place, reason.text); return
+        default: dropPeer(place, "this message is not allowed here"); return
+        }
+      }
+    } catch {
+      dropPeer(place, "\(error)")
+    }
+  }
+
+  mutating func dropPeer(_ place: Int, _ reason: String) {
+    guard let connection = peers[place].connection else { return }
+    outbox.drop(connection)
+    effects.links.append(.close(connection))
+    losePeer(connection, reason)
+  }
+
+  private mutating func losePeer(_ connection: ConnectionID, _ reason: String) {
+    guard let place = peers.place(of: connection) else { return }
+    let (wasOpen, wasWelcome) = (peers[place].isOpen, peers[place].isWelcome)
+    // A connection that worked is tried again at once, because it matters whether the process still
+    // exists.
+    let pause = wasWelcome ? 0 : UInt64(random.next(in: settings.reconnectMilliseconds))
+    peers.lost(place, nextAttempt: now.monotonic + pause * nanosecondsPerMillisecond)
+    if !wasOpen {
+      noteUnreachable(peers[place].address.id)
+      tellWhoIsMissing(place, reason)
+    }
+    // Another replica at that address refuses each attempt for the same reason.
+    if wasOpen, wasWelcome || peers[place].refusal != reason {
+      peers[place].refusal = wasWelcome ? nil : reason
+      effects.events.append(
+        LogEvent(.info, "lost the connection to \(peers[place].address.peer): \(reason)"))
+    }
+  }
+
+  /// A connection to another replica failed. If that replica is the leader and has no connection to
+  /// this one either, its process is gone.
+  private mutating func noteUnreachable(_ replica: ReplicaID) {
+    if raft.leader == replica, !callers.hasPeer(replica) { raft.suspectLeader() }
+  }
+
+  /// Tells the operator why a group cannot begin, or has no leader.
+  private mutating func tellWhoIsMissing(_ place: Int, _ reason: String) {
+    guard raft.leader == nil, roster.membership.isVoter(identity.replica), !peers[place].isMissed,
+      now.monotonic >= schedule.startedAt + settings.helloMilliseconds * nanosecondsPerMillisecond
+    else { return }
+    peers[place].isMissed = true
+    effects.events.append(
+      LogEvent(
+        .warning,
+        "cannot reach \(peers[place].address.peer) (\(reason)): "
+          + (raft.isUnborn
+            ? "a new group begins when all its replicas have been reached"
+            : "this group has no leader. If its replicas have new addresses, write them into the "
+              + "folders with 'shardkv-server move'")))
+  }
+
+  /// Sends a message to another replica. Without a connection the message is dropped, because Raft
+  /// sends again.
+  mutating func send(_ message: Message) {
+    guard let connection = peers.connection(to: message.to) else { return }
+    counters.messagesSent += 1
+    if !message.body.isReply { counters.callsSent += 1 }
+    switch message.body {
+    case .append(let append):
+      let last = LogIndex(append.previous.index.rawValue + UInt64(append.entries.count))
+      measures.roundTrips.sent(upTo: last, to: message.to, now: now.monotonic)
+    case .timeoutNow: effects.rarePaths.insert(.toldToCampaign)
+    case .removed: effects.rarePaths.insert(.toldRemoved)
+    default: break
+    }
+    outbox.send(.raft(message), on: connection)
+  }
+}
+
+extension Outbox {
+  mutating func send(_ message: WireMessage, on connection: ConnectionID) {
+    write(on: connection) { FrameCodec.encode(message, into: &$0) }
+  }
+}

@@ -1,0 +1,142 @@
+import KVPorts
+import KVServices
+
+/// Connects the ``MemoryAccount`` with the parts that use memory.
+extension Node {
+  /// Takes a measurement of the memory. Deletes are accepted however little is left, because
+  /// nothing else frees memory.
+  mutating func measured(_ space: MemorySpace) {
+    let before = capacity.memory.level
+    let usage = service.usage
+    var facts = MemoryAccount.Facts()
+    (facts.data, facts.log, facts.evicts) = (usage.dataBytes, raft.bytesInMemory, usage.evicts)
+    // Long proposals share the memory of their requests.
+    facts.requests =
+      max(usage.requestBytes, waiters.long.bytes) + callers.requestBytes + http.requestBytes
+      + usage.partBytes + space.input
+    (facts.isLeader, facts.isRetaining) = (raft.role == .leader, isRetaining)
+    (facts.applied, facts.lastIndex, facts.lacking) = (applied, raft.lastIndex, lackingBytes)
+    facts.logReads = logReadBytes
+    facts.isQuiet =
+      applied == raft.lastIndex && !isRetaining && !usage.retainsState && disk.flight == nil
+      && space.output == 0 && usage.partBytes == 0
+    capacity.memory.measured(space, facts, now: now.monotonic)
+    effects.background += disk.logReadQueue.takeDue(
+      fits: capacity.memory.fitsLogReads(facts.logReads), isRetaining: facts.isRetaining,
+      now: now.monotonic
+    ).map { .read($0) }
+    raft.bufferBytesMax = max(2 << 20, Int(clamping: space.reserve / 8))
+    let allowance = capacity.memory.requestAllowance
+    callers.limitRequests(to: allowance, readsOldest: usage.awaitsCommittedWrites)
+    http.limitRequests(to: allowance)
+    if allowance.isFreeing { waiters.long.noteProgress(now: now.monotonic) }
+    tell(.memoryMeasured(memoryAllowance))
+    if case let isShort = capacity.memory.isShort(now: now.monotonic), isShort != capacity.isShort {
+      capacity.isShort = isShort
+      tell(.memoryChanged(isShort: isShort))
+    }
+    guard capacity.memory.level != before else { return }
+    raft.hasRoom = hasRoom
+    noteGroupCapacity()
+    if let event = capacity.memory.event(after: before) { effects.events.append(event) }
+  }
+
+  private var memoryAllowance: MemoryAllowance {
+    var allowance: MemoryAllowance = capacity.memory.allowance
+    allowance.scriptRoom = scriptRoom
+    return allowance
+  }
+
+  /// See ``MemoryAllowance/scriptRoom``.
+  var scriptRoom: Int { capacity.memory.scriptRoom - waiters.long.growth(after: applied) }
+
+  /// Takes note of deletes at once while writes are refused, because their clients expect that the
+  /// next write is accepted.
+  @inline(never)
+  mutating func noteDeletes() {
+    guard var space = capacity.memory.space, capacity.memory.isMuchLess(service.usage.dataBytes)
+    else { return }
+    (space.isExact, space.isTrimmed) = (false, false)
+    measured(space)
+  }
+
+  /// Whether a snapshot or a comparison keeps a state besides the present one.
+  private var isRetaining: Bool {
+    if case .none = disk.writing { comparison.hashing != nil } else { true }
+  }
+
+  /// Call this when a snapshot or a comparison begins.
+  mutating func noteRetaining() {
+    guard capacity.memory.space != nil else { return }
+    capacity.memory.noteRetaining()
+    tell(.memoryMeasured(memoryAllowance))
+  }
+
+  /// Whether committed entries wait for memory. A leader lets new writes wait instead, so that it
+  /// can still serve reads.
+  @inline(__always)
+  var holdsEntries: Bool { capacity.memory.holdsEntries && keepsOldValuesAsFollower }
+
+  @inline(never)
+  private var keepsOldValuesAsFollower: Bool {
+    raft.role != .leader && (disk.isWritingOwn || comparison.hashing != nil)
+  }
+
+  /// Whether writes that may make the data grow wait until memory is freed.
+  var awaitsMemory: Bool {
+    if capacity.memory.holdsWrites { return hasRoom }
+    return capacity.disk.isGroupShort && hasRoom
+      && capacity.memory.mayRelieveFollowers(now: now.monotonic)
+  }
+
+  /// How many bytes of memory large requests wait for.
+  private var lackingBytes: Int {
+    waiters.long.lackingBytes + callers.large.lackingBytes + http.large.lackingBytes
+      + demand.lackingBytes
+  }
+
+  /// Whether work waits for the next measurement of the memory.
+  package var awaitsMeasurement: Bool {
+    capacity.memory.holdsWrites && hasRoom || lackingBytes > 0 || !disk.logReadQueue.isEmpty
+  }
+
+  /// How many bytes of memory answers can still take; not positive if there are none.
+  package var answerRoom: Int { capacity.memory.answerRoom }
+
+  /// Whether the process has only the margin for work that has begun.
+  package var isProcessFull: Bool { capacity.memory.isProcessFull }
+
+  /// Whether the node needs the memory of answers that clients have not read.
+  package var awaitsReaders: Bool { capacity.memory.awaitsReaders(now: now.monotonic) }
+
+  package var memoryTrimming: MemoryTrimming { capacity.memory.trimming }
+
+  /// Whether there is not enough memory to restore a leader's snapshot, whose state would be as
+  /// large as the present one and exist beside it.
+  var hasNoMemoryForTwoStates: Bool {
+    guard let space = capacity.memory.space, !capacity.memory.fitsSecondState else { return false }
+    // Without much data here, something else uses the memory, and would use it again after a
+    // restart.
+    return storedBytes > space.limit / 8
+  }
+
+  /// Whether the snapshot that is being restored has used up the memory. The leader's state can be
+  /// much larger than that of a replica which has been away.
+  var isOutgrownBySnapshot: Bool {
+    guard let space = capacity.memory.space, isProcessFull else { return false }
+    return storedBytes > space.limit / 32
+  }
+
+  private var storedBytes: UInt64 { UInt64(service.usage.shards.reduce(0) { $0 + $1.bytes }) }
+
+  /// Ends this process, so that the next one begins without a state and then gets the leader's.
+  /// Otherwise the system would kill it at each start.
+  mutating func startOver() {
+    guard effects.stop == nil else { return }
+    let reason =
+      "the leader sends a snapshot, but there is not enough memory for a second state beside the "
+      + "present one. This replica restarts without data, and gets everything again from its group"
+    effects.stop = .rebuild(reason, .wrongState)
+    effects.events.append(LogEvent(.warning, reason))
+  }
+}

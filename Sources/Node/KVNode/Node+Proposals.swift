@@ -1,0 +1,145 @@
+import KVBasics
+import KVPorts
+import KVServices
+import KVShardCommands
+import KVStoreRequests
+import KVWire
+
+/// How the commands of clients get into the log: as one entry, or in parts with other entries in
+/// between.
+extension Node {
+  /// Proposes a command, whose clients then wait for its result.
+  /// - Returns: `false` if the log cannot take it now.
+  @inline(__always)
+  mutating func propose(
+    _ payload: [UInt8], for requester: Requester, request: ServiceRequest? = nil,
+    others: [CommandShare] = []
+  ) -> Bool {
+    let proposal = Proposal(
+      term: raft.term, since: now.monotonic, requester: requester, request: request, others: others)
+    if needsParts(payload.count) { return enqueue(.init(LongEntry(payload), proposal)) }
+    guard let id = raft.propose(payload) else { return false }
+    // The log, and then the state or the messages to followers.
+    capacity.memory.reserve(2 * payload.count)
+    waiters.proposals[id.index] = proposal
+    return true
+  }
+
+  /// The same for a write that is long, or must wait for memory.
+  mutating func enqueue(_ write: ProposedWrite) -> Bool {
+    let proposal = Proposal(
+      term: raft.term, since: now.monotonic, requester: write.requester, others: write.others)
+    return enqueue(.init(write.long ?? LongEntry(write.payload), proposal, growth: write.growth))
+  }
+
+  private func needsParts(_ bytes: Int) -> Bool {
+    bytes > settings.entryBytesMax && level.allowsLargeValues && identity.group != .none
+  }
+
+  private mutating func enqueue(_ command: LongProposals.Command) -> Bool {
+    let lane: CommandParts.Lane =
+      command.proposal.requester.origin == .scripts ? .scripts : .clients
+    guard raft.role == .leader, lane == .scripts || waiters.long.hasRoom(for: command.count)
+    else { return false }
+    waiters.long.add(command, to: lane)
+    proposeParts()
+    return true
+  }
+
+  /// Proposes the next entries of long commands.
+  /// - Returns: whether there are commands, so that Raft may have something ready.
+  @discardableResult
+  mutating func proposeParts() -> Bool {
+    guard waiters.long.count > 0 else { return false }
+    while proposeNext(of: .scripts) {}
+    tell(.scriptWrites(areInParts: waiters.long.first(of: .scripts) != nil))
+    while proposeNext(of: .clients) {}
+    return true
+  }
+
+  /// - Returns: whether the lane has made progress.
+  private mutating func proposeNext(of lane: CommandParts.Lane) -> Bool {
+    guard var command = waiters.long.first(of: lane) else { return false }
+    let (count, offset) = (command.count, command.offset)
+    if offset == 0, let refusal = refusalToBegin(command, lane) {
+      return refuse(command, of: lane, refusal)
+    }
+    let part = needsParts(count) ? command.rest.prefix(settings.partBytes) : []
+    guard offset > 0 || lane == .scripts || waiters.long.lackingBytes == 0,
+      !needsParts(count)
+        || waiters.long.entryCount(of: lane, after: applied) < settings.partsAheadMax,
+      // Scripts run on a copy of the state, which must stay right.
+      !part.isEmpty || lane == .scripts || !service.isBlocked(.scripts)
+    else { return false }
+    let isFirst = offset == 0 && !part.isEmpty && level.announcesParts
+    let step: CommandParts.Step =
+      isFirst
+      ? .begin(lane, count: count, part)
+      : part.isEmpty ? .finish(lane, count: count) : .add(lane, offset: offset, part)
+    let payload =
+      needsParts(count) ? ShardCommand.encode(.parts(step)) : Array(command.rest.prefix(count))
+    guard let id = raft.propose(payload) else {
+      return hasWaitedTooLong(command) && refuse(command, of: lane, .notReady)
+    }
+    waiters.long.proposed(
+      bytes: part.count, of: lane, at: id.index, applied: applied, now: now.monotonic)
+    let copied = command.isKeptAsValue ? 0 : count
+    capacity.memory.reserve(part.isEmpty ? copied + command.growth : part.count)
+    if part.isEmpty {
+      if needsParts(count) { effects.rarePaths.insert(.proposedInParts) }
+      command.proposal.since = now.monotonic
+      waiters.proposals[id.index] = command.proposal
+      waiters.long.removeFirst(of: lane)
+    }
+    return true
+  }
+
+  /// Checks the memory for a command of which no part is in the log.
+  /// - Returns: why it will not be carried out; `nil`: it can begin, or wait for memory.
+  private mutating func refusalToBegin(
+    _ command: LongProposals.Command, _ lane: CommandParts.Lane
+  ) -> Refusal? {
+    // A client that has sent its request again elsewhere must not be in the queue twice.
+    let requester = command.proposal.requester
+    if requester.origin == .native, command.proposal.others.isEmpty,
+      !callers.contains(requester.connection)
+    {
+      return .notReady
+    }
+    // The joined command and the state each have the bytes, and a collection copies them twice
+    // more. But followers never had the request.
+    let count = command.count
+    let isChecked =
+      count > LargeRequests.certainBytes && !LockStep.isResolution(Array(command.rest.prefix(3)))
+    guard capacity.memory.mayEverFit(command.growth) || command.growth == 0 else { return .noRoom }
+    let (size, growth) = (isChecked ? count : 0, command.growth)
+    let (lasting, atOnce) = command.isKeptAsValue ? (size, size) : (2 * size, 3 * size)
+    let lacking =
+      size + growth == 0
+      ? 0 : capacity.memory.lackingBytes(lasting: lasting + growth, atOnce: atOnce + growth)
+    if lane == .clients { waiters.long.lackingBytes = max(0, lacking) }
+    // All writes would wait together with scripts.
+    return lacking > 0 && (lane == .scripts || hasWaitedTooLong(command)) ? .noRoom : nil
+  }
+
+  private func hasWaitedTooLong(_ command: LongProposals.Command) -> Bool {
+    now.monotonic >= waiters.long.stallBegin(of: command) + LargeRequests.timeout
+  }
+
+  /// - Returns: `true`, because the next command of the lane can continue.
+  private mutating func refuse(
+    _ command: LongProposals.Command, of lane: CommandParts.Lane, _ refusal: Refusal
+  ) -> Bool {
+    waiters.long.removeFirst(of: lane)
+    reply(command.proposal, .refused(refusal))
+    return true
+  }
+
+  /// This replica no longer leads. The next leader drops the parts that are in the log.
+  mutating func abandonLongProposals() {
+    let proposals = waiters.long.abandon()
+    if !proposals.isEmpty { effects.rarePaths.insert(.partsAbandoned) }
+    tell(.scriptWrites(areInParts: false))
+    for proposal in proposals { reply(proposal, .refused(.wrongLeader(hint: leaderAddress))) }
+  }
+}

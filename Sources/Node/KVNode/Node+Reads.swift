@@ -1,0 +1,143 @@
+import KVPorts
+import KVServices
+import KVShardMap
+import Raft
+
+/// Linearizable reads. They need an index that is not older than any of them. A leader gets it from
+/// its followers, and a follower from its leader. The reads are answered once that index is applied
+/// here.
+extension Node {
+  /// A read that this replica answers even though it does not lead.
+  mutating func readHere(_ request: ServiceRequest, of requester: Requester) {
+    guard !succession.isDraining else { return reply(requester, .refused(.noLeader)) }
+    guard waiters.reads.count < settings.requestsMax else {
+      effects.rarePaths.insert(.overloaded)
+      return reply(requester, .refused(.overloaded))
+    }
+    waiters.reads.add(Reader(requester: requester, request: request))
+  }
+
+  /// Asks for one index for all reads of this turn.
+  mutating func beginReads() {
+    guard let (context, count) = waiters.reads.beginRound(now: now.monotonic) else { return }
+    if settings.tellsWhatIsApplied { effects.readsAsked.append(context) }
+    if raft.role == .leader {
+      if raft.holdsLease {
+        counters.leaseReads += UInt64(count)
+        effects.rarePaths.insert(.readsUnderLease)
+      }
+      raft.read(context: context)
+    } else {
+      raft.readAnywhere(context: context)
+    }
+  }
+
+  mutating func finishRead(_ outcome: ReadOutcome) {
+    switch outcome {
+    case .confirmed(let context, let index):
+      guard let (count, since) = waiters.reads.confirm(context, at: index) else { return }
+      measures.readIndexes.record(nanoseconds: elapsed(since: since))
+      if settings.tellsWhatIsApplied { effects.readsConfirmed.append((context, index)) }
+      if raft.role != .leader {
+        counters.followerReads += UInt64(count)
+        effects.rarePaths.insert(.readsOnFollower)
+      }
+    case .dropped(let context):
+      guard let readers = waiters.reads.drop(context) else { return }
+      effects.rarePaths.insert(.readsDropped)
+      refuse(readers)
+    }
+  }
+
+  /// Answers the confirmed reads whose index is applied.
+  mutating func serveReads() {
+    while let readers = waiters.reads.takeServable(at: applied) {
+      for reader in readers { serve(reader) }
+      waiters.reads.reuse(consume readers)
+    }
+  }
+
+  /// Answers the reads that have waited for their connections, as far as these take more.
+  mutating func serveBacklog() {
+    guard !waiters.backlog.isEmpty else { return }
+    let readers = waiters.backlog
+    waiters.backlog = []
+    for reader in readers where callers.contains(reader.requester.connection) { serve(reader) }
+  }
+
+  /// Whether ``serveBacklog()`` has something to do in the next turn.
+  var canServeBacklog: Bool {
+    waiters.backlog.contains { !callers.isCongested($0.requester.connection) }
+  }
+
+  private mutating func serve(_ reader: Reader) {
+    // A few short requests can ask for gigabytes.
+    if callers.isBackedUp(reader.requester.connection) { return waiters.backlog.append(reader) }
+    if reader.requester.origin == .http {
+      return http.confirmed(reader.requester, replicaState.room, leader: leaderAddress, &clerk)
+    }
+    answer(reader, hasWaited: false)
+  }
+
+  /// Answers the reads whose keys are no longer locked. Call this after each entry, because the
+  /// next one may lock them again.
+  mutating func serveLockedReads() {
+    let all = waiters.locked
+    waiters.locked = []
+    for read in all {
+      if !service.isBlocked(read.wait) {
+        let isBackedUp = callers.isBackedUp(read.reader.requester.connection)
+        if isBackedUp {
+          waiters.backlog.append(read.reader)
+        } else {
+          answer(read.reader, hasWaited: true)
+        }
+      } else if now.monotonic < read.until {
+        waiters.locked.append(read)
+      } else {
+        reply(read.reader.requester, .refused(.notReady))
+      }
+    }
+  }
+
+  private mutating func answer(_ reader: Reader, hasWaited: Bool) {
+    let requester = reader.requester
+    var context = ReadContext(applied: applied)
+    context.hasWaited = hasWaited
+    switch reader.request {
+    case .native?: break
+    case .peer?:
+      context.form = callers.answers(on: requester.connection)
+      fallthrough
+    case nil: if raft.role == .leader { context.time = raft.nextStamp() }
+    }
+    switch service.read(reader.request, of: requester, context) {
+    // An answer with a configuration also names the nodes to ask for the next one.
+    case .reply(.configuration(let configuration, _)):
+      let controllers = roster.members.map(\.address.peer)
+      reply(requester, .configuration(configuration, controllers: controllers))
+    case .reply(let body): reply(requester, body)
+    case .taken: measure(requester, .ok)
+    case .wait(let wait): waiters.locked.append(BlockedRequest(reader, wait, now: now.monotonic))
+    }
+  }
+
+  /// Leadership has ended, so unconfirmed reads must be sent to the next leader.
+  mutating func abandonReads() {
+    let (asked, new) = waiters.reads.takeUnconfirmed()
+    if !asked.isEmpty { effects.rarePaths.insert(.readsAbandoned) }
+    refuse(asked + new)
+  }
+
+  private mutating func refuse(_ readers: [Reader]) {
+    for reader in readers {
+      if settings.bugs.contains(.readsOutliveLeadership), reader.request != nil {
+        answer(reader, hasWaited: true)
+      } else if reader.request?.isForAnyReplica == true {
+        reply(reader.requester, .refused(.noLeader))
+      } else {
+        reply(reader.requester, .refused(.wrongLeader(hint: leaderAddress)))
+      }
+    }
+  }
+}

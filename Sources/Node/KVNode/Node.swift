@@ -1,0 +1,361 @@
+import KVBasics
+import KVClerk
+import KVHTTPAPI
+import KVJournal
+import KVLinks
+import KVMetrics
+import KVPorts
+import KVRaftMessages
+import KVRedisCommands
+import KVServices
+import KVShardMap
+import KVWire
+import Raft
+
+/// One replica of one group as a value: ``turn(_:_:)`` takes inputs and returns what must be done.
+/// The program around it (a loop with real sockets and files, or a simulator) carries out these
+/// effects without knowing what they mean. A forgotten copy of a node would keep the whole state
+/// of its moment in memory, so its owners cannot be copied. The node itself can, because the
+/// compiler would otherwise track each of its hundreds of fields in each of its functions.
+///
+/// Each turn has these steps, and the order of ``NodeEffects`` continues them outside:
+///
+/// 1. The clock is set, and ticks in which nothing could happen are counted. No timer expires yet,
+///    so that a process that was stopped first handles the waiting events.
+/// 2. Raft is told about finished syncs, and all received messages are handled. Requests of the
+///    service's own clients are only queued.
+/// 3. Raft gets the ticks that are due, and a leader starts its background requests.
+/// 4. The node takes what Raft has ready: entries go to the journal; messages that promise nothing
+///    leave now; votes and acknowledgements wait for the sync; committed entries are applied and
+///    answered. Then the first of the service's own clients start their requests, and the node
+///    takes what Raft has ready for these, too.
+/// 5. The journal's batch is written, and one sync is ordered for everything in it.
+///
+/// *Upkeep* is all that no request waits for. A busy node does it once a tick, so that it costs
+/// requests nothing.
+package struct Node: Sendable {
+  package let identity: ReplicaIdentity
+  var settings: NodeSettings
+  private let anchor = Anchor()
+
+  var now: Moment
+  var schedule: Schedule
+  package internal(set) var raft: RaftNode
+  /// Not a generic parameter, so that the node is compiled once, and side by side with services.
+  package internal(set) var service: any NodeService
+  /// What the service needed at the end of the last turn.
+  var demand = ServiceDemand()
+  var disk: NodeDisk
+  var capacity = Capacity()
+  var random: SeededGenerator
+  var clerk: Clerk
+  package internal(set) var http: HTTPAPI
+  var effects = NodeEffects()
+
+  var applying: Applying
+
+  var roster: Roster
+  var callers: Callers
+  var peers = PeerLinks()
+  /// The bytes to send at the end of this turn, in the order of first use.
+  var outbox = Outbox()
+
+  var waiters = Waiters()
+  /// The age of the applied state, for reads that any replica answers.
+  var freshness = Freshness()
+  var backgroundRequests = BackgroundRequests()
+  var succession = Succession()
+
+  var comparison = StateComparison()
+  var clockWatch = ClockWatch()
+
+  /// The role and term in the last log line about a change.
+  private var told = (role: Role.follower, term: Term.zero)
+  package internal(set) var counters = NodeCounters()
+  var measures = NodeMeasures()
+
+  /// Carries out one whole turn.
+  package mutating func turn(_ now: Moment, _ inputs: [NodeInput]) -> NodeEffects {
+    let lastTurn: UInt64 = self.now.monotonic
+    self.now = now
+    (applying.bytes, applying.commands, applying.newCommands) = (0, 0, 0)
+    service.beginTurn(now)
+    http.beginTurn(now)
+    raft.setTime(now)
+    var isUpkeepDue = schedule.beginTurn(now.monotonic, hasInputs: !inputs.isEmpty)
+    passTicks()
+    var clerkInputs: [LinkInput] = []
+    for input in inputs {
+      if !input.isRoutine { isUpkeepDue = true }
+      switch input {
+      case .synced(let number): synced(number)
+      case .diskSpace(let space): measured(space)
+      case .memorySpace(let space): measured(space)
+      case .folderLost: folderIsLost()
+      case .background(let result): backgroundDone(result)
+      case .scripts(let results): tell(.scriptsFinished(results))
+      case .wasBusy(let duration): wasBusy(since: lastTurn, for: duration)
+      case .measured(let process): counters.process = process
+      case .noticed(let notices): counters.notices = notices
+      case .settings(let new):
+        take(new)
+      case .stop: beginDraining()
+      case .link(let link): handle(link, &clerkInputs)
+      }
+    }
+    if case .rebuild? = effects.stop { return endForRebuild() }
+    isUpkeepDue = isUpkeepDue || !clerkInputs.isEmpty || needsUpkeep
+    noteJournalCapacity()
+    if isUpkeepDue { upkeepBeforeRequests() }
+    runBackgroundRequests(clerkInputs)
+    if isUpkeepDue { noteFindings() }
+    beginReads()
+    proposeClock()
+    settle()
+    if proposeParts() { settle() }
+    serveBacklog()
+    if !waiters.locked.isEmpty { serveLockedReads() }
+    if !waiters.blocked.isEmpty { resumeBlocked() }
+    if serveOwnClients() {
+      beginReads()
+      settle()
+    }
+    if case .rebuild? = effects.stop { return endForRebuild() }
+    isUpkeepDue = isUpkeepDue || isTransferring
+    if isUpkeepDue { upkeepAfterRequests() }
+    updateFreshness()
+    flushJournal()
+    drain()
+    demand = service.demand
+    if demand.pausesCommits != raft.pausesCommits { raft.pauseCommits(demand.pausesCommits) }
+    schedule.nextTurn = deadline(afterUpkeep: isUpkeepDue)
+    outbox.flush(into: &effects.links)
+    callers.flush(into: &effects.links, now: now.monotonic)
+    service.flush(into: &effects.links, &effects.events)
+    http.flush(into: &effects.links, &effects.events)
+    var result = NodeEffects()
+    swap(&result, &effects)
+    return result
+  }
+
+  private mutating func upkeepBeforeRequests() {
+    advanceTime()
+    noteGroupCapacity()
+    noteClocks()
+    sendAwayRivalOfLeader()
+    checkCopies()
+    searchGroup()
+  }
+
+  private mutating func upkeepAfterRequests() {
+    continueSuccession()
+    shortenLog()
+    writeSnapshot()
+    discardGivenUp()
+  }
+
+  /// Takes what Raft has ready until there is no more, because applying an entry can cause another
+  /// proposal. If many committed entries arrive at once, as after a start, the next turns apply the
+  /// rest.
+  mutating func settle() {
+    followMembership()
+    while effects.stop == nil, case let applies = appliesMore, raft.hasReady(applying: applies) {
+      var ready = raft.takeReady(applying: applies)
+      if let index = ready.contradiction { return giveUpContradicted(at: index) }
+      if let trust = ready.trust { noteDoubt(trust) }
+      counters.elections += raft.term > told.term && raft.role != .follower ? 1 : 0
+      if let first = ready.entries.first, first.index <= disk.journal.last.index {
+        effects.rarePaths.insert(.logTruncated)
+      }
+      disk.append(ready)
+      noteRole()
+      for message in ready.messages where !holds(message) { send(message) }
+      disk.hold(ready.messagesAfterSync)
+      for entry in ready.committed where effects.stop == nil {
+        applying.bytes += entry.weight
+        apply(entry)
+        if !waiters.locked.isEmpty { serveLockedReads() }
+      }
+      if !ready.committed.isEmpty, refusesGrowth { noteDeletes() }
+      // Nothing else here changes the membership.
+      if !ready.entries.isEmpty || !ready.committed.isEmpty { followMembership() }
+      for outcome in ready.reads { finishRead(outcome) }
+      for chunk in ready.receivedSections { disk.received.append(chunk) }
+      for wanted in ready.wantedSections { orderSection(wanted) }
+      for wanted in ready.wantedEntries { orderEntries(wanted) }
+      raft.reuseArrays(of: &ready)
+      serveReads()
+    }
+    // A leader that steps down because no quorum answers has nothing to store or send.
+    if effects.stop == nil { noteRole() }
+  }
+
+  @inline(__always)
+  private var appliesMore: Bool {
+    applying.bytes < settings.appliedBytesMax
+      && applying.commands < settings.appliedCommandsMax && !holdsEntries
+  }
+
+  private mutating func apply(_ entry: Entry) {
+    invariant(
+      entry.index == applied.next, "\(identity.replica) applies \(entry.id) after \(applied)")
+    var proposal =
+      waiters.proposals.isEmpty ? nil : waiters.proposals.removeValue(forKey: entry.index)
+    let clock = service.clock
+    // The entry of another leader may be in the place of the proposal, which is then lost for good.
+    let isOverwritten = proposal.map { $0.term != entry.term } ?? false
+    let isAnswered =
+      entry.kind == .command && (!isOverwritten || settings.bugs.contains(.answersByIndexAlone))
+    if entry.kind == .command {
+      applyCommand(entry, for: isAnswered ? proposal.take() : nil)
+    } else {
+      if entry.kind == .membership { noteMembership(entry) }
+      service.advanceClock(to: entry.stamp)
+      applied = entry.index
+    }
+    if let proposal {
+      if isOverwritten { effects.rarePaths.insert(.proposalOverwritten) }
+      reply(proposal, .refused(.wrongLeader(hint: leaderAddress)))
+    }
+    let later = service.clock
+    raft.raiseClock(to: later)
+    captureForComparison(passing: clock, to: later)
+  }
+
+  private mutating func applyCommand(_ entry: Entry, for proposal: Proposal?) {
+    let outcome = service.apply(entry, for: proposal?.requester, proposal?.others ?? [])
+    if case .unreadable(let reason) = outcome { return stop(at: entry, reason) }
+    if case .reply(_, let change?) = outcome { noteConfiguration(change, for: proposal?.requester) }
+    applied = entry.index
+    applying.commands += outcome.commandCount
+    if entry.index > applying.lastAtStart { applying.newCommands += outcome.commandCount }
+    discardGivenUp()
+    if settings.tellsWhatIsApplied {
+      var command = AppliedCommand(entry: entry.id, payload: entry.payload)
+      if case .reply(let body, _) = outcome { command.replies = [body] }
+      if case .replies(let bodies) = outcome { command.replies = bodies }
+      effects.applied.append(command)
+    }
+    guard let proposal else { return }
+    switch outcome {
+    case .reply(let body, _): reply(proposal, body)
+    case .replies(let bodies):
+      reply(proposal.requester, bodies[0])
+      for (share, body) in zip(proposal.others, bodies.dropFirst()) { reply(share.requester, body) }
+    case .delivered(_, let body):
+      if let body { reply(proposal.requester, body) } else { measure(proposal.requester, .ok) }
+      for share in proposal.others { measure(share.requester, .ok) }
+    case .again, .unreadable:
+      effects.rarePaths.insert(.proposalDecidedAnew)
+      guard let request = proposal.request else {
+        return reply(proposal, .refused(.wrongLeader(hint: leaderAddress)))
+      }
+      return lead(request, of: proposal.requester)
+    }
+    measures.commits.record(nanoseconds: elapsed(since: proposal.since))
+    if settings.tellsWhatIsApplied { effects.answered.append((proposal.term, entry.id)) }
+  }
+
+  /// A newer program wrote an entry that this one cannot read. If it skipped the entry, its state
+  /// would differ from the other replicas'.
+  private mutating func stop(at entry: Entry, _ reason: String) {
+    leave(
+      because: "entry \(entry.id) in the log of group \(identity.group) cannot be applied: "
+        + "\(reason). A newer program wrote it: run that program on this folder")
+  }
+
+  private mutating func noteMembership(_ entry: Entry) {
+    effects.rarePaths.insert(.membershipApplied)
+    forgetRelocation()
+    guard settings.tellsWhatIsApplied, let membership = try? Membership(encoded: entry.payload)
+    else { return }
+    effects.memberships.append(AppliedMembership(entry: entry.id, membership: membership))
+  }
+
+  /// Logs changes of the role, and answers clients whose requests may never finish.
+  private mutating func noteRole() {
+    guard raft.role != told.role || raft.term != told.term else { return }
+    let led = told.role == .leader
+    if raft.role == .leader {
+      counters.leaderships += 1
+      if identity.group != .none {
+        tell(.beganLeading(seed: random.next()))
+        beginResumption()
+      }
+      effects.events.append(LogEvent(.info, "became leader of term \(raft.term)"))
+      tellOfCopies()
+    } else if led {
+      effects.events.append(LogEvent(.info, "stopped leading in term \(raft.term)"))
+    }
+    told = (raft.role, raft.term)
+    if led {
+      effects.rarePaths.insert(.steppedDown)
+      if raft.role != .leader { tell(.endedLeading) }
+      abandonLeadership()
+    }
+  }
+}
+
+extension Node {
+  /// The last applied entry, which `service` contains.
+  package internal(set) var applied: LogIndex {
+    get { applying.last }
+    set { applying.last = newValue }
+  }
+
+  /// The latest time for the next turn, in monotonic nanoseconds.
+  package var nextDeadline: UInt64 { schedule.nextTurn }
+}
+
+/// The progress of applying the log.
+struct Applying: Sendable {
+  var last: LogIndex
+  /// The last entry that was in the log at the start. Everything up to it was written before.
+  let lastAtStart: LogIndex
+  /// The size of the entries that were applied in this turn.
+  var bytes = 0
+  var commands = 0
+  /// How many of ``commands`` were written since the start.
+  var newCommands = 0
+
+  init(last: LogIndex, lastAtStart: LogIndex) {
+    self.last = last
+    self.lastAtStart = lastAtStart
+  }
+}
+
+/// Counters since the process started, for the status.
+package struct NodeCounters: Hashable, Sendable {
+  package var elections: UInt64 = 0
+  package var leaderships: UInt64 = 0
+  package var syncs: UInt64 = 0
+  package var messagesSent: UInt64 = 0
+  /// Sent messages that are not replies; the labs call each of them an RPC.
+  package var callsSent: UInt64 = 0
+  package var messagesReceived: UInt64 = 0
+  package var requests: UInt64 = 0
+  /// Reads that a leader answered under its lease, without a round of messages.
+  package var leaseReads: UInt64 = 0
+  /// Linearizable reads for which this replica asked its leader.
+  package var followerReads: UInt64 = 0
+  /// Requests of clients for the newest configuration.
+  package var configurationFetches: UInt64 = 0
+  package var snapshotsMade: UInt64 = 0
+  package var snapshotsReceived: UInt64 = 0
+  /// Snapshots that were abandoned because the disk was full.
+  package var snapshotsWithoutRoom: UInt64 = 0
+  /// Passes in which all files were read back, and files that were damaged.
+  package var scrubs: UInt64 = 0
+  package var damagedFiles: UInt64 = 0
+  /// How often the state was equal to that of a quorum, and how often it differed, including the
+  /// time that caused this start.
+  package var statesAgreed: UInt64 = 0
+  package var statesDiffered: UInt64 = 0
+  /// How often the group continued without entries that this replica knew to be committed, which
+  /// caused this start.
+  package var contradictions: UInt64 = 0
+  /// The resources that the process used at the latest measurement.
+  package var process = ProcessMeasure()
+  /// Notices of the program around the node for its operator.
+  package var notices: [NodeStatus.Notice] = []
+}

@@ -1,0 +1,118 @@
+import KVBasics
+import KVJournal
+import KVRaftMessages
+import KVServices
+import KVShardMap
+import KVWire
+import Raft
+
+/// Whether a group may be recovered from one replica, judged by its folder and by what runs at the
+/// addresses of the other replicas.
+package struct SurvivorCheck {
+  private let recovery: Recovery
+  private let membership: Membership
+  /// The other replicas in the folder, with the status of each; `nil`: it does not answer.
+  private var others: [(replica: ReplicaAddress, status: NodeStatus?)] = []
+
+  package init(_ recovery: Recovery) {
+    self.recovery = recovery
+    membership =
+      recovery.membership
+      ?? Membership(first: recovery.identity.members, isJoiner: recovery.identity.isJoiner)
+  }
+
+  /// The replicas to ask, in ascending order of ids.
+  package var replicas: [ReplicaAddress] {
+    recovery.boundAddresses.filter { $0.id != own }.map(recovery.present).sorted { $0.id < $1.id }
+  }
+
+  package mutating func hear(_ status: NodeStatus?, from replica: ReplicaAddress) {
+    others.append((replica, status))
+  }
+
+  private var own: ReplicaID { recovery.identity.replica }
+  private var group: GroupID { recovery.identity.group }
+  private var party: String { group == .none ? "the controllers" : "group \(group)" }
+
+  /// Why this folder cannot be used for a recovery, whatever the others say; `nil`: it can.
+  package var problem: String? {
+    if recovery.discarded != nil {
+      return "its state differed from that of its group, so its data must be replaced"
+    }
+    if recovery.last == .zero {
+      return "it has no data of \(party) yet: recover the replica that has the most data"
+    }
+    if membership.everyone == [own] {
+      let before = recovery.survivor.map { " since entry \($0.last)" } ?? ""
+      return "this replica is the only one of \(party)\(before), so no recovery is needed: start it"
+    }
+    if !membership.includes(own) {
+      return "\(party) had removed this replica: recover one of "
+        + membership.voters.map { "\($0)" }.joined(separator: ", ")
+    }
+    return nil
+  }
+
+  /// Why the group needs no recovery, judged by the other replicas' answers; `nil`: it does.
+  package var obstacle: String? {
+    let alive = others.compactMap(\.status).filter { $0.group == group }
+    if let other = alive.first(where: { $0.term.recoveries > recovery.last.term.recoveries }) {
+      return "replica \(other.replica) was already used to recover \(party): delete this folder, "
+        + "and let a new replica join"
+    }
+    if let leader = alive.first(where: { $0.role == .leader && !$0.voters.contains(own) }) {
+      return "replica \(leader.replica) leads \(party) without this replica"
+    }
+    let present = others.filter { replica, status in
+      // A new folder has no data that could be lost.
+      status.map { $0.group == group && $0.replica == replica.id && $0.lastIndex > .zero } ?? false
+    }.map(\.replica)
+    guard Quorum.holds(membership, agrees: { $0 == own || present.map(\.id).contains($0) }) else {
+      return nil
+    }
+    return "a majority of \(party) still exists: "
+      + present.map { "\($0.id) at \($0.peer)" }.joined(separator: ", ")
+      + " \(present.count == 1 ? "runs" : "run"). Start this replica, too, and nothing is lost"
+  }
+
+  /// The consequences of a recovery as lines of text: which replicas are given up, and what may be
+  /// lost.
+  /// - Parameter time: formats a time in milliseconds since 1970.
+  package func consequences(_ time: (UInt64) -> String) -> [String] {
+    let last = recovery.last
+    let stamp = max(recovery.state.entries.last?.stamp ?? 0, recovery.state.snapshot?.stamp ?? 0)
+    var lines = ["These replicas are given up for good, because no majority of \(party) is left:"]
+    for (replica, status) in others {
+      let role = membership.isVoter(replica.id) ? "" : ", without a vote"
+      let state = status.map { "it answers, and has entries up to \($0.lastIndex)" }
+      lines.append("  \(replica.id) at \(replica.peer)\(role): \(state ?? "it does not answer")")
+    }
+    lines += [
+      "Kept: everything up to entry \(last.index) of term \(last.term), written at \(time(stamp)).",
+      "Lost: what was acknowledged after that: "
+        + (group == .none
+          ? "changes of the configuration that no group knows."
+          : "writes, and shards that arrived from other groups.")
+        + " This replica cannot tell whether there was any.",
+    ]
+    if !membership.isVoter(own) {
+      lines.append(
+        "This replica was still catching up when it wrote that entry, and may lack much more.")
+    }
+    if recovery.state.trust.cause != nil {
+      lines.append("This folder is damaged, so it may also lack data that it had acknowledged:")
+      lines += recovery.notes.map { "  " + $0 }
+    }
+    if let better = others.first(where: { $0.status?.lastIndex ?? .zero > last.index }) {
+      lines.append(
+        "Replica \(better.replica.id) at \(better.replica.peer) has more data: recover that one "
+          + "instead."
+      )
+    }
+    lines.append(
+      "If another of these folders still exists, 'shardkv-server journal inspect' shows its last "
+        + "entry. Recover the replica with the highest term, and among equal terms the one with "
+        + "the highest index.")
+    return lines
+  }
+}

@@ -1,0 +1,78 @@
+import KVAccess
+import KVBasics
+import KVPorts
+import KVWire
+
+/// Who may connect to a node's ports, and what callers may do at the port for nodes.
+package struct NodeAccess: Hashable, Sendable {
+  /// The password with which nodes log in to each other; `nil`: they do not log in. It only applies
+  /// from the start.
+  package var nodePassword: [UInt8]?
+  /// Whether nodes and native clients must log in.
+  package var requiresLogin = false
+  /// Ports that require a client certificate.
+  package var certifiedPorts: Set<NodeStatus.OpenPort.Kind> = []
+  /// The users who may not administer, by the common names of their certificates. All other
+  /// certificates may be those of nodes.
+  package var limitedCertificates: [String: Login] = [:]
+  /// Names that reloads have taken from such users. They are refused until the next start, because
+  /// a deleted user, or a file that was cut short, must not give a certificate all rights.
+  package private(set) var withdrawnCertificates: Set<String> = []
+  /// The names of the certificates of administrators and of this node.
+  package var unlimitedCertificates: Set<String> = []
+  /// Whether only some addresses may connect.
+  package var isLimited = false
+  /// The addresses at which the node listens, open or not. The program that listens sets them.
+  package var ports: [NodeStatus.OpenPort] = []
+
+  package init() {}
+
+  /// The node's own login at other nodes.
+  package var credentials: Credentials? { nodePassword.map { Credentials(password: $0) } }
+
+  /// Applies the settings that can change while a node runs. Without a password of its own, a node
+  /// that requires logins would lock the other nodes out, so then it does not require them.
+  mutating func change(as new: Self) {
+    requiresLogin = new.requiresLogin && nodePassword != nil
+    certifiedPorts = new.certifiedPorts
+    withdrawnCertificates = withdrawnCertificates.union(limitedCertificates.keys)
+      .subtracting(new.limitedCertificates.keys).subtracting(new.unlimitedCertificates)
+    limitedCertificates = new.limitedCertificates
+    unlimitedCertificates = new.unlimitedCertificates
+    isLimited = new.isLimited
+  }
+}
+
+extension NodeSettings {
+  /// The warning that any certificate opens the port for nodes. There is none if only this machine
+  /// reaches the port, and no other port asks for a login.
+  package var accessNotices: [NodeStatus.Notice] {
+    guard access.certifiedPorts.contains(.node), !access.requiresLogin else { return [] }
+    let isReachable = access.ports.contains {
+      $0.kind == .node && !isOfThisMachine(Endpoint($0.address)?.host ?? "")
+    }
+    guard isReachable || redis.accounts.asksForLogin else { return [] }
+    let text =
+      "Any certificate that --tls-client-ca signs has all rights at the port for nodes, unless it "
+      + "has a user's certificate-name and not the node's own name. Set --require-login."
+    return [NodeStatus.Notice("access", text)]
+  }
+
+  /// Ports that other machines can reach and that need neither password nor certificate. The port
+  /// for Redis clients is never among them, because without a login it serves only this machine.
+  package var openPorts: [NodeStatus.OpenPort] {
+    access.ports.compactMap { port in
+      let isAsking =
+        switch port.kind {
+        case .node: access.requiresLogin
+        case .http: http.accounts.asksForLogin
+        }
+      guard !isAsking, !access.certifiedPorts.contains(port.kind),
+        !isOfThisMachine(Endpoint(port.address)?.host ?? "")
+      else { return nil }
+      var port = port
+      port.isLimited = access.isLimited
+      return port
+    }
+  }
+}

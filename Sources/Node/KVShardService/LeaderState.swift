@@ -1,0 +1,116 @@
+import KVBasics
+import KVClerk
+import KVEtcdService
+import KVMigration
+import KVPorts
+import KVServices
+import KVShardCommands
+import KVShardMap
+import ShardKV
+
+/// What only a leader has. It is created when the replica begins to lead, and dropped as a whole.
+struct LeaderState: Sendable {
+  /// A random number that tells this leadership from all others.
+  let number: UInt64
+  var traffic: ShardTraffic
+  var changes: ChangeLog
+  var pause = CommitPause()
+  /// Whether the last search for keys to evict found none.
+  var hasNoVictims = false
+}
+
+/// The work that a leader does although no client has asked for it.
+extension ShardGroupService {
+  mutating func beginLeading(seed: UInt64) {
+    leadership = LeaderState(
+      number: seed,
+      traffic: ShardTraffic(
+        layout: identity.layout, measures: measures, now: now.monotonic, seed: seed),
+      changes: ChangeLog(leadership: seed))
+    transactions.beginLeading(seed: ~seed)
+    namespaces.beginLeading(now: now.monotonic)
+  }
+
+  mutating func endLeading() {
+    measures = leadership?.traffic.measures ?? measures
+    for node in leadership?.changes.nodes ?? [] { outbox.append(.redirect(node)) }
+    for reader in namespaces.endLeading() { outbox.append(.redirect(reader)) }
+    leadership = nil
+    migration.endLeading()
+    transactions.endLeading()
+  }
+
+  package var isBehind: Bool {
+    get { migration.isBehind }
+    set { migration.noteRecovery(isBehind: newValue) }
+  }
+
+  package var nextBackgroundRequests: UInt64 {
+    isHurried ? 0 : max(1, min(migration.nextRequests, namespaces.deadline))
+  }
+
+  package mutating func backgroundRequests(_ leader: LeaderContext) -> [BackgroundRequest] {
+    isHurried = false
+    let time = leader.now.monotonic
+    if namespaces.deadline <= time { answer(namespaces.takeDue(now: time)) }
+    let loads = leadership?.traffic.takeReport(now: time)
+    migration.noteTraffic(operations: leadership?.traffic.operations ?? 0, loads: loads, now: time)
+    return migration.requests(machine, leader, &random)
+  }
+
+  package mutating func finished(
+    _ request: BackgroundRequest, _ outcome: ClerkOutcome, now: UInt64, clock: UInt64
+  ) -> [[UInt8]] {
+    migration.finished(request, outcome, machine, now: now, clock: clock)
+      .map { ShardCommand.encode($0) }
+  }
+
+  package mutating func leaderProposals(_ leader: LeaderContext) -> [[UInt8]] {
+    guard level.allowsShardCopies else { return [] }
+    let unfinished = machine.parts.lanes.filter { !leader.busyLanes.contains($0) }
+    let commands =
+      migration.proposals(machine, leader) + evictions() + unfinished.map { .parts(.drop($0)) }
+    return commands.map { ShardCommand.encode($0) } + namespaceProposals()
+  }
+
+  // Eviction.
+
+  mutating func measured(_ allowance: MemoryAllowance) {
+    memory = allowance
+    answerBudget.measured(room: allowance.answerRoom, waiting: allowance.output)
+    // A follower has a request as it has arrived, as it is forwarded, and as it comes back.
+    redis.limitRequests(to: allowance.requests, copies: isLeading ? 1 : 2)
+    redis.lacksMemoryForAnswers = allowance.answerRoom <= 0
+    redis.learn(memoryMax: allowance.limit)
+    transactions.spareBytes = allowance.requests.spare
+    scripts.measured(allowance, now: now.monotonic)
+    cuts.measured(allowance, now: now.monotonic)
+    if isLeading, excessData > 0 { isHurried = true }
+  }
+
+  /// Whether this group deletes keys instead of refusing writes.
+  var evicts: Bool {
+    leadership?.hasNoVictims != true && machine.hasCachedKeys
+  }
+
+  var excessData: Int {
+    machine.evictionPolicies.isEmpty ? 0 : machine.memoryBytes - memory.dataMax
+  }
+
+  private mutating func evictions() -> [ShardCommand] {
+    guard level.allowsEviction else { return [] }
+    if let next = migration.nextEviction(machine) {
+      return [.follow(next.policies, changedAt: next.changedAt)]
+    }
+    if machine.evictionPolicies.isEmpty { return [] }
+    leadership?.hasNoVictims = false
+    // Running scripts would have to start again if their shards changed.
+    guard case let excess = excessData, excess > 0, !machine.isFreeingElements, !scripts.isRunning
+    else { return [] }
+    // A little more, so that not each write is followed by an eviction.
+    let bytes = excess + Int(min(memory.limit >> 11, 256 << 10))
+    let keys = machine.keysToEvict(bytes: bytes, random: &random)
+    leadership?.hasNoVictims = keys.isEmpty
+    return keys.isEmpty ? [] : [.evict(keys)]
+  }
+}

@@ -1,0 +1,106 @@
+import KVBasics
+import KVClerk
+import KVLinks
+import KVPorts
+import KVRESP
+import KVRedisCommands
+import KVRedisPort
+import KVShardCommands
+import KVShardMap
+import KVStoreRequests
+import KVWire
+
+/// Requests of this node's Redis clients that another node executes.
+struct Forwarding: Sendable {
+  enum Answer: Sendable {
+    case result(StoreResult)
+    case refused(ActionRefusal)
+  }
+
+  private var clients: [OperationID: Requester] = [:]
+  /// Reads that this follower answers itself, because the leader's answer would be too long.
+  private var localReads: [Requester] = []
+
+  /// - Parameters:
+  ///   - timeout: for the whole operation, in nanoseconds.
+  ///   - answerTimeout: replaces `timeout` once a leader has the request. A script may run for
+  ///     long, but a group that is down must not keep its client as long.
+  mutating func send(
+    _ request: ClerkOperation, for client: Requester, _ clerk: inout Clerk, now: Moment,
+    timeout: UInt64, answerTimeout: UInt64?
+  ) {
+    let operation = clerk.submit(
+      request, for: .forwarding, deadline: now.monotonic + (answerTimeout ?? timeout), now: now)
+    if answerTimeout != nil { clerk.send(operation, by: now.monotonic + timeout) }
+    clerk.waitForBusyNodes(operation)
+    clients[operation] = client
+  }
+
+  /// Takes the outcome of a request, and returns it with its client.
+  mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) -> (Requester, Answer)?
+  {
+    clients.removeValue(forKey: operation).map { ($0, Self.answer(outcome)) }
+  }
+
+  private static func answer(_ outcome: ClerkOutcome) -> Answer {
+    switch outcome {
+    case .reply(.redis(let bytes)):
+      return (try? StoreResult(encoded: bytes)).map { .result($0.withAdviceToUpgrade) }
+        ?? .refused(.unknown)
+    case .reply(let other): return .refused(ActionRefusal(other))
+    case .failed(let error) where error.mayHaveBeenApplied: return .refused(.unknown)
+    case .failed(let error):
+      let text = error.message.split(whereSeparator: \.isNewline).joined(separator: " ")
+      return switch error.code {
+      case .noRoom: .refused(.noRoom)
+      case .invalid: .refused(.invalid(text))
+      case .unavailable, .outcomeUnknown: .refused(.failed(text))
+      }
+    }
+  }
+
+  /// These clients have left, so their blocking commands must take nothing at another node.
+  func withdraw(_ gone: Set<ConnectionID>, _ clerk: inout Clerk, now: Moment) {
+    let operations = clients.filter { gone.contains($0.value.connection) }.keys.sorted()
+    for operation in operations {
+      guard let (address, request) = clerk.withdraw(operation) else { continue }
+      // The answer to the attempt tells what has come of it.
+      clerk.tell([address], Withdrawal(request: request).encoded(), now: now)
+    }
+  }
+
+  mutating func readLocally(_ client: Requester) { localReads.append(client) }
+  mutating func takeLocalRead() -> Requester? { localReads.popLast() }
+}
+
+extension ActionRefusal {
+  /// What an answer without a result means for a Redis client.
+  init(_ reply: Reply.Body) {
+    switch reply {
+    case .refused(.outcomeUnknown): self = .unknown
+    case .refused(.wrongLeader), .refused(.noLeader), .refused(.notReady): self = .notNow
+    case .refused(.overloaded): self = .overloaded
+    case .refused(.noRoom): self = .noRoom
+    default: self = .invalid("this server could not carry out the request: \(reply)")
+    }
+  }
+}
+
+extension StoreResult {
+  /// The result of another group for a Redis client. Released programs refuse keys of several
+  /// shards without knowing that an upgrade would help.
+  var withAdviceToUpgrade: StoreResult {
+    func isRefusal(_ text: [UInt8]) -> Bool { text.starts(with: CommandError.crossSlot.text) }
+    func isRefused(_ outcome: CommandOutcome) -> Bool {
+      if case .reply(.error(let text, _)) = outcome { isRefusal(text) } else { false }
+    }
+    switch self {
+    case .multiExec(.result(.failed(let error))) where isRefusal(error.text):
+      return .multiExec(.result(.failed(.crossShard)))
+    case .commands(let outcomes) where outcomes.contains(where: isRefused):
+      let advice = CommandOutcome.reply(.error(CommandError.crossShard.text))
+      return .commands(outcomes.map { isRefused($0) ? advice : $0 })
+    default: return self
+    }
+  }
+}

@@ -1,0 +1,36 @@
+import KVBasics
+import KVPorts
+import KVRedisCommands
+import KVStoreRequests
+import ShardKV
+
+extension ProposedWrite {
+  /// The most that one entry with several commands of a pipeline allocates besides their arguments.
+  private static var sharedGrowthMax: Int { 1 << 20 }
+
+  /// The entry for a request that may allocate much more than its own size; `nil`: it does not. Of
+  /// a pipeline, only the first commands are taken, so that each large one can wait for its own
+  /// memory. The client's node sends the others again.
+  init?(
+    growing request: StoreRequest, of requester: Requester, _ machine: ShardGroupMachine,
+    _ level: FeatureLevel, isRetaining: Bool
+  ) {
+    guard let commands = request.keyedCommands, commands.createsData else { return nil }
+    var estimate = GrowthEstimate(isRetaining: isRetaining)
+    var (request, requester) = (request, requester)
+    var growth = 0
+    for (place, command) in commands.enumerated() {
+      estimate.add(command, machine)
+      if case .commands = request, place > 0, estimate.bytes > max(growth, Self.sharedGrowthMax) {
+        request = .commands(KeyedCommands(commands.prefix(place)))
+        if !commands.isTouching { request = request.untouched }
+        requester.omitted = UInt32(clamping: commands.count - place)
+        break
+      }
+      growth = estimate.bytes
+    }
+    guard growth >= GrowthEstimate.bytesMin || requester.omitted > 0 else { return nil }
+    self.init(request, for: requester, level)
+    self.growth = growth
+  }
+}

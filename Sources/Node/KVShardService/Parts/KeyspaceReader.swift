@@ -1,0 +1,160 @@
+import KVBasics
+import KVDataCommands
+import KVKeyspace
+import KVRESP
+import KVRedisCommands
+import KVReports
+import KVShardCommands
+import KVShardMap
+import KVStoreRequests
+import ShardKV
+
+/// Answers questions about all keys of some shards. The node that serves a shard creates the
+/// cursors of SCAN that continue there, and remembers them here. `now` is the replicated clock.
+struct KeyspaceReader: Sendable {
+  private typealias Place = ScanPlace
+
+  private var cursors = ScanCursors()
+
+  mutating func answer(
+    _ question: KeyspaceQuestion, _ machine: ShardGroupMachine, now: UInt64, bytesMax: Int,
+    _ random: inout SeededGenerator
+  ) -> StoreResult {
+    let shards = question.shards
+    func scan(_ place: Place, _ looks: Int, _ pattern: [UInt8]?) -> ([[UInt8]], Place?) {
+      machine.scan(
+        from: place, before: shards.upperBound, looks: looks,
+        pattern: pattern.map { GlobPattern($0) }, now: now)
+    }
+    switch question.topic {
+    case .count: return .count(machine.keyCount(in: shards))
+    case .matching(let pattern):
+      return .keys(
+        machine.keys(matching: GlobPattern(pattern), in: shards, now: now, bytesMax: bytesMax))
+    case .scanFrom(let cursor, let looks, let pattern):
+      guard let place = place(of: cursor, machine) else { return .cursorLost }
+      return result(scan(place, looks, pattern), shards, machine)
+    case .scan(let after, let looks, let pattern):
+      let (found, next) = scan(Place(shard: shards.lowerBound, after: after), looks, pattern)
+      return .scanned(found, next: next)
+    case .anyKey:
+      return .keys(machine.randomKey(in: shards, now: now, random: &random).map { [$0] } ?? [])
+    case .scripts(let command): return .scripts(Self.answer(command, machine))
+    case .database(let number, .count):
+      return .count(machine.keyCount(database: number, in: shards))
+    case .database(let number, .anyKey):
+      let key = machine.randomKey(in: shards, database: number, now: now, random: &random)
+      return .keys(key.map { [$0] } ?? [])
+    case .database(let number, .matching(let pattern)):
+      return .keys(
+        machine.keys(
+          matching: GlobPattern(pattern), in: shards, database: number, now: now, bytesMax: bytesMax
+        ))
+    case .database(let number, .scan(let cursor, let looks, let pattern, let kind)):
+      guard let place = place(of: cursor, machine) else { return .cursorLost }
+      let found = machine.scan(
+        from: place, before: shards.upperBound, looks: looks,
+        pattern: pattern.map { GlobPattern($0) }, database: number,
+        kind: kind.map { String(decoding: $0, as: UTF8.self) }, now: now)
+      return result(found, shards, machine)
+    case .restoreTicket:
+      guard shards.count == 1 else { return .elsewhere }
+      let ticket = machine.restoreTicket(for: ShardID(shards.lowerBound), nonce: random.next())
+      return ticket.map { .restore(.ticket($0)) } ?? .elsewhere
+    case .restoreAudit(let id):
+      guard shards.count == 1, case let shard = ShardID(shards.lowerBound),
+        let ticket = machine.restoreTicket(for: shard, nonce: random.next())
+      else { return .elsewhere }
+      return .restore(.audit(ticket, machine.restoreTally(id, in: shard)))
+    case .unchanged(let request):
+      guard shards.count == 1 else { return .elsewhere }
+      return machine.unchangedKeys(request, in: ShardID(shards.lowerBound), now: now)
+        .map { .unchanged($0) } ?? .elsewhere
+    case .census: return .census(machine.census)
+    case .shared(.changes(let time)): return .shared(machine.sharedChanges(after: time))
+    case .shared(.library(let name)): return .shared(machine.sharedLibrary(withFunction: name))
+    // These are no reads.
+    case .flush, .flushEverywhere, .raiseRevisions, .suspendExpiry, .notify, .supply,
+      .database(_, .flush), .shared(.merge),
+      .database(_, .swap):
+      return .elsewhere
+    }
+  }
+
+  /// The answer to KEYS in parts; `nil`: this is another question, or not one for all shards.
+  static func stream(_ question: KeyspaceQuestion, _ machine: ShardGroupMachine, now: UInt64)
+    -> StreamedReply?
+  {
+    guard question.shards == 0..<machine.layout.shardCount else { return nil }
+    let (database, pattern): (Int, [UInt8])
+    switch question.topic {
+    case .matching(let text): (database, pattern) = (0, text)
+    case .database(let number, .matching(let text)): (database, pattern) = (number, text)
+    default: return nil
+    }
+    return machine.longAnswer(
+      toKeysLike: pattern, database: database, before: question.shards.upperBound, now: now)
+  }
+
+  /// The answer to a command on slots, which only exists in clusters.
+  static func answer(
+    _ command: KeyspaceCommand, _ machine: ShardGroupMachine, keysMax: Int, now: UInt64
+  ) -> RESPReply {
+    switch command {
+    case .countInSlot(let slot): .integer(Int64(machine.keyCount(slot: slot)))
+    case .inSlot(let slot, let limit):
+      .array(
+        machine.keys(slot: slot, max: Int(min(limit, Int64(keysMax))), now: now).map { .bulk($0) })
+    case .statistics(let query): query.reply(machine.slotFigures())
+    case .matching, .scan, .count, .anyKey, .flush, .swap, .scripts, .functionCounts, .notify:
+      .error("ERR this command concerns all keys")
+    }
+  }
+
+  /// The answer to a command about the stored scripts that changes none.
+  private static func answer(_ command: ScriptCommand, _ machine: ShardGroupMachine) -> RESPReply {
+    switch command {
+    case .exists(let digests): .array(digests.map { .integer(machine.knowsScript($0) ? 1 : 0) })
+    case .text(let digest): machine.script(digest).map { .bulk($0) } ?? .null
+    case .all: .array(machine.allScripts.map { .bulk($0) })
+    case .libraries(let pattern, let withCode):
+      machine.libraries(matching: pattern.map { GlobPattern($0) }, withCode: withCode)
+    case .dumpLibraries: .bulk(machine.libraryPayload)
+    case .kill, .load, .flush, .loadLibrary, .deleteLibrary, .restoreLibraries: .null
+    }
+  }
+
+  // Cursors.
+
+  /// Where a cursor continues; `nil` if its key is neither remembered nor found. A shard that is
+  /// not served here has no keys to search, and is skipped.
+  private func place(of cursor: UInt64, _ machine: ShardGroupMachine) -> Place? {
+    let shard = ScanCursors.shard(of: cursor)
+    var place = Place(shard: shard)
+    if ScanCursors.isBeginning(cursor) || !machine.areServed(shard..<shard + 1) { return place }
+    let key =
+      cursors.key(of: cursor)
+      ?? machine.key(behind: place, looks: ScanCursors.searchMax) {
+        ScanCursors.cursor(shard: shard, key: $0) == cursor
+      }
+    guard let key else { return nil }
+    place.after = key
+    place.isIncluded = true
+    return place
+  }
+
+  /// The keys of a scan, with the cursor that continues behind them within `shards`.
+  private mutating func result(
+    _ found: (keys: [[UInt8]], next: Place?), _ shards: Range<Int>, _ machine: ShardGroupMachine
+  ) -> StoreResult {
+    guard let place = found.next else { return .scannedFrom(found.keys, next: nil) }
+    guard let key = machine.key(behind: place) else {
+      let shard = place.shard + 1
+      return .scannedFrom(
+        found.keys, next: shard < shards.upperBound ? ScanCursors.beginning(of: shard) : nil)
+    }
+    let cursor = ScanCursors.cursor(shard: place.shard, key: key)
+    cursors.remember(key, of: cursor)
+    return .scannedFrom(found.keys, next: cursor)
+  }
+}

@@ -1,0 +1,167 @@
+import KVBasics
+import KVClerk
+import KVPorts
+import KVRedisCommands
+import KVShardMap
+import KVStoreRequests
+import KVWire
+
+/// Passes clients' messages, and questions about subscriptions, to all other nodes, and collects
+/// the answers. The messages of one turn go to each node together. They are sent once, so a node
+/// that cannot be reached misses them, as with Redis.
+struct MessageRelay: Sendable {
+  /// A request to all nodes.
+  private struct Round: Sendable {
+    /// Without a client nobody waits. Each client gets its own count if the request consists of
+    /// messages.
+    var requesters: [Requester?]
+    var request: MessageRequest
+    /// The answers so far.
+    var answer: MessageAnswer
+    /// How many nodes have not answered yet.
+    var awaited = 0
+  }
+
+  /// Messages for the next request, each with its publisher and the number of subscribers here.
+  private struct Batch: Sendable {
+    var requesters: [Requester?] = []
+    var messages: [ChannelMessage] = []
+    var counts: [Int] = []
+    var bytes = 0
+  }
+
+  private struct Question: Sendable {
+    let round: UInt64
+    let address: String
+    let isAwaited: Bool
+    let bytes: Int
+  }
+
+  private struct Peer: Sendable {
+    /// The bytes of all requests without an answer.
+    var bytes = 0
+    /// Whether its last answer is missing, so that nobody waits for the next one.
+    var isSilent = false
+  }
+
+  /// How long a node may take to answer, in nanoseconds.
+  private static let timeout = 1_000 * nanosecondsPerMillisecond
+  /// The most bytes of messages in one request, unless a single one has more.
+  private static let requestBytesMax = 1 << 20
+  /// The most bytes of requests without an answer. A node that is that far behind misses messages.
+  private static let peerBytesMax = 64 << 20
+
+  private let owner: OperationOwner
+  private var batch = Batch()
+  private var waiting: [Round] = []
+  private var rounds: [UInt64: Round] = [:]
+  private var nextRound: UInt64 = 1
+  private var questions: [OperationID: Question] = [:]
+  private var peers: [String: Peer] = [:]
+  /// What the operator must know.
+  private var warnings: [String] = []
+  private var slowNodes = RareLine()
+
+  init(for owner: OperationOwner) { self.owner = owner }
+
+  /// Whether there is something to send.
+  var isWaiting: Bool { !waiting.isEmpty || !batch.messages.isEmpty }
+
+  /// Adds a request, with this node's own answer.
+  mutating func add(_ request: MessageRequest, _ own: MessageAnswer, for requester: Requester?) {
+    guard case .publish(let messages) = request, case .counts(let counts) = own else {
+      return waiting.append(Round(requesters: [requester], request: request, answer: own))
+    }
+    let bytes = messages.reduce(0) { $0 + $1.channel.name.count + $1.text.count }
+    if batch.bytes + bytes > Self.requestBytesMax { closeBatch() }
+    batch.requesters += messages.map { _ in requester }
+    batch.messages += messages
+    batch.counts += counts
+    batch.bytes += bytes
+  }
+
+  private mutating func closeBatch() {
+    guard !batch.messages.isEmpty else { return }
+    waiting.append(
+      Round(
+        requesters: batch.requesters, request: .publish(batch.messages),
+        answer: .counts(batch.counts)))
+    batch = Batch()
+  }
+
+  /// Sends what was added to the nodes at these addresses.
+  /// - Returns: the answers that are complete without them.
+  mutating func send(to addresses: [String], _ clerk: inout Clerk, _ now: Moment)
+    -> [(Requester, MessageAnswer)]
+  {
+    closeBatch()
+    var finished: [(Requester, MessageAnswer)] = []
+    for var round in waiting {
+      let work = round.request.encoded()
+      let number = nextRound
+      nextRound += 1
+      for address in addresses {
+        let peer = peers[address] ?? Peer()
+        guard peer.bytes + work.count <= Self.peerBytesMax else {
+          if let omitted = slowNodes.admit(at: now.monotonic) {
+            warnings.append("\(address) is too slow, so its clients miss messages\(omitted)")
+          }
+          continue
+        }
+        let question = clerk.submit(
+          .redisAt(address: address, ShardID(0), work: work), for: owner,
+          deadline: now.monotonic + Self.timeout, now: now)
+        questions[question] = Question(
+          round: number, address: address, isAwaited: !peer.isSilent, bytes: work.count)
+        peers[address] = Peer(bytes: peer.bytes + work.count, isSilent: peer.isSilent)
+        if !peer.isSilent { round.awaited += 1 }
+      }
+      if round.awaited == 0 { finished += Self.answers(of: round) } else { rounds[number] = round }
+    }
+    waiting = []
+    return finished
+  }
+
+  /// Takes the result of a request to another node.
+  /// - Returns: the answers that are now complete.
+  mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome, bytesMax: Int)
+    -> [(Requester, MessageAnswer)]
+  {
+    guard let question = questions.removeValue(forKey: operation) else { return [] }
+    let isSilent = if case .failed = outcome { true } else { false }
+    let peer = peers[question.address] ?? Peer()
+    if isSilent, !peer.isSilent {
+      warnings.append("\(question.address) does not answer, so its clients may miss messages")
+    }
+    let left = peer.bytes - question.bytes
+    // Addresses that are no longer in use are forgotten.
+    peers[question.address] = left > 0 || isSilent ? Peer(bytes: left, isSilent: isSilent) : nil
+    guard question.isAwaited, var round = rounds.removeValue(forKey: question.round) else {
+      return []
+    }
+    // A node of the previous version refuses the request, and has no subscribers.
+    if case .reply(.redis(let bytes)) = outcome, let answer = try? MessageAnswer(encoded: bytes) {
+      round.answer.add(answer, bytesMax: bytesMax)
+    }
+    round.awaited -= 1
+    if round.awaited == 0 { return Self.answers(of: round) }
+    rounds[question.round] = round
+    return []
+  }
+
+  /// Returns the new warnings for the log.
+  mutating func takeWarnings() -> [String] {
+    if warnings.isEmpty { return [] }
+    defer { warnings = [] }
+    return warnings
+  }
+
+  private static func answers(of round: Round) -> [(Requester, MessageAnswer)] {
+    guard case .publish = round.request, case .counts(let counts) = round.answer else {
+      return round.requesters.compactMap { requester in requester.map { ($0, round.answer) } }
+    }
+    return zip(round.requesters, counts).compactMap { requester, count in
+      requester.map { ($0, .counts([count])) }
+    }
+  }
+}

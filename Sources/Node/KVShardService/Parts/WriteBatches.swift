@@ -1,0 +1,83 @@
+import KVBasics
+import KVPorts
+import KVRedisCommands
+import KVRedisPort
+import KVShardCommands
+import KVStoreRequests
+
+/// The writes of Redis clients in this turn that were not proposed yet.
+struct WriteBatches: Sendable {
+  private static let aloneNanoseconds = 1_000 * nanosecondsPerMillisecond
+
+  /// Writes with short answers, and those that return values.
+  private var brief = WriteBatch()
+  private var returningValues = WriteBatch()
+  /// Blocked clients that wait for what the last entry may bring.
+  private var served = WriteBatch()
+  /// Until then, in monotonic nanoseconds, writes that return values have their own entries.
+  private var aloneUntil: UInt64 = 0
+
+  @inline(__always)
+  var isEmpty: Bool { brief.isEmpty && returningValues.isEmpty && served.isEmpty }
+
+  /// Adds a write.
+  /// - Returns: an entry that must be proposed now.
+  mutating func add(
+    _ request: StoreRequest, of requester: Requester, _ level: FeatureLevel, now: UInt64
+  ) -> ProposedWrite? {
+    if brief.add(request, of: requester) { return brief.isFull ? brief.take(level) : nil }
+    guard now >= aloneUntil, returningValues.add(request, of: requester, returningValues: true)
+    else { return ProposedWrite(request, for: requester, level) }
+    return returningValues.isFull ? returningValues.take(level) : nil
+  }
+
+  /// Not all answers of a shared entry had room. Those of one client could keep others waiting
+  /// again and again.
+  mutating func noteFullReply(now: UInt64) { aloneUntil = now + Self.aloneNanoseconds }
+
+  /// The entry for a request that may bring elements for which clients of this leader wait, with
+  /// their commands behind it in the order in which they began to wait. `nil`: there are no such
+  /// clients, or they are served by the next entry.
+  mutating func serveBlocked(
+    by request: StoreRequest, of requester: Requester, _ port: inout RedisPort,
+    _ level: FeatureLevel
+  ) -> ProposedWrite? {
+    guard port.hasBlocked else { return nil }
+    switch request {
+    case .commands(let commands) where commands.contains { port.mayServe($0) }:
+      var batch = WriteBatch()
+      // A BLMOVE must not overtake the clients that were woken before it.
+      if commands.isBlocking, requester.origin == .redis { swap(&batch, &returningValues) }
+      batch.append(commands, of: requester)
+      for (client, attempt) in port.takeBlocked(behind: commands) {
+        batch.append(attempt, of: client)
+      }
+      return batch.take(level)
+    case .multiExec(let transaction): serveNext(behind: transaction.commands, &port)
+    case .nativeTransaction(let request): serveNext(behind: request.transaction.commands, &port)
+    case .commands, .versions, .values, .keyspace, .backup, .restore, .observe: break
+    }
+    return nil
+  }
+
+  private mutating func serveNext(behind commands: KeyedCommands, _ port: inout RedisPort) {
+    for (client, attempt) in port.takeBlocked(behind: commands) {
+      served.append(attempt, of: client)
+    }
+  }
+
+  mutating func takeServed(_ level: FeatureLevel) -> ProposedWrite? { served.take(level) }
+  mutating func takeBrief(_ level: FeatureLevel) -> ProposedWrite? { brief.take(level) }
+  mutating func takeReturningValues(_ level: FeatureLevel) -> ProposedWrite? {
+    returningValues.take(level)
+  }
+}
+
+extension ProposedWrite {
+  /// An entry for one request, in a group of this feature level.
+  init(_ request: StoreRequest, for requester: Requester, _ level: FeatureLevel) {
+    let isLong = request.isLong(at: level)
+    self.init(isLong ? [] : request.entry(level), for: requester)
+    if isLong { long = request.longEntry(level) }
+  }
+}

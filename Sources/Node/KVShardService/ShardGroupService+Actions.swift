@@ -1,0 +1,369 @@
+import KVBasics
+import KVClerk
+import KVDiscovery
+import KVEtcdService
+import KVMigration
+import KVPorts
+import KVRaftMessages
+import KVRedisCommands
+import KVRedisPort
+import KVScripts
+import KVServices
+import KVShardMap
+import KVStoreRequests
+import KVTransactions
+import ShardKV
+
+/// Collects the actions of the parts. Some are for other parts, and the rest for the node.
+extension ShardGroupService {
+  package mutating func next(_ replica: ReplicaState, _ clerk: inout Clerk) -> ServiceAction? {
+    if !hasActed {
+      hasActed = true
+      // This node's own knowledge, in case the controllers do not answer.
+      if !clerk.knowsConfiguration, machine.configuration.number > clerk.suggestedNumber, isBusy {
+        clerk.suggest(machine.configuration)
+      }
+    }
+    if !mixedKeys.isDone, replica.isCaughtUp,
+      let notice = mixedKeys.advance(machine, now: now.monotonic)
+    {
+      warnings.append(notice)
+    }
+    // These were admitted while no script ran, and none has begun since.
+    if !nativeWrites.isEmpty, let write = nativeWrites.take(level) { return .propose(write) }
+    if !writes.isEmpty, let action = propose(writes.takeServed(level)) { return action }
+    if !clockReads.isEmpty, let action = serveClockReads(replica) { return action }
+    if let requester = forwarding.takeLocalRead() { return .read(requester) }
+    if hasWorkForOtherNodes { sendToOtherNodes(&clerk) }
+    if scripts.isBusy || !outbox.isEmpty, let action = nextOfScripts(replica, &clerk) {
+      return action
+    }
+    let hasClients = redis.clientCount > 0 || sentinel.isActive
+    if hasClients || isWatchDue, directory.note(replica) { return .report(nil) }
+    directory.ask(&clerk, machine.configuration, now, onlyOthers: !hasClients)
+    if hasClients {
+      noteArrivals()
+      refreshMap()
+      if sentinel.isActive { sentinel.serve(now) }
+    }
+    while let wanted = redis.next(replica) {
+      if let action = execute(wanted, replica, &clerk) { return action }
+    }
+    if transfer.isActive { continueTransfer(&clerk) }
+    if redis.awaitsRemoteChanges { continueTracking(&clerk) }
+    if redis.hasWithdrawn { withdrawAttempts(&clerk) }
+    if messages.isWaiting {
+      answer(messages.send(to: directory.otherNodes(machine.configuration), &clerk, now))
+    }
+    if !writes.isEmpty {
+      if let action = propose(writes.takeBrief(level)) { return action }
+      if let action = propose(writes.takeReturningValues(level)) { return action }
+    }
+    // After the plain writes that have waited for locks, which new locks would keep out again.
+    if transactions.isActive, let action = nextOfTransactions(replica, &clerk) { return action }
+    // Scripts must see all entries after the applied state.
+    return scripts.isReady && !replica.holdsRequests && !replica.isReplaying ? .prepareScripts : nil
+  }
+
+  /// Whether a client waits for an answer.
+  var isBusy: Bool { redis.isBusy || scripts.isBusy || transactions.isBusy }
+
+  /// The action for a write of Redis clients; `nil` if it must wait for the running scripts.
+  private mutating func propose(_ write: ProposedWrite?) -> ServiceAction? {
+    guard let write else { return nil }
+    guard scripts.isRunning else { return .propose(write) }
+    scripts.hold(write, now: now.monotonic)
+    takeScriptEffects()
+    return nil
+  }
+
+  /// Checked before each action, where a call would cost more than all of this.
+  @inline(__always)
+  private var hasWorkForOtherNodes: Bool {
+    hasTracking || redis.tracksKeys || notifier.isWaiting || keyUses.areWaiting
+      || memory.lacking > 0 || !remoteStreams.isEmpty || redis.hasKeysToCheck
+      || redis.hasForeignWaits || now.monotonic >= remoteWaits.deadline
+  }
+
+  @inline(never)
+  private mutating func sendToOtherNodes(_ clerk: inout Clerk) {
+    if redis.tracksKeys { machine.listsEvents = true }
+    if hasTracking || redis.tracksKeys { continueTracking(&clerk) }
+    if notifier.isWaiting {
+      notifier.send(to: directory.nodesOfOtherGroups(machine.configuration), &clerk, now)
+    }
+    if keyUses.areWaiting { keyUses.send(to: directory.otherMembers, &clerk, now) }
+    if memory.lacking > 0, !isLeading, !machine.evictionPolicies.isEmpty {
+      shortage.report(memory, to: directory.otherMembers, &clerk, now)
+    }
+    if !remoteStreams.isEmpty { remoteStreams.ask(redis, &clerk, now) }
+    if redis.hasKeysToCheck {
+      // These keys may have something although the node has seen no change.
+      machine.listsEvents = true
+      for key in redis.takeKeysToCheck() { wakeClients(waitingFor: key) }
+    }
+    if redis.hasForeignWaits {
+      for wait in redis.takeForeignWaits() {
+        remoteWaits.ask(for: wait.command, at: wait.place, machine.configuration, &clerk, now)
+      }
+    }
+    if now.monotonic >= remoteWaits.deadline {
+      for node in remoteWaits.takeDue(now: now.monotonic) { complete(node, .result(.count(0))) }
+    }
+  }
+
+  // The Redis port.
+
+  private mutating func execute(
+    _ action: RedisPort.Action, _ replica: ReplicaState, _ clerk: inout Clerk
+  ) -> ServiceAction? {
+    switch action {
+    case .write(let requester, let request): return write(request, of: requester)
+    case .read(let requester):
+      if !machine.ownsAll, let request = redis.requestOfSeveralKeys(requester),
+        machine.spansGroups(request, level)
+      {
+        coordinate(request, of: requester)
+      } else if awaitsShard(requester) {
+        redis.refused(requester, .notNow)
+      } else {
+        return .read(requester)
+      }
+    case .readApplied(let requester):
+      if let reader = redis.takeReader(requester) { answer(reader, now: machine.clock) }
+    case .ask(let requester, let shard, let request, let isWrite, let isLong):
+      forwarding.send(
+        .redis(shard, work: request, isWrite: isWrite), for: requester, &clerk, now: now,
+        timeout: settings.redis.remoteMilliseconds * nanosecondsPerMillisecond
+          + clerk.extraTimeout(forBytes: request.count),
+        answerTimeout: isLong ? ScriptScheduler.longestNanoseconds : nil)
+    case .tellNodes(let requester, let request, let own): messages.add(request, own, for: requester)
+    case .transfer(let requester, let options):
+      transfer.begin(
+        options, for: requester, &redis, seed: random.next() ^ now.monotonic, now: now.monotonic)
+    case .report(let requester): return .report(requester)
+    case .reportWithKeys(let requester):
+      let waits = census.ask(
+        for: requester, machine.configuration, besides: identity.groupIdentity, &clerk, now)
+      return waits ? nil : .report(requester)
+    case .countReplicas(let requester, let index):
+      if countsFollowers(replica) {
+        return .countReplicas(requester, upTo: LogIndex(rawValue: index))
+      }
+      let count = directory.followersOfMajority(in: machine.configuration.groupIDs)
+      redis.counted(requester, replicas: count ?? 0, isFinal: count != nil)
+    }
+    return nil
+  }
+
+  @inline(never)
+  private mutating func continueTransfer(_ clerk: inout Clerk) {
+    transfer.advance(machine.configuration, &redis, &clerk, now)
+  }
+
+  private mutating func write(_ request: StoreRequest, of requester: Requester) -> ServiceAction? {
+    if machine.spansGroups(request, level) {
+      coordinate(request, of: requester)
+      return nil
+    }
+    guard !machine.mustWait(for: request.keys) else {
+      redis.refused(requester, .notNow)
+      return nil
+    }
+    leadership?.traffic.countWrites(request)
+    if machine.findsNothing(request, level) { return .read(requester) }
+    if machine.needsDryRun(request, level) {
+      addScripts(request, of: requester)
+      return nil
+    }
+    return propose(
+      growingWrite(request, of: requester)
+        ?? writes.serveBlocked(by: request, of: requester, &redis, level)
+        ?? writes.add(request, of: requester, level, now: now.monotonic))
+  }
+
+  @inline(__always)
+  mutating func growingWrite(_ request: StoreRequest, of requester: Requester) -> ProposedWrite? {
+    if case .commands(let commands) = request, !commands.createsData { return nil }
+    return estimateGrowth(of: request, for: requester)
+  }
+
+  /// Mutating, because the caller would otherwise copy the whole service.
+  @inline(never)
+  private mutating func estimateGrowth(of request: StoreRequest, for requester: Requester)
+    -> ProposedWrite?
+  {
+    ProposedWrite(
+      growing: request, of: requester, machine, level, isRetaining: memory.isRetaining)
+  }
+
+  /// Whether a shard that the client reads has not arrived yet.
+  private mutating func awaitsShard(_ requester: Requester) -> Bool {
+    guard machine.awaitedCount > 0, let reader = redis.takeReader(requester) else { return false }
+    defer { redis.putBack(reader) }
+    return machine.mustWait(for: reader.question.keys)
+  }
+
+  /// Clients whose shards have arrived need not wait for the next tick.
+  private mutating func noteArrivals() {
+    let awaited = machine.awaitedCount
+    if awaited < awaitedShards { redis.retryNow() }
+    awaitedShards = awaited
+  }
+
+  /// Keeps the attempts of clients that have left from taking elements, here or at another node.
+  private mutating func withdrawAttempts(_ clerk: inout Clerk) {
+    let clients = redis.takeWithdrawn()
+    for client in clients { withdraw(nil, on: client) }
+    forwarding.withdraw(Set(clients), &clerk, now: now)
+  }
+
+  /// Takes another node's answer for a Redis client.
+  mutating func take(_ answer: Forwarding.Answer, for requester: Requester) {
+    switch answer {
+    case .refused(let refusal): redis.refused(requester, refusal)
+    case .result(.longAnswer(let ticket, let address)):
+      remoteStreams.begin(ticket: ticket, at: address, for: requester, &redis)
+    case .result(let result)
+    where result.isTooLong && machine.ownsAll && redis.onlyReads(requester):
+      forwarding.readLocally(requester)
+    case .result(let result): complete(requester, .result(result))
+    }
+  }
+
+  mutating func answer(_ answers: [(Requester, MessageAnswer)]) {
+    for (requester, answer) in answers { redis.answered(requester, answer) }
+    warnings += messages.takeWarnings()
+  }
+
+  // The directory.
+
+  /// Whether to ask other groups for their state although this node has no client. The first
+  /// request of the next one must be answered correctly and at once.
+  private var isWatchDue: Bool {
+    directory.isWatchDue(now.monotonic) && machine.configuration.groups.count > 1
+      && !directory.ownAddress.isEmpty
+  }
+
+  @inline(__always)
+  mutating func refreshMap() {
+    if !directory.isCurrent(at: machine.configuration.number) { rebuildMap() }
+  }
+
+  @inline(never)
+  private mutating func rebuildMap() {
+    if machine.configuration.number != redis.configuration.number {
+      redis.learn(machine.configuration)
+    }
+    let map = directory.refresh(machine.configuration)
+    redis.learn(map, address: directory.ownAddress)
+    sentinel.learn(map)
+    redis.knowsOlderGroup = directory.knowsOlderGroup(in: machine.configuration)
+  }
+
+  // Scripts.
+
+  mutating func addScripts(_ request: StoreRequest, of requester: Requester) {
+    scripts.add(
+      request, of: requester, machine, hasEngine: settings.redis.runsScripts, now: now.monotonic)
+    takeScriptEffects()
+  }
+
+  private mutating func nextOfScripts(_ replica: ReplicaState, _ clerk: inout Clerk)
+    -> ServiceAction?
+  {
+    if replica.isLeader { scripts.askForScripts(machine, &clerk, now: now) }
+    if let action = outbox.popFirst() { return action }
+    let step = scripts.next(
+      isLeader: replica.isLeader, applied: LogIndex(rawValue: replica.applied), now: now.monotonic)
+    takeScriptEffects()
+    return step.map { ServiceAction($0) } ?? outbox.popFirst()
+  }
+
+  mutating func beginScripts(after proposed: [Entry], time: UInt64, refusesGrowth: Bool, room: Int)
+    -> ServiceAction?
+  {
+    guard let growthMax = scripts.admit(room: room) else { return nil }
+    let (number, jobs) = scripts.begin(seeing: proposed.last?.index ?? .zero, now: now.monotonic)
+    let tasks = jobs.map { job -> ScriptBatch.Work in
+      guard job.requester.origin == .coordinator else { return .request(job.request) }
+      return .continued(job.requester, transactions.script(of: job.requester))
+    }
+    var batch = ScriptBatch(
+      number: number, tasks, on: machine, after: proposed, level: level, time: time,
+      refusesGrowth: refusesGrowth, allowsDebug: settings.redis.allowsDebug,
+      random: SeededGenerator(seed: random.next()))
+    (batch.spareBytes, batch.engineGrowthMax) = (memory.requests.spare, growthMax)
+    let assured: Int = ScriptBatch.scriptBytesMax(memoryMax: Int(clamping: memory.limit))
+    batch.writeBytes = (granted: min(growthMax, max(room, assured)), assured: assured)
+    return .scripts(.run(batch))
+  }
+
+  mutating func finishScripts(_ results: ScriptResults) -> ServiceAction? {
+    keyUses.add(machine.noteUse(of: results.readKeys))
+    namespaces.writesWaited(for: scripts.holdTime(now.monotonic), now: now.monotonic)
+    let step = scripts.finished(results)
+    if excessData > 0 { isHurried = true }
+    takeScriptEffects()
+    for (requester, script) in results.continued { transactions.resume(script, of: requester) }
+    for line in results.lines {
+      redis.log(LogEvent(line.isWarning ? .warning : .info, "a script: \(line.text)"))
+    }
+    return step.map { ServiceAction($0) }
+  }
+
+  /// - Returns: whether a script was running.
+  mutating func killScript() -> Bool {
+    let wasCoordinated = !scripts.isRunning && transactions.killScript()
+    let (wasRunning, step) = scripts.kill(now: now.monotonic)
+    if let step { outbox.append(ServiceAction(step)) }
+    return wasRunning || wasCoordinated
+  }
+
+  mutating func takeScriptEffects() {
+    while let effect = scripts.effects.popFirst() {
+      switch effect {
+      case .complete(let requester, let completion): complete(requester, completion)
+      case .busy(let client): redis.refused(client, .busy)
+      case .coordinate(let requester, let request): coordinate(request, of: requester)
+      case .committed(let messages, let counts):
+        redis.publish(messages)
+        redis.count(counts)
+      case .warning(let text): warnings.append(text)
+      }
+    }
+  }
+
+  // Transactions.
+
+  private mutating func nextOfTransactions(_ replica: ReplicaState, _ clerk: inout Clerk)
+    -> ServiceAction?
+  {
+    var facts = TransactionManager.Facts()
+    (facts.level, facts.givenUp) = (level, migration.givenUp)
+    facts.areScriptsRunning = scripts.isRunning
+    if replica.isLeader, transactions.isSlow(machine.locks) { redis.slowLocksAt = now.monotonic }
+    while let action = transactions.next(machine, replica, facts, &clerk) {
+      switch action {
+      case .propose(let write): return .propose(write)
+      case .confirm(let requester): return .read(requester)
+      case .readClock: return .readClock
+      case .run(let requester, let commands): addScripts(.commands(commands), of: requester)
+      case .deliver(let requester, let message): take(message, of: requester)
+      case .complete(let requester, let completion): complete(requester, completion)
+      case .publish(let messages): redis.publish(messages)
+      }
+    }
+    return outbox.popFirst()
+  }
+}
+
+extension ServiceAction {
+  fileprivate init(_ step: ScriptScheduler.Step) {
+    switch step {
+    case .propose(let write): self = .propose(write)
+    case .confirm(let requester): self = .read(requester)
+    case .stop(let batch): self = .scripts(.stop(batch))
+    }
+  }
+}

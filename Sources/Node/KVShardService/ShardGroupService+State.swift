@@ -1,0 +1,250 @@
+import KVBasics
+import KVEtcdService
+import KVJournal
+import KVMigration
+import KVPorts
+import KVRaftMessages
+import KVRedisCommands
+import KVServices
+import KVShardCommands
+import KVShardMap
+import KVStoreRequests
+import KVWire
+import ShardKV
+
+/// The replicated state: entries change it, and the parts learn what has changed.
+extension ShardGroupService {
+  package mutating func apply(
+    _ entry: Entry, for requester: Requester?, _ others: [CommandShare]
+  ) -> Applied {
+    backups.noteEntry()
+    let output = machine.apply(
+      index: entry.index.rawValue, stamp: entry.stamp, payload: entry.payload)
+    machine.rules = level
+    publishChanges()
+    let result: StoreResult
+    switch output {
+    case .commands(let outcomes):
+      let reply = requester.flatMap { deliver(outcomes, to: $0, others) }
+      return .delivered(commands: outcomes.count, reply: reply)
+    case .write, .expired, .tooLarge, .wrongGroup:
+      return .reply(Self.reply(toWrite: output, level) ?? machine.wrongGroup(entry))
+    case .writes(let outputs): return .replies(replies(toWrites: outputs, in: entry))
+    case .transacted(.expired): return .reply(.refused(.sessionExpired))
+    case .transacted(.wrongGroup): return .reply(machine.wrongGroup(entry))
+    case .transacted(.notReady), .partsMissing, .notServed: return .reply(.refused(.notReady))
+    case .multiExec(let outcome): result = .multiExec(outcome)
+    case .transacted(.answer(let answer)): result = .nativeTransaction(answer)
+    case .shardsChanged(let isDone), .scripted(let isDone): result = isDone ? .ok : .elsewhere
+    case .flushed(let left): result = left.map { .count($0) } ?? .elsewhere
+    case .answered(let reply): result = .scripts(reply)
+    case .merged:
+      // A shard may be waiting for this entry.
+      isHurried = true
+      result = .shared(machine.sharedChanges(after: .max))
+    case .restored(let answer): (result, namespaces.needsReview) = (.restore(answer), true)
+    case .namespace(let output): return .reply(applied(output))
+    case .repeatedInNamespace(let id, let count):
+      return .reply(.redis(namespaces.answers.answer(to: id, operations: count)))
+    case .locked(let isSweep):
+      if isSweep { transactions.makeRoomForSweep(now: now.monotonic) }
+      return .reply(.refused(.notReady))
+    case .committed(let outcome, let unlocked):
+      noteLocks(unlocked: unlocked)
+      guard case .answer(let answer) = outcome else {
+        return .reply(.refused(outcome == .expired ? .sessionExpired : .notReady))
+      }
+      result = .nativeTransaction(answer)
+    case .resolved(let unlocked):
+      noteLocks(unlocked: unlocked)
+      result = .ok
+    case .done:
+      (isHurried, namespaces.needsReview) = (true, true)
+      migration.noteStep(machine)
+      // The next result in this turn may already need the new owner of its keys.
+      if redis.clientCount > 0 { refreshMap() }
+      for move in machine.finishedMoves { leadership?.traffic.measures.record(move) }
+      return .reply(.done(machine.configuration.number))
+    case .parts: return .reply(.done(machine.configuration.number))
+    case .unreadable(let reason): return .unreadable(reason)
+    }
+    return .delivered(commands: 1, reply: requester.flatMap { deliver(result, to: $0) })
+  }
+
+  /// The answer to a native write; `nil`: another group has its key.
+  private static func reply(toWrite output: Output, _ level: FeatureLevel) -> Reply.Body? {
+    switch output {
+    case .write(let answer): .written(answer)
+    case .expired: .refused(.sessionExpired)
+    case .tooLarge: .refused(.tooLarge(at: level))
+    case .wrongGroup: nil
+    // The key is locked.
+    default: .refused(.notReady)
+    }
+  }
+
+  private mutating func replies(toWrites outputs: [Output], in entry: Entry) -> [Reply.Body] {
+    var replies: [Reply.Body] = []
+    replies.reserveCapacity(outputs.count)
+    // Only a refusal needs its key.
+    var writes: [NativeWrite] = []
+    for output in outputs {
+      if let reply = Self.reply(toWrite: output, level) {
+        replies.append(reply)
+        continue
+      }
+      if writes.isEmpty, case .writes(let all)? = try? ShardCommand.decode(entry.payload) {
+        writes = all
+      }
+      // The last entry of a command in parts does not have the keys.
+      replies.append(
+        writes.isEmpty ? machine.wrongGroup(entry) : machine.wrongGroup(writes[replies.count].key))
+    }
+    return replies
+  }
+
+  /// - Returns: the answer for a native requester, which the node sends at once.
+  mutating func deliver(_ result: StoreResult, to requester: Requester) -> Reply.Body? {
+    if requester.origin == .native { return .redis(result.encoded()) }
+    complete(requester, .result(result))
+    return nil
+  }
+
+  /// Divides the results of an entry among the clients that share it.
+  private mutating func deliver(
+    _ outcomes: [CommandOutcome], to requester: Requester, _ others: [CommandShare]
+  ) -> Reply.Body? {
+    if requester.omitted > 0 {
+      let omitted = repeatElement(CommandOutcome.later, count: Int(requester.omitted))
+      return deliver(.commands(outcomes + omitted), to: requester)
+    }
+    if others.isEmpty { return deliver(.commands(outcomes), to: requester) }
+    if case .later? = outcomes.last { writes.noteFullReply(now: now.monotonic) }
+    var start = outcomes.count - others.reduce(0) { $0 + $1.commands }
+    let own = outcomes[..<start]
+    if requester.origin == .redis { redis.finished(requester, own) }
+    for share in others {
+      redis.finished(share.requester, outcomes[start..<start + share.commands])
+      start += share.commands
+    }
+    return requester.origin == .redis ? nil : deliver(.commands(Array(own)), to: requester)
+  }
+
+  package mutating func advanceClock(to stamp: UInt64) {
+    machine.advanceClock(to: stamp)
+    publishChanges()
+  }
+
+  // Changes of keys.
+
+  /// Tells subscribers, blocked clients and clients with caches what was applied.
+  private mutating func publishChanges() {
+    // As in Redis, replicas do not count what their leader has done.
+    let counts = machine.takeKeyCounts()
+    if isLeading { redis.count(counts) }
+    redis.learn(machine.evictionPolicies)
+    followNotifications()
+    defer { machine.listsEvents = needsEvents }
+    guard machine.listsEvents else {
+      // Clients have begun to track keys since the last entry.
+      if redis.tracksKeys { redis.invalidateAll() }
+      return
+    }
+    let events = machine.takeEvents()
+    if redis.tracksKeys { redis.invalidate(events) }
+    if hasTracking, leadership?.changes.isRecording == true { leadership?.changes.add(events) }
+    if events.contains(where: { $0.kind == .flushed }) { checkAllAwaited() }
+    if redis.hasBlocked { for event in events { wakeClients(waitingFor: event.key) } }
+    if !remoteWaits.isEmpty { answerWaits(for: events.map(\.key)) }
+    let messages = notifier.messages(for: events)
+    guard !messages.isEmpty else { return }
+    redis.deliver(messages)
+    // With redirections, clients subscribe at each node, as in a Redis Cluster.
+    if settings.redis.routing == .proxy, isLeading, machine.configuration.groups.count > 1 {
+      notifier.relay(messages)
+    }
+  }
+
+  @inline(__always)
+  private mutating func followNotifications() {
+    guard notifier.follow(machine.notifications, machine.notificationsVersion) else { return }
+    redis.learn(notifier.inForce, version: machine.notificationsVersion)
+  }
+
+  private var needsEvents: Bool {
+    notifier.inForce.areSent || redis.hasBlocked || redis.tracksKeys || !remoteWaits.isEmpty
+      || hasTracking
+  }
+
+  private mutating func noteLocks(unlocked keys: [[UInt8]]) {
+    transactions.noteLocks()
+    let hasFlushEnded = isFlushLocked && machine.locks.flush == nil
+    isFlushLocked = machine.locks.flush != nil
+    if hasFlushEnded { checkAllAwaited() }
+    guard !keys.isEmpty || hasFlushEnded else { return }
+    redis.retryNow()
+    // Their last attempts may have failed because of the lock.
+    if redis.hasBlocked { for key in keys { wakeClients(waitingFor: key) } }
+  }
+
+  /// Checks all keys for which clients wait, here or at other nodes, after a change that does not
+  /// name its keys.
+  private mutating func checkAllAwaited() {
+    for key in redis.awaitedKeys { wakeClients(waitingFor: key) }
+    answerWaits(for: remoteWaits.keys)
+  }
+
+  mutating func wakeClients(waitingFor key: [UInt8]) {
+    guard redis.isAwaited(key) else { return }
+    redis.wake(key) { [machine] in machine.supply(of: key, for: $0) }
+  }
+
+  private mutating func answerWaits(for keys: [[UInt8]]) {
+    for node in remoteWaits.takeSupplied(keys, machine) { complete(node, .result(.count(1))) }
+  }
+
+  // Snapshots and comparisons.
+
+  package func capture() -> any SnapshotCapture { machine.capture(level) }
+
+  package func makeRestorer() -> any SnapshotRestorer {
+    ShardGroupMachine.Restorer(
+      group: identity.group, identity: identity.groupIdentity, layout: identity.layout,
+      limits: settings.machineLimits, bugs: settings.bugs)
+  }
+
+  package mutating func install(_ restored: any Sendable) -> any Sendable {
+    let old = exchange(&machine, for: restored)
+    namespaces.needsReview = true
+    if redis.clientCount > 0 { refreshMap() }
+    isFlushLocked = machine.locks.flush != nil
+    followNotifications()
+    // Any key may have changed.
+    machine.listsEvents = needsEvents
+    if redis.tracksKeys { redis.invalidateAll() }
+    checkAllAwaited()
+    return old
+  }
+
+  package mutating func takeDiscarded() -> [any Sendable] {
+    guard machine.hasDiscarded || backups.hasDiscarded || cuts.hasDiscarded else { return [] }
+    return machine.takeDiscarded() + backups.takeDiscarded() + cuts.takeDiscarded()
+  }
+
+  package func pieces() -> (format: Int, any DigestCapture) {
+    (ShardGroupMachine.piecesFormat, machine.pieces())
+  }
+
+  package func name(ofPart part: Int) -> String {
+    part == 0 ? "its configuration, its scripts or its locks" : "shard \(part - 1)"
+  }
+
+  package mutating func flipBit(_ bit: Int, ofValueOf key: [UInt8]) -> Bool {
+    machine.flipBit(bit, ofValueOf: key)
+  }
+
+  package func stateHash() -> UInt64 { machine.stateHash() }
+  package var clock: UInt64 { machine.clock }
+  package var configuration: Configuration { machine.configuration }
+  package var configurationNumber: ConfigNumber { machine.configuration.number }
+}

@@ -1,0 +1,296 @@
+import KVBasics
+import KVClerk
+import KVDiscovery
+import KVEtcdService
+import KVJournal
+import KVLinks
+import KVMetrics
+import KVMigration
+import KVPorts
+import KVRedisPort
+import KVScripts
+import KVServices
+import KVShardMap
+import KVStoreRequests
+import KVTransactions
+import KVWire
+import ShardKV
+
+/// A shard group as a node replicates it: the state machine, and one part for each feature. A part
+/// is a value that knows neither the node nor other parts. This type only connects them:
+/// ``handle(_:)`` passes facts in, ``next(_:_:)`` collects actions, and ``complete(_:_:)`` ends
+/// every request.
+package struct ShardGroupService: NodeService {
+  private let anchor = Anchor()
+  let identity: ReplicaIdentity
+  var settings: NodeSettings
+  var level = FeatureLevel.zero
+  var now = Moment(monotonic: 0, wall: 0)
+  var random: SeededGenerator
+  package var machine: ShardGroupMachine
+  /// `nil`: this replica does not lead.
+  var leadership: LeaderState?
+  /// The counters at the end of this replica's last leadership.
+  var measures: ShardMeasures
+  var memory = MemoryAllowance()
+
+  // Redis clients.
+  var redis: RedisPort
+  var sentinel: SentinelPort
+  var directory: ClusterDirectory
+  var writes = WriteBatches()
+  var clockReads = ClockReads()
+  var keyspace = KeyspaceReader()
+  var answerBudget = AnswerBudget()
+  var forwarding = Forwarding()
+  var outgoingStreams = OutgoingStreams()
+  var remoteStreams = RemoteStreams()
+  var remoteWaits = RemoteWaits()
+  var remoteChanges = RemoteChanges()
+  var census = KeyCensus()
+  var transfer: ClientTransfer = ClientTransfer()
+  var messages = MessageRelay(for: .messages)
+  var notifier: KeyspaceNotifier
+
+  // Other features.
+  var nativeWrites = NativeWriteBatch()
+  var scripts = ScriptScheduler()
+  var transactions: TransactionManager
+  var migration: Migration
+  var backups: HeldShards
+  var cuts = HeldCuts()
+  var keyUses = KeyUses()
+  var shortage = FollowerShortage()
+  var mixedKeys = MixedKeys()
+  var namespaces: NamespaceKeeper = NamespaceKeeper()
+  var members: EtcdMembers = EtcdMembers()
+
+  /// Actions that arose outside ``next(_:_:)``.
+  var outbox = Queue<ServiceAction>()
+  var warnings: [String] = []
+  /// Whether the leader's next step must not wait: no group may be serving a moving shard, or keys
+  /// must be evicted.
+  var isHurried = false
+  /// Whether keys are tracked for, or at, nodes of other groups. Every turn checks this.
+  var hasTracking = false
+  /// Whether backups may have paused the commits, or have states here. Every turn checks this.
+  var hasCuts = false
+  /// Whether a flush had its lock after the last entry that changed locks.
+  var isFlushLocked = false
+  /// Whether ``next(_:_:)`` was called in this turn.
+  var hasActed = false
+  /// How many shards had not arrived when waiting clients were last continued.
+  var awaitedShards = 0
+  /// The space for the answers to a pipeline that only reads: about that of the longest of the last
+  /// ones, in bytes.
+  var replyCapacity = 256
+
+  package init(identity: ReplicaIdentity, settings: NodeSettings) {
+    self.identity = identity
+    self.settings = settings
+    random = SeededGenerator(seed: identity.replica.rawValue)
+    machine = ShardGroupMachine(
+      group: identity.group, identity: identity.groupIdentity, layout: identity.layout,
+      limits: settings.machineLimits, bugs: settings.bugs)
+    measures = ShardMeasures(shardCount: identity.layout.shardCount)
+    directory = ClusterDirectory(
+      identity, pause: settings.redis.leaderQuestionMilliseconds * nanosecondsPerMillisecond)
+    redis = RedisPort(
+      settings.redis, address: directory.ownAddress, replica: identity.replica,
+      group: identity.group, identity: identity.groupIdentity, layout: identity.layout)
+    sentinel = SentinelPort(settings.redis, address: directory.ownAddress)
+    notifier = KeyspaceNotifier(settings.redis.notifications)
+    transactions = TransactionManager(
+      requestsMax: settings.requestsMax, optimisticReadsMax: settings.optimisticReadsMax,
+      bugs: settings.bugs)
+    migration = Migration(identity, Migration.Settings(settings))
+    backups = HeldShards(pieceBytesMax: settings.backupPieceBytes, bugs: settings.bugs)
+  }
+
+  var isLeading: Bool { if case .some = leadership { true } else { false } }
+
+  package mutating func beginTurn(_ now: Moment) {
+    self.now = now
+    hasActed = false
+    machine.salt &+= now.monotonic
+    machine.rules = level
+    transactions.beginTurn()
+    backups.expire(now: now.monotonic)
+    if hasCuts { expireCuts() }
+    if namespaces.needsReview { reviewNamespaces() }
+    leadership?.traffic.advance(to: now.monotonic)
+    redis.beginTurn(now)
+    if !outgoingStreams.isEmpty { outgoingStreams.send(&redis, &answerBudget, now: now.monotonic) }
+  }
+
+  // Facts.
+
+  package mutating func handle(_ event: ServiceEvent) -> ServiceAction? {
+    switch event {
+    case .link(let link):
+      // The IDs of clients depend on the other nodes.
+      if case .accepted = link { refreshMap() }
+      redis.handle(link)
+    case .sentinelLink(let link): sentinel.handle(link, now: now.monotonic)
+    case .levelChanged(let new):
+      // Leaders of released versions may have mixed up more keys until now.
+      if new > level { mixedKeys = MixedKeys() }
+      (level, migration.level) = (new, new)
+    case .settingsChanged(let new):
+      settings = new
+      migration.settings = Migration.Settings(new)
+      redis.change(new.redis)
+      sentinel.change(new.redis)
+    case .beganLeading(let seed): beginLeading(seed: seed)
+    case .endedLeading: endLeading()
+    case .mustCatchUp(let isCertain): migration.catchUp(isCertain: isCertain, now: now.monotonic)
+    case .replacesLostControllers: break
+    case .membersChanged(let replicas, let learners):
+      (members.replicas, members.learners) = (replicas, learners)
+    case .greeted(let replica, let url): members.note(url, of: replica)
+    case .memoryMeasured(let allowance): measured(allowance)
+    case .memoryChanged(let isShort): backups.memoryChanged(isShort: isShort)
+    case .withdrawn(let request, let connection): withdraw(request, on: connection)
+    case .refused(let requester, let refusal): complete(requester, .reply(refusal))
+    case .answered(let owner, let operation, let outcome): answered(owner, operation, outcome)
+    case .reported(let requester?, let report, let replica):
+      redis.informed(requester, information(report, replica))
+    case .reported(nil, let report, let replica): directory.learn(report, replica)
+    case .replicasCounted(let requester, let count):
+      redis.counted(requester, replicas: count, isFinal: false)
+    case .clockRead(let time): transactions.noteClock(time, now: now.monotonic)
+    case .scriptsMayRun(let proposed, let time, let refusesGrowth, let room):
+      return beginScripts(after: proposed, time: time, refusesGrowth: refusesGrowth, room: room)
+    case .scriptsFinished(let results): return finishScripts(results)
+    case .scriptWrites(let areInParts): scripts.isInParts = areInParts
+    case .wasBusy(let begin, let duration):
+      scripts.wasBusy(since: begin, for: duration)
+      namespaces.writesWaited(for: duration, now: now.monotonic)
+    case .writeTimedOut(let requester, .peer(.store(let request), _, _), let level):
+      return .reply(
+        requester, scripts.answer(toDelayed: request, from: level, now: now.monotonic).reply)
+    case .writeTimedOut(let requester, _, _): return .reply(requester, .refused(.notReady))
+    }
+    return nil
+  }
+
+  /// Passes the outcome of an operation of the clerk to the part that has submitted it.
+  private mutating func answered(
+    _ owner: OperationOwner, _ operation: OperationID, _ outcome: ClerkOutcome
+  ) {
+    switch owner {
+    case .forwarding:
+      if let (requester, answer) = forwarding.answered(operation, outcome) {
+        take(answer, for: requester)
+      }
+    case .directory: directory.answered(operation, outcome, now: now.monotonic)
+    case .messages:
+      answer(messages.answered(operation, outcome, bytesMax: settings.redis.keysBytesMax))
+    case .notifications: notifier.answered(operation, outcome)
+    case .remoteStreams: remoteStreams.answered(operation, outcome, &redis, now: now.monotonic)
+    case .remoteWaits:
+      if let (place, isSupplied) = remoteWaits.answered(operation, outcome) {
+        redis.continueForeignWait(at: place, isSupplied: isSupplied)
+      }
+    case .remoteChanges:
+      redis.invalidate(remote: remoteChanges.answered(operation, outcome, now: now.monotonic))
+    case .census:
+      if let client = census.answered(operation, outcome) { outbox.append(.report(client)) }
+    case .transfer: transfer.answered(operation, outcome)
+    case .scriptSearch:
+      scripts.answered(operation, outcome, expectsRepeats: settings.redis.routing == .redirect)
+    case .transactions: transactions.answered(operation, outcome)
+    case .departures: transactions.answeredDeparture(operation, outcome)
+    case .nobody, .backgroundRequests, .copyCheck, .reachability, .groupSearch, .http, .etcd:
+      invariant(false, "an answer for \(owner) has reached the service")
+    }
+  }
+
+  /// Ends a request, wherever it came from.
+  mutating func complete(_ requester: Requester, _ completion: Completion) {
+    switch requester.origin {
+    case .redis:
+      switch completion {
+      case .result(let result): redis.finished(requester, result)
+      case .reply(let refusal): redis.refused(requester, ActionRefusal(refusal))
+      }
+    case .native, .http: outbox.append(.reply(requester, completion.reply))
+    case .scripts:
+      scripts.complete(requester, completion, now: now.monotonic)
+      takeScriptEffects()
+    case .coordinator, .participant, .reader: transactions.complete(requester, completion)
+    }
+  }
+
+  // What the node must know.
+
+  package var demand: ServiceDemand {
+    var demand = ServiceDemand()
+    demand.lackingBytes =
+      redis.large.lackingBytes + transactions.lackingBytes + scripts.lackingBytes
+      + shortage.lackingBytes(data: machine.memoryBytes, now: now.monotonic)
+    demand.nextWork = nextWork
+    demand.pausesCommits = hasCuts && pausesCommits
+    return demand
+  }
+
+  /// When any part has work: see ``ServiceDemand/nextWork``.
+  private var nextWork: UInt64 {
+    if !outbox.isEmpty || !nativeWrites.isEmpty { return 0 }
+    if redis.wantsTurn || !outgoingStreams.isEmpty && outgoingStreams.goOn(redis) { return 0 }
+    var time = UInt64.max
+    if transactions.isActive {
+      if isLeading { time = transactions.deadline(machine.locks, now: now.monotonic) }
+      if time == 0 || transactions.hasActions { return 0 }
+    }
+    if sentinel.isActive {
+      time = min(time, sentinel.deadline)
+      if time == 0 { return 0 }
+    }
+    // With the next tick.
+    if transfer.isActive { return transfer.hasAnswers ? 0 : 1 }
+    if redis.hasStalled || !remoteStreams.isEmpty { return 1 }
+    time = min(min(time, redis.deadline), min(backups.deadline, remoteWaits.deadline))
+    if hasTracking { time = min(time, trackingDeadline) }
+    if hasCuts { time = min(time, cutDeadline) }
+    return max(1, min(time, scripts.deadline))
+  }
+
+  package var clockDemand: ClockDemand {
+    var demand = ClockDemand()
+    demand.isAwaited = !clockReads.isEmpty
+    // A key that expires now would change a shard that a running script uses.
+    if machine.nextDeadline < .max, !scripts.isRunning { demand.nextExpiry = machine.nextDeadline }
+    return demand
+  }
+
+  package mutating func takeFindings() -> [GroupFinding] {
+    if warnings.isEmpty, migration.findings.isEmpty { return [] }
+    defer { (warnings, migration.findings) = ([], []) }
+    return migration.findings + warnings.map { .warning($0) }
+  }
+
+  package mutating func flush(into links: inout [LinkEffect], _ events: inout [LogEvent]) {
+    redis.flush(into: &links, &events)
+    if sentinel.isActive { sentinel.flush(into: &links, &events) }
+  }
+}
+
+extension Completion {
+  /// The form for a native requester.
+  var reply: Reply.Body {
+    switch self {
+    case .result(let result): .redis(result.encoded())
+    case .reply(let body): body
+    }
+  }
+}
+
+extension Migration.Settings {
+  fileprivate init(_ settings: NodeSettings) {
+    self.init(
+      pollMilliseconds: settings.pollMilliseconds, shardChunkBytes: settings.shardChunkBytes,
+      moveRate: settings.moveRate)
+    expectsRepeats = settings.redis.routing == .redirect
+  }
+}

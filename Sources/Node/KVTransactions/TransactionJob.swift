@@ -1,0 +1,232 @@
+import KVBasics
+import KVPorts
+import KVRESP
+import KVRedisCommands
+import KVShardCommands
+import KVShardMap
+import KVStoreRequests
+import KVWire
+
+/// A client's request with keys of several groups, from when it arrives until it is answered.
+struct TransactionJob: Sendable {
+  /// How long it gets new attempts while something has failed, in nanoseconds.
+  static let patience = 2_000 * nanosecondsPerMillisecond
+  /// How long it may take while nothing has failed.
+  static let lifetime = 60_000 * nanosecondsPerMillisecond
+  /// The same if its sender gives up after some seconds, and then does not know the outcome.
+  private static let forwardedLifetime = 3_000 * nanosecondsPerMillisecond
+
+  let requester: Requester
+  let request: StoreRequest
+  /// What is carried out in one step. Of a pipeline, the rest must be sent again.
+  let transaction: Transaction
+  /// The keys whose versions the answer needs.
+  let shown: [[UInt8]]
+  let arrival: Moment
+  /// Whether it must not be in a batch with others.
+  var isAlone: Bool
+  /// When the next attempt may begin, in monotonic nanoseconds.
+  var notBefore: UInt64 = 0
+  var attempts = 0
+  /// The next attempt must not have an earlier time, in milliseconds since 1970.
+  var earliestTime: UInt64 = 0
+  /// The groups that earlier attempts needed, besides those with its ``keys``.
+  var foundGroups: Set<GroupID> = []
+  /// The beginning of the failed attempts since other transactions have last kept it waiting, in
+  /// monotonic nanoseconds; `nil`: there is none.
+  var failingSince: UInt64?
+  /// Whether its attempts may try steps that follow from guessed replies.
+  var speculates = true
+  /// How often its keys have changed while they were read without locks.
+  var changedReads = 0
+  /// Whether such a read may be that of other jobs, too.
+  var sharesReads = true
+  /// The keys that are known in advance, after ``claimKeys()``.
+  private var keys: Set<[UInt8]> = []
+  /// What no other attempt of the coordinator may have at the same time: the keys, or the name of a
+  /// script without keys, whose runs probably use the same ones.
+  private(set) var claims: Set<[UInt8]> = []
+
+  init(_ request: StoreRequest, of requester: Requester, now: Moment) {
+    self.requester = requester
+    self.request = request
+    arrival = now
+    switch request {
+    case .commands(let commands) where commands.isAtomic:
+      (transaction, shown) = (Transaction(commands: commands), [])
+    case .commands(let commands):
+      let count = max(1, commands.prefix { $0.repliesBriefly && !$0.runsScript }.count)
+      (transaction, shown) = (Transaction(commands: commands.prefix(count)), [])
+    case .multiExec(let whole): (transaction, shown) = (whole, [])
+    case .nativeTransaction(let native):
+      (transaction, shown) = (native.transaction, native.transaction.conditions.map(\.key))
+    default: (transaction, shown) = (Transaction(commands: []), request.keys)
+    }
+    isAlone = !shown.isEmpty || !transaction.conditions.isEmpty || transaction.commands.isBlocking
+    if case .nativeTransaction = request { isAlone = true }
+    if request.flushesEverywhere { isAlone = true }
+  }
+
+  /// Prepares it for the queue of a coordinator.
+  mutating func claimKeys() {
+    keys = Set(transaction.keys + shown)
+    claims = keys.isEmpty ? Set(transaction.commands.map { $0.arguments[1] }) : keys
+  }
+
+  /// When it gets no more attempts although nothing has failed, in monotonic nanoseconds.
+  var end: UInt64 {
+    let isPatient = requester.origin == .redis || transaction.commands.runsScript
+    return arrival.monotonic + (isPatient ? Self.lifetime : Self.forwardedLifetime)
+  }
+
+  /// Whether it is no transaction of a client, so that its blocking commands may wait.
+  var isOfCommands: Bool { if case .commands = request { true } else { false } }
+
+  /// Whether its commands are independent, and only carried out together to save time.
+  var isPipeline: Bool { isOfCommands && transaction.commands.isAtomic }
+
+  /// Whether it may turn out to change nothing, and needs no entry then.
+  var mayOnlyRead: Bool {
+    numbered == nil && !transaction.isWrite && !request.flushesEverywhere || mayWait
+  }
+
+  /// Whether it only has commands that any other job's read can carry out for it.
+  var maySharePlainRead: Bool {
+    sharesReads && !isAlone && isOfCommands && request.keyedCommands?.isTouching == true
+      && !transaction.commands.runsScript
+  }
+
+  /// Whether its first attempt may leave the coordinator's own keys unlocked. A script would lose
+  /// too much by a conflict, and an answer without a commit would rest on an unconfirmed state.
+  var mayCommitUnlocked: Bool {
+    attempts == 0 && shown.isEmpty && transaction.conditions.isEmpty
+      && !transaction.commands.runsScript && !request.flushesEverywhere
+  }
+
+  /// What it deletes in each group; `nil`: it is no flush.
+  func flushScopes(in configuration: Configuration) -> [GroupID: FlushScope]? {
+    guard case .keyspace(let question) = request,
+      case .flushEverywhere(let database) = question.topic
+    else { return nil }
+    let shards = configuration.shards.indices.map { ShardID($0) }
+    return Dictionary(grouping: shards) { configuration.owner(of: $0) }
+      .filter { $0.key != .none }.mapValues { FlushScope(database: database, shards: $0) }
+  }
+
+  /// Whether the answer needs the values of the ``shown`` keys.
+  var showsValues: Bool { if case .versions = request { false } else { true } }
+
+  /// The groups that it is known to need.
+  func groups(in configuration: Configuration) -> Set<GroupID> {
+    if let scopes = flushScopes(in: configuration) { return Set(scopes.keys) }
+    return foundGroups.filter { configuration.groups[$0] != nil }
+      .union(keys.lazy.map { configuration.owner(of: configuration.layout.shard(of: $0)) })
+  }
+
+  /// Whether it is the attempt of a client that waits for elements.
+  var mayWait: Bool {
+    if case .commands(let commands) = request { commands.isBlocking } else { false }
+  }
+
+  /// The request of a native client that its session must record.
+  var numbered: NumberedTransaction? {
+    if case .nativeTransaction(let native) = request { native } else { nil }
+  }
+
+  /// The result of a request that is not ``numbered``.
+  func result(_ replies: ArraySlice<RESPReply>, _ found: [FoundKey]) -> StoreResult {
+    switch request {
+    case .commands(let commands):
+      .commands(
+        replies.map { .reply($0) } + repeatElement(.later, count: commands.count - replies.count))
+    case .versions: .versions(found.map { $0.version == 0 ? nil : $0.revision })
+    case .values: .values(found)
+    case .keyspace: .ok
+    default: .multiExec(.result(.applied(Array(replies))))
+    }
+  }
+
+  /// The answer if nothing was carried out.
+  func answer(_ failure: TransactionFailure) -> TransactionAnswer {
+    if isPipeline {
+      // The port divides the run, so that each command gets its own answer.
+      let outcome: CommandOutcome = failure == .tooLong ? .later : .notReady
+      return .result(.commands(transaction.commands.map { _ in outcome }))
+    }
+    let error: CommandError
+    switch failure {
+    case .noRoom: return .refused(.noRoom)
+    case .withdrawn where transaction.commands.runsScript: error = Self.abandoned
+    case .withdrawn: return .result(result([], []))
+    case .busy where isOfCommands && requester.origin != .redis && !transaction.commands.runsScript:
+      return .result(result([], []))
+    case .conflict, .busy: error = Self.unavailable
+    case .needsUpgrade: error = Self.needsUpgrade
+    case .tooLong: error = Self.tooLong
+    case .error(let given, _): error = given
+    }
+    switch (request, failure) {
+    case (.commands(let commands), _):
+      let replies = transaction.commands.map { _ in RESPReply.error(error.text) }
+      return .result(result(replies.prefix(commands.count), []))
+    case (.keyspace, .conflict): return .result(.scripts(.error(error.text)))
+    case (.multiExec, .busy): return .result(.multiExec(.notReady))
+    case (.multiExec, _): return .result(.multiExec(.result(.failed(error))))
+    // The clerk of the client or of the other node tries again while it has time.
+    case (_, .conflict), (_, .busy): return .refused(.notReady)
+    default:
+      let text = String(decoding: error.text.dropFirst("ERR ".count), as: UTF8.self)
+      return .refused(.invalid(Reason(text, failure == .needsUpgrade ? .upgradeNeeded : nil)))
+    }
+  }
+
+  private static let unavailable = CommandError(
+    "TRYAGAIN a group with some of the keys does not answer, or another transaction keeps them "
+      + "locked; nothing was changed")
+  private static let abandoned = CommandError(
+    "ERR the script was ended, because its client has closed the connection. Nothing was changed")
+  private static let tooLong = CommandError(
+    "ERR a transaction over several groups may write \(Limits.commandBytesMax) bytes, and its "
+      + "answers may have as many. Nothing was changed")
+  private static let needsUpgrade = CommandError(
+    "ERR keys of several groups can be used together when all nodes are upgraded and the upgrade "
+      + "is confirmed: 'shardkv-cli upgrade' shows what to do. Nothing was changed")
+}
+
+extension [TransactionJob] {
+  /// The commands of a batch, in the order of its jobs.
+  var commands: KeyedCommands {
+    count == 1 ? self[0].transaction.commands : KeyedCommands(flatMap(\.transaction.commands))
+  }
+
+  /// Divides the replies to these ``commands`` among the jobs.
+  func results(_ replies: [RESPReply], _ found: [FoundKey]) -> [StoreResult] {
+    var rest = replies[...]
+    return map { job in
+      let count = job.transaction.commands.count
+      defer { rest = rest.dropFirst(count) }
+      return job.result(rest.prefix(count), found)
+    }
+  }
+}
+
+/// Why an attempt is aborted.
+enum TransactionFailure: Equatable, Sendable {
+  /// Another attempt may succeed.
+  case conflict
+  /// The same if nothing has failed, and other transactions only have the keys for now.
+  case busy
+  /// The writes or the replies have too many bytes.
+  case tooLong
+  case noRoom
+  case needsUpgrade
+  /// The client of a blocking command or a script has left.
+  case withdrawn
+  /// `command`: the position of the command that is to blame, if that is known.
+  case error(CommandError, command: Int? = nil)
+}
+
+extension TransactionFailure {
+  /// Whether the jobs are not to blame.
+  var isPassing: Bool { self == .conflict || self == .busy }
+}

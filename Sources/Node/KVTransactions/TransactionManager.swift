@@ -1,0 +1,347 @@
+import KVBasics
+import KVClerk
+import KVLinks
+import KVMetrics
+import KVPorts
+import KVRedisCommands
+import KVShardCommands
+import KVShardMap
+import KVStoreRequests
+import KVWire
+import ShardKV
+
+/// The transactions over several groups that a leader takes part in: connects its ``Coordinator``,
+/// its ``Participant`` and its ``OptimisticReads`` to the other groups. Times are monotonic
+/// nanoseconds.
+package struct TransactionManager: Sendable {
+  /// What transactions need from their service. Results for their own requesters go to
+  /// ``complete(_:_:)``.
+  package enum Action: Sendable {
+    case propose(ProposedWrite)
+    /// Confirm that this replica leads, and that its state is not outdated. Then answer
+    /// ``question(of:)``, if there is one.
+    case confirm(Requester)
+    /// Run ``script(of:)``, which needs these scripts, and pass it to ``resume(_:of:)``.
+    case run(Requester, KeyedCommands)
+    /// A message for this group itself: treat it as one from another.
+    case deliver(Requester, TransactionMessage)
+    case complete(Requester, Completion)
+    case publish([ChannelMessage])
+    /// Pass the group's clock to ``noteClock(_:now:)``.
+    case readClock
+  }
+
+  /// The facts that do not come from the replica or the state.
+  package struct Facts: Sendable {
+    package var level = FeatureLevel.zero
+    package var areScriptsRunning = false
+    /// The groups that will never answer again.
+    package var givenUp: Set<GroupIdentity> = []
+
+    package init() {}
+  }
+
+  /// How long the answer of another group may take, which is enough for an election there.
+  private static let answerTimeout = 1_500 * nanosecondsPerMillisecond
+
+  private let anchor = Anchor()
+  /// The most requests that wait at the coordinator, and at the participant.
+  private let requestsMax: Int
+  private let bugs: PlantedBugs
+  private var coordinator = Coordinator()
+  private var participant = Participant()
+  private var reads: OptimisticReads
+  private var departures = DepartureCheck()
+  /// The group's clock in milliseconds since 1970, and the turn in which it was read.
+  private var clock = (time: UInt64(0), readAt: UInt64.max)
+  /// Requests to other groups, with who waits for them.
+  private var asked: [OperationID: Requester] = [:]
+  /// How many more bytes of memory the process can use before writes are refused.
+  package var spareBytes = Int.max / 2
+  /// Whether there may be something to do. Every turn checks this.
+  package private(set) var isActive = false
+
+  /// - Parameter optimisticReadsMax: how often a read is tried without locks.
+  package init(requestsMax: Int, optimisticReadsMax: Int, bugs: PlantedBugs) {
+    reads = OptimisticReads(triesMax: optimisticReadsMax)
+    self.requestsMax = requestsMax
+    self.bugs = bugs
+  }
+
+  // Facts.
+
+  /// Whether a client waits for an answer, or keys are still to be unlocked.
+  package var isBusy: Bool { coordinator.isBusy || reads.isBusy }
+  /// How many more bytes of memory a transaction waits for.
+  package var lackingBytes: Int { participant.lackingBytes }
+  /// Whether keys stay locked until a committed transaction's writes have arrived.
+  package var awaitsCommittedWrites: Bool { participant.awaitsWrites }
+  /// Whether ``next(_:_:_:_:)`` has an action even without a deadline.
+  package var hasActions: Bool {
+    !coordinator.actions.isEmpty || !participant.actions.isEmpty || !reads.actions.isEmpty
+  }
+
+  /// Whether keys have been locked for some time although nothing has failed.
+  package func isSlow(_ locks: borrowing LockTable) -> Bool {
+    locks.flush?.isCommitted == true || participant.areOverdueLocksAdvancing
+  }
+
+  package func hasOverdueLock(in shard: ShardID) -> Bool {
+    participant.overdueShards.contains(shard)
+  }
+
+  /// When a leader has the next step; 0: at once.
+  package func deadline(_ locks: borrowing LockTable, now: UInt64) -> UInt64 {
+    guard isActive else { return .max }
+    return min(
+      min(coordinator.deadline(locks), participant.deadline(locks, now: now)),
+      min(reads.deadline, departureDeadline))
+  }
+
+  private var departureDeadline: UInt64 {
+    let hasLeftovers = participant.hasSilentCoordinator || coordinator.delivery.hasUnanswered
+    return departures.deadline(hasLeftovers: hasLeftovers && !bugs.contains(.departuresUnnoticed))
+  }
+
+  /// The figures for the metrics.
+  package func reading(_ locks: LockReport) -> TransactionReading {
+    var reading = locks.reading
+    (reading.committed, reading.conflicts, reading.failed) = coordinator.counts
+    return reading
+  }
+
+  /// For a leader's status, if a lock is older than a failover takes.
+  package func notice(_ locks: LockReport) -> String? { locks.notice(participant.delays) }
+
+  // Requests.
+
+  /// Takes a request with keys of several groups.
+  /// - Returns: `false` if too many wait.
+  package mutating func coordinate(_ request: StoreRequest, of requester: Requester, now: Moment)
+    -> Bool
+  {
+    guard coordinator.waitingCount + reads.count < requestsMax else { return false }
+    let job = TransactionJob(request, of: requester, now: now)
+    if !reads.add(job) { coordinator.add(job) }
+    isActive = true
+    return true
+  }
+
+  /// Takes the request of a coordinator or participant, of this group or another.
+  /// - Returns: `false` if too many wait.
+  package mutating func take(_ message: TransactionMessage, of requester: Requester, now: UInt64)
+    -> Bool
+  {
+    isActive = true
+    switch message {
+    case .prepare(let preparation):
+      guard participant.waitingCount < requestsMax else { return false }
+      participant.add(preparation, of: requester, now: now)
+    case .resolve(let id, let serial, let commands):
+      participant.resolve(id, serial: serial, commands, for: requester)
+    case .outcome(let id, let group): coordinator.ask(id, for: group, by: requester, bugs)
+    }
+    return true
+  }
+
+  /// The client of a request has left, or with `nil` that of all requests on the connection.
+  package mutating func withdraw(_ request: UInt64?, on connection: ConnectionID, now: UInt64) {
+    if bugs.contains(.withdrawalsIgnored) { return }
+    coordinator.withdrawals.add(request, on: connection, now: now)
+  }
+
+  /// SCRIPT KILL, for a script that may be between two rounds.
+  /// - Returns: whether there was one.
+  package mutating func killScript() -> Bool { coordinator.killScript() }
+
+  // Results.
+
+  /// Takes the result of an action of the coordinator or the participant.
+  package mutating func complete(_ requester: Requester, _ completion: Completion) {
+    switch completion {
+    case .result(let result): take(.result(result), for: requester)
+    case .reply(.refused(let refusal)): take(.refused(refusal), for: requester)
+    case .reply(let body): take(Self.answer(.reply(body)), for: requester)
+    }
+  }
+
+  /// What the thread for scripts must continue for the coordinator; `nil`: nothing any more.
+  package func script(of requester: Requester) -> ScriptContinuation? {
+    coordinator.script(of: requester)
+  }
+
+  /// What this group must answer to a confirmed read of its own; `nil`: only that it is confirmed.
+  package func question(of requester: Requester) -> StoreRequest? {
+    requester.origin == .reader ? reads.question(of: requester).map { .observe($0) } : nil
+  }
+
+  package mutating func resume(_ script: ScriptContinuation, of requester: Requester) {
+    take(.resumed(script), for: requester)
+  }
+
+  /// Takes the answer of another group.
+  package mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) {
+    guard let requester = asked.removeValue(forKey: operation) else { return }
+    take(Self.answer(outcome), for: requester)
+  }
+
+  private static func answer(_ outcome: ClerkOutcome) -> TransactionAnswer {
+    switch outcome {
+    case .reply(.redis(let bytes)):
+      (try? StoreResult(encoded: bytes)).map { .result($0) } ?? .refused(.notReady)
+    case .reply(.refused(let refusal)): .refused(refusal)
+    case .failed(let error) where error.code == .noRoom: .refused(.noRoom)
+    case .failed(let error) where error.needsUpgrade: .refused(.invalid(Reason(error.message)))
+    case .reply: .refused(.notReady)
+    case .failed: .unanswered
+    }
+  }
+
+  /// Takes an answer to the question whether a silent group has left.
+  package mutating func answeredDeparture(_ operation: OperationID, _ outcome: ClerkOutcome) {
+    if departures.answered(operation, outcome) { isActive = true }
+  }
+
+  private mutating func take(_ answer: TransactionAnswer, for requester: Requester) {
+    isActive = true
+    switch requester.origin {
+    case .coordinator: coordinator.take(answer, for: requester)
+    case .reader: reads.take(answer, for: requester)
+    default: participant.take(answer, for: requester)
+    }
+  }
+
+  // Events.
+
+  package mutating func beginTurn() { if isActive { participant.noteChange() } }
+
+  /// Takes the group's clock, in milliseconds since 1970.
+  package mutating func noteClock(_ time: UInt64, now: UInt64) { clock = (time, now) }
+
+  /// An entry has changed the locks.
+  package mutating func noteLocks() {
+    isActive = true
+    participant.noteChange()
+  }
+
+  /// A command on whole shards has found locks.
+  package mutating func makeRoomForSweep(now: UInt64) { participant.makeRoomForSweep(now: now) }
+
+  /// `seed` numbers the attempts. Each leadership needs another one, because locks outlive it.
+  package mutating func beginLeading(seed: UInt64) {
+    coordinator.random = SeededGenerator(seed: seed)
+    endLeading()
+  }
+
+  package mutating func endLeading() {
+    // What was to be proposed in the last term must not be proposed in the next.
+    func dropEntries(_ actions: inout Queue<TransactionAction>) {
+      for action in actions.removeAll() {
+        switch action {
+        case .answer, .publish: actions.append(action)
+        case .propose(let requester, _): actions.append(.answer(requester, .refused(.notReady)))
+        case .send, .confirm, .run, .observe: break
+        }
+      }
+    }
+    dropEntries(&coordinator.actions)
+    dropEntries(&participant.actions)
+    dropEntries(&reads.actions)
+    reads.abandon()
+    coordinator.abandon(bugs)
+    participant.abandon()
+    departures = DepartureCheck()
+    isActive = true
+  }
+
+  // Actions.
+
+  /// The next action; `nil`: none now.
+  package mutating func next(
+    _ machine: ShardGroupMachine, _ replica: ReplicaState, _ facts: Facts, _ clerk: inout Clerk
+  ) -> Action? {
+    let now = replica.now.monotonic
+    while true {
+      while let action = coordinator.actions.popFirst() ?? participant.actions.popFirst()
+        ?? reads.actions.popFirst()
+      {
+        if let action = execute(action, machine, replica, facts.level, &clerk) { return action }
+      }
+      guard replica.isLeader, deadline(machine.locks, now: now) <= now else { break }
+      guard clock.readAt == now else { return .readClock }
+      advance(machine, replica, facts, &clerk)
+    }
+    isActive =
+      isBusy || participant.isBusy || coordinator.hasSilentGroups
+      || replica.isLeader && !(machine.locks.isEmpty && machine.locks.decisions.isEmpty)
+    return nil
+  }
+
+  private mutating func advance(
+    _ machine: ShardGroupMachine, _ replica: ReplicaState, _ facts: Facts, _ clerk: inout Clerk
+  ) {
+    let context = TransactionContext(
+      now: replica.now, clock: clock.time, level: facts.level,
+      holdsRequests: replica.holdsRequests || replica.isDraining,
+      areScriptsRunning: facts.areScriptsRunning, givenUp: facts.givenUp, bugs: bugs)
+    reads.advance(machine, context)
+    while let job = reads.handedOn.popFirst() { coordinator.add(job) }
+    coordinator.advance(machine, context)
+    let capacity = Participant.Capacity(room: replica.room, spareBytes: spareBytes)
+    participant.advance(machine, context, capacity)
+    guard departureDeadline <= replica.now.monotonic else { return }
+    let present =
+      participant.leftovers(in: machine.locks) + coordinator.delivery.leftovers(in: machine.locks)
+    for leftover in departures.advance(&clerk, now: replica.now, leftovers: present) {
+      switch leftover.kind {
+      case .lock(let id): participant.unlock(id)
+      case .decision(let part): coordinator.delivery.confirm(part)
+      }
+    }
+  }
+
+  /// Sends a message to another group, or returns what the service must do.
+  private mutating func execute(
+    _ action: TransactionAction, _ machine: ShardGroupMachine, _ replica: ReplicaState,
+    _ level: FeatureLevel, _ clerk: inout Clerk
+  ) -> Action? {
+    switch action {
+    case .send(let requester, let group, let record, let message):
+      if group == machine.group, record.identity == machine.identity {
+        return replica.isLeader ? .deliver(requester, message) : nil
+      }
+      ask(group, record, ShardID(0), message.encoded(), for: requester, &clerk, replica.now)
+      return nil
+    case .observe(let requester, let group, let record, let question):
+      if group == machine.group, record.identity == machine.identity {
+        return replica.isLeader ? .confirm(requester) : nil
+      }
+      let shard = machine.layout.shard(of: question.keys.first ?? [])
+      ask(
+        group, record, shard, StoreRequest.observe(question).encoded(), for: requester, &clerk,
+        replica.now)
+      return nil
+    case .propose(let requester, let step):
+      return .propose(ProposedWrite(step.entry(level), for: requester))
+    case .confirm(let requester): return .confirm(requester)
+    case .run(let requester, let scripts): return .run(requester, scripts)
+    case .answer(let requester, .result(let result)): return .complete(requester, .result(result))
+    case .answer(let requester, .refused(let refusal)):
+      return .complete(requester, .refused(refusal))
+    case .answer(_, .resumed), .answer(_, .unanswered): return nil
+    case .publish(let messages): return .publish(messages)
+    }
+  }
+
+  private mutating func ask(
+    _ group: GroupID, _ record: GroupRecord, _ shard: ShardID, _ work: [UInt8],
+    for requester: Requester, _ clerk: inout Clerk, _ now: Moment
+  ) {
+    let timeout = Self.answerTimeout + clerk.extraTimeout(forBytes: work.count)
+    let operation = clerk.submit(
+      .toGroup(group, record, .redis(shard, work: work)), for: .transactions,
+      deadline: now.monotonic + timeout, now: now)
+    clerk.waitForBusyNodes(operation)
+    asked[operation] = requester
+  }
+}

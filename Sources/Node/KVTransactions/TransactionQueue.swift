@@ -1,0 +1,133 @@
+import KVBasics
+import KVShardMap
+
+/// The jobs of a coordinator that wait for an attempt. Those that are ready together become one
+/// batch, so that busy keys are locked once for many clients.
+struct TransactionQueue: Sendable {
+  /// After this time later jobs no longer overtake one that waits for the same keys.
+  private static let fairAfter = 50 * nanosecondsPerMillisecond
+  /// The most attempts that are under way for the same groups. With one limit for all, a slow group
+  /// would keep transactions between the others waiting.
+  private static let attemptsMax = 32
+  private static let batchBytesMax = 256 << 10
+  private static let batchMax = 128
+  /// Scripts may need rounds of their own, during which all keys stay locked.
+  private static let scriptsMax = 16
+
+  private struct Batch {
+    var jobs: [TransactionJob]
+    let groups: Set<GroupID>
+    var bytes: Int
+
+    func accepts(_ job: TransactionJob, _ groups: Set<GroupID>, _ size: Int) -> Bool {
+      let first = jobs[0]
+      guard !job.isAlone, !first.isAlone, groups == self.groups, bytes + size <= batchBytesMax
+      else { return false }
+      guard job.transaction.commands.runsScript || first.transaction.commands.runsScript else {
+        return jobs.count < batchMax
+      }
+      return job.claims == first.claims && jobs.count < scriptsMax
+    }
+  }
+
+  private var jobs: [TransactionJob] = []
+  /// The claims of the attempts that are under way.
+  private var claimed: Set<[UInt8]> = []
+  /// When to look at the jobs again, in monotonic nanoseconds.
+  private(set) var deadline = UInt64.max
+
+  var count: Int { jobs.count }
+
+  mutating func add(_ job: TransactionJob) {
+    jobs.append(job)
+    jobs[jobs.count - 1].claimKeys()
+    deadline = 0
+  }
+
+  /// Lets jobs wait again, before all others.
+  mutating func putBack(_ again: [TransactionJob]) { jobs.insert(contentsOf: again, at: 0) }
+
+  /// An attempt with these jobs has ended.
+  mutating func release(_ batch: [TransactionJob]) {
+    for job in batch { claimed.subtract(job.claims) }
+    if !jobs.isEmpty { deadline = 0 }
+  }
+
+  /// A group that jobs may wait for answers again.
+  mutating func retry() { if !jobs.isEmpty { deadline = 0 } }
+
+  /// What ``take(underWay:silent:_:_:now:)`` has found.
+  struct Taken {
+    var batches: [[TransactionJob]] = []
+    var failed: [(TransactionJob, TransactionFailure)] = []
+  }
+
+  /// Removes the jobs that can begin, and those that have no time left or were withdrawn.
+  /// - Parameter underWay: the number of attempts for each set of groups; `nil`: none may begin.
+  mutating func take(
+    underWay: [Set<GroupID>: Int]?, silent: Set<GroupID>, _ withdrawals: Withdrawals,
+    _ configuration: Configuration, now: UInt64
+  ) -> Taken {
+    var (taken, batches, rest) = (Taken(), [Batch](), [TransactionJob]())
+    var counts = underWay ?? [:]
+    var places: [[UInt8]: Int] = [:]
+    var reserved: Set<[UInt8]> = []
+    deadline = .max
+    for job in jobs {
+      let missing = silent.isEmpty ? [] : silent.intersection(job.groups(in: configuration))
+      // Time in a queue that advances does not count.
+      let since = missing.isEmpty && underWay != nil ? job.failingSince : job.arrival.monotonic
+      let end = min(job.end, since.map { $0 + TransactionJob.patience } ?? .max)
+      let isWithdrawn = withdrawals.contains(job, now: now)
+      // A long command may have kept this node from the attempt that was due.
+      let mayBegin: Bool = !isWithdrawn && now < job.end && job.notBefore < end
+      if mayBegin, underWay != nil, missing.isEmpty, now >= job.notBefore,
+        job.claims.isDisjoint(with: claimed), job.claims.isDisjoint(with: reserved),
+        let place = Self.add(job, to: &batches, &counts, places, configuration)
+      {
+        for claim in job.claims { places[claim] = place }
+        continue
+      }
+      guard now < end, !isWithdrawn else {
+        taken.failed.append((job, isWithdrawn ? .withdrawn : since == nil ? .busy : .conflict))
+        continue
+      }
+      rest.append(job)
+      if missing.isEmpty, now >= job.arrival.monotonic + Self.fairAfter {
+        reserved.formUnion(job.claims)
+      }
+      deadline = min(deadline, job.notBefore > now ? job.notBefore : now + Self.fairAfter, end)
+    }
+    jobs = rest
+    claimed.formUnion(places.keys)
+    taken.batches = batches.map(\.jobs)
+    return taken
+  }
+
+  /// - Parameter places: the batch that has each claim.
+  /// - Returns: the position of the job's batch; `nil`: it must wait.
+  private static func add(
+    _ job: TransactionJob, to batches: inout [Batch], _ counts: inout [Set<GroupID>: Int],
+    _ places: [[UInt8]: Int], _ configuration: Configuration
+  ) -> Int? {
+    let rivals = Set(job.claims.compactMap { places[$0] })
+    let groups = job.groups(in: configuration)
+    let size = job.transaction.commands.argumentBytes
+    for place in batches.indices
+    where rivals.allSatisfy({ $0 == place }) && batches[place].accepts(job, groups, size) {
+      batches[place].jobs.append(job)
+      batches[place].bytes += size
+      return place
+    }
+    guard rivals.isEmpty, counts[groups, default: 0] < attemptsMax else { return nil }
+    counts[groups, default: 0] += 1
+    batches.append(Batch(jobs: [job], groups: groups, bytes: size))
+    return batches.count - 1
+  }
+
+  /// Returns all jobs, and starts again.
+  mutating func removeAll() -> [TransactionJob] {
+    defer { self = TransactionQueue() }
+    return jobs
+  }
+}

@@ -1,0 +1,43 @@
+import KVBasics
+import KVLinks
+import KVPorts
+
+/// The clients that have left lately, and the requests that other nodes have withdrawn for theirs.
+/// A blocking command of these must take nothing, wherever it has waited in the meantime, and
+/// a long script must end.
+struct Withdrawals: Sendable {
+  private struct Key: Hashable, Sendable {
+    let connection: ConnectionID
+    /// `nil`: all requests of the connection.
+    let request: UInt64?
+  }
+
+  /// Longer than a request can wait at a leader, in nanoseconds.
+  private static let lifetime = 10_000 * nanosecondsPerMillisecond
+  /// Shorter scripts are finished, because their clients may have closed only their own sides.
+  private static let shortTime = 1_000 * nanosecondsPerMillisecond
+  private static let countMax = 65_536
+
+  private var keys: Set<Key> = []
+  private var oldestFirst = Queue<(key: Key, until: UInt64)>()
+
+  /// - Parameter request: `nil`: all requests of the connection.
+  mutating func add(_ request: UInt64?, on connection: ConnectionID, now: UInt64) {
+    while let first = oldestFirst.first, first.until <= now || keys.count >= Self.countMax {
+      keys.remove(first.key)
+      _ = oldestFirst.popFirst()
+    }
+    let key = Key(connection: connection, request: request)
+    if keys.insert(key).inserted { oldestFirst.append((key, now + Self.lifetime)) }
+  }
+
+  func contains(_ job: TransactionJob, now: UInt64) -> Bool {
+    guard !keys.isEmpty else { return false }
+    let isLong =
+      job.transaction.commands.runsScript && now >= job.arrival.monotonic + Self.shortTime
+    guard job.mayWait || isLong else { return false }
+    return [nil, job.requester.request].contains {
+      keys.contains(Key(connection: job.requester.connection, request: $0))
+    }
+  }
+}

@@ -1,0 +1,46 @@
+import KVBasics
+
+/// A long command keeps a node from sending and answering, although nothing has failed. Times are
+/// monotonic nanoseconds.
+extension Clerk {
+  /// The most time by which an operation outlasts its deadline, in nanoseconds.
+  private static let extensionMax: UInt64 = 60_000 * nanosecondsPerMillisecond
+
+  /// Lets an operation outlast its deadline, by a minute at most: as long as the node that has its
+  /// request says that it works or sends a large answer, and see ``wasBusy(since:for:)``.
+  package mutating func waitForBusyNodes(_ id: OperationID) {
+    guard let deadline = operations[id]?.deadline else { return }
+    operations[id]?.patience = Pending.Patience(
+      submittedAt: now.monotonic, until: deadline + Self.extensionMax)
+  }
+
+  /// The caller's turn at `begin` has taken `duration` nanoseconds, and nothing was sent until its
+  /// end. That time does not count for the requests of that turn, nor for operations that
+  /// ``waitForBusyNodes(_:)`` and were begun or sent in it. It counts for the others, so that a
+  /// caller that is always busy still notices a silent node.
+  package mutating func wasBusy(since begin: UInt64, for duration: UInt64) {
+    let delayed: [UInt64] = operations.keys { pending in
+      guard let patience = pending.patience else { return false }
+      return (openAttempt(of: pending)?.sentAt ?? patience.submittedAt) >= begin
+    }
+    for key in delayed { operations[key]?.deadline += duration }
+    for request in attempts.keys(where: { $0.sentAt >= begin }) {
+      attempts[request]?.sentAt += duration
+    }
+  }
+
+  /// Ends an operation whose deadline has come, or gives it a later one.
+  mutating func expireOrExtend(_ id: OperationID) {
+    guard let pending = operations[id], let patience = pending.patience else { return expire(id) }
+    let excusedUntil: UInt64 =
+      openAttempt(of: pending).map { endpoints[$0.endpoint].large.excusedUntil(settings) } ?? 0
+    let deadline: UInt64 = min(max(pending.deadline, excusedUntil), patience.until)
+    guard deadline > now.monotonic else { return expire(id) }
+    timers.push(.deadline(id), at: deadline)
+    extendedUntil = max(extendedUntil, deadline)
+  }
+
+  private func openAttempt(of pending: Pending) -> Attempt? {
+    if case .inFlight(let request) = pending.state { attempts[request] } else { nil }
+  }
+}

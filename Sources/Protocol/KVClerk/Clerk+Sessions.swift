@@ -1,0 +1,95 @@
+import KVBasics
+import KVSessions
+import KVShardMap
+import KVWire
+
+extension Clerk {
+  /// Assigns the next number in the shard's session to a write. `false`: it waits for the session
+  /// or its window.
+  mutating func takeNumber(_ id: OperationID, in key: ShardID?) -> Bool {
+    if let session = sessions[key].id {
+      if let number = sessions[key].take(window: settings.sessionWindow) {
+        operations[id]?.write = WriteID(session: session, sequence: number, firstUnanswered: 1)
+        return true
+      }
+      operations[id]?.lastProblem =
+        "\(settings.sessionWindow) earlier writes to its shard are not answered yet"
+    } else {
+      operations[id]?.lastProblem = "no session with its shard yet"
+      openSession(key)
+    }
+    let ticket = enter(.waiting, id)
+    sessions[key].waiting.append(ticket)
+    return false
+  }
+
+  private mutating func openSession(_ key: ShardID?) {
+    guard sessions[key].opening == nil else { return }
+    let id = start(Pending(.openSession(key), deadline: .max))
+    sessions[key].opening = id
+  }
+
+  mutating func sessionOpened(_ key: ShardID?, _ session: SessionID) {
+    sessions[key].reset(to: session)
+    sessions.freed.append(key)
+  }
+
+  mutating func sessionRefused(_ key: ShardID?, _ problem: Reason) {
+    sessions[key].opening = nil
+    let waiting = sessions[key].waiting.removeAll()
+    for ticket in waiting where isCurrent(ticket) {
+      fail(ticket.operation, .invalid, problem)
+    }
+  }
+
+  /// Resumes as many waiting operations as the window allows, in order.
+  mutating func serveWaiting() {
+    while let key = sessions.freed.popLast() {
+      while sessions[key].hasRoom(window: settings.sessionWindow),
+        let ticket = sessions[key].waiting.popFirst()
+      {
+        guard isCurrent(ticket) else { continue }
+        enter(.ready, ticket.operation)
+        advance(ticket.operation)
+      }
+    }
+  }
+
+  /// Releases the number of a completed write.
+  mutating func releaseNumber(of pending: Pending) {
+    guard let write = pending.write, let key = pending.sessionKey,
+      sessions[key].id == write.session
+    else { return }
+    sessions[key].release(write.sequence)
+    if !sessions[key].waiting.isEmpty { sessions.freed.append(key) }
+  }
+
+  /// The current state of the session for the server. If the session is gone, the write keeps its
+  /// previous stamp, which is lower and therefore safe.
+  mutating func stamp(_ id: OperationID) -> WriteID? {
+    guard var write = operations[id]?.write else { return nil }
+    if let key = operations[id]?.sessionKey, sessions[key].id == write.session {
+      write.firstUnanswered = sessions[key].first
+      operations[id]?.write = write
+    }
+    return write
+  }
+
+  /// The server has forgotten the session. A write that was certainly not applied continues in a
+  /// new one; the outcome of others is unknown.
+  mutating func sessionExpired(_ id: OperationID) {
+    guard let pending = operations[id], let write = pending.write,
+      let key = pending.sessionKey
+    else { return fail(id, .outcomeUnknown, "the server does not know its session") }
+    if sessions[key].id == write.session { sessions[key].reset(to: nil) }
+    if pending.mayHaveBeenApplied {
+      return fail(
+        id, .outcomeUnknown,
+        "its session expired: an earlier attempt may have been applied")
+    }
+    operations[id]?.write = nil
+    operations[id]?.lastProblem = "its session expired"
+    operations[id]?.renewals = pending.renewals + 1
+    if pending.renewals == 0 { enter(.ready, id) } else { pause(id) }
+  }
+}

@@ -1,0 +1,36 @@
+import KVBasics
+import KVShardMap
+
+/// The part of a node that gets the outcome of an operation of the node's clerk.
+package enum OperationOwner: UInt8, Sendable {
+  /// Nobody waits for the outcome.
+  case nobody
+
+  // Parts of every node.
+  case backgroundRequests, copyCheck, reachability, groupSearch, http, etcd
+
+  // Parts of a shard group's service.
+  case forwarding, directory, messages, notifications, remoteStreams, remoteWaits, scriptSearch
+  case transactions, departures, remoteChanges, census, transfer
+}
+
+extension Clerk {
+  /// Accepts an operation whose outcome goes to `owner`, at the latest at `deadline` (monotonic
+  /// nanoseconds).
+  @discardableResult
+  package mutating func submit(
+    _ operation: ClerkOperation, for owner: OperationOwner, deadline: UInt64, now: Moment
+  ) -> OperationID {
+    submit(operation, tag: owner.rawValue, deadline: deadline, now: now)
+  }
+
+  /// Sends an encoded `PeerRequest` to nodes, whose answers are ignored. A node that cannot be
+  /// reached within a second misses it.
+  package mutating func tell(_ addresses: [String], _ work: [UInt8], now: Moment) {
+    for address in addresses {
+      submit(
+        .redisAt(address: address, ShardID(0), work: work), for: .nobody,
+        deadline: now.monotonic + 1_000 * nanosecondsPerMillisecond, now: now)
+    }
+  }
+}

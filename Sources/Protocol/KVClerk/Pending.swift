@@ -1,0 +1,224 @@
+import KVBalancing
+import KVBasics
+import KVLinks
+import KVSessions
+import KVShardMap
+import KVWire
+
+/// Refers to an operation in one state. Invalid after the next change.
+struct Ticket: Hashable {
+  var operation: OperationID
+  var token: UInt32
+}
+
+/// Nodes that can execute an operation through their leader.
+enum Party: Hashable {
+  case controllers
+  case group(GroupID, GroupIdentity)
+  case node(String)
+}
+
+/// An unfinished operation.
+struct Pending {
+  enum Work {
+    case user(ClerkOperation)
+    case openSession(ShardID?)
+    case refresh
+    /// Asks one node; see ``Search``.
+    case look(String)
+  }
+
+  enum State: Hashable {
+    /// To be processed in this turn.
+    case ready
+    /// Waits for a session or the first configuration.
+    case waiting
+    /// Waits for a timer or a newer configuration.
+    case paused
+    /// Waits for a connection or for room on it.
+    case queued
+    /// Contains the id of the request.
+    case inFlight(UInt64)
+  }
+
+  /// See ``Clerk/waitForBusyNodes(_:)``. Times are monotonic nanoseconds.
+  struct Patience {
+    let submittedAt: UInt64
+    let until: UInt64
+  }
+
+  let work: Work
+  var deadline: UInt64
+  var patience: Patience?
+  var state = State.ready
+  /// Incremented with each change of `state`.
+  var token: UInt32 = 0
+  var write: WriteID?
+  /// The key's shard; `nil`: the layout is not known yet.
+  var shard: ShardID?
+  /// Requests that timed out but may still be answered.
+  var late: [UInt64] = []
+  var attempts = 0
+  /// An attempt ended without confirmation that it was not applied.
+  var mayHaveBeenApplied = false
+  /// From this time on, in monotonic nanoseconds, the work of a Redis client is not sent any more.
+  var sendBy = UInt64.max
+  /// The caller's mark, which comes back with the outcome.
+  var tag: UInt8 = 0
+  /// Consecutive hints without a pause.
+  var hops = 0
+  var pauses = 0
+  /// Replicas that could not answer a read for any replica.
+  var tried: [BackendAddress] = []
+  var renewals = 0
+  var lastProblem: Reason = "not sent yet"
+  var lastEndpoint: String?
+
+  init(_ work: Work, deadline: UInt64) {
+    self.work = work
+    self.deadline = deadline
+  }
+
+  /// Changes the state and returns the new token.
+  mutating func enter(_ state: State) -> UInt32 {
+    self.state = state
+    token &+= 1
+    return token
+  }
+
+  /// The session for the operation; `.some(nil)`: the controllers' session.
+  var sessionKey: ShardID?? {
+    switch work {
+    case .user(.write), .user(.transact), .user(.namespace(_, _, isNumbered: true)):
+      shard.map { .some($0) } ?? nil
+    case .user(.control): .some(nil)
+    default: nil
+    }
+  }
+}
+
+extension Pending.Work {
+  var isUser: Bool { if case .user = self { true } else { false } }
+
+  /// Whether any replica may answer.
+  var isForAnyReplica: Bool {
+    switch self {
+    case .user(.get(_, .stale)), .user(.get(_, .linearizableAnywhere)): true
+    default: false
+    }
+  }
+
+  /// Whether it is sent once to one node.
+  var isForOneNode: Bool {
+    switch self {
+    case .user(.status), .user(.redisAt), .user(.reach), .look: true
+    default: false
+    }
+  }
+
+  var isMutation: Bool {
+    switch self {
+    case .user(.write), .user(.transact), .user(.control), .user(.register), .user(.membership),
+      .user(.toGroup(_, _, .deleteShard)), .user(.redis(_, _, isWrite: true)),
+      .user(.namespace(_, _, isNumbered: true)):
+      true
+    default: false
+    }
+  }
+
+  /// Whether a repetition would be applied again, so that it is forbidden if the first attempt may
+  /// have succeeded.
+  var isForOnce: Bool {
+    if case .user(.redis(_, _, isWrite: true)) = self { true } else { false }
+  }
+}
+
+/// An open request.
+struct Attempt {
+  var operation: OperationID
+  var connection: ConnectionID
+  var endpoint: Int
+  var party: Party
+  var sentAt: UInt64
+  var isLate = false
+}
+
+/// An address with its connection.
+struct ServerLink {
+  var address: String
+  /// The form of ``address`` in pools.
+  var backend: BackendAddress
+  /// The party whose pool contains the address.
+  var party: Party?
+  /// `nil`: not connected.
+  var connection: ConnectionID?
+  /// The node's greeting; `nil`: not complete.
+  var welcome: Welcome?
+  /// Why the connection takes no more requests, and is about to be closed; `nil`: it stays.
+  var retirement: Reason?
+  var decoder = FrameDecoder(limits: .greeting)
+  var output: [UInt8] = []
+  var queue = Queue<(ticket: Ticket, party: Party)>()
+  var large = LargeTraffic()
+  /// Open requests without late ones.
+  var inFlight = 0
+  var lastReceived: UInt64 = 0
+  /// Failures since the last reply.
+  var failures = 0
+  /// It refused the last login.
+  var rejectsLogin = false
+  /// It has failed and not greeted since, so operations prefer others.
+  var isSuspect = false
+  /// No connection attempt before this time.
+  var retryAt: UInt64 = 0
+  /// No probe before this time while there are others.
+  var restUntil: UInt64 = 0
+  /// It has data to send at the end of the turn.
+  var isTouched = false
+
+  init(address: String) { self.init(address: address, backend: BackendAddress(address)) }
+
+  init(address: String, backend: BackendAddress) {
+    self.address = address
+    self.backend = backend
+  }
+
+  var isIdle: Bool { queue.isEmpty && !large.hasQueued && inFlight == 0 && output.isEmpty }
+}
+
+/// The session for exactly-once writes to a shard or the controllers.
+struct ClerkSession {
+  /// `nil`: not open.
+  var id: SessionID?
+  var opening: OperationID?
+  private(set) var next: UInt64 = 1
+  /// The lowest unanswered number.
+  private(set) var first: UInt64 = 1
+  private var answered: Set<UInt64> = []
+  /// Operations that wait for the session or its window.
+  var waiting = Queue<Ticket>()
+
+  func hasRoom(window: UInt64) -> Bool { id != nil && next - first < window }
+
+  /// The next number; `nil`: the window is full.
+  mutating func take(window: UInt64) -> UInt64? {
+    guard hasRoom(window: window) else { return nil }
+    defer { next += 1 }
+    return next
+  }
+
+  /// Marks a number as completed.
+  mutating func release(_ number: UInt64) {
+    if number == first { first += 1 } else { answered.insert(number) }
+    while !answered.isEmpty, answered.remove(first) != nil { first += 1 }
+  }
+
+  /// Starts again. Waiting operations remain.
+  mutating func reset(to id: SessionID?) {
+    self.id = id
+    opening = nil
+    next = 1
+    first = 1
+    answered = []
+  }
+}

@@ -1,0 +1,44 @@
+import KVPorts
+import KVShardCommands
+import KVWire
+
+/// How a request ends, whatever its origin.
+package enum Completion: Sendable {
+  case result(StoreResult)
+  /// An answer of the wire protocol. For all but native requesters it means that there is no
+  /// result.
+  case reply(Reply.Body)
+
+  package static func refused(_ refusal: Refusal) -> Completion { .reply(.refused(refusal)) }
+}
+
+/// The client of some commands in an entry of the log, and their number.
+package struct CommandShare: Sendable {
+  package var requester: Requester
+  package var commands: Int
+
+  package init(requester: Requester, commands: Int) {
+    self.requester = requester
+    self.commands = commands
+  }
+}
+
+/// An entry for the log, and who waits for its result.
+package struct ProposedWrite: Sendable {
+  package var requester: Requester
+  package var payload: [UInt8]
+  /// The clients of its last commands, in their order.
+  package var others: [CommandShare]
+  /// How many bytes its commands may allocate besides their arguments.
+  package var growth = 0
+  /// In place of ``payload``, which is then empty.
+  package var long: LongEntry?
+
+  package init(_ payload: [UInt8], for requester: Requester, others: [CommandShare] = []) {
+    self.requester = requester
+    self.payload = payload
+    self.others = others
+  }
+
+  package var requesters: [Requester] { [requester] + others.map(\.requester) }
+}

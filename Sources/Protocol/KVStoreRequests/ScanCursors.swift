@@ -1,0 +1,78 @@
+import KVBasics
+
+/// The cursors of SCAN. A cursor contains the number of a shard, and the hash of the key in it at
+/// which the scan continues; without a hash, the scan continues at the beginning of the shard. So a
+/// cursor has the same meaning at every node and after every restart. The keys of the latest
+/// cursors are remembered by their hashes; for other cursors the key is searched for in its shard.
+///
+/// Cursors are below 2^52, because some clients store them as floating-point numbers. Cursors of
+/// the released version have bit 52 set, and identify a place that only their node knew. They now
+/// stand for the beginning of their shard, whose number is in the same bits.
+package struct ScanCursors: Sendable {
+  private static let shardBits: UInt64 = 12
+  private static let hashBits: UInt64 = 40
+  /// The most bytes of remembered keys, where each counts ``upkeepBytes`` more.
+  package static let keptBytesMax = 4 << 20
+  private static let upkeepBytes = 64
+
+  /// How many keys a search for one may look at, so that it takes no longer than a few heartbeats.
+  package static let searchMax = 1 << 20
+  package static let lost = "this cursor is no longer known: start again with SCAN 0"
+
+  private var kept: [UInt64: [UInt8]] = [:]
+  /// The remembered cursors in the order of their creation; those before `head` are deleted.
+  private var order: [UInt64] = []
+  private var head = 0
+  private var bytes = 0
+
+  package init() {}
+
+  package static func shard(of cursor: UInt64) -> Int { Int(cursor & (1 << shardBits - 1)) }
+
+  /// The cursor for the beginning of a shard. For the first shard it is 0, which ends a scan if a
+  /// client gets it.
+  package static func beginning(of shard: Int) -> UInt64 { UInt64(shard) & (1 << shardBits - 1) }
+
+  /// Whether the scan continues at the beginning of a shard instead of at a key.
+  package static func isBeginning(_ cursor: UInt64) -> Bool {
+    cursor >> shardBits == 0 || cursor >> (shardBits + hashBits) != 0
+  }
+
+  /// The cursor with which a scan continues at this key.
+  package static func cursor(shard: Int, key: [UInt8]) -> UInt64 {
+    var hash = StableHash()
+    hash.add(key)
+    let folded = (hash.value ^ hash.value >> hashBits) & (1 << hashBits - 1)
+    return max(folded, 1) << shardBits | beginning(of: shard)
+  }
+
+  /// A key directly before another, with hardly any between them; `nil` if there is none.
+  package static func below(_ key: [UInt8]) -> [UInt8]? {
+    guard let last = key.last else { return nil }
+    return key.dropLast() + (last == 0 ? [] : [last - 1] + [UInt8](repeating: 0xFF, count: 8))
+  }
+
+  /// The key at which the cursor continues; `nil`: it is not remembered.
+  package func key(of cursor: UInt64) -> [UInt8]? { kept[cursor] }
+
+  package mutating func remember(_ key: [UInt8], of cursor: UInt64) {
+    if let other = kept[cursor] {
+      // If two keys have the same hash, the scan continues at the first, so that no key is skipped.
+      guard key.lexicographicallyPrecedes(other) else { return }
+      kept[cursor] = key
+      bytes += key.count - other.count
+    } else {
+      kept[cursor] = key
+      order.append(cursor)
+      bytes += key.count + Self.upkeepBytes
+    }
+    while bytes > Self.keptBytesMax, head < order.count {
+      bytes -= (kept.removeValue(forKey: order[head])?.count ?? 0) + Self.upkeepBytes
+      head += 1
+    }
+    if head > order.count / 2 {
+      order.removeFirst(head)
+      head = 0
+    }
+  }
+}

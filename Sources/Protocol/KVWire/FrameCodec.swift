@@ -1,0 +1,62 @@
+import KVJSON
+import KVRaftMessages
+
+/// Converts messages to frames. `docs/internals/wire-protocol.md` shows all of them.
+package enum FrameCodec {
+  package static func encode(_ message: WireMessage) -> [UInt8] {
+    var bytes: [UInt8] = []
+    encode(message, into: &bytes)
+    return bytes
+  }
+
+  /// Appends a frame, so that the frames of one turn are in one buffer.
+  package static func encode(_ message: WireMessage, into bytes: inout [UInt8]) {
+    switch message {
+    case .request(let request): request.write(to: &bytes)
+    case .reply(let reply): reply.write(to: &bytes)
+    case .raft(let message): message.write(to: &bytes)
+    case .state(let report): report.write(to: &bytes)
+    case .hello(let hello): hello.write(to: &bytes)
+    case .welcome(let welcome): welcome.write(to: &bytes)
+    case .goodbye(let reason): part("goodbye", reason, &bytes)
+    case .dismissal(let reason): part("dismissal", Reason(reason), &bytes)
+    case .stopping: part("stopping", "this node is stopping", &bytes)
+    case .queued: part("queued", "this node will answer later", &bytes)
+    }
+  }
+
+  private static func part(_ type: StaticString, _ reason: Reason, _ bytes: inout [UInt8]) {
+    var writer = FrameWriter(.goodbye, takingOver: &bytes, reserving: 512)
+    writer.open(type)
+    // Truncated to fit the receiver's smallest limit, including escapes.
+    writer.reason(
+      Reason(String(decoding: reason.text.utf8.prefix(500), as: UTF8.self), reason.code))
+    writer.finish(into: &bytes)
+  }
+
+  static func decode(_ kind: FrameHeader.Kind, _ frame: FrameBytes) throws(JSONError) -> WireMessage
+  {
+    if kind == .raft, let message = try Message(frequent: frame) { return .raft(message) }
+    let object = try JSONObject(document: frame)
+    switch kind {
+    case .hello: return .hello(try Hello(object))
+    case .welcome: return .welcome(try Welcome(object))
+    case .goodbye:
+      let reason = try Reason(object)
+      switch try object.word("type") {
+      case "goodbye": return .goodbye(reason: reason)
+      case "dismissal": return .dismissal(reason: reason.text)
+      case "stopping": return .stopping
+      case "queued": return .queued
+      case let word: throw .unknownType(word.description)
+      }
+    case .raft:
+      if StateReport.type ~= (try object.word("type")) {
+        return .state(try StateReport(object))
+      }
+      return .raft(try Message(object, frame))
+    case .request: return .request(try Request(object))
+    case .reply: return .reply(try Reply(object))
+    }
+  }
+}

@@ -1,0 +1,219 @@
+import KVBasics
+import KVJSON
+import KVShardMap
+
+// What controllers and groups tell each other about moving shards. Everything is in fields that
+// older programs ignore.
+
+extension FrameWriter {
+  /// Writes the requests of groups that concern moving shards.
+  mutating func moving(_ request: Request) {
+    let id = request.id
+    switch request.body {
+    case .report(let number, let report):
+      open("query")
+      wide("id", id)
+      if let number { wide("number", number.rawValue) }
+      object("report") { $0.report(report) }
+    case .shardData(let shard, let left, let cursor):
+      open("shardData")
+      wide("id", id)
+      number("shard", shard.rawValue)
+      wide("left", left.rawValue)
+      content("cursor", cursor)
+    case .copyShard(let shard, let cursor):
+      open("copyShard")
+      wide("id", id)
+      number("shard", shard.rawValue)
+      content("cursor", cursor)
+    case .deleteShard(let shard, let left):
+      open("deleteShard")
+      wide("id", id)
+      number("shard", shard.rawValue)
+      wide("left", left.rawValue)
+    default: break
+    }
+  }
+
+  mutating func goal(_ goal: PlacementGoal) {
+    array("targets", goal.targets.sorted { $0.key < $1.key }) { writer, entry in
+      writer.object { writer in
+        writer.number("shard", entry.key.rawValue)
+        writer.number("to", entry.value.rawValue)
+      }
+    }
+    array("leaving", goal.leaving) { $0.number($1.rawValue) }
+    if goal.balancesLoad { flag("balancesLoad", true) }
+    if goal.moveRate > 0 { wide("moveRate", goal.moveRate) }
+    eviction(goal.datedEviction)
+  }
+
+  private mutating func eviction(_ dated: DatedPolicies) {
+    if dated.changedAt > 0 { wide("evictionChangedAt", dated.changedAt) }
+    if !dated.policies.isEmpty {
+      array("eviction", dated.policies.sorted { $0.key < $1.key }) { writer, entry in
+        writer.object { writer in
+          // Released programs cannot read a configuration with a policy that they do not know.
+          writer.eviction(entry.key, entry.value.substitute)
+          if entry.value != entry.value.substitute { writer.text("exactPolicy", entry.value.name) }
+        }
+      }
+    }
+  }
+
+  mutating func report(_ report: GroupReport) {
+    number("group", report.group.rawValue)
+    identity("identity", report.identity)
+    number("level", report.level.rawValue)
+    array("ready", report.ready) { writer, ready in
+      writer.object { writer in
+        writer.number("shard", ready.shard.rawValue)
+        writer.wide("since", ready.since.rawValue)
+      }
+    }
+    array("finished", report.finished) { writer, move in
+      writer.object { $0.finishedMove(move) }
+    }
+    if let loads = report.loads { self.loads(loads) }
+    if let known = report.known { wide("known", known) }
+    if let follows = report.follows { wide("follows", follows.rawValue) }
+    if let dated = report.eviction { eviction(dated) }
+  }
+
+  mutating func finishedMove(_ move: FinishedMove) {
+    number("shard", move.shard.rawValue)
+    wide("number", move.number.rawValue)
+    wide("duration", move.duration)
+    wide("pause", move.pause)
+  }
+
+  mutating func loads(_ loads: [ShardLoad]) {
+    array("loads", loads) { writer, load in
+      writer.object { writer in
+        writer.number("shard", load.shard.rawValue)
+        writer.wide("reads", load.reads)
+        writer.wide("writes", load.writes)
+        writer.wide("bytes", load.bytes)
+      }
+    }
+  }
+}
+
+extension FrameWriter {
+  /// Writes what a leader reports about moving shards and their load.
+  mutating func moves(_ status: NodeStatus) {
+    if !status.copies.isEmpty {
+      array("copies", status.copies) { writer, copy in
+        writer.object { writer in
+          writer.number("shard", copy.shard.rawValue)
+          writer.number("from", copy.from.rawValue)
+          writer.number("bytes", copy.bytes)
+          writer.number("total", copy.total)
+          writer.number("rate", copy.rate)
+          if let obstacle = copy.obstacle { writer.text("obstacle", obstacle) }
+        }
+      }
+    }
+    if !status.loads.isEmpty { loads(status.loads) }
+    if !status.hotKeys.isEmpty {
+      array("hotKeys", status.hotKeys) { writer, hot in
+        writer.object { writer in
+          writer.content("key", hot.key)
+          writer.number("shard", hot.shard.rawValue)
+          writer.wide("operations", hot.operations)
+        }
+      }
+    }
+  }
+}
+
+extension NodeStatus {
+  mutating func readMoves(_ object: JSONObject) throws(JSONError) {
+    if object.has("copies") {
+      var list = try object.list("copies")
+      while let copy = try list.object() {
+        copies.append(
+          CopyReport(
+            shard: try copy.shard("shard"), from: try copy.group("from"),
+            bytes: try copy.int("bytes"), total: try copy.int("total"), rate: try copy.int("rate"),
+            obstacle: try copy.optionalText("obstacle")))
+      }
+    }
+    if object.has("loads") { loads = try [ShardLoad](object.list("loads")) }
+    if object.has("hotKeys") {
+      var list = try object.list("hotKeys")
+      while let hot = try list.object() {
+        hotKeys.append(
+          HotKey(
+            key: try hot.content("key"), shard: try hot.shard("shard"),
+            operations: try hot.counter("operations")))
+      }
+    }
+  }
+}
+
+extension PlacementGoal {
+  init(_ object: JSONObject) throws(JSONError) {
+    self.init()
+    var list = try object.list("targets")
+    while let target = try list.object() {
+      targets[try target.shard("shard")] = try target.group("to")
+    }
+    leaving = try object.groups("leaving")
+    balancesLoad = object.has("balancesLoad") ? try object.flag("balancesLoad") : false
+    moveRate = object.has("moveRate") ? try object.counter("moveRate") : 0
+    datedEviction = try DatedPolicies(object)
+  }
+}
+
+extension DatedPolicies {
+  fileprivate init(_ object: JSONObject) throws(JSONError) {
+    self.init()
+    if object.has("evictionChangedAt") { changedAt = try object.counter("evictionChangedAt") }
+    guard object.has("eviction") else { return }
+    var list: JSONList = try object.list("eviction")
+    while let entry = try list.object() {
+      let (database, policy) = try entry.eviction()
+      policies[database] = policy
+    }
+  }
+}
+
+extension GroupReport {
+  init(_ object: JSONObject) throws(JSONError) {
+    self.init(
+      group: try object.group("group"), identity: try object.identity("identity"),
+      level: try object.level("level"))
+    var list = try object.list("ready")
+    while let shard = try list.object() {
+      ready.append(
+        ReadyShard(shard: try shard.shard("shard"), since: try shard.configNumber("since")))
+    }
+    list = try object.list("finished")
+    while let move = try list.object() { finished.append(try FinishedMove(move)) }
+    if object.has("loads") { loads = try [ShardLoad](object.list("loads")) }
+    known = object.has("known") ? try object.wide("known") : nil
+    follows = object.has("follows") ? try object.configNumber("follows") : nil
+    eviction = object.has("evictionChangedAt") ? try DatedPolicies(object) : nil
+  }
+}
+
+extension FinishedMove {
+  init(_ object: JSONObject) throws(JSONError) {
+    self.init(
+      shard: try object.shard("shard"), number: try object.configNumber("number"),
+      duration: try object.counter("duration"), pause: try object.counter("pause"))
+  }
+}
+
+extension [ShardLoad] {
+  init(_ list: consuming JSONList) throws(JSONError) {
+    self.init()
+    while let load = try list.object() {
+      append(
+        ShardLoad(
+          shard: try load.shard("shard"), reads: try load.counter("reads"),
+          writes: try load.counter("writes"), bytes: try load.counter("bytes")))
+    }
+  }
+}

@@ -1,0 +1,201 @@
+import KVBasics
+import KVLinks
+import KVPorts
+import KVRedisCommands
+
+/// Clients that wait in a blocking command, in the order in which they began to wait.
+package struct BlockedClients: Sendable {
+  package struct Wait: Sendable {
+    package let client: Requester
+    package let command: KeyedCommand
+    /// Higher for clients that began later; unique.
+    let order: UInt64
+    /// In monotonic nanoseconds.
+    let until: UInt64
+    /// When to try again without being woken, in monotonic nanoseconds.
+    fileprivate(set) var retryAt: UInt64
+    /// Whether the client takes out what it gets, so that it can be served together with the write
+    /// that brings it.
+    let takesElements: Bool
+    /// Whether another group has one of the keys, so that this node does not see it change.
+    let isForeign: Bool
+    /// The consumer group, whose clients share what a stream has for them.
+    let group: [UInt8]?
+    let keys: [[UInt8]]
+
+    package init(
+      _ client: Requester, _ command: KeyedCommand, order: UInt64, until: UInt64,
+      retryAt: UInt64 = .max, isForeign: Bool = false, takesElements: Bool = false
+    ) {
+      self.client = client
+      self.command = command
+      self.order = order
+      self.until = until
+      self.retryAt = retryAt
+      self.isForeign = isForeign
+      self.takesElements = takesElements
+      group = (try? StreamReadOptions(command))?.group?.name
+      var keys: [[UInt8]] = []
+      for key in command.awaitedKeys where !keys.contains(key) { keys.append(key) }
+      self.keys = keys
+    }
+
+    /// When something must be done for the client.
+    fileprivate var dueAt: UInt64 { min(until, retryAt) }
+  }
+
+  /// The clients that wait for a key.
+  private struct Line: Sendable {
+    /// Their places in the order, lowest first.
+    var orders: [UInt64] = []
+    /// How many of them take elements.
+    var takers = 0
+  }
+
+  private var waits: [UInt64: Wait] = [:]
+  private var lines: [[UInt8]: Line] = [:]
+  private var nextOrder: UInt64 = 1
+  /// Has a timer for each wait that is due at some time, and some that no longer matter.
+  private var timers = TimerHeap<UInt64>()
+
+  /// Clients that have left while an attempt of theirs was under way.
+  var withdrawn: [ConnectionID] = []
+
+  package init() {}
+
+  package var count: Int { waits.count }
+  package var isEmpty: Bool { waits.isEmpty }
+  /// When the next client must be looked at, in monotonic nanoseconds.
+  package var deadline: UInt64 { timers.first?.at ?? .max }
+
+  /// So that the deadline is that of a client who still waits.
+  private mutating func dropSpentTimers() {
+    while let timer = timers.first, waits[timer.kind]?.dueAt != timer.at { _ = timers.popFirst() }
+  }
+
+  package mutating func makeOrder() -> UInt64 {
+    defer { nextOrder += 1 }
+    return nextOrder
+  }
+
+  /// A client that has tried again keeps its place.
+  package mutating func add(_ wait: Wait) {
+    waits[wait.order] = wait
+    setTimer(wait)
+    for key in wait.keys {
+      var line = lines.removeValue(forKey: key) ?? Line()
+      line.orders.insert(wait.order, at: Self.place(of: wait.order, in: line.orders))
+      if wait.takesElements { line.takers += 1 }
+      lines[key] = line
+    }
+  }
+
+  private mutating func setTimer(_ wait: Wait) {
+    guard wait.dueAt < .max else { return }
+    timers.push(wait.order, at: wait.dueAt)
+    if timers.count > 1_024 + 4 * waits.count {
+      let waits = waits
+      timers.keep { waits[$0.kind]?.dueAt == $0.at }
+    }
+  }
+
+  /// Where an order is, or would be.
+  private static func place(of order: UInt64, in orders: [UInt64]) -> Int {
+    // Most clients are the last ones.
+    guard let last = orders.last, last >= order else { return orders.count }
+    var (low, high) = (0, orders.count)
+    while low < high {
+      let middle = (low + high) / 2
+      if orders[middle] < order { low = middle + 1 } else { high = middle }
+    }
+    return low
+  }
+
+  /// - Returns: how the client waited; `nil`: it did not.
+  @discardableResult
+  mutating func remove(_ order: UInt64) -> Wait? {
+    guard let wait = waits.removeValue(forKey: order) else { return nil }
+    for key in wait.keys {
+      guard var line = lines.removeValue(forKey: key) else { continue }
+      let place = Self.place(of: order, in: line.orders)
+      if place < line.orders.count, line.orders[place] == order { line.orders.remove(at: place) }
+      if wait.takesElements { line.takers -= 1 }
+      if !line.orders.isEmpty { lines[key] = line }
+    }
+    dropSpentTimers()
+    return wait
+  }
+
+  package func isAwaited(_ key: [UInt8]) -> Bool { lines[key] != nil }
+
+  /// The keys for which clients wait, sorted.
+  package var keys: [[UInt8]] { lines.keys.sorted { $0.lexicographicallyPrecedes($1) } }
+
+  /// Whether a client waits to take elements of this key.
+  func hasTakers(of key: [UInt8]) -> Bool { lines[key].map { $0.takers > 0 } ?? false }
+
+  /// What decides how much a key has for a client, apart from streams.
+  private struct Demand: Hashable {
+    let group: CommandDescription.Group
+    let takesElements: Bool
+  }
+
+  /// Takes out the first clients that wait for a key, as many as `supply` says; of each consumer
+  /// group by itself.
+  package mutating func take(waitingFor key: [UInt8], _ supply: (Wait) -> Int) -> [Wait] {
+    guard let line = lines[key] else { return [] }
+    var taken: [[UInt8]?: Int] = [:]
+    var known: [Demand: Int] = [:]
+    var found: [Wait] = []
+    for order in line.orders {
+      guard let wait = waits[order] else { continue }
+      let before = taken[wait.group, default: 0]
+      let most: Int
+      if wait.command.description.group == .stream {
+        most = supply(wait)
+      } else {
+        let demand = Demand(
+          group: wait.command.description.group, takesElements: wait.takesElements)
+        most = known[demand] ?? supply(wait)
+        known[demand] = most
+      }
+      guard before < most else { continue }
+      taken[wait.group] = before + 1
+      found.append(wait)
+    }
+    for wait in found { remove(wait.order) }
+    return found
+  }
+
+  /// Whether a client's time is over, or it is about to try again.
+  func isDue(_ order: UInt64, now: UInt64) -> Bool { waits[order].map { $0.dueAt <= now } ?? false }
+
+  /// Lets a client try again at another time.
+  /// - Returns: how it waits; `nil`: it does not any more.
+  @discardableResult
+  mutating func reschedule(_ order: UInt64, to time: UInt64) -> Wait? {
+    guard var wait = waits[order] else { return nil }
+    wait.retryAt = time
+    waits[order] = wait
+    setTimer(wait)
+    dropSpentTimers()
+    return wait
+  }
+
+  /// Lets the clients try again for which this is true.
+  mutating func retry(at time: UInt64, where isMeant: (Wait) -> Bool) {
+    for order in waits.keys.sorted() where waits[order].map(isMeant) ?? false {
+      reschedule(order, to: time)
+    }
+  }
+
+  /// Takes out the clients whose time is over, or that must try again.
+  package mutating func takeDue(now: UInt64) -> [Wait] {
+    var due: [Wait] = []
+    while let timer = timers.first, timer.at <= now {
+      _ = timers.popFirst()
+      if let wait = remove(timer.kind) { due.append(wait) }
+    }
+    return due.sorted { $0.order < $1.order }
+  }
+}

@@ -1,0 +1,90 @@
+import KVRESP
+import KVRedisCommands
+import KVStoreRequests
+
+/// What the present or next stage of a pipeline asks of the store.
+extension Pipeline {
+  /// The keys of the present or next commands.
+  var keys: [[UInt8]] {
+    switch (stage, tail) {
+    case (.commands, _): run.flatMap { commands[$0].keys }
+    case (.tail, .watch(let keys)): keys
+    case (.tail, .commit(let transaction)): transaction.keys
+    case (.tail, .keyspace), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
+      (.tail, .transfer),
+      (.tail, .undivided),
+      (.tail, nil), (.idle, _):
+      []
+    }
+  }
+
+  /// Whether one of its commands, in any stage, may read this key.
+  func reads(_ key: [UInt8]) -> Bool {
+    func reads(_ command: KeyedCommand) -> Bool {
+      (!command.isWrite || command.runsScript) && command.keys.contains(key)
+    }
+    if case .commit(let transaction)? = tail, transaction.commands.contains(where: reads) {
+      return true
+    }
+    return commands.contains(where: reads)
+  }
+
+  /// Whether the commands change keys.
+  @inline(__always)
+  var isWrite: Bool {
+    switch (stage, tail) {
+    case (.commands, _):
+      commands.isWrite
+        && (run.count == commands.count || run.contains { commands.facts[$0].isWrite })
+    case (.tail, .commit(let transaction)): transaction.isWrite
+    case (.tail, .keyspace(let command, _)): command.isWrite
+    case (.tail, .watch), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
+      (.tail, .transfer),
+      (.tail, .undivided), (.tail, nil),
+      (.idle, _):
+      false
+    }
+  }
+
+  /// Whether the commands of a transaction have no keys, but are carried out with those of a group.
+  var isKeylessTransaction: Bool {
+    guard stage == .tail, case .commit(let transaction)? = tail else { return false }
+    return !transaction.commands.isEmpty && transaction.keys.isEmpty
+  }
+
+  /// Whether one of the commands runs a script.
+  var runsScript: Bool {
+    switch (stage, tail) {
+    case (.commands, _): commands.runsScript && run.contains { commands[$0].runsScript }
+    case (.tail, .commit(let transaction)): transaction.commands.runsScript
+    default: false
+    }
+  }
+
+  /// Whether the request may be an INFO that shows the numbers of keys.
+  var showsKeyCounts: Bool {
+    guard case .describe(let undescribed)? = tail else { return false }
+    guard case .request(let request) = undescribed else { return true }
+    return request.isWord("INFO", at: 0)
+      && (request.count == 1
+        || (1..<request.count).contains { place in
+          request.isWord("KEYSPACE", at: place) || request.isWord("DEFAULT", at: place)
+            || request.isWord("ALL", at: place) || request.isWord("EVERYTHING", at: place)
+        })
+  }
+
+  /// The request to carry out now; `nil`: only this node can answer it.
+  @inline(__always)
+  var request: StoreRequest? {
+    switch (stage, tail) {
+    case (.commands, _): .commands(runCommands)
+    case (.tail, .watch(let keys)): .versions(keys)
+    case (.tail, .commit(let transaction)): .multiExec(transaction)
+    case (.tail, .keyspace): sweep?.question.map { .keyspace($0) }
+    case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, .transfer),
+      (.tail, .undivided),
+      (.tail, nil), (.idle, _):
+      nil
+    }
+  }
+}

@@ -1,0 +1,70 @@
+import KVPorts
+import KVRESP
+import KVRedisCommands
+import KVRedisSessions
+import KVShardMap
+import KVStoreRequests
+
+/// One connection of a Redis client.
+final class RedisClient: PortClient, @unchecked Sendable {
+  @exclusivity(unchecked) var state: ClientState
+  private let link: ClientDescription.Link
+  @exclusivity(unchecked) var session: RedisSession
+  @exclusivity(unchecked) var parser: RequestParser
+  /// The requests without an answer. Nothing more is read until this is idle.
+  @exclusivity(unchecked) var pipeline = Pipeline()
+  /// `nil`: the client has no subscription.
+  @exclusivity(unchecked) var subscriptions: ClientSubscriptions?
+  /// The names of keys that have changed since the client has read them, and that it was not told
+  /// yet.
+  @exclusivity(unchecked) var invalid: [[UInt8]] = []
+  /// Whether it must be told to forget all of them.
+  @exclusivity(unchecked) var forgetsAll = false
+  /// Since when all its commands on keys were redirected, in monotonic nanoseconds; 0: the last one
+  /// was not.
+  @exclusivity(unchecked) var redirectedSince: UInt64 = 0
+  /// How many failed logins have been logged.
+  @exclusivity(unchecked) var wrongPasswords = 0
+  /// Messages that must follow the long answer that is being sent; `nil`: there is no such answer.
+  @exclusivity(unchecked) var delayed: [UInt8]?
+  /// The bytes of the messages that it has got since it stopped reading.
+  @exclusivity(unchecked) var unreadMessageBytes = 0
+  /// Whether a node below feature level 6 has refused a request with CLIENT NO-TOUCH.
+  @exclusivity(unchecked) var mustTouch = false
+
+  init(_ state: ClientState, to: String, session: RedisSession, _ limits: RequestLimits) {
+    self.state = state
+    link = ClientDescription.Link(address: Array(state.from.utf8), localAddress: Array(to.utf8))
+    self.session = session
+    parser = RequestParser(limits: limits, skipsExcess: true)
+  }
+
+  /// The next request of the pipeline.
+  @inline(__always)
+  var request: StoreRequest? {
+    session.isTouching || mustTouch ? pipeline.request : pipeline.request?.untouched
+  }
+
+  var heldBytes: Int { parser.bufferedBytes }
+  var requestBytes: Int { parser.argumentBytes + session.queuedBytes + pipeline.bytes }
+  var memoryBytes: Int { parser.bufferedBytes + session.queuedBytes + pipeline.bytes }
+  var isIdle: Bool { pipeline.isIdle }
+  var isBlocked: Bool { pipeline.blocked != nil }
+  var isLoggedIn: Bool { session.isAuthenticated }
+  var isListening: Bool { subscriptions != nil || session.isMonitor }
+
+  /// The connection as CLIENT LIST shows it.
+  func link(at now: UInt64) -> ClientDescription.Link {
+    var link = link
+    link.ageSeconds = Int64((now - state.openedAt) / 1_000_000_000)
+    link.idleSeconds = Int64((now - state.lastRequestAt) / 1_000_000_000)
+    link.inputBytes = parser.bufferedBytes
+    link.isBlocked = isBlocked
+    if let names = subscriptions?.names {
+      link.channels = names.count(.channel)
+      link.patterns = names.count(.pattern)
+      link.shardChannels = names.count(.shardChannel)
+    }
+    return link
+  }
+}

@@ -1,0 +1,61 @@
+import KVAccess
+import KVRESP
+import KVRedisCommands
+
+/// MONITOR: clients that see the commands of all clients of this node, as these arrive.
+extension RedisPort {
+  /// Longer arguments, and more of them, are left out, so that one request cannot fill the memory.
+  private static let shownBytesMax: Int = 64 << 10
+
+  mutating func followMonitoring(of client: RedisClient) {
+    monitors.removeAll { $0 == client.connection }
+    if client.session.isMonitor { monitors.append(client.connection) }
+  }
+
+  /// As in Redis, administrative commands are not shown, because they may contain secrets.
+  mutating func show(_ request: RESPRequest, _ command: CommandDescription, of client: RedisClient)
+  {
+    guard !command.flags.contains(.admin) else { return }
+    let time: String = "\(now.wall / 1_000).\(String(now.wall % 1_000 + 1_000).dropFirst())000"
+    let head: String = "+\(time) [\(client.session.database) \(client.from)]"
+    let line: [UInt8] = head.utf8 + Self.quoted(request, command) + [0x0D, 0x0A]
+    for monitor in monitors where monitor != client.connection {
+      // The user may have lost the right since.
+      guard clients.client(of: monitor)?.session.login?.right == .administer else { continue }
+      push(line, to: monitor)
+    }
+  }
+
+  private static func quoted(_ request: RESPRequest, _ command: CommandDescription) -> [UInt8] {
+    // HELLO can have a password after any of its options.
+    let secrets: Int = command.name == "auth" ? 1 : command.name == "hello" ? 2 : .max
+    var text: [UInt8] = []
+    for place in request.indices {
+      guard text.count < shownBytesMax else {
+        return text + " \"... (\(request.count - place) more arguments)\"".utf8
+      }
+      let argument: ArraySlice<UInt8> =
+        place < secrets ? request.bytes[request.range(place)] : ArraySlice("(redacted)".utf8)
+      text += " \"".utf8
+      for byte in argument.prefix(shownBytesMax) { escape(byte, into: &text) }
+      if argument.count > shownBytesMax {
+        text += "... (\(argument.count - shownBytesMax) more bytes)".utf8
+      }
+      text.append(UInt8(ascii: "\""))
+    }
+    return text
+  }
+
+  private static func escape(_ byte: UInt8, into text: inout [UInt8]) {
+    switch byte {
+    case UInt8(ascii: "\""), UInt8(ascii: "\\"): text += [UInt8(ascii: "\\"), byte]
+    case 0x20..<0x7F: text.append(byte)
+    case 0x07: text += "\\a".utf8
+    case 0x08: text += "\\b".utf8
+    case 0x09: text += "\\t".utf8
+    case 0x0A: text += "\\n".utf8
+    case 0x0D: text += "\\r".utf8
+    default: text += "\\x\(String(Int(byte) + 0x100, radix: 16).dropFirst())".utf8
+    }
+  }
+}

@@ -1,0 +1,306 @@
+import KVAccess
+import KVBasics
+import KVDataCommands
+import KVLinks
+import KVPorts
+import KVRESP
+import KVRedisCommands
+import KVRedisSessions
+import KVShardMap
+
+/// Reading requests: the bytes of a client become a pipeline, which continues as far as possible.
+extension RedisPort {
+  /// Carries out a client's requests, until they need something from the replica or have to wait.
+  mutating func advance(_ client: RedisClient) -> Action? {
+    while !client.state.isCongested {
+      if client.pipeline.isIdle {
+        guard !client.state.isClosing else { return nil }
+        guard beginsMore else {
+          clients.enqueue(client)
+          return nil
+        }
+        client.pipeline.begin(makePipelineNumber())
+        client.pipeline.begunAt = now.monotonic
+        gather(client)
+        if client.pipeline.isEmpty { return nil }
+        client.pipeline.stage = .commands
+      }
+      if awaitsRemoteChanges, holdForTracking(client) { return nil }
+      writeAnswers(of: client)
+      if client.pipeline.isIdle { continue }
+      switch client.pipeline.phase {
+      case .underWay, .blocked: return nil
+      case .new, .stalled: break
+      }
+      switch submit(client) {
+      case .action(let action):
+        client.pipeline.phase = .underWay
+        return action
+      case .answered: break
+      case .waits: return nil
+      }
+    }
+    return nil
+  }
+
+  /// Reads requests until one must be handled alone, there are enough for one entry, or no more
+  /// have arrived.
+  private mutating func gather(_ client: RedisClient) {
+    var commandsLeft = settings.batchCommandsMax
+    var right = Self.directRight(&client.session)
+    var last: CommandFacts?
+    defer { if let last { client.session.note(last) } }
+    while commandsLeft > 0, client.pipeline.bytes < settings.batchBytesMax,
+      client.pipeline.tail == nil, !client.state.isClosing
+    {
+      do throws(ProtocolError) {
+        guard let request = try client.parser.next() else { return }
+        client.state.noteRequest()
+        commandsLeft -= 1
+        requestsLeft -= 1
+        if let excess = client.parser.takeExcess() {
+          last = nil
+          client.pipeline.add(client.session.refuse(request, excess))
+          right = Self.directRight(&client.session)
+        } else if let right, monitors.isEmpty, let command = KeyedCommand(request, right: right),
+          add(command, of: client)
+        {
+          last = command.facts
+        } else {
+          last = nil
+          receive(request, of: client)
+          right = Self.directRight(&client.session)
+        }
+      } catch {
+        counters.protocolErrors += 1
+        events.append(LogEvent(.warning, "Redis client \(client.from) sent \(error.summary)"))
+        if let reply = error.reply {
+          client.pipeline.add([UInt8(ascii: "-")] + reply + [0x0D, 0x0A])
+        }
+        client.state.isClosing = true
+        // A close without an error is queued, too, so that it comes after the active requests.
+        if client.pipeline.isEmpty { client.pipeline.items.append(.bytes([])) }
+      }
+    }
+  }
+
+  /// Through `inout`, because the session of a class would be copied for the call.
+  @inline(never)
+  private static func directRight(_ session: inout RedisSession) -> Right? { session.directRight }
+
+  /// Notes a request, and returns what it counts in limits.
+  private mutating func count(_ request: RESPRequest, of client: RedisClient) -> Int {
+    counters.commands += 1
+    client.state.requestCount += 1
+    client.state.lastRequestAt = now.monotonic
+    let cost = request.cost
+    bytesLeft -= cost
+    return cost
+  }
+
+  /// Adds a command to the pipeline, unless this server may not carry it out.
+  private mutating func add(_ command: KeyedCommand, of client: RedisClient) -> Bool {
+    let mayBeStale = client.session.isReadOnly && command.facts.flags.contains(.readOnly)
+    if settings.routing == .redirect,
+      server.refusal(of: command.facts.slots, mayBeStale: mayBeStale, isAsking: false) != nil
+    {
+      return false
+    }
+    let cost = count(command.arguments, of: client)
+    add(command, cost, client.session.style, mayBeStale, of: client)
+    return true
+  }
+
+  private mutating func receive(_ request: RESPRequest, of client: RedisClient) {
+    let cost = count(request, of: client)
+    let queuedBytes = client.session.queuedBytes
+    // Until the level is known, commands wait for it.
+    server.settings.hasNewerRedis = server.replica.level.hasNewerRedis || !server.knowsLevel
+    let step = client.session.receive(request, server)
+    note(request, step, of: client)
+    if let command = client.session.administration { noteAdministration(command, of: client) }
+    switch step.action {
+    case .answer(let bytes):
+      client.pipeline.add(bytes)
+      if step.isRedirection { noteRedirection(of: client) }
+    case .run(let command, let style, let mayBeStale):
+      add(command, cost, style, mayBeStale, of: client)
+    case .runOnAll(.swap, let style) where settings.routing == .proxy && !hasOneOwner:
+      client.pipeline.add(
+        style.bytes(.error("ERR SWAPDB needs a cluster in which one group has all keys")))
+    case .runOnAll(let command, let style):
+      client.pipeline.tail = .keyspace(command, style)
+      client.pipeline.database = client.session.database
+    case .waitForReplicas(let wait, let style):
+      client.pipeline.tail = .replicas(ReplicaCount(wait, style, now: now.monotonic))
+    case .messages(let command, let style):
+      if !server.replica.level.allowsLargeValues, Self.size(of: request).needsLargeValues {
+        let error = server.knowsLevel ? CommandError.needsHigherLimits : Self.loading
+        client.pipeline.add(style.bytes(.error(error.text)))
+      } else {
+        client.pipeline.bytes += cost
+        client.pipeline.tail = .messages(command, style)
+      }
+    case .watch(let keys):
+      if keys.contains(where: { $0.count > Limits.keyBytesMax }) {
+        client.pipeline.add(client.session.finishWatch(.failure(.keyTooLong)))
+      } else {
+        client.pipeline.tail = .watch(keys)
+      }
+    case .commit(let transaction):
+      if client.session.isTracked {
+        track(transaction.commands.filter { !$0.isWrite }.flatMap(\.keys), readBy: client)
+      }
+      client.pipeline.bytes += queuedBytes
+      client.pipeline.tail = .commit(transaction)
+    case .transfer(let options): client.pipeline.tail = .transfer(options)
+    case .describe: client.pipeline.tail = .describe(.request(request))
+    }
+    follow(step, of: client)
+    if client.pipeline.isEmpty { client.pipeline.items.append(.bytes([])) }
+  }
+
+  /// Counts a request unless its pipeline does that, and shows it to monitors.
+  private mutating func note(_ request: RESPRequest, _ step: Step, of client: RedisClient) {
+    guard let command = CommandTable.standard.lookUp(request) else { return }
+    var isRejected: Bool = false
+    if case .answer(let bytes) = step.action, bytes.first == UInt8(ascii: "-") {
+      isRejected = !client.session.wasAdmitted
+      if !isRejected { counters.byCommand.addFailure(of: command) }
+    }
+    if case .run = step.action {} else { counters.byCommand.add(command, isRejected: isRejected) }
+    if !monitors.isEmpty, client.session.wasAdmitted { show(request, command, of: client) }
+  }
+
+  /// Carries out the effects of a step besides its answer.
+  mutating func follow(_ step: Step, of client: RedisClient) {
+    client.parser.limits = settings.requestLimits(isLoggedIn: client.session.isAuthenticated)
+    if step.closes { client.state.isClosing = true }
+    if client.session.wrongPasswords > client.wrongPasswords {
+      let (limit, time): (Int, UInt64) = (settings.wrongPasswordsMax, now.monotonic)
+      events += wrongPasswords.note(of: client, limit: limit, now: time)
+    }
+    execute(step.effects, of: client)
+  }
+
+  private mutating func noteAdministration(_ command: String, of client: RedisClient) {
+    let words = command.uppercased().replacing("|", with: " ")
+    events.append(
+      LogEvent(
+        .info, "\(words), asked by \(client.session.login?.text ?? "") at \(client.from)",
+        audit: .administration))
+  }
+
+  private mutating func add(
+    _ command: KeyedCommand, _ cost: Int, _ style: ReplyStyle, _ mayBeStale: Bool,
+    of client: RedisClient
+  ) {
+    client.pipeline.bytes += cost
+    client.redirectedSince = 0
+    if client.session.isTracked,
+      command.description.flags.contains(.readOnly) || command.runsScript
+    {
+      track(command.keys, readBy: client)
+    }
+    let isTogether = ownsAll && server.replica.level.allowsMultiShardCommands
+    if (settings.routing == .redirect || isTogether) && !command.facts.keyPlaces.isEmpty {
+      client.pipeline.add(command, style, mayBeStale: mayBeStale)
+    } else {
+      add(command, style, mayBeStale, to: &client.pipeline)
+    }
+  }
+
+  /// For clients without cluster support, commands on keys of several shards are divided, unless
+  /// they are carried out in one step.
+  func add(
+    _ command: KeyedCommand, _ style: ReplyStyle, _ mayBeStale: Bool, to pipeline: inout Pipeline
+  ) {
+    // Its number of keys is wrong, and the error does not depend on any key.
+    if command.keys.isEmpty, !command.runsScript {
+      var nothing = ScratchStore()
+      return pipeline.add(style.bytes(nothing.run(command, now: 0)))
+    }
+    let isTogether = ownsAll && server.replica.level.allowsMultiShardCommands
+    guard settings.routing == .proxy, !isTogether, layout.shard(of: command.keys) == nil else {
+      return pipeline.add(command, style, mayBeStale: mayBeStale)
+    }
+    if command.keys.isUneven, !command.description.hasMovableKeys {
+      pipeline.add(style.bytes(.error(CommandError.arity(command.description.name).text)))
+    } else if !server.knowsLevel, !settings.bugs.contains(.levelAssumed) {
+      pipeline.tail = .undivided(command, style)
+    } else if !allowsTransactions, let spread = SpreadCommand(command, layout: layout) {
+      pipeline.add(spread, style)
+    } else if spansShards {
+      pipeline.add(command, style, mayBeStale: mayBeStale)
+    } else {
+      pipeline.add(style.bytes(.error(CommandError.crossShard.text)))
+    }
+  }
+
+  /// Whether a command can have keys of any shards.
+  var spansShards: Bool { hasOneOwner || server.replica.level.allowsCrossGroupTransactions }
+
+  /// Whether all groups take part in transactions. Otherwise commands are divided if they can be.
+  private var allowsTransactions: Bool {
+    server.replica.level.allowsCrossGroupTransactions && !knowsOlderGroup
+  }
+
+  /// Clients of Redis Sentinel do not follow redirections, and would ask a former leader forever. A
+  /// closed connection makes them look for the new one.
+  private func noteRedirection(of client: RedisClient) {
+    if client.redirectedSince == 0 {
+      client.redirectedSince = now.monotonic
+    } else if now.monotonic >= client.redirectedSince + Self.redirectionNanoseconds,
+      server.map.groups.count == 1
+    {
+      client.state.isClosing = true
+    }
+  }
+
+  private static let redirectionNanoseconds = 1_000 * nanosecondsPerMillisecond
+
+  private static func size(of request: RESPRequest) -> RequestSize {
+    request.indices.reduce(into: RequestSize()) { $0.add(value: request.range($1).count) }
+  }
+
+  /// Refuses the large requests that have waited for memory for too long. Their clients stay
+  /// connected.
+  mutating func refuseStarved() {
+    for client in clients.takeStarved(now: now.monotonic) {
+      client.parser.abandon()
+      client.session.abandonTransaction()
+      clients.enqueue(client)
+      settle(client)
+    }
+  }
+
+  /// Carries out what a request changes at the server.
+  private mutating func execute(_ effects: [SessionEffect], of client: RedisClient) {
+    for effect in effects {
+      switch effect {
+      case .closeClients(let ids):
+        var found: [ConnectionID] = []
+        clients.forEach { if ids.contains($0.session.id) { found.append($0.connection) } }
+        for connection in found {
+          if let other = clients.take(connection) { close(other, "CLIENT KILL") }
+        }
+      case .pause(let milliseconds, let writesOnly):
+        let (span, isTooLong) = UInt64(max(0, milliseconds)).multipliedReportingOverflow(
+          by: nanosecondsPerMillisecond)
+        let (end, overflows) = now.monotonic.addingReportingOverflow(span)
+        let until = max(pause?.until ?? 0, isTooLong || overflows ? .max : end)
+        pause = Pause(until: until, writesOnly: writesOnly && pause?.writesOnly ?? true)
+      case .unpause: pause = nil
+      case .resetStatistics: counters = RedisCounters()
+      case .forgetSlowRequests: server.slowLog.removeAll()
+      case .unblock(let id, let withError): unblock(id, withError: withError)
+      case .track: followTracking(of: client)
+      case .monitor: followMonitoring(of: client)
+      case .publish(let message):
+        _ = deliver(message, from: client)
+        outgoing.append(message)
+      case .unsubscribe: endSubscriptions(of: client)
+      }
+    }
+  }
+}

@@ -1,0 +1,391 @@
+import KVBasics
+import KVDataCommands
+import KVPorts
+import KVRESP
+import KVRedisCommands
+import KVRedisSessions
+import KVShardCommands
+import KVStoreRequests
+
+/// Why an action for a client has no result.
+package enum ActionRefusal: Equatable, Sendable {
+  /// The action was certainly not carried out, and is repeated, because the leader or the owner of
+  /// the shard may change.
+  case notNow
+  case overloaded
+  /// A script has kept the group from writing for too long. Nothing was carried out.
+  case busy
+  case noRoom
+  /// The action may have been carried out, or may still be.
+  case unknown
+  /// The receiver does not understand the action.
+  case invalid(String)
+  /// The action was certainly not carried out. The client may try again.
+  case failed(String)
+}
+
+/// Results: each is assigned to its commands, and the answers known so far are written.
+extension RedisPort {
+  /// A client that waits for a read, until it gets the answer or is put back.
+  package struct Reader: Sendable {
+    package let question: Question
+    fileprivate var client: RedisClient
+
+    package var requester: Requester {
+      Requester(.redis, client.connection, request: client.pipeline.number)
+    }
+
+    /// The version of the protocol for the next answer; `nil`: the client wants none.
+    package var version: RESPVersion? { client.pipeline.nextVersion }
+  }
+
+  /// Takes out the client that waits for a read; `nil`: there is none any more.
+  package mutating func takeReader(_ requester: Requester) -> Reader? {
+    takeWaiting(requester).flatMap { makeReader($0) }
+  }
+
+  private mutating func makeReader(_ client: consuming RedisClient) -> Reader? {
+    if client.pipeline.stage == .tail, case .keyspace(let command, _)? = client.pipeline.tail,
+      command.isOnSlot
+    {
+      return Reader(question: .slots(command), client: client)
+    }
+    if let style = client.pipeline.styleOfAll, !client.pipeline.commands.isWrite,
+      client.session.isTouching
+    {
+      return Reader(
+        question: .commands(client.pipeline.commands, style.version), client: client)
+    }
+    guard let request = client.request else {
+      clients.putBack(consume client)
+      return nil
+    }
+    return Reader(question: .store(request), client: client)
+  }
+
+  /// The request of a client that waits for a read, if a command or transaction in it may have
+  /// several keys.
+  package mutating func requestOfSeveralKeys(_ requester: Requester) -> StoreRequest? {
+    guard let client = takeWaiting(requester) else { return nil }
+    defer { clients.putBack(client) }
+    let isSimple =
+      client.pipeline.stage == .commands && !client.pipeline.isAtomicRun
+      && !client.pipeline.commands.facts.contains { $0.keyPlaces.count > 1 }
+    return isSimple ? nil : client.pipeline.request
+  }
+
+  /// Puts the client back, which continues to wait.
+  package mutating func putBack(_ reader: consuming Reader) { clients.putBack(reader.client) }
+
+  /// Puts the client back, whose read is repeated after a moment, without a time limit.
+  package mutating func postpone(_ reader: consuming Reader) {
+    stall(reader.client, withoutTimeout: true)
+    leave(reader.client)
+  }
+
+  /// The answer to ``Question/store(_:)`` or ``Question/commands(_:_:)``.
+  package mutating func answer(_ reader: consuming Reader, _ result: StoreResult) {
+    take(result, for: reader.client)
+    leave(reader.client)
+  }
+
+  /// The answers to the commands of a question, written as the client gets them.
+  package mutating func answer(_ reader: consuming Reader, written bytes: [UInt8]) {
+    let client = reader.client
+    _ = consume reader
+    client.pipeline.phase = .new
+    client.pipeline.noteWritten()
+    send(bytes, client.connection)
+    leave(client)
+  }
+
+  /// The answer to ``Question/slots(_:)``.
+  package mutating func answer(_ reader: consuming Reader, _ reply: RESPReply) {
+    finishTail(reply, of: reader.client)
+    leave(reader.client)
+  }
+
+  /// Takes the results of commands that were carried out here.
+  package mutating func finished(
+    _ requester: Requester, _ outcomes: ArraySlice<CommandOutcome>
+  ) {
+    guard let client = takeWaiting(requester) else { return }
+    client.pipeline.phase = .new
+    if outcomes.count == 1, client.pipeline.commands.count == 1, client.pipeline.styleOfAll != nil,
+      case .reply(.simple(Self.okText)) = outcomes[outcomes.startIndex]
+    {
+      // The most frequent answer to a write needs no memory of its own.
+      client.pipeline.noteWritten()
+      send(Self.okAnswer, client.connection)
+    } else {
+      take(takeProbe(from: outcomes, for: client), for: client)
+    }
+    leave(consume client)
+  }
+
+  private static let okText = Array("OK".utf8)
+  private static let okAnswer = Array("+OK\r\n".utf8)
+
+  /// Takes the result of an action that was carried out here or by another group.
+  package mutating func finished(_ requester: Requester, _ result: StoreResult) {
+    if case .commands(let outcomes) = result { return finished(requester, outcomes[...]) }
+    guard let client = takeWaiting(requester) else { return }
+    take(result, for: client)
+    leave(consume client)
+  }
+
+  /// An action was not carried out.
+  package mutating func refused(_ requester: Requester, _ refusal: ActionRefusal) {
+    guard let client = takeWaiting(requester) else { return }
+    if client.pipeline.stage == .commands, client.pipeline.isAtomicRun, refusal != .unknown {
+      // The commands for the other groups may be possible.
+      _ = divideAtomicRun(after: [], &client.pipeline)
+      client.pipeline.phase = .new
+      return leave(consume client)
+    }
+    switch refusal {
+    case .overloaded, .busy, .noRoom, .failed:
+      if continueWaiting(client) { return leave(consume client) }
+    case .notNow, .unknown, .invalid: break
+    }
+    switch refusal {
+    case .notNow: stall(client)
+    case .overloaded: fail(client, Self.overloaded)
+    case .busy: fail(client, .scriptBusy)
+    case .noRoom:
+      // The commands of a pipeline that need no space are submitted again.
+      let isTold =
+        refuseForCapacity(client, growthOnly: true) || refuseForCapacity(client, growthOnly: false)
+      if !isTold { fail(client, Self.noRoom) }
+    case .unknown: fail(client, Self.unknown)
+    case .invalid where !client.session.isTouching && !client.mustTouch:
+      client.mustTouch = true
+      client.pipeline.phase = .new
+    case .invalid(let text):
+      // Nothing else is refused in this way: servers of the previous version cannot even read the
+      // command.
+      if !asksAsReleased(client), !refuseForSize(client), !refuseForLevel(client, above: .zero) {
+        fail(client, CommandError("ERR \(text)"))
+      }
+    case .failed(let text): fail(client, CommandError("TRYAGAIN nothing was changed: \(text)"))
+    }
+    leave(consume client)
+  }
+
+  /// Takes the server's details for a client that needs them.
+  package mutating func informed(_ requester: Requester, _ information: InfoFacts) {
+    guard let client = takeWaiting(requester) else { return }
+    guard case .describe(let undescribed)? = client.pipeline.tail else {
+      return clients.putBack(consume client)
+    }
+    server.details = details(information, for: client)
+    let step =
+      switch undescribed {
+      case .request(let request): client.session.receive(request, server)
+      case .result(let result): client.session.finishTransaction(result, server)
+      }
+    server.details = nil
+    if case .answer(let bytes) = step.action { finishTail(bytes, of: client) }
+    follow(step, of: client)
+    leave(consume client)
+  }
+
+  private func details(_ information: InfoFacts, for client: RedisClient) -> ServerDetails {
+    var information = information
+    information.connectedClients = clients.count
+    information.blockedClients = blocked.count
+    information.pausedReason =
+      pause.map { $0.writesOnly ? "client_pause_write" : "client_pause" } ?? "none"
+    information.connectionsReceived = counters.connections
+    information.connectionsRejected = counters.rejected
+    information.commandsProcessed = counters.commands
+    information.bytesIn = counters.bytesIn
+    information.bytesOut = counters.bytesOut
+    information.protocolErrors = counters.protocolErrors
+    information.keyHits = counters.keys.hits
+    information.keyMisses = counters.keys.misses
+    information.expiredKeys = counters.keys.expired
+    information.evictedKeys = counters.keys.evicted
+    information.errorReplies = counters.errors.total
+    information.errors = counters.errors.sorted.map { .init(word: $0.word, count: $0.count) }
+    information.commands = counters.byCommand.sorted
+    information.channels = server.topics.count(.channel)
+    information.patterns = server.topics.count(.pattern)
+    var others: [ClientDescription] = []
+    information.trackingClients = client.session.tracking == nil ? 0 : 1
+    clients.forEach {
+      others.append($0.session.description($0.link(at: now.monotonic)))
+      if $0.session.tracking != nil { information.trackingClients += 1 }
+    }
+    information.subscribers =
+      others.count { $0.kind == .pubsub } + (client.subscriptions == nil ? 0 : 1)
+    return ServerDetails(
+      information: information, link: client.link(at: now.monotonic), otherClients: others)
+  }
+
+  /// Returns the client that waits for exactly this action.
+  mutating func takeWaiting(_ requester: Requester) -> RedisClient? {
+    guard let client = clients.take(requester.connection) else { return nil }
+    guard client.pipeline.number == requester.request, case .underWay = client.pipeline.phase else {
+      clients.putBack(consume client)
+      return nil
+    }
+    return client
+  }
+
+  /// Leaves a client whose pipeline has made progress. Its answers are written, and its next
+  /// requests start when it is the client's turn.
+  mutating func leave(_ client: consuming RedisClient) {
+    writeAnswers(of: client)
+    sendInvalidations(to: client)
+    let rests =
+      client.pipeline.isIdle && client.parser.bufferedBytes == 0 && !client.state.isClosing
+      && !client.state.isPaused
+    switch client.pipeline.phase {
+    case .stalled, .blocked: break
+    case .new, .underWay: if !rests { clients.enqueue(client) }
+    }
+    clients.putBack(consume client)
+  }
+
+  private mutating func take(_ result: StoreResult, for client: RedisClient) {
+    client.pipeline.phase = .new
+    if case .commands(let outcomes) = result { return take(outcomes[...], for: client) }
+    switch (client.pipeline.stage, client.pipeline.tail, result) {
+    case (.tail, .watch, .versions(let versions)):
+      finishTail(client.session.finishWatch(.success(versions)), of: client)
+    case (.tail, .commit, .multiExec(.result(let result))): finish(result, of: client)
+    case (.tail, .commit, .multiExec(.notReady)): stall(client)
+    case (.tail, .commit, .multiExec), (.tail, .watch, .elsewhere):
+      if settings.routing == .proxy { stall(client) } else { redirect(client) }
+    case (.tail, .keyspace(let command, _), let result):
+      client.pipeline.sweep?.noteEffect(of: command, result)
+      // Without a proxy the command concerns only this node's own shards.
+      if result == .elsewhere, settings.routing == .proxy || command.needsWholeShards {
+        client.pipeline.sweep?.question = nil
+        stall(client)
+      } else {
+        continueSweep(with: result, of: command, for: client)
+      }
+    default:
+      fail(
+        client,
+        CommandError(
+          "ERR another server sent an answer that does not match the request"))
+    }
+  }
+
+  /// Assigns the answers to their commands, and repeats the commands whose keys have moved.
+  private mutating func take(_ outcomes: ArraySlice<CommandOutcome>, for client: RedisClient) {
+    guard client.pipeline.stage == .commands, client.pipeline.run.count == outcomes.count else {
+      // This is how a leader sends back a transaction that has waited for memory or a script.
+      guard case .commit? = client.pipeline.tail, outcomes == [.later] else {
+        return fail(client, Self.unknown)
+      }
+      stall(client, withoutTimeout: true)
+      return
+    }
+    if client.pipeline.isAtomicRun, divideAtomicRun(after: outcomes, &client.pipeline) { return }
+    var isOpen = false
+    for (place, outcome) in zip(client.pipeline.run, outcomes) {
+      switch outcome {
+      case .reply(let reply):
+        if client.pipeline.commands.facts[place].isBlocking {
+          if block(client, after: reply) { return }
+        }
+        client.pipeline.waitsSince = nil
+        if reply.isTooLong, needsParts(at: place, client.pipeline, outcomes) {
+          client.pipeline.longRead = place
+        } else if case .null = reply, client.pipeline.commands.facts[place].isBlocking {
+          client.pipeline.setReply(Pipeline.Wait.reply, at: place)
+        } else {
+          client.pipeline.setReply(reply, at: place)
+        }
+      case .later: if !isOpen { client.pipeline.waitsSince = nil }
+      case .wrongGroup, .notReady:
+        guard settings.routing == .redirect else {
+          isOpen = true
+          continue
+        }
+        let moved = server.map.refusal(
+          of: client.pipeline.commands[place].keys.slots, mayBeStale: false)
+        // The keys are on their way here, or locked. A later command must not take effect first.
+        if moved == nil,
+          !zip(client.pipeline.run, outcomes).contains(where: { $0 > place && $1.isReply })
+        {
+          isOpen = true
+          continue
+        }
+        client.pipeline.setReply(.error((moved ?? Self.notReady).text), at: place)
+      }
+    }
+    if isOpen { stall(client) }
+  }
+
+  /// Whether a read has found no room among other commands, none of which has overtaken it.
+  private func needsParts(
+    at place: Int, _ pipeline: Pipeline, _ outcomes: ArraySlice<CommandOutcome>
+  ) -> Bool {
+    pipeline.run.count > 1
+      && StreamedReply.isPossible(for: pipeline.commands[place])
+      && zip(pipeline.run, outcomes).allSatisfy { $0 == place || $1.isReply == ($0 < place) }
+  }
+
+  /// Writes the known answers of the first stage, and ends a pipeline without a second one.
+  mutating func writeAnswers(of client: RedisClient) {
+    guard client.pipeline.stage == .commands else { return }
+    send(client.pipeline.takeAnswers(&counters), client.connection)
+    guard client.pipeline.openCount == 0 else { return }
+    if client.pipeline.tail == nil { return end(client) }
+    client.pipeline.stage = .tail
+    client.pipeline.phase = .new
+    client.pipeline.waitsSince = nil
+  }
+
+  mutating func finish(_ result: Transaction.Result, of client: RedisClient) {
+    if case .applied(let replies) = result {
+      for case .error(let text, _) in replies { counters.errors.add(text) }
+    }
+    let step = client.session.finishTransaction(result, server)
+    switch step.action {
+    case .answer(let bytes): finishTail(bytes, of: client)
+    case .describe:
+      client.pipeline.tail = .describe(.result(result))
+      client.pipeline.phase = .new
+    case .run, .runOnAll, .waitForReplicas, .messages, .transfer, .watch, .commit:
+      invariant(false, "the result of a transaction must not cause more actions")
+    }
+    follow(step, of: client)
+  }
+
+  mutating func finishTail(_ bytes: [UInt8], of client: RedisClient) {
+    counters.errors.add(answer: bytes)
+    send(bytes, client.connection)
+    end(client)
+  }
+
+  /// Ends the pipeline of a client whose answers are written.
+  private mutating func end(_ client: RedisClient) {
+    let took: UInt64 = client.pipeline.hasWaited ? 0 : now.monotonic - client.pipeline.begunAt
+    counters.byCommand.add(client.pipeline.commands.facts, nanoseconds: took)
+    let microseconds = Int64(clamping: took) / 1_000
+    if microseconds >= SlowLog.microsecondsMin, let request = client.pipeline.firstRequest {
+      server.slowLog.add(
+        time: Int64(clamping: now.wall / 1_000), microseconds: microseconds, request,
+        address: client.from, client: client.session.clientName)
+    }
+    client.pipeline.clear()
+  }
+
+  mutating func finishTail(_ reply: RESPReply, of client: RedisClient) {
+    switch client.pipeline.tail {
+    case .keyspace(_, let style)?:
+      let isBegun = client.pipeline.sweep?.hasEffect ?? false
+      finishTail(style.bytes(isBegun ? PartialFailure.partial(reply) : reply), of: client)
+    case .undivided(_, let style)?: finishTail(style.bytes(reply), of: client)
+    case .replicas(let count)?: finishTail(count.style.bytes(reply), of: client)
+    case .messages(_, let style)?: finishTail(style.bytes(reply), of: client)
+    case .watch?, .commit?, .describe?, .transfer?, nil: break
+    }
+  }
+}

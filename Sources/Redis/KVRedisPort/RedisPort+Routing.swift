@@ -1,0 +1,320 @@
+import KVBasics
+import KVPorts
+import KVRESP
+import KVRedisCommands
+import KVRedisSessions
+import KVShardMap
+
+/// Routing: who carries out the next stage of a pipeline, or what it must wait for.
+extension RedisPort {
+  enum Submission {
+    case action(Action)
+    /// Done without the replica or another group; there may be more to do.
+    case answered
+    case waits
+  }
+
+  mutating func submit(_ client: RedisClient) -> Submission {
+    let requester = Requester(.redis, client.connection, request: client.pipeline.number)
+    if client.pipeline.stage == .tail, case .describe? = client.pipeline.tail {
+      let countsKeys = servesOtherGroups && client.pipeline.showsKeyCounts
+      return .action(countsKeys ? .reportWithKeys(requester) : .report(requester))
+    }
+    if client.pipeline.stage == .commands, !servesOtherGroups, blocked.isEmpty {
+      client.pipeline.chooseRun(upTo: nil)
+    } else {
+      choose(&client.pipeline, isTouching: client.session.isTouching)
+    }
+    if server.lacksMap || !server.knowsLevel && dependsOnLevel(client.pipeline) {
+      return stall(client)
+    }
+    if client.state.isFinished, !admitAfterClose(client, requester) { return .answered }
+    if client.pipeline.stage == .tail {
+      switch client.pipeline.tail {
+      case .keyspace(let command, _)?
+      where client.pipeline.sweep?.question == nil && !command.isOnSlot:
+        // The shard has no owner.
+        let sweep =
+          client.pipeline.sweep
+          ?? KeyspaceSweep(command, database: client.pipeline.database, layout)
+        finishSweep(sweep, of: command, for: client)
+        return .answered
+      case .undivided(let command, let style)?:
+        client.pipeline.clear()
+        client.pipeline.begin(makePipelineNumber())
+        add(command, style, false, to: &client.pipeline)
+        client.pipeline.stage = .commands
+        return .answered
+      case .watch(let keys)?
+      where settings.routing == .proxy && !spansShards && layout.shard(ofAll: keys) == nil:
+        fail(client, .crossShard)
+        return .answered
+      case .transfer(let options)?: return .action(.transfer(requester, options))
+      case .replicas(let count)?: return submit(count, of: client, requester)
+      default: break
+      }
+    }
+    if isPaused(client) { return stall(client, withoutTimeout: true) }
+    if client.pipeline.stage == .tail, case .messages(let command, _)? = client.pipeline.tail {
+      return submit(command, of: client, requester)
+    }
+    if settings.routing == .proxy, !leads(shard(of: client.pipeline)) {
+      return askOthers(client, requester)
+    }
+    if !replica.level.allowsLargeValues, refuseForSize(client) { return .answered }
+    if replica.level < .newest, refuseForLevel(client, above: replica.level) { return .answered }
+    guard replica.isLeader else {
+      if replica.isCaughtUp, answersHere(client.pipeline, client.session) {
+        return .action(.readApplied(requester))
+      }
+      if replica.leader == nil { return stall(client) }
+      redirect(client)
+      return .answered
+    }
+    if replica.holdsRequests || replica.isDraining { return stall(client) }
+    if let submission = checkCapacity(client) { return submission }
+    guard !replica.isOverloaded else {
+      if continueWaiting(client) { return .waits }
+      fail(client, Self.overloaded)
+      return .answered
+    }
+    return action(client, requester)
+  }
+
+  private var replica: ReplicaState { server.replica }
+
+  /// Whether a feature level that is too low would change how the next request is carried out.
+  private func dependsOnLevel(_ pipeline: Pipeline) -> Bool {
+    switch (pipeline.stage, pipeline.tail) {
+    case (.tail, .undivided): true
+    case (.tail, .watch) where settings.routing == .proxy,
+      (.tail, .keyspace) where settings.routing == .proxy:
+      true
+    default: pipeline.request.map { $0.level > replica.level || $0.needsHigherLimits } ?? false
+    }
+  }
+
+  /// An action for this replica, which is the leader.
+  private mutating func action(_ client: RedisClient, _ requester: Requester) -> Submission {
+    guard client.pipeline.isWrite, let request = client.request else {
+      return .action(.read(requester))
+    }
+    // Some steps of a `SharedWrite` only read.
+    if client.pipeline.stage == .tail, !request.isWrite { return .action(.read(requester)) }
+    if !fits(client, at: replica.level) { return .answered }
+    return .action(.write(requester, request))
+  }
+
+  /// Checks that the arguments fit into a frame together with the watched keys and the prefixes of
+  /// databases, which the limits for requests do not count. Otherwise the client gets an error.
+  private mutating func fits(_ client: RedisClient, at level: FeatureLevel) -> Bool {
+    guard client.pipeline.stage == .tail || client.pipeline.bytes > Self.checkedBytesMin else {
+      return true
+    }
+    let bytes =
+      switch client.pipeline.request {
+      case .commands(let commands)?: commands.argumentBytes
+      case .multiExec(let transaction)?: transaction.size.bytes
+      case .versions(let keys)?: keys.reduce(0) { $0 + $1.count }
+      default: 0
+      }
+    if bytes <= Limits.commandBytesMax(at: level) + Self.extraBytesMax { return true }
+    fail(client, Self.tooLong)
+    return false
+  }
+
+  private static let checkedBytesMin = 1 << 20
+  private static let extraBytesMax = 8 << 20
+
+  /// Selects the commands that are carried out together.
+  /// - Parameter isTouching: whether they count as uses of their keys, as locks always do.
+  func choose(_ pipeline: inout Pipeline, isTouching: Bool) {
+    switch (pipeline.stage, pipeline.tail) {
+    case (.commands, _):
+      guard settings.routing == .proxy, !ownsAll, let first = pipeline.firstOpen else {
+        return pipeline.chooseRun(upTo: { mayServe($0) })
+      }
+      pipeline.isAtomicRun = isTouching && chooseAtomicRun(&pipeline)
+      if !pipeline.isAtomicRun { chooseRun(&pipeline, from: first) }
+    case (.tail, .keyspace(let command, _)):
+      var sweep = pipeline.sweep ?? beginSweep(command, database: pipeline.database)
+      sweep.question = question(for: command, &sweep)
+      pipeline.sweep = sweep
+    case (.tail, _), (.idle, _): break
+    }
+  }
+
+  /// Selects the next commands for the group of the first.
+  private func chooseRun(_ pipeline: inout Pipeline, from first: KeyedCommand) {
+    func owner(_ command: KeyedCommand) -> GroupID {
+      configuration.owner(of: command.keys.first.map { layout.shard(of: $0) } ?? Self.keyless)
+    }
+    func spansGroups(_ command: KeyedCommand, _ group: GroupID) -> Bool {
+      command.facts.keyPlaces.count > 1
+        && command.keys.contains { configuration.owner(of: layout.shard(of: $0)) != group }
+    }
+    let group = owner(first)
+    let isSpanning = spansGroups(first, group)
+    func belongs(_ command: KeyedCommand) -> Bool {
+      owner(command) == group && spansGroups(command, group) == isSpanning
+    }
+    if settings.bugs.contains(.pipelinesReordered) { return pipeline.chooseAll(belongs) }
+    pipeline.chooseRun(upTo: { mayServe($0) }, belongs)
+  }
+
+  /// The shard that determines the group for the pipeline; `nil`: this node's own group.
+  private func shard(of pipeline: Pipeline) -> ShardID? {
+    if let question = pipeline.sweep?.question { return ShardID(question.shards.lowerBound) }
+    if pipeline.stage == .commands, let place = pipeline.run.first,
+      let key = pipeline.commands[place].keys.first
+    {
+      return layout.shard(of: key)
+    }
+    if let key = pipeline.keys.first { return layout.shard(of: key) }
+    return pipeline.runsScript || pipeline.isKeylessTransaction ? Self.keyless : nil
+  }
+
+  /// Whose group runs scripts and transactions without keys: always the same one, so that what
+  /// works does not depend on the node that a client has chosen.
+  private static let keyless = ShardID(0)
+
+  /// Whether this node leads the group that owns the shard.
+  private func leads(_ shard: ShardID?) -> Bool {
+    guard let shard else { return true }
+    return replica.isLeader && configuration.owner(of: shard) == ownGroup
+  }
+
+  /// Sends the request to the group that has the keys.
+  private mutating func askOthers(_ client: RedisClient, _ requester: Requester) -> Submission {
+    guard let request = client.request, let shard = shard(of: client.pipeline) else {
+      fail(client, CommandError("ERR this server cannot forward this command to other servers"))
+      return .answered
+    }
+    if configuration.owner(of: shard) == .none { return stall(client) }
+    if !fits(client, at: .newest) { return .answered }
+    return .action(
+      .ask(
+        requester, shard, request: request.encoded(), isWrite: request.isWrite,
+        isLong: request.needsScriptEngine))
+  }
+
+  /// Whether a replica that is not the leader may answer from its applied state.
+  private func answersHere(_ pipeline: Pipeline, _ session: RedisSession) -> Bool {
+    if settings.routing == .proxy { return false }
+    switch (pipeline.stage, pipeline.tail) {
+    case (.commands, _): return pipeline.mayBeStale
+    case (.tail, .commit(let transaction)): return session.isReadOnly && !transaction.isWrite
+    case (.tail, .keyspace(let command, _)): return !command.isWrite
+    case (.tail, .watch), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
+      (.tail, .transfer),
+      (.tail, .undivided), (.tail, nil),
+      (.idle, _):
+      return false
+    }
+  }
+
+  private func isPaused(_ client: RedisClient) -> Bool {
+    guard let pause, now.monotonic < pause.until else { return false }
+    return !pause.writesOnly || client.pipeline.isWrite
+  }
+
+  /// Lets the pipeline wait until it can be submitted. The time is limited, except for an intended
+  /// pause; after that the client gets an error.
+  @discardableResult
+  mutating func stall(_ client: RedisClient, withoutTimeout: Bool = false) -> Submission {
+    if continueWaiting(client) { return .waits }
+    var since = now.monotonic
+    if !withoutTimeout, let before = client.pipeline.waitsSince { since = max(before, slowLocksAt) }
+    let timeout = settings.timeoutMilliseconds * nanosecondsPerMillisecond
+    guard now.monotonic < since + timeout else {
+      let isUnknowing = !replica.isLeader && !replica.isCaughtUp
+      if isUnknowing, answersHere(client.pipeline, client.session) {
+        fail(client, Self.loading)
+      } else if replica.leader != nil, configuration.owner(of: Self.keyless) == .none {
+        fail(client, Self.noGroup)
+      } else {
+        fail(client, replica.leader == nil ? Self.noLeader : Self.notReady)
+      }
+      return .answered
+    }
+    client.pipeline.waitsSince = since
+    client.pipeline.phase = .stalled
+    stalled.append(client.connection)
+    return .waits
+  }
+
+  /// Redirects the client, because another replica is the leader.
+  mutating func redirect(_ client: RedisClient) {
+    switch (client.pipeline.stage, client.pipeline.tail) {
+    case (.commands, _):
+      // When the requests arrived this server still was the leader, so this is rare.
+      for place in client.pipeline.run {
+        let keys = client.pipeline.commands[place].keys
+        let other = keys.isEmpty ? Self.readOnly : Self.notReady
+        client.pipeline.setReply(.error(refusal(of: keys.slots, or: other).text), at: place)
+      }
+      client.pipeline.phase = .new
+    case (.tail, .watch), (.tail, .commit):
+      let keys = KeySlots(of: client.pipeline.keys)
+      fail(client, refusal(of: keys, or: Self.noLeader))
+    case (.tail, .keyspace(let command, _)):
+      fail(client, command.isWrite ? Self.readOnly : Self.loading)
+    case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, .transfer),
+      (.tail, .undivided),
+      (.tail, nil), (.idle, _):
+      break
+    }
+  }
+
+  /// The error that names the node with these keys; `other` if this is the node after all.
+  func refusal(of keys: KeySlots, or other: CommandError) -> CommandError {
+    server.map.refusal(of: keys, mayBeStale: false) ?? other
+  }
+
+  // WAIT. Every answered write is already on the disks of a majority.
+
+  private mutating func submit(
+    _ count: ReplicaCount, of client: RedisClient, _ requester: Requester
+  ) -> Submission {
+    guard replica.isLeader || settings.routing == .proxy else {
+      fail(client, ReplicaWait.refusedOnReplica)
+      return .answered
+    }
+    var count = count
+    let index = count.index ?? replica.applied
+    count.index = index
+    client.pipeline.tail = .replicas(count)
+    return .action(.countReplicas(requester, upTo: index))
+  }
+
+  /// Answers a client that waits for replicas, or checks again with the next tick.
+  /// - Parameters:
+  ///   - replicas: how many replicas besides the leader have everything up to the entry on their
+  ///     disks.
+  ///   - isFinal: whether this number will not rise any more.
+  package mutating func counted(_ requester: Requester, replicas: Int, isFinal: Bool) {
+    guard let client = takeWaiting(requester) else { return }
+    guard case .replicas(let count)? = client.pipeline.tail else {
+      return clients.putBack(client)
+    }
+    if replicas >= count.wait.count || isFinal || now.monotonic >= count.until
+      || replica.isDraining
+    {
+      finishTail(count.wait.reply(.integer(Int64(replicas))), of: client)
+    } else {
+      client.pipeline.phase = .stalled
+      stalled.append(client.connection)
+    }
+    leave(client)
+  }
+}
+
+extension KeyspaceCommand {
+  /// Whether the command concerns the keys of one slot, or counts by slot, on this node itself.
+  var isOnSlot: Bool {
+    switch self {
+    case .countInSlot, .inSlot, .statistics: true
+    case .matching, .scan, .count, .anyKey, .flush, .swap, .scripts, .functionCounts, .notify: false
+    }
+  }
+}

@@ -1,0 +1,160 @@
+import KVLinks
+import KVRESP
+import KVRedisCommands
+import KVRedisSessions
+
+/// CLIENT TRACKING: clients hear when keys change that they have read, so that they can cache them.
+///
+/// A key is noted before it is read. While a client waits for answers, what it must hear is held
+/// back until they are sent: the answer may have the older value.
+extension RedisPort {
+  /// Whether the node must say which keys change.
+  package var tracksKeys: Bool { !server.tracking.clients.isEmpty }
+
+  /// Whether it must also say which keys change in other groups.
+  package var tracksRemoteKeys: Bool { tracksKeys && servesOtherGroups }
+
+  /// From now on the node hears of all changes in other groups, or that it may have missed some.
+  package mutating func noteRemoteChanges() {
+    awaitsRemoteChanges = false
+    retryNow()
+  }
+
+  /// Lets a client wait that would read keys whose changes the node does not hear of yet.
+  /// - Returns: whether it waits.
+  mutating func holdForTracking(_ client: RedisClient) -> Bool {
+    guard client.session.tracking != nil else { return false }
+    if case .underWay = client.pipeline.phase { return false }
+    stall(client, withoutTimeout: true)
+    return true
+  }
+
+  /// Call this before the client's request is carried out.
+  mutating func track(_ keys: some Sequence<[UInt8]>, readBy client: RedisClient) {
+    guard client.session.isTracked, !(client.session.tracking?.isBroadcast ?? true) else { return }
+    for key in keys { server.tracking.note(key, readBy: client.connection) }
+  }
+
+  /// The client's options have changed.
+  mutating func followTracking(of client: RedisClient) {
+    if client.session.tracking == nil {
+      server.tracking.remove(client.connection)
+    } else {
+      if !tracksKeys, servesOtherGroups { awaitsRemoteChanges = true }
+      server.tracking.add(client.connection)
+    }
+  }
+
+  /// Takes what has happened to keys.
+  package mutating func invalidate(_ events: [KeyEvent]) {
+    if events.contains(where: { $0.kind == .flushed }) { return invalidateAll() }
+    invalidate(events.map(\.key))
+  }
+
+  /// Takes the keys that have changed in another group; `nil`: any may have.
+  package mutating func invalidate(remote keys: [[UInt8]]?) {
+    // Otherwise no client has read anything yet.
+    guard !awaitsRemoteChanges else { return }
+    if let keys { invalidate(keys) } else { invalidateAll() }
+  }
+
+  private mutating func invalidate(_ keys: [[UInt8]]) {
+    if keys.isEmpty { return }
+    let changed = keys.map { ($0, server.tracking.takeReaders(of: $0)) }
+    let read = changed.filter { !$1.isEmpty }
+    for connection in server.tracking.clients {
+      guard let client = clients.take(connection) else { continue }
+      var known: Set<[UInt8]>?
+      for (key, readers) in client.session.tracking?.isBroadcast == true ? changed : read
+      where concerns(key, client, wasRead: readers.contains(connection)) {
+        let name = DatabaseNames.split(key).name
+        if known == nil { known = Set(client.invalid) }
+        if known?.insert(name).inserted == true { client.invalid.append(name) }
+      }
+      sendInvalidations(to: client)
+      clients.putBack(client)
+    }
+  }
+
+  private mutating func concerns(_ key: [UInt8], _ client: RedisClient, wasRead: Bool) -> Bool {
+    guard let options = client.session.tracking else { return false }
+    if options.ignoresOwn, client.pipeline.isWrite, client.pipeline.keys.contains(key) {
+      // The client may be about to read what it has written, and to keep that.
+      if wasRead, client.pipeline.reads(key) {
+        server.tracking.note(key, readBy: client.connection)
+      }
+      return false
+    }
+    guard options.isBroadcast else { return wasRead }
+    let name = DatabaseNames.split(key).name
+    return options.prefixes.isEmpty || options.prefixes.contains { name.starts(with: $0) }
+  }
+
+  /// Tells all these clients to forget everything.
+  package mutating func invalidateAll() {
+    server.tracking.removeAllKeys()
+    for connection in server.tracking.clients {
+      guard let client = clients.take(connection) else { continue }
+      client.forgetsAll = true
+      sendInvalidations(to: client)
+      clients.putBack(client)
+    }
+  }
+
+  /// Sends what the client must hear, unless answers come first.
+  mutating func sendInvalidations(to client: RedisClient) {
+    guard !client.invalid.isEmpty || client.forgetsAll else { return }
+    switch client.pipeline.phase {
+    case .blocked: break
+    case .new, .stalled, .underWay: if !client.pipeline.isIdle { return }
+    }
+    let lists: [[[UInt8]]?] = client.forgetsAll ? [nil] : Self.lists(client)
+    client.invalid = []
+    client.forgetsAll = false
+    for names in lists { tell(client, names) }
+  }
+
+  /// The keys of each message. As in Redis, a broadcast has all keys of a prefix, and others have
+  /// one.
+  private static func lists(_ client: RedisClient) -> [[[UInt8]]] {
+    guard let options = client.session.tracking, options.isBroadcast else {
+      return client.invalid.map { [$0] }
+    }
+    if options.prefixes.isEmpty { return [client.invalid] }
+    return options.prefixes.map { prefix in client.invalid.filter { $0.starts(with: prefix) } }
+      .filter { !$0.isEmpty }
+  }
+
+  /// - Parameter names: the keys that have changed; `nil`: all.
+  private mutating func tell(_ client: RedisClient, _ names: [[UInt8]]?) {
+    let target = client.session.tracking?.redirection ?? 0
+    if target == 0 || target == client.session.id {
+      return push(Self.message(names, client), to: client)
+    }
+    var message: (ConnectionID, [UInt8])?
+    clients.forEach { other in
+      guard other.session.id == target else { return }
+      // Libraries take any message on their connection to a sentinel for one of its events, so the
+      // name of a key could announce a master.
+      let isOfSentinel = other.subscriptions?.names.hasSentinelChannel ?? false
+      message = (other.connection, isOfSentinel ? [] : Self.message(names, other))
+    }
+    if let message { return push(message.1, to: message.0) }
+    var writer = ReplyWriter(version: client.session.version)
+    guard writer.version == .three else { return }
+    writer.write(.push([.bulk("tracking-redir-broken"), .integer(target)]))
+    send(writer.bytes, client.connection)
+  }
+
+  /// Clients of the second version of the protocol only get messages of channels.
+  private static func message(_ names: [[UInt8]]?, _ client: RedisClient) -> [UInt8] {
+    let keys = names.map { RESPReply.array($0.map { .bulk($0) }) } ?? .nullArray
+    var writer = ReplyWriter(version: client.session.version)
+    if writer.version == .three {
+      writer.write(.push([.bulk("invalidate"), keys]))
+    } else if client.subscriptions != nil {
+      writer.write(.array([.bulk("message"), .bulk("__redis__:invalidate"), keys]))
+    }
+    return writer.bytes
+  }
+}

@@ -1,0 +1,43 @@
+import KVRESP
+import KVRedisCommands
+
+/// What a connection must know about its server.
+package protocol ServerFacts {
+  var settings: RedisServerSettings { get }
+  /// Microseconds since 1970.
+  var wallMicroseconds: Int64 { get }
+  /// Whether clients can write to this server.
+  var takesWrites: Bool { get }
+  /// Facts that only few requests need and that take time to collect: `nil` until
+  /// ``Step/Action/describe`` asks for them.
+  var details: ServerDetails? { get }
+  func clusterMap() -> ClusterMap
+  /// Why this server cannot carry out a command on these keys: they are in several shards, or
+  /// another node has them. `nil`: it can. `mayBeStale`: the client accepts the answer of a
+  /// replica.
+  func refusal(of keys: KeySlots, mayBeStale: Bool, isAsking: Bool) -> CommandError?
+  /// Whether this server hears of all changes of the keys that its clients read.
+  var seesAllKeys: Bool { get }
+  /// The latest slow requests, the newest first.
+  var slowRequests: [SlowRequest] { get }
+  /// How many clients of this server get a message. It is only asked for messages that are
+  /// published in a transaction.
+  func subscriberCount(of message: ChannelMessage) -> Int
+}
+
+/// The data for INFO, ROLE, CLIENT LIST and similar commands.
+package struct ServerDetails: Sendable {
+  package var information: InfoFacts
+  /// The client's own connection, as the event loop sees it.
+  package var link: ClientDescription.Link
+  /// All other connections, in any order.
+  package var otherClients: [ClientDescription]
+
+  package init(
+    information: InfoFacts, link: ClientDescription.Link, otherClients: [ClientDescription]
+  ) {
+    self.information = information
+    self.link = link
+    self.otherClients = otherClients
+  }
+}

@@ -1,0 +1,34 @@
+import KVBasics
+import KVKeyspace
+import KVRedisCommands
+import KVShardCommands
+import KVShardMap
+
+extension ShardGroupMachine {
+  /// - Returns: `false` if a shard has changed since the scripts ran, so that nothing was done.
+  mutating func apply(_ writes: ScriptWrites) -> Bool {
+    guard writes.used.allSatisfy({ isUnchanged($0, since: writes.time) }) else { return false }
+    if locksOut(writes.commands.lazy.flatMap(\.keys)) { return false }
+    for text in writes.texts { store(text) }
+    // They were counted when the scripts ran.
+    let counts = keyCounts
+    for command in writes.commands { _ = perform(command, at: writes.time) }
+    keyCounts = counts
+    return true
+  }
+
+  private func isUnchanged(_ used: ScriptWrites.Used, since time: UInt64) -> Bool {
+    guard canServe(used.shard) else { return false }
+    let keys = shards[used.shard.index].keys
+    guard keys.changes == used.changes, keys.map.count == used.keys else { return false }
+    // A key that expired in the meantime may not be removed yet.
+    return time == clock || keys.firstExpiry >= clock
+      || rules.expiresBesideLocks && firstUnlockedDeadline(in: used.shard.index) >= clock
+  }
+
+  func use(of shard: Int) -> ScriptWrites.Used {
+    let keys = shards[shard].keys
+    return ScriptWrites.Used(
+      shard: ShardID(shard), changes: keys.changes, keys: keys.map.count)
+  }
+}

@@ -1,0 +1,132 @@
+import KVBasics
+import KVShardMap
+import KVWire
+
+/// One group as its replicas report it.
+package struct GroupView: Sendable {
+  package var group: GroupID
+  package var isMember: Bool
+  package var replicas: [Replica]
+
+  package struct Replica: Sendable {
+    package var address: String
+    package var id: ReplicaID?
+    /// `nil`: no answer.
+    package var status: NodeStatus?
+  }
+
+  init(group: GroupID, isMember: Bool, addresses: [String], _ statuses: [String: NodeStatus]) {
+    self.group = group
+    self.isMember = isMember
+    // One replica may have answered at several addresses.
+    var answers: [ReplicaID: NodeStatus] = [:]
+    for (_, status) in statuses.sorted(by: { $0.key < $1.key }) where status.group == group {
+      answers[status.replica] = status
+    }
+    // The given addresses may be outdated or incomplete.
+    let newest = answers.values.max { $0.membershipNumber < $1.membershipNumber }
+    guard let members = newest?.replicas, !members.isEmpty else {
+      replicas = addresses.map { Replica(address: $0) }
+      return
+    }
+    func place(_ member: ReplicaAddress) -> Int { addresses.firstIndex(of: member.peer) ?? .max }
+    replicas = members.sorted { (place($0), $0.peer) < (place($1), $1.peer) }.map {
+      Replica(address: $0.peer, id: $0.id, status: answers[$0.id])
+    }
+  }
+
+  private var answered: [NodeStatus] { replicas.compactMap(\.status) }
+
+  /// The leader with the highest term.
+  package var leader: NodeStatus? {
+    answered.filter { $0.role == .leader }.max { $0.term < $1.term }
+  }
+
+  package var leaderAddress: String? {
+    leader.flatMap { leader in replicas.first { $0.status?.replica == leader.replica }?.address }
+  }
+
+  /// The status of the leader or, without one, of the replica with the highest applied index.
+  package var freshest: NodeStatus? { leader ?? answered.max { $0.appliedIndex < $1.appliedIndex } }
+
+  /// Which writes the leader accepts.
+  package var room: NodeStatus.Room { leader?.takes ?? .enough }
+
+  /// The replica with the longest log, if none has applied an entry since its start. Without a
+  /// leader the commit index is unknown, and only the snapshot's keys are visible.
+  package var unapplied: NodeStatus? {
+    let isNew = answered.allSatisfy { $0.appliedIndex == $0.snapshotIndex }
+    guard leader == nil, isNew, let last = answered.max(by: { $0.lastIndex < $1.lastIndex }),
+      last.lastIndex > last.appliedIndex
+    else { return nil }
+    return last
+  }
+
+  package func report(of shard: ShardID) -> ShardSummary? {
+    freshest?.shards.first { $0.shard == shard }
+  }
+
+  var served: Set<ShardID> {
+    guard survives >= 0, let shards = freshest?.shards else { return [] }
+    return Set(
+      shards.lazy.filter { $0.isOwned && ($0.status == .settled || $0.status == .gcing) }
+        .map(\.shard))
+  }
+
+  var voterCount: Int { freshest.map(\.voters.count) ?? replicas.count }
+
+  private var quorum: Int { voterCount / 2 + 1 }
+
+  /// Voters that answer.
+  private var alive: [NodeStatus] {
+    let voters = freshest.map { Set($0.voters) }
+    return answered.filter { voters?.contains($0.replica) ?? true }
+  }
+
+  /// Voters that answer but may not vote now.
+  var doubtful: [Replica] {
+    let names = Set(alive.lazy.filter { $0.doubt != nil }.map(\.replica))
+    return replicas.filter { $0.status.map { names.contains($0.replica) } ?? false }
+  }
+
+  /// Enough replicas run for a quorum, but too many of them may not vote.
+  var isStoppedByDoubt: Bool { survives < 0 && alive.count >= quorum }
+
+  /// Whether the running replicas together have all acknowledged writes. Any quorum has them,
+  /// except for damaged replicas.
+  var knowsEverything: Bool { alive.count { $0.doubt != .damage } >= quorum }
+
+  /// How many more replicas may fail before the group stops; negative: it has stopped.
+  package var survives: Int {
+    let margin = alive.count { $0.doubt == nil } - quorum
+    if margin >= 0 || alive.count < quorum { return min(margin, alive.count - quorum) }
+    return leader != nil || alive.count == voterCount && knowsEverything ? 0 : margin
+  }
+
+  /// When the group last continued from copied folders.
+  package var copied: NodeStatus.Copies? {
+    answered.compactMap(\.copied).max { $0.since < $1.since }
+  }
+
+  /// ``copied``, if that was less than a week ago. `history` shows older ones.
+  var copiedLately: NodeStatus.Copies? {
+    let week: UInt64 = 7 * 86_400_000
+    return copied.flatMap { copied in
+      (leader?.clock?.machines ?? 0) > copied.since + week ? nil : copied
+    }
+  }
+
+  /// The address of the replica with the most data, if the group has lost its majority.
+  package var survivor: String? {
+    guard survives < 0, alive.count < quorum else { return nil }
+    let best = alive.max { ($0.lastIndex, $0.replica) < ($1.lastIndex, $1.replica) }
+    return replicas.first { $0.id == best?.replica && best != nil }?.address
+  }
+
+  /// The subject and verb of a sentence about the controllers (plural) or a group (singular).
+  func subject(_ plural: String, _ singular: String) -> String {
+    group == .none ? "The controllers \(plural)" : "Group \(group) \(singular)"
+  }
+
+  package var silent: [String] { replicas.filter { $0.status == nil }.map(\.address) }
+}

@@ -1,0 +1,39 @@
+import KVDaemon
+
+/// Who listens on the ports of this machine, at the moment when this value is made.
+struct PortOwner {
+  /// The listening socket of each port, as links in /proc/PID/fd name it.
+  private(set) var sockets: [Int: String] = [:]
+
+  /// Reads tables in the format of /proc/net/tcp. They have a line for each connection, also for
+  /// those that have just ended, so on a busy machine they have megabytes.
+  init(tables: [String] = ["/proc/net/tcp", "/proc/net/tcp6"].compactMap { Files.text($0) }) {
+    for line in tables.flatMap({ Array($0.utf8).split(separator: UInt8(ascii: "\n")) }) {
+      let fields = line.split(separator: UInt8(ascii: " "))
+      // State 0A: LISTEN.
+      guard fields.count > 9, fields[3].elementsEqual("0A".utf8),
+        let port = Int(String(decoding: fields[1].suffix(4), as: UTF8.self), radix: 16)
+      else { continue }
+      sockets[port] = "socket:[\(String(decoding: fields[9], as: UTF8.self))]"
+    }
+  }
+
+  /// A description of the process that listens on the port; `nil`: none does.
+  func find(_ port: Int) -> String? {
+    guard let socket = sockets[port] else { return nil }
+    for id in (Files.names(in: "/proc") ?? []).compactMap({ Int($0) }).sorted() {
+      let folder = "/proc/\(id)/fd"
+      let isOwner = (Files.names(in: folder) ?? []).contains {
+        Files.target(of: "\(folder)/\($0)") == socket
+      }
+      if isOwner { return "process \(id) (\(words(of: id)))" }
+    }
+    return "a process of another user"
+  }
+
+  private func words(of process: Int) -> String {
+    let line = (Files.text("/proc/\(process)/cmdline") ?? "").map { $0 == "\0" ? " " : $0 }
+    let text = String(line.prefix(120))
+    return text.last == " " ? String(text.dropLast()) : text
+  }
+}

@@ -1,0 +1,42 @@
+import Glibc
+import KVJournal
+import Testing
+
+@testable import KVStorage
+
+/// Data folders that disappear while they are open.
+struct FolderWatchTests {
+  /// A folder with the files by which it is recognized.
+  private static func make(_ path: String) throws -> Folder {
+    let folder = try Folder(path, create: true)
+    try folder.perform([.create(FileNames.identity), .create(FileNames.identityCopy)])
+    return folder
+  }
+
+  @Test func folderIsLostWhenItsFilesAreDeleted() throws {
+    let scratch = try Scratch()
+    let folder = try Self.make(scratch.data)
+    let watch = try #require(FolderWatch(scratch.data))
+    #expect(!watch.isLost)
+    try folder.perform(.remove(FileNames.identity))
+    #expect(!watch.isLost, "recovery restores it from its copy")
+    try folder.perform(.remove(FileNames.identityCopy))
+    #expect(watch.isLost)
+  }
+
+  @Test func folderIsLostWhenAnotherIsInItsPlace() throws {
+    let scratch = try Scratch()
+    _ = try Self.make(scratch.data)
+    let watch = try #require(FolderWatch(scratch.data))
+    let moved = scratch.path + "/moved"
+    #expect(rename(scratch.data, moved) == 0)
+    #expect(watch.isLost)
+    _ = try Self.make(scratch.data)
+    #expect(watch.isLost)
+    for name in [FileNames.identity, FileNames.identityCopy, Folder.lockName] {
+      unlink("\(moved)/\(name)")
+    }
+    rmdir(moved)
+    #expect(FolderWatch(moved) == nil)
+  }
+}

@@ -1,0 +1,80 @@
+import KVBasics
+import KVClerk
+import KVShardMap
+import KVWire
+import Testing
+
+/// Long commands at the node that is asked, and at the one that asks.
+struct BusyNodeTests {
+  private let cluster: FakeCluster
+  private let leader: FakeNode
+
+  private static let read = ClerkOperation.redis(ShardID(0), work: [7], isWrite: false)
+
+  init() throws {
+    cluster = try FakeCluster()
+    leader = try cluster.node("g1:1")
+    try #require(cluster.answer(to: Self.read) == .redis([7]))
+    leader.requests = []
+  }
+
+  private func ask() -> OperationID {
+    let id = cluster.submit(Self.read, for: 1_500 * millisecond)
+    cluster.clerk.waitForBusyNodes(id)
+    return id
+  }
+
+  private func sendNotices(seconds: Int) {
+    for _ in 0..<10 * seconds {
+      cluster.run(for: 100 * millisecond)
+      cluster.send(.queued, from: "g1:1")
+    }
+  }
+
+  /// Ends a turn that has taken this long. The next one begins a little later.
+  private func beBusy(milliseconds: UInt64) {
+    cluster.clerk.wasBusy(since: cluster.now, for: milliseconds * millisecond)
+    cluster.skip(milliseconds * millisecond + 1)
+  }
+
+  @Test func onlyPatientOperationsOutlastTheirDeadlines() {
+    leader.script = { _ in .late(.redis([8]), by: 4_500 * millisecond) }
+    let (patient, other) = (ask(), cluster.submit(Self.read, for: 1_500 * millisecond))
+    sendNotices(seconds: 5)
+    #expect(cluster.reply(patient) == .redis([8]) && leader.works.count == 2)
+    #expect(cluster.error(other)?.code == .unavailable)
+  }
+
+  @Test(arguments: [(3, 4_000), (70, 61_500)])
+  func patienceEnds(noticeSeconds: Int, endMilliseconds: UInt64) throws {
+    leader.script = { _ in .silence }
+    let (id, begin) = (ask(), cluster.now)
+    sendNotices(seconds: noticeSeconds)
+    cluster.runUntilFinished()
+    let took = try #require(cluster.finished[id]).at - begin
+    #expect(cluster.error(id)?.code == .unavailable)
+    #expect(took / (100 * millisecond) == endMilliseconds / 100)
+  }
+
+  @Test(arguments: [nil, 0, 1] as [UInt64?])
+  func aLongTurnOfTheCallerDoesNotCount(sentAfter milliseconds: UInt64?) {
+    let id = ask()
+    if let milliseconds {
+      cluster.skip(milliseconds * millisecond)
+      cluster.run(for: 0)
+    }
+    beBusy(milliseconds: 4_000)
+    cluster.runUntilFinished()
+    #expect(cluster.reply(id) == .redis([7]) && leader.works.count == 1)
+  }
+
+  @Test func aCallerThatIsAlwaysBusyNoticesASilentNode() {
+    leader.script = { _ in .silence }
+    let id = ask()
+    for _ in 0..<5 {
+      cluster.run(for: 0)
+      beBusy(milliseconds: 500)
+    }
+    #expect(cluster.error(id)?.code == .unavailable)
+  }
+}

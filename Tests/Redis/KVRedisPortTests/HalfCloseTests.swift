@@ -1,0 +1,62 @@
+import KVBasics
+import KVNode
+import KVWire
+import Raft
+import Testing
+
+@testable import KVNodeFixtures
+
+/// Clients that have sent everything when they are answered: `printf 'GET a\r\n' | nc -N HOST
+/// PORT`.
+struct HalfCloseTests {
+  @Test func redisClientsGetAllAnswersBeforeTheEnd() throws {
+    var seat = try Seat()
+    let term = try seat.lead()
+    let client = seat.table.redis(1)
+    let requests = Array("SET a 1\r\nINCR a\r\nPING\r\n".utf8)
+    seat.table.take([.link(.received(client, requests)), .link(.finished(client))])
+    #expect(!seat.table.closed.contains(client))
+    try seat.acknowledge(seat.table.node.raft.lastIndex.rawValue, term: term)
+    #expect(seat.table.text(on: client) == "+OK\r\n:2\r\n+PONG\r\n")
+    #expect(seat.table.closed.contains(client))
+    // A request that will never be complete is none.
+    let idle = seat.table.redis(2)
+    seat.table.receive(Array("PING\r\nPI".utf8), on: idle)
+    seat.table.take([.link(.finished(idle))])
+    #expect(seat.table.text(on: idle) == "+PONG\r\n" && seat.table.closed.contains(idle))
+  }
+
+  /// Behind answers that the client does not take there may be more requests.
+  @Test func whoReadsSlowlyGetsTheRestToo() throws {
+    var seat = try Seat()
+    _ = try seat.lead()
+    let client = seat.table.redis(1)
+    seat.table.take([
+      .link(.congested(client, true)), .link(.received(client, Array("PING\r\n".utf8))),
+      .link(.finished(client)),
+    ])
+    #expect(seat.table.text(on: client) == "" && !seat.table.closed.contains(client))
+    seat.table.take([.link(.congested(client, false))])
+    #expect(seat.table.text(on: client) == "+PONG\r\n" && seat.table.closed.contains(client))
+  }
+
+  @Test func nativeClientsGetAllAnswersBeforeTheEnd() throws {
+    var seat = try Seat()
+    let term = try seat.lead()
+    seat.table.take([
+      seat.mail(.get(key: Seat.key), id: 1), seat.mail(.get(key: Seat.key), id: 2),
+      .link(.finished(seat.client)),
+    ])
+    #expect(!seat.table.closed.contains(seat.client))
+    try seat.acknowledge(seat.table.node.raft.lastIndex.rawValue, term: term)
+    #expect(try seat.table.messages(on: seat.client).count == 2)
+    #expect(seat.table.closed.contains(seat.client))
+  }
+
+  @Test func whoAskedForNothingIsClosedAtOnce() throws {
+    var seat = try Seat()
+    let (stranger, redis) = (seat.table.accept(8), seat.table.redis(1))
+    seat.table.take([.link(.finished(stranger)), .link(.finished(redis))])
+    #expect(seat.table.closed.isSuperset(of: [stranger, redis]))
+  }
+}

@@ -1,0 +1,99 @@
+import Testing
+
+@testable import KVNodeFixtures
+
+/// CLIENT TRACKING, CLIENT UNBLOCK, and what clients ask about users.
+struct TrackingTests {
+  @Test func clientsHearOfKeysThatTheyHaveRead() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let reader = leader.seat.table.redis(1)
+    let writer = leader.seat.table.redis(2)
+    _ = try leader.ask("HELLO 3", reader)
+    #expect(try leader.ask("CLIENT TRACKING on", reader) == "+OK;")
+    #expect(try leader.ask("GET k", reader) == "_;")
+    #expect(try leader.ask("SET other v", writer) == "+OK;")
+    #expect(leader.text(reader) == "")
+    #expect(try leader.ask("SET k v", writer) == "+OK;")
+    #expect(leader.text(reader) == ">2;$10;invalidate;*1;$1;k;")
+    // Until the key is read again, the client needs to hear no more.
+    #expect(try leader.ask("SET k w", writer) == "+OK;")
+    #expect(leader.text(reader) == "")
+    #expect(try leader.ask("GET k", reader) == "$1;w;")
+    #expect(try leader.ask("FLUSHALL", writer) == "+OK;")
+    #expect(leader.text(reader) == ">2;$10;invalidate;_;")
+    #expect(try leader.ask("CLIENT TRACKINGINFO", reader).contains("$2;on;"))
+    #expect(try leader.ask("INFO clients", writer).contains(";tracking_clients:1;"))
+    #expect(try leader.ask("CLIENT TRACKING off", reader) == "+OK;")
+    #expect(try leader.ask("INFO clients", reader).contains(";tracking_clients:0;"))
+    #expect(try leader.ask("GET k", reader) == "_;")
+    _ = try leader.ask("SET k x", writer)
+    #expect(leader.text(reader) == "")
+  }
+
+  @Test func theClientThatFillsTheTableIsToldToForgetAll() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let reader = leader.seat.table.redis(1)
+    _ = try leader.ask("HELLO 3\r\nCLIENT TRACKING on", reader)
+    var heard = ""
+    for batch in 0...40 {
+      let keys = (0..<5_000).map { "\(batch):\($0)" }
+      heard += try leader.ask("EXISTS " + keys.joined(separator: " "), reader)
+    }
+    #expect(heard == String(repeating: ":0;", count: 40) + ">2;$10;invalidate;_;:0;")
+  }
+
+  @Test func clientsChooseWhatTheyHear() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let (one, two) = (leader.seat.table.redis(1), leader.seat.table.redis(2))
+    _ = try leader.ask("HELLO 3", one)
+    #expect(try leader.ask("CLIENT TRACKING on BCAST PREFIX user: NOLOOP", one) == "+OK;")
+    _ = try leader.ask("SET user:1 v", two)
+    #expect(leader.text(one) == ">2;$10;invalidate;*1;$6;user:1;")
+    _ = try leader.ask("SET cart:1 v", two)
+    #expect(leader.text(one) == "")
+    #expect(try leader.ask("SET user:2 v", one) == "+OK;")
+    #expect(try leader.ask("CLIENT TRACKING on OPTIN", one).contains("BCAST mode"))
+    _ = try leader.ask("CLIENT TRACKING off", one)
+    #expect(try leader.ask("CLIENT TRACKING on OPTIN", one) == "+OK;")
+    _ = try leader.ask("GET a", one)
+    #expect(try leader.ask("CLIENT CACHING yes", one) == "+OK;")
+    _ = try leader.ask("GET b", one)
+    _ = try leader.ask("MSET a 1 b 1", two)
+    #expect(leader.text(one) == ">2;$10;invalidate;*1;$1;b;")
+  }
+
+  @Test func aWaitCanBeEnded() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let (one, two) = (leader.seat.table.redis(1), leader.seat.table.redis(2))
+    let id = try leader.ask("CLIENT ID", one).dropFirst().dropLast()
+    #expect(try leader.ask("CLIENT UNBLOCK \(id)", two) == ":0;")
+    #expect(try leader.ask("BLPOP l 0", one) == "")
+    #expect(try leader.ask("CLIENT UNBLOCK \(id)", two) == ":1;")
+    #expect(leader.text(one) == "*-1;")
+    #expect(try leader.ask("BLPOP l 0", one) == "")
+    #expect(try leader.ask("CLIENT UNBLOCK \(id) ERROR", two) == ":1;")
+    #expect(leader.text(one).hasPrefix("-UNBLOCKED"))
+    #expect(try leader.ask("PING", one) == "+PONG;")
+  }
+
+  @Test func clientsCanAskAboutUsers() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let client = leader.seat.table.redis(1)
+    #expect(try leader.ask("ACL WHOAMI", client) == "$7;default;")
+    #expect(try leader.ask("ACL USERS", client) == "*1;$7;default;")
+    #expect(try leader.ask("ACL LIST", client).contains("user default on nopass ~* &* +@all"))
+    #expect(try leader.ask("ACL DRYRUN default get k", client) == "+OK;")
+    #expect(try leader.ask("ACL CAT geo", client).contains("geoadd"))
+    #expect(try leader.ask("ACL SETUSER x", client).contains("settings"))
+  }
+
+  @Test func aKeyThatIsReadBehindItsOwnWriteIsTracked() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let (reader, writer) = (leader.seat.table.redis(1), leader.seat.table.redis(2))
+    _ = try leader.ask("HELLO 3", reader)
+    _ = try leader.ask("CLIENT TRACKING on NOLOOP", reader)
+    #expect(try leader.ask("SET k v\r\nGET k", reader) == "+OK;$1;v;")
+    _ = try leader.ask("SET k w", writer)
+    #expect(leader.text(reader) == ">2;$10;invalidate;*1;$1;k;")
+  }
+}
