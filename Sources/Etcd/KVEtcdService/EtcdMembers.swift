@@ -14,15 +14,13 @@ package struct EtcdMembers: Sendable {
   /// The latest hello last.
   private var urls: [(replica: ReplicaID, url: String)] = []
 
-  package init() {}
-
   /// - Parameter url: empty if the replica has no HTTP port.
   package mutating func note(_ url: String, of replica: ReplicaID) {
     urls = urls.filter { $0.replica != replica }.suffix(Self.urlsMax - 1) + [(replica, url)]
   }
 
   /// - Parameter ownURL: that of the replica `own`, given its address for other nodes.
-  package func response(of own: ReplicaID, ownURL: (String) -> String?) -> MemberListResponse {
+  func response(of own: ReplicaID, ownURL: (String) -> String?) -> MemberListResponse {
     var response: MemberListResponse = MemberListResponse()
     response.members = replicas.map { replica in
       var member: EtcdMember = EtcdMember()

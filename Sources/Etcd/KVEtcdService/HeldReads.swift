@@ -14,7 +14,6 @@ package struct HeldReads: Sendable {
     fileprivate var history: HistoryRequest
     /// `nil`: it has all keys.
     fileprivate let span: KeySpan?
-    fileprivate let until: UInt64
 
     package var request: NamespaceRequest { NamespaceRequest(name, [.changes(history)]) }
 
@@ -27,16 +26,13 @@ package struct HeldReads: Sendable {
     }
   }
 
-  /// Shorter than the time after which a node considers an answer lost.
-  private static let holdTime: UInt64 = 500 * nanosecondsPerMillisecond
   /// After more changes at once, reads are answered without comparing each with each.
   private static let changesMax: Int = 256
 
-  /// The oldest first.
-  private var reads: [Read] = []
+  private var reads = HeldRequests<Read>()
 
   var count: Int { reads.count }
-  var deadline: UInt64 { reads.first?.until ?? .max }
+  var deadline: UInt64 { reads.deadline }
 
   /// - Returns: `false` if the request must be answered now.
   mutating func hold(
@@ -51,12 +47,12 @@ package struct HeldReads: Sendable {
     let hasAll: Bool = history.key == [0] && history.rangeEnd == [0]
     var read: Read = Read(
       requester: requester, name: request.name, history: history,
-      span: hasAll ? nil : KeySpan(history.key, history.rangeEnd), until: now + Self.holdTime)
+      span: hasAll ? nil : KeySpan(history.key, history.rangeEnd))
     if !hasAll, let keys = namespace.changedKeys(from: history.start, max: Self.changesMax) {
       read.skip(keys, of: namespace)
     }
     guard read.history.start == namespace.revision &+ 1 else { return false }
-    reads.append(read)
+    reads.add(read, now: now)
     return true
   }
 
@@ -70,15 +66,9 @@ package struct HeldReads: Sendable {
     if let oldest, let keys = namespace.changedKeys(from: oldest, max: Self.changesMax) {
       for place in reads.indices { reads[place].skip(keys, of: namespace) }
     }
-    return take(where: isBehind)
+    return reads.take(orReady: isBehind)
   }
 
   /// The reads whose time is over by then.
-  mutating func takeDue(at time: UInt64) -> [Read] { take { $0.until <= time } }
-
-  private mutating func take(where isDone: (Read) -> Bool) -> [Read] {
-    let done: [Read] = reads.filter(isDone)
-    if !done.isEmpty { reads.removeAll(where: isDone) }
-    return done
-  }
+  mutating func takeDue(at time: UInt64) -> [Read] { reads.take(dueAt: time) }
 }

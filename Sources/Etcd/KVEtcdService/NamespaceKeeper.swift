@@ -8,19 +8,7 @@ import KVShardMap
 /// reads, holds those that wait for events, ends leases, and removes compacted history. Times are
 /// monotonic nanoseconds.
 package struct NamespaceKeeper: Sendable {
-  /// What a leader knows about itself.
-  package struct Facts {
-    package let replica: ReplicaID
-    package let applied: UInt64
-    package let now: UInt64
-
-    package init(replica: ReplicaID, applied: UInt64, now: UInt64) {
-      self.replica = replica
-      self.applied = applied
-      self.now = now
-    }
-  }
-
+  package var members = EtcdMembers()
   private var leases: LeaseTimers = LeaseTimers()
   package var answers: RecentAnswers = RecentAnswers()
   private var held: HeldReads = HeldReads()
@@ -99,17 +87,19 @@ package struct NamespaceKeeper: Sendable {
     return held.takeDue(at: now)
   }
 
+  /// Answers a read at the leader `own`, which has applied the entries up to `applied`.
+  /// - Parameter ownURL: its URL for clients, given its address for nodes.
   package func results(
-    of request: NamespaceRequest, in namespace: Namespace, _ facts: Facts,
-    members: () -> MemberListResponse
+    of request: NamespaceRequest, in namespace: Namespace, at own: ReplicaID, applied: UInt64,
+    now: UInt64, ownURL: (String) -> String?
   ) -> [NamespaceResult] {
     NamespaceResult.all(of: request) { operation in
       namespace.read(operation) { () throws(EtcdError) in
         switch operation {
         case .timeToLive(let id, let withKeys):
-          try timeToLive(of: id, withKeys: withKeys, namespace, now: facts.now).protobuf
-        case .members: members().protobuf
-        default: Self.status(of: namespace, facts).protobuf
+          try timeToLive(of: id, withKeys: withKeys, namespace, now: now).protobuf
+        case .members: members.response(of: own, ownURL: ownURL).protobuf
+        default: Self.status(of: namespace, at: own, applied: applied).protobuf
         }
       }
     }
@@ -129,11 +119,11 @@ package struct NamespaceKeeper: Sendable {
     return response
   }
 
-  private static func status(of namespace: Namespace, _ facts: Facts) -> StatusResponse {
+  private static func status(of namespace: Namespace, at own: ReplicaID, applied: UInt64) -> StatusResponse {
     var response: StatusResponse = StatusResponse()
     (response.size, response.sizeInUse) = (namespace.bytes, namespace.bytes)
-    (response.index, response.appliedIndex) = (facts.applied, facts.applied)
-    response.leader = facts.replica.rawValue
+    (response.index, response.appliedIndex) = (applied, applied)
+    response.leader = own.rawValue
     return response
   }
 

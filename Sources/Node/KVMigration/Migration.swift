@@ -49,6 +49,8 @@ package struct Migration: Sendable {
 
   /// When time alone may cause new requests.
   package private(set) var nextRequests: UInt64 = 0
+  /// Whether the next requests must not wait, because no group may be serving a moving shard.
+  package private(set) var isUrgent = false
   /// Whether clients must wait until the group has found out what it has forgotten.
   package private(set) var isBehind = false
 
@@ -113,10 +115,17 @@ package struct Migration: Sendable {
     if controllers.notesAdoption(of: machine.configuration.number) { poll.askNow() }
     findings += recovery.takeLostShards(machine)
     poll.add(machine.finishedMoves)
+    isUrgent = true
   }
 
+  /// The shared state has changed, for which a shard may be waiting.
+  package mutating func noteMerge() { isUrgent = true }
+
   /// Another group has a configuration that this one does not know yet, and waits for a shard.
-  package mutating func hurry(to number: ConfigNumber) { poll.noteTaker(at: number) }
+  package mutating func hurry(to number: ConfigNumber) {
+    poll.noteTaker(at: number)
+    isUrgent = true
+  }
 
   /// The group may have forgotten configurations and moves. `isCertain`: it continues from copies.
   package mutating func catchUp(isCertain: Bool, now: UInt64) {
@@ -146,6 +155,7 @@ package struct Migration: Sendable {
     _ machine: ShardGroupMachine, _ leader: LeaderContext, _ random: inout SeededGenerator
   ) -> [BackgroundRequest] {
     let now = leader.now.monotonic
+    isUrgent = false
     recovery.expire(machine, now: now)
     if term != leader.term {
       term = leader.term

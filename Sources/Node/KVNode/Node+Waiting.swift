@@ -4,8 +4,6 @@ import KVServices
 
 /// A request or a confirmed read that its service cannot serve yet.
 struct BlockedRequest: Sendable {
-  private static let timeout = 500 * nanosecondsPerMillisecond
-
   let reader: Reader
   let wait: Wait
   /// When it is answered in any case, in monotonic nanoseconds.
@@ -14,7 +12,7 @@ struct BlockedRequest: Sendable {
   init(_ reader: Reader, _ wait: Wait, now: UInt64) {
     self.reader = reader
     self.wait = wait
-    until = now + Self.timeout
+    until = now + holdNanoseconds
   }
 }
 

@@ -2,6 +2,7 @@ import KVBasics
 import KVDataCommands
 import KVHTTPAPI
 import KVJournal
+import KVMigration
 import KVRedisPort
 import Raft
 
@@ -178,5 +179,15 @@ package struct GroupPlaces: Hashable, Sendable {
     self.members = members
     self.own = own
     self.silenceMin = silenceMin
+  }
+}
+
+extension Migration.Settings {
+  /// The part of a node's settings that concerns moves.
+  package init(_ settings: NodeSettings) {
+    self.init(
+      pollMilliseconds: settings.pollMilliseconds, shardChunkBytes: settings.shardChunkBytes,
+      moveRate: settings.moveRate)
+    expectsRepeats = settings.redis.routing == .redirect
   }
 }

@@ -137,3 +137,14 @@ package struct ServiceUsage: Sendable {
 
   package init() {}
 }
+
+extension ServiceAction {
+  /// What the node does for a step of the scripts.
+  package init(_ step: ScriptScheduler.Step) {
+    switch step {
+    case .propose(let write): self = .propose(write)
+    case .confirm(let requester): self = .read(requester)
+    case .stop(let batch): self = .scripts(.stop(batch))
+    }
+  }
+}

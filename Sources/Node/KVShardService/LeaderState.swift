@@ -13,10 +13,6 @@ struct LeaderState: Sendable {
   /// A random number that tells this leadership from all others.
   let number: UInt64
   var traffic: ShardTraffic
-  var changes: ChangeLog
-  var pause = CommitPause()
-  /// Whether the last search for keys to evict found none.
-  var hasNoVictims = false
 }
 
 /// The work that a leader does although no client has asked for it.
@@ -25,16 +21,18 @@ extension ShardGroupService {
     leadership = LeaderState(
       number: seed,
       traffic: ShardTraffic(
-        layout: identity.layout, measures: measures, now: now.monotonic, seed: seed),
-      changes: ChangeLog(leadership: seed))
+        layout: identity.layout, measures: measures, now: now.monotonic, seed: seed))
+    tracking.beginLeading(number: seed)
+    backups.beginLeading()
     transactions.beginLeading(seed: ~seed)
     namespaces.beginLeading(now: now.monotonic)
   }
 
   mutating func endLeading() {
     measures = leadership?.traffic.measures ?? measures
-    for node in leadership?.changes.nodes ?? [] { outbox.append(.redirect(node)) }
-    for reader in namespaces.endLeading() { outbox.append(.redirect(reader)) }
+    for node in tracking.endLeading() + namespaces.endLeading() { outbox.append(.redirect(node)) }
+    backups.endLeading()
+    evictor.endLeading()
     leadership = nil
     migration.endLeading()
     transactions.endLeading()
@@ -46,11 +44,12 @@ extension ShardGroupService {
   }
 
   package var nextBackgroundRequests: UInt64 {
-    isHurried ? 0 : max(1, min(migration.nextRequests, namespaces.deadline))
+    migration.isUrgent || evictor.isUrgent
+      ? 0 : max(1, min(migration.nextRequests, namespaces.deadline))
   }
 
   package mutating func backgroundRequests(_ leader: LeaderContext) -> [BackgroundRequest] {
-    isHurried = false
+    evictor.isUrgent = false
     let time = leader.now.monotonic
     if namespaces.deadline <= time { answer(namespaces.takeDue(now: time)) }
     let loads = leadership?.traffic.takeReport(now: time)
@@ -77,24 +76,15 @@ extension ShardGroupService {
 
   mutating func measured(_ allowance: MemoryAllowance) {
     memory = allowance
-    answerBudget.measured(room: allowance.answerRoom, waiting: allowance.output)
+    reads.measured(allowance)
     // A follower has a request as it has arrived, as it is forwarded, and as it comes back.
     redis.limitRequests(to: allowance.requests, copies: isLeading ? 1 : 2)
     redis.lacksMemoryForAnswers = allowance.answerRoom <= 0
     redis.learn(memoryMax: allowance.limit)
     transactions.spareBytes = allowance.requests.spare
     scripts.measured(allowance, now: now.monotonic)
-    cuts.measured(allowance, now: now.monotonic)
-    if isLeading, excessData > 0 { isHurried = true }
-  }
-
-  /// Whether this group deletes keys instead of refusing writes.
-  var evicts: Bool {
-    leadership?.hasNoVictims != true && machine.hasCachedKeys
-  }
-
-  var excessData: Int {
-    machine.evictionPolicies.isEmpty ? 0 : machine.memoryBytes - memory.dataMax
+    backups.measured(allowance, now: now.monotonic)
+    if isLeading { evictor.check(machine, memory) }
   }
 
   private mutating func evictions() -> [ShardCommand] {
@@ -102,15 +92,6 @@ extension ShardGroupService {
     if let next = migration.nextEviction(machine) {
       return [.follow(next.policies, changedAt: next.changedAt)]
     }
-    if machine.evictionPolicies.isEmpty { return [] }
-    leadership?.hasNoVictims = false
-    // Running scripts would have to start again if their shards changed.
-    guard case let excess = excessData, excess > 0, !machine.isFreeingElements, !scripts.isRunning
-    else { return [] }
-    // A little more, so that not each write is followed by an eviction.
-    let bytes = excess + Int(min(memory.limit >> 11, 256 << 10))
-    let keys = machine.keysToEvict(bytes: bytes, random: &random)
-    leadership?.hasNoVictims = keys.isEmpty
-    return keys.isEmpty ? [] : [.evict(keys)]
+    return evictor.proposals(machine, memory, areScriptsRunning: scripts.isRunning, &random)
   }
 }

@@ -1,5 +1,6 @@
 import KVBasics
 import KVDataCommands
+import KVEtcdMessages
 import KVKeyspace
 import KVRESP
 import KVRaftMessages
@@ -14,6 +15,19 @@ import ShardKV
 
 /// What the applied state says about a request, before anything is done for it.
 extension ShardGroupMachine {
+  /// Decides what to do with a request of etcd's API.
+  /// - Parameter historyMax: the most bytes of the namespace's history.
+  func admit(_ request: NamespaceRequest, historyMax: Int, _ level: FeatureLevel) -> Admission {
+    let shard = layout.shard(of: request.name.key)
+    guard canServe(shard) else { return .reply(refusal(of: shard)) }
+    guard level.allowsNamespaces else {
+      return .reply(.refused(.invalid(Reason("this group is not upgraded", .upgradeNeeded))))
+    }
+    guard request.isWrite else { return .read }
+    let entry = ShardCommand.encode(.namespace(request, historyMax: historyMax), rules: level)
+    return .propose(entry, grows: request.growsData)
+  }
+
   /// Decides what to do with a native client's write.
   func admit(
     _ id: WriteID, _ key: [UInt8], _ operation: WriteOperation, level: FeatureLevel,
@@ -34,7 +48,8 @@ extension ShardGroupMachine {
         .reply(.refused(.invalid(Reason(problem))))
       } else {
         .propose(
-          ShardCommand.encode(.write(id, key: key, operation), rules: level), grows: operation != .delete)
+          ShardCommand.encode(.write(id, key: key, operation), rules: level),
+          grows: operation != .delete)
       }
     }
   }
@@ -235,5 +250,18 @@ extension KeyspaceQuestion.Topic {
       .suspendExpiry, .shared:
       false
     }
+  }
+}
+
+extension TransactionMessage {
+  /// Whether a group of this feature level can carry the message out.
+  func isReadable(at level: FeatureLevel) -> Bool {
+    // An earlier leader may have begun a transaction at a level that was never committed.
+    if case .outcome = self { return true }
+    guard level.allowsCrossGroupTransactions else { return false }
+    guard case .prepare(let preparation) = self, level < .newest else { return true }
+    return (preparation.scope == nil || level.allowsAtomicFlushes)
+      && max(preparation.commands.level, preparation.writes.level, preparation.conditions.level)
+        <= level
   }
 }

@@ -1,18 +1,12 @@
 import KVBasics
 import KVClerk
-import KVDiscovery
-import KVEtcdService
-import KVMigration
 import KVPorts
 import KVRaftMessages
-import KVRedisCommands
 import KVRedisPort
 import KVScripts
 import KVServices
-import KVShardMap
 import KVStoreRequests
 import KVTransactions
-import ShardKV
 
 /// Collects the actions of the parts. Some are for other parts, and the rest for the node.
 extension ShardGroupService {
@@ -42,7 +36,7 @@ extension ShardGroupService {
     if hasClients || isWatchDue, directory.note(replica) { return .report(nil) }
     directory.ask(&clerk, machine.configuration, now, onlyOthers: !hasClients)
     if hasClients {
-      noteArrivals()
+      redis.learn(awaitedShards: machine.awaitedCount)
       refreshMap()
       if sentinel.isActive { sentinel.serve(now) }
     }
@@ -80,7 +74,7 @@ extension ShardGroupService {
   /// Checked before each action, where a call would cost more than all of this.
   @inline(__always)
   private var hasWorkForOtherNodes: Bool {
-    hasTracking || redis.tracksKeys || notifier.isWaiting || keyUses.areWaiting
+    tracking.isActive || redis.tracksKeys || notifier.isWaiting || reads.keyUses.areWaiting
       || memory.lacking > 0 || !remoteStreams.isEmpty || redis.hasKeysToCheck
       || redis.hasForeignWaits || now.monotonic >= remoteWaits.deadline
   }
@@ -88,11 +82,11 @@ extension ShardGroupService {
   @inline(never)
   private mutating func sendToOtherNodes(_ clerk: inout Clerk) {
     if redis.tracksKeys { machine.listsEvents = true }
-    if hasTracking || redis.tracksKeys { continueTracking(&clerk) }
+    if tracking.isActive || redis.tracksKeys { continueTracking(&clerk) }
     if notifier.isWaiting {
       notifier.send(to: directory.nodesOfOtherGroups(machine.configuration), &clerk, now)
     }
-    if keyUses.areWaiting { keyUses.send(to: directory.otherMembers, &clerk, now) }
+    if reads.keyUses.areWaiting { reads.keyUses.send(to: directory.otherMembers, &clerk, now) }
     if memory.lacking > 0, !isLeading, !machine.evictionPolicies.isEmpty {
       shortage.report(memory, to: directory.otherMembers, &clerk, now)
     }
@@ -139,8 +133,8 @@ extension ShardGroupService {
         answerTimeout: isLong ? ScriptScheduler.longestNanoseconds : nil)
     case .tellNodes(let requester, let request, let own): messages.add(request, own, for: requester)
     case .transfer(let requester, let options):
-      transfer.begin(
-        options, for: requester, &redis, seed: random.next() ^ now.monotonic, now: now.monotonic)
+      let seed = random.next() ^ now.monotonic
+      redis.take(transfer.begin(options, for: requester, seed: seed, now: now.monotonic))
     case .report(let requester): return .report(requester)
     case .reportWithKeys(let requester):
       let waits = census.ask(
@@ -158,7 +152,16 @@ extension ShardGroupService {
 
   @inline(never)
   private mutating func continueTransfer(_ clerk: inout Clerk) {
-    transfer.advance(machine.configuration, &redis, &clerk, now)
+    let (step, warning) = transfer.advance(machine.configuration, redis, &clerk, now)
+    if let warning { redis.log(LogEvent(.warning, warning)) }
+    redis.take(step)
+  }
+
+  private mutating func continueTracking(_ clerk: inout Clerk) {
+    let configuration = redis.tracksRemoteKeys ? machine.configuration : nil
+    let answers = tracking.advance(configuration, besides: identity.groupIdentity, &clerk, now)
+    if redis.awaitsRemoteChanges, tracking.feeds.hasBegun { redis.noteRemoteChanges() }
+    for (node, changes) in answers { complete(node, .result(.changes(changes))) }
   }
 
   private mutating func write(_ request: StoreRequest, of requester: Requester) -> ServiceAction? {
@@ -177,9 +180,13 @@ extension ShardGroupService {
       return nil
     }
     return propose(
-      growingWrite(request, of: requester)
-        ?? writes.serveBlocked(by: request, of: requester, &redis, level)
+      growingWrite(request, of: requester) ?? serveBlocked(by: request, of: requester)
         ?? writes.add(request, of: requester, level, now: now.monotonic))
+  }
+
+  mutating func serveBlocked(by request: StoreRequest, of requester: Requester) -> ProposedWrite? {
+    guard redis.hasBlocked, let blocked = redis.takeBlocked(behind: request) else { return nil }
+    return writes.serve(blocked, by: request, of: requester, level)
   }
 
   @inline(__always)
@@ -204,13 +211,6 @@ extension ShardGroupService {
     return machine.mustWait(for: reader.question.keys)
   }
 
-  /// Clients whose shards have arrived need not wait for the next tick.
-  private mutating func noteArrivals() {
-    let awaited = machine.awaitedCount
-    if awaited < awaitedShards { redis.retryNow() }
-    awaitedShards = awaited
-  }
-
   /// Keeps the attempts of clients that have left from taking elements, here or at another node.
   private mutating func withdrawAttempts(_ clerk: inout Clerk) {
     let clients = redis.takeWithdrawn()
@@ -223,7 +223,8 @@ extension ShardGroupService {
     switch answer {
     case .refused(let refusal): redis.refused(requester, refusal)
     case .result(.longAnswer(let ticket, let address)):
-      remoteStreams.begin(ticket: ticket, at: address, for: requester, &redis)
+      let version = redis.version(for: requester)
+      redis.take(remoteStreams.begin(ticket: ticket, at: address, for: requester, version))
     case .result(let result)
     where result.isTooLong && machine.ownsAll && redis.onlyReads(requester):
       forwarding.readLocally(requester)
@@ -300,10 +301,10 @@ extension ShardGroupService {
   }
 
   mutating func finishScripts(_ results: ScriptResults) -> ServiceAction? {
-    keyUses.add(machine.noteUse(of: results.readKeys))
+    reads.keyUses.add(machine.noteUse(of: results.readKeys))
     namespaces.writesWaited(for: scripts.holdTime(now.monotonic), now: now.monotonic)
     let step = scripts.finished(results)
-    if excessData > 0 { isHurried = true }
+    evictor.check(machine, memory)
     takeScriptEffects()
     for (requester, script) in results.continued { transactions.resume(script, of: requester) }
     for line in results.lines {
@@ -355,15 +356,5 @@ extension ShardGroupService {
       }
     }
     return outbox.popFirst()
-  }
-}
-
-extension ServiceAction {
-  fileprivate init(_ step: ScriptScheduler.Step) {
-    switch step {
-    case .propose(let write): self = .propose(write)
-    case .confirm(let requester): self = .read(requester)
-    case .stop(let batch): self = .scripts(.stop(batch))
-    }
   }
 }

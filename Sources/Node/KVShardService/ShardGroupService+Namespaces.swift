@@ -1,31 +1,16 @@
-import KVBasics
 import KVEtcdMessages
 import KVEtcdService
 import KVNamespaces
 import KVPorts
 import KVServices
 import KVShardCommands
-import KVShardMap
-import KVStoreRequests
 import KVWire
-import ShardKV
 
 /// Requests for the namespaces of etcd's API.
 extension ShardGroupService {
-  func decide(_ request: NamespaceRequest) -> Admission {
-    let shard: ShardID = identity.layout.shard(of: request.name.key)
-    guard machine.canServe(shard) else { return .reply(machine.refusal(of: shard)) }
-    guard level.allowsNamespaces else {
-      return .reply(.refused(.invalid(Reason("this group is not upgraded", .upgradeNeeded))))
-    }
-    return request.isWrite ? .propose(entry(request), grows: request.growsData) : .read
-  }
-
-  private func entry(_ request: NamespaceRequest) -> [UInt8] {
-    // Deleted keys stay in the history, which must not fill a small node.
-    let share: Int = memory.limit > 0 ? Int(clamping: memory.limit / 8) : .max
-    return ShardCommand.encode(
-      .namespace(request, historyMax: min(settings.historyBytesMax, share)), rules: level)
+  /// Deleted keys stay in the history, which must not fill a small node.
+  var historyBytesMax: Int {
+    min(settings.historyBytesMax, memory.limit > 0 ? Int(clamping: memory.limit / 8) : .max)
   }
 
   mutating func read(_ request: NamespaceRequest, of requester: Requester, applied: UInt64)
@@ -46,11 +31,9 @@ extension ShardGroupService {
     guard let namespace = machine.namespace(request.name) else {
       return machine.refusal(of: identity.layout.shard(of: request.name.key))
     }
-    let facts: NamespaceKeeper.Facts = NamespaceKeeper.Facts(
-      replica: identity.replica, applied: applied, now: now.monotonic)
-    let results: [NamespaceResult] = namespaces.results(of: request, in: namespace, facts) {
-      members.response(of: identity.replica, ownURL: settings.http.url(peer:))
-    }
+    let results = namespaces.results(
+      of: request, in: namespace, at: identity.replica, applied: applied, now: now.monotonic
+    ) { settings.http.url(peer: $0) }
     return .redis(NamespaceResult.encoded(results))
   }
 
@@ -78,6 +61,9 @@ extension ShardGroupService {
   mutating func namespaceProposals() -> [[UInt8]] {
     guard namespaces.deadline <= now.monotonic, level.allowsNamespaces else { return [] }
     // Running scripts would have to start again if their shards changed.
-    return scripts.isRunning ? [] : namespaces.proposals(now: now.monotonic).map(entry)
+    if scripts.isRunning { return [] }
+    return namespaces.proposals(now: now.monotonic).map {
+      ShardCommand.encode(.namespace($0, historyMax: historyBytesMax), rules: level)
+    }
   }
 }

@@ -1,12 +1,8 @@
-import KVBasics
 import KVDiscovery
-import KVEtcdService
 import KVLinks
 import KVMetrics
-import KVMigration
 import KVPorts
 import KVRedisCommands
-import KVReports
 import KVServices
 import KVTransactions
 import KVWire
@@ -20,13 +16,12 @@ extension ShardGroupService {
     usage.isCopyingShards = !machine.copies.isEmpty
     (usage.dataBytes, usage.requestBytes) = (machine.memoryBytes, redis.requestBytes)
     usage.partBytes = machine.parts.bytes
-    usage.retainsState =
-      scripts.retainsState || !outgoingStreams.isEmpty || backups.deadline < .max || !cuts.isEmpty
-    usage.evicts = evicts
+    usage.retainsState = scripts.retainsState || !reads.streams.isEmpty || backups.retainsState
+    usage.evicts = !evictor.hasNoVictims && machine.hasCachedKeys
     usage.awaitsCommittedWrites = transactions.awaitsCommittedWrites
     usage.isBusy = isBusy
     usage.blockedClients = redis.blockedCount
-    usage.offersStreams = outgoingStreams.hasOffers
+    usage.offersStreams = reads.streams.hasOffers
     return usage
   }
 
@@ -43,12 +38,7 @@ extension ShardGroupService {
     }
     guard let traffic = leadership?.traffic else { return }
     if machine.suspendsExpiry { status.notices.append(.liveCopy) }
-    if let name = machine.namespaces.first(where: { machine.namespace($0)?.isUnfinished == true }) {
-      let text =
-        "The namespace \(name) is not served, because its restore is unfinished. If 'shardkv-cli "
-        + "restore' has stopped, run it again."
-      status.notices.append(NodeStatus.Notice("restore", text))
-    }
+    if let notice = machine.restoreNotice { status.notices.append(notice) }
     if let text = transactions.notice(LockReport(machine, now: now)) {
       status.notices.append(NodeStatus.Notice("locks", text))
     }
@@ -60,27 +50,7 @@ extension ShardGroupService {
     reading.shards = leadership?.traffic.measures ?? measures
     reading.etcd.leases = namespaces.leaseCount
     reading.transactions = transactions.reading(LockReport(machine, now: now))
-    let counters = redis.counters
-    var clients = RedisReading()
-    clients.clients = redis.clientCount
-    clients.clientsMax = settings.redis.clients.clientsMax
-    clients.connections = UInt64(clamping: counters.connections)
-    clients.refusedConnections = UInt64(clamping: counters.rejected)
-    clients.commands = UInt64(clamping: counters.commands)
-    clients.protocolErrors = UInt64(clamping: counters.protocolErrors)
-    clients.receivedBytes = UInt64(clamping: counters.bytesIn)
-    clients.sentBytes = UInt64(clamping: counters.bytesOut)
-    clients.blockedClients = redis.blockedCount
-    clients.subscribers = redis.subscriberCount
-    clients.droppedConnections = UInt64(clamping: counters.dropped)
-    (clients.finishedScripts, clients.endedScripts) = scripts.counts
-    clients.expiredKeys = UInt64(clamping: counters.keys.expired)
-    clients.evictedKeys = UInt64(clamping: counters.keys.evicted)
-    clients.scriptSeconds = scripts.seconds(now.monotonic)
-    clients.busiest = redis.hostLoads.busiest.map {
-      RedisReading.BusyHost(host: $0.host, commands: $0.commands)
-    }
-    reading.redis = clients
+    reading.redis = RedisReading(redis, settings.redis, scripts, now: now.monotonic)
   }
 
   func information(_ report: ServerReport, _ replica: ReplicaState) -> InfoFacts {

@@ -1,15 +1,12 @@
 import KVBasics
 import KVLinks
-import KVMigration
 import KVPorts
+import KVRaftMessages
 import KVRedisCommands
 import KVServices
-import KVShardCommands
 import KVShardMap
 import KVStoreRequests
-import KVTransactions
 import KVWire
-import ShardKV
 
 /// Requests of native clients and other nodes, on their way to the part that serves them.
 extension ShardGroupService {
@@ -17,18 +14,15 @@ extension ShardGroupService {
     -> Admission?
   {
     switch request {
-    case .native(.staleGet(let key)): return .reply(staleRead(key, age: context.age))
+    case .native(.staleGet(let key)): return .reply(machine.staleRead(key, age: context.age, now))
     case .native(.shardData(let shard, let left, let cursor)):
       if context.mayWait, level.allowsShardCopies, left > machine.configuration.number {
-        isHurried = true
         migration.hurry(to: left)
         return .wait(.configuration(left))
       }
-      return .reply(chunk(of: shard, left: left, cursor))
-    case .peer(.answerPart(let part), _, _):
       return .reply(
-        outgoingStreams.part(part, &answerBudget, now: now.monotonic).map { .redis($0) }
-          ?? .refused(.invalid("this node does not have this part of a long answer")))
+        machine.chunk(of: shard, left: left, cursor, bytesMax: settings.shardChunkBytes, level))
+    case .peer(.answerPart(let part), _, _): return .reply(reads.part(part, now))
     case .peer(.message(let message), _, _):
       if case .used(let keys) = message { machine.noteUse(of: keys, isReported: true) }
       if case .lacksMemory(let bytes, let data) = message, isLeading {
@@ -36,12 +30,16 @@ extension ShardGroupService {
       }
       return .reply(.redis(redis.execute(message).encoded()))
     case .peer(.store(.backup(let question)), let shard, _):
-      if let answer = continueBackup(question, of: shard) { return .reply(answer) }
+      if let answer = backups.resume(question, of: shard, now: now.monotonic) {
+        return .reply(reply(answer, for: shard))
+      }
       if !context.hasLeader, question.takesOlder {
-        return .reply(beginBackup(question, of: shard, applied: context.applied, isOlder: true))
+        let answer = backups.begin(
+          question, of: shard, machine, applied: context.applied, isOlder: true, now: now.monotonic)
+        return .reply(reply(answer, for: shard))
       }
     case .peer(.cut(let request), _, _) where !request.needsLeader:
-      return .reply(.redis(answer(request, applied: context.applied).encoded()))
+      return .reply(reply(to: request, applied: context.applied))
     default: break
     }
     // A group that has left and stops has no next leader, for which the client could wait.
@@ -78,7 +76,11 @@ extension ShardGroupService {
     where context.awaitsMemory && (request.growsData || request.needsScriptEngine):
       return .wait(.memory)
     case (.taken, .peer(.transaction(let message), _, _)): take(message, of: requester)
-    case (.taken, .peer(.changes(let request), _, _)): take(request, of: requester)
+    case (.taken, .peer(.changes(let request), _, _)):
+      let answer = tracking.take(
+        request, of: requester, countMax: settings.requestsMax, now: now.monotonic)
+      if tracking.isActive { machine.listsEvents = true }
+      if let answer { complete(requester, answer) }
     case (.taken, .peer(.store(let request), _, _)): take(request, of: requester)
     case (.propose, .native(.write)), (.propose, .peer):
       if scripts.isRunning, context.mayWait { return .wait(.data(request, orScripts: true)) }
@@ -91,7 +93,7 @@ extension ShardGroupService {
       }
       if case .peer(.store(let request), _, _) = request,
         let write = growingWrite(request, of: requester)
-          ?? writes.serveBlocked(by: request, of: requester, &redis, level)
+          ?? serveBlocked(by: request, of: requester)
           ?? (entry.isEmpty ? ProposedWrite(request, for: requester, level) : nil)
       {
         return .share(write)
@@ -112,30 +114,20 @@ extension ShardGroupService {
         machine.issueSession(shard: shard, nonce: nonce).map { .session($0) }
           ?? machine.wrongGroup(shard))
     case .native(.deleteShard(let shard, let left)):
-      switch machine.deletion(shard, left: left) {
-      case .alreadyDone: .reply(.done(machine.configuration.number))
-      case .notReady: .reply(.refused(.notReady))
-      case .propose: .propose(ShardCommand.encode(.deleteShard(shard, left: left)))
-      }
-    case .native(.copyShard(let shard, let cursor)): copy(shard, cursor)
+      machine.admitDeletion(of: shard, left: left)
+    case .native(.copyShard(let shard, let cursor)):
+      machine.admitCopy(
+        of: shard, cursor, hasOverdueLock: transactions.hasOverdueLock(in: shard),
+        isBusy: migration.areClientsActive, settings, level)
     case .native(.query(nil)):
       .reply(.configuration(migration.newestConfiguration(machine), controllers: []))
     case .peer(.store(let request), let shard, let bytes):
       machine.admit(request, at: shard, bytes: bytes, level: level, sizes: settings.redis.sizes)
-    // An earlier leader may have begun a transaction at a level that was never committed.
-    case .peer(.transaction(.outcome), _, _): .taken
-    case .peer(.transaction(.prepare(let preparation)), _, _)
-    where preparation.scope != nil && !level.allowsAtomicFlushes:
-      .reply(ServiceRequest.unreadable)
-    case .peer(.transaction(.prepare(let preparation)), _, _)
-    where level < .newest && level.allowsCrossGroupTransactions
-      && max(preparation.commands.level, preparation.writes.level, preparation.conditions.level)
-        > level:
-      .reply(ServiceRequest.unreadable)
-    case .peer(.transaction, _, _) where level.allowsCrossGroupTransactions: .taken
+    case .peer(.transaction(let message), _, _) where message.isReadable(at: level): .taken
     case .peer(.changes, _, _): .taken
     case .peer(.cut, _, _): .read
-    case .peer(.namespace(let request), _, _): decide(request)
+    case .peer(.namespace(let request), _, _):
+      machine.admit(request, historyMax: historyBytesMax, level)
     case .peer: .reply(ServiceRequest.unreadable)
     case .native:
       .reply(
@@ -201,45 +193,26 @@ extension ShardGroupService {
     transactions.withdraw(request, on: connection, now: now.monotonic)
   }
 
-  // Shards for other groups.
+  // Backups.
 
-  /// Answers a group that will own the shard.
-  private mutating func copy(_ shard: ShardID, _ cursor: [UInt8]) -> Admission {
-    guard level.allowsShardCopies else {
-      return .reply(.refused(.invalid("group \(identity.group) cannot lend shards yet")))
+  /// - Parameter answer: `nil`: the group does not serve the shard.
+  mutating func reply(_ answer: BackupAnswer?, for shard: ShardID) -> Reply.Body {
+    guard var answer else { return machine.refusal(of: shard) }
+    if case .piece(var piece) = answer {
+      if piece.next == nil {
+        measures.noteBackup(of: shard, at: now.wall)
+        leadership?.traffic.measures.noteBackup(of: shard, at: now.wall)
+      }
+      piece.isOfLeader = isLeading
+      answer = .piece(piece)
     }
-    // The whole shard would be frozen until the lock is gone.
-    if transactions.hasOverdueLock(in: shard) { return .reply(.refused(.notReady)) }
-    let isBusy = migration.areClientsActive
-    let answer = machine.copy(
-      of: shard, cursor: cursor, bytesMax: settings.copyChunkBytes,
-      chunksMax: isBusy ? settings.busyCopyChunksMax : settings.copyChunksMax, level: level)
-    switch answer {
-    case .part(var part):
-      part.isBusy = isBusy
-      return .reply(.shardChunk(part.encoded()))
-    case .lend(let ticket): return .propose(ShardCommand.encode(.lend(shard, ticket: ticket)))
-    case .elsewhere: return .reply(machine.wrongGroup(shard))
-    case .notReady: return .reply(.refused(.notReady))
-    case .gone: return .reply(.refused(.invalid("shard \(shard) is not lent for this copy")))
-    }
+    return .redis(StoreResult.backup(answer).encoded())
   }
 
-  /// Answers the new owner of a frozen shard, or a group that asks for the shared state.
-  private mutating func chunk(of shard: ShardID, left: ConfigNumber, _ cursor: [UInt8])
-    -> Reply.Body
-  {
-    if let summary = SharedSummary(cursor: cursor) {
-      return machine.sharedUpdate(for: summary, left: left, bytesMax: settings.shardChunkBytes)
-        .map { .shardChunk($0.encoded()) } ?? .refused(.notReady)
-    }
-    return
-      switch machine.shardChunk(
-        shard, left: left, cursor: cursor, bytesMax: settings.shardChunkBytes, level: level)
-    {
-    case .chunk(let bytes): .shardChunk(bytes)
-    case .notReady: .refused(.notReady)
-    case .gone: .refused(.invalid("shard \(shard) is not being moved since configuration \(left)"))
-    }
+  mutating func reply(to request: CutRequest, applied: LogIndex) -> Reply.Body {
+    let answer = backups.answer(
+      request, machine, applied: applied, address: directory.ownPeerAddress, now: now.monotonic,
+      &random)
+    return .redis(answer.encoded())
   }
 }

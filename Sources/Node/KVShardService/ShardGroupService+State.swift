@@ -1,7 +1,4 @@
-import KVBasics
-import KVEtcdService
 import KVJournal
-import KVMigration
 import KVPorts
 import KVRaftMessages
 import KVRedisCommands
@@ -28,8 +25,8 @@ extension ShardGroupService {
       let reply = requester.flatMap { deliver(outcomes, to: $0, others) }
       return .delivered(commands: outcomes.count, reply: reply)
     case .write, .expired, .tooLarge, .wrongGroup:
-      return .reply(Self.reply(toWrite: output, level) ?? machine.wrongGroup(entry))
-    case .writes(let outputs): return .replies(replies(toWrites: outputs, in: entry))
+      return .reply(ShardGroupMachine.reply(toWrite: output, level) ?? machine.wrongGroup(entry))
+    case .writes(let outputs): return .replies(machine.replies(toWrites: outputs, in: entry, level))
     case .transacted(.expired): return .reply(.refused(.sessionExpired))
     case .transacted(.wrongGroup): return .reply(machine.wrongGroup(entry))
     case .transacted(.notReady), .partsMissing, .notServed: return .reply(.refused(.notReady))
@@ -39,8 +36,7 @@ extension ShardGroupService {
     case .flushed(let left): result = left.map { .count($0) } ?? .elsewhere
     case .answered(let reply): result = .scripts(reply)
     case .merged:
-      // A shard may be waiting for this entry.
-      isHurried = true
+      migration.noteMerge()
       result = .shared(machine.sharedChanges(after: .max))
     case .restored(let answer): (result, namespaces.needsReview) = (.restore(answer), true)
     case .namespace(let output): return .reply(applied(output))
@@ -59,7 +55,7 @@ extension ShardGroupService {
       noteLocks(unlocked: unlocked)
       result = .ok
     case .done:
-      (isHurried, namespaces.needsReview) = (true, true)
+      namespaces.needsReview = true
       migration.noteStep(machine)
       // The next result in this turn may already need the new owner of its keys.
       if redis.clientCount > 0 { refreshMap() }
@@ -69,38 +65,6 @@ extension ShardGroupService {
     case .unreadable(let reason): return .unreadable(reason)
     }
     return .delivered(commands: 1, reply: requester.flatMap { deliver(result, to: $0) })
-  }
-
-  /// The answer to a native write; `nil`: another group has its key.
-  private static func reply(toWrite output: Output, _ level: FeatureLevel) -> Reply.Body? {
-    switch output {
-    case .write(let answer): .written(answer)
-    case .expired: .refused(.sessionExpired)
-    case .tooLarge: .refused(.tooLarge(at: level))
-    case .wrongGroup: nil
-    // The key is locked.
-    default: .refused(.notReady)
-    }
-  }
-
-  private mutating func replies(toWrites outputs: [Output], in entry: Entry) -> [Reply.Body] {
-    var replies: [Reply.Body] = []
-    replies.reserveCapacity(outputs.count)
-    // Only a refusal needs its key.
-    var writes: [NativeWrite] = []
-    for output in outputs {
-      if let reply = Self.reply(toWrite: output, level) {
-        replies.append(reply)
-        continue
-      }
-      if writes.isEmpty, case .writes(let all)? = try? ShardCommand.decode(entry.payload) {
-        writes = all
-      }
-      // The last entry of a command in parts does not have the keys.
-      replies.append(
-        writes.isEmpty ? machine.wrongGroup(entry) : machine.wrongGroup(writes[replies.count].key))
-    }
-    return replies
   }
 
   /// - Returns: the answer for a native requester, which the node sends at once.
@@ -152,7 +116,7 @@ extension ShardGroupService {
     }
     let events = machine.takeEvents()
     if redis.tracksKeys { redis.invalidate(events) }
-    if hasTracking, leadership?.changes.isRecording == true { leadership?.changes.add(events) }
+    if tracking.isActive { tracking.add(events) }
     if events.contains(where: { $0.kind == .flushed }) { checkAllAwaited() }
     if redis.hasBlocked { for event in events { wakeClients(waitingFor: event.key) } }
     if !remoteWaits.isEmpty { answerWaits(for: events.map(\.key)) }
@@ -173,13 +137,12 @@ extension ShardGroupService {
 
   private var needsEvents: Bool {
     notifier.inForce.areSent || redis.hasBlocked || redis.tracksKeys || !remoteWaits.isEmpty
-      || hasTracking
+      || tracking.isActive
   }
 
   private mutating func noteLocks(unlocked keys: [[UInt8]]) {
     transactions.noteLocks()
-    let hasFlushEnded = isFlushLocked && machine.locks.flush == nil
-    isFlushLocked = machine.locks.flush != nil
+    let hasFlushEnded = transactions.noteFlush(isLocked: machine.locks.flush != nil)
     if hasFlushEnded { checkAllAwaited() }
     guard !keys.isEmpty || hasFlushEnded else { return }
     redis.retryNow()
@@ -217,7 +180,7 @@ extension ShardGroupService {
     let old = exchange(&machine, for: restored)
     namespaces.needsReview = true
     if redis.clientCount > 0 { refreshMap() }
-    isFlushLocked = machine.locks.flush != nil
+    _ = transactions.noteFlush(isLocked: machine.locks.flush != nil)
     followNotifications()
     // Any key may have changed.
     machine.listsEvents = needsEvents
@@ -227,8 +190,8 @@ extension ShardGroupService {
   }
 
   package mutating func takeDiscarded() -> [any Sendable] {
-    guard machine.hasDiscarded || backups.hasDiscarded || cuts.hasDiscarded else { return [] }
-    return machine.takeDiscarded() + backups.takeDiscarded() + cuts.takeDiscarded()
+    guard machine.hasDiscarded || backups.hasDiscarded else { return [] }
+    return machine.takeDiscarded() + backups.takeDiscarded()
   }
 
   package func pieces() -> (format: Int, any DigestCapture) {

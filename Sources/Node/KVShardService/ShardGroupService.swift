@@ -10,10 +10,8 @@ import KVPorts
 import KVRedisPort
 import KVScripts
 import KVServices
-import KVShardMap
 import KVStoreRequests
 import KVTransactions
-import KVWire
 import ShardKV
 
 /// A shard group as a node replicates it: the state machine, and one part for each feature. A part
@@ -41,12 +39,11 @@ package struct ShardGroupService: NodeService {
   var writes = WriteBatches()
   var clockReads = ClockReads()
   var keyspace = KeyspaceReader()
-  var answerBudget = AnswerBudget()
+  var reads = StateReader()
   var forwarding = Forwarding()
-  var outgoingStreams = OutgoingStreams()
   var remoteStreams = RemoteStreams()
   var remoteWaits = RemoteWaits()
-  var remoteChanges = RemoteChanges()
+  var tracking = RemoteTracking()
   var census = KeyCensus()
   var transfer: ClientTransfer = ClientTransfer()
   var messages = MessageRelay(for: .messages)
@@ -57,33 +54,17 @@ package struct ShardGroupService: NodeService {
   var scripts = ScriptScheduler()
   var transactions: TransactionManager
   var migration: Migration
-  var backups: HeldShards
-  var cuts = HeldCuts()
-  var keyUses = KeyUses()
+  var backups: BackupSource
+  var evictor = Evictor()
   var shortage = FollowerShortage()
   var mixedKeys = MixedKeys()
   var namespaces: NamespaceKeeper = NamespaceKeeper()
-  var members: EtcdMembers = EtcdMembers()
 
   /// Actions that arose outside ``next(_:_:)``.
   var outbox = Queue<ServiceAction>()
   var warnings: [String] = []
-  /// Whether the leader's next step must not wait: no group may be serving a moving shard, or keys
-  /// must be evicted.
-  var isHurried = false
-  /// Whether keys are tracked for, or at, nodes of other groups. Every turn checks this.
-  var hasTracking = false
-  /// Whether backups may have paused the commits, or have states here. Every turn checks this.
-  var hasCuts = false
-  /// Whether a flush had its lock after the last entry that changed locks.
-  var isFlushLocked = false
   /// Whether ``next(_:_:)`` was called in this turn.
   var hasActed = false
-  /// How many shards had not arrived when waiting clients were last continued.
-  var awaitedShards = 0
-  /// The space for the answers to a pipeline that only reads: about that of the longest of the last
-  /// ones, in bytes.
-  var replyCapacity = 256
 
   package init(identity: ReplicaIdentity, settings: NodeSettings) {
     self.identity = identity
@@ -104,7 +85,7 @@ package struct ShardGroupService: NodeService {
       requestsMax: settings.requestsMax, optimisticReadsMax: settings.optimisticReadsMax,
       bugs: settings.bugs)
     migration = Migration(identity, Migration.Settings(settings))
-    backups = HeldShards(pieceBytesMax: settings.backupPieceBytes, bugs: settings.bugs)
+    backups = BackupSource(identity, pieceBytesMax: settings.backupPieceBytes, bugs: settings.bugs)
   }
 
   var isLeading: Bool { if case .some = leadership { true } else { false } }
@@ -115,12 +96,11 @@ package struct ShardGroupService: NodeService {
     machine.salt &+= now.monotonic
     machine.rules = level
     transactions.beginTurn()
-    backups.expire(now: now.monotonic)
-    if hasCuts { expireCuts() }
+    if backups.isActive { backups.expire(now: now.monotonic) }
     if namespaces.needsReview { reviewNamespaces() }
     leadership?.traffic.advance(to: now.monotonic)
     redis.beginTurn(now)
-    if !outgoingStreams.isEmpty { outgoingStreams.send(&redis, &answerBudget, now: now.monotonic) }
+    if !reads.streams.isEmpty { for part in reads.takeParts(redis, now) { redis.take(part) } }
   }
 
   // Facts.
@@ -135,7 +115,7 @@ package struct ShardGroupService: NodeService {
     case .levelChanged(let new):
       // Leaders of released versions may have mixed up more keys until now.
       if new > level { mixedKeys = MixedKeys() }
-      (level, migration.level) = (new, new)
+      (level, migration.level, reads.level) = (new, new, new)
     case .settingsChanged(let new):
       settings = new
       migration.settings = Migration.Settings(new)
@@ -146,8 +126,8 @@ package struct ShardGroupService: NodeService {
     case .mustCatchUp(let isCertain): migration.catchUp(isCertain: isCertain, now: now.monotonic)
     case .replacesLostControllers: break
     case .membersChanged(let replicas, let learners):
-      (members.replicas, members.learners) = (replicas, learners)
-    case .greeted(let replica, let url): members.note(url, of: replica)
+      (namespaces.members.replicas, namespaces.members.learners) = (replicas, learners)
+    case .greeted(let replica, let url): namespaces.members.note(url, of: replica)
     case .memoryMeasured(let allowance): measured(allowance)
     case .memoryChanged(let isShort): backups.memoryChanged(isShort: isShort)
     case .withdrawn(let request, let connection): withdraw(request, on: connection)
@@ -187,13 +167,13 @@ package struct ShardGroupService: NodeService {
     case .messages:
       answer(messages.answered(operation, outcome, bytesMax: settings.redis.keysBytesMax))
     case .notifications: notifier.answered(operation, outcome)
-    case .remoteStreams: remoteStreams.answered(operation, outcome, &redis, now: now.monotonic)
+    case .remoteStreams: redis.take(remoteStreams.answered(operation, outcome, now: now.monotonic))
     case .remoteWaits:
       if let (place, isSupplied) = remoteWaits.answered(operation, outcome) {
         redis.continueForeignWait(at: place, isSupplied: isSupplied)
       }
     case .remoteChanges:
-      redis.invalidate(remote: remoteChanges.answered(operation, outcome, now: now.monotonic))
+      redis.invalidate(remote: tracking.feeds.answered(operation, outcome, now: now.monotonic))
     case .census:
       if let client = census.answered(operation, outcome) { outbox.append(.report(client)) }
     case .transfer: transfer.answered(operation, outcome)
@@ -230,14 +210,14 @@ package struct ShardGroupService: NodeService {
       redis.large.lackingBytes + transactions.lackingBytes + scripts.lackingBytes
       + shortage.lackingBytes(data: machine.memoryBytes, now: now.monotonic)
     demand.nextWork = nextWork
-    demand.pausesCommits = hasCuts && pausesCommits
+    demand.pausesCommits = backups.pausesCommits
     return demand
   }
 
   /// When any part has work: see ``ServiceDemand/nextWork``.
   private var nextWork: UInt64 {
     if !outbox.isEmpty || !nativeWrites.isEmpty { return 0 }
-    if redis.wantsTurn || !outgoingStreams.isEmpty && outgoingStreams.goOn(redis) { return 0 }
+    if redis.wantsTurn || !reads.streams.isEmpty && reads.streams.goOn(redis) { return 0 }
     var time = UInt64.max
     if transactions.isActive {
       if isLeading { time = transactions.deadline(machine.locks, now: now.monotonic) }
@@ -250,9 +230,9 @@ package struct ShardGroupService: NodeService {
     // With the next tick.
     if transfer.isActive { return transfer.hasAnswers ? 0 : 1 }
     if redis.hasStalled || !remoteStreams.isEmpty { return 1 }
-    time = min(min(time, redis.deadline), min(backups.deadline, remoteWaits.deadline))
-    if hasTracking { time = min(time, trackingDeadline) }
-    if hasCuts { time = min(time, cutDeadline) }
+    time = min(min(time, redis.deadline), remoteWaits.deadline)
+    if tracking.isActive { time = min(time, tracking.deadline) }
+    if backups.isActive { time = min(time, backups.deadline) }
     return max(1, min(time, scripts.deadline))
   }
 
@@ -273,24 +253,5 @@ package struct ShardGroupService: NodeService {
   package mutating func flush(into links: inout [LinkEffect], _ events: inout [LogEvent]) {
     redis.flush(into: &links, &events)
     if sentinel.isActive { sentinel.flush(into: &links, &events) }
-  }
-}
-
-extension Completion {
-  /// The form for a native requester.
-  var reply: Reply.Body {
-    switch self {
-    case .result(let result): .redis(result.encoded())
-    case .reply(let body): body
-    }
-  }
-}
-
-extension Migration.Settings {
-  fileprivate init(_ settings: NodeSettings) {
-    self.init(
-      pollMilliseconds: settings.pollMilliseconds, shardChunkBytes: settings.shardChunkBytes,
-      moveRate: settings.moveRate)
-    expectsRepeats = settings.redis.routing == .redirect
   }
 }

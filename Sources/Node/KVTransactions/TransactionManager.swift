@@ -50,6 +50,7 @@ package struct TransactionManager: Sendable {
   private let bugs: PlantedBugs
   private var coordinator = Coordinator()
   private var participant = Participant()
+  private var isFlushLocked = false
   private var reads: OptimisticReads
   private var departures = DepartureCheck()
   /// The group's clock in milliseconds since 1970, and the turn in which it was read.
@@ -222,6 +223,12 @@ package struct TransactionManager: Sendable {
   package mutating func noteLocks() {
     isActive = true
     participant.noteChange()
+  }
+
+  /// Takes whether a flush has its lock, and returns whether it has just released it.
+  package mutating func noteFlush(isLocked: Bool) -> Bool {
+    defer { isFlushLocked = isLocked }
+    return isFlushLocked && !isLocked
   }
 
   /// A command on whole shards has found locks.

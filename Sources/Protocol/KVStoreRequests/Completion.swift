@@ -10,6 +10,14 @@ package enum Completion: Sendable {
   case reply(Reply.Body)
 
   package static func refused(_ refusal: Refusal) -> Completion { .reply(.refused(refusal)) }
+
+  /// The form for a native requester.
+  package var reply: Reply.Body {
+    switch self {
+    case .result(let result): .redis(result.encoded())
+    case .reply(let body): body
+    }
+  }
 }
 
 /// The client of some commands in an entry of the log, and their number.

@@ -6,6 +6,7 @@ import KVRESP
 import KVRedisCommands
 import KVRedisSessions
 import KVShardCommands
+import KVStoreRequests
 
 /// Blocking commands. If one finds nothing, which costs no entry of the log, the client waits
 /// here. On the leader, its next attempt is in the entry of the write that may bring elements, so
@@ -209,7 +210,7 @@ extension RedisPort {
   }
 
   /// Whether the command may bring elements for which clients wait.
-  package func mayServe(_ command: KeyedCommand) -> Bool {
+  func mayServe(_ command: KeyedCommand) -> Bool {
     !blocked.isEmpty && command.growsData
       && Self.targets(of: command).contains(where: blocked.hasTakers)
   }
@@ -221,9 +222,22 @@ extension RedisPort {
     return command.keys.filter { $0 != source }
   }
 
-  /// Lets the first clients try again that wait for elements which these commands may bring. Carry
-  /// out their commands right behind these, in this order.
+  /// Lets the first clients try again that wait for elements which this request may bring. Carry
+  /// out their commands right behind it, in this order.
+  /// - Returns: `nil` if the request cannot bring any.
   package mutating func takeBlocked(
+    behind request: StoreRequest
+  ) -> [(client: Requester, commands: KeyedCommands)]? {
+    switch request {
+    case .commands(let commands) where commands.contains { mayServe($0) }:
+      takeBlocked(behind: commands)
+    case .multiExec(let transaction): takeBlocked(behind: transaction.commands)
+    case .nativeTransaction(let request): takeBlocked(behind: request.transaction.commands)
+    case .commands, .versions, .values, .keyspace, .backup, .restore, .observe: nil
+    }
+  }
+
+  private mutating func takeBlocked(
     behind commands: KeyedCommands
   ) -> [(client: Requester, commands: KeyedCommands)] {
     var served: [(client: Requester, command: KeyedCommand)] = []

@@ -2,6 +2,13 @@ import KVLinks
 import KVPorts
 import KVRESP
 
+/// What happens next to an answer that a client gets in parts.
+package enum LongAnswerStep: Sendable {
+  case part([UInt8], isLast: Bool, Requester)
+  /// The rest of the answer is lost.
+  case lost(Requester)
+}
+
 /// Answers that are sent in parts while the client reads them.
 extension RedisPort {
   /// The most bytes of messages that wait for the end of a long answer.
@@ -32,8 +39,17 @@ extension RedisPort {
     return client
   }
 
+  /// Carries a step out, if there is one.
+  package mutating func take(_ step: LongAnswerStep?) {
+    switch step {
+    case .part(let bytes, let isLast, let client): answer(client, part: bytes, isLast: isLast)
+    case .lost(let client): loseAnswer(client)
+    case nil: break
+    }
+  }
+
   /// Sends a part of the answer to the first command that a client waits for.
-  package mutating func answer(_ requester: Requester, part: [UInt8], isLast: Bool) {
+  private mutating func answer(_ requester: Requester, part: [UInt8], isLast: Bool) {
     guard let client = takeWaiting(requester) else { return }
     guard client.delayed?.count ?? 0 <= Self.delayedBytesMax else {
       return close(client, "it reads a long answer more slowly than its messages arrive")
@@ -56,7 +72,7 @@ extension RedisPort {
 
   /// The rest of a long answer is lost. If the client has got a part of it, only the end of its
   /// connection can tell it so; otherwise its request starts again.
-  package mutating func loseAnswer(_ requester: Requester) {
+  private mutating func loseAnswer(_ requester: Requester) {
     guard waiting(requester)?.delayed != nil, let client = takeWaiting(requester) else {
       return refused(requester, .notNow)
     }

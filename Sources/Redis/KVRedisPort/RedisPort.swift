@@ -111,6 +111,7 @@ package struct RedisPort: Sendable {
   var stalled: [ConnectionID] = []
   /// When to check these clients again, in monotonic nanoseconds.
   private var nextRetry: UInt64 = 0
+  private var awaitedShards = 0
   /// When locks were last known to be held by work that advances, in monotonic nanoseconds. Until
   /// then, waiting does not count towards a client's time limit.
   package var slowLocksAt: UInt64 = 0
@@ -244,6 +245,12 @@ package struct RedisPort: Sendable {
 
   /// Checks waiting clients without a pause, because what they wait for may be available.
   package mutating func retryNow() { nextRetry = 0 }
+
+  /// Takes how many shards have not arrived. Clients of those that have need not wait for a tick.
+  package mutating func learn(awaitedShards count: Int) {
+    if count < awaitedShards { retryNow() }
+    awaitedShards = count
+  }
 
   var beginsMore: Bool { requestsLeft > 0 && bytesLeft > 0 }
 

@@ -67,7 +67,7 @@ struct LongAnswerTests {
     leader.seat.table.take([.link(.closed(client, reason: "left", fault: .other))])
     try leader.settle()
     let service = leader.seat.table.service
-    #expect(!service.outgoingStreams.goOn(service.redis))
+    #expect(!service.reads.streams.goOn(service.redis))
     let other = leader.seat.table.redis(2)
     #expect(try leader.ask("PING", other) == "+PONG;")
   }

@@ -6,8 +6,6 @@ import KVStoreRequests
 /// The keys that a leader has changed lately, while nodes of other groups ask for them
 /// (``RemoteChanges``). Times are monotonic nanoseconds.
 struct ChangeLog: Sendable {
-  /// Shorter than the time after which a node considers an answer lost.
-  private static let holdTime = 500 * nanosecondsPerMillisecond
   /// Keys are recorded for so long after the last request.
   private static let lifetime = 3_000 * nanosecondsPerMillisecond
   /// Above this the older half is dropped. A node that has missed it must forget all keys.
@@ -19,8 +17,8 @@ struct ChangeLog: Sendable {
   /// The position of the first of these.
   private var first: UInt64 = 0
   private var bytes = 0
-  /// The nodes that have all changes up to a position, the oldest request first.
-  private var held: [(node: Requester, position: UInt64, until: UInt64)] = []
+  /// The nodes that have all changes up to a position.
+  private var held = HeldRequests<(node: Requester, position: UInt64)>()
   /// When recording ends; `nil`: nothing is recorded.
   private var end: UInt64?
 
@@ -34,7 +32,7 @@ struct ChangeLog: Sendable {
   /// When ``takeAnswers(now:)`` has something to do.
   var deadline: UInt64 {
     guard let oldest = held.first else { return end ?? .max }
-    return oldest.position < next ? 0 : oldest.until
+    return oldest.position < next ? 0 : held.deadline
   }
 
   mutating func add(_ events: [KeyEvent]) {
@@ -60,7 +58,7 @@ struct ChangeLog: Sendable {
     end = now + Self.lifetime
     let position = request.cursor.flatMap { $0.leadership == leadership ? $0.position : nil }
     guard position == next else { return changes(after: position) }
-    held.append((node, next, now + Self.holdTime))
+    held.add((node, next), now: now)
     return nil
   }
 
@@ -70,8 +68,7 @@ struct ChangeLog: Sendable {
       end = nil
       forgetAll()
     }
-    let due = held.prefix { $0.position < next || $0.until <= now }
-    defer { held.removeFirst(due.count) }
+    let due = held.take(dueAt: now) { [next] in $0.position < next }
     return due.map { ($0.node, changes(after: $0.position)) }
   }
 

@@ -32,12 +32,12 @@ struct ClientTransfer: Sendable {
     active.contains { !$0.round.isEmpty && $0.outcomes.count == $0.round.count }
   }
 
+  /// - Returns: the refusal, if the transfer cannot begin.
   mutating func begin(
-    _ options: TransferOptions, for requester: Requester, _ port: inout RedisPort, seed: UInt64,
-    now: UInt64
-  ) {
+    _ options: TransferOptions, for requester: Requester, seed: UInt64, now: UInt64
+  ) -> LongAnswerStep? {
     guard active.isEmpty else {
-      return Self.refuse(requester, "this node is sending a file to another client", &port)
+      return Self.refusal("this node is sending a file to another client", for: requester)
     }
     var random: SeededGenerator = SeededGenerator(seed: seed)
     let mark: [UInt8] = (0..<40).map { _ in Array("0123456789abcdef".utf8)[random.next(in: 0..<16)]
@@ -45,59 +45,56 @@ struct ClientTransfer: Sendable {
     let file: RDBTransfer = RDBTransfer(
       .redis, hasKeys: options.wantsKeys, patience: Self.patience, seed: random.next(), now: now)
     active = [Active(requester: requester, mark: mark, file: file)]
+    return nil
   }
 
   mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) {
     if active.first?.round.contains(operation) == true { active[0].outcomes[operation] = outcome }
   }
 
-  /// Passes on what has arrived, and asks for more.
+  /// Returns what has arrived for the client, and asks for more.
   mutating func advance(
-    _ configuration: Configuration, _ port: inout RedisPort, _ clerk: inout Clerk, _ now: Moment
-  ) {
+    _ configuration: Configuration, _ port: RedisPort, _ clerk: inout Clerk, _ now: Moment
+  ) -> (step: LongAnswerStep?, warning: String?) {
     guard active.first?.outcomes.count == active.first?.round.count, var one = active.popLast()
-    else { return }
-    let goesOn: Bool =
-      port.takesPart(one.requester) != nil && Self.deliver(&one, &port, now: now.monotonic)
-    let deadline: UInt64 = now.monotonic + RDBTransfer.timeout
-    for operation in one.file.takeReleases(isOver: !goesOn) {
+    else { return (nil, nil) }
+    let takesPart = port.takesPart(one.requester)
+    var step: LongAnswerStep?
+    var warning: String?
+    do {
+      if takesPart != nil { step = try Self.nextPart(&one, now: now.monotonic) }
+    } catch {
+      warning = "cannot send an RDB file: \(error.message)"
+      step = one.hasBegun ? .lost(one.requester) : Self.refusal(error.message, for: one.requester)
+    }
+    let isOver = takesPart == nil || warning != nil || one.file.isDone
+    let deadline = now.monotonic + RDBTransfer.timeout
+    for operation in one.file.takeReleases(isOver: isOver) {
       clerk.submit(operation, for: .nobody, deadline: deadline, now: now)
     }
-    guard goesOn else { return }
-    if port.takesPart(one.requester) == true {
+    if !isOver, takesPart == true {
       one.round = one.file.nextRound(configuration, now: now.monotonic).map {
         clerk.submit($0, for: .transfer, deadline: deadline, now: now)
       }
     }
-    active = [one]
+    if !isOver { active = [one] }
+    return (step, warning)
   }
 
-  /// - Returns: whether more follows.
-  private static func deliver(_ one: inout Active, _ port: inout RedisPort, now: UInt64) -> Bool {
-    if one.round.isEmpty { return true }
-    let outcomes: [ClerkOutcome] = one.round.compactMap { one.outcomes[$0] }
+  private static func nextPart(_ one: inout Active, now: UInt64) throws(Failure) -> LongAnswerStep?
+  {
+    if one.round.isEmpty { return nil }
+    let outcomes = one.round.compactMap { one.outcomes[$0] }
     (one.round, one.outcomes) = ([], [:])
-    do {
-      var bytes: [UInt8] = try one.file.take(outcomes, now: now)
-      if bytes.isEmpty { return true }
-      if !one.hasBegun { bytes = "$EOF:".utf8 + one.mark + [0x0D, 0x0A] + bytes }
-      one.hasBegun = true
-      port.answer(
-        one.requester, part: one.file.isDone ? bytes + one.mark : bytes, isLast: one.file.isDone)
-      return !one.file.isDone
-    } catch {
-      port.log(LogEvent(.warning, "cannot send an RDB file: \(error.message)"))
-      if one.hasBegun {
-        port.loseAnswer(one.requester)
-      } else {
-        refuse(one.requester, error.message, &port)
-      }
-      return false
-    }
+    var bytes = try one.file.take(outcomes, now: now)
+    if bytes.isEmpty { return nil }
+    if !one.hasBegun { bytes = "$EOF:".utf8 + one.mark + [0x0D, 0x0A] + bytes }
+    one.hasBegun = true
+    return .part(one.file.isDone ? bytes + one.mark : bytes, isLast: one.file.isDone, one.requester)
   }
 
-  private static func refuse(_ requester: Requester, _ reason: String, _ port: inout RedisPort) {
-    let line: [UInt8] = "-ERR \(reason)".utf8.map { max($0, UInt8(ascii: " ")) }
-    port.answer(requester, part: line + [0x0D, 0x0A], isLast: true)
+  private static func refusal(_ reason: String, for requester: Requester) -> LongAnswerStep {
+    let line = "-ERR \(reason)".utf8.map { max($0, UInt8(ascii: " ")) }
+    return .part(line + [0x0D, 0x0A], isLast: true, requester)
   }
 }

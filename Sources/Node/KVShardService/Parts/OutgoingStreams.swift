@@ -51,21 +51,25 @@ struct OutgoingStreams: Sendable {
   /// Whether a client can take more at once.
   func goOn(_ port: RedisPort) -> Bool { sent.contains { port.takesPart($0.requester) == true } }
 
-  /// Sends the next parts to clients that read, where each has its turn, and drops the answers that
-  /// nobody wants any more.
-  mutating func send(_ port: inout RedisPort, _ budget: inout AnswerBudget, now: UInt64) {
+  /// Returns the next parts for clients that read, where each has its turn, and drops the answers
+  /// that nobody wants any more.
+  mutating func takeParts(_ port: RedisPort, _ budget: inout AnswerBudget, now: UInt64)
+    -> [LongAnswerStep]
+  {
+    var parts: [LongAnswerStep] = []
     offered = offered.filter { now < $0.value.usedAt + Self.idleNanoseconds }
     sent.removeAll { port.takesPart($0.requester) == nil }
     for _ in 0..<min(sent.count, Self.partsPerTurnMax) {
       guard let place = sent.firstIndex(where: { port.takesPart($0.requester) == true }) else {
-        return
+        break
       }
       var next = sent.remove(at: place)
       let part = next.answer.next(next.version, bytesMax: min(Self.partBytes, budget.partBytesMax))
       budget.spend(part.count)
-      port.answer(next.requester, part: part, isLast: next.answer.isDone)
+      parts.append(.part(part, isLast: next.answer.isDone, next.requester))
       if !next.answer.isDone { sent.append(next) }
     }
+    return parts
   }
 
   // Other nodes.

@@ -1,5 +1,6 @@
 import KVBasics
 import KVClerk
+import KVPorts
 import KVShardMap
 import KVStoreRequests
 import KVWire
@@ -15,8 +16,7 @@ struct RemoteChanges: Sendable {
     var hasBegun = false
   }
 
-  /// Twice the time for which a leader holds a request.
-  private static let timeout = 1_000 * nanosecondsPerMillisecond
+  private static let timeout = 2 * holdNanoseconds
   private static let pauseAfterFailure = 200 * nanosecondsPerMillisecond
 
   private var feeds: [GroupID: Feed] = [:]

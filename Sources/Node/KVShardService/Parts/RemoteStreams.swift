@@ -1,6 +1,7 @@
 import KVBasics
 import KVClerk
 import KVPorts
+import KVRESP
 import KVRedisPort
 import KVShardMap
 import KVStoreRequests
@@ -29,14 +30,14 @@ struct RemoteStreams: Sendable {
   var isEmpty: Bool { fetches.isEmpty }
 
   /// Takes ``StoreResult/longAnswer(ticket:address:)``.
+  /// - Parameter version: `nil`: the client wants no answer.
   mutating func begin(
-    ticket: UInt64, at address: String, for requester: Requester, _ port: inout RedisPort
-  ) {
-    let version = port.version(for: requester)
-    if version == nil { port.answer(requester, part: [], isLast: true) }
+    ticket: UInt64, at address: String, for requester: Requester, _ version: RESPVersion?
+  ) -> LongAnswerStep? {
     let request = AnswerPartRequest(
       ticket: ticket, number: version == nil ? 0 : 1, version: version ?? .two)
     fetches.append(Fetch(requester: requester, address: address, request: request))
+    return version == nil ? .part([], isLast: true, requester) : nil
   }
 
   /// Requests the next parts, and tells other nodes which answers are no longer needed.
@@ -62,22 +63,23 @@ struct RemoteStreams: Sendable {
 
   /// Takes the result of an operation of the clerk.
   mutating func answered(
-    _ operation: OperationID, _ outcome: ClerkOutcome, _ port: inout RedisPort, now: UInt64
-  ) {
-    guard let place = fetches.firstIndex(where: { $0.operation == operation }) else { return }
+    _ operation: OperationID, _ outcome: ClerkOutcome, now: UInt64
+  ) -> LongAnswerStep? {
+    guard let place = fetches.firstIndex(where: { $0.operation == operation }) else { return nil }
     // The others have their turns first.
     var fetch = fetches.remove(at: place)
     defer { fetches.append(fetch) }
     fetch.operation = nil
     if case .reply(.redis(let bytes)) = outcome, let part = AnswerPart(encoded: bytes) {
-      port.answer(fetch.requester, part: part.bytes, isLast: part.isLast)
       fetch.request.number = part.isLast ? 0 : fetch.request.number + 1
       fetch.failures = nil
+      return .part(part.bytes, isLast: part.isLast, fetch.requester)
     } else if case .failed = outcome, now < (fetch.failures?.first ?? now) + Self.timeout {
       fetch.failures = (fetch.failures?.first ?? now, now)
+      return nil
     } else {
-      port.loseAnswer(fetch.requester)
       fetch.request.number = 0
+      return .lost(fetch.requester)
     }
   }
 }

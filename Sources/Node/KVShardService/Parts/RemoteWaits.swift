@@ -14,9 +14,6 @@ import ShardKV
 /// the question costs no entry of the log. This value has both sides. Times are monotonic
 /// nanoseconds.
 struct RemoteWaits: Sendable {
-  /// Shorter than the time after which a node considers an answer lost.
-  private static let holdTime = 500 * nanosecondsPerMillisecond
-
   /// A client's place among all that wait here, and the group that is asked for it.
   private struct Question: Hashable, Sendable {
     let place: UInt64
@@ -44,7 +41,7 @@ struct RemoteWaits: Sendable {
           topic: .supply(for: command.arguments), shards: shard.index..<shard.index + 1))
       let operation = clerk.submit(
         .redis(shard, work: request.encoded(), isWrite: false), for: .remoteWaits,
-        deadline: now.monotonic + 2 * Self.holdTime, now: now)
+        deadline: now.monotonic + 2 * holdNanoseconds, now: now)
       asked[operation] = question
     }
   }
@@ -82,7 +79,7 @@ struct RemoteWaits: Sendable {
     guard held.count < countMax else { return .refused(.overloaded) }
     if machine.hasSupply(for: command) { return .result(.count(1)) }
     let order = held.makeOrder()
-    held.add(BlockedClients.Wait(node, command, order: order, until: now + Self.holdTime))
+    held.add(BlockedClients.Wait(node, command, order: order, until: now + holdNanoseconds))
     return nil
   }
 

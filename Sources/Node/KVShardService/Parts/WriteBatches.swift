@@ -1,7 +1,6 @@
 import KVBasics
 import KVPorts
 import KVRedisCommands
-import KVRedisPort
 import KVShardCommands
 import KVStoreRequests
 
@@ -35,35 +34,22 @@ struct WriteBatches: Sendable {
   /// again and again.
   mutating func noteFullReply(now: UInt64) { aloneUntil = now + Self.aloneNanoseconds }
 
-  /// The entry for a request that may bring elements for which clients of this leader wait, with
-  /// their commands behind it in the order in which they began to wait. `nil`: there are no such
-  /// clients, or they are served by the next entry.
-  mutating func serveBlocked(
-    by request: StoreRequest, of requester: Requester, _ port: inout RedisPort,
-    _ level: FeatureLevel
+  /// The entry for a request that may bring elements for blocked clients, with their attempts behind
+  /// it. `nil`: the request is a transaction, and the attempts follow in the next entry.
+  mutating func serve(
+    _ blocked: [(client: Requester, commands: KeyedCommands)], by request: StoreRequest,
+    of requester: Requester, _ level: FeatureLevel
   ) -> ProposedWrite? {
-    guard port.hasBlocked else { return nil }
-    switch request {
-    case .commands(let commands) where commands.contains { port.mayServe($0) }:
-      var batch = WriteBatch()
-      // A BLMOVE must not overtake the clients that were woken before it.
-      if commands.isBlocking, requester.origin == .redis { swap(&batch, &returningValues) }
-      batch.append(commands, of: requester)
-      for (client, attempt) in port.takeBlocked(behind: commands) {
-        batch.append(attempt, of: client)
-      }
-      return batch.take(level)
-    case .multiExec(let transaction): serveNext(behind: transaction.commands, &port)
-    case .nativeTransaction(let request): serveNext(behind: request.transaction.commands, &port)
-    case .commands, .versions, .values, .keyspace, .backup, .restore, .observe: break
+    guard case .commands(let commands) = request else {
+      for (client, attempt) in blocked { served.append(attempt, of: client) }
+      return nil
     }
-    return nil
-  }
-
-  private mutating func serveNext(behind commands: KeyedCommands, _ port: inout RedisPort) {
-    for (client, attempt) in port.takeBlocked(behind: commands) {
-      served.append(attempt, of: client)
-    }
+    var batch = WriteBatch()
+    // A BLMOVE must not overtake the clients that were woken before it.
+    if commands.isBlocking, requester.origin == .redis { swap(&batch, &returningValues) }
+    batch.append(commands, of: requester)
+    for (client, attempt) in blocked { batch.append(attempt, of: client) }
+    return batch.take(level)
   }
 
   mutating func takeServed(_ level: FeatureLevel) -> ProposedWrite? { served.take(level) }

@@ -1,0 +1,64 @@
+import KVBasics
+import KVRaftMessages
+import KVShardCommands
+import KVTransactions
+import KVWire
+import ShardKV
+
+/// Results of the state machine as replies for native clients.
+extension ShardGroupMachine {
+  /// The answer to a native write; `nil`: another group has its key.
+  static func reply(toWrite output: Output, _ level: FeatureLevel) -> Reply.Body? {
+    switch output {
+    case .write(let answer): .written(answer)
+    case .expired: .refused(.sessionExpired)
+    case .tooLarge: .refused(.tooLarge(at: level))
+    case .wrongGroup: nil
+    // The key is locked.
+    default: .refused(.notReady)
+    }
+  }
+
+  func replies(toWrites outputs: [Output], in entry: Entry, _ level: FeatureLevel) -> [Reply.Body] {
+    var replies: [Reply.Body] = []
+    replies.reserveCapacity(outputs.count)
+    // Only a refusal needs its key.
+    var writes: [NativeWrite] = []
+    for output in outputs {
+      if let reply = Self.reply(toWrite: output, level) {
+        replies.append(reply)
+        continue
+      }
+      if writes.isEmpty, case .writes(let all)? = try? ShardCommand.decode(entry.payload) {
+        writes = all
+      }
+      // The last entry of a command in parts does not have the keys.
+      replies.append(
+        writes.isEmpty ? wrongGroup(entry) : wrongGroup(writes[replies.count].key))
+    }
+    return replies
+  }
+
+  /// The answer of any replica, whose state has this age in milliseconds, without asking another.
+  func staleRead(_ key: [UInt8], age: UInt64?, _ now: Moment) -> Reply.Body {
+    guard var age else { return .refused(.notReady) }
+    // The transaction that has locked the key may have been acknowledged since then.
+    if !locks.isEmpty { age = max(age, LockReport(self, now: now).age(of: key)) }
+    switch reply(toReadOf: key) {
+    case .value(let value, let version, _):
+      return .stale(StaleValue(value: value, version: version, age: age))
+    case .noKey: return .stale(StaleValue(value: nil, version: 0, age: age))
+    case let refusal: return refusal
+    }
+  }
+
+  /// What `status` says about a namespace whose restore is unfinished, if there is one.
+  var restoreNotice: NodeStatus.Notice? {
+    namespaces.first { namespace($0)?.isUnfinished == true }.map { name in
+      NodeStatus.Notice(
+        "restore",
+        "The namespace \(name) is not served, because its restore is unfinished. If 'shardkv-cli "
+          + "restore' has stopped, run it again.")
+    }
+  }
+}
