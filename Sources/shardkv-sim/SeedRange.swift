@@ -16,7 +16,7 @@ struct SeedRange {
   /// One in so many seeds is run twice; 0: none.
   private let verifiedShare: Int
   private let focus: SwarmOptions.Focus?
-  private let bug: (name: String, bug: PlantedBugs)?
+  private let bug: PlantedBug?
   private let isJSON: Bool
 
   private var totals = SwarmTotals()
@@ -25,6 +25,8 @@ struct SeedRange {
   private var replayed = 0
   private var toRepeat: [(seed: UInt64, hash: String)] = []
   private var failures: [(seed: UInt64, code: Int32)] = []
+  /// The first seed whose run has failed by itself. One that is killed for its time shows nothing.
+  private var finder: UInt64?
 
   init(_ command: ParsedCommand) throws(UsageError) {
     minutes = try Self.minutes(command)
@@ -58,7 +60,7 @@ struct SeedRange {
     let begin = Self.now()
     let stop = begin + (minutes ?? .infinity) * 60
     var workers: [WorkerProcess] = []
-    while bug == nil || failures.isEmpty {
+    while bug == nil || finder == nil {
       while workers.count < jobs, let worker = nextWorker(stop: stop) { workers.append(worker) }
       if workers.isEmpty { break }
       WorkerProcess.wait(for: &workers, now: Self.now)
@@ -77,7 +79,7 @@ struct SeedRange {
   /// A seed that is to be run again comes first, then the next one; `nil` if nothing is left.
   private mutating func nextWorker(stop: Double) -> WorkerProcess? {
     let now = Self.now()
-    let settings = [String(seconds), String(bug?.bug.rawValue ?? 0), focus?.rawValue ?? "none"]
+    let settings = [String(seconds), bug?.name ?? "none", focus?.rawValue ?? "none"]
     if let (seed, hash) = toRepeat.popLast() {
       return WorkerProcess(
         seed: seed, settings: settings, repeating: hash, deadline: now + seedTimeout)
@@ -116,11 +118,13 @@ struct SeedRange {
         say("seed \(seed): fine, trace \(report.hash)")
       } else {
         failures.append((seed, report.code))
+        finder = finder ?? seed
         say("seed \(seed): \(report.message)")
         say("seed \(seed): trace \(report.hash); again: \(replayCommand(seed))")
       }
     case .trapped(let how):
       failures.append((seed, SimulatorProgram.ExitCode.trap))
+      finder = finder ?? seed
       say("seed \(seed): the process \(how); again: \(replayCommand(seed))")
     case .overdue:
       failures.append((seed, SimulatorProgram.ExitCode.noProgress))
@@ -141,8 +145,8 @@ struct SeedRange {
     let seedsPerMinute = Int((Double(finished) / minutes).rounded())
     let eventsPerMinute = Int((Double(totals[.events]) / minutes).rounded())
     if let bug {
-      if let failure = failures.first {
-        say("bug \(bug.name): found by seed \(failure.seed), after \(finished) seeds")
+      if let finder {
+        say("bug \(bug.name): found by seed \(finder), after \(finished) seeds")
       } else {
         say("bug \(bug.name): not found by \(finished) seeds")
       }

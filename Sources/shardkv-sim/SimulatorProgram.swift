@@ -84,7 +84,7 @@ enum SimulatorProgram {
   static func run(_ command: ParsedCommand) throws(UsageError) -> Int32 {
     switch command.command {
     case "bugs":
-      for (name, _) in PlantedBugs.named { LineOutput.write(name) }
+      for bug in PlantedBug.searchable { LineOutput.write(bug.name) }
       return ExitCode.fine
     case "check":
       return try CheckCommand(command).run()
@@ -102,16 +102,12 @@ enum SimulatorProgram {
     if let name = try command.choice("focus", of: SwarmOptions.Focus.allCases.map(\.rawValue)) {
       return SwarmOptions.Focus(rawValue: name)
     }
-    return try bug(command).flatMap { SwarmOptions.Focus(toFind: $0.bug) }
+    return try bug(command).flatMap { SwarmOptions.Focus(toFind: $0) }
   }
 
   /// The planted bug that `--bug` names, if any.
-  static func bug(_ command: ParsedCommand) throws(UsageError) -> (name: String, bug: PlantedBugs)?
-  {
-    guard let name = try command.choice("bug", of: PlantedBugs.named.map(\.name)) else {
-      return nil
-    }
-    return PlantedBugs.named.first { $0.name == name }
+  static func bug(_ command: ParsedCommand) throws(UsageError) -> PlantedBug? {
+    try command.choice("bug", of: PlantedBug.searchable.map(\.name)).flatMap(PlantedBug.init(name:))
   }
 
   static func code(of failure: SimulationFailure?) -> Int32 {
@@ -128,7 +124,7 @@ enum SimulatorProgram {
     }
     let result = Worker.simulate(
       seed: seed, seconds: try command.integer("seconds", in: 8...100_000) ?? 60,
-      bugs: try bug(command)?.bug ?? [], focus: try focus(command),
+      bugs: try bug(command).map { [$0] } ?? [], focus: try focus(command),
       tracer: command.isOn("trace") ? { LineOutput.write($0) } : nil,
       describe: { LineOutput.write("seed \(seed): \($0)") })
     LineOutput.write("totals: \(result.totals)")

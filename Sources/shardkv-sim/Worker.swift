@@ -51,13 +51,12 @@ enum Worker {
     return SwarmRun(options, tracer: tracer).run()
   }
 
-  /// `arguments`: seed, virtual seconds, planted bugs, focus.
+  /// `arguments`: seed, virtual seconds, planted bug, focus.
   static func run(_ arguments: [String]) -> Int32 {
-    guard arguments.count == 4, let seed = UInt64(arguments[0]), let seconds = Int(arguments[1]),
-      let bugs = UInt128(arguments[2])
+    guard arguments.count == 4, let seed = UInt64(arguments[0]), let seconds = Int(arguments[1])
     else { return SimulatorProgram.ExitCode.usage }
     let result = simulate(
-      seed: seed, seconds: seconds, bugs: PlantedBugs(rawValue: bugs),
+      seed: seed, seconds: seconds, bugs: PlantedBug(name: arguments[2]).map { [$0] } ?? [],
       focus: SwarmOptions.Focus(rawValue: arguments[3]))
     let report = Report(
       code: SimulatorProgram.code(of: result.failure),

@@ -23,7 +23,7 @@ struct CopyScenarios {
 
   /// The leader remembers what it had acknowledged. Else it would elect somebody without that.
   @Test(arguments: [false, true]) func aDiskPutBackIsKnownToItsLeader(isPlanted: Bool) throws {
-    let cluster = Cluster(3, seed: 3, bugs: isPlanted ? .forgetfulFollowerCounts : [])
+    let cluster = Cluster(3, seed: 3, bugs: isPlanted ? [.forgetfulFollowerCounts] : [])
     for value: UInt64 in 1...5 { try cluster.one(value, 3) }
     let leader = try cluster.checkOneLeader()
     let (old, late) = (cluster.after(leader, 1), cluster.after(leader, 2))

@@ -38,7 +38,7 @@ struct DoubtfulElectionTests {
 
   @Test(arguments: [false, true]) func votesInDoubtSaySo(isPlanted: Bool) {
     var settings = RaftSettings()
-    if isPlanted { settings.bugs = .doubtfulReplicaVotes }
+    if isPlanted { settings.bugs = [.doubtfulReplicaVotes] }
     var bench = Bench(trust: Self.torn, settings: settings)
     for isPreVote in [true, false] {
       bench.hear(2, term: 4, request(isPreVote: isPreVote))
@@ -49,7 +49,7 @@ struct DoubtfulElectionTests {
 
   @Test(arguments: [false, true]) func damagedReplicasSayItAndDoNotStand(isPlanted: Bool) {
     var settings = RaftSettings()
-    if isPlanted { settings.bugs = .doubtfulReplicaVotes }
+    if isPlanted { settings.bugs = [.doubtfulReplicaVotes] }
     var bench = Bench(trust: Trust(doubts: 1, cause: .damage), settings: settings)
     for isPreVote in [true, false] {
       bench.hear(2, term: 4, request(isPreVote: isPreVote))

@@ -9,7 +9,7 @@ struct HostileMessageTests {
     var generator = SeededGenerator(seed: seed)
     var settings = RaftSettings()
     // Otherwise a leader that contradicts what is committed stops the process, as it should.
-    settings.bugs = .voteNotDurable
+    settings.bugs = [.voteNotDurable]
     var bench = Bench(
       entries: Bench.entries([3, 3, 4], from: 11), term: 4, snapshot: Bench.metadata(10, 2),
       settings: settings)

@@ -40,7 +40,7 @@ struct PaperReplicationTests {
     arguments: [false, true])
   func b12Figure8(isPlanted: Bool) {
     var settings = RaftSettings()
-    if isPlanted { settings.bugs = .commitOldTermByCounting }
+    if isPlanted { settings.bugs = [.commitOldTermByCounting] }
     var bench = Bench(entries: Bench.entries([1, 2]), term: 3, settings: settings)
     bench.win()
     bench.acknowledge(2, 2)

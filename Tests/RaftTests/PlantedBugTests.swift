@@ -16,7 +16,7 @@ struct PlantedBugTests {
   /// Two candidates of one term both get the vote of a voter that crashed in between.
   @Test(arguments: [false, true]) func voteNotDurableIsFound(isPlanted: Bool) {
     var settings = RaftSettings()
-    if isPlanted { settings.bugs = .voteNotDurable }
+    if isPlanted { settings.bugs = [.voteNotDurable] }
     var bench = Bench(settings: settings)
     let request = Message.Body.voteRequest(VoteRequest(last: .zero, isPreVote: false))
     bench.hear(2, term: 3, request)
@@ -28,7 +28,7 @@ struct PlantedBugTests {
   }
 
   @Test(arguments: [false, true]) func staleReadIsFound(isPlanted: Bool) throws {
-    let cluster = Cluster(3, seed: 4, bugs: isPlanted ? .staleRead : [])
+    let cluster = Cluster(3, seed: 4, bugs: isPlanted ? [.staleRead] : [])
     try cluster.one(1, 3)
     let old = try cluster.checkOneLeader()
     cluster.cut(old)

@@ -54,7 +54,7 @@ struct SettlingTests {
   }
 
   @Test(arguments: [false, true]) func settlesUnheardIsFound(isPlanted: Bool) {
-    var bench = doubtful(bugs: isPlanted ? .settlesUnheard : [])
+    var bench = doubtful(bugs: isPlanted ? [.settlesUnheard] : [])
     bench.append(term: 3, after: Bench.id(1, 1), Bench.entries([3], from: 2), commit: 2)
     #expect(bench.node.isInDoubt != isPlanted)
   }

@@ -76,10 +76,10 @@ struct TranscriptStage {
     case "leases": settings.leaseReads = true
     case "retained": (settings.retainedEntries, settings.absenceTicksMax) = (value, 0)
     case "bug":
-      for named in PlantedBugs.named + PlantedBugs.namedInTests
-      where named.name == words.last {
-        settings.bugs.insert(named.bug)
+      guard let bug = PlantedBug(name: String(words.last ?? "")) else {
+        throw Failed(description: "not a bug: \(command)")
       }
+      settings.bugs.insert(bug)
     default: throw Failed(description: "not a command: \(command)")
     }
     lines.append("agreed")

@@ -14,7 +14,7 @@ struct TrustTests {
   }
 
   @Test(arguments: [false, true]) func acknowledgementsInDoubtCommitNothing(isPlanted: Bool) {
-    var bench = Bench.led(commands: 1) { $0.bugs = isPlanted ? .doubtfulReplicaCounts : [] }
+    var bench = Bench.led(commands: 1) { $0.bugs = isPlanted ? [.doubtfulReplicaCounts] : [] }
     bench.acknowledge(2, 2, trust: doubt(1))
     #expect(bench.node.lastIndex == LogIndex(3), "an entry that settles the doubt")
     bench.acknowledge(2, 3, trust: doubt(1))
@@ -29,7 +29,7 @@ struct TrustTests {
 
   @Test(arguments: [false, true])
   func whatWasKnownOfAFollowerIsForgottenWithItsDoubt(isPlanted: Bool) {
-    var bench = Bench.led(commands: 1) { $0.bugs = isPlanted ? .matchOutlivesDoubt : [] }
+    var bench = Bench.led(commands: 1) { $0.bugs = isPlanted ? [.matchOutlivesDoubt] : [] }
     let before = bench.node.progress[0]
     #expect(before.match == LogIndex(2) && !before.isInDoubt)
     bench.conflict(2, at: 2, trust: doubt(1))

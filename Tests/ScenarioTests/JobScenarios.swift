@@ -226,13 +226,13 @@ struct JobScenarios {
   }
 
   @Test(arguments: [
-    (PlantedBugs.runsLeftBehind, false), (.groupsLeftBehind, true), (.snapshotWithoutRuns, true),
+    (PlantedBug.runsLeftBehind, false), (.groupsLeftBehind, true), (.snapshotWithoutRuns, true),
     (.copyMissesRuns, false), (.copyKeepsRuns, false),
   ])
-  func plantedBugsAreFound(bug: PlantedBugs, isStream: Bool) {
+  func plantedBugsAreFound(bug: PlantedBug, isStream: Bool) {
     let isFound = (UInt64(1)...6).contains { seed in
       do {
-        return try Self.run(isStream: isStream, seed: seed, bugs: bug) != nil
+        return try Self.run(isStream: isStream, seed: seed, bugs: [bug]) != nil
       } catch {
         // What does not come to its end has failed, too.
         return true

@@ -36,7 +36,7 @@ struct LoneServerScenarios {
       held = value
     }
     #expect(try client.read("k") == ("value 100", 100))
-    let repeats = RarePaths.names.firstIndex(of: "writeAnsweredAgain").map {
+    let repeats = RarePath.allCases.firstIndex(of: .writeAnsweredAgain).map {
       lab.cluster.rarePaths[$0]
     }
     #expect(repeats ?? 0 > 0, "a reply was lost, and the repeat was answered with the first one's")

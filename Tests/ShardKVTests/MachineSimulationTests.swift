@@ -288,13 +288,13 @@ struct MachineSimulationTests {
   }
 
   @Test(arguments: [
-    PlantedBugs.ownershipOnlyWhenProposing, .sessionsLeftBehind, .sourceDeletedEarly,
+    PlantedBug.ownershipOnlyWhenProposing, .sessionsLeftBehind, .sourceDeletedEarly,
     .servedBeforeData, .copyMissesChanges, .copyKeepsDeleted, .copyTearsValues, .servedByBoth,
   ])
-  func aPlantedBugIsFound(bug: PlantedBugs) throws {
+  func aPlantedBugIsFound(bug: PlantedBug) throws {
     var found: Set<String> = []
     for seed: UInt64 in 0..<60 where found.isEmpty {
-      found = try Self.failures(seed: seed, bugs: bug)
+      found = try Self.failures(seed: seed, bugs: [bug])
     }
     #expect(!found.isEmpty)
   }

@@ -65,7 +65,7 @@ package struct CommandCall {
   package var shards: [Shard] = []
 
   package init(
-    _ layout: ShardLayout, _ limits: MachineLimits, now: UInt64, rules: FeatureLevel = .newest
+    _ layout: ShardLayout, _ limits: MachineLimits, now: UInt64, rules: FeatureLevel
   ) {
     self.layout = layout
     self.limits = limits

@@ -17,7 +17,7 @@ package struct ScratchStore: Sendable {
   /// Carries a command out at the time `now`, in milliseconds since 1970.
   package mutating func run(_ command: KeyedCommand, now: UInt64) -> RESPReply {
     guard let layout = ShardLayout(mapping: .slots, shardCount: 1) else { return .null }
-    var call = CommandCall(layout, limits, now: now)
+    var call = CommandCall(layout, limits, now: now, rules: .newest)
     call.ownsAll = hasAllKeys
     swap(&call.shards, &shards)
     defer { swap(&call.shards, &shards) }

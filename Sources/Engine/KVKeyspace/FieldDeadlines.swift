@@ -63,7 +63,7 @@ extension Keyspace {
       defer {
         if hasRestores { noteExpiry(from: old.modified, to: marks(of: key, now: 0)?.modified) }
       }
-      let removed: (result: Int, exists: Bool)? = try? change(name, .hash, now: 0, version: version)
+      let removed: (result: Int, exists: Bool)? = try? change(name, .hash, now: 0, version: version, rules: .newest)
       { hash in
         hash.now = now
         // Then the key goes at once, and its runs step by step.

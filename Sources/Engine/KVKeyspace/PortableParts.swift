@@ -15,7 +15,7 @@ package struct PortableParts: Sendable {
       value = text
       return
     }
-    var collection = CollectionValue(kind, RunStore())
+    var collection = CollectionValue(kind, RunStore(), rules: .newest)
     collection.fill(with: source)
     var (part, next) = collection.part(from: 0, bytesMax: Self.bytesMax)
     value = part

@@ -53,15 +53,20 @@ package struct ClientTable<Client: PortClient>: Sendable {
   package var hasReady: Bool { count > 0 && !ready.isEmpty }
   /// When to call ``takeOverdue(now:)`` and ``flush(into:now:)`` again, in monotonic nanoseconds.
   package var deadline: UInt64 { count > 0 ? min(nextCheck, admission.deadline) : .max }
+  /// When to look at the clients that wait to be read, for a port with timeouts of its own.
+  package var queueDeadline: UInt64 { admission.deadline }
+  package var hasQueue: Bool { admission.hasWaiters }
   /// Whether a client waits for an answer.
   package var isBusy: Bool { clients.contains { $0.map { !$0.isIdle } ?? false } }
 
   /// About how many bytes of memory all requests take.
   package var requestBytes: Int { max(heldBytes + large.total, admission.total) }
 
-  /// - Parameter copies: how often a complete large request is copied.
-  package mutating func limitRequests(to allowance: RequestAllowance, copies: Int = 1) {
-    large.measured(spare: allowance.spare, copies: copies)
+  /// - Parameters:
+  ///   - copies: how often a complete large request is copied.
+  ///   - readsOldest: whether the oldest large request is read even without memory for it.
+  package mutating func limitRequests(to allowance: RequestAllowance, copies: Int = 1, readsOldest: Bool = false) {
+    large.measured(spare: allowance.spare, copies: copies, readsOldest: readsOldest)
     if allowance.isFreeing { large.noteProgress() }
     (inputMax, admission.allowance) = (allowance.inputMax, allowance)
   }
@@ -127,7 +132,7 @@ package struct ClientTable<Client: PortClient>: Sendable {
 
   // One client.
 
-  /// The client, if it is not taken out. It must not be changed.
+  /// The client, if it is not taken out. If its bytes change, call ``recount(_:now:)``.
   package func client(of connection: ConnectionID) -> Client? {
     places[connection].flatMap { clients[$0] }
   }
@@ -165,6 +170,7 @@ package struct ClientTable<Client: PortClient>: Sendable {
       if !client.state.isLarge { client.state.isHeld = false }
     }
     client.state.isCounted = client.memoryBytes > AdmissionQueue.bytesMin
+    if client.skipsQueue { return }
     let stage: AdmissionQueue.Stage =
       client.isBlocked ? .blocked : client.isIdle || client.state.isCongested ? .client : .node
     client.state.isQueued = admission.note(
@@ -186,7 +192,8 @@ package struct ClientTable<Client: PortClient>: Sendable {
     return state
   }
 
-  private mutating func remove(_ client: Client) {
+  /// Removes a client whose connection is closed by other means.
+  package mutating func remove(_ client: Client) {
     guard let place = places.removeValue(forKey: client.connection) else { return }
     clients[place] = nil
     loads.left(client)
@@ -215,6 +222,14 @@ package struct ClientTable<Client: PortClient>: Sendable {
     updatePause(of: client, now)
     clients[place] = consume client
     return true
+  }
+
+  /// Counts the request of a client that stays in its place, and reads from it or pauses that.
+  @inline(__always)
+  package mutating func recount(_ client: Client, now: UInt64) {
+    guard client.state.isCounted || client.memoryBytes > AdmissionQueue.bytesMin else { return }
+    countRequest(of: client)
+    updatePause(of: client, now)
   }
 
   /// Pauses or resumes reading from a client.

@@ -17,6 +17,8 @@ package protocol PortClient: AnyObject, Sendable {
   var isIdle: Bool { get }
   /// Whether its request waits for what other clients do, perhaps for ever.
   var isBlocked: Bool { get }
+  /// Whether its requests never wait in the ``AdmissionQueue``.
+  var skipsQueue: Bool { get }
   var isLoggedIn: Bool { get }
   /// Whether the client waits for messages, and may send nothing forever.
   var isListening: Bool { get }
@@ -53,7 +55,7 @@ package struct ClientState: Sendable {
   var isHeld = false
   /// Whether the ``AdmissionQueue`` counts the client, and whether the client waits there.
   var isCounted = false
-  var isQueued = false
+  package internal(set) var isQueued = false
   /// The held bytes at the last count.
   var countedBytes = 0
 
@@ -79,6 +81,7 @@ extension PortClient {
   package var requestBytes: Int { heldBytes }
   package var memoryBytes: Int { heldBytes }
   package var isBlocked: Bool { false }
+  package var skipsQueue: Bool { false }
   package var connection: ConnectionID { state.connection }
   package var from: String { state.from }
 }

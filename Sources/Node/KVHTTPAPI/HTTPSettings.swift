@@ -35,7 +35,7 @@ package struct HTTPSettings: Sendable {
   /// The limits for clients of gRPC, besides those for connections in ``clients``.
   package var grpc: GRPCLimits = GRPCLimits()
   /// The largest value and transaction.
-  package var sizes = SizeLimits()
+  package var sizes = SizeLimits(at: .newest)
   /// How many requests for keys may be in progress, including those of clients that have left.
   /// Above that, a client gets 503. The clerk also sends the node's own requests, which need room.
   package var questionsMax = 4_096

@@ -68,7 +68,7 @@ extension Node {
       while let message = try callers.nextMessage(on: connection) {
         handle(message, on: connection)
       }
-      if let effect = callers.countInput(on: connection) { effects.links.append(effect) }
+      callers.countInput(on: connection, now: now.monotonic)
     } catch {
       effects.rarePaths.insert(.frameDamaged)
       close(connection, "\(error)")
@@ -226,7 +226,7 @@ extension Node {
       case .ended: close(connection, nil)
       // The connection stays open, because another node forwards all its clients' requests on it.
       case .starved where callers.skipRequest(on: connection):
-        effects.links.append(.resume(connection))
+        callers.countInput(on: connection, now: now.monotonic)
       case .starved:
         close(connection, "this node has too little memory for such a large request at the moment")
       case .silent:

@@ -1,3 +1,4 @@
+import KVBasics
 import KVJournal
 import KVLinks
 import KVPorts
@@ -77,7 +78,7 @@ package struct NodeEffects: Sendable {
   package var readsAsked: [UInt64] = []
   package var readsConfirmed: [(context: UInt64, index: LogIndex)] = []
   /// For simulations: the rare paths that this turn took.
-  package var rarePaths: RarePaths = []
+  package var rarePaths: CaseSet<RarePath> = []
 
   package init() {}
 }

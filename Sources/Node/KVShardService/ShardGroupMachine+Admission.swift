@@ -196,7 +196,7 @@ extension ShardGroupMachine {
 
   /// The owner is not named if the entry only finishes a command in parts.
   func wrongGroup(_ entry: Entry) -> Reply.Body {
-    switch try? ShardCommand.decode(entry.payload) {
+    switch try? ShardCommand.decode(entry.payload, level: .newest) {
     case .write(_, let key, _)?: wrongGroup(key)
     case .nativeTransaction(let request)?: wrongGroup(request.home)
     case .namespace(let request, _)?: wrongGroup(request.name.key)

@@ -178,6 +178,7 @@ extension ShardGroupService {
 
   package mutating func install(_ restored: any Sendable) -> any Sendable {
     let old = exchange(&machine, for: restored)
+    machine.rules = level
     namespaces.needsReview = true
     if redis.clientCount > 0 { refreshMap() }
     _ = transactions.noteFlush(isLocked: machine.locks.flush != nil)

@@ -60,7 +60,7 @@ package struct RestoredKeys: Equatable, Sendable {
 
   /// Reads an entry that a ``Builder`` has made.
   package init(entry: [UInt8]) throws(ByteError) {
-    guard case .restore(let keys) = try ShardCommand.decode(entry) else {
+    guard case .restore(let keys) = try ShardCommand.decode(entry, level: .newest) else {
       throw .malformed(field: "kind of command", offset: 1)
     }
     self = keys

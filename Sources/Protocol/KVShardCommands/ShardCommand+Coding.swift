@@ -211,7 +211,7 @@ extension ShardCommand {
   /// Refuses commands that a program of this level does not know.
   /// - Parameter range: where the entry is, if the bytes contain more.
   package static func decode(
-    _ bytes: [UInt8], in range: Range<Int>? = nil, level: FeatureLevel = .newest
+    _ bytes: [UInt8], in range: Range<Int>? = nil, level: FeatureLevel
   ) throws(ByteError) -> ShardCommand {
     var reader = range.map { ByteReader(bytes, in: $0) } ?? ByteReader(bytes)
     let (tag, isLeveled) = try readHead(&reader, level)

@@ -8,7 +8,7 @@ package struct SizeLimits: Hashable, Sendable {
   package var commandBytesMax: Int
 
   /// The limits of a group of this feature level.
-  package init(at level: FeatureLevel = .newest) {
+  package init(at level: FeatureLevel) {
     valueBytesMax = Limits.valueBytesMax(at: level)
     commandBytesMax = Limits.commandBytesMax(at: level)
   }

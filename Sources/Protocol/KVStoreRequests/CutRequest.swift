@@ -167,7 +167,7 @@ extension ByteReader {
       list.append(
         PendingWrites(
           try transactionID(), group: try groupID("group"), serial: try varint("serial number"),
-          commands: try commandList()))
+          commands: try commandList(.newest)))
     }
     return list
   }

@@ -50,7 +50,7 @@ extension ByteReader {
     let flags = try u8("options")
     question.conditions = try conditions()
     question.shown = try blobs("keys")
-    question.commands = try commandList()
+    question.commands = try commandList(.newest)
     (question.showsValues, question.commands.isTouching) = (flags & 1 != 0, flags & 2 != 0)
     question.isRun = flags & 4 != 0
     return question

@@ -47,7 +47,7 @@ extension StoreRequest {
     var reader = ByteReader(bytes)
     switch try reader.kindOfWork() {
     case .entry:
-      switch try ShardCommand.decode(bytes, in: try reader.place("commands")) {
+      switch try ShardCommand.decode(bytes, in: try reader.place("commands"), level: .newest) {
       case .commands(let commands, _): self = .commands(commands)
       case .multiExec(let transaction, _): self = .multiExec(transaction)
       case .restore(let keys): self = .restore(keys)
@@ -55,7 +55,7 @@ extension StoreRequest {
       }
     case .atomicRun:
       let place = try reader.place("commands")
-      guard case .commands(var commands, _) = try ShardCommand.decode(bytes, in: place),
+      guard case .commands(var commands, _) = try ShardCommand.decode(bytes, in: place, level: .newest),
         !commands.isBlocking
       else { throw .malformed(field: "commands", offset: reader.offset) }
       commands.isAtomic = true
@@ -72,7 +72,7 @@ extension StoreRequest {
       var question = try BackupQuestion(from: &reader)
       question.wantsProof = true
       self = .backup(question)
-    case .transact: self = .nativeTransaction(try reader.numberedTransaction())
+    case .transact: self = .nativeTransaction(try reader.numberedTransaction(.newest))
     case .values: self = .values(try reader.arguments())
     default: throw reader.wrongKind
     }

@@ -58,8 +58,8 @@ package enum TransactionMessage: Equatable, Sendable {
       preparation.conditions = try reader.conditions()
       preparation.shown = try reader.blobs("keys")
       preparation.showsValues = try reader.u8("values") == 1
-      preparation.writes = try reader.commandList()
-      preparation.commands = try reader.commandList()
+      preparation.writes = try reader.commandList(.newest)
+      preparation.commands = try reader.commandList(.newest)
       if kind == .prepareWithTerms {
         preparation.terms = Preparation.Terms(
           time: try reader.varint("time"),
@@ -74,7 +74,7 @@ package enum TransactionMessage: Equatable, Sendable {
     case .resolve:
       self = .resolve(
         try reader.transactionID(), serial: try reader.varint("serial number"),
-        try reader.commandList())
+        try reader.commandList(.newest))
     case .outcome: self = .outcome(try reader.transactionID(), for: try reader.groupID("group"))
     default: throw reader.wrongKind
     }

@@ -46,7 +46,7 @@ package struct RedisSettings: Sendable {
   package var bytesPerTurnMax = 256 << 10
   /// The largest argument, and the largest command or transaction, where each argument counts 16
   /// bytes more.
-  package var sizes = SizeLimits()
+  package var sizes = SizeLimits(at: .newest)
   /// The time between two checks of requests that wait for a leader, a shard or the end of a pause.
   package var retryMilliseconds: UInt64 = 10
   /// How long a request waits until a leader is elected or a shard has arrived.

@@ -75,7 +75,7 @@ extension Keyspace {
 
   /// Whether a large collection has another number of elements than its key says.
   fileprivate func lacksElements(_ element: ByteMap.Element) -> Bool {
-    let collection = CollectionValue(element.value, element.marks.kind, runs)
+    let collection = CollectionValue(element.value, element.marks.kind, runs, rules: .newest)
     return collection.count != collection.storedCount
   }
 }

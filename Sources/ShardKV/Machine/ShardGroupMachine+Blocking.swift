@@ -16,7 +16,7 @@ extension ShardGroupMachine {
       default: .list
       }
     let found = key.withUnsafeBytes { name in
-      try? shards[shard.index].keys.collection(name, kind, now: clock)
+      try? shards[shard.index].keys.collection(name, kind, now: clock, rules: .newest)
     }
     guard kind == .stream else { return found?.count ?? 0 }
     // The client gets the error.

@@ -309,7 +309,7 @@ extension ShardGroupMachine {
   }
 
   func makeReadingCall(now: UInt64) -> CommandCall {
-    var call = CommandCall(layout, limits, now: now)
+    var call = CommandCall(layout, limits, now: now, rules: .newest)
     call.ownsAll = ownsAll
     call.salt = salt
     call.countingDatabases = eviction.countingDatabases

@@ -39,7 +39,7 @@ extension ShardGroupMachine {
   /// The next part of a copy after `cursor`: some chunks with about `bytesMax` bytes each.
   /// - Parameter level: the feature level of the group.
   package func copy(
-    of shard: ShardID, cursor: [UInt8], bytesMax: Int, chunksMax: Int, level: FeatureLevel = .newest
+    of shard: ShardID, cursor: [UInt8], bytesMax: Int, chunksMax: Int, level: FeatureLevel
   ) -> CopyAnswer {
     guard canServe(shard) else { return .elsewhere }
     let state = shards[shard.index]

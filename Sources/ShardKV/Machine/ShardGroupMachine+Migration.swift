@@ -132,7 +132,7 @@ extension ShardGroupMachine {
   /// - Parameter level: the feature level of the group.
   package func shardChunk(
     _ shard: ShardID, left: ConfigNumber, cursor: [UInt8], bytesMax: Int,
-    level: FeatureLevel = .newest
+    level: FeatureLevel
   ) -> ChunkAnswer {
     guard shard.index < shards.count else { return .gone }
     guard configuration.number >= left else { return .notReady }

@@ -9,7 +9,7 @@ extension ShardGroupMachine {
   /// may change the result, so owner and session are checked again when the write is applied.
   /// - Parameter level: the feature level of the group.
   package func refusal(
-    write id: WriteID, key: [UInt8], operation: WriteOperation, level: FeatureLevel = .newest
+    write id: WriteID, key: [UInt8], operation: WriteOperation, level: FeatureLevel
   ) -> WriteRefusal? {
     let shard = layout.shard(of: key)
     guard canServe(shard) else { return awaitsData(shard) ? .notReady : .wrongGroup }

@@ -66,7 +66,7 @@ package struct ShardGroupMachine: Sendable {
   package var salt: UInt64 = 0
   /// The feature level whose rules commands follow now. An entry keeps the result that it had when
   /// it was written, also where later levels correct it. Not part of the state.
-  package var rules = FeatureLevel.newest
+  package var rules = FeatureLevel.zero
   /// The index of the last command that this value applied. Not part of the state.
   private var appliedIndex: UInt64 = 0
 

@@ -65,7 +65,7 @@ package struct ScriptStage: Sendable {
   ///   - level: the group's feature level, which the entry will have, too.
   ///   - random: chooses the keys of RANDOMKEY.
   package init(
-    _ machine: ShardGroupMachine, level: FeatureLevel = .newest, time: UInt64, refusesGrowth: Bool,
+    _ machine: ShardGroupMachine, level: FeatureLevel, time: UInt64, refusesGrowth: Bool,
     allowsDebug: Bool = false, random: SeededGenerator
   ) {
     self.allowsDebug = allowsDebug

@@ -151,8 +151,8 @@ struct StateFuzzer: InputPlayer {
   }
 
   private func groupEntry(_ bytes: [UInt8]) throws(Finding) -> Any? {
-    guard let command = try? ShardCommand.decode(bytes) else { return nil }
-    try same(command, try? ShardCommand.decode(ShardCommand.encode(command)))
+    guard let command = try? ShardCommand.decode(bytes, level: .newest) else { return nil }
+    try same(command, try? ShardCommand.decode(ShardCommand.encode(command), level: .newest))
     switch command {
     // The effects of commands on values do not depend on how the commands are read.
     case .commands, .multiExec: return command

@@ -141,7 +141,7 @@ struct StateSamples {
     for seed in 1...6 { apply(EtcdFuzzer.entry(seed: UInt64(seed)), to: 0) }
     // What a script writes, and what else clients can set for a group.
     var stage = ScriptStage(
-      groups[0], time: 5_000, refusesGrowth: false, random: SeededGenerator(seed: 1))
+      groups[0], level: .newest, time: 5_000, refusesGrowth: false, random: SeededGenerator(seed: 1))
     for command in commands { _ = stage.call(Array(command.arguments)) }
     stage.add(long)
     if let entry = stage.entry { apply(entry, to: 0) }
@@ -202,7 +202,7 @@ struct StateSamples {
     for duty in groups[1].duties() {
       guard case .pull(let shard, let left, _, _, let cursor) = duty,
         case .chunk(let bytes) = groups[0].shardChunk(
-          shard, left: left, cursor: cursor, bytesMax: 1)
+          shard, left: left, cursor: cursor, bytesMax: 1, level: .newest)
       else { continue }
       chunk = ShardCommand.encode(.installChunk(shard, left: left, bytes: bytes))
       if shard.index % 2 == 0 { apply(chunk, to: 1) }

@@ -55,7 +55,7 @@ package struct HeldShard: Sendable {
     }
     guard element.marks.kind != .string, CollectionValue.number(ofLarge: element.value) != nil
     else { return (Array(element.value), nil) }
-    return CollectionValue(element.value, element.marks.kind, runs)
+    return CollectionValue(element.value, element.marks.kind, runs, rules: .newest)
       .part(from: first, bytesMax: Self.partBytesMax)
   }
 

@@ -51,7 +51,7 @@ package struct ShardCensus: Sendable {
     guard !isForRDB, CollectionValue.number(ofLarge: element.value) != nil else {
       return CollectionValue.count(element.value)
     }
-    let value = CollectionValue(element.value, kind, shard.runs)
+    let value = CollectionValue(element.value, kind, shard.runs, rules: .newest)
     if kind == .stream { return ElementOrder.ofStream.reduce(0) { $0 &+ value.size($1) } }
     return value.count &+ (value.hasDeadlines ? value.size(.deadlines) : 0)
   }

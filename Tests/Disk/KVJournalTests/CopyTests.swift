@@ -57,7 +57,7 @@ struct CopyTests {
     var disk = try life()
     disk.copySeenAt = 1
     var settings = smallSegments
-    settings.bugs = .copiedFolderVotes
+    settings.bugs = [.copiedFolderVotes]
     #expect(try disk.recovered(settings).state.trust == Trust())
   }
 

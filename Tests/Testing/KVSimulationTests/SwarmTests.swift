@@ -36,10 +36,10 @@ struct SwarmTests {
     #expect(first.totals[.powerCuts] > 3)
   }
 
-  @Test(arguments: [PlantedBugs.replyBeforeDisk, .voteNotDurable])
-  func brokenPromisesToTheDiskAreSeen(_ bug: PlantedBugs) {
+  @Test(arguments: [PlantedBug.replyBeforeDisk, .voteNotDurable])
+  func brokenPromisesToTheDiskAreSeen(_ bug: PlantedBug) {
     let found = (1...5).contains { (seed: UInt64) in
-      let result = SwarmRun(Self.options(seed: seed, bugs: bug)).run()
+      let result = SwarmRun(Self.options(seed: seed, bugs: [bug])).run()
       return result.failure?.kind == .wrongResult
     }
     #expect(found)
@@ -109,7 +109,7 @@ struct SwarmTests {
   }
 
   @Test func aCopyThatIsTakenForTheOriginalIsSeen() {
-    let found = (1...12).contains { copies(seed: $0, bugs: .copiedFolderVotes).failure != nil }
+    let found = (1...12).contains { copies(seed: $0, bugs: [.copiedFolderVotes]).failure != nil }
     #expect(found)
   }
 

@@ -48,7 +48,7 @@ package struct CollectionValue: Sendable {
     }
   }
 
-  init(_ kind: ValueKind, _ store: RunStore, rules: FeatureLevel = .newest) {
+  init(_ kind: ValueKind, _ store: RunStore, rules: FeatureLevel) {
     self.kind = kind
     self.rules = rules
     self.store = store
@@ -65,7 +65,7 @@ package struct CollectionValue: Sendable {
   /// Reads the value of a key.
   package init(
     _ value: UnsafeRawBufferPointer, _ kind: ValueKind, _ store: RunStore,
-    rules: FeatureLevel = .newest
+    rules: FeatureLevel
   ) {
     self.kind = kind
     self.rules = rules

@@ -5,7 +5,7 @@ import KVRedisCommands
 extension Keyspace {
   /// Reads a collection; `nil`: the key does not exist at `now`.
   package func collection(
-    _ key: UnsafeRawBufferPointer, _ kind: ValueKind, now: UInt64, rules: FeatureLevel = .newest
+    _ key: UnsafeRawBufferPointer, _ kind: ValueKind, now: UInt64, rules: FeatureLevel
   ) throws(CommandError) -> CollectionValue? {
     let found = read(key, now: now) { element -> CollectionValue? in
       guard element.marks.kind == kind else { return nil }
@@ -23,7 +23,7 @@ extension Keyspace {
   /// - Returns: what `body` returned, and whether the key exists afterwards.
   package mutating func change<Result>(
     _ key: UnsafeRawBufferPointer, _ kind: ValueKind, now: UInt64, version: UInt64? = nil,
-    rules: FeatureLevel = .newest,
+    rules: FeatureLevel,
     _ body: (inout CollectionValue) throws(CommandError) -> Result
   ) throws(CommandError) -> (result: Result, exists: Bool) {
     var found = try collection(key, kind, now: now, rules: rules)

@@ -196,7 +196,7 @@ extension ByteReader {
 
   /// Refuses arguments that are not commands on keys.
   package mutating func commandList(
-    _ level: FeatureLevel = .newest
+    _ level: FeatureLevel
   ) throws(ByteError) -> KeyedCommands {
     guard try u8("dialect") == ShardCommand.dialect else {
       throw .malformed(field: "dialect", offset: offset - 1)

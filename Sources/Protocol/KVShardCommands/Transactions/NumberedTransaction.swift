@@ -26,7 +26,7 @@ extension ByteWriter {
 extension ByteReader {
   /// Refuses arguments that are not commands on keys.
   package mutating func numberedTransaction(
-    _ level: FeatureLevel = .newest
+    _ level: FeatureLevel
   ) throws(ByteError) -> NumberedTransaction {
     let id = try writeID()
     let home = try shardID("shard")

@@ -331,13 +331,13 @@ package final class GroupWatch {
       if whole.count != count {
         fail("group \(group) has \(whole.count) of \(count) bytes in parts")
       }
-      return try? ShardCommand.decode(whole)
+      return try? ShardCommand.decode(whole, level: .newest)
     }
     return nil
   }
 
   private func checkAnswer(_ applied: AppliedCommand, _ name: String) {
-    guard group != .none, var command = try? ShardCommand.decode(applied.payload) else {
+    guard group != .none, var command = try? ShardCommand.decode(applied.payload, level: .newest) else {
       return
     }
     if case .parts(let step) = command { command = join(step) ?? command }

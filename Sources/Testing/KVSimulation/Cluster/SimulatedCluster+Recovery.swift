@@ -80,7 +80,7 @@ extension SimulatedCluster {
     let recovery = try Journal.recover(replica.host.disk.reader, settings: whole)
     var found: [[UInt8]: EntryID] = [:]
     for entry in recovery.state.entries where entry.kind == .command {
-      for write in (try? ShardCommand.decode(entry.payload))?.nativeWrites ?? [] {
+      for write in (try? ShardCommand.decode(entry.payload, level: .newest))?.nativeWrites ?? [] {
         found[write.key] = entry.id
       }
     }

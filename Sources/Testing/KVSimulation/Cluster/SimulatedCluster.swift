@@ -34,9 +34,9 @@ package final class SimulatedCluster {
   @exclusivity(unchecked) package internal(set) var watches: [GroupWatch] = []
   package private(set) var migrations = 0
   package internal(set) var quorumChecks = 0
-  /// The number of turns that took each of ``RarePaths/names``.
+  /// The number of turns that took each ``RarePath``.
   @exclusivity(unchecked) package private(set) var rarePaths = Array(
-    repeating: 0, count: RarePaths.names.count)
+    repeating: 0, count: RarePath.allCases.count)
 
   /// Of this number of commits, one is checked against the disks.
   package var quorumCheckInterval = 25
@@ -219,8 +219,8 @@ package final class SimulatedCluster {
   /// How often a group reported that it had continued from restored copies, or a replica that its
   /// group had. If two leaders had the same term, the comparison of states finds this.
   var toldOfCopies: Int {
-    let paths = RarePaths([.beganFromCopies, .contradicted, .statesDiffered]).rawValue
-    return rarePaths.indices.reduce(0) { $0 + (paths >> $1 & 1 == 1 ? rarePaths[$1] : 0) }
+    let paths = [RarePath.beganFromCopies, .contradicted, .statesDiffered]
+    return paths.reduce(0) { $0 + rarePaths[Int($1.rawValue)] }
   }
 
   /// The newest configuration that any controller applied.
@@ -244,7 +244,7 @@ package final class SimulatedCluster {
       simulator.fail(.wrongResult, "\(host.name) found replicas with different states")
     }
     if !effects.rarePaths.isEmpty {
-      for path in rarePaths.indices where effects.rarePaths.rawValue >> path & 1 == 1 {
+      for (path, kind) in RarePath.allCases.enumerated() where effects.rarePaths.contains(kind) {
         rarePaths[path] += 1
       }
     }

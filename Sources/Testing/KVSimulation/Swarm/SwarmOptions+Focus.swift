@@ -9,19 +9,14 @@ extension SwarmOptions {
     case transfers
 
     /// The focus with which to search for a planted bug; `nil`: it needs none.
-    package init?(toFind bug: PlantedBugs) {
-      if PlantedBugs.inTransactions.union([.aroundTransactions, .inManyGroups]).contains(bug) {
-        self = .transactions
-      } else if PlantedBugs.inStoredLog.contains(bug) {
-        self = .storedLog
-      } else if PlantedBugs.inNamespaces.contains(bug) {
-        self = .namespaces
-      } else if PlantedBugs.inTransfers.contains(bug) {
-        self = .transfers
-      } else if bug == .snapshotWithoutParts {
-        self = .parts
-      } else {
-        return nil
+    package init?(toFind bug: PlantedBug) {
+      switch bug {
+      case PlantedBug.backupTicketsRepeat...: self = .transfers
+      case PlantedBug.slowWatchersSkip...: self = .namespaces
+      case PlantedBug.readsReplacedEntries...: self = .storedLog
+      case PlantedBug.readsIgnoreLocks...: self = .transactions
+      case PlantedBug.snapshotWithoutParts...: self = .parts
+      default: return nil
       }
     }
   }

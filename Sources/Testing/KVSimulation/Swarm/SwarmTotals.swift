@@ -77,9 +77,9 @@ package enum SwarmCount: Int, CaseIterable, Sendable {
 }
 
 /// Counters of a part of a run, of one run or of many runs together: each ``SwarmCount``, and the
-/// number of turns that took each of ``RarePaths/names``.
+/// number of turns that took each ``RarePath``.
 package struct SwarmTotals: Sendable {
-  package static let names = SwarmCount.allCases.map { "\($0)" } + RarePaths.names
+  package static let names = SwarmCount.allCases.map { "\($0)" } + RarePath.allCases.map { "\($0)" }
 
   /// In the order of ``names``.
   package private(set) var values = Array(repeating: 0, count: names.count)
