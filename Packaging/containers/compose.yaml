@@ -38,9 +38,10 @@ x-controller: &controller
 
 x-replica: &replica
   <<: *node
-  mem_limit: 1g # Each replica holds all data of its group in memory.
+  mem_limit: 1280m # Above SHARDKV_MEMORY_MAX: see docs/guides/sizing.md.
   environment:
     <<: *variables
+    SHARDKV_MEMORY_MAX: 1GiB # Each replica holds all data of its group.
     SHARDKV_GROUP: "1"
     SHARDKV_MEMBERS: g1n1:7100+6379,g1n2:7100+6379,g1n3:7100+6379
 

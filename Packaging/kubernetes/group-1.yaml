@@ -54,6 +54,7 @@ spec:
             - --self=$(POD_NAME).shardkv:7100
           env:
             - { name: GROUP, value: "1" }
+            - { name: SHARDKV_MEMORY_MAX, value: 1GiB } # Each node holds all data of its group.
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
           envFrom:
@@ -75,8 +76,8 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
           resources:
-            requests: { cpu: 500m, memory: 1Gi }
-            limits: { memory: 1Gi } # Each node holds all data of its group in memory.
+            requests: { cpu: 500m, memory: 1280Mi }
+            limits: { memory: 1280Mi } # Above SHARDKV_MEMORY_MAX: see docs/guides/sizing.md.
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -21,8 +21,8 @@ spec:
       envFrom:
         - configMapRef: { name: shardkv }
       resources:
-        requests: { cpu: 500m, memory: 1Gi }
-        limits: { memory: 1Gi } # As much as the replica has.
+        requests: { cpu: 500m, memory: 1280Mi }
+        limits: { memory: 1280Mi } # As much as the replica has.
       securityContext:
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true
