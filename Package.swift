@@ -84,11 +84,11 @@ let package = Package(
       program(
         "shardkv-server",
         [
-          "KVAccess", "KVAdmin", "KVArguments", "KVClerk", "KVClient", "KVClusterView",
-          "KVControllerService", "KVDaemon", "KVEtcdMessages", "KVEventLoop", "KVJournal",
-          "KVLinks", "KVLocalCluster", "KVLua", "KVNode", "KVPorts", "KVRedisPort",
-          "KVReplicaRecovery", "KVScripts", "KVServices", "KVSettings", "KVShardMap", "KVStorage",
-          "KVTLS",
+          "KVAccess", "KVAdmin", "KVArguments", "KVBasics", "KVClerk", "KVClient", "KVClusterView",
+          "KVControllerService", "KVDaemon", "KVEtcdMessages", "KVEventLoop", "KVHTTPAPI", "KVJSON",
+          "KVJournal", "KVLinks", "KVLocalCluster", "KVLua", "KVNode", "KVPorts", "KVRaftMessages",
+          "KVRedisCommands", "KVRedisPort", "KVReplicaRecovery", "KVScripts", "KVServices",
+          "KVSettings", "KVShardMap", "KVShardService", "KVStorage", "KVTLS", "KVWire", "Raft",
         ]),
       program(
         "shardkv-cli",
@@ -105,7 +105,9 @@ let package = Package(
           "KVHTTPProxy", "KVJSON", "KVLinks", "KVMongoProxy", "KVPorts", "KVProxy", "KVProxyAdmin",
           "KVProxyOptions", "KVRedisProxy", "KVSettings", "KVTLS",
         ]),
-      program("shardkv-sim", ["KVArguments", "KVSimulation", "KVTransferSimulation"]),
+      program(
+        "shardkv-sim",
+        ["KVArguments", "KVBasics", "KVJSON", "KVSimulation", "KVTransferSimulation"]),
       .plugin(name: "KVMakeConstants", capability: .buildTool(), path: "Plugins"),
       tests(
         "CLITests",
@@ -460,9 +462,11 @@ let package = Package(
         target(
           "KVNode",
           [
-            "KVAccess", "KVAdmin", "KVBackup", "KVClerk", "KVJournal", "KVLinks", "KVMetrics",
-            "KVPorts", "KVReplicaRecovery", "KVReports", "KVScripts", "KVServices",
-            "KVShardCommands", "KVShardMap", "KVStoreRequests",
+            "KVAccess", "KVAdmin", "KVBackup", "KVBasics", "KVClerk", "KVDiscovery", "KVHTTPAPI",
+            "KVJournal", "KVKeyspace", "KVLinks", "KVMetrics", "KVMigration", "KVPorts",
+            "KVRaftMessages", "KVRedisCommands", "KVReplicaRecovery", "KVReports", "KVScripts",
+            "KVServices", "KVShardCommands", "KVShardMap", "KVStoreRequests", "KVWire", "Raft",
+            "ShardKV",
           ], .inlined),
         target(
           "KVReplicaRecovery",
@@ -627,24 +631,28 @@ let package = Package(
         target(
           "KVSimulation",
           [
-            "KVBackup", "KVChecksums", "KVClerk", "KVControllerService", "KVEtcdMessages",
-            "KVEtcdPort", "KVJSON", "KVJournal", "KVLinks", "KVNode", "KVRESP", "KVRedisPort",
-            "KVReplicaRecovery", "KVScripts", "KVServices", "KVSessions", "KVShardCommands",
-            "KVShardMap", "KVStoreRequests",
+            "KVBackup", "KVBasics", "KVChecksums", "KVClerk", "KVControllerService",
+            "KVDataCommands", "KVEtcdMessages", "KVEtcdPort", "KVJSON", "KVJournal", "KVLinks",
+            "KVNode", "KVPorts", "KVRESP", "KVRaftMessages", "KVRedisCommands", "KVRedisPort",
+            "KVReplicaRecovery", "KVSavedShards", "KVScripts", "KVServices", "KVSessions",
+            "KVShardCommands", "KVShardMap", "KVShardService", "KVStoreRequests", "KVWire", "Raft",
+            "ShardKV",
           ]),
         target(
           "KVTransferSimulation",
           [
-            "KVBackup", "KVClerk", "KVEtcdMessages", "KVKeyFiles", "KVRDB", "KVRESP", "KVShardMap",
-            "KVSimulation", "KVStoreRequests", "KVTransfers",
+            "KVBackup", "KVBasics", "KVClerk", "KVEtcdMessages", "KVKeyFiles", "KVRDB", "KVRESP",
+            "KVRedisCommands", "KVShardMap", "KVSimulation", "KVStoreRequests", "KVTransfers",
           ], .none),
         program(
           "file-fuzz",
           [
-            "KVChecksums", "KVControllerService", "KVEtcdMessages", "KVEtcdPort", "KVFuzzing",
-            "KVGRPC", "KVHTTP2", "KVJournal", "KVKeyspace", "KVLinks", "KVLiveCopy", "KVNode",
-            "KVPorts", "KVRDB", "KVRESP", "KVReplicaRecovery", "KVServices", "KVSessions",
-            "KVShardCommands", "KVShardMap", "KVStoreRequests", "ShardCtrler",
+            "KVBasics", "KVChecksums", "KVControllerService", "KVDataCommands", "KVEtcdMessages",
+            "KVEtcdPort", "KVFuzzing", "KVGRPC", "KVHTTP2", "KVJSON", "KVJournal", "KVKeyspace",
+            "KVLinks", "KVLiveCopy", "KVNode", "KVPorts", "KVRDB", "KVRESP", "KVRaftMessages",
+            "KVRedisCommands", "KVReplicaRecovery", "KVSavedShards", "KVServices", "KVSessions",
+            "KVShardCommands", "KVShardMap", "KVShardService", "KVStoreRequests", "Raft",
+            "ShardCtrler", "ShardKV",
           ]),
         program("resp-fuzz", ["KVBasics", "KVFuzzing", "KVRESP"]),
         tests(

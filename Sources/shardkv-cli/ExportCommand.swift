@@ -30,8 +30,9 @@ let exportCommand = Command(
     jsonl leaves out.
     The format rdb has all databases and functions at one moment. Redis 7.0 and Valkey load it. If
     fields of hashes have deadlines, only Redis 7.4 and later do, and Valkey 9 needs rdb-valkey.
-    FILE appears when it is complete, and only its owner can read it. Clients may keep writing: in
-    jsonl and resp, each key has a value that it had at some time during the export.
+    FILE appears when it is complete, and only its owner can read it. Clients may keep writing: FILE
+    shows one moment, or a warning says why not. Without FILE, each key in jsonl and resp has a
+    value that it had at some time during the export.
     Examples: shardkv-cli export backup.jsonl
               shardkv-cli export --format resp | redis-cli --pipe
               shardkv-cli export --format rdb dump.rdb
@@ -57,7 +58,12 @@ extension App {
     }
     do {
       defer { host.clear() }
-      if let format { try job.run(format) } else { try job.run(name == "rdb" ? .redis : .valkey) }
+      // The reader of a pipe may pause or leave, and the nodes would keep their states for nothing.
+      if let format {
+        try job.run(format, prefersOneMoment: file != nil)
+      } else {
+        try job.run(name == "rdb" ? .redis : .valkey)
+      }
       try file?.finish()
     } catch {
       file?.discard()

@@ -2,6 +2,7 @@ import KVBasics
 import KVDaemon
 import KVEventLoop
 import KVHTTP
+import KVJSON
 import KVLinks
 
 /// One request to the admin port of a running proxy.
@@ -65,8 +66,8 @@ struct AdminClient {
 
   private func accept(_ status: Int, _ answer: [UInt8]) throws(Failure) -> [UInt8] {
     if 200..<300 ~= status { return answer }
-    let fields = ReadJSON(answer)
-    let message = fields["error"]?["message"]?.text ?? fields["message"]?.text
+    let fields = JSON(parsing: answer) ?? .null
+    let message = fields["error"]?["message"]?.scalarText ?? fields["message"]?.scalarText
     throw Failure(
       status == 401 || status == 403 ? .configuration : .usage,
       message ?? "\(address) answers with status \(status)")

@@ -3,6 +3,7 @@ import KVArguments
 import KVBalancing
 import KVBasics
 import KVDaemon
+import KVJSON
 import KVProxyOptions
 
 /// Commands for a running proxy, sent to its admin port.
@@ -71,38 +72,42 @@ func administer(_ command: ParsedCommand) throws -> ExitCode {
     throw UsageError("weight '\(weight)': write a number from 0 to 65535")
   }
   let answer = try client.ask("POST", path, weight ?? "")
-  EventLog.put(table(of: ReadJSON(answer)["backends"]?.list ?? []), on: STDOUT_FILENO)
+  EventLog.put(table(of: JSON(parsing: answer)?["backends"]?.values ?? []), on: STDOUT_FILENO)
   return .done
 }
 
 private func text(ofStatus answer: [UInt8]) -> String {
-  let status = ReadJSON(answer)
-  func text(_ name: String) -> String { status[name]?.text ?? "?" }
-  let uptime = lasting(seconds: status["uptimeSeconds"]?.number.map { Int($0) } ?? 0)
+  let status = JSON(parsing: answer) ?? .null
+  func text(_ name: String) -> String { status[name]?.scalarText ?? "?" }
+  let uptime = lasting(seconds: status["uptimeSeconds"]?.double.map { Int($0) } ?? 0)
   var lines = [
     "shardkv-proxy \(text("version")) for \(text("mode")), up for \(uptime)"
       + (text("draining") == "true" ? ", stopping when all requests are done" : ""),
     "threads: \(text("workers")), clients: \(text("clients")), active requests: "
-      + text("requests") + (status["queued"]?.number ?? 0 > 0 ? ", queued: \(text("queued"))" : ""),
+      + text("requests") + (status["queued"]?.double ?? 0 > 0 ? ", queued: \(text("queued"))" : ""),
   ]
-  lines += (status["problems"]?.list ?? []).compactMap { $0.text.map { "problem: \($0)" } }
-  lines += (status["notices"]?.list ?? []).compactMap { $0.text.map { "note: \($0)" } }
-  return lines.joined(separator: "\n") + "\n" + table(of: status["backends"]?.list ?? [])
+  lines += (status["problems"]?.values ?? []).compactMap { $0.scalarText.map { "problem: \($0)" } }
+  lines += (status["notices"]?.values ?? []).compactMap { $0.scalarText.map { "note: \($0)" } }
+  return lines.joined(separator: "\n") + "\n" + table(of: status["backends"]?.values ?? [])
 }
 
 /// One line for each backend, in columns.
-private func table(of backends: [ReadJSON]) -> String {
+private func table(of backends: [JSON]) -> String {
   let head = ["BACKEND", "POOL", "STATE", "WEIGHT", "NOW", "ANSWERS", "FAILURES", "MEAN", ""]
   let rows = [head] + backends.map { row(of: $0) }
   let widths = head.indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
   return rows.map { line(of: $0, widths: widths) }.joined()
 }
 
-private func row(of backend: ReadJSON) -> [String] {
-  let texts = ["address", "pool", "state", "weight", "requests"].map { backend[$0]?.text ?? "?" }
-  let sums = ["responses", "failures"].map { grouped(Int(backend[$0]?.sum ?? 0)) }
-  let mean = backend["responseMilliseconds"]?.number.map { "\(fixed($0, 1)) ms" } ?? "-"
-  return texts + sums + [mean, backend["reason"]?.text ?? ""]
+private func row(of backend: JSON) -> [String] {
+  let texts = ["address", "pool", "state", "weight", "requests"].map {
+    backend[$0]?.scalarText ?? "?"
+  }
+  let sums = ["responses", "failures"].map {
+    grouped(Int(backend[$0]?.values.compactMap(\.double).reduce(0, +) ?? 0))
+  }
+  let mean = backend["responseMilliseconds"]?.double.map { "\(fixed($0, 1)) ms" } ?? "-"
+  return texts + sums + [mean, backend["reason"]?.scalarText ?? ""]
 }
 
 private func line(of cells: [String], widths: [Int]) -> String {

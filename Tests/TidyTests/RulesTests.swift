@@ -117,7 +117,8 @@ struct RulesTests {
     let files = [
       file("package struct Entry {", "  enum Kind {", "private struct Log {}", "enum Only {}"),
       file(
-        "enum Entry: Int {", "struct Log {", "  enum Kind {", path: "Sources/Protocol/KVWire/A.swift"),
+        "enum Entry: Int {", "struct Log {", "  enum Kind {",
+        path: "Sources/Protocol/KVWire/A.swift"),
     ]
     #expect(Rules.repeatedTypes(files) == ["Entry is declared in Raft and Wire"])
     #expect(Rules.repeatedTypes([files[0], files[0]]) == [])

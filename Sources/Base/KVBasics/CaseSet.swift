@@ -1,5 +1,6 @@
 /// A set of the cases of an enum that has at most 128, as bits.
-package struct CaseSet<Case: RawRepresentable<UInt8>>: ExpressibleByArrayLiteral, Hashable, Sendable {
+package struct CaseSet<Case: RawRepresentable<UInt8>>: ExpressibleByArrayLiteral, Hashable, Sendable
+{
   private var bits: UInt128 = 0
 
   package init(arrayLiteral cases: Case...) { for one in cases { insert(one) } }

@@ -252,5 +252,7 @@ package enum PlantedBug: UInt8, CaseIterable, Comparable, Sendable {
     self = bug
   }
 
-  package static func < (one: PlantedBug, other: PlantedBug) -> Bool { one.rawValue < other.rawValue }
+  package static func < (one: PlantedBug, other: PlantedBug) -> Bool {
+    one.rawValue < other.rawValue
+  }
 }

@@ -255,7 +255,9 @@ package struct JSONObject {
     return texts
   }
 
-  package func identities<Identity: RandomIdentity>(_ name: StaticString) throws(JSONError) -> [Identity] {
+  package func identities<Identity: RandomIdentity>(_ name: StaticString) throws(JSONError)
+    -> [Identity]
+  {
     var list = try list(name)
     var identities: [Identity] = []
     while let value = try list.next() {

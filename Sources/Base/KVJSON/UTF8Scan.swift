@@ -4,7 +4,8 @@ package enum UTF8Scan {
   /// backslash, a control character, or a byte of a non-ASCII character; the end of `range` if
   /// there is none. Checks eight bytes at a time, because all keys and values go through this.
   @inline(__always)
-  package static func plainEnd(_ bytes: UnsafeRawBufferPointer, from start: Int, to end: Int) -> Int {
+  package static func plainEnd(_ bytes: UnsafeRawBufferPointer, from start: Int, to end: Int) -> Int
+  {
     var offset = start
     let ones: UInt64 = 0x0101_0101_0101_0101
     let tops: UInt64 = 0x8080_8080_8080_8080

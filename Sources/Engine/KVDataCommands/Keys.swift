@@ -55,7 +55,8 @@ extension CommandFunction {
     CommandFunction("object|encoding") { call in
       call.read(2) { element in
         if element.marks.kind == .string { return .bulk(encoding(element.value)) }
-        return .bulk(CollectionValue(element.value, element.marks.kind, RunStore(), rules: .newest).encoding)
+        return .bulk(
+          CollectionValue(element.value, element.marks.kind, RunStore(), rules: .newest).encoding)
       } ?? .null
     },
     CommandFunction("object|freq") { call in

@@ -56,7 +56,7 @@ extension CommandCall {
       guard let arrow else {
         return keys.read(name, now: now) { $0.marks.kind == .string ? Array($0.value) : nil } ?? nil
       }
-      let hash = (try? keys.collection(name, .hash, now: now)) ?? nil
+      let hash = (try? keys.collection(name, .hash, now: now, rules: .newerRedis)) ?? nil
       return Array(rest[(arrow + 2)...]).withUnsafeBytes { hash?.value(of: $0)?.asArray }
     }
   }

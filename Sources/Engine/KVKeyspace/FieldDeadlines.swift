@@ -63,8 +63,9 @@ extension Keyspace {
       defer {
         if hasRestores { noteExpiry(from: old.modified, to: marks(of: key, now: 0)?.modified) }
       }
-      let removed: (result: Int, exists: Bool)? = try? change(name, .hash, now: 0, version: version, rules: .newest)
-      { hash in
+      let removed: (result: Int, exists: Bool)? = try? change(
+        name, .hash, now: 0, version: version, rules: .newerRedis
+      ) { hash in
         hash.now = now
         // Then the key goes at once, and its runs step by step.
         return hash.removeExpired(max: hash.expiredCount == hash.count ? 1 : max)

@@ -312,7 +312,9 @@ package struct Keyspace: Sendable {
   package mutating func noteNamespace() { level = max(level, .namespaces) }
 
   /// Call this after a hash has got this value.
-  package mutating func noteFields(of key: @autoclosure () -> [UInt8], in value: UnsafeRawBufferPointer) {
+  package mutating func noteFields(
+    of key: @autoclosure () -> [UInt8], in value: UnsafeRawBufferPointer
+  ) {
     let first: UInt64 = CollectionValue.firstDeadline(ofHash: value)
     guard first != .max else { return }
     fields.set(key(), to: first)

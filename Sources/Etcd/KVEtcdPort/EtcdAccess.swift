@@ -48,7 +48,8 @@ package struct EtcdAccess: Sendable {
     }
     if let token {
       let login: Login? =
-        accounts.logIn(HTTPFields.credentials(in: token[...]), now: now) ?? accounts.logIn(basic: token, now: now)
+        accounts.logIn(HTTPFields.credentials(in: token[...]), now: now)
+        ?? accounts.logIn(basic: token, now: now)
       guard let login else { throw .invalidToken }
       return login
     }

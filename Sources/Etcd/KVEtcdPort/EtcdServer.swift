@@ -27,12 +27,16 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
   /// Whether clients of gRPC are connected, or were until this turn.
   package private(set) var servesGRPC: Bool = false
 
-  package init(_ front: EtcdFront, _ access: EtcdAccess, _ limits: GRPCLimits, clients: ClientLimits) {
+  package init(
+    _ front: EtcdFront, _ access: EtcdAccess, _ limits: GRPCLimits, clients: ClientLimits
+  ) {
     calls = EtcdCalls(front, access)
     grpc = GRPCGateway(GRPCPort(limits, clients: clients))
   }
 
-  package var counts: (calls: UInt64, watchers: Int) { (calls.front.callCount, calls.front.watcherCount) }
+  package var counts: (calls: UInt64, watchers: Int) {
+    (calls.front.callCount, calls.front.watcherCount)
+  }
   /// Whether a client of gRPC waits for an answer.
   package var isBusy: Bool { grpc.port.callCount > 0 }
   /// About how many bytes of memory the clients of gRPC take.
@@ -94,7 +98,9 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
   }
 
   /// Returns what must be done on the connections of gRPC, and the new log lines.
-  package mutating func flush(into links: inout [LinkEffect], _ events: inout [LogEvent], now: UInt64) {
+  package mutating func flush(
+    into links: inout [LinkEffect], _ events: inout [LogEvent], now: UInt64
+  ) {
     grpc.port.flush(into: &links, &events, now: now)
     servesGRPC = grpc.port.clientCount > 0
   }

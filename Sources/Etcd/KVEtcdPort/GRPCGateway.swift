@@ -104,7 +104,8 @@ struct GRPCGateway: Sendable {
   }
 
   private mutating func refuse(
-    _ call: GRPCCallID, _ error: EtcdError, from client: String, _ http: inout HTTPPort<some HTTPResource>
+    _ call: GRPCCallID, _ error: EtcdError, from client: String,
+    _ http: inout HTTPPort<some HTTPResource>
   ) {
     if error.isWrongPassword { http.noteWrongPassword(client) }
     port.finish(call, error.grpcStatus)

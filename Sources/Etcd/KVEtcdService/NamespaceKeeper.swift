@@ -119,7 +119,9 @@ package struct NamespaceKeeper: Sendable {
     return response
   }
 
-  private static func status(of namespace: Namespace, at own: ReplicaID, applied: UInt64) -> StatusResponse {
+  private static func status(of namespace: Namespace, at own: ReplicaID, applied: UInt64)
+    -> StatusResponse
+  {
     var response: StatusResponse = StatusResponse()
     (response.size, response.sizeInUse) = (namespace.bytes, namespace.bytes)
     (response.index, response.appliedIndex) = (applied, applied)

@@ -21,7 +21,9 @@ package struct KeyRecord {
   /// About its size in an answer.
   func bytes(withValue: Bool = true) -> Int { key.count + (withValue ? content.count : 32) + 16 }
 
-  package static var missing: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: nil, count: 0) }
+  package static var missing: UnsafeRawBufferPointer {
+    UnsafeRawBufferPointer(start: nil, count: 0)
+  }
 
   func message(withValue: Bool = true) -> KeyValue {
     var message: KeyValue = KeyValue()

@@ -12,7 +12,10 @@ package struct NamespaceOutput: Hashable, Sendable {
   /// The leases that may have been granted, renewed or ended.
   package let leases: [Int64]
 
-  package init(name: NamespaceName, id: WriteID?, results: [NamespaceResult], previousChange: UInt64, leases: [Int64]) {
+  package init(
+    name: NamespaceName, id: WriteID?, results: [NamespaceResult], previousChange: UInt64,
+    leases: [Int64]
+  ) {
     self.name = name
     self.id = id
     self.results = results

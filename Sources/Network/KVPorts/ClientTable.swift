@@ -65,7 +65,9 @@ package struct ClientTable<Client: PortClient>: Sendable {
   /// - Parameters:
   ///   - copies: how often a complete large request is copied.
   ///   - readsOldest: whether the oldest large request is read even without memory for it.
-  package mutating func limitRequests(to allowance: RequestAllowance, copies: Int = 1, readsOldest: Bool = false) {
+  package mutating func limitRequests(
+    to allowance: RequestAllowance, copies: Int = 1, readsOldest: Bool = false
+  ) {
     large.measured(spare: allowance.spare, copies: copies, readsOldest: readsOldest)
     if allowance.isFreeing { large.noteProgress() }
     (inputMax, admission.allowance) = (allowance.inputMax, allowance)

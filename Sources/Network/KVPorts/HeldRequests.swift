@@ -26,7 +26,9 @@ package struct HeldRequests<Request: Sendable>: RandomAccessCollection, Sendable
   }
 
   /// Removes and returns the requests whose time is over at `now`, and those that are ready.
-  package mutating func take(dueAt now: UInt64 = 0, orReady isReady: (Request) -> Bool = { _ in false })
+  package mutating func take(
+    dueAt now: UInt64 = 0, orReady isReady: (Request) -> Bool = { _ in false }
+  )
     -> [Request]
   {
     var taken: [Request] = []

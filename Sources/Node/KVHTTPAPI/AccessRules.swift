@@ -32,7 +32,9 @@ struct AccessRules: Sendable {
       return .etcd(route)
     }
     // Without a login, even the existence of a path is secret.
-    guard let login = accounts.asksForLogin ? accounts.logIn(head.fields.credentials, now: now) : .everybody
+    guard
+      let login = accounts.asksForLogin
+        ? accounts.logIn(head.fields.credentials, now: now) : .everybody
     else {
       throw HTTPError(
         401, "unauthorized",

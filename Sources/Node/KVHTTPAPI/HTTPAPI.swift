@@ -71,7 +71,8 @@ package struct HTTPAPI: Sendable {
     self.pages = pages
     access = AccessRules(settings)
     port = HTTPPort(settings.clients)
-    etcd = EtcdServer(EtcdFront(front, seed: seed), access.etcd, settings.grpc, clients: settings.clients.table)
+    etcd = EtcdServer(
+      EtcdFront(front, seed: seed), access.etcd, settings.grpc, clients: settings.clients.table)
   }
 
   var now: Moment { port.now }

@@ -34,7 +34,9 @@ final class AcceptedLink: PortClient, @unchecked Sendable {
   /// answered, or at this time at the latest, in monotonic nanoseconds.
   @exclusivity(unchecked) var endsAt: UInt64?
 
-  init(_ state: ClientState, _ standing: Standing) { (self.state, self.standing) = (state, standing) }
+  init(_ state: ClientState, _ standing: Standing) {
+    (self.state, self.standing) = (state, standing)
+  }
 
   // A caller may have many open requests, and each begins as soon as its frame is complete. So the
   // table sees only the frame that is arriving.

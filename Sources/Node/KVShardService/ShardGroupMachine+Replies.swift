@@ -29,7 +29,9 @@ extension ShardGroupMachine {
         replies.append(reply)
         continue
       }
-      if writes.isEmpty, case .writes(let all)? = try? ShardCommand.decode(entry.payload, level: .newest) {
+      if writes.isEmpty,
+        case .writes(let all)? = try? ShardCommand.decode(entry.payload, level: .newest)
+      {
         writes = all
       }
       // The last entry of a command in parts does not have the keys.

@@ -112,7 +112,8 @@ extension Clerk {
     switch operation {
     case .get(let key, _): return Limits.problem(keyBytes: key.count)
     case .write(let key, let change):
-      return Limits.problem(keyBytes: key.count) ?? RequestSize(change).problem(SizeLimits(at: .newest))
+      return Limits.problem(keyBytes: key.count)
+        ?? RequestSize(change).problem(SizeLimits(at: .newest))
     case .transact(_, let request): return request.problem
     case .values(let request): return request.problem
     case .control(let command, _), .plan(let command): return controlProblem(command)

@@ -22,7 +22,8 @@ extension TransactRequest {
     // Finding the keys copies a command, and few have an argument that is too long for a key.
     let suspects = commands.filter { $0.contains { $0.count > Limits.keyBytesMax } }
     let keys = suspects.flatMap(Self.keys) + conditions.map(\.key)
-    return Limits.problem(keyBytes: keys.map(\.count).max() ?? 0) ?? size.problem(SizeLimits(at: .newest))
+    return Limits.problem(keyBytes: keys.map(\.count).max() ?? 0)
+      ?? size.problem(SizeLimits(at: .newest))
   }
 
   /// Servers may be newer and know a command that the list lacks. Most begin with their key.

@@ -55,7 +55,8 @@ extension StoreRequest {
       }
     case .atomicRun:
       let place = try reader.place("commands")
-      guard case .commands(var commands, _) = try ShardCommand.decode(bytes, in: place, level: .newest),
+      guard
+        case .commands(var commands, _) = try ShardCommand.decode(bytes, in: place, level: .newest),
         !commands.isBlocking
       else { throw .malformed(field: "commands", offset: reader.offset) }
       commands.isAtomic = true

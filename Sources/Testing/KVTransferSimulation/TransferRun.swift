@@ -107,11 +107,16 @@ package final class TransferRun {
   private func exportAndImport(_ source: TransferWorld) throws {
     let expected = ClusterContents(keys: try source.read().keys)
     let format = [DumpFormat.jsonl, .resp, nil, nil][random.next(in: 0..<4)]
-    let file = try source.succeed("export", flushes: .never) { client, _ in
+    let isToFile = seed % 4 > 0
+    let (file, isOfOneMoment) = try source.succeed("export", flushes: .never) { client, command in
       var file: [UInt8] = []
       var job = ExportJob(client) { file += $0 }
-      if let format { try job.run(format) } else { try job.run(seed % 2 == 0 ? .redis : .valkey) }
-      return file
+      if let format {
+        try job.run(format, prefersOneMoment: isToFile)
+      } else {
+        try job.run(seed % 2 == 0 ? .redis : .valkey)
+      }
+      return (file, format == nil || isToFile && command.messages.isEmpty)
     }
     let (target, progress) = (try makeWorld(), SimulatedProgress())
     try target.succeed("import", flushes: .beforeLastCheck) { client, command -> Void? in
@@ -129,7 +134,7 @@ package final class TransferRun {
         backup: BackupID(rawValue: 1), cluster: Self.cluster, prefix: [], isReplacing: true)
       return try job(client, command, name, progress).run(keys).isInterrupted ? nil : ()
     }
-    try compare(target, with: expected, "import", isOfOneMoment: format == nil)
+    try compare(target, with: expected, "import", isOfOneMoment: isOfOneMoment)
   }
 
   private func job(

@@ -141,7 +141,8 @@ struct StateSamples {
     for seed in 1...6 { apply(EtcdFuzzer.entry(seed: UInt64(seed)), to: 0) }
     // What a script writes, and what else clients can set for a group.
     var stage = ScriptStage(
-      groups[0], level: .newest, time: 5_000, refusesGrowth: false, random: SeededGenerator(seed: 1))
+      groups[0], level: .newest, time: 5_000, refusesGrowth: false, random: SeededGenerator(seed: 1)
+    )
     for command in commands { _ = stage.call(Array(command.arguments)) }
     stage.add(long)
     if let entry = stage.entry { apply(entry, to: 0) }

@@ -73,10 +73,7 @@ extension ConfigDocument {
   package init(toml: [UInt8]) { self = TOMLReader.read(toml) }
 
   /// Reads a JSON object in the same encodings.
-  /// - Parameter skipsNull: ignores names whose value is `null`, instead of reporting a mistake.
-  package init(json: [UInt8], skipsNull: Bool = false) {
-    self = JSONReader.read(json, skipsNull: skipsNull)
-  }
+  package init(json: [UInt8]) { self = JSONReader.read(json) }
 }
 
 /// Limits far above any real settings file.

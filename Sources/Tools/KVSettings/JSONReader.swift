@@ -1,13 +1,12 @@
 /// Reads JSON (RFC 8259) into the same values as TOML. Stops at the first mistake, because programs
-/// usually write such files.
+/// usually write such files. It shares TOML's strings, numbers and messages instead of using
+/// ``JSONCursor``, which would refuse files that released versions accept, such as tabs in strings.
 struct JSONReader {
   private var cursor: TextCursor
-  private let skipsNull: Bool
 
-  static func read(_ saved: [UInt8], skipsNull: Bool) -> ConfigDocument {
+  static func read(_ saved: [UInt8]) -> ConfigDocument {
     var problems: [TextProblem] = []
-    var reader = JSONReader(
-      cursor: TextCursor(saved: saved, problems: &problems), skipsNull: skipsNull)
+    var reader = JSONReader(cursor: TextCursor(saved: saved, problems: &problems))
     guard problems.isEmpty else { return ConfigDocument(entries: [], problems: problems) }
     do throws(TextProblem) {
       reader.skipSpace()
@@ -57,9 +56,7 @@ struct JSONReader {
       skipSpace()
       guard cursor.take(":") else { throw cursor.problem(expected: "':'") }
       skipSpace()
-      if !skipsNull || !cursor.take("null") {
-        entries.append(ConfigEntry(key, at: position, try readValue(depth + 1)))
-      }
+      entries.append(ConfigEntry(key, at: position, try readValue(depth + 1)))
       skipSpace()
     } while cursor.take(",")
     guard cursor.take("}") else { throw cursor.problem(expected: "',' or '}'") }

@@ -97,7 +97,8 @@ package struct RDBPiece {
   private mutating func add(_ element: ByteMap.Element, from place: Place, _ shard: HeldShard)
     -> Place?
   {
-    let value: CollectionValue = CollectionValue(element.value, element.marks.kind, shard.runs, rules: .newest)
+    let value: CollectionValue = CollectionValue(
+      element.value, element.marks.kind, shard.runs, rules: .newest)
     elements = 0
     defer { written.add(elements: elements, of: element.key) }
     if value.kind == .stream { return add(stream: value, from: place) }

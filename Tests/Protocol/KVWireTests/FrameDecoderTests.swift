@@ -271,7 +271,8 @@ struct HostileFrameTests {
     for bracket in ["[", "{\"a\":"] {
       let bomb =
         "{\"type\":\"status\",\"id\":\"1\",\"x\":" + String(repeating: bracket, count: 100_000)
-      guard case .badDocument(.badJSON(let problem, _)) = failure(frame(json: Array(bomb.utf8))) else {
+      guard case .badDocument(.badJSON(let problem, _)) = failure(frame(json: Array(bomb.utf8)))
+      else {
         Issue.record("no error for \(bracket)")
         continue
       }

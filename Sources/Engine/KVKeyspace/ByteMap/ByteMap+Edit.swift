@@ -25,7 +25,9 @@ extension ByteMap {
 
   /// Sets a value.
   @discardableResult
-  package mutating func put(_ key: [UInt8], _ value: [UInt8], _ update: Update = Update()) -> Changed {
+  package mutating func put(_ key: [UInt8], _ value: [UInt8], _ update: Update = Update())
+    -> Changed
+  {
     key.withUnsafeBytes { key in value.withUnsafeBytes { put(key, $0, update) } }
   }
 

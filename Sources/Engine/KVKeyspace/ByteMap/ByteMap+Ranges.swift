@@ -30,7 +30,9 @@ extension ByteMap {
   /// Visits the keys in a range until `body` returns `false`.
   /// - Parameter cursor: only keys above it.
   /// - Returns: whether `body` always returned `true`.
-  package func forEach(in range: NameRange, after cursor: [UInt8]?, _ body: (Element) -> Bool) -> Bool {
+  package func forEach(in range: NameRange, after cursor: [UInt8]?, _ body: (Element) -> Bool)
+    -> Bool
+  {
     var start = range.start
     if let cursor, !cursor.lexicographicallyPrecedes(start) {
       start = cursor

@@ -59,7 +59,9 @@ extension Keyspace {
   }
 
   /// Sets a string to a whole array, which it keeps.
-  package mutating func put(_ key: UnsafeRawBufferPointer, keeping array: [UInt8], now: UInt64) -> UInt64 {
+  package mutating func put(_ key: UnsafeRawBufferPointer, keeping array: [UInt8], now: UInt64)
+    -> UInt64
+  {
     let buffer = KeptBuffer(array)
     defer { withExtendedLifetime(buffer) {} }
     let value = KeptValue(buffer: .passUnretained(buffer), bytes: buffer.bytes)

@@ -243,7 +243,9 @@ package struct KeyEntry {
   }
 
   /// The length up to which the value can grow in place.
-  package var valueCapacity: Int { isUnique ? shardkv_block_size(base) - header.pointee.valueOffset : 0 }
+  package var valueCapacity: Int {
+    isUnique ? shardkv_block_size(base) - header.pointee.valueOffset : 0
+  }
 
   /// Appends bytes and then so many zeros to the value; `false` if there is too little space.
   func extendValue(by suffix: UnsafeRawBufferPointer, zeros: Int, marks: EntryMarks) -> Bool {

@@ -24,7 +24,7 @@ extension CollectionValue {
   /// A copy without the fields that have expired, for commands that read fields by their numbers.
   package var unexpired: CollectionValue {
     guard firstDeadline < now else { return self }
-    if expiredCount == count { return CollectionValue(kind, RunStore(), rules: .newest) }
+    if expiredCount == count { return CollectionValue(kind, RunStore(), rules: rules) }
     var copy: CollectionValue = self
     _ = copy.removeExpired(max: .max)
     return copy

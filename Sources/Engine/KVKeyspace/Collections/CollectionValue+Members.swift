@@ -109,7 +109,9 @@ extension CollectionValue {
   }
 
   /// All fields or members.
-  package func all(_ part: ElementRange.Part) -> ElementRange { ElementRange(self, names, 0..<count, part) }
+  package func all(_ part: ElementRange.Part) -> ElementRange {
+    ElementRange(self, names, 0..<count, part)
+  }
 
   /// The element with this number in the order in which they are stored.
   package func element(_ number: Int) -> (name: RunBytes, value: RunBytes)? {

@@ -89,7 +89,9 @@ extension CollectionValue {
   }
 
   /// How many members are before these bytes: a score, and perhaps a member.
-  package func rank(atLeast bytes: [UInt8]) -> Int { number(of: lowerBound(bytes, .scores), .scores) }
+  package func rank(atLeast bytes: [UInt8]) -> Int {
+    number(of: lowerBound(bytes, .scores), .scores)
+  }
 
   /// Visits the members with these ranks until `body` returns `false`.
   package func forEachMember(

@@ -36,7 +36,8 @@ extension CollectionValue {
   }
 
   /// The numbers of the elements from one name up to another.
-  package func numbers(from low: [UInt8], below high: [UInt8]?, _ order: ElementOrder) -> Range<Int> {
+  package func numbers(from low: [UInt8], below high: [UInt8]?, _ order: ElementOrder) -> Range<Int>
+  {
     let first = number(of: lowerBound(low, order), order)
     let end = high.map { number(of: lowerBound($0, order), order) } ?? size(order)
     return first..<max(first, end)
@@ -177,7 +178,9 @@ extension CollectionValue {
 
   /// Creates a consumer, or notes that it has asked for entries.
   /// - Parameter isServed: whether it gets one.
-  package mutating func see(_ name: [UInt8], of group: Group, at time: UInt64, isServed: Bool = false) {
+  package mutating func see(
+    _ name: [UInt8], of group: Group, at time: UInt64, isServed: Bool = false
+  ) {
     let active: UInt64 = isServed ? time : consumer(name, of: group)?.active ?? 0
     set(Consumer(name: name, seen: time, active: active), of: group)
   }

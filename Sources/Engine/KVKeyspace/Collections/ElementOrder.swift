@@ -26,7 +26,8 @@ package struct ElementOrder: Equatable, Sendable {
   package static let consumers = ElementOrder(number: 6, kind: .sorted, hasValues: true)
   package static let pending = ElementOrder(number: 7, kind: .sorted, hasValues: true)
   // Those of a hash with deadlines: fields with their deadlines, and names that begin with these.
-  package static let deadlines: ElementOrder = ElementOrder(number: 8, kind: .sorted, hasValues: true)
+  package static let deadlines: ElementOrder = ElementOrder(
+    number: 8, kind: .sorted, hasValues: true)
   static let expiring: ElementOrder = ElementOrder(number: 9, kind: .sorted, hasValues: false)
 
   package static let ofStream = [entries, groups, consumers, pending]

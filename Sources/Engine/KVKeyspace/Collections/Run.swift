@@ -248,7 +248,9 @@ package struct Run: Sendable {
   }
 
   /// Replaces `removed` elements from a position on by others, which are given as bytes.
-  package mutating func replace(at place: Int, removing removed: Int, with added: [UInt8], count: Int) {
+  package mutating func replace(
+    at place: Int, removing removed: Int, with added: [UInt8], count: Int
+  ) {
     let end = removed == 0 ? place : end(ofElements: removed, from: place)
     added.withUnsafeBytes { bytes.replace(place..<end, with: $0) }
     setCount(self.count - removed + count)

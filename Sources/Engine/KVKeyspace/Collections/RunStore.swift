@@ -49,7 +49,9 @@ package struct RunStore: Sendable {
 
   // For runs that arrive from another replica or group, with the numbers that they have there.
 
-  package mutating func put(_ key: [UInt8], _ run: [UInt8], _ update: ByteMap.Update) -> ByteMap.Changed {
+  package mutating func put(_ key: [UInt8], _ run: [UInt8], _ update: ByteMap.Update)
+    -> ByteMap.Changed
+  {
     starts.modified = 0
     return map.put(key, run, update)
   }

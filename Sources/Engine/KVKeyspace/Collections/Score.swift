@@ -1,6 +1,8 @@
 /// Scores of sorted sets as eight bytes, which are in the order of the scores.
 package enum Score {
-  package static func bytes(_ score: Double) -> [UInt8] { withUnsafeBytes(of: word(score)) { Array($0) } }
+  package static func bytes(_ score: Double) -> [UInt8] {
+    withUnsafeBytes(of: word(score)) { Array($0) }
+  }
 
   /// Calls `body` with the bytes of a score followed by a member, on the stack unless that is long.
   package static func withBytes<Value, Failure: Error>(

@@ -48,7 +48,8 @@ package struct StreamID: Comparable, Hashable, Sendable {
     return time > 0 ? StreamID(time: time - 1, number: .max) : nil
   }
 
-  package static let invalid = CommandError("ERR Invalid stream ID specified as stream command argument")
+  package static let invalid = CommandError(
+    "ERR Invalid stream ID specified as stream command argument")
 
   /// Reads `time-number` or only a time.
   /// - Parameters:

@@ -16,7 +16,7 @@ struct ClientTransfer: Sendable {
     let requester: Requester
     /// Stands before and after the file, whose length is not known in advance.
     let mark: [UInt8]
-    var file: RDBTransfer
+    var file: CutStream
     var hasBegun: Bool = false
     /// The operations of the present round, and their outcomes so far.
     var round: [OperationID] = []
@@ -42,7 +42,7 @@ struct ClientTransfer: Sendable {
     var random: SeededGenerator = SeededGenerator(seed: seed)
     let mark: [UInt8] = (0..<40).map { _ in Array("0123456789abcdef".utf8)[random.next(in: 0..<16)]
     }
-    let file: RDBTransfer = RDBTransfer(
+    let file: CutStream = CutStream(
       .redis, hasKeys: options.wantsKeys, patience: Self.patience, seed: random.next(), now: now)
     active = [Active(requester: requester, mark: mark, file: file)]
     return nil
@@ -68,7 +68,7 @@ struct ClientTransfer: Sendable {
       step = one.hasBegun ? .lost(one.requester) : Self.refusal(error.message, for: one.requester)
     }
     let isOver = takesPart == nil || warning != nil || one.file.isDone
-    let deadline = now.monotonic + RDBTransfer.timeout
+    let deadline = now.monotonic + CutStream.timeout
     for operation in one.file.takeReleases(isOver: isOver) {
       clerk.submit(operation, for: .nobody, deadline: deadline, now: now)
     }

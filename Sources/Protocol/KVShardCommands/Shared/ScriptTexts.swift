@@ -51,7 +51,9 @@ package struct ScriptTexts: Sendable {
     return libraries.count < count
   }
 
-  package func text(of digest: SHA1) -> [UInt8]? { numbers[digest].map { items[$0 - removed].text } }
+  package func text(of digest: SHA1) -> [UInt8]? {
+    numbers[digest].map { items[$0 - removed].text }
+  }
 
   package func contains(_ digest: SHA1) -> Bool { numbers[digest] != nil }
 

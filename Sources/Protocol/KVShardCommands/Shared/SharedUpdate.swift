@@ -67,7 +67,10 @@ package struct SharedSummary: Hashable, Sendable {
   /// The free space for scripts, in bytes; 0: none are wanted.
   package var scriptRoom: Int = 0
 
-  package init(flushes: FlushTimes, libraries: [LibraryKey: SharedVersion], scripts: Set<SHA1> = [], scriptRoom: Int = 0) {
+  package init(
+    flushes: FlushTimes, libraries: [LibraryKey: SharedVersion], scripts: Set<SHA1> = [],
+    scriptRoom: Int = 0
+  ) {
     self.flushes = flushes
     self.libraries = libraries
     self.scripts = scripts

@@ -337,7 +337,8 @@ package final class GroupWatch {
   }
 
   private func checkAnswer(_ applied: AppliedCommand, _ name: String) {
-    guard group != .none, var command = try? ShardCommand.decode(applied.payload, level: .newest) else {
+    guard group != .none, var command = try? ShardCommand.decode(applied.payload, level: .newest)
+    else {
       return
     }
     if case .parts(let step) = command { command = join(step) ?? command }

@@ -25,10 +25,12 @@ package struct ClusterWalk {
   /// The shards whose leaders are too old for an audit.
   private(set) var unchecked: [Int] = []
 
-  /// See ``ShardWalk`` for the parameters.
+  /// Begins with the shard `first`. See ``ShardWalk`` for the other parameters.
   package init(
-    shardCount: Int, prefix: [UInt8] = [], detail: ShardWalk.Detail, isAudited: Bool = false
+    shardCount: Int, from first: Int = 0, prefix: [UInt8] = [], detail: ShardWalk.Detail,
+    isAudited: Bool = false
   ) {
+    nextShard = first
     self.isAudited = isAudited
     self.shardCount = shardCount
     self.prefix = prefix

@@ -1,7 +1,10 @@
 import KVBackup
 import KVBasics
+import KVClerk
 import KVKeyFiles
+import KVKeyspace
 import KVRDB
+import KVShardMap
 
 /// Writes all keys of a cluster to a file. Throws if the file would lack keys that the shards have.
 package struct ExportJob {
@@ -19,16 +22,15 @@ package struct ExportJob {
     (self.client, self.write) = (client, write)
   }
 
-  /// Writes lines or commands, with each key as it is when its turn comes.
-  package mutating func run(_ format: DumpFormat) throws(Failure) {
-    let client = client
-    var walk = ClusterWalk(shardCount: client.shards.count, detail: .lifetimes, isAudited: true)
+  /// Writes lines or commands.
+  /// - Parameter prefersOneMoment: whether the nodes keep their states for this export. Otherwise,
+  ///   and with a warning if they cannot, each key is as it is when its turn comes.
+  package mutating func run(_ format: DumpFormat, prefersOneMoment: Bool) throws(Failure) {
+    let (client, done) = (client, prefersOneMoment ? try writeCut(format) : Progress())
+    var walk = ClusterWalk(
+      shardCount: client.shards.count, from: done.shards, detail: .lifetimes, isAudited: true)
     try walk.run(client) { found, share throws(Failure) in
-      let whole = found.filter { !$0.isTooLarge }
-      keys += whole.count
-      leftOut.keys += found.count - whole.count
-      if format == .resp { lastDatabase = whole.reduce(lastDatabase) { max($0, $1.database) } }
-      try write(format.bytes(whole))
+      try add(found.filter { !done.contains($0.key, client.configuration.layout) }, format)
       show(share)
       try client.checkInterruption()
       return true
@@ -39,27 +41,87 @@ package struct ExportJob {
     } else {
       leftOut.libraries = libraries.count
     }
-    warn(ofUnchecked: walk.unchecked)
+    warn(ofUnchecked: done.unchecked + walk.unchecked)
   }
 
   /// Writes an RDB file of one moment.
   package mutating func run(_ dialect: RDBDialect) throws(Failure) {
-    var transfer = RDBTransfer(
-      dialect, patience: client.patience, seed: client.host.randomNumber(), now: client.now)
-    defer { try? client.release(transfer.takeReleases(isOver: true)) }
-    while !transfer.isDone {
-      if client.now < transfer.notBefore {
-        try client.release(transfer.takeReleases(isOver: false))
-        try client.refreshConfiguration()
-        try client.pause(until: transfer.notBefore)
-      }
-      let round = transfer.nextRound(client.configuration, now: client.now)
-      let outcomes = try client.outcomes(of: round, timeout: RDBTransfer.timeout)
-      try write(transfer.take(outcomes, now: client.now))
-      keys = transfer.keys
-      show(transfer.share)
+    var stream = makeStream(dialect)
+    defer { try? client.release(stream.takeReleases(isOver: true)) }
+    while !stream.isDone {
+      try write(stream.take(nextRound(&stream), now: client.now))
+      keys = stream.keys
+      show(stream.share)
     }
-    warn(ofUnchecked: transfer.unchecked)
+    warn(ofUnchecked: stream.unchecked)
+  }
+
+  /// What was written from a cut.
+  private struct Progress {
+    /// The number of complete shards, and those of them without a proof.
+    var shards = 0
+    var unchecked: [Int] = []
+    /// The last key of the next shard, and hashes of all its keys so far. Only a whole shard is
+    /// proved, so the walk must not trust that none before the last one is missing.
+    var last: [UInt8] = []
+    var hashes: Set<UInt64> = []
+
+    func contains(_ key: [UInt8], _ layout: ShardLayout) -> Bool {
+      !hashes.isEmpty && layout.shard(of: key).index == shards
+        && !last.lexicographicallyPrecedes(key) && hashes.contains(Self.hash(key))
+    }
+
+    static func hash(_ key: [UInt8]) -> UInt64 { key.withUnsafeBytes { ElementOrder.hash($0) } }
+  }
+
+  /// Writes the keys of one moment, for as long as the nodes have them.
+  private mutating func writeCut(_ format: DumpFormat) throws(Failure) -> Progress {
+    var (stream, records, done) = (makeStream(nil), RecordKeys(), Progress())
+    defer { try? client.release(stream.takeReleases(isOver: true)) }
+    while !stream.isDone {
+      let outcomes = try nextRound(&stream)
+      let piece: [UInt8]
+      do {
+        piece = try stream.take(outcomes, now: client.now)
+      } catch {
+        guard error.code == .unavailable else { throw error }
+        client.host.say("Warning: the export will not show one moment: \(error.message)")
+        break
+      }
+      let isLast = stream.doneCount > done.shards
+      let found = try records.take(piece, isLast: isLast, clock: stream.clock)
+      try add(found, format)
+      if isLast {
+        done = Progress(shards: stream.doneCount, unchecked: stream.unchecked)
+      } else {
+        done.last = found.last?.key ?? done.last
+        done.hashes.formUnion(found.map { Progress.hash($0.key) })
+      }
+      show(stream.share)
+    }
+    return done
+  }
+
+  private func makeStream(_ dialect: RDBDialect?) -> CutStream {
+    CutStream(dialect, patience: client.patience, seed: client.host.randomNumber(), now: client.now)
+  }
+
+  private func nextRound(_ stream: inout CutStream) throws(Failure) -> [ClerkOutcome] {
+    if client.now < stream.notBefore {
+      try client.release(stream.takeReleases(isOver: false))
+      try client.refreshConfiguration()
+      try client.pause(until: stream.notBefore)
+    }
+    let round = stream.nextRound(client.configuration, now: client.now)
+    return try client.outcomes(of: round, timeout: CutStream.timeout)
+  }
+
+  private mutating func add(_ found: [StoredKey], _ format: DumpFormat) throws(Failure) {
+    let whole = found.filter { !$0.isTooLarge }
+    keys += whole.count
+    leftOut.keys += found.count - whole.count
+    if format == .resp { lastDatabase = whole.reduce(lastDatabase) { max($0, $1.database) } }
+    try write(format.bytes(whole))
   }
 
   private func show(_ share: Double) {

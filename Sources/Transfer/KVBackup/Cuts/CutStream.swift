@@ -7,10 +7,10 @@ import KVSavedShards
 import KVShardMap
 import KVStoreRequests
 
-/// Fetches an RDB file with the keys of all groups at one moment, and with their functions, in
-/// rounds of requests. The leaders write the keys, and each round brings one piece of one shard.
-/// Times are monotonic nanoseconds.
-package struct RDBTransfer: Sendable {
+/// Fetches the keys of all groups at one moment, shard by shard: as an RDB file with their
+/// functions, or as the records of a backup. The leaders write the keys, and each round of requests
+/// brings one piece of one shard. Times are monotonic nanoseconds.
+package struct CutStream: Sendable {
   /// The time limit for the requests of a round, which is enough for an election.
   package static let timeout: UInt64 = 3_000 * nanosecondsPerMillisecond
   /// How often nodes are told that their states are still needed.
@@ -26,7 +26,7 @@ package struct RDBTransfer: Sendable {
     case done
   }
 
-  private let dialect: RDBDialect
+  private let dialect: RDBDialect?
   private let patience: UInt64
   private var random: SeededGenerator
   private var policy: CutPolicy
@@ -45,12 +45,18 @@ package struct RDBTransfer: Sendable {
   package private(set) var unchecked: [Int] = []
   /// What the file has of the present shard.
   private var written = ShardDigest()
+  private var tally = RecordTally()
+  /// The number of complete shards.
+  package private(set) var doneCount = 0
+  /// The time of the last piece's shard, in milliseconds since 1970.
+  package private(set) var clock: UInt64 = 0
 
   /// - Parameters:
+  ///   - dialect: `nil`: the records of a backup.
   ///   - hasKeys: `false`: the file has only the functions.
   ///   - patience: how long a group may be unavailable.
   package init(
-    _ dialect: RDBDialect, hasKeys: Bool = true, patience: UInt64, seed: UInt64, now: UInt64
+    _ dialect: RDBDialect?, hasKeys: Bool = true, patience: UInt64, seed: UInt64, now: UInt64
   ) {
     (self.dialect, self.patience, progressAt, keptAt) = (dialect, patience, now, now)
     random = SeededGenerator(seed: seed)
@@ -113,7 +119,7 @@ package struct RDBTransfer: Sendable {
   /// Takes the outcomes of a round in its order, and returns the next bytes of the file, if there
   /// are any. Throws if the file cannot be completed.
   package mutating func take(_ outcomes: [ClerkOutcome], now: UInt64) throws(Failure) -> [UInt8] {
-    var output: RDBOutput = RDBOutput(dialect)
+    var output = dialect.map { RDBOutput($0) }
     var records: [UInt8] = []
     let next: ShardID
     switch stage {
@@ -124,9 +130,10 @@ package struct RDBTransfer: Sendable {
       guard let libraries = Self.libraries(in: outcomes) else {
         return try retry("cannot read the functions of all groups", now: now)
       }
-      output.beginFile()
-      for code in libraries { output.library(code) }
-      (records, output, next) = (output.bytes, RDBOutput(dialect), ShardID(0))
+      var head = output
+      head?.beginFile()
+      for code in libraries { head?.library(code) }
+      (records, next) = (head?.bytes ?? [], ShardID(0))
     case .shard(let shard, let ticket, _):
       if outcomes[0].isUnreadable, unchecked.last != shard.index {
         unchecked.append(shard.index)
@@ -136,6 +143,7 @@ package struct RDBTransfer: Sendable {
         return try retry("the node with shard \(shard) does not send it", now: now)
       }
       try check(piece, of: shard)
+      clock = piece.clock
       (records, keys, next) = (piece.records, keys + piece.entries, ShardID(shard.index + 1))
       if let after = piece.next {
         (stage, progressAt) = (.shard(shard, ticket: ticket, after: after), now)
@@ -146,10 +154,11 @@ package struct RDBTransfer: Sendable {
     }
     (stage, progressAt) = (.shard(next, ticket: random.next(), after: nil), now)
     checksum.add(records)
+    doneCount = next.index
     if next.index < cut?.holders.count ?? 0 { return records }
     stage = .done
-    output.endFile(checksum)
-    return records + output.bytes
+    output?.endFile(checksum)
+    return records + (output?.bytes ?? [])
   }
 
   private mutating func advance(_ begun: CutAttempt, _ outcomes: [ClerkOutcome], now: UInt64)
@@ -174,12 +183,17 @@ package struct RDBTransfer: Sendable {
   /// Throws at the last piece of a shard if the file differs from the source.
   private mutating func check(_ piece: BackupPiece, of shard: ShardID) throws(Failure) {
     if let part = piece.written { written.add(part) }
+    do {
+      if dialect == nil { try tally.add(records: piece.records) }
+    } catch {
+      throw Failure(.damagedData, "\(error)")
+    }
+    defer { if piece.next == nil { (written, tally) = (ShardDigest(), RecordTally()) } }
     guard piece.next == nil, unchecked.last != shard.index else { return }
     guard let proof = piece.proof else {
       throw Failure(.internalError, "the node has sent shard \(shard) without its digest")
     }
-    try proof.check(written, of: shard, cut: cut?.ticket)
-    written = ShardDigest()
+    try proof.check(dialect == nil ? tally.digest : written, of: shard, cut: cut?.ticket)
   }
 
   private mutating func retry(_ problem: String, now: UInt64) throws(Failure) -> [UInt8] {
