@@ -146,9 +146,9 @@ let package = Package(
       tests(
         "ShardKVTests",
         [
-          "KVBasics", "KVDataCommands", "KVEtcdMessages", "KVJSON", "KVKeyspace", "KVRDB", "KVRESP",
-          "KVRedisCommands", "KVSavedShards", "KVSessions", "KVShardCommands", "KVShardMap",
-          "ShardKV",
+          "KVBasics", "KVDataCommands", "KVEtcdMessages", "KVJSON", "KVKeyspace",
+          "KVKeyspaceFixtures", "KVNamespaces", "KVRDB", "KVRESP", "KVRedisCommands",
+          "KVSavedShards", "KVSessions", "KVShardCommands", "KVShardMap", "ShardKV",
         ]),
       tests("TidyTests", []),
     ],
@@ -166,6 +166,7 @@ let package = Package(
         tests("KVAccessTests", ["KVAccess"]),
         tests("KVBalancingTests", ["KVBalancing", "KVBasics", "KVChecksums"]),
         tests("KVChecksumsTests", ["KVBasics", "KVChecksums"]),
+        tests("KVJSONTests", ["KVJSON"]),
       ]),
     // Connections: as inputs and effects, and as sockets of the event loop.
     folder(
@@ -250,7 +251,8 @@ let package = Package(
             "CKVSharedBlock", "KVBasics", "KVRDB", "KVRESP", "KVRedisCommands", "KVSessions",
             "KVShardMap",
           ], .inlined),
-        tests("KVKeyspaceTests", ["KVBasics", "KVKeyspace", "ShardKV"]),
+        tests("KVKeyspaceFixtures", ["KVBasics", "KVKeyspace"]),
+        tests("KVKeyspaceTests", ["KVBasics", "KVKeyspace", "KVKeyspaceFixtures"]),
       ]),
     // The log and snapshots as files.
     folder(
@@ -314,8 +316,8 @@ let package = Package(
         tests(
           "KVRedisCommandsTests",
           [
-            "KVAccess", "KVBasics", "KVDataCommands", "KVFuzzing", "KVRESP", "KVRedisCommands",
-            "KVRedisSessions", "KVServerReplies", "KVShardMap", "ShardKV",
+            "KVAccess", "KVBasics", "KVCommandList", "KVDataCommands", "KVFuzzing", "KVRESP",
+            "KVRedisCommands", "KVRedisSessions", "KVServerReplies", "KVShardMap", "ShardKV",
           ]),
         tests(
           "KVRedisPortTests",
@@ -425,7 +427,7 @@ let package = Package(
             "KVBackup", "KVBasics", "KVClerk", "KVDataCommands", "KVJSON", "KVKeyFiles",
             "KVKeyspace", "KVRDB", "KVRESP", "KVRedisCommands", "KVRedisPort", "KVSessions",
             "KVShardCommands", "KVShardMap", "KVSimulation", "KVStoreRequests", "KVTransfers",
-            "ShardKV",
+            "ShardKV", "shardkv-cli",
           ]),
       ]),
     // A node of the store as a value, with its services.
@@ -668,7 +670,9 @@ let package = Package(
 
 // SHARDKV_TARGETS names programs or tests: the package then has only them and their dependencies.
 // So one `swift build` builds several programs; `--product` takes only one.
-if let names = Context.environment["SHARDKV_TARGETS"]?.split(separator: " ").map(String.init) {
+if let names = Context.environment["SHARDKV_TARGETS"]?.split(separator: " ").map(String.init),
+  !names.isEmpty
+{
   var needed = Set(names)
   var left = names
   while let name = left.popLast(), let target = package.targets.first(where: { $0.name == name }) {

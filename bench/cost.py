@@ -38,7 +38,7 @@ GROWTH_MAX = 0.05
 ALLOCATORS = ("malloc", "calloc", "realloc", "posix_memalign", "aligned_alloc")
 # The functions that are counted, callees included: the turn of a group's replica, and the loop of a
 # worker thread.
-REPLICA = r"\S*ShardKVServer4NodeV4turn\S*"
+REPLICA = r"\S*6KVNode4NodeV4turn\S*"
 WORKER = r"\S*9WorkerRun\S*12untilDrained\S*8HTTPMode\S*"
 
 # What wrk sends, and what nginx answers.

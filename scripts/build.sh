@@ -8,28 +8,31 @@ PROGRAMS=(shardkv-server shardkv-cli shardkv-proxy shardkv-sim)
 
 usage() {
   cat <<HELP
-Usage: scripts/build.sh [--tests] [PROGRAM...]
+Usage: scripts/build.sh [--quick] [PROGRAM...]
+       scripts/build.sh --tests [TARGET...]
 
 Builds the named programs, or all of them, in release in .build/release:
   ${PROGRAMS[*]}
 
-  --tests   all programs and all tests, which are then run with swift test -c release --skip-build
+  --quick   without optimization, in .build/debug: built much sooner, but several times slower
+  --tests   the named targets of tests, or all programs and all tests
 
 The programs need Swift's libraries, so they run on this machine; scripts/package.sh makes packages for
 others.
 HELP
 }
 
-OPTIONS=(-c release -debug-info-format none -Xswiftc -enable-testing -Xswiftc -warnings-as-errors)
+options=(-debug-info-format none -Xswiftc -enable-testing -Xswiftc -warnings-as-errors)
+configuration=(-c release) targets=()
 
 for argument in "$@"; do
   case $argument in
     -h | --help) usage && exit ;;
-    --tests) exec swift build "${OPTIONS[@]}" --build-tests ;;
+    --quick) configuration=(-c debug --disable-index-store) ;;
+    --tests) options+=(--build-tests) PROGRAMS=() ;;
     -*) usage >&2 && exit 64 ;;
+    *) targets+=("$argument") ;;
   esac
 done
-if (($#)); then PROGRAMS=("$@"); fi
-# One run for several programs keeps all processors busy.
-export SHARDKV_TARGETS=${PROGRAMS[*]}
-exec swift build "${OPTIONS[@]}"
+# One run for several targets keeps all processors busy.
+SHARDKV_TARGETS=${targets[*]:-${PROGRAMS[*]}} exec swift build "${configuration[@]}" "${options[@]}"

@@ -4,6 +4,8 @@
 set -euo pipefail
 
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+# Exists if the last `up` had --quick, so that the other commands use the same programs.
+QUICK_MARK=$ROOT/.build/quick
 
 usage() {
   cat <<'HELP'
@@ -16,8 +18,9 @@ Examples
 
 Commands
   up [--detach] [--routing redirect|proxy] [--groups N] [--replicas N] [--controllers N] [--shards N]
-     [--tls] [--fresh]
+     [--tls] [--fresh] [--quick]
                      start the cluster in .cluster/, or create one; --fresh deletes an existing one first.
+                     --quick builds without optimization, in .build/debug: ready sooner, but slow.
                      With --tls (SHARDKV_CLUSTER_TLS=1) nodes and clients use TLS and show certificates.
                      With --routing proxy each node looks like a single Redis server; the cluster
                      remembers this option. SHARDKV_… variables set the nodes' settings until the next `up`
@@ -60,8 +63,8 @@ build_if_needed() {
     fi
   done
   [[ -n $stale ]] || return 0
-  say "Building (release) ..."
-  "$ROOT/scripts/build.sh" shardkv-server shardkv-cli >&2
+  say "Building (${built##*/}) ..."
+  "$ROOT/scripts/build.sh" $quick shardkv-server shardkv-cli >&2
   touch -c "$built"/shardkv-{server,cli}
   say "Built in $((SECONDS - start)) s"
 }
@@ -81,11 +84,29 @@ case $verb in
     ;;
 esac
 
-built=$ROOT/.build/release
-starts=
+starts='' quick=''
 if [[ $verb == up || $verb == -* ]]; then starts=1; fi
 export SHARDKV_CLUSTER_DIR=${SHARDKV_CLUSTER_DIR:-$ROOT/.cluster}
-if [[ -z ${SHARDKV_BIN:-} && -n $starts ]]; then build_if_needed; fi
+
+if [[ -n $starts ]]; then
+  arguments=()
+  for argument in "$@"; do
+    if [[ $argument == --quick ]]; then quick=--quick; else arguments+=("$argument"); fi
+  done
+  set -- "${arguments[@]}"
+  if [[ -n $quick && -n ${SHARDKV_BIN:-} ]]; then
+    say "cluster.sh: --quick builds programs, but SHARDKV_BIN names others: use one of the two"
+    exit 64
+  fi
+elif [[ -e $QUICK_MARK ]]; then
+  quick=--quick
+fi
+built=$ROOT/.build/release
+if [[ -n $quick ]]; then built=$ROOT/.build/debug; fi
+if [[ -z ${SHARDKV_BIN:-} && -n $starts ]]; then
+  build_if_needed
+  if [[ -n $quick ]]; then touch "$QUICK_MARK"; else rm -f "$QUICK_MARK"; fi
+fi
 
 programs=${SHARDKV_LOCAL_BIN:-${SHARDKV_BIN:-$built}}
 if ! has_local "$programs"; then programs=$built; fi

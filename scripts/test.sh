@@ -4,33 +4,38 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 SHORT=(format build tests sim)
-LONG=(shell python system)
+LONG=(random shell python system)
 PARTS=(lint unit scenarios)
+# The Swift tests of the pass `random`.
+LONGEST='NONE'
 
 usage() {
   cat <<'HELP'
-Usage: scripts/test.sh [all | PASS...]
+Usage: scripts/test.sh [all | PASS... | TARGET...]
 
-Without a pass it runs these. They need only Swift, and take 10 to 20 minutes on two processors with nothing
-built:
+Without a pass it runs these, which need only Swift:
 
   format     swift format finds nothing to change
   build      every program and every test, warnings are errors: scripts/build.sh --tests
-  tests      the Swift tests; or one part of them:
+  tests      the Swift tests, except those of `random`; or one part of them:
   lint         Tests/TidyTests: imports, forbidden constructs, lengths, names, leftovers, links
   unit         all but these and the scenarios
   scenarios    the classic lab scenarios on simulated clusters
-  sim        random clusters under faults, SIM_SEEDS seeds (default 20)
+  sim        random clusters under faults, SIM_SEEDS seeds (default 4, with `all` 20)
 
-`all` also runs these, for another 50 minutes. They install their Python packages into .build, and skip what
-needs root or a missing package of Tests/System/debian-packages.txt.
+`all` also runs these. They install their Python packages into .build, and skip what needs root or a missing
+package of Tests/System/debian-packages.txt.
 
+  random     the longest random runs of the Swift tests
   shell      shellcheck over the scripts
   python     ruff over all Python files, and mypy over the benchmarks
   system     the tests with real processes, in their short forms; Tests/System/run runs single ones
 
-A summary says what ran, failed and was skipped. The exit code is 1 if a pass failed. If CI is set, a skip is a
-failure, too, unless .ci/allowed-skips names it.
+A TARGET, such as RaftTests or KVWireTests, runs all tests of one module. It builds only what it needs, and so do
+`lint`, `scenarios` and `sim`.
+
+It shows progress and failures; the whole output is in .build/test-logs. The last line is the verdict, and the exit
+code is 1 if a pass failed. If CI is set, a skip is a failure, too, unless .ci/allowed-skips names it.
 HELP
 }
 
@@ -42,30 +47,29 @@ pass_format() {
   swift format lint --strict --recursive --parallel Package.swift Plugins Sources Tests
 }
 
-pass_build() { scripts/build.sh --tests; }
+pass_build() { scripts/build.sh --tests "${targets[@]}"; }
 
-# A filter that matches nothing is a mistake, though swift test calls it a success.
-run_tests() {
-  swift test -c release --skip-build "$@" 2>&1 |
-    awk '{ print } /Test run with 0 tests/ { print "FAILED: no test ran"; code = 1 } END { exit code }'
-}
+# Fails if no test matches.
+run_tests() { NO_COLOR=1 "$SHARDKV_BIN/shardkvPackageTests.xctest" --testing-library swift-testing "$@"; }
 
-pass_tests() { run_tests; }
+pass_tests() { run_tests --skip "$LONGEST"; }
+
+pass_random() { run_tests --filter "$LONGEST"; }
 
 pass_lint() { run_tests --filter '^TidyTests\.'; }
 
-pass_unit() { run_tests --skip '^TidyTests\.' --skip '^ScenarioTests\.'; }
+pass_unit() { run_tests --skip "^(TidyTests|ScenarioTests)\.|$LONGEST"; }
 
 pass_scenarios() { run_tests --filter '^ScenarioTests\.'; }
 
-pass_sim() { "$SHARDKV_BIN/shardkv-sim" run --seeds "${SIM_SEEDS:-20}"; }
+pass_sim() { "$SHARDKV_BIN/shardkv-sim" run --seeds "${SIM_SEEDS:-4}"; }
 
 pass_shell() {
   if ! command -v shellcheck >/dev/null; then
     echo "SKIPPED: needs shellcheck"
     return
   fi
-  git ls-files -z '*.sh' .ci/run Tests/System/run bench/run | xargs -0 shellcheck --severity=style
+  git ls-files -z '*.sh' .ci/run Tests/System/run{,-all} bench/run | xargs -0 shellcheck --severity=style
 }
 
 pass_python() {
@@ -74,29 +78,26 @@ pass_python() {
   .build/venv/bin/mypy --config-file Tests/System/pyproject.toml --cache-dir .build/mypy-cache bench
 }
 
-# Most tests wait for much of their time, so several run at once; fewer of those that check a time limit.
-# With more, both processors are overloaded, and servers need seconds for an answer.
-pass_system() {
-  local status=0 folder=${TMPDIR:-/var/tmp}/shardkv-tests-$UID
-  mkdir -p "$folder"
-  # These only compute. Beside real clusters they would slow those down, or starve at a lower priority.
-  Tests/System/run --basetemp "$folder/simulator" -n 2 simulator || status=1
-  Tests/System/run --basetemp "$folder/most" -n 5 -m 'not quiet and not alone' \
-    --ignore Tests/System/simulator || status=1
-  Tests/System/run --basetemp "$folder/quiet" -n 4 -m quiet || status=1
-  # A leader whose disk hangs for a second hands over, which is right but would fail these tests. A disk that
-  # other machines share does that at times.
-  if (($(df -Pk /dev/shm | awk 'NR == 2 { print $4 }') > 8 << 20)); then
-    folder=/dev/shm/shardkv-tests-$UID
-    mkdir -p "$folder"
-  fi
-  echo "The tests that run alone have their files in $folder"
-  Tests/System/run --basetemp "$folder/alone" -m alone || status=1
-  return "$status"
-}
+pass_system() { Tests/System/run-all; }
 
 # Lines of the passes' output that match an expression.
 printed() { cat "$LOGS"/* | grep -aE "$1" || true; }
+
+# Replaces the lines about steps that went well by one line every 15 seconds. Not in awk, which may wait
+# for a full buffer.
+show_progress() {
+  local line progress tests=0 shown=$SECONDS
+  while IFS= read -r line || [[ -n $line ]]; do
+    case $line in
+      '✔ Test run '*) echo "$line" && continue ;;
+      '✔ Test '*) progress="$((++tests)) tests have passed" ;;
+      '['[0-9]*/[0-9]*'] '* | 'seed '*': fine'*) progress=$line ;;
+      '◇ '* | '✔ Suite '* | '➜ '* | '↳ Testing Library'* | '↳ Target Platform'* | 'seeds='*) continue ;;
+      *) printf '%s\n' "$line" && continue ;;
+    esac
+    if ((SECONDS >= shown + 15)); then echo "$progress" && shown=$SECONDS; fi
+  done
+}
 
 # Runs a pass, and adds its lines to the summary.
 run_pass() {
@@ -106,49 +107,71 @@ run_pass() {
   set +e
   (
     set -e
-    "pass_$1"
-  ) 2>&1 | tee "$LOGS/$1"
+    if [[ $1 == *Tests ]]; then run_tests --filter "^$1\."; else "pass_$1"; fi
+  ) 2>&1 | tee "$LOGS/$1" | show_progress
   status=${PIPESTATUS[0]}
   set -e
-  if ((status != 0)); then result=FAILED is_failed=1; fi
-  summary+=$(printf '\n%-10s %s in %s s\n' "$1" "$result" "$((SECONDS - begin))"
-    sed -nE 's/^(\S+ (Test run with .*)|=+ ([0-9]+ [a-z]+.* in .*) =+|(seeds=\S+ \S+).*)$/             \2\3\4/p' "$LOGS/$1")
+  if ((status != 0)); then result=FAILED failed+=("$1"); fi
+  summary+=$(printf '\n%-10s %s in %s s' "$1" "$result" "$((SECONDS - begin))")
+}
+
+# How many tests of Swift and of pytest have ended with this word.
+count() {
+  {
+    printed "^[^ ]+ Test .* $1( after|:|\.)" | grep -avcE '^[^ ]+ Test (run|case) ' || true
+    printed '^=+ [0-9]+ .* in [0-9].* =+$' | grep -oE "[0-9]+ ${2:-$1}" || true
+  } | awk '{ sum += $1 } END { print sum }'
 }
 
 print_summary() {
-  local skips unlisted
+  local skips unlisted counts
   printf '\n=== Summary, after %s s%s\n' "$SECONDS" "$summary"
-  printed '^(FAILED|ERROR)\b|^✘ Test .* failed after' | sed '/Test run with/d' | cut -c 1-200
-  skips=$(printed '^SKIPPED|^➜ (Test|Suite) .* skipped')
-  printf 'Skipped:\n%s\n' "${skips:-nothing}"
+  skips=$(printed '^SKIPPED|^➜ Test .* skipped')
+  if [[ -n $skips ]]; then
+    echo Skipped:
+    sed -E 's/^➜ .* skipped: "(.*)"$/\1/; s/^SKIPPED(:| .* - Skipped:) //' <<<"$skips" | sort | uniq -c
+  fi
   unlisted=$(grep -vFf <(grep -v '^#\|^$' .ci/allowed-skips) <<<"$skips" || true)
   if [[ -n ${CI:-} && -n $unlisted ]]; then
-    printf 'FAILED: .ci/allowed-skips does not name these:\n%s\n' "$unlisted"
-    is_failed=1
+    printf '.ci/allowed-skips does not name these:\n%s\n' "$unlisted"
+    failed+=(skips)
   fi
+  printed '^(FAILED|ERROR)\b|^✘ Test .* failed after' | sed '/Test run with/d' | cut -c 1-200
+  counts="$(count passed) passed, $(count failed '(failed|error)') failed, $(count skipped) skipped"
+  if ((${#failed[@]})); then echo "FAILED (${failed[*]}): $counts"; else echo "PASSED: $counts"; fi
 }
 
-passes=("$@") summary='' is_failed=0
-case ${1:-} in
+passes=("$@") summary='' failed=() targets=() needs_all=''
+case $* in
   -h | --help | help) usage && exit ;;
   '') passes=("${SHORT[@]}") ;;
-  all) passes=("${SHORT[@]}" "${LONG[@]}") ;;
+  all) passes=("${SHORT[@]}" "${LONG[@]}") SIM_SEEDS=${SIM_SEEDS:-20} ;;
 esac
+modules=$(find Tests -mindepth 1 -maxdepth 2 -type d -name '*Tests' -printf '%f\n' | sort | xargs)
 for name in "${passes[@]}"; do
-  if [[ " ${SHORT[*]} ${LONG[*]} ${PARTS[*]} " != *" $name "* ]]; then
-    echo "test.sh: unknown pass '$name'; choose from: all ${SHORT[*]} ${LONG[*]} ${PARTS[*]}" >&2
+  if [[ " ${SHORT[*]} ${LONG[*]} ${PARTS[*]} $modules " != *" $name "* ]]; then
+    echo "test.sh: unknown pass '$name'; use 'all' alone, or choose from: ${SHORT[*]} ${LONG[*]} ${PARTS[*]} $modules" >&2
     exit 64
   fi
+  case $name in
+    format | shell | python) ;;
+    lint) targets+=(TidyTests) ;;
+    scenarios) targets+=(ScenarioTests) ;;
+    sim) targets+=(shardkv-sim) ;;
+    *Tests) targets+=("$name") ;;
+    *) needs_all=1 ;;
+  esac
 done
+if [[ -n $needs_all ]]; then targets=(); fi
 rm -rf "$LOGS"
 mkdir -p "$LOGS"
 for name in "${passes[@]}"; do
   if [[ $name != @(format|shell|python) && ! -e $LOGS/build ]]; then
     run_pass build
     # Tests of the old programs would say nothing.
-    if [[ $summary == *"build      FAILED"* ]]; then break; fi
+    if [[ " ${failed[*]} " == *" build "* ]]; then break; fi
   fi
   if [[ $name != build ]]; then run_pass "$name"; fi
 done
 print_summary
-((is_failed == 0))
+((${#failed[@]} == 0))

@@ -98,7 +98,7 @@ extension RaftNode {
   /// sent when that has finished.
   mutating func acknowledge(upTo index: LogIndex, appended: Bool, round: UInt64) {
     following.verified = max(following.verified, index)
-    if appended || hardState != handed.hardState || trust != handed.trust {
+    if appended || hardState != handed.hardState || hasNewTrust {
       // A new round must not wait for the disk, because reads depend on it.
       if round > following.round { reply(.heard, round: round) }
       let matched = max(index, following.reply.map(\.matchedIndex) ?? .zero)

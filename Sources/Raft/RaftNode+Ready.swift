@@ -2,6 +2,12 @@ import KVBasics
 import KVRaftMessages
 
 extension RaftNode {
+  /// Every turn asks several times, and the operator of another module is not inlined.
+  @inline(__always)
+  var hasNewTrust: Bool {
+    trust.doubts != handed.trust.doubts || trust.cause?.rawValue != handed.trust.cause?.rawValue
+  }
+
   /// Whether ``takeReady(applying:)`` has anything to return.
   package var hasReady: Bool { hasReady(applying: true) }
 
@@ -11,7 +17,7 @@ extension RaftNode {
     !upcoming.messages.isEmpty || !upcoming.messagesAfterSync.isEmpty || following.reply != nil
       || !upcoming.reads.isEmpty || !followerReads.waiting.isEmpty
       || !upcoming.receivedSections.isEmpty || upcoming.contradiction != nil
-      || hardState != handed.hardState || trust != handed.trust
+      || hardState != handed.hardState || hasNewTrust
       || handed.entries < log.last.index
       || (applying && handed.commit < commitIndex && canAdvanceApplying)
       || (standing == .leader && leadership.isDue)
@@ -28,7 +34,7 @@ extension RaftNode {
       upcoming.hardState =
         settings.bugs.contains(.voteNotDurable) ? HardState(term: hardState.term) : hardState
     }
-    if trust != handed.trust {
+    if hasNewTrust {
       handed.trust = trust
       upcoming.trust = trust
     }

@@ -21,9 +21,9 @@ extension App {
     let verdict = options.isVerifying ? verify(run) : nil
     show(Self.document(run, verdict), Self.report(run, verdict))
     #if DEBUG
-      Console.message(
-        "This build is not optimized, so it serves a fraction of the usual rate. To measure, start "
-          + "the cluster without --quick, and use the programs in .build/release.")
+    Console.message(
+      "This build is not optimized, so it serves a fraction of the usual rate. To measure, start "
+        + "the cluster without --quick, and use the programs in .build/release.")
     #endif
     if let problem = run.firstProblem {
       Console.message("first problem: \(problem)")

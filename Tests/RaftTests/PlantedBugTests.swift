@@ -10,7 +10,7 @@ struct PlantedBugTests {
   }
 
   @Test func replyBeforeDiskIsFound() {
-    #expect((1...10).contains { Self.crashing(.replyBeforeDisk, seed: $0) != nil })
+    #expect((1...10).contains { Self.crashing([.replyBeforeDisk], seed: $0) != nil })
   }
 
   /// Two candidates of one term both get the vote of a voter that crashed in between.

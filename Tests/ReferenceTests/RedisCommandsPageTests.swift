@@ -10,7 +10,8 @@ struct RedisCommandsPageTests {
       not](#not-supported). Their arguments and replies are those of Redis 7.4, except for [these
       differences](redis.md#differences-from-redis). *Right* is what a
       [user](../guides/security.md#rights) needs. *Level* is the [feature
-      level](../guides/upgrading.md#versions-and-feature-levels) that an upgraded cluster must have confirmed.
+      level](../guides/upgrading.md#versions-and-feature-levels) that an upgraded cluster must have
+      confirmed.
       """)
     let commands = CommandTable.standard.all.filter { $0.subcommands.isEmpty }
     for (group, members) in Dictionary(grouping: commands, by: \.group.rawValue)

@@ -113,7 +113,8 @@ struct CollectionTests {
       if rounds == 40 { try pair.first.restart() }
       rounds += 1
       let cursor = try #require(pair.second.machine.copy(of: ShardID(0))).cursor
-      switch pair.first.machine.copy(of: ShardID(0), cursor: cursor, bytesMax: 3_000, chunksMax: 3)
+      switch pair.first.machine.copy(
+        of: ShardID(0), cursor: cursor, bytesMax: 3_000, chunksMax: 3, level: .newest)
       {
       case .part(let part):
         for chunk in part.chunks {

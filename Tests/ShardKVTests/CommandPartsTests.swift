@@ -99,7 +99,8 @@ struct CommandPartsTests {
     pair.first.apply(.lend(shard, ticket: 7))
     for _ in 0..<random.next(in: 1...150) {
       let cursor = try #require(pair.second.machine.copy(of: shard)).cursor
-      let answer = pair.first.machine.copy(of: shard, cursor: cursor, bytesMax: 200, chunksMax: 2)
+      let answer = pair.first.machine.copy(
+        of: shard, cursor: cursor, bytesMax: 200, chunksMax: 2, level: .newest)
       guard case .part(let part) = answer else { throw CommandError("\(answer)") }
       for chunk in part.chunks {
         #expect(chunk.bytes.count < 600)

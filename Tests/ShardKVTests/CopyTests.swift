@@ -41,7 +41,7 @@ struct CopyTests {
 
   private func part(at cursor: [UInt8], chunksMax: Int = 1) -> CopyPart? {
     let answer = owner.machine.copy(
-      of: Self.shard, cursor: cursor, bytesMax: 1, chunksMax: chunksMax)
+      of: Self.shard, cursor: cursor, bytesMax: 1, chunksMax: chunksMax, level: .newest)
     if case .part(let part) = answer { return part }
     return nil
   }
@@ -132,7 +132,8 @@ struct CopyTests {
     set(60..<70, "b")
     let cursor = try #require(taker.machine.copy(of: Self.shard)).cursor
     #expect(
-      owner.machine.copy(of: Self.shard, cursor: cursor, bytesMax: 1, chunksMax: 1) == .gone)
+      owner.machine.copy(of: Self.shard, cursor: cursor, bytesMax: 1, chunksMax: 1, level: .newest)
+        == .gone)
     // Owned all the same: nothing of before comes back.
     adopt([0: Self.two])
     settle()
@@ -177,7 +178,7 @@ struct CopyTests {
 
   @Test func changesAreTakenOnceAndInTheirOrder() throws {
     #expect(try Self.isRight(after: []))
-    #expect(try !Self.isRight(after: .copyTakesRepeats))
-    #expect(try !Self.isRight(after: .copyTakesAnyOrder))
+    #expect(try !Self.isRight(after: [.copyTakesRepeats]))
+    #expect(try !Self.isRight(after: [.copyTakesAnyOrder]))
   }
 }

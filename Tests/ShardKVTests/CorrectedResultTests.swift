@@ -66,7 +66,9 @@ struct CorrectedResultTests {
     _ = group.run("RPUSH 0l \(Self.long)a \(Self.long)b", "RPUSH 0l \(Self.long)c d e")
     let before = group.run("LRANGE 0l 0 -1")
     Array("0l".utf8).withUnsafeBytes { key in
-      _ = try? group.machine.shards[0].keys.change(key, .list, now: 0) { $0.spreadRuns() }
+      _ = try? group.machine.shards[0].keys.change(key, .list, now: 0, rules: .newest) {
+        $0.spreadRuns()
+      }
     }
     #expect(group.run("LRANGE 0l 0 -1") == before)
     _ = group.run("LPUSH 0l \(Self.long)", "RPUSH 0l \(Self.long)")

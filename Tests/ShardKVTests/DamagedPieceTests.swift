@@ -28,7 +28,7 @@ struct DamagedPieceTests {
   private static func chunk(_ source: TestMachine, _ receiver: TestMachine) throws -> [UInt8] {
     guard case .pull(_, _, _, _, let cursor)? = receiver.machine.duties().first,
       case .chunk(let bytes) = source.machine.shardChunk(
-        ShardID(0), left: left, cursor: cursor, bytesMax: 1)
+        ShardID(0), left: left, cursor: cursor, bytesMax: 1, level: .newest)
     else {
       throw ByteError.malformed(field: "no chunk", offset: 0)
     }

@@ -3,6 +3,7 @@ import KVRedisCommands
 import Testing
 
 @testable import KVKeyspace
+@testable import KVKeyspaceFixtures
 @testable import ShardKV
 
 /// Changes of one element in its place, beside the same changes of whole collections.
@@ -60,7 +61,7 @@ struct ElementEditTests {
           let isThere = whole.read(key, now: 0) { _ in true } ?? false
           if !grows, !isThere { return }
           func change(_ keys: inout Keyspace) throws {
-            _ = try keys.change(key, .list, now: 0) { list in
+            _ = try keys.change(key, .list, now: 0, rules: .newest) { list in
               if grows { list.push(element, at: end) } else { _ = list.pop(at: end) }
             }
           }
@@ -95,13 +96,13 @@ struct ElementEditTests {
         if step % 100 == 0 { saved = (keys, list) }
         switch choice {
         case 0..<6:
-          _ = try keys.change(key, .list, now: 0) { value in
+          _ = try keys.change(key, .list, now: 0, rules: .newest) { value in
             element.withUnsafeBytes { value.push($0, at: .right) }
           }
           list.append(element)
         case 6, 7:
           let position = list.count - random.next(in: 1...3)
-          _ = try keys.change(key, .list, now: 0) { value in
+          _ = try keys.change(key, .list, now: 0, rules: .newest) { value in
             element.withUnsafeBytes { value.setElement(position, to: $0) }
           }
           list[position] = element
@@ -109,7 +110,9 @@ struct ElementEditTests {
         default:
           let popped = keys.popLast(of: key, now: 0)
           if popped != nil { direct += 1 }
-          let found = try popped ?? keys.change(key, .list, now: 0) { $0.pop(at: .right) }.result
+          let found =
+            try popped
+            ?? keys.change(key, .list, now: 0, rules: .newest) { $0.pop(at: .right) }.result
           try #require(found == list.removeLast())
         }
       }
@@ -130,7 +133,7 @@ struct ElementEditTests {
         try name.withUnsafeBytes { name in
           try value.withUnsafeBytes { value in
             func change(_ keys: inout Keyspace) throws -> Bool {
-              try keys.change(key, kind, now: 0) {
+              try keys.change(key, kind, now: 0, rules: .newest) {
                 kind == .hash ? $0.set(name, to: value) : $0.insert(name)
               }.result
             }
@@ -163,7 +166,7 @@ struct ElementEditTests {
       try key.withUnsafeBytes { key in
         try member.withUnsafeBytes { member in
           func change(_ keys: inout Keyspace) throws {
-            _ = try keys.change(key, .sortedSet, now: 0) { set in
+            _ = try keys.change(key, .sortedSet, now: 0, rules: .newest) { set in
               if set.score(of: member) != score { set.set(member, to: score) }
             }
           }

@@ -82,7 +82,7 @@ struct FieldDeadlineTests {
     Self.fill(&pair.first)
     let left = pair.adopt([0: TestPair.two]).number
     let answer = pair.first.machine.shardChunk(
-      ShardID(0), left: left, cursor: [], bytesMax: 1 << 20)
+      ShardID(0), left: left, cursor: [], bytesMax: 1 << 20, level: .newest)
     guard case .chunk(let chunk) = answer else { throw CommandError("\(answer)") }
     #expect(ShardGroupMachine.isTooNew(chunk, for: .five))
     #expect(!ShardGroupMachine.isTooNew(chunk, for: .newest))

@@ -57,7 +57,8 @@ struct FlushLockTests {
     let next = controller.move([0: GroupID(2)])
     group.apply(.adopt(next))
     #expect(
-      group.machine.shardChunk(ShardID(0), left: next.number, cursor: [], bytesMax: 99) == .notReady
+      group.machine.shardChunk(
+        ShardID(0), left: next.number, cursor: [], bytesMax: 99, level: .newest) == .notReady
     )
     resolve(serial: 1)
     #expect(group.machine.shards[0].keys.map.count == 0)

@@ -147,7 +147,8 @@ struct LockTests {
     let next = controller.move([0: GroupID(2), 1: GroupID(2), 2: GroupID(2)])
     group.apply(.adopt(next))
     func isHandedOver(_ shard: Int) -> Bool {
-      group.machine.shardChunk(ShardID(shard), left: next.number, cursor: [], bytesMax: 1_000)
+      group.machine.shardChunk(
+        ShardID(shard), left: next.number, cursor: [], bytesMax: 1_000, level: .newest)
         != .notReady
     }
     #expect(!isHandedOver(0) && isHandedOver(1))

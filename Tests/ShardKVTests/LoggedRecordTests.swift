@@ -83,7 +83,7 @@ struct LoggedRecordTests {
   private static func apply(_ payload: [UInt8], to group: TestMachine) {
     var group = group
     let hash = group.machine.stateHash()
-    let isReadable = (try? ShardCommand.decode(payload)) != nil
+    let isReadable = (try? ShardCommand.decode(payload, level: .newest)) != nil
     group.index += 1
     let isUnreadable = group.isUnreadable(payload)
     #expect(isUnreadable == !isReadable)
@@ -94,7 +94,7 @@ struct LoggedRecordTests {
   @Test(arguments: records + leveledRecords) func isReadAsWritten(
     _ record: ShardCommand
   ) throws {
-    #expect(try ShardCommand.decode(ShardCommand.encode(record)) == record)
+    #expect(try ShardCommand.decode(ShardCommand.encode(record), level: .newest) == record)
   }
 
   @Test(arguments: records + leveledRecords) func everyTruncationIsRefused(
@@ -102,9 +102,11 @@ struct LoggedRecordTests {
   ) {
     let bytes = ShardCommand.encode(record)
     for cut in bytes.indices {
-      #expect(throws: ByteError.self) { try ShardCommand.decode(Array(bytes[..<cut])) }
+      #expect(throws: ByteError.self) {
+        try ShardCommand.decode(Array(bytes[..<cut]), level: .newest)
+      }
     }
-    #expect(throws: ByteError.self) { try ShardCommand.decode(bytes + [0]) }
+    #expect(throws: ByteError.self) { try ShardCommand.decode(bytes + [0], level: .newest) }
   }
 
   @Test(arguments: records + leveledRecords) func everyFlippedBitIsBorne(
@@ -124,7 +126,7 @@ struct LoggedRecordTests {
       var bytes = ShardCommand.encode(record)
       #expect(bytes[2] == 1)
       bytes[2] = 2
-      #expect(throws: ByteError.self) { try ShardCommand.decode(bytes) }
+      #expect(throws: ByteError.self) { try ShardCommand.decode(bytes, level: .newest) }
     }
   }
 
@@ -143,7 +145,7 @@ struct LoggedRecordTests {
         let payload = ShardCommand.encode(record)
         let isUnreadable = group.isUnreadable(payload)
         #expect(isUnreadable)
-        #expect((try? ShardCommand.decode(payload)) == record)
+        #expect((try? ShardCommand.decode(payload, level: .newest)) == record)
       }
     }
     #expect(group.machine.stateHash() == hash)
@@ -156,7 +158,7 @@ struct LoggedRecordTests {
     #expect(Array(bytes.prefix(2)) == [3, FeatureLevel.four.rawValue])
     #expect(throws: ByteError.self) { try ShardCommand.decode(bytes, level: .three) }
     bytes[1] = FeatureLevel.newest.rawValue + 1
-    let error = #expect(throws: ByteError.self) { try ShardCommand.decode(bytes) }
+    let error = #expect(throws: ByteError.self) { try ShardCommand.decode(bytes, level: .newest) }
     guard case .newer = error else {
       Issue.record("\(String(describing: error))")
       return
@@ -167,7 +169,7 @@ struct LoggedRecordTests {
     for tag: UInt8 in [6, 7] {
       for count: [UInt8] in [[0xFF, 0xFF, 0xFF, 0xFF, 0x0F], [5], [1, 0xFF, 0xFF, 0xFF, 0x7F]] {
         let bytes = [2, tag, 1] + count
-        #expect(throws: ByteError.self) { try ShardCommand.decode(bytes) }
+        #expect(throws: ByteError.self) { try ShardCommand.decode(bytes, level: .newest) }
       }
     }
   }

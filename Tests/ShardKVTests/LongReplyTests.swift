@@ -96,7 +96,7 @@ struct LongReplyTests {
       }
     }
     let stage = ScriptStage(
-      Self.group(limit: 300).machine, time: 0, refusesGrowth: false,
+      Self.group(limit: 300).machine, level: .newest, time: 0, refusesGrowth: false,
       random: SeededGenerator(seed: 1))
     var (run, engine) = (ScriptRun(stage), Engine())
     #expect(Self.isExcess(run.run([keyed("EVAL any 0")], &engine).first.map(shown)))
@@ -112,7 +112,7 @@ struct LongReplyTests {
       }
     }
     let stage = ScriptStage(
-      Self.group(limit: 300).machine, time: 0, refusesGrowth: false,
+      Self.group(limit: 300).machine, level: .newest, time: 0, refusesGrowth: false,
       random: SeededGenerator(seed: 1))
     var (run, engine) = (ScriptRun(stage), Engine())
     _ = run.run([keyed("EVAL any 0")], &engine)

@@ -117,7 +117,8 @@ struct MachineSimulationTests {
     mutating func copy(_ machine: Int, _ copy: StagedCopy) {
       let source = Int(copy.source.rawValue) - 1
       let answer = machines[source].machine.copy(
-        of: copy.shard, cursor: copy.cursor, bytesMax: 1, chunksMax: generator.next(in: 1...3))
+        of: copy.shard, cursor: copy.cursor, bytesMax: 1, chunksMax: generator.next(in: 1...3),
+        level: .newest)
       switch answer {
       case .part(let part):
         for chunk in part.chunks {
@@ -146,7 +147,7 @@ struct MachineSimulationTests {
       case .askChunk(let machine, let shard, let left, let group, let cursor):
         let source = Int(group.rawValue) - 1
         let answer = machines[source].machine.shardChunk(
-          shard, left: left, cursor: cursor, bytesMax: 1)
+          shard, left: left, cursor: cursor, bytesMax: 1, level: .newest)
         guard case .chunk(let bytes) = answer else { return }
         parcels.append(.command(machine, .installChunk(shard, left: left, bytes: bytes)))
       case .askDeletion(let machine, let shard, let left, let group):

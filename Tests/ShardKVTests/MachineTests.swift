@@ -56,13 +56,16 @@ struct MachineTests {
     #expect(group.apply(append) == .write(.written(version: 1)))
     #expect(group.value([0]) == [9])
     #expect(
-      group.machine.refusal(write: Self.id(1), key: [0], operation: .append(value: [9]))
+      group.machine.refusal(
+        write: Self.id(1), key: [0], operation: .append(value: [9]), level: .newest)
         == .answered(.written(version: 1)))
-    #expect(group.machine.refusal(write: Self.id(2), key: [0], operation: .delete) == nil)
+    #expect(
+      group.machine.refusal(write: Self.id(2), key: [0], operation: .delete, level: .newest) == nil)
     group.apply(.write(Self.id(3, first: 3), key: [0], .append(value: [8])))
     #expect(group.apply(append) == .expired)
     #expect(
-      group.machine.refusal(write: Self.id(1), key: [0], operation: .delete) == .expired)
+      group.machine.refusal(write: Self.id(1), key: [0], operation: .delete, level: .newest)
+        == .expired)
     #expect(group.value([0]) == [9, 8])
   }
 
@@ -77,13 +80,15 @@ struct MachineTests {
     group.apply(.write(Self.id(3), key: [0], .delete))
     #expect(group.apply(.write(Self.id(2), key: [0], .append(value: [1]))) == .tooLarge)
     #expect(
-      group.machine.refusal(write: Self.id(2), key: [0], operation: .append(value: [1]))
+      group.machine.refusal(
+        write: Self.id(2), key: [0], operation: .append(value: [1]), level: .newest)
         == .tooLarge)
     #expect(group.apply(.write(Self.id(4), key: [0], .put(value: full + [1]))) == .tooLarge)
     let longKey = [UInt8](repeating: 0, count: Limits.keyBytesMax + 1)
     #expect(group.apply(.write(Self.id(5), key: longKey, .put(value: []))) == .tooLarge)
     #expect(
-      group.machine.refusal(write: Self.id(6), key: longKey, operation: .put(value: []))
+      group.machine.refusal(
+        write: Self.id(6), key: longKey, operation: .put(value: []), level: .newest)
         == .tooLarge)
     #expect(group.machine.report().map(\.keys) == [0, 0, 0, 0])
   }
@@ -99,7 +104,8 @@ struct MachineTests {
     #expect(group.apply(.write(Self.id(2), key: [1], .put(value: [1]))) == .wrongGroup)
     #expect(group.machine.read(key: [1]) == .wrongGroup)
     #expect(
-      group.machine.refusal(write: Self.id(2), key: [1], operation: .delete) == .wrongGroup)
+      group.machine.refusal(write: Self.id(2), key: [1], operation: .delete, level: .newest)
+        == .wrongGroup)
     let output = group.apply(.write(Self.id(1), key: [0], .put(value: [1])))
     #expect(output == .write(.written(version: 1)))
     // Numbers that no shard has.

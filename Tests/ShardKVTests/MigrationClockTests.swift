@@ -29,7 +29,7 @@ struct MigrationClockTests: TwoGroups {
     while second.status(0) == .pulling {
       guard case .pull(let shard, let left, _, _, let cursor)? = second.machine.duties().first,
         case .chunk(let bytes) = first.machine.shardChunk(
-          shard, left: left, cursor: cursor, bytesMax: 1)
+          shard, left: left, cursor: cursor, bytesMax: 1, level: .newest)
       else { throw Stuck() }
       let chunk = try second.machine.fitted(bytes, of: shard, left: left, clock: now)
       second.apply(.installChunk(shard, left: left, bytes: chunk), stamp: now)
@@ -76,7 +76,7 @@ struct MigrationClockTests: TwoGroups {
     let after = adopt([0: Self.two])
     guard
       case .chunk(let bytes) = first.machine.shardChunk(
-        ShardID(0), left: after.number, cursor: [], bytesMax: 1)
+        ShardID(0), left: after.number, cursor: [], bytesMax: 1, level: .newest)
     else { throw Stuck() }
     func fitted(_ bytes: [UInt8], _ shard: Int, _ left: ConfigNumber) throws -> [UInt8] {
       try second.machine.fitted(bytes, of: ShardID(shard), left: left, clock: 50)

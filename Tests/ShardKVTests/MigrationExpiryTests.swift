@@ -57,11 +57,11 @@ struct MigrationExpiryTests: TwoGroups {
     _ = first.run("SET 0a x PXAT 100", "SET 0b x PXAT 200", at: 50)
     adopt([0: Self.two])
     let before = first.machine.shardChunk(
-      ShardID(0), left: ConfigNumber(2), cursor: [], bytesMax: 1)
+      ShardID(0), left: ConfigNumber(2), cursor: [], bytesMax: 1, level: .newest)
     first.machine.advanceClock(to: 150)
     #expect(first.machine.shards[0].keys.map.count == 2)
     let after = first.machine.shardChunk(
-      ShardID(0), left: ConfigNumber(2), cursor: [], bytesMax: 1)
+      ShardID(0), left: ConfigNumber(2), cursor: [], bytesMax: 1, level: .newest)
     #expect(after == before)
     #expect(first.run("GET 0a", "SET 0a y") == ["wrongGroup", "wrongGroup"])
     #expect(first.machine.keyCount() == 0 && first.keys(at: 0).isEmpty)

@@ -31,7 +31,7 @@ struct MigrationTests: TwoGroups {
 
   private func chunk(_ shard: Int, left: ConfigNumber, cursor: [UInt8] = []) -> [UInt8]? {
     let answer = first.machine.shardChunk(
-      ShardID(shard), left: left, cursor: cursor, bytesMax: 1 << 20)
+      ShardID(shard), left: left, cursor: cursor, bytesMax: 1 << 20, level: .newest)
     guard case .chunk(let bytes) = answer else { return nil }
     return bytes
   }
@@ -80,7 +80,8 @@ struct MigrationTests: TwoGroups {
     #expect(first.machine.read(key: [0, 1]) == .wrongGroup)
     #expect(second.machine.read(key: [0, 1]) == .notReady)
     let id = WriteID(session: Self.session, sequence: 90, firstUnanswered: 1)
-    #expect(second.machine.refusal(write: id, key: [0], operation: .delete) == .notReady)
+    #expect(
+      second.machine.refusal(write: id, key: [0], operation: .delete, level: .newest) == .notReady)
     #expect(second.machine.issueSession(shard: ShardID(0), nonce: 1) == nil)
     #expect(first.put([2, 1], [7], session: Self.session, 90) == .write(.written(version: 2)))
     settle()
@@ -119,7 +120,7 @@ struct MigrationTests: TwoGroups {
     while case .pull(_, _, _, _, let next)? = copy.machine.duties().first {
       cursor = next
       let answer = first.machine.shardChunk(
-        ShardID(0), left: left, cursor: cursor, bytesMax: 1)
+        ShardID(0), left: left, cursor: cursor, bytesMax: 1, level: .newest)
       guard case .chunk(let bytes) = answer else { return #expect(Bool(false)) }
       chunks.append(bytes)
       copy.apply(.installChunk(ShardID(0), left: left, bytes: bytes))
@@ -157,13 +158,20 @@ struct MigrationTests: TwoGroups {
     fill()
     let left = ConfigNumber(2)
     let shard = ShardID(0)
-    #expect(first.machine.shardChunk(shard, left: left, cursor: [], bytesMax: 1) == .notReady)
+    #expect(
+      first.machine.shardChunk(shard, left: left, cursor: [], bytesMax: 1, level: .newest)
+        == .notReady)
     #expect(first.machine.deletion(shard, left: left) == .notReady)
     adopt([0: Self.two])
     let old = ConfigNumber(1)
-    #expect(first.machine.shardChunk(shard, left: old, cursor: [], bytesMax: 1) == .gone)
-    #expect(first.machine.shardChunk(ShardID(9), left: left, cursor: [], bytesMax: 1) == .gone)
-    #expect(first.machine.shardChunk(shard, left: left, cursor: [77], bytesMax: 1) == .gone)
+    #expect(
+      first.machine.shardChunk(shard, left: old, cursor: [], bytesMax: 1, level: .newest) == .gone)
+    #expect(
+      first.machine.shardChunk(ShardID(9), left: left, cursor: [], bytesMax: 1, level: .newest)
+        == .gone)
+    #expect(
+      first.machine.shardChunk(shard, left: left, cursor: [77], bytesMax: 1, level: .newest)
+        == .gone)
     #expect(first.machine.deletion(shard, left: old) == .alreadyDone)
     #expect(first.machine.deletion(shard, left: left) == .propose)
     #expect(first.machine.deletion(ShardID(2), left: left) == .alreadyDone)
@@ -179,7 +187,8 @@ struct MigrationTests: TwoGroups {
     #expect(second.status(0) == .gcing)
     first.apply(.deleteShard(shard, left: left))
     #expect(first.machine.deletion(shard, left: left) == .alreadyDone)
-    #expect(first.machine.shardChunk(shard, left: left, cursor: [], bytesMax: 1) == .gone)
+    #expect(
+      first.machine.shardChunk(shard, left: left, cursor: [], bytesMax: 1, level: .newest) == .gone)
     second.apply(.confirmDeleted(shard, left: left))
     #expect(second.status(0) == .settled)
     // A late deletion must not hit the data of a later ownership.

@@ -4,6 +4,7 @@ import KVSessions
 import KVShardMap
 import Testing
 
+@testable import KVNamespaces
 @testable import KVRedisCommands
 @testable import KVSavedShards
 @testable import KVShardCommands

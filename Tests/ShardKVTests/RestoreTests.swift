@@ -4,6 +4,7 @@ import KVShardMap
 import Testing
 
 @testable import KVKeyspace
+@testable import KVKeyspaceFixtures
 @testable import KVShardCommands
 @testable import ShardKV
 

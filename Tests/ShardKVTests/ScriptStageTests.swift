@@ -24,7 +24,8 @@ struct ScriptStageTests {
     var machine = group.machine
     machine.advanceClock(to: time)
     return ScriptStage(
-      machine, time: time, refusesGrowth: refusesGrowth, random: SeededGenerator(seed: 1))
+      machine, level: .newest, time: time, refusesGrowth: refusesGrowth,
+      random: SeededGenerator(seed: 1))
   }
 
   private static func apply(

@@ -5,6 +5,7 @@ import Testing
 
 @testable import KVDataCommands
 @testable import KVKeyspace
+@testable import KVKeyspaceFixtures
 @testable import ShardKV
 
 struct SnapshotTests {

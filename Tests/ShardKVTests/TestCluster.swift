@@ -6,6 +6,7 @@ import KVShardMap
 
 @testable import KVDataCommands
 @testable import KVKeyspace
+@testable import KVKeyspaceFixtures
 @testable import KVRedisCommands
 @testable import KVShardCommands
 @testable import ShardKV
@@ -177,7 +178,8 @@ func carryOutDuties(of machine: inout TestMachine, _ other: inout TestMachine, b
   for duty in machine.machine.duties() {
     switch duty {
     case .pull(let shard, let left, let group, _, let cursor) where other.machine.group == group:
-      let answer = other.machine.shardChunk(shard, left: left, cursor: cursor, bytesMax: bytesMax)
+      let answer = other.machine.shardChunk(
+        shard, left: left, cursor: cursor, bytesMax: bytesMax, level: .newest)
       if case .chunk(let bytes) = answer {
         machine.apply(.installChunk(shard, left: left, bytes: bytes))
       }
@@ -278,42 +280,6 @@ func shown(_ reply: RESPReply) -> String {
 func shown(_ outcome: CommandOutcome) -> String {
   if case .reply(let reply) = outcome { return shown(reply) }
   return "\(outcome)"
-}
-
-extension Keyspace {
-  mutating func append(_ key: [UInt8], _ suffix: [UInt8], now: UInt64) -> UInt64 {
-    key.withUnsafeBytes { key in suffix.withUnsafeBytes { append(key, $0, now: now) } }
-  }
-
-  mutating func remove(_ key: [UInt8], now: UInt64) -> Bool {
-    key.withUnsafeBytes { remove($0, now: now) }
-  }
-
-  /// Stops unless map, index and counter agree.
-  func checkAgreement() {
-    map.checkStructure()
-    index.checkStructure()
-    var expected: [[UInt8]] = []
-    map.forEach { element in
-      let marks = element.marks
-      invariant(marks.modified <= changes, "change \(marks.modified) of \(changes)")
-      if marks.deadline > 0 {
-        expected.append(
-          (0..<8).map { UInt8(truncatingIfNeeded: marks.deadline >> (56 - 8 * $0)) }
-            + Array(element.key))
-      }
-      return true
-    }
-    expected.sort { $0.lexicographicallyPrecedes($1) }
-    var found: [[UInt8]] = []
-    index.forEach { element in
-      found.append(Array(element.key))
-      return true
-    }
-    invariant(found == expected, "the index has \(found) instead of \(expected)")
-    let first = found.first.map { $0.withUnsafeBytes { Keyspace.deadline(ofPlace: $0) } }
-    invariant(firstDeadline == first ?? .max, "the first deadline is \(firstDeadline)")
-  }
 }
 
 extension ShardGroupMachine {

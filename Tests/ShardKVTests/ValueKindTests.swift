@@ -78,7 +78,7 @@ struct ValueKindTests {
     pair.first.machine.shards[0] = Self.group().machine.shards[0]
     pair.adopt([0: TestPair.two])
     let chunk = pair.first.machine.shardChunk(
-      ShardID(0), left: ConfigNumber(2), cursor: [], bytesMax: 1 << 20)
+      ShardID(0), left: ConfigNumber(2), cursor: [], bytesMax: 1 << 20, level: .newest)
     guard case .chunk(let bytes) = chunk else {
       Issue.record("\(chunk)")
       return

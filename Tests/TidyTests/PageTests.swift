@@ -30,8 +30,7 @@ struct PageTests {
       try Repository.sources + Repository.texts
       + Repository.files(under: "Sources", endings: ["html"])
       + Repository.files(under: "Packaging", endings: ["yml", "yaml"])
-    let named = files.flatMap { $0.text.components(separatedBy: "\n") }
-      .filter { $0.contains("docs/") }
+    let named = files.flatMap(\.lines).filter { strstr($0, "docs/") != nil }
       .flatMap { $0.matches(of: #/(?:^|[^/\w])(docs/[\w/-]+\.md)/#).map { String($0.1) } }
     #expect(named.count > 30)
     #expect(Set(named).filter { !Repository.exists($0) } == [])
@@ -46,26 +45,31 @@ struct PageTests {
     #expect(tests.map(\.1).filter { !Repository.exists("Tests/System/\($0)") } == [])
   }
 
+  private static let declared = {
+    var types: Set<String> = []
+    var members: Set<String> = []
+    for line in (Repository.sources + Repository.tests).flatMap(\.code) {
+      let words = Rules.words(line)
+      for (keyword, name) in zip(words, words.dropFirst()) {
+        if ["struct", "class", "enum"].contains(keyword) { types.insert(name) }
+        if ["func", "var", "case"].contains(keyword) { members.insert(name) }
+      }
+    }
+    return (types, members)
+  }()
+
   /// Readers search the source for these names: steps of a path, and tests of a guarantee.
   @Test(arguments: [
     ("docs/internals/code-paths.md", 40), ("docs/internals/architecture.md", 5),
     ("docs/reference/guarantees.md", 20), ("docs/guides/upgrading.md", 1),
   ])
   func namedDeclarationsExist(page: String, least: Int) throws {
-    var types: Set<Substring> = []
-    var members: Set<Substring> = []
-    for line in (Repository.sources + Repository.tests).flatMap(\.code) {
-      let words = line.split { !$0.isLetter && !$0.isNumber }
-      for (keyword, name) in zip(words, words.dropFirst()) {
-        if ["struct", "class", "enum"].contains(keyword) { types.insert(name) }
-        if ["func", "var", "case"].contains(keyword) { members.insert(name) }
-      }
-    }
+    let (types, members) = Self.declared
     let names = try Repository.file(page).text.matches(of: #/`([A-Z]\w+)\.(\w+)`/#)
       .filter { $0.2 != "swift" }
     #expect(names.count > least)
     for name in names {
-      #expect(types.contains(name.1) && members.contains(name.2), "\(name.0)")
+      #expect(types.contains(String(name.1)) && members.contains(String(name.2)), "\(name.0)")
     }
   }
 

@@ -1,3 +1,5 @@
+import Glibc
+
 /// The rules as functions of a file: what they find, as `path:line: what`.
 enum Rules {
   /// Imports that the walls do not allow.
@@ -15,7 +17,7 @@ enum Rules {
   static func forbiddenWords(_ file: SourceFile) -> [String] {
     findings(file) { line in
       let word = words(line).first { Walls.forbiddenWords.contains($0) }
-      let call = Walls.forbiddenCalls.first { line.contains($0) }
+      let call = Walls.forbiddenCalls.first { strstr(line, $0) != nil }
       return (word ?? call).map { "\($0) does not belong into a pure target" }
     }
   }
@@ -135,7 +137,7 @@ enum Rules {
   /// Marks of unfinished work, and paths of somebody's machine.
   static func leftovers(_ file: SourceFile) -> [String] {
     file.lines.enumerated().compactMap { offset, line in
-      let path = machinePaths.first { line.contains($0) }
+      let path = machinePaths.first { strstr(line, $0) != nil }
       guard let mark = path ?? words(line).first(where: { marks.contains($0) }) else { return nil }
       return "\(file.path):\(offset + 1): \(mark)"
     }
@@ -171,12 +173,15 @@ enum Rules {
   private static let marks: Set = ["TO" + "DO", "FIX" + "ME", "XX" + "X", "HA" + "CK"]
   private static let machinePaths = ["/wo" + "rk/", "/ro" + "ot/", "/tmp/ba" + "sh_jobs"]
 
+  private static let wordBytes = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
+
   /// What a dictionary gives of itself, as unordered as it.
   private static let views: Set<String> = [
     "keys", "values", "enumerated", "filter", "self", "lazy", "map", "compactMap",
   ]
 
   static func importedModule(_ line: String) -> String? {
+    guard strstr(line, "import ") != nil else { return nil }
     let parts = words(line)
     guard let keyword = parts.firstIndex(of: "import"), keyword < 3, keyword + 1 < parts.count,
       line.contains(#/^(?:@\w+ )*(?:\w+ )?import /#)
@@ -196,8 +201,19 @@ enum Rules {
     return word == "func" || word == "init"
   }
 
-  private static func words(_ line: String) -> [String] {
-    line.split { !$0.isLetter && !$0.isNumber && $0 != "_" }.map(String.init)
+  /// Runs of ASCII letters, digits and underscores. Splitting by characters would take most of the
+  /// time of all rules.
+  static func words(_ line: String) -> [String] {
+    line.withCString { start in
+      var words: [String] = []
+      var next = start + Int(strcspn(start, wordBytes))
+      while case let count = Int(strspn(next, wordBytes)), count > 0 {
+        words.append(
+          String(decoding: UnsafeRawBufferPointer(start: next, count: count), as: UTF8.self))
+        next += count + Int(strcspn(next + count, wordBytes))
+      }
+      return words
+    }
   }
 
   private static func findings(_ file: SourceFile, _ rule: (String) -> String?) -> [String] {

@@ -4,12 +4,12 @@ import Testing
 struct RulesTests {
   private let walls = Walls(
     table: """
-      | Target | Kind | What it is |
-      | --- | --- | --- |
-      | `Basics` | pure | Bytes |
-      | `Raft` | pure | Consensus |
-      | `EventLoop` | acts | Sockets |
-      | `CLinux` | headers | epoll |
+      | Target | Layer | Kind | What it is |
+      | --- | --- | --- | --- |
+      | `Basics` | 1 | pure | Bytes |
+      | `Raft` | 1 | pure | Consensus |
+      | `EventLoop` | 1 | acts | Sockets |
+      | `CLinux` | 1 | headers | epoll |
       """, imports: ["Raft": ["Basics", "Checksums"], "EventLoop": ["Basics"]])
 
   private func file(_ lines: String..., path: String = "Sources/Raft/Log.swift") -> SourceFile {
@@ -32,7 +32,7 @@ struct RulesTests {
     let raft = "Sources/Raft/Log.swift"
     #expect(imports("import Basics", "// import Wire", "let important = 1", path: raft) == [])
     #expect(imports("import Checksums", path: raft) == [])
-    #expect(imports("import Glibc", path: "Sources/Network/KVEventLoop/Poller.swift") == [])
+    #expect(imports("import Glibc", path: "Sources/Tools/EventLoop/Poller.swift") == [])
     #expect(imports("", path: "Sources/Unknown/File.swift").count == 1)
     #expect(walls.allowed("CLinux") == nil)
     #expect(walls.isPure("Basics") && !walls.isPure("EventLoop"))
@@ -118,7 +118,7 @@ struct RulesTests {
       file("package struct Entry {", "  enum Kind {", "private struct Log {}", "enum Only {}"),
       file(
         "enum Entry: Int {", "struct Log {", "  enum Kind {",
-        path: "Sources/Protocol/KVWire/A.swift"),
+        path: "Sources/Protocol/Wire/A.swift"),
     ]
     #expect(Rules.repeatedTypes(files) == ["Entry is declared in Raft and Wire"])
     #expect(Rules.repeatedTypes([files[0], files[0]]) == [])

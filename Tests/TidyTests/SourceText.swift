@@ -16,21 +16,17 @@ struct SourceFile: Sendable {
     code = path.hasSuffix(".swift") ? Self.blanked(lines) : lines
   }
 
-  /// `Sources/Raft/Log.swift` and `Sources/Protocol/KVWire/Frame.swift` are of `Raft` and `Wire`.
+  /// `Sources/Raft/Log.swift` and `Sources/Base/KVJSON/JSON.swift` are of `Raft` and `KVJSON`.
   var target: String {
     let parts = path.split(separator: "/").dropFirst().map(String.init)
     guard let first = parts.first else { return "" }
     return Self.folders.contains(first) && parts.count > 1 ? parts[1] : first
   }
 
-  /// The folder in `Sources` with the files of a target: its own, or one for several targets.
-  static func folder(ofTarget name: String) -> String {
-    folders.first { Repository.exists("Sources/\($0)/\(name)") } ?? name
-  }
-
   /// What stands in `Sources` and is not a target itself, but holds several.
   static let folders: Set = [
-    "Base", "HTTP", "Network", "Node", "Proxy", "Redis", "Store", "Testing", "Tools",
+    "Base", "Disk", "Engine", "Etcd", "HTTP", "Network", "Node", "Protocol", "Proxy", "Redis",
+    "Testing", "Tools", "Transfer",
   ]
 
   /// Blanks out comments and literals line by line; only block comments and multi-line literals

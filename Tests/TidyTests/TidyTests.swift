@@ -44,21 +44,33 @@ struct TidyTests {
   /// A reader sees the architecture at a glance.
   @Test func theTopOfTheTreeIsShort() {
     let top = Set(Repository.sources.compactMap { $0.path.split(separator: "/").dropFirst().first })
-    #expect(top.count <= 17, "Sources has \(top.count) entries: \(top.sorted())")
-    #expect(top == Set(walls.floors.keys.map { Substring($0) }))
+    #expect(
+      Set(top.map(String.init)).subtracting(SourceFile.folders) == [
+        "Raft", "ShardCtrler", "ShardKV", "KVClient", "shardkv-server", "shardkv-cli",
+        "shardkv-proxy", "shardkv-sim",
+      ])
   }
 
-  /// So no two folders need each other.
-  @Test func foldersImportOnlyWhatIsBelowThem() throws {
+  /// An application cannot have a target with the name of one of ours.
+  @Test func librariesInFoldersHaveThePrefix() {
+    let others = walls.layers.keys.filter { !$0.contains(#/^C?KV|^shardkv-|-fuzz$/#) }
+    #expect(others.sorted() == ["Raft", "ShardCtrler", "ShardKV"])
+  }
+
+  @Test func targetsImportNothingFromHigherLayers() throws {
     for target in Rules.declaredTargets(try Repository.file("Package.swift")) {
-      let folder = SourceFile.folder(ofTarget: target.name)
-      let floor = try #require(walls.floors[folder], "\(folder) has no floor")
-      for used in target.uses {
-        let other = SourceFile.folder(ofTarget: used)
-        let isBelow = try #require(walls.floors[other], "\(other) has no floor") < floor
-        #expect(other == folder || isBelow, "\(target.name) in \(folder) uses \(used) of \(other)")
-      }
+      let own = try #require(walls.layers[target.name], "\(target.name) has no layer")
+      let highest = ["KVClient": 2, "shardkv-cli": 4][target.name] ?? own
+      let above = target.uses.filter { walls.layers[$0] ?? .max > highest }
+      #expect(above.isEmpty, "\(target.name) uses \(above)")
     }
+  }
+
+  @Test func testsAreInTheFolderOfTheirSubject() {
+    let inFolders = Set(
+      Repository.tests.compactMap { $0.path.prefixMatch(of: #/Tests(/\w+/KV\w+)Tests//#)?.1 })
+    #expect(inFolders.count > 20)
+    #expect(inFolders.filter { !Repository.exists("Sources\($0)") } == [])
   }
 
   @Test func everyTypeHasANameOfItsOwn() {

@@ -1,25 +1,23 @@
-/// What each target may import. The manifest names its dependencies, and the tables in
-/// docs/internals/architecture.md say whether it is pure, and on which floor its folder is.
+/// What each target may import. The manifest names its dependencies, and the table in
+/// docs/internals/architecture.md says whether it is pure, and in which layer.
 struct Walls: Sendable {
   /// Values that turn inputs into effects: no clock, thread, file, socket or global randomness.
   private(set) var pure: [String: Set<String>] = [:]
   /// Loops and programs that turn effects into system calls.
   private(set) var acting: [String: Set<String>] = [:]
-  /// The floor of each folder of `Sources`. It imports only what is on lower floors.
-  private(set) var floors: [String: Int] = [:]
+  /// The layer of each target. It imports nothing from higher ones.
+  private(set) var layers: [String: Int] = [:]
 
   /// What only acting targets may import besides.
   static let system: Set<String> = ["Glibc", "Synchronization"]
 
-  /// Reads the rows of two tables: floor, folders, meaning; and target, kind, meaning.
+  /// Reads the rows of the table: target, layer, kind, meaning.
   init(table: String, imports: [String: Set<String>]) {
     for line in table.split(separator: "\n") {
       let cells = line.split(separator: "|").map { $0.filter { $0 != " " && $0 != "`" } }
-      guard cells.count == 3 else { continue }
-      if let floor = Int(cells[0]) {
-        for folder in cells[1].split(separator: ",") { floors[String(folder)] = floor }
-      }
-      switch cells[1] {
+      guard cells.count == 4, let layer = Int(cells[1]) else { continue }
+      layers[cells[0]] = layer
+      switch cells[2] {
       case "pure": pure[cells[0]] = imports[cells[0]] ?? []
       case "acts", "program": acting[cells[0]] = imports[cells[0]] ?? []
       // What is C imports nothing.

@@ -3,6 +3,8 @@ package struct CaseSet<Case: RawRepresentable<UInt8>>: ExpressibleByArrayLiteral
 {
   private var bits: UInt128 = 0
 
+  package init() {}
+
   package init(arrayLiteral cases: Case...) { for one in cases { insert(one) } }
 
   package var isEmpty: Bool { bits == 0 }

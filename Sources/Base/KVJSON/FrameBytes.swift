@@ -26,8 +26,6 @@ package struct FrameBytes {
     JSONScanner(bytes, from: start, to: end, origin: json.lowerBound)
   }
 
-
-
   package func byte(_ offset: Int) -> UInt8 { bytes[offset] }
 
   /// Reads a number in the tail; the caller has checked that its bytes exist.

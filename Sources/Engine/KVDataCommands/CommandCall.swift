@@ -73,6 +73,17 @@ package struct CommandCall {
     self.rules = rules
   }
 
+  /// A call for reads outside of the log, which follow the newest rules. Setting the properties
+  /// from another module would copy the whole value.
+  package init(
+    reading shards: [Shard], _ layout: ShardLayout, _ limits: MachineLimits, now: UInt64,
+    ownsAll: Bool, salt: UInt64, countingDatabases: Int
+  ) {
+    (self.layout, self.limits, clock, self.now, rules) = (layout, limits, now, now, .newest)
+    (self.shards, self.ownsAll, self.salt) = (shards, ownsAll, salt)
+    self.countingDatabases = countingDatabases
+  }
+
   /// Carries a command out. The reply is Redis' error if that is impossible.
   /// - Parameter home: the shard of all keys; `nil`: they are in several.
   package mutating func execute(

@@ -346,7 +346,16 @@ package struct ClientTable<Client: PortClient>: Sendable {
   }
 
   /// Returns what must be done on connections.
+  @inline(__always)
   package mutating func flush(into links: inout [LinkEffect], now: UInt64) {
+    if !large.isEmpty || admission.hasWaiters { updatePauses(now: now) }
+    guard !self.links.isEmpty else { return }
+    links += self.links
+    self.links.removeAll(keepingCapacity: true)
+  }
+
+  @inline(never)
+  private mutating func updatePauses(now: UInt64) {
     if !large.isEmpty {
       for (connection, isHeld) in large.takeChanges(now: now) {
         guard let client = client(of: connection) else { continue }
@@ -361,8 +370,5 @@ package struct ClientTable<Client: PortClient>: Sendable {
         updatePause(of: client, now)
       }
     }
-    guard !self.links.isEmpty else { return }
-    links += self.links
-    self.links.removeAll(keepingCapacity: true)
   }
 }

@@ -9,8 +9,8 @@ extension Node {
   mutating func synced(_ number: UInt64) {
     let flight = disk.land(number)
     counters.syncs += 1
-    waiters.slow.lastSync = elapsed(since: flight.since)
-    measures.syncs.record(nanoseconds: waiters.slow.lastSync)
+    slowRequests.lastSync = elapsed(since: flight.since)
+    measures.syncs.record(nanoseconds: slowRequests.lastSync)
     if let last = flight.last { raft.persisted(last) }
     for message in flight.messages { send(message) }
   }

@@ -29,13 +29,13 @@ extension Node {
   /// A request was answered that took longer than ``NodeSettings/slowRequestNanoseconds``.
   mutating func noteSlow(_ requester: Requester, _ operation: RequestOperation, nanoseconds: UInt64)
   {
-    guard let omitted = waiters.slow.line.admit(at: now.monotonic) else { return }
+    guard let omitted = slowRequests.line.admit(at: now.monotonic) else { return }
     func text(_ nanoseconds: UInt64) -> String { "\(nanoseconds / nanosecondsPerMillisecond) ms" }
     var stages = ""
     if requester.begunAt >= requester.since, requester.begunAt > 0 {
       stages =
         ", including \(text(requester.begunAt - requester.since)) before the group was asked; the "
-        + "disk's last sync took \(text(waiters.slow.lastSync))"
+        + "disk's last sync took \(text(slowRequests.lastSync))"
     }
     effects.events.append(
       LogEvent(

@@ -36,9 +36,6 @@ struct Waiters: Sendable {
   /// Requests that are not admitted yet, the oldest first.
   var blocked: [BlockedRequest] = []
   var reaches = ReachQuestions()
-  var slow = SlowRequests()
-  /// The results of the last hour, and what else happened in it.
-  var history = NodeHistory()
 
   /// The number of requests that are being carried out.
   var count: Int { proposals.count + long.count + reads.count + backlog.count + locked.count }

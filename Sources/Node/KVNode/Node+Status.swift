@@ -46,7 +46,7 @@ extension Node {
   /// This node's status, with the history of the last hour.
   func statusWithHistory() -> NodeStatus {
     var status = self.status()
-    status.history = waiters.history.report(now)
+    status.history = history.report(now)
     return status
   }
 

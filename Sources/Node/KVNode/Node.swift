@@ -73,6 +73,9 @@ package struct Node: Sendable {
   private var told = (role: Role.follower, term: Term.zero)
   package internal(set) var counters = NodeCounters()
   var measures = NodeMeasures()
+  var slowRequests = SlowRequests()
+  /// The results of the last hour, and what else happened in it.
+  var history = NodeHistory()
 
   /// Carries out one whole turn.
   package mutating func turn(_ now: Moment, _ inputs: [NodeInput]) -> NodeEffects {

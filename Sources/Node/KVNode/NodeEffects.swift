@@ -78,7 +78,7 @@ package struct NodeEffects: Sendable {
   package var readsAsked: [UInt64] = []
   package var readsConfirmed: [(context: UInt64, index: LogIndex)] = []
   /// For simulations: the rare paths that this turn took.
-  package var rarePaths: CaseSet<RarePath> = []
+  package var rarePaths = CaseSet<RarePath>()
 
   package init() {}
 }

@@ -158,22 +158,22 @@ extension Node {
   mutating func noteHistory(
     of operation: RequestOperation, _ result: RequestResult, nanoseconds: UInt64
   ) {
-    if operation.isOfClients { waiters.history.record(result, nanoseconds: nanoseconds) }
+    if operation.isOfClients { history.record(result, nanoseconds: nanoseconds) }
   }
 
   /// Records what has happened in this turn so far.
   mutating func noteHistory() {
-    waiters.history.advance(to: now.monotonic, writes: applying.newCommands)
-    if let leader = raft.leader, !waiters.history.isKnown(leader: leader, term: raft.term) {
+    history.advance(to: now.monotonic, writes: applying.newCommands)
+    if let leader = raft.leader, !history.isKnown(leader: leader, term: raft.term) {
       let address = roster.member(leader)?.address.peer ?? "\(leader)"
-      waiters.history.note(leader: leader, at: address, term: raft.term, now: now.wall)
+      history.note(leader: leader, at: address, term: raft.term, now: now.wall)
     }
     for event in effects.events {
       guard event.level >= .info, event.audit != .refusal, !isToldElsewhere(event.message) else {
         continue
       }
       let isChange = event.audit != nil || identity.group == .none && event.level == .info
-      waiters.history.note(.init(at: now.wall, isChange ? .change : .log, event.message))
+      history.note(.init(at: now.wall, isChange ? .change : .log, event.message))
     }
   }
 

@@ -210,7 +210,7 @@ package struct ShardGroupService: NodeService {
       redis.large.lackingBytes + transactions.lackingBytes + scripts.lackingBytes
       + shortage.lackingBytes(data: machine.memoryBytes, now: now.monotonic)
     demand.nextWork = nextWork
-    demand.pausesCommits = backups.pausesCommits
+    demand.pausesCommits = backups.isActive && backups.pausesCommits
     return demand
   }
 

@@ -22,13 +22,6 @@ package struct Trust: Hashable, Sendable {
     self.cause = cause
   }
 
-  // Every turn compares several times, and the derived operator is not inlined.
-  @inline(__always)
-  package static func == (left: Trust, right: Trust) -> Bool {
-    left.doubts == right.doubts && left.cause?.rawValue == right.cause?.rawValue
-  }
-
-  /// What other replicas are told.
   package var report: TrustReport { TrustReport(doubts: doubts, isInDoubt: cause != nil) }
 }
 

@@ -19,8 +19,8 @@ extension ShardCommand {
   /// The version, the feature level and the kind.
   private static let headBytes = 3
 
-  /// The entry for ``ShardCommand/writes(_:)``, from the entries of single writes that were encoded with
-  /// the same rules.
+  /// The entry for ``ShardCommand/writes(_:)``, from the entries of single writes that were encoded
+  /// with the same rules.
   package static func join(writes entries: [[UInt8]], rules: FeatureLevel) -> [UInt8] {
     var writer = ByteWriter(reserving: entries.reduce(2 * headBytes) { $0 + $1.count })
     writer.leveledVersion(rules)

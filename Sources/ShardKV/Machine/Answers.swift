@@ -96,7 +96,8 @@ package enum ReadAnswer: Hashable, Sendable {
 
 /// A step of a migration that the group's leader must take.
 package enum Duty: Hashable, Sendable {
-  /// Ask the source for the chunk at `cursor`, and propose ``ShardCommand/installChunk(_:left:bytes:)``.
+  /// Ask the source for the chunk at `cursor`, and propose
+  /// ``ShardCommand/installChunk(_:left:bytes:)``.
   case pull(ShardID, left: ConfigNumber, group: GroupID, from: GroupRecord, cursor: [UInt8])
   /// Ask the source to delete its copy, and then propose ``ShardCommand/confirmDeleted(_:left:)``.
   case requestDeletion(ShardID, left: ConfigNumber, group: GroupID, from: GroupRecord)

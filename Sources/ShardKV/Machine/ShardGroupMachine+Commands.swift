@@ -309,12 +309,9 @@ extension ShardGroupMachine {
   }
 
   func makeReadingCall(now: UInt64) -> CommandCall {
-    var call = CommandCall(layout, limits, now: now, rules: .newest)
-    call.ownsAll = ownsAll
-    call.salt = salt
-    call.countingDatabases = eviction.countingDatabases
-    call.shards = shards
-    return call
+    CommandCall(
+      reading: shards, layout, limits, now: now, ownsAll: ownsAll, salt: salt,
+      countingDatabases: eviction.countingDatabases)
   }
 
   /// - Returns: `nil` if there is no space for the reply now; then nothing was changed.

@@ -19,8 +19,6 @@ extension ShardGroupMachine {
     }.map(\.shard)
   }
 
-
-
   /// Serves a shard without the data that is lost. Its revisions continue above those that clients
   /// may have seen, and writes of sessions from before are refused, because they may have been
   /// applied.

@@ -46,8 +46,6 @@ extension ShardGroupMachine {
 
   // Revisions. Clients may know some that only the lost replicas gave out.
 
-
-
   /// The highest revision that a key of this group ever had.
   package var highestRevision: UInt64 { shards.reduce(0) { max($0, $1.keys.changes) } }
 

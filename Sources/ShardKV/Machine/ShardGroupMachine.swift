@@ -279,6 +279,7 @@ package struct ShardGroupMachine: Sendable {
 
   /// Whether this group owns the shard with this index and has its data, regardless of planted
   /// bugs.
+  @inline(__always)
   func isServed(_ index: Int) -> Bool {
     guard owned.shards[index] else {
       return bugs.contains(.servedByBoth) && shards[index].status == .bePulling

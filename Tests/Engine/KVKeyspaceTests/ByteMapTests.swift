@@ -2,7 +2,7 @@ import KVBasics
 import Testing
 
 @testable import KVKeyspace
-@testable import ShardKV
+@testable import KVKeyspaceFixtures
 
 /// A map that is plainly right: a sorted array.
 private struct ModelMap: Equatable {
@@ -39,63 +39,6 @@ private struct ModelMap: Equatable {
     let place = place(of: key)
     if place.isFound { rows.remove(at: place.index) }
     return place.isFound
-  }
-}
-
-extension ByteMap {
-  fileprivate var model: ModelMap {
-    var model = ModelMap()
-    forEach { element in
-      model.rows.append(
-        ModelMap.Row(
-          key: Array(element.key), value: Array(element.value), version: element.marks.version))
-      return true
-    }
-    return model
-  }
-
-  /// Stops if a node is out of order, too small, too full, or sends keys to the wrong child.
-  func checkStructure() {
-    guard let root else {
-      invariant(count == 0 && bytes == 0, "an empty map of \(count) keys")
-      return
-    }
-    var keys = 0
-    var depths: Set<Int> = []
-    Self.check(root.view, low: nil, high: nil, depth: 0, isRoot: true, &keys, &depths)
-    invariant(keys == count, "\(keys) keys counted as \(count)")
-    invariant(depths.count == 1, "leaves at depths \(depths)")
-  }
-
-  private static func check(
-    _ view: NodeView, low: [UInt8]?, high: [UInt8]?, depth: Int, isRoot: Bool, _ keys: inout Int,
-    _ depths: inout Set<Int>
-  ) {
-    invariant(view.count > 0 && view.count < TreeNode.capacity, "a node of \(view.count)")
-    invariant(isRoot || view.isLeaf || view.count >= TreeNode.countMin, "an inner of \(view.count)")
-    invariant(view.skip >= view.fence, "skips \(view.skip) of \(view.fence)")
-    for index in view.first..<view.count {
-      let key = Array(view.key(index).key)
-      let word = view.key(index).key.withMemoryRebound(to: UInt8.self) { bytes in
-        keyWord(UnsafeRawBufferPointer(bytes), at: view.skip)
-      }
-      invariant(view.word(index) == word, "an old word")
-      invariant(low.map { !key.lexicographicallyPrecedes($0) } ?? true, "below the bound")
-      invariant(high.map { key.lexicographicallyPrecedes($0) } ?? true, "above the bound")
-      invariant(key.starts(with: view.key(view.first).key.prefix(view.skip)), "skips too much")
-    }
-    if view.isLeaf {
-      keys += view.count
-      depths.insert(depth)
-      return
-    }
-    for index in 0..<view.count {
-      let next = index + 1 < view.count ? Array(view.key(index + 1).key) : high
-      let own = index == 0 ? low : Array(view.key(index).key)
-      check(
-        view.child(index)._withUnsafeGuaranteedRef { $0.view }, low: own, high: next,
-        depth: depth + 1, isRoot: false, &keys, &depths)
-    }
   }
 }
 
@@ -293,5 +236,18 @@ struct ByteMapTests {
     // 100 expected of each, with a deviation of 10.
     #expect(counts.count == 800)
     #expect(counts.values.allSatisfy { (50...150).contains($0) })
+  }
+}
+
+extension ByteMap {
+  fileprivate var model: ModelMap {
+    var model = ModelMap()
+    forEach { element in
+      model.rows.append(
+        ModelMap.Row(
+          key: Array(element.key), value: Array(element.value), version: element.marks.version))
+      return true
+    }
+    return model
   }
 }

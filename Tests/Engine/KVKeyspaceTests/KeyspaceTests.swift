@@ -2,7 +2,7 @@ import KVBasics
 import Testing
 
 @testable import KVKeyspace
-@testable import ShardKV
+@testable import KVKeyspaceFixtures
 
 /// Map, index of deadlines and counter of one shard, against a dictionary.
 struct KeyspaceTests {

@@ -90,8 +90,7 @@ struct Seat {
     EntryID(index: LogIndex(index), term: Term(term))
   }
 
-  static func entry(_ index: UInt64, _ term: UInt64, _ command: ShardCommand) -> Entry
-  {
+  static func entry(_ index: UInt64, _ term: UInt64, _ command: ShardCommand) -> Entry {
     Entry(
       id: id(index, term), kind: .command, stamp: stamp,
       payload: ShardCommand.encode(command))

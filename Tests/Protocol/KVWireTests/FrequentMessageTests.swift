@@ -108,7 +108,7 @@ struct FrequentMessageTests {
         for byte in [UInt8(ascii: " "), UInt8(ascii: "0"), UInt8(ascii: "a"), 0x22, 0x80] {
           var json = Array(bytes[16..<jsonEnd])
           json[place - 16] = byte
-          let changed = WireTests.frame(kind: 4, json: json, tail: Array(bytes[jsonEnd...]))
+          let changed = KVWireTests.frame(kind: 4, json: json, tail: Array(bytes[jsonEnd...]))
           try frame(of: changed) { frame in
             let general = Result { try Message(JSONObject(document: frame), frame) }
             let short = Result { try Message(frequent: frame) }

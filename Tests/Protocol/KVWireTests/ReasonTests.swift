@@ -7,7 +7,7 @@ struct ReasonTests {
   private func read(_ text: String, code: String? = nil) throws -> Reason {
     let end = code.map { ",\"code\":\"\($0)\"" } ?? ""
     return try Array("{\"reason\":\"\(text)\"\(end)}".utf8).withUnsafeBytes {
-      try JSONObject.read($0) { (object) throws(WireError) in try Reason(object) }
+      try JSONObject.read($0) { (object) throws(JSONError) in try Reason(object) }
     }
   }
 

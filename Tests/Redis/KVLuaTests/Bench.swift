@@ -35,7 +35,8 @@ struct Bench {
     _ = machine.apply(
       index: 1, stamp: 1_000, payload: ShardCommand.encode(.adopt(configuration)))
     stage = ScriptStage(
-      machine, time: 1_700_000_000_000, refusesGrowth: false, random: SeededGenerator(seed: 1))
+      machine, level: .newest, time: 1_700_000_000_000, refusesGrowth: false,
+      random: SeededGenerator(seed: 1))
     run = ScriptRun(stage)
   }
 

@@ -1,4 +1,5 @@
 import KVBasics
+import KVCommandList
 import KVFuzzing
 import Testing
 
@@ -31,12 +32,23 @@ struct CommandTemplatesTests {
       ])
   }
 
+  private let names = [
+    "strings", "bitmaps", "keys", "dumps", "hashes", "lists", "sets", "sorted", "streams",
+    "places", "estimates", "sorting", "blocking", "scripts", "databases", "newest",
+  ]
+
+  /// Clients route transactions without the table.
+  @Test func theListAloneFindsTheSameKeys() {
+    var generator = CommandGenerator(random: SeededGenerator(seed: 2), now: 0, names: names)
+    let commands = (0..<20_000).compactMap { _ in KeyedCommand(generator.next()) }
+    let different = commands.filter { CommandRows.keys(of: Array($0.arguments)) != Array($0.keys) }
+    #expect(commands.count > 15_000)
+    #expect(
+      different.prefix(5).map { $0.arguments.map { String(decoding: $0, as: UTF8.self) } } == [])
+  }
+
   /// The comparisons with Redis try every command on keys.
   @Test func eachCommandHasATemplate() {
-    let names = [
-      "strings", "bitmaps", "keys", "dumps", "hashes", "lists", "sets", "sorted", "streams",
-      "places", "estimates", "sorting", "blocking", "scripts", "databases", "newest",
-    ]
     var generator = CommandGenerator(random: SeededGenerator(seed: 1), now: 0, names: names)
     var missing = Set(CommandTable.standard.commands.filter(\.isOnKeys).map(\.name))
     for _ in 0..<20_000 {

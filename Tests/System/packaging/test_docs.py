@@ -116,10 +116,20 @@ def follow_swift_guide():
     git init -b main; git add .; git -c user.name=a -c user.email=a@example.org commit -m Test""")
   clone, program = pathlib.Path("shardkv").absolute().as_uri(), "\n".join(examples)
   manifest = re.sub(r'url: "[^"]*"', f'url: "{clone}"', manifest)
+  # Names that applications and their other packages have.
+  for name in ("Metrics", "Services", "HTTP", "Storage", "Logging"):
+    manifest += f"""
+      package.targets[0].dependencies.append("{name}")
+      package.targets.append(.target(name: "{name}"))"""
+    program = f"import {name}\n{program}\nuse{name}()"
+    os.mkdir(f"shop/Sources/{name}")
+    pathlib.Path(f"shop/Sources/{name}/Use.swift").write_text(f"public func use{name}() {{}}")
   pathlib.Path("shop/Package.swift").write_text(manifest)
   pathlib.Path("shop/Sources/shop/main.swift").write_text(program)
   Command("nice", "swift", "build").expect(
     0, "", "--package-path", "shop", "--cache-path", "cache", "--product", "shop")
+  compiled = {module.stem for module in pathlib.Path("shop/.build/debug/Modules").iterdir()}
+  assert compiled & {"KVClient", "Raft", "KVRedisCommands"} == {"KVClient"}
   control("up", "--detach", "--routing", "proxy", SHARDKV_CLUSTER_DIR=os.path.abspath("cluster"))
   compare("the example", run("shop/.build/debug/shop"), promised(program, "//"))
 

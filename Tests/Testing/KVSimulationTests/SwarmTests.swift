@@ -46,7 +46,7 @@ struct SwarmTests {
   }
 
   @Test(arguments: [false, true]) func aSlowFollowerMustCatchUp(isPlanted: Bool) {
-    var options = Self.options(seed: 5, bugs: isPlanted ? .snapshotsOutrunFollower : [])
+    var options = Self.options(seed: 5, bugs: isPlanted ? [.snapshotsOutrunFollower] : [])
     (options.seconds, options.crashPause, options.conditions) = (4, 0, NetworkConditions())
     (options.changesMembers, options.operators, options.putsBackCopies) = (false, 0, false)
     (options.pieceBytes, options.sectionBytes, options.snapshotBytes) = (512, 2 << 10, 4 << 10)

@@ -4,6 +4,8 @@ import KVShardMap
 import KVSimulation
 import Testing
 
+@testable import shardkv_cli
+
 /// Backups of what is left while a group is unavailable.
 struct PartialBackupTests {
   private static let group = GroupID(2)

@@ -7,6 +7,7 @@ import ShardKV
 import Testing
 
 @testable import KVKeyFiles
+@testable import shardkv_cli
 
 /// The keys that `import` takes from a file of Redis.
 struct RDBKeysTests {

@@ -7,6 +7,7 @@ import Testing
 
 @testable import KVKeyFiles
 @testable import KVTransfers
+@testable import shardkv_cli
 
 struct WalkTests {
   /// Goes through the store, which changes between the answers.

@@ -26,7 +26,7 @@ struct BackupSource: Sendable {
 
   /// When a pause or a state expires.
   var deadline: UInt64 { min(shards.deadline, cuts.deadline, pause?.deadline ?? .max) }
-  var pausesCommits: Bool { isActive && pause?.isActive == true && !bugs.contains(.cutsUnpaused) }
+  var pausesCommits: Bool { pause?.isActive == true && !bugs.contains(.cutsUnpaused) }
   var retainsState: Bool { shards.deadline < .max || !cuts.isEmpty }
   var hasDiscarded: Bool { shards.hasDiscarded || cuts.hasDiscarded }
 

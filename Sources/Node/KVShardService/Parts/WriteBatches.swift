@@ -34,8 +34,8 @@ struct WriteBatches: Sendable {
   /// again and again.
   mutating func noteFullReply(now: UInt64) { aloneUntil = now + Self.aloneNanoseconds }
 
-  /// The entry for a request that may bring elements for blocked clients, with their attempts behind
-  /// it. `nil`: the request is a transaction, and the attempts follow in the next entry.
+  /// The entry for a request that may bring elements for blocked clients, with their attempts
+  /// behind it. `nil`: the request is a transaction, and the attempts follow in the next entry.
   mutating func serve(
     _ blocked: [(client: Requester, commands: KeyedCommands)], by request: StoreRequest,
     of requester: Requester, _ level: FeatureLevel

@@ -1,10 +1,7 @@
-import KVKeyspace
-import KVNamespaces
-
 /// Keys that arrive from another replica, or from the previous owner of the shard.
 extension Keyspace {
   /// Sets a key with all its marks.
-  mutating func restore(_ key: [UInt8], _ value: [UInt8], _ marks: EntryMarks) {
+  package mutating func restore(_ key: [UInt8], _ value: [UInt8], _ marks: EntryMarks) {
     raiseChanges(to: marks.modified)
     note(map.put(key, value, ByteMap.Update(marks)), of: key)
     if marks.kind == .hash { value.withUnsafeBytes { noteFields(of: key, in: $0) } }
@@ -12,7 +9,7 @@ extension Keyspace {
 
   /// Appends the part of a value that begins at `offset`. `false`: this is not the next part of
   /// this key, and nothing was changed.
-  mutating func restorePart(
+  package mutating func restorePart(
     _ key: EntryKey, at offset: Int, _ part: [UInt8], _ marks: EntryMarks
   ) -> Bool {
     let present = withEntry(of: key) { ($0.value.count, $0.marks) }
@@ -31,7 +28,7 @@ extension Keyspace {
   }
 
   /// Sets a run of a collection with all its marks.
-  mutating func restoreRun(_ key: [UInt8], _ value: [UInt8], _ marks: EntryMarks) {
+  package mutating func restoreRun(_ key: [UInt8], _ value: [UInt8], _ marks: EntryMarks) {
     raiseChanges(to: marks.modified)
     noteRun(runs.put(key, value, ByteMap.Update(marks)), EntryKey(key, isRun: true))
     if RunStore.isWaste(key) { hasWaste = true }
@@ -46,7 +43,7 @@ extension Keyspace {
   }
 
   /// Removes a key, if it exists, as the change with this number did.
-  mutating func restoreRemoval(of key: EntryKey, _ number: UInt64) {
+  package mutating func restoreRemoval(of key: EntryKey, _ number: UInt64) {
     raiseChanges(to: number)
     guard key.isRun else {
       return noteRemoval(
@@ -58,10 +55,10 @@ extension Keyspace {
   }
 
   /// Restores a lending. Call this before the changed keys are restored.
-  mutating func restore(_ lending: Lending) { self.lending = lending }
+  package mutating func restore(_ lending: Lending) { self.lending = lending }
 
   /// Flips a bit of a value and changes nothing else; false if the key has no such bit.
-  mutating func flipBit(_ bit: Int, ofValueOf key: [UInt8]) -> Bool {
+  package mutating func flipBit(_ bit: Int, ofValueOf key: [UInt8]) -> Bool {
     guard let (old, marks) = map.withElement(of: key, { (Array($0.value), $0.marks) }),
       bit >= 0, bit / 8 < old.count
     else { return false }
@@ -72,5 +69,5 @@ extension Keyspace {
   }
 
   /// Sets the change number, unless the present one is higher.
-  mutating func raiseChanges(to number: UInt64) { changes = max(changes, number) }
+  package mutating func raiseChanges(to number: UInt64) { changes = max(changes, number) }
 }
