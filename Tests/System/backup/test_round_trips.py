@@ -15,7 +15,7 @@ import redis
 
 from namespace import etcd_keys, put_etcd_keys
 from processes import LUA, PATIENCE, Command, wait_for
-from released import below, versions
+from released import releases
 from sources import LIBRARY, ours
 
 YEAR_2100 = 4_102_444_800
@@ -125,8 +125,7 @@ def test_random_data_comes_back_equal(start_store, size, seed):
   assert counts["restore", 0] >= size(1, 90)
 
 
-@pytest.mark.parametrize(
-  "old_programs", versions("programs.tar.xz", lambda found: below(7)(found)[-1:]), indirect=True)
+@pytest.mark.parametrize("release", releases(below=7)[-1:])
 def test_released_and_new_programs_copy_for_each_other(start_store, old_programs):
   store = start_store(routing="proxy", controllers=1, groups=1, replicas=1, programs=old_programs)
   released = Command(f"{old_programs}/shardkv-cli", environment=store.environment)

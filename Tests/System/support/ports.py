@@ -9,8 +9,10 @@ from processes import wait_for
 
 # A local cluster uses 300 ports from its base on.
 BLOCK = 400
+# The nodes in the folders of released versions have their ports from here on.
+RELEASED_BASE = 26_000
 # The system takes the ports of outgoing connections from 32768 on.
-BASES = range(10_000, 32_400, BLOCK)
+BASES = [base for base in range(10_000, 32_400, BLOCK) if base != RELEASED_BASE]
 WAIT_SECONDS = 600
 
 

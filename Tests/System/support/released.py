@@ -1,53 +1,51 @@
-"""The released versions. SHARDKV_RELEASED has a folder for each, or is one, with programs.tar.xz,
-cluster.tar.xz and perhaps backup.tar.xz."""
+"""The released versions, named by their commits: what they have stored, and their programs."""
 
 import os
 import pathlib
-import subprocess
 
 import pytest
 
 from processes import ROOT, run
 
-# The feature level of each release. A folder with another name counts as newer than all of them.
+# The feature level of each release, oldest first.
 LEVELS = {"d2b411b": 0, "b348f7b": 3, "758e96c": 4, "da224f8": 5, "9da9dc6": 6}
 
 
-def level(release):
-  return LEVELS.get(release.name, max(LEVELS.values()) + 1)
+def releases(since: int = 0, below: int | None = None) -> list[str]:
+  """Those with a feature level in this range."""
+  return [release for release, level in LEVELS.items()
+          if level >= since and (below is None or level < below)]
 
 
-def versions(archive, choose=list):
-  """The folders that have this archive, oldest first, as parameters of a test."""
-  name = os.environ.get("SHARDKV_RELEASED")
-  folder = pathlib.Path(ROOT, name or "")
-  found = sorted([*folder.glob(archive), *folder.glob(f"*/{archive}")]) if name else []
-  releases = choose(sorted((path.parent for path in found), key=level))
-  reason = f"{folder} has no release for this test" if name else "SHARDKV_RELEASED is not set"
-  return [pytest.param(release, id=release.name) for release in releases] or [
-    pytest.param(None, marks=pytest.mark.skip(reason))]
-
-
-def in_turn(releases):
+def in_turn(choices: list[str]) -> list[str]:
   """The newest release and one older one, which changes with each commit."""
-  if len(releases) <= 2:
-    return releases
-  commits = int(subprocess.check_output(["git", "-C", ROOT, "rev-list", "--count", "HEAD"]))
-  return [releases[commits % (len(releases) - 1)], releases[-1]]
+  is_clone = os.path.exists(f"{ROOT}/.git")
+  commits = int(run("git", "-C", ROOT, "rev-list", "--count", "HEAD")) if is_clone else 0
+  return [choices[commits % (len(choices) - 1)], choices[-1]]
 
 
-def below(limit):
-  """Chooses the releases that lack a feature level."""
-  return lambda releases: [release for release in releases if level(release) < limit]
+def unpack(release: str, name: str, folder: pathlib.Path) -> pathlib.Path:
+  """Unpacks the `cluster` or the `backup` of a release."""
+  folder.mkdir(exist_ok=True)
+  archive = f"{ROOT}/Tests/System/upgrade/released/{release}/{name}.tar.xz"
+  run("tar", "-xJf", archive, "-C", str(folder))
+  return folder
 
 
-def unpack(archive, folder):
-  os.makedirs(folder, exist_ok=True)
-  run("tar", "-xJf", str(archive), "-C", str(folder))
-  return str(folder)
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+  """A test that does not name its releases runs with two, and with all in its long form."""
+  named = [marker.args[0] for marker in metafunc.definition.iter_markers("parametrize")]
+  if "release" in metafunc.fixturenames and "release" not in named:
+    is_long = metafunc.config.option.long
+    metafunc.parametrize("release", releases() if is_long else in_turn(releases()))
 
 
-@pytest.fixture(params=versions("programs.tar.xz", in_turn))
-def old_programs(request, folder):
-  """The folder of a released version's programs. The test runs with two versions."""
-  return unpack(request.param / "programs.tar.xz", folder / "released")
+@pytest.fixture
+def old_programs(release: str) -> str:
+  """The folder with the programs of the parameter `release`."""
+  folder, prebuilt = f"{ROOT}/.build/released/{release}", os.environ.get("SHARDKV_RELEASED")
+  if not os.path.exists(folder):
+    if not prebuilt or not pathlib.Path(ROOT, prebuilt, release, "programs.tar.xz").exists():
+      pytest.skip(f"needs released programs: run scripts/build-released.sh {release}")
+    run(f"{ROOT}/scripts/build-released.sh", release)
+  return folder

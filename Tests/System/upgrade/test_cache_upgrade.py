@@ -7,14 +7,13 @@ import pytest
 import redis
 
 from processes import PATIENCE, Command, wait_for
-from released import in_turn, level, unpack, versions
+from released import LEVELS, in_turn, releases
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", versions("level5.py", in_turn))
-def test_a_cache_is_upgraded(release, folder, start_store):
+@pytest.mark.parametrize("release", in_turn(releases(since=5)))
+def test_a_cache_is_upgraded(release, old_programs, start_store):
   """Caches exist from feature level 5 on."""
-  old_programs = unpack(release / "programs.tar.xz", folder / "released")
   store = start_store(groups=1, controllers=1, routing="proxy", programs=old_programs)
   released = Command(os.path.join(old_programs, "shardkv-cli"), environment=store.environment)
   released.wait_for("", "eviction", "allkeys-lru")
@@ -38,7 +37,7 @@ def test_a_cache_is_upgraded(release, folder, start_store):
   wait_for(lambda: follower.info()["maxmemory_policy"] == "allkeys-lfu", PATIENCE, "no policy")
   use_each_leader()
   # A program that does not know a policy is told the most similar one.
-  released.expect(0, "allkeys-lru" if level(release) < 6 else "allkeys-lfu", "eviction")
+  released.expect(0, "allkeys-lru" if LEVELS[release] < 6 else "allkeys-lfu", "eviction")
   released.expect(0, "", "status")
   released.expect(0, "", "put", "key", "value")
   assert "rebuil" not in store.logs()
