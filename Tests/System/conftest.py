@@ -51,6 +51,10 @@ def pytest_configure(config):
     signal.signal(number, signal.default_int_handler)
   if config.option.long:
     config.option.timeout = 0
+  if hasattr(config, "workerinput"):
+    # Linux divides processor time among sessions, and each server has its own. In one session, all
+    # workers together would get as much as a single server: see "autogroup" in sched(7).
+    os.setsid()
 
 
 def is_installed(name):

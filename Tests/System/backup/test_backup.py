@@ -88,7 +88,7 @@ def test_backups_are_whole_while_replicas_are_killed(start_store, size, seed):
 @pytest.fixture
 def store(start_store):
   """A cluster with a full and an incremental backup in the folder `backup`."""
-  store = start_store(shards=SHARDS)
+  store = start_store(shards=SHARDS, controllers=1)
   fill(store, TAGS, 1000, VALUE_BYTES)
   store.patient("backup", "backup")
   store.patient("backup", "backup", "--incremental")

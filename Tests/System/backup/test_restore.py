@@ -106,7 +106,7 @@ def restore_in_trouble(store, chance):
 @pytest.mark.needs(LUA)
 def test_every_key_version_and_deadline_is_restored(start_store, size, seed):
   chance = random.Random(seed)
-  source = start_store(routing="proxy")
+  source = start_store(routing="proxy", controllers=1)
   keys = fill(source, size(1000, 4000), chance)
   source.connect().ask_all([("SCRIPT", "LOAD", SCRIPT)])
   with transfers(source):
@@ -114,7 +114,7 @@ def test_every_key_version_and_deadline_is_restored(start_store, size, seed):
   wait_expired(source)
   expected = find(source, keys)
   source.control("down")
-  target = start_store(groups=3, shards=16, routing="proxy")
+  target = start_store(groups=3, shards=16, routing="proxy", controllers=1)
   for _ in range(size(4, 40)):
     assert target.connect().ask("FLUSHALL") == OK
     restore_in_trouble(target, chance)
@@ -126,7 +126,7 @@ def test_every_key_version_and_deadline_is_restored(start_store, size, seed):
 
 
 def test_damaged_cut_and_mixed_backups_are_refused(start_store, seed):
-  store = start_store(routing="proxy")
+  store = start_store(routing="proxy", controllers=1, replicas=1)
   fill(store, 500, random.Random(seed))
   for name in ("backup", "other"):
     store.patient("backup", name)
@@ -144,7 +144,7 @@ def test_damaged_cut_and_mixed_backups_are_refused(start_store, seed):
 
 @pytest.mark.needs(LUA)
 def test_a_restore_by_prefix_says_that_it_leaves_out_scripts(start_store):
-  store = start_store(routing="proxy")
+  store = start_store(routing="proxy", controllers=1, replicas=1)
   link = store.connect()
   link.ask_all([("SET", "key", "value"), ("SCRIPT", "LOAD", SCRIPT)])
   store.patient("backup", "backup")

@@ -37,12 +37,13 @@ class Troubled:
     cache.flushall()
     self.namespace.move()
 
-  def repeat(self, work, rounds):
-    """Does the work again and again, for so many rounds of faults."""
-    with Load(work) as load:
+  def repeat(self, rounds, *works):
+    """Does each work again and again, for so many rounds of faults."""
+    with contextlib.ExitStack() as stack:
+      loads = [stack.enter_context(Load(work)) for work in works]
       for _ in range(rounds):
         self.disturb()
-    assert load.count > 0
+    assert all(load.count > 0 for load in loads)
 
 
 @pytest.fixture
@@ -52,14 +53,8 @@ def troubled(start_store):
 
 @pytest.mark.quiet
 @pytest.mark.slow
-def test_the_recipes_of_go(troubled, size):
-  program = recipes(troubled.address)
-  troubled.repeat(lambda: program("all"), size(2, 10))
-
-
-@pytest.mark.quiet
-@pytest.mark.slow
-def test_etcdctl(troubled, size):
+def test_etcdctl_and_the_recipes_of_go(troubled, size):
+  program = recipes(troubled.address).plus("all")
   control, written = etcdctl(troubled.address), []
   control.start("watch", "--prefix", "n/", "--rev=1", log="watch.txt")
 
@@ -74,7 +69,7 @@ def test_etcdctl(troubled, size):
     control("lease", "revoke", lease)
     assert control("lock", "job", "echo", number).strip() == number and not control("get", "c")
 
-  troubled.repeat(use, size(2, 10))
+  troubled.repeat(size(2, 10), use, program)
   wait_for(lambda: pathlib.Path("watch.txt").read_text().split()[2::3] == written, PATIENCE,
            "the watch has other events")
   assert "is healthy" in control.expect(0, "", "endpoint", "health")
@@ -141,4 +136,4 @@ def test_kubernetes(troubled, ports, size, has_cache):
     wait_for(lambda: len(api("GET", f"{core}/pods")["items"]) == pods, PATIENCE, "no pods", 0.1)
 
   use()
-  troubled.repeat(use, size(1, 10))
+  troubled.repeat(size(1, 10), use)

@@ -8,7 +8,6 @@ import shutil
 
 import pytest
 
-import artifacts
 from hosts import Hosts, isolated
 from pages import blocks
 from processes import Command
@@ -69,7 +68,6 @@ def deploy(package):
     shells[4].expect(0, "hello", "shardkv-cli get greeting")
 
 
-@artifacts.shared
 @pytest.mark.root
 @pytest.mark.slow
 @pytest.mark.needs("ip", "nft", "curl", "unshare", "apt-get", "runuser")

@@ -9,12 +9,9 @@ import tempfile
 
 import pytest
 
-import artifacts
 from hosts import isolated
 from pages import blocks
 from processes import ROOT, SERVER, Command
-
-pytestmark = artifacts.shared
 
 PAGE = "docs/guides/containers.md"
 PASSWORD = "a password of your own"

@@ -13,20 +13,25 @@ import time
 
 import pytest
 
-import artifacts
 from processes import PATIENCE, ROOT, Command, run
 
-pytestmark = [artifacts.shared, pytest.mark.needs("dpkg-deb")]
+pytestmark = [pytest.mark.xdist_group("package"), pytest.mark.needs("dpkg-deb")]
 
 PROGRAMS = ("shardkv-server", "shardkv-cli", "shardkv-proxy")
 EXAMPLES = "usr/share/doc/shardkv/examples"
 dpkg_deb, bash = Command("dpkg-deb"), Command("bash", "-euc")
 
 
+@pytest.fixture(scope="module")
+def unpacked(package, tmp_path_factory):
+  dpkg_deb("--extract", package, path := tmp_path_factory.mktemp("unpacked"))
+  return path
+
+
 @pytest.fixture(autouse=True)
-def release(package):
-  """Unpacks the package into the test's folder, and returns its version without the time."""
-  dpkg_deb("--extract", package, ".")
+def release(package, unpacked):
+  """Links the package's files into the test's folder, and returns its version without the time."""
+  run("cp", "--archive", "--link", f"{unpacked}/.", ".")
   return dpkg_deb("--field", package, "Version").partition("+")[0]
 
 

@@ -15,7 +15,6 @@ import time
 import pytest
 
 import api_server
-import artifacts
 import control_plane
 from hosts import isolated
 from kubelet import Kubelet
@@ -197,7 +196,6 @@ def test_the_manifests_are_valid():
   Command("kubernetes-validate").expect(0, "", "--strict", *files)
 
 
-@artifacts.shared
 @pytest.mark.root
 @pytest.mark.slow
 @pytest.mark.needs("unshare", "nsenter", "ip", "openssl")

@@ -4,6 +4,7 @@ the backends in turn, so events happen in the order of its lines."""
 import contextlib
 import functools
 import select
+import shutil
 import socket
 import time
 
@@ -43,15 +44,14 @@ def case(settings=None, *, backends=1, refusing=(), nginx=True, haproxy=False, i
 
     @functools.wraps(function)
     def test(stage, **arguments):
-      kind, pieces = stage
+      pieces = stage == "pieces"
       ours = play(OURS, pieces, arguments)
-      assert kind == OURS or ours == play(kind, pieces, arguments)
+      for kind in [NGINX] * nginx + [HAPROXY] * haproxy:
+        if not shutil.which(kind):
+          pytest.skip(f"needs {kind} for the comparison; see Tests/System/debian-packages.txt")
+        assert ours == play(kind, pieces, arguments), kind
 
-    return pytest.mark.parametrize("stage", [
-      pytest.param((kind, pieces), id=f"{kind}-{'pieces' if pieces else 'whole'}",
-                   marks=() if kind == OURS else pytest.mark.needs(kind))
-      for kind in [OURS, *[NGINX] * nginx, *[HAPROXY] * haproxy]
-      for pieces in [False, *[True] * in_pieces]])(test)
+    return pytest.mark.parametrize("stage", ["whole", *["pieces"] * in_pieces])(test)
 
   return decorate
 

@@ -101,7 +101,7 @@ def pytest_generate_tests(metafunc):
 def test_a_full_cache_refuses_no_write(request, start_store, size, seed, library, scale, policy):
   limit = size(128, 256)
   pages, stored = Pages(10 * limit, size(10, scale)), size(2, 3) * limit
-  store = start_store(groups=1, routing="proxy", memory_max=f"{limit}MiB")
+  store = start_store(groups=1, controllers=1, routing="proxy", memory_max=f"{limit}MiB")
   store.patient("eviction", policy)
   hits = hit_rate(library, store.redis_address("g1n1"), pages, stored, seed)
   leader = redis.Redis(*store.redis_address(store.wait_leader(1)))

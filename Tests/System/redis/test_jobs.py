@@ -241,7 +241,7 @@ class Queues:
 @pytest.mark.slow
 @pytest.mark.parametrize("routing", ["proxy", "redirect"])
 def test_no_job_is_lost(start_store, size, routing):
-  store, rounds = start_store(shards=SHARDS, routing=routing), size(1, 10)
+  store, rounds = start_store(shards=SHARDS, routing=routing, controllers=1), size(1, 10)
   queues = Queues(store, [Queue(store, kind, shard) for shard, kind in enumerate(KINDS)])
   for number in range(rounds):
     queues.round(number, size(300, 1000))

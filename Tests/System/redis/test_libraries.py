@@ -32,7 +32,8 @@ def test_no_request_fails_while_its_shard_moves(start_store, size, library):
   command = Command("env", "NODE_PATH=/usr/share/nodejs", interpreter)
   if command.attempt(*probe)[0] != 0:
     pytest.skip(f"needs {library}; see Tests/System/debian-packages.txt")
-  store, (ending, *options) = start_store(shards=SHARDS, election_timeout="2s"), program.split()
+  store = start_store(shards=SHARDS, controllers=1, election_timeout="2s")
+  ending, *options = program.split()
   fill(store, [tag_in(SHARD, SHARDS)], size(8, 64) << 10, 1024)
   client = command.start(f"{os.path.dirname(__file__)}/move_load.{ending}", *options,
                          *store.redis(), tag_in(SHARD, SHARDS, 1))

@@ -78,7 +78,7 @@ class Client(client.Client):
 
 @pytest.mark.needs(LUA)
 def test_locks_and_counters_while_leaders_are_killed(start_store, size):
-  store, lock = start_store(groups=1, routing="proxy"), Lock()
+  store, lock = start_store(groups=1, controllers=1, routing="proxy"), Lock()
   servers = [store.redis_address(node) for node in store.nodes(1)]
   clients = [Client(f"c{number}", servers, lock) for number in range(100)]
   with Load(*(one.step for one in clients), pause=size(0.05, 0)):

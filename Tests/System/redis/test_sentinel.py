@@ -17,7 +17,7 @@ NAME = "shop"
 
 @pytest.fixture(params=["proxy", "redirect"])
 def store(request, start_store):
-  return start_store(groups=1, routing=request.param, redis_master_name=NAME)
+  return start_store(groups=1, controllers=1, routing=request.param, redis_master_name=NAME)
 
 
 def sentinels(store):
@@ -78,7 +78,8 @@ def sentinel_port(store, node):
 
 
 def test_the_port_for_sentinel_is_only_a_sentinel(start_store):
-  store = start_store(groups=1, routing="proxy", redis_sentinel_offset="100", redis_password="word")
+  store = start_store(groups=1, controllers=1, routing="proxy", redis_sentinel_offset="100",
+                      redis_password="word")
   address = sentinel_port(store, "g1n1")
   stranger = Connection(address, PATIENCE)
   for command in (("INFO",), ("ROLE",), ("SENTINEL", "MASTERS"), ("SUBSCRIBE", "+sdown")):
@@ -147,7 +148,7 @@ def test_settings_that_cannot_work_fail_the_check():
 
 def test_its_subscribers_hear_only_of_leaders(start_store):
   """Lettuce subscribes to `*`, and node-redis listens for `+slave` instead of `+switch-master`."""
-  store = start_store(groups=1, routing="proxy", redis_sentinel_offset="100")
+  store = start_store(groups=1, controllers=1, routing="proxy", redis_sentinel_offset="100")
   leader = store.wait_fresh_leader(1)
   follower = next(node for node in store.nodes(1) if node != leader)
   assert store.connect(follower).ask("SET", "key", 1) == OK

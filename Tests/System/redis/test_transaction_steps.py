@@ -1,5 +1,6 @@
 """A transfer over two groups is held at a step, by pausing the followers of the group that must
-commit next. Then the leader of the coordinator's group, of the other group, or both are killed."""
+commit next. Then the leader of the coordinator's group, of the other group, or both are killed.
+The short form has one case; `TransactionStepScenarios` has all in simulated time."""
 
 import concurrent.futures
 import os
@@ -103,9 +104,13 @@ def strike(store, step, victims, is_large):
            "locks or decisions are left")
 
 
+def pytest_generate_tests(metafunc):
+  cases = [(step, is_large) for step in STEPS for is_large in (False, True)]
+  is_long = metafunc.config.option.long
+  metafunc.parametrize("step, is_large", cases if is_long else [("committed", True)])
+
+
 @pytest.mark.quiet
-@pytest.mark.parametrize("step", STEPS)
-@pytest.mark.parametrize("is_large", [False, True], ids=["small", "large"])
 def test_leaders_are_killed_at_a_step(start_store, step, is_large):
   store = start_store(routing="proxy", controllers=1)
   for victims in ([COORDINATOR], [PARTICIPANT], GROUPS):

@@ -1,28 +1,41 @@
 """The packages and the image, made once for all tests that need them."""
 
-import pathlib
+import contextlib
+import fcntl
+import os
 
 import pytest
 
 from processes import ROOT, Command
 
-# One worker runs all tests that need them.
-shared = pytest.mark.xdist_group("packages")
+
+@contextlib.contextmanager
+def locked(folder):
+  with open(folder / "packages.lock", "w", encoding="utf-8") as lock:
+    fcntl.flock(lock, fcntl.LOCK_EX)
+    yield
 
 
 @pytest.fixture(scope="session")
-def package(tmp_path_factory):
+def package(tmp_path_factory, worker_id):
   """The .deb; the tarball is beside it."""
-  folder = tmp_path_factory.mktemp("packages")
-  Command(f"{ROOT}/scripts/package.sh")("--output", folder)
-  return next(folder.glob("*.deb"))
+  own = tmp_path_factory.getbasetemp()
+  shared = own if worker_id == "master" else own.parent
+  with locked(shared):
+    if not (shared / "packages").exists():
+      Command(f"{ROOT}/scripts/package.sh")("--output", made := tmp_path_factory.mktemp("made"))
+      made.rename(shared / "packages")
+  return next(shared.glob("packages/*.deb"))
 
 
 @pytest.fixture(scope="session")
 def image(package):
-  path = pathlib.Path(package.parent, "image.tar")
-  code, said = Command(f"{ROOT}/scripts/image.sh").attempt("--output", path, package)
-  if code == 69:
-    pytest.skip(said.strip())
-  assert code == 0, said
+  path, made = package.with_name("image.tar"), package.with_name("unfinished.tar")
+  with locked(package.parent.parent):
+    if not path.exists():
+      code, said = Command(f"{ROOT}/scripts/image.sh").attempt("--output", made, package)
+      if code == os.EX_UNAVAILABLE:
+        pytest.skip(said.strip())
+      assert code == 0, said
+      made.rename(path)
   return path

@@ -75,7 +75,7 @@ def expect_agreement(store):
 
 @pytest.mark.slow
 def test_released_and_new_replicas_have_the_same_state(start_store, old_programs, size, seed):
-  store = start_store(groups=1, routing="proxy", programs=old_programs)
+  store = start_store(groups=1, controllers=1, routing="proxy", programs=old_programs)
   for upgraded in ("g1n1", "g1n2"):
     store.control("restart", upgraded)
     for turn in range(TURNS // 2):
