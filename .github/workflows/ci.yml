@@ -19,9 +19,9 @@ jobs:
     container:
       # The tests install packages of Debian 12.
       image: swift:6.3.1-bookworm
-      # They mount disks, create network namespaces and keep files in /dev/shm. Detached servers need an
-      # init process that reaps them.
-      options: --privileged --init --shm-size 10g
+      # They mount disks, create network namespaces and run programs in /dev/shm. Detached servers need
+      # an init process that reaps them.
+      options: --privileged --init --tmpfs /dev/shm:exec,size=10g
       volumes:
         # The tests' files need a real file system, not the container's overlay.
         - /var/tmp
@@ -40,4 +40,6 @@ jobs:
         with:
           path: .build/released
           key: released-${{ hashFiles('Tests/System/upgrade/released/**', 'scripts/build-released.sh') }}
+      # Not in debian-packages.txt, where it would conflict with a Node.js of another origin.
+      - run: apt-get update -qq && apt-get install -qq --no-install-recommends nodejs
       - run: .ci/run

@@ -23,6 +23,9 @@ from store import Store  # noqa: E402
 pytest_plugins = ["artifacts", "hosts", "redis_backends", "released", "shapes", "tls"]
 
 LOG_LINES = 10
+# Time limits of the short forms, with room for a machine that is three times slower. They are above
+# PATIENCE, so that a wait that fails can say what it has waited for.
+SECONDS, SLOW_SECONDS = 180, 500
 HAS_FAILED = pytest.StashKey[bool]()
 # The user's own settings must not reach the programs.
 KEPT_VARIABLES = ("SHARDKV_BIN", "SHARDKV_RELEASED")
@@ -33,6 +36,8 @@ def pytest_addoption(parser):
   group.addoption("--long", action="store_true", help="run the long form of each test")
   group.addoption("--seed", type=int, default=1, help="for all that is random (default 1)")
   group.addoption("--no-skips", action="store_true", help="exit with 69 if a test is skipped")
+  group.addoption("--build-tests", action="store_true",
+                  help="build the Swift tests if one is needed; the default without SHARDKV_BIN")
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -44,13 +49,13 @@ def pytest_configure(config):
   # For the programs that tests start: our Python and its modules, and Debian's servers.
   os.environ["PYTHONPATH"] = ":".join(map(str, config.getini("pythonpath")))
   os.environ["PATH"] = f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}:/usr/sbin"
+  # Kubernetes, etcd and Prometheus then spend less time on collecting garbage.
+  os.environ["GOGC"] = "400"
   files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
   resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
   # As after Ctrl-C, the fixtures clean up.
   for number in (signal.SIGTERM, signal.SIGHUP):
     signal.signal(number, signal.default_int_handler)
-  if config.option.long:
-    config.option.timeout = 0
   if hasattr(config, "workerinput"):
     # Linux divides processor time among sessions, and each server has its own. In one session, all
     # workers together would get as much as a single server: see "autogroup" in sched(7).
@@ -77,7 +82,12 @@ def pytest_runtest_setup(item):
 
 
 def pytest_collection_modifyitems(config, items):
-  """Workers begin with the slow tests, so that none of them is left for the end."""
+  """Sets time limits. Workers begin with the slow tests, so that none is left for the end."""
+  if not config.option.long and config.option.timeout is None:
+    for item in items:
+      slow = item.get_closest_marker("slow")
+      seconds = slow.kwargs.get("seconds", SLOW_SECONDS) if slow else SECONDS
+      item.add_marker(pytest.mark.timeout(seconds))
   if hasattr(config, "workerinput"):
     items.sort(key=lambda item: item.get_closest_marker("slow") is None)
 
@@ -100,7 +110,7 @@ def pytest_runtest_makereport(item, call):
   """Adds the ends of the logs to the report of a failed test, and deletes the folders of others."""
   if call.when == "setup":
     fixtures = item.funcargs or {}
-    item.folders = [getattr(fixtures.get("shape"), "folder", None), fixtures.get("folder")]
+    item.folders = [getattr(fixtures.get("shared_cluster"), "folder", None), fixtures.get("folder")]
   report = yield
   if report.failed:
     item.stash[HAS_FAILED] = True
@@ -181,8 +191,8 @@ def start_redis(folder, ports):
 
 
 @pytest.fixture(scope="session")
-def test_programs():
+def test_programs(pytestconfig):
   """The folder with the Swift tests and the fuzzers, which only few tests need to have built."""
-  if f"{ROOT}/.build/release" == BIN:
+  if pytestconfig.option.build_tests:
     run(f"{ROOT}/scripts/build.sh", "--tests")
   return BIN

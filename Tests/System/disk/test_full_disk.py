@@ -2,6 +2,7 @@
 every write. Soon after two thirds of the keys are deleted, it must accept writes again. No
 acknowledged write may be missing, neither then nor after all nodes were killed."""
 
+import functools
 import http.client
 import json
 import random
@@ -23,6 +24,7 @@ FULL_SECONDS = 3.0
 UNKNOWN = b"ERR outcome unknown"
 
 
+@functools.lru_cache(20_000)
 def parts(number: int) -> list[str]:
   """The elements of a key: different for each number, and always the same for one."""
   texts = random.Random(number)
@@ -137,14 +139,17 @@ class Clients:
 
   def check(self) -> None:
     """Reads every key."""
-    for number, kind in self.kept.items():
-      found = words(self.redis.ask(*TYPES[kind][1](f"k{number}")))
-      # Sets and hashes have no order.
-      assert sorted(found) == sorted(TYPES[kind][2](number)), f"k{number}"
+    kept = list(self.kept.items())
+    for part in (kept[first:first + 50] for first in range(0, len(kept), 50)):
+      replies = self.redis.ask_all([TYPES[kind][1](f"k{number}") for number, kind in part])
+      for (number, kind), reply in zip(part, replies, strict=True):
+        # Sets and hashes have no order.
+        assert sorted(words(reply)) == sorted(TYPES[kind][2](number)), f"k{number}"
 
 
 @pytest.mark.root
 @pytest.mark.quiet
+@pytest.mark.slow
 @pytest.mark.parametrize("replicas", [1, 3])
 def test_a_full_disk_accepts_writes_after_deletes(folder, ports, size, replicas):
   disk = folder / "disk"

@@ -29,6 +29,7 @@ def test_the_scrape_configuration_also_with_tls_and_logins():
   promtool.expect(0, "", "check", "config", "--syntax-only", "scrape.yml")
 
 
+@pytest.mark.slow
 def test_the_alerts():
   promtool.expect(0, "", "check", "rules", PROMETHEUS / "alerts.yml")
   promtool.expect(0, "", "test", "rules", *PROMETHEUS.glob("*_test.yml"))

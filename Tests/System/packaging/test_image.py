@@ -13,6 +13,9 @@ from hosts import isolated
 from pages import blocks
 from processes import ROOT, SERVER, Command
 
+# The first test may have to wait until the image is made.
+pytestmark = pytest.mark.slow
+
 PAGE = "docs/guides/containers.md"
 PASSWORD = "a password of your own"
 # What podman ends with if it is not the image's fault.

@@ -15,7 +15,8 @@ import pytest
 
 from processes import PATIENCE, ROOT, Command, run
 
-pytestmark = [pytest.mark.xdist_group("package"), pytest.mark.needs("dpkg-deb")]
+# The first test may have to wait until the package is made.
+pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("package"), pytest.mark.needs("dpkg-deb")]
 
 PROGRAMS = ("shardkv-server", "shardkv-cli", "shardkv-proxy")
 EXAMPLES = "usr/share/doc/shardkv/examples"

@@ -197,7 +197,7 @@ def test_the_manifests_are_valid():
 
 
 @pytest.mark.root
-@pytest.mark.slow
+@pytest.mark.slow(seconds=1500)
 @pytest.mark.needs("unshare", "nsenter", "ip", "openssl")
 def test_upgrades_and_disasters_as_the_guide_has_them(image):
   api_server.install()

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import functools
+import itertools
 import os
 import pathlib
 import re
@@ -24,14 +25,24 @@ def peak(store, node):
   return (most - files) << 10
 
 
+def reset_peaks(store, nodes):
+  """Sets them to the present sizes: see proc_pid_clear_refs(5)."""
+  for node in nodes:
+    pathlib.Path(f"/proc/{store.process(node)}/clear_refs").write_text("5")
+
+
 def growth(store, nodes, work):
   """By how much each process grows at most during the work."""
-  for node in nodes:
-    # Sets the peak to the present size: see proc_pid_clear_refs(5).
-    pathlib.Path(f"/proc/{store.process(node)}/clear_refs").write_text("5")
+  reset_peaks(store, nodes)
   before = [peak(store, node) for node in nodes]
   work()
   return [peak(store, node) - size for node, size in zip(nodes, before, strict=True)]
+
+
+def execute(pipeline):
+  """No command may be refused. A busy machine can cause an election, and so other errors."""
+  errors = [one for one in pipeline.execute(raise_on_error=False) if isinstance(one, Exception)]
+  assert all("outcome unknown" in str(error) for error in errors), errors[0]
 
 
 class Cache:
@@ -52,18 +63,42 @@ class Cache:
     return redis.Redis(*address, db=database, retry=None, socket_timeout=120, max_connections=1000)
 
   def send(self, commands, depth):
-    """No command may be refused. A busy machine can cause an election, and so other errors."""
     commands, pipeline = list(commands), self.client().pipeline(transaction=False)
     for first in range(0, len(commands), depth):
       for command in commands[first:first + depth]:
         pipeline.execute_command(*command)
-      errors = [one for one in pipeline.execute(raise_on_error=False) if isinstance(one, Exception)]
-      assert all("outcome unknown" in str(error) for error in errors), errors[0]
+      execute(pipeline)
 
   def write(self, name, size, share, depth=100):
     """Stores values that take this share of the limit together."""
     value, count = b"x" * size, int(share * self.limit / (size + 80))
     self.send((("SET", f"{name}:{number}", value) for number in range(count)), depth)
+
+  def fill(self):
+    """Adds pages until the cache evicts, and then a twentieth of its limit."""
+    client, name, numbers = self.client(), f"full:{os.urandom(4).hex()}", itertools.count()
+    evicted, value = client.info()["evicted_keys"], b"x" * 10_000
+    while client.info()["evicted_keys"] == evicted:
+      pipeline = client.pipeline(transaction=False)
+      for number in itertools.islice(numbers, 100):
+        pipeline.set(f"{name}:{number}", value)
+      execute(pipeline)
+    self.write(f"{name}:more", len(value), 0.05)
+
+  def reset(self):
+    """Removes the clients and keys of a load. What is left of the pages of `fill` stays."""
+    for node in self.nodes:
+      self.client(node=node).client_kill_filter(skipme=True, user="default")
+    self.store.patient("eviction", "noeviction", "--database", 0)
+    self.client(0).flushdb()
+    client, cursor = self.client(), None
+    while cursor != 0:
+      cursor, keys = client.scan(cursor or 0, count=1000)
+      if others := [key for key in keys if not key.startswith(b"full:")]:
+        client.delete(*others)
+    for node in self.nodes:
+      self.await_catch_up(node)
+    reset_peaks(self.store, self.nodes)
 
   def pipelines(self):
     together(*(lambda one=one: self.write(f"page{one}", 10_000, 0.3) for one in range(8)))

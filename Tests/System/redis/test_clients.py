@@ -79,7 +79,7 @@ def test_tools_with_redis(start_redis, check):
   check(Command("redis-cli", "-e", "-p", start_redis().port), "{t}")
 
 
-def use_all_addresses(endpoints, is_cluster):
+def use_all_addresses(endpoints, is_cluster, size):
   """Every address serves every key, or says who does."""
   numbers = range(100)
   typed = "".join(f"set key{n} {n}\nget key{n}\ndel key{n}\n" for n in numbers)
@@ -98,15 +98,16 @@ def use_all_addresses(endpoints, is_cluster):
   for options in [["--cluster"]] if is_cluster else [[], ["-3"]]:
     # Each test ends with its figure; at an error of the server it ends at once.
     said = Command("redis-benchmark", "-u", f"redis://{endpoints[0]}", *options).expect(
-      0, "", "-c", 20, "-n", 5000, "-P", 8, "-q", "-t", "ping,set,get,incr,mset")
+      0, "", "-c", 20, "-n", size(1600, 5000), "-P", 8, "-q", "-t", "ping,set,get,incr,mset")
     assert said.count("requests per second") == 6 and "error" not in said.lower()
 
 
-def use_redis_py(endpoints, is_cluster, python=sys.executable, protocol=2):
+def use_redis_py(endpoints, is_cluster, size, python=sys.executable, protocol=2):
   if Command(python).attempt("-c", "import redis")[0] != 0:
     pytest.skip("needs python3-redis; see Tests/System/debian-packages.txt")
   print(Command(python, WORKLOAD).expect(
-    0, "PASS", "--protocol", protocol, "--timeout", 30, *["--cluster"] * is_cluster, *endpoints))
+    0, "PASS", "--protocol", protocol, "--timeout", 30, "--steps", size(250, 1000),
+    *["--cluster"] * is_cluster, *endpoints))
 
 
 each_use = pytest.mark.parametrize("use, options", [
@@ -119,14 +120,15 @@ each_use = pytest.mark.parametrize("use, options", [
 
 @each_use
 @pytest.mark.shapes(asked="leader")
-def test_whole_cluster(shape, use, options):
-  use([f"{host}:{port}" for host, port in shape.addresses], shape.routing == "redirect", **options)
+def test_whole_cluster(shape, use, options, size):
+  use([f"{host}:{port}" for host, port in shape.addresses], shape.routing == "redirect", size,
+      **options)
 
 
 @each_use
 @pytest.mark.parametrize("is_cluster", [False, True], ids=["single", "cluster"])
-def test_whole_redis(start_redis, folder, ports, is_cluster, use, options):
+def test_whole_redis(start_redis, folder, ports, is_cluster, use, options, size):
   servers = [start_redis()]
   if is_cluster:
     make_cluster(servers := [Server(folder, next(ports), cluster_port=next(ports)) for _ in "abc"])
-  use([server.endpoint for server in servers], is_cluster, **options)
+  use([server.endpoint for server in servers], is_cluster, size, **options)

@@ -23,17 +23,44 @@ def cache(start_store, size):
   return Cache(start_store, size(128, 1024) * MIB)
 
 
+@pytest.fixture(scope="module")
+def spare_caches():
+  return []
+
+
+@pytest.fixture
+def full_cache(request, shared_cluster, spare_caches, size):
+  """Filling a cache takes longer than most loads, so a test that passes leaves it to the next."""
+  failures = request.session.testsfailed
+  cache = spare_caches.pop() if spare_caches else Cache(shared_cluster.start, size(128, 1024) * MIB)
+  cache.fill()
+  yield cache
+  assert not cache.store.crashes()
+  # As a benchmark, each load begins with new processes.
+  if request.session.testsfailed == failures and not request.config.option.long:
+    cache.reset()
+    spare_caches.append(cache)
+  else:
+    shared_cluster.close()
+
+
+@pytest.mark.parametrize("load", ["pipelines", "larger_values", "large_offsets"])
+def test_a_load_fills_a_cache_within_the_limit(cache, load):
+  check_load(cache, load)
+
+
 @pytest.mark.parametrize(
-  "load", ["pipelines", "larger_values", "large_offsets", "readers", "subscribers", "tracking",
-           "sorting", "large_values_at_a_follower", "many_writers", "many_writers_at_a_follower",
-           "very_many_writers", "many_http_writers", "many_native_writers", "many_pipelines",
-           "many_pipelines_at_a_follower",
+  "load", ["readers", "subscribers", "tracking", "sorting", "large_values_at_a_follower",
+           "many_writers", "many_writers_at_a_follower", "very_many_writers", "many_http_writers",
+           "many_native_writers", "many_pipelines", "many_pipelines_at_a_follower",
            *(pytest.param(load, marks=pytest.mark.needs(LUA))
              for load in ("scripts_that_write", "scripts_with_large_arguments", "hungry_scripts",
                           "scripts_with_many_calls"))])
-def test_a_load_stays_below_the_limit(cache, load):
-  if load not in ("pipelines", "larger_values", "large_offsets"):
-    cache.write("page", 10_000, 1)
+def test_a_load_stays_below_the_limit(full_cache, load):
+  check_load(full_cache, load)
+
+
+def check_load(cache, load):
   getattr(cache, load)()
   cache.check()
   assert cache.client().info()["memory_data"] > cache.limit / 5
@@ -102,7 +129,7 @@ def test_slow_clients_do_not_stop_other_writers(cache):
 def test_clients_that_do_not_read_do_not_stop_writers(start_store):
   """Answers to writes cannot wait for memory, so these fill the process."""
   cache = Cache(start_store, 128 * MIB)
-  cache.write("page", 10_000, 1)
+  cache.fill()
   client, silent = cache.client(0), []
   client.set("large", b"x" * (2 * MIB))
   while "wait for their memory" not in cache.store.logs():
@@ -128,7 +155,7 @@ def test_a_pipeline_may_be_sent_before_any_answer_is_read(cache, size, place):
 
   exchange(size(300, 2_000), 100_000)
   exchange(25_000, 1_000)
-  cache.write("page", 10_000, 1)
+  cache.fill()
   exchange(100, 100_000)
   with pytest.raises(redis.ConnectionError):
     exchange(cache.limit // 200_000, 100_000)
@@ -137,10 +164,9 @@ def test_a_pipeline_may_be_sent_before_any_answer_is_read(cache, size, place):
   cache.check()
 
 
-def test_a_cache_makes_room_for_transactions_that_stay_open(cache, size):
+def test_a_cache_makes_room_for_transactions_that_stay_open(full_cache, size):
   """Together they stay below the 64 MiB that a port reads besides the oldest large request."""
-  cache.write("page", 10_000, 1)
-  client, value = cache.client(), b"x" * size(330_000, 1_400_000)
+  client, value = full_cache.client(), b"x" * size(330_000, 1_400_000)
   connections = [client.connection_pool.make_connection() for _ in range(10)]
   commands = [("MULTI",), *[("SET", "key", value)] * 5]
 
@@ -152,7 +178,7 @@ def test_a_cache_makes_room_for_transactions_that_stay_open(cache, size):
   for connection in reversed(connections):
     connection.send_command("EXEC")
     assert connection.read_response() == [b"OK"] * 5
-  cache.check()
+  full_cache.check()
 
 
 def test_a_full_node_accepts_the_first_write_after_a_delete(cache):
@@ -166,9 +192,10 @@ def test_a_full_node_accepts_the_first_write_after_a_delete(cache):
 
 
 @pytest.mark.parametrize("blocks_first", [False, True])
-def test_blocked_clients_stop_nobody_and_take_nothing_after_they_have_left(cache, blocks_first):
-  cache.write("page", 10_000, 1)
-  client, commands = cache.client(), [("SET", "result", b"x" * 200_000), ("BLPOP", "jobs", 0)]
+def test_blocked_clients_stop_nobody_and_take_nothing_after_they_have_left(
+    full_cache, blocks_first):
+  client = full_cache.client()
+  commands = [("SET", "result", b"x" * 200_000), ("BLPOP", "jobs", 0)]
   workers = [client.connection_pool.make_connection() for _ in range(100)]
   for worker in workers:
     worker.send_packed_command(worker.pack_commands(commands[::-1] if blocks_first else commands))
@@ -177,15 +204,14 @@ def test_blocked_clients_stop_nobody_and_take_nothing_after_they_have_left(cache
   for worker in workers:
     worker.disconnect()
   wait_for(lambda: client.info()["blocked_clients"] == 0, 30, "workers that have left still wait")
-  cache.check()
+  full_cache.check()
 
 
-def test_large_values_at_a_follower_do_not_wait_for_each_other(cache):
+def test_large_values_at_a_follower_do_not_wait_for_each_other(full_cache):
   """Their copies take half of a small node, so few other keys remain."""
-  cache.write("page", 10_000, 1)
-  client, value = cache.client(node=cache.follower()), b"x" * (16 * MIB)
+  client, value = full_cache.client(node=full_cache.follower()), b"x" * (16 * MIB)
   together(*(functools.partial(client.set, f"large{name}", value) for name in range(3)))
-  cache.check()
+  full_cache.check()
 
 
 def test_large_values_replace_tiny_ones(cache):
@@ -214,9 +240,8 @@ def test_large_values_replace_tiny_ones(cache):
   cache.check()
 
 
-def test_a_paused_follower_returns_beside_many_writers(cache):
-  cache.write("page", 10_000, 1)
-  follower = cache.store.process(cache.follower())
+def test_a_paused_follower_returns_beside_many_writers(full_cache):
+  follower = full_cache.store.process(full_cache.follower())
 
   def pause():
     for _ in range(2):
@@ -228,8 +253,8 @@ def test_a_paused_follower_returns_beside_many_writers(cache):
   with concurrent.futures.ThreadPoolExecutor(1) as thread:
     pausing = thread.submit(pause)
     while not pausing.done():
-      cache.many_writers(clients=8)
-  cache.check()
+      full_cache.many_writers(clients=8)
+  full_cache.check()
 
 
 def test_a_cache_shrinks_to_a_lower_limit(start_store):
@@ -277,7 +302,7 @@ def test_a_follower_that_lags_applies_larger_values(cache, depth):
 
 def test_a_follower_gets_a_snapshot_under_load(cache, size):
   """It has no memory for two states, so it starts again without its own."""
-  cache.write("old", 10_000, 1)
+  cache.fill()
   follower = cache.follower()
   cache.store.kill(follower)
   # More than the leader keeps of its log, which depends on the size of the data.

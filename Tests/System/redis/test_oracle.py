@@ -10,6 +10,7 @@ from processes import ROOT, Command, run
 
 
 @pytest.mark.needs("cc")
+@pytest.mark.slow
 def test_replies_are_those_of_redis(test_programs, start_redis, folder, size, seed):
   run("cc", "-O2", "-shared", "-fPIC", "-o", "clock.so", f"{os.path.dirname(__file__)}/clock.c")
   (folder / "clock").write_bytes(bytes(8))

@@ -23,6 +23,7 @@ LIBRARIES = [
 @pytest.mark.needs("perl", "php", "ruby")
 @pytest.mark.parametrize("routing", ["proxy", "redirect"])
 @pytest.mark.parametrize("fault", ["SIGKILL", "SIGSTOP"])
+@pytest.mark.slow
 def test_libraries_follow_the_leader(start_store, routing, fault):
   store = start_store(groups=1, controllers=1, routing=routing, redis_sentinel_offset="100")
   # The first node is the worst one to lose, because it is also the sentinel that is asked first.

@@ -100,7 +100,7 @@ class Server:
     self.clients = [Connection(of_waiters) for _ in range(CLIENTS)]
     self.other = Connection(of_others, PATIENCE_SECONDS)
     self.observer = Connection(of_waiters, PATIENCE_SECONDS)
-    self.leader = Connection(leader or of_waiters, PATIENCE_SECONDS)
+    self.leader = Connection(leader, PATIENCE_SECONDS) if leader else self.observer
 
   def close(self) -> None:
     for connection in (*self.clients, self.other, self.observer, self.leader):
@@ -117,7 +117,7 @@ class Server:
         if (answer := self.clients[place].receive(0)) is not None:
           found[place] = answer[0]
       # In this order, so that nothing counts that is older than the answers.
-      newest = progress(self.leader)[0]
+      newest = 0 if self.leader is self.observer else progress(self.leader)[0]
       applied, blocked = progress(self.observer)
       is_settled = due <= set(found) and blocked == len(waiting) - len(found) and applied >= newest
       if is_settled or time.monotonic() > end:

@@ -35,7 +35,7 @@ class Workload:
 
   def counters(self):
     counts = {}
-    for _ in range(1000):
+    for _ in range(self.options.steps):
       key, amount = self.key(f"count:{self.random.randrange(50)}"), self.random.randrange(-9, 10)
       by_one = self.random.choice((1, -1, None))
       if by_one == 1:
@@ -53,7 +53,7 @@ class Workload:
     """Keys and values are any bytes."""
     values = {}
     names = [b"a\r\nb", b"\x00", b"\xff\xfe", "é".encode(), "é".encode(), b"a b", b"plain"]
-    for _ in range(1000):
+    for _ in range(self.options.steps):
       key = self.prefix.encode() + self.random.choice(names)
       value = self.random.randbytes(self.random.randrange(40))
       old = values.get(key)
@@ -228,8 +228,10 @@ class Workload:
 
   def scans(self):
     keys = {self.key(f"scan:{number}").encode() for number in range(500)}
+    pipe = self.client.pipeline(transaction=False)
     for key in keys:
-      self.client.set(key, "")
+      pipe.set(key, "")
+    pipe.execute()
     found = list(self.client.scan_iter(match=self.key("scan:*"), count=50))
     equal(set(found), keys)
     size = sum(server.dbsize() for server in servers(self.client))
@@ -306,14 +308,17 @@ class Workload:
     asyncio.run(use())
 
   def cleaning_up(self):
+    pipe = self.client.pipeline(transaction=False)
     for key in list(self.client.scan_iter(match=self.prefix + "*", count=1000)):
-      self.client.delete(key)
+      pipe.delete(key)
+    pipe.execute()
     equal(list(self.client.scan_iter(match=self.prefix + "*", count=1000)), [])
 
 
 def main():
   options = parser(__doc__)
   options.add_argument("--seed", type=int, default=1)
+  options.add_argument("--steps", type=int, default=1000, help="of each random check")
   options = options.parse_args()
   kind = "cluster" if options.cluster else "plain"
   label = f"redis-py {redis.__version__}, {kind}, RESP{options.protocol}"

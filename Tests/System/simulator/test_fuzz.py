@@ -26,6 +26,7 @@ SANITIZER = ("abort_on_error=1:detect_leaks=0:max_allocation_size_mb=1:quarantin
 
 
 @pytest.mark.parametrize("fuzzer", ["resp-fuzz", "file-fuzz"])
+@pytest.mark.slow
 def test_no_input_is_mishandled(request, size, seed, fuzzer):
   if request.config.option.long:
     build = Command("swift", "build", "-c", "release", "--sanitize=address", "--product", fuzzer,

@@ -23,11 +23,18 @@ def start(program: str, *words: str) -> None:
   Command(f"{install()}/{program}").start(*words, log=f"{program}.log")
 
 
+def headers(method: str) -> dict[str, str]:
+  kind = "merge-patch+json" if method == "PATCH" else "json"
+  return {"Authorization": f"Bearer {TOKEN}", "Content-Type": f"application/{kind}"}
+
+
 class APIServer:
   """It is ready when it is created. The file `config` is for its clients."""
 
   def __init__(self, etcd: str, port: int, *flags: str) -> None:
     self.url = f"https://127.0.0.1:{port}"
+    self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    self.context.check_hostname, self.context.verify_mode = False, ssl.CERT_NONE
     Command("openssl", "genrsa", "-out", "key", 2048)()
     pathlib.Path("tokens").write_text(f"{TOKEN},admin,admin,system:masters\n")
     server = {"server": self.url, "insecure-skip-tls-verify": True}
@@ -55,10 +62,6 @@ class APIServer:
 
   def open(self, method: str, path: str, body: object = None) -> http.client.HTTPResponse:
     """Raises HTTPError unless the request succeeds."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    kind = "merge-patch+json" if method == "PATCH" else "json"
     return urllib.request.urlopen(urllib.request.Request(
       self.url + path, json.dumps(body).encode() if body else None, method=method,
-      headers={"Authorization": f"Bearer {TOKEN}", "Content-Type": f"application/{kind}"}),
-      timeout=PATIENCE, context=context)
+      headers=headers(method)), timeout=PATIENCE, context=self.context)

@@ -35,7 +35,7 @@ def unpack(release: str, name: str, folder: pathlib.Path) -> pathlib.Path:
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
   """A test that does not name its releases runs with two, and with all in its long form."""
   named = [marker.args[0] for marker in metafunc.definition.iter_markers("parametrize")]
-  if "release" in metafunc.fixturenames and "release" not in named:
+  if "old_programs" in metafunc.fixturenames and "release" not in named:
     is_long = metafunc.config.option.long
     metafunc.parametrize("release", releases() if is_long else in_turn(releases()))
 

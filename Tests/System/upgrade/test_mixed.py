@@ -69,7 +69,7 @@ def expect_agreement(store):
     return store.metric("g1n1", 'shardkv_raft_state_comparisons_total.*"equal"')
 
   before = comparisons()
-  wait_for(lambda: comparisons() > before + 1, PATIENCE, "the replicas do not agree", 0.2)
+  wait_for(lambda: comparisons() > before + 1, PATIENCE, "the replicas do not agree", 0.5)
   assert not re.findall(".*(?:differ|rebuil).*", store.logs())
 
 

@@ -5,9 +5,7 @@ import importlib
 import sys
 import time
 
-import coredis
-import redis.asyncio.sentinel
-
+# Each function imports its own library, since an import takes longer than the rest of the test.
 library, role, name, *ports = sys.argv[1:]
 sentinels = [("127.0.0.1", int(port)) for port in ports]
 
@@ -51,6 +49,8 @@ async def write(master):
 
 
 async def with_asyncio():
+  import redis.asyncio.sentinel
+
   master = redis.asyncio.sentinel.Sentinel(
     sentinels, socket_timeout=2, retry=None, sentinel_kwargs={"socket_timeout": 1, "retry": None}
   ).master_for(name)
@@ -66,6 +66,8 @@ async def with_asyncio():
 
 
 async def with_coredis():
+  import coredis
+
   async def work():
     timeouts = {"stream_timeout": 2, "connect_timeout": 2}
     sentinel = coredis.Sentinel(
