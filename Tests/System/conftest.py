@@ -110,7 +110,7 @@ def pytest_runtest_makereport(item, call):
   """Adds the ends of the logs to the report of a failed test, and deletes the folders of others."""
   if call.when == "setup":
     fixtures = item.funcargs or {}
-    item.folders = [getattr(fixtures.get("shared_cluster"), "folder", None), fixtures.get("folder")]
+    item.folders = [getattr(fixtures.get("shape"), "folder", None), fixtures.get("folder")]
   report = yield
   if report.failed:
     item.stash[HAS_FAILED] = True

@@ -164,6 +164,7 @@ def test_controllers_are_rebuilt_from_a_group_that_was_recovered_from_one_replic
     cluster.nodes = [*cluster.groups[0], survivor]
 
 
+@pytest.mark.slow
 def test_controllers_that_were_emptied_at_different_times_tell_the_way_out(ports):
   with Cluster(ports, replicas=3) as cluster:
     cli, controllers = cluster.patient, cluster.groups[0]

@@ -9,7 +9,8 @@ import torture
 from processes import Command
 
 SHORT = dict(words.split() for words in torture.SHORT)
-MARKS = {"power": [pytest.mark.root], "full": [pytest.mark.root], "memory": [pytest.mark.slow]}
+MARKS = {"power": [pytest.mark.root], "full": [pytest.mark.root], "memory": [pytest.mark.slow],
+         "kill-calls": [pytest.mark.slow]}
 
 
 @pytest.mark.parametrize("part", [pytest.param(one, marks=MARKS.get(one, ())) for one in SHORT])

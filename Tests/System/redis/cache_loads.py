@@ -25,15 +25,11 @@ def peak(store, node):
   return (most - files) << 10
 
 
-def reset_peaks(store, nodes):
-  """Sets them to the present sizes: see proc_pid_clear_refs(5)."""
-  for node in nodes:
-    pathlib.Path(f"/proc/{store.process(node)}/clear_refs").write_text("5")
-
-
 def growth(store, nodes, work):
   """By how much each process grows at most during the work."""
-  reset_peaks(store, nodes)
+  for node in nodes:
+    # Sets the peak to the present size: see proc_pid_clear_refs(5).
+    pathlib.Path(f"/proc/{store.process(node)}/clear_refs").write_text("5")
   before = [peak(store, node) for node in nodes]
   work()
   return [peak(store, node) - size for node, size in zip(nodes, before, strict=True)]
@@ -76,29 +72,13 @@ class Cache:
 
   def fill(self):
     """Adds pages until the cache evicts, and then a twentieth of its limit."""
-    client, name, numbers = self.client(), f"full:{os.urandom(4).hex()}", itertools.count()
-    evicted, value = client.info()["evicted_keys"], b"x" * 10_000
-    while client.info()["evicted_keys"] == evicted:
+    client, numbers, value = self.client(), itertools.count(), b"x" * 10_000
+    while not client.info()["evicted_keys"]:
       pipeline = client.pipeline(transaction=False)
       for number in itertools.islice(numbers, 100):
-        pipeline.set(f"{name}:{number}", value)
+        pipeline.set(f"page:{number}", value)
       execute(pipeline)
-    self.write(f"{name}:more", len(value), 0.05)
-
-  def reset(self):
-    """Removes the clients and keys of a load. What is left of the pages of `fill` stays."""
-    for node in self.nodes:
-      self.client(node=node).client_kill_filter(skipme=True, user="default")
-    self.store.patient("eviction", "noeviction", "--database", 0)
-    self.client(0).flushdb()
-    client, cursor = self.client(), None
-    while cursor != 0:
-      cursor, keys = client.scan(cursor or 0, count=1000)
-      if others := [key for key in keys if not key.startswith(b"full:")]:
-        client.delete(*others)
-    for node in self.nodes:
-      self.await_catch_up(node)
-    reset_peaks(self.store, self.nodes)
+    self.write("more", len(value), 0.05)
 
   def pipelines(self):
     together(*(lambda one=one: self.write(f"page{one}", 10_000, 0.3) for one in range(8)))

@@ -21,7 +21,7 @@ from bystanders import Bystanders
 from processes import LUA, PATIENCE, wait_for
 from store import Store, shard_of, tag_in
 
-pytestmark = [pytest.mark.alone, pytest.mark.needs(LUA)]
+pytestmark = [pytest.mark.alone, pytest.mark.slow, pytest.mark.needs(LUA)]
 
 MIB = 1 << 20
 NODES = Store.nodes(1, 2)

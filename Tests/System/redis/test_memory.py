@@ -23,44 +23,17 @@ def cache(start_store, size):
   return Cache(start_store, size(128, 1024) * MIB)
 
 
-@pytest.fixture(scope="module")
-def spare_caches():
-  return []
-
-
-@pytest.fixture
-def full_cache(request, shared_cluster, spare_caches, size):
-  """Filling a cache takes longer than most loads, so a test that passes leaves it to the next."""
-  failures = request.session.testsfailed
-  cache = spare_caches.pop() if spare_caches else Cache(shared_cluster.start, size(128, 1024) * MIB)
-  cache.fill()
-  yield cache
-  assert not cache.store.crashes()
-  # As a benchmark, each load begins with new processes.
-  if request.session.testsfailed == failures and not request.config.option.long:
-    cache.reset()
-    spare_caches.append(cache)
-  else:
-    shared_cluster.close()
-
-
-@pytest.mark.parametrize("load", ["pipelines", "larger_values", "large_offsets"])
-def test_a_load_fills_a_cache_within_the_limit(cache, load):
-  check_load(cache, load)
-
-
 @pytest.mark.parametrize(
-  "load", ["readers", "subscribers", "tracking", "sorting", "large_values_at_a_follower",
-           "many_writers", "many_writers_at_a_follower", "very_many_writers", "many_http_writers",
-           "many_native_writers", "many_pipelines", "many_pipelines_at_a_follower",
+  "load", ["pipelines", "larger_values", "large_offsets", "readers", "subscribers", "tracking",
+           "sorting", "large_values_at_a_follower", "many_writers", "many_writers_at_a_follower",
+           "very_many_writers", "many_http_writers", "many_native_writers", "many_pipelines",
+           "many_pipelines_at_a_follower",
            *(pytest.param(load, marks=pytest.mark.needs(LUA))
              for load in ("scripts_that_write", "scripts_with_large_arguments", "hungry_scripts",
                           "scripts_with_many_calls"))])
-def test_a_load_stays_below_the_limit(full_cache, load):
-  check_load(full_cache, load)
-
-
-def check_load(cache, load):
+def test_a_load_stays_below_the_limit(cache, load):
+  if load not in ("pipelines", "larger_values", "large_offsets"):
+    cache.fill()
   getattr(cache, load)()
   cache.check()
   assert cache.client().info()["memory_data"] > cache.limit / 5
@@ -164,9 +137,10 @@ def test_a_pipeline_may_be_sent_before_any_answer_is_read(cache, size, place):
   cache.check()
 
 
-def test_a_cache_makes_room_for_transactions_that_stay_open(full_cache, size):
+def test_a_cache_makes_room_for_transactions_that_stay_open(cache, size):
   """Together they stay below the 64 MiB that a port reads besides the oldest large request."""
-  client, value = full_cache.client(), b"x" * size(330_000, 1_400_000)
+  cache.fill()
+  client, value = cache.client(), b"x" * size(330_000, 1_400_000)
   connections = [client.connection_pool.make_connection() for _ in range(10)]
   commands = [("MULTI",), *[("SET", "key", value)] * 5]
 
@@ -178,7 +152,7 @@ def test_a_cache_makes_room_for_transactions_that_stay_open(full_cache, size):
   for connection in reversed(connections):
     connection.send_command("EXEC")
     assert connection.read_response() == [b"OK"] * 5
-  full_cache.check()
+  cache.check()
 
 
 def test_a_full_node_accepts_the_first_write_after_a_delete(cache):
@@ -192,10 +166,9 @@ def test_a_full_node_accepts_the_first_write_after_a_delete(cache):
 
 
 @pytest.mark.parametrize("blocks_first", [False, True])
-def test_blocked_clients_stop_nobody_and_take_nothing_after_they_have_left(
-    full_cache, blocks_first):
-  client = full_cache.client()
-  commands = [("SET", "result", b"x" * 200_000), ("BLPOP", "jobs", 0)]
+def test_blocked_clients_stop_nobody_and_take_nothing_after_they_have_left(cache, blocks_first):
+  cache.fill()
+  client, commands = cache.client(), [("SET", "result", b"x" * 200_000), ("BLPOP", "jobs", 0)]
   workers = [client.connection_pool.make_connection() for _ in range(100)]
   for worker in workers:
     worker.send_packed_command(worker.pack_commands(commands[::-1] if blocks_first else commands))
@@ -204,14 +177,15 @@ def test_blocked_clients_stop_nobody_and_take_nothing_after_they_have_left(
   for worker in workers:
     worker.disconnect()
   wait_for(lambda: client.info()["blocked_clients"] == 0, 30, "workers that have left still wait")
-  full_cache.check()
+  cache.check()
 
 
-def test_large_values_at_a_follower_do_not_wait_for_each_other(full_cache):
+def test_large_values_at_a_follower_do_not_wait_for_each_other(cache):
   """Their copies take half of a small node, so few other keys remain."""
-  client, value = full_cache.client(node=full_cache.follower()), b"x" * (16 * MIB)
+  cache.fill()
+  client, value = cache.client(node=cache.follower()), b"x" * (16 * MIB)
   together(*(functools.partial(client.set, f"large{name}", value) for name in range(3)))
-  full_cache.check()
+  cache.check()
 
 
 def test_large_values_replace_tiny_ones(cache):
@@ -240,8 +214,9 @@ def test_large_values_replace_tiny_ones(cache):
   cache.check()
 
 
-def test_a_paused_follower_returns_beside_many_writers(full_cache):
-  follower = full_cache.store.process(full_cache.follower())
+def test_a_paused_follower_returns_beside_many_writers(cache):
+  cache.fill()
+  follower = cache.store.process(cache.follower())
 
   def pause():
     for _ in range(2):
@@ -253,8 +228,8 @@ def test_a_paused_follower_returns_beside_many_writers(full_cache):
   with concurrent.futures.ThreadPoolExecutor(1) as thread:
     pausing = thread.submit(pause)
     while not pausing.done():
-      full_cache.many_writers(clients=8)
-  full_cache.check()
+      cache.many_writers(clients=8)
+  cache.check()
 
 
 def test_a_cache_shrinks_to_a_lower_limit(start_store):

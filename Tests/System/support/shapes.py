@@ -41,20 +41,16 @@ class Shared:
   def __init__(self, factory):
     self.factory, self.key, self.undo = factory, None, contextlib.ExitStack()
 
-  def start(self, **shape):
-    """Replaces the cluster; the arguments are those of `Store.start`."""
-    self.close()
-    self.folder = self.factory.mktemp("shared")
-    base = self.undo.enter_context(Ports()).block()
-    self.undo.callback(kill_all_in, self.folder)
-    with contextlib.chdir(self.folder):
-      self.store = Store.at(self.folder / "cluster", base).start(**shape)
-    return self.store
-
   def get(self, groups, routing):
     if self.key != (groups, routing):
-      # A busy machine must not change the leaders.
-      self.start(groups=groups, routing=routing, controllers=1, election_timeout="2s")
+      self.close()
+      self.folder = self.factory.mktemp("shared")
+      base = self.undo.enter_context(Ports()).block()
+      self.undo.callback(kill_all_in, self.folder)
+      with contextlib.chdir(self.folder):
+        # A busy machine must not change the leaders.
+        self.store = Store.at(self.folder / "cluster", base).start(
+          groups, routing, controllers=1, election_timeout="2s")
       self.key = groups, routing
     for group in range(1, groups + 1):
       leader = self.store.connect(self.store.wait_leader(group))
