@@ -9,12 +9,12 @@ import tempfile
 
 import pytest
 
-import artifacts
 from hosts import isolated
 from pages import blocks
 from processes import ROOT, SERVER, Command
 
-pytestmark = artifacts.shared
+# The first test may have to wait until the image is made.
+pytestmark = pytest.mark.slow
 
 PAGE = "docs/guides/containers.md"
 PASSWORD = "a password of your own"

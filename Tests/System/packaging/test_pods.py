@@ -15,7 +15,6 @@ import time
 import pytest
 
 import api_server
-import artifacts
 import control_plane
 from hosts import isolated
 from kubelet import Kubelet
@@ -197,9 +196,8 @@ def test_the_manifests_are_valid():
   Command("kubernetes-validate").expect(0, "", "--strict", *files)
 
 
-@artifacts.shared
 @pytest.mark.root
-@pytest.mark.slow
+@pytest.mark.slow(seconds=1500)
 @pytest.mark.needs("unshare", "nsenter", "ip", "openssl")
 def test_upgrades_and_disasters_as_the_guide_has_them(image):
   api_server.install()

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import functools
+import itertools
 import os
 import pathlib
 import re
@@ -34,6 +35,12 @@ def growth(store, nodes, work):
   return [peak(store, node) - size for node, size in zip(nodes, before, strict=True)]
 
 
+def execute(pipeline):
+  """No command may be refused. A busy machine can cause an election, and so other errors."""
+  errors = [one for one in pipeline.execute(raise_on_error=False) if isinstance(one, Exception)]
+  assert all("outcome unknown" in str(error) for error in errors), errors[0]
+
+
 class Cache:
   """A group of three whose database 1 is a cache."""
 
@@ -52,18 +59,26 @@ class Cache:
     return redis.Redis(*address, db=database, retry=None, socket_timeout=120, max_connections=1000)
 
   def send(self, commands, depth):
-    """No command may be refused. A busy machine can cause an election, and so other errors."""
     commands, pipeline = list(commands), self.client().pipeline(transaction=False)
     for first in range(0, len(commands), depth):
       for command in commands[first:first + depth]:
         pipeline.execute_command(*command)
-      errors = [one for one in pipeline.execute(raise_on_error=False) if isinstance(one, Exception)]
-      assert all("outcome unknown" in str(error) for error in errors), errors[0]
+      execute(pipeline)
 
   def write(self, name, size, share, depth=100):
     """Stores values that take this share of the limit together."""
     value, count = b"x" * size, int(share * self.limit / (size + 80))
     self.send((("SET", f"{name}:{number}", value) for number in range(count)), depth)
+
+  def fill(self):
+    """Adds pages until the cache evicts, and then a twentieth of its limit."""
+    client, numbers, value = self.client(), itertools.count(), b"x" * 10_000
+    while not client.info()["evicted_keys"]:
+      pipeline = client.pipeline(transaction=False)
+      for number in itertools.islice(numbers, 100):
+        pipeline.set(f"page:{number}", value)
+      execute(pipeline)
+    self.write("more", len(value), 0.05)
 
   def pipelines(self):
     together(*(lambda one=one: self.write(f"page{one}", 10_000, 0.3) for one in range(8)))

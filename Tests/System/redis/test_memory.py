@@ -33,7 +33,7 @@ def cache(start_store, size):
                           "scripts_with_many_calls"))])
 def test_a_load_stays_below_the_limit(cache, load):
   if load not in ("pipelines", "larger_values", "large_offsets"):
-    cache.write("page", 10_000, 1)
+    cache.fill()
   getattr(cache, load)()
   cache.check()
   assert cache.client().info()["memory_data"] > cache.limit / 5
@@ -102,7 +102,7 @@ def test_slow_clients_do_not_stop_other_writers(cache):
 def test_clients_that_do_not_read_do_not_stop_writers(start_store):
   """Answers to writes cannot wait for memory, so these fill the process."""
   cache = Cache(start_store, 128 * MIB)
-  cache.write("page", 10_000, 1)
+  cache.fill()
   client, silent = cache.client(0), []
   client.set("large", b"x" * (2 * MIB))
   while "wait for their memory" not in cache.store.logs():
@@ -128,7 +128,7 @@ def test_a_pipeline_may_be_sent_before_any_answer_is_read(cache, size, place):
 
   exchange(size(300, 2_000), 100_000)
   exchange(25_000, 1_000)
-  cache.write("page", 10_000, 1)
+  cache.fill()
   exchange(100, 100_000)
   with pytest.raises(redis.ConnectionError):
     exchange(cache.limit // 200_000, 100_000)
@@ -139,7 +139,7 @@ def test_a_pipeline_may_be_sent_before_any_answer_is_read(cache, size, place):
 
 def test_a_cache_makes_room_for_transactions_that_stay_open(cache, size):
   """Together they stay below the 64 MiB that a port reads besides the oldest large request."""
-  cache.write("page", 10_000, 1)
+  cache.fill()
   client, value = cache.client(), b"x" * size(330_000, 1_400_000)
   connections = [client.connection_pool.make_connection() for _ in range(10)]
   commands = [("MULTI",), *[("SET", "key", value)] * 5]
@@ -167,7 +167,7 @@ def test_a_full_node_accepts_the_first_write_after_a_delete(cache):
 
 @pytest.mark.parametrize("blocks_first", [False, True])
 def test_blocked_clients_stop_nobody_and_take_nothing_after_they_have_left(cache, blocks_first):
-  cache.write("page", 10_000, 1)
+  cache.fill()
   client, commands = cache.client(), [("SET", "result", b"x" * 200_000), ("BLPOP", "jobs", 0)]
   workers = [client.connection_pool.make_connection() for _ in range(100)]
   for worker in workers:
@@ -182,7 +182,7 @@ def test_blocked_clients_stop_nobody_and_take_nothing_after_they_have_left(cache
 
 def test_large_values_at_a_follower_do_not_wait_for_each_other(cache):
   """Their copies take half of a small node, so few other keys remain."""
-  cache.write("page", 10_000, 1)
+  cache.fill()
   client, value = cache.client(node=cache.follower()), b"x" * (16 * MIB)
   together(*(functools.partial(client.set, f"large{name}", value) for name in range(3)))
   cache.check()
@@ -215,7 +215,7 @@ def test_large_values_replace_tiny_ones(cache):
 
 
 def test_a_paused_follower_returns_beside_many_writers(cache):
-  cache.write("page", 10_000, 1)
+  cache.fill()
   follower = cache.store.process(cache.follower())
 
   def pause():
@@ -277,7 +277,7 @@ def test_a_follower_that_lags_applies_larger_values(cache, depth):
 
 def test_a_follower_gets_a_snapshot_under_load(cache, size):
   """It has no memory for two states, so it starts again without its own."""
-  cache.write("old", 10_000, 1)
+  cache.fill()
   follower = cache.follower()
   cache.store.kill(follower)
   # More than the leader keeps of its log, which depends on the size of the data.

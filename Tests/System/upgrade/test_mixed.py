@@ -69,13 +69,13 @@ def expect_agreement(store):
     return store.metric("g1n1", 'shardkv_raft_state_comparisons_total.*"equal"')
 
   before = comparisons()
-  wait_for(lambda: comparisons() > before + 1, PATIENCE, "the replicas do not agree", 0.2)
+  wait_for(lambda: comparisons() > before + 1, PATIENCE, "the replicas do not agree", 0.5)
   assert not re.findall(".*(?:differ|rebuil).*", store.logs())
 
 
 @pytest.mark.slow
 def test_released_and_new_replicas_have_the_same_state(start_store, old_programs, size, seed):
-  store = start_store(groups=1, routing="proxy", programs=old_programs)
+  store = start_store(groups=1, controllers=1, routing="proxy", programs=old_programs)
   for upgraded in ("g1n1", "g1n2"):
     store.control("restart", upgraded)
     for turn in range(TURNS // 2):
