@@ -107,7 +107,7 @@ let package = Package(
         ]),
       program(
         "shardkv-sim",
-        ["KVArguments", "KVBasics", "KVJSON", "KVSimulation", "KVTransferSimulation"]),
+        ["CKVLinux", "KVArguments", "KVBasics", "KVJSON", "KVSimulation", "KVTransferSimulation"]),
       .plugin(name: "KVMakeConstants", capability: .buildTool(), path: "Plugins"),
       tests(
         "CLITests",

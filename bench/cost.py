@@ -11,7 +11,7 @@ that only the cost of an operation remains.
                 count together, and nothing that the simulator does
 """
 
-import concurrent.futures
+import collections.abc
 import json
 import os
 import re
@@ -40,6 +40,8 @@ ALLOCATORS = ("malloc", "calloc", "realloc", "posix_memalign", "aligned_alloc")
 # worker thread.
 REPLICA = r"\S*6KVNode4NodeV4turn\S*"
 WORKER = r"\S*9WorkerRun\S*12untilDrained\S*8HTTPMode\S*"
+# A line of a profile that names an object file or a function.
+NAME = re.compile(r"(ob|fn|cob|cfn)=(\(\d+\))(?: (.*))?")
 
 # What wrk sends, and what nginx answers.
 REQUEST = b"GET /100 HTTP/1.1\r\nHost: 127.0.0.1:8080\r\n\r\n"
@@ -65,19 +67,13 @@ def counted_function(program: str, pattern: str) -> str:
   return typing.cast(str, symbols[0])
 
 
-def count(program: str, pattern: str, load: str, operations: int) -> Cost:
-  """The costs of a whole run."""
-  with tempfile.TemporaryDirectory() as folder:
-    output = os.path.join(folder, "out")
-    command = [
-      "env", "SWIFT_DETERMINISTIC_HASHING=1", "valgrind", "--tool=callgrind", "--dump-instr=yes",
-      "--dump-line=no", "--compress-pos=no", f"--callgrind-out-file={output}",
-      f"--toggle-collect={counted_function(program, pattern)}", "--", program]
-    if load == PROXY:
-      ask_proxy(folder, command, operations)
-    else:
-      run(*command, "cost", load, str(operations))
-    return read_profile(output)
+def callgrind(name: str, pattern: str, output: str) -> list[str]:
+  """The command that runs a program, and writes the costs of one function to a file."""
+  program = os.path.join(os.environ["SHARDKV_BIN"], name)
+  return [
+    "env", "SWIFT_DETERMINISTIC_HASHING=1", "valgrind", "--tool=callgrind", "--dump-instr=yes",
+    "--dump-line=no", "--compress-pos=no", f"--callgrind-out-file={output}",
+    f"--toggle-collect={counted_function(program, pattern)}", "--", program]
 
 
 def read_profile(path: str) -> Cost:
@@ -91,7 +87,7 @@ def read_profile(path: str) -> Cost:
   first: dict[tuple[str, ...], tuple[int, int]] = {}
   with open(path, encoding="utf-8", errors="replace") as file:
     for line in file:
-      if found := re.match(r"(ob|fn|cob|cfn)=(\(\d+\))(?: (.*))?", line):
+      if found := NAME.match(line):
         kind, number, name = found.groups()
         key = kind[-2:] + number
         if name:
@@ -143,10 +139,20 @@ def ask_proxy(folder: str, command: list[str], requests: int) -> None:
     backends.shutdown()
 
 
-def measure(load: str) -> Cost:
-  name, pattern = ("shardkv-proxy", WORKER) if load == PROXY else ("shardkv-sim", REPLICA)
-  program = os.path.join(os.environ["SHARDKV_BIN"], name)
-  less, more = (count(program, pattern, load, operations) for operations in COUNTS)
+def profile(loads: collections.abc.Sequence[str], folder: str) -> None:
+  """Writes a file LOAD-COUNT for each load and each of COUNTS."""
+  if simulated := [load for load in dict.fromkeys(loads) if load != PROXY]:
+    runs = run(*callgrind("shardkv-sim", REPLICA, f"{folder}/%p"), "cost", ",".join(simulated),
+               ",".join(map(str, COUNTS)))
+    for load, operations, process in map(str.split, runs.splitlines()):
+      os.rename(f"{folder}/{process}", f"{folder}/{load}-{operations}")
+  if PROXY in loads:
+    for count in COUNTS:
+      ask_proxy(folder, callgrind("shardkv-proxy", WORKER, f"{folder}/{PROXY}-{count}"), count)
+
+
+def cost_of(load: str, folder: str) -> Cost:
+  less, more = (read_profile(f"{folder}/{load}-{count}") for count in COUNTS)
   added = COUNTS[1] - COUNTS[0]
   return Cost(*(round((b - a) / added, 2) for a, b in zip(less, more, strict=True)))
 
@@ -164,8 +170,9 @@ def main() -> int:
   loads = options.loads or LOADS
   with open(BASELINE, encoding="utf-8") as file:
     baseline = json.load(file)
-  with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-    costs = dict(zip(loads, pool.map(measure, loads), strict=True))
+  with tempfile.TemporaryDirectory() as folder:
+    profile(loads, folder)
+    costs = {load: cost_of(load, folder) for load in loads}
   failed = False
   print(f"{'':14}{'instructions':>14}{'baseline':>10}{'allocations':>14}{'baseline':>10}")
   for load, cost in costs.items():

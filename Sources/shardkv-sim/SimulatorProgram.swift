@@ -70,10 +70,9 @@ enum SimulatorProgram {
       Command(
         "cost", operands: "LOAD OPERATIONS", count: 2...2,
         summary: "Run a number of operations of one kind, for a profiler",
-        details: "LOAD is one of: \(loads.joined(separator: ", "))."),
+        details: "LOAD is one of: \(CostCommand.names). Both operands may be lists with commas: "
+          + "then each pair runs in a process of its own, and is printed with that process ID."),
     ])
-
-  private static let loads = CostRun.Load.allCases.map(\.rawValue)
 
   /// Says what is wrong with the command line, and ends the program.
   static func complain(_ error: UsageError) -> Never {
@@ -91,7 +90,7 @@ enum SimulatorProgram {
     case "replay":
       return try replay(command)
     case "cost":
-      return try cost(command)
+      return try CostCommand(command).run()
     default:
       var range = try SeedRange(command)
       return range.run()
@@ -131,22 +130,6 @@ enum SimulatorProgram {
     LineOutput.write("seed \(seed): \(result.failure?.description ?? "fine")")
     LineOutput.write("seed \(seed): trace \(hexadecimal(result.traceHash))")
     return code(of: result.failure)
-  }
-
-  private static func cost(_ command: ParsedCommand) throws(UsageError) -> Int32 {
-    guard let load = CostRun.Load(rawValue: command.operands[0]) else {
-      throw UsageError("there is no load '\(command.operands[0])'; use one of: \(loads)")
-    }
-    guard let count = Int(command.operands[1]), (0...1_000_000).contains(count) else {
-      throw UsageError("'\(command.operands[1])' is not a number of operations from 0 to 1000000")
-    }
-    do {
-      try CostRun.run(load, operations: count)
-      return ExitCode.fine
-    } catch {
-      LineOutput.write("\(error)", toError: true)
-      return ExitCode.noProgress
-    }
   }
 
   static func hexadecimal(_ hash: UInt64) -> String {

@@ -1,9 +1,9 @@
-import Basics
-import RESP
-import ShardMap
-import Simulation
+import KVBasics
+import KVRESP
+import KVShardMap
+import KVSimulation
+import KVWire
 import Testing
-import Wire
 
 /// At each step of a transfer over two groups, the leader of the coordinator's group, of the other
 /// group, or both are killed.

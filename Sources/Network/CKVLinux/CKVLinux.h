@@ -13,6 +13,9 @@ extern int linux_accept4(int descriptor, void *address, unsigned int *length, in
 extern int linux_statx(int folder, const char *name, int flags, unsigned int mask,
                        struct statx *status) __asm__("statx");
 
+// Glibc marks fork as unavailable. It is safe in a process with one thread.
+extern int linux_fork(void) __asm__("fork");
+
 // The rest is for `shardkv-cli lock`: Swift can call neither fork nor prctl.
 #include <errno.h>
 #include <fcntl.h>

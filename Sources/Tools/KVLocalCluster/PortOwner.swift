@@ -1,3 +1,4 @@
+import Glibc
 import KVDaemon
 
 /// Who listens on the ports of this machine, at the moment when this value is made.
@@ -5,9 +6,8 @@ struct PortOwner {
   /// The listening socket of each port, as links in /proc/PID/fd name it.
   private(set) var sockets: [Int: String] = [:]
 
-  /// Reads tables in the format of /proc/net/tcp. They have a line for each connection, also for
-  /// those that have just ended, so on a busy machine they have megabytes.
-  init(tables: [String] = ["/proc/net/tcp", "/proc/net/tcp6"].compactMap { Files.text($0) }) {
+  /// Reads tables in the format of /proc/net/tcp.
+  init(tables: [String] = ["/proc/net/tcp", "/proc/net/tcp6"].compactMap(Self.listeners)) {
     for line in tables.flatMap({ Array($0.utf8).split(separator: UInt8(ascii: "\n")) }) {
       let fields = line.split(separator: UInt8(ascii: " "))
       // State 0A: LISTEN.
@@ -16,6 +16,20 @@ struct PortOwner {
       else { continue }
       sockets[port] = "socket:[\(String(decoding: fields[9], as: UTF8.self))]"
     }
+  }
+
+  /// The first lines of a table, where Linux lists the listening sockets. The rest has a line for
+  /// each connection, also for those that have just ended: megabytes on a busy machine.
+  private static func listeners(in path: String) -> String? {
+    guard let file = fopen(path, "re") else { return nil }
+    defer { fclose(file) }
+    var (text, line) = ("", [CChar](repeating: 0, count: 512))
+    // The first line is the heading.
+    while fgets(&line, Int32(line.count), file) != nil, text.isEmpty || strstr(line, " 0A ") != nil
+    {
+      text += line.withUnsafeBytes { String(decoding: $0.prefix(strlen(line)), as: UTF8.self) }
+    }
+    return text
   }
 
   /// A description of the process that listens on the port; `nil`: none does.

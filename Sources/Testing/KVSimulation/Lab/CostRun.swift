@@ -28,6 +28,7 @@ package enum CostRun {
     case emptyTurn = "empty-turn"
   }
 
+  private static let group = GroupID(1)
   private static let clients = 16
   private static let pipeline = 16
   private static let keys = 1_000
@@ -40,10 +41,12 @@ package enum CostRun {
   private static let longValues = 8
   private static let lastBit = (8 << 20) - 1
 
-  /// Runs this number of operations in total, after every key has received a value.
-  package static func run(_ load: Load, operations: Int) throws {
-    guard let layout = ShardLayout(mapping: .slots, shardCount: 64) else { return }
-    let group = GroupID(1)
+  /// Starts the group and gives every key a value.
+  /// - Returns: a function that runs a load with a number of operations in total.
+  package static func prepare() throws -> (Load, Int) throws -> Void {
+    guard let layout = ShardLayout(mapping: .slots, shardCount: 64) else {
+      throw LabFailure("there is no layout of 64 shards")
+    }
     var settings = LabCluster.Settings(layout: layout)
     settings.redis = .redirect
     let lab = LabCluster(settings)
@@ -59,6 +62,12 @@ package enum CostRun {
     for first in stride(from: 0, to: keys, by: 100) {
       try ask(filler, (first..<first + 100).map { "SET key:\($0) \(value)" }, in: lab)
     }
+    return { try run($0, $1, lab, leader, filler) }
+  }
+
+  private static func run(
+    _ load: Load, _ operations: Int, _ lab: LabCluster, _ leader: Int, _ filler: LabRedisClient
+  ) throws {
     switch load {
     case .get: try callNatively(lab, .get, operations)
     case .put: try callNatively(lab, .put(Array(value.utf8)), operations)
