@@ -11,9 +11,16 @@ package enum CRC16 {
     xmodem(bytes) { _ in false }.checksum
   }
 
-  /// The checksum of the bytes before the first one for which `stops` is true.
+  /// The checksum of the bytes before the first `stop`. A closure of another module would be called
+  /// for each byte.
+  package static func xmodem(_ bytes: UnsafeRawBufferPointer, before stop: UInt8) -> (
+    checksum: UInt16, isWhole: Bool
+  ) {
+    xmodem(bytes) { $0 == stop }
+  }
+
   @inline(__always)
-  package static func xmodem(_ bytes: UnsafeRawBufferPointer, until stops: (UInt8) -> Bool) -> (
+  private static func xmodem(_ bytes: UnsafeRawBufferPointer, until stops: (UInt8) -> Bool) -> (
     checksum: UInt16, isWhole: Bool
   ) {
     table.withUnsafeBufferPointer { table in

@@ -27,7 +27,7 @@ extension ShardLayout {
   }
 
   package static func slot(of key: UnsafeRawBufferPointer) -> Int {
-    let (checksum, hasNoTag) = CRC16.xmodem(key) { $0 == UInt8(ascii: "{") }
+    let (checksum, hasNoTag) = CRC16.xmodem(key, before: UInt8(ascii: "{"))
     return Int(hasNoTag ? checksum : CRC16.xmodem(hashedPart(of: key))) % slotCount
   }
 
