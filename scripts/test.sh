@@ -7,7 +7,9 @@ SHORT=(format build tests sim)
 LONG=(random shell python system)
 PARTS=(lint unit scenarios)
 # The Swift tests of the pass `random`.
-LONGEST='NONE'
+LONGEST='\.(KeyValue|KeyValueSnapshot|Topology|Fuzz|Reconfiguration|Administrator|Job|Balancing|StateAgreement)Scenarios'
+LONGEST+='|\.(MachineSimulation|PlacementSequence|BruteForce|HostileFolder)Tests|ShardCtrlerTests\.LoadTests'
+LONGEST+='|noCountIsLostAndNoLockHeldTwice'
 
 usage() {
   cat <<'HELP'
@@ -17,10 +19,10 @@ Without a pass it runs these, which need only Swift:
 
   format     swift format finds nothing to change
   build      every program and every test, warnings are errors: scripts/build.sh --tests
-  tests      the Swift tests, except those of `random`; or one part of them:
+  tests      the Swift tests, except those of `random`; or:
   lint         Tests/TidyTests: imports, forbidden constructs, lengths, names, leftovers, links
   unit         all but these and the scenarios
-  scenarios    the classic lab scenarios on simulated clusters
+  scenarios    the classic lab scenarios on simulated clusters, also the long ones
   sim        random clusters under faults, SIM_SEEDS seeds (default 4, with `all` 20)
 
 `all` also runs these. They install their Python packages into .build, and skip what needs root or a missing

@@ -75,6 +75,7 @@ struct TranscriptStage {
     case "joiners": joiners = value
     case "leases": settings.leaseReads = true
     case "retained": (settings.retainedEntries, settings.absenceTicksMax) = (value, 0)
+    case "bug" where words.last == "none": break
     case "bug":
       guard let bug = PlantedBug(name: String(words.last ?? "")) else {
         throw Failed(description: "not a bug: \(command)")

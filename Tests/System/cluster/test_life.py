@@ -30,6 +30,7 @@ def start_with_snapshots(start_store):
   return store
 
 
+@pytest.mark.slow
 def test_data_survives_kills_pauses_and_changes_of_groups(start_store):
   store = start_with_snapshots(start_store)
   write_all(store, "a")

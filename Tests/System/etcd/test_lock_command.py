@@ -39,6 +39,7 @@ def is_gone(process):
     return True
 
 
+@pytest.mark.slow
 def test_swift_etcdctl_and_go_exclude_each_other(store):
   address = store.http_address("g1n1")
 

@@ -169,6 +169,7 @@ def test_progress_is_reported_on_request_and_from_time_to_time(single):
   wait_for(lambda: single.metric("g1n1", "shardkv_etcd_watchers") == 0, PATIENCE, "watchers stay")
 
 
+@pytest.mark.slow
 def test_long_ranges_show_one_revision_and_have_a_limit(single):
   client, other = at(single), at(single)
   for number in range(30):
@@ -236,6 +237,7 @@ def test_watchers_that_do_not_read_cost_little_and_others_are_served(start_store
   assert int(re.search(r"VmHWM:\s+(\d+)", status)[1]) < 400 << 10
 
 
+@pytest.mark.slow
 def test_a_slow_watcher_catches_up_or_is_told_of_the_compaction(start_store):
   store = start_store(groups=1, controllers=1, replicas=1, etcd_history_max="60MiB")
   client = at(store)

@@ -231,7 +231,7 @@ class Node(dashboard.Site):
 
 @pytest.fixture
 def page():
-  site = Node("Node/HTTPAPI", "cluster", STATES)
+  site = Node("Node/KVHTTPAPI", "cluster", STATES)
   with dashboard.Dashboard(site, ready="document.querySelector('#groups .group')") as opened:
     yield opened
 

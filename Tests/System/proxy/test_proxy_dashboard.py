@@ -102,7 +102,7 @@ class Proxy(dashboard.Site):
 
 @pytest.fixture
 def page():
-  site = Proxy("Proxy/ProxyAdmin", "status", copy.deepcopy(STATES))
+  site = Proxy("Proxy/KVProxyAdmin", "status", copy.deepcopy(STATES))
   with dashboard.Dashboard(site, ready="document.querySelector('#load p, #load .chart')") as opened:
     yield opened
 

@@ -64,6 +64,7 @@ def test_nobody_sees_a_later_write_of_a_pipeline_first(store):
   assert next(rounds) > 10
 
 
+@pytest.mark.slow
 def test_commands_on_several_keys_are_atomic(store):
   writer, remover, reader = (connect(store, f"g{group}n1") for group in (1, 2, 3))
   numbers = itertools.count()

@@ -28,7 +28,7 @@ MESSAGES = {
 def search(bug, first, count, seconds):
   """The seed that finds the bug, or None."""
   code, said = SIM.attempt("run", "--bug", bug, "--verify-replays", 0, "--first", first, "--seeds",
-                           count, "--seconds", seconds)
+                           count, "--seconds", seconds, "--seed-timeout", "20m")
   found = re.search(r"found by seed (\d+)", said)
   assert found or code == 0, said
   if found:

@@ -16,7 +16,9 @@ HISTORY = Command("awk", "-f", pathlib.Path(__file__).with_name("make-history.aw
   ("--focus transfers", (30, 2000)),
 ], ids=["everything", "transactions", "fields", "namespaces", "transfers"])
 def test_random_clusters(size, options, seeds):
-  SIM.expect(0, "failures=0", "run", "--seeds", size(*seeds), *options.split())
+  # At the low priority of this folder, a seed may wait for a processor for minutes.
+  SIM.expect(0, "failures=0", "run", "--seeds", size(*seeds), "--seed-timeout", "20m",
+             *options.split())
 
 
 @pytest.mark.parametrize("words, code, text", [

@@ -36,7 +36,7 @@ def page(target: str) -> bytes:
 
   text = read(f"{target}/Dashboard/index.html")
   for mark, name in (("style", "style.css"), ("script", "page.js")):
-    text = text.replace(f"/* shared {mark} */\n", read(f"HTTP/Admin/Dashboard/{name}"))
+    text = text.replace(f"/* shared {mark} */\n", read(f"HTTP/KVAdmin/Dashboard/{name}"))
   return text.encode()
 
 
