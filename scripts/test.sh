@@ -88,11 +88,16 @@ printed() { cat "$LOGS"/* | grep -aE "$1" || true; }
 # Replaces the lines about steps that went well by one line every 15 seconds. Not in awk, which may wait
 # for a full buffer.
 show_progress() {
-  local line progress tests=0 shown=$SECONDS
+  local line progress tests=0 started=0 shown=$SECONDS
   while IFS= read -r line || [[ -n $line ]]; do
     case $line in
       '✔ Test run '*) echo "$line" && continue ;;
-      '✔ Test '*) progress="$((++tests)) tests have passed" ;;
+      '✔ Test '*) progress="$started tests and cases started, $((++tests)) passed" ;;
+      '◇ Test '*)
+        # The arguments of a case may have several lines.
+        while [[ $line != *' started.' ]] && IFS= read -r line; do :; done
+        progress="$((++started)) tests and cases started, $tests passed"
+        ;;
       '['[0-9]*/[0-9]*'] '* | 'seed '*': fine'*) progress=$line ;;
       '◇ '* | '✔ Suite '* | '➜ '* | '↳ Testing Library'* | '↳ Target Platform'* | 'seeds='*) continue ;;
       *) printf '%s\n' "$line" && continue ;;
