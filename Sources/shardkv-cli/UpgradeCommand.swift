@@ -18,6 +18,7 @@ let upgradeCommand = Command(
     Upgrade one node after the other: stop it, start the new program on its folder, and wait until
     'shardkv-cli status' shows that it has caught up. Until --confirm you can undo this for each
     node. --confirm exits with 1 unless all groups use all features then. You can repeat it.
+    See docs/guides/upgrading.md.
     Example: shardkv-cli upgrade --confirm
     """)
 

@@ -30,13 +30,12 @@ package struct PortableParts: Sendable {
 }
 
 extension RDBValue {
-  /// Joins the parts of a saved collection, without the fields that have expired at `now`
-  /// (milliseconds since 1970). `nil`: the first part is invalid.
-  package init?(_ kind: ValueKind, first: [UInt8], more: [[UInt8]], now: UInt64) {
+  /// Joins the parts of a saved collection, with its expired fields. `nil`: the first part is
+  /// invalid.
+  package init?(_ kind: ValueKind, first: [UInt8], more: [[UInt8]]) {
     guard first.withUnsafeBytes({ CollectionValue.isFirstPart($0, kind) }) else { return nil }
     var collection = first.withUnsafeBytes { CollectionValue($0, kind, RunStore(), rules: .newest) }
     for part in more { part.withUnsafeBytes { collection.add(part: $0) } }
-    collection.now = now
     self.init(collection)
   }
 }

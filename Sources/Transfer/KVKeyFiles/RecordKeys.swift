@@ -3,6 +3,7 @@ import KVBasics
 import KVJSON
 import KVKeyspace
 import KVRDB
+import KVSavedShards
 import KVShardMap
 
 /// Turns the records of a full backup into the keys of an export, which has no namespaces.
@@ -10,6 +11,8 @@ package struct RecordKeys {
   /// The last key, to which more parts may belong.
   private var open: BackupEntry?
   private var openBytes = 0
+  /// How many elements have arrived for it.
+  private var openElements = 0
 
   package init() {}
 
@@ -25,8 +28,10 @@ package struct RecordKeys {
       case .entry(let entry):
         if let key = try close(at: clock) { keys.append(key) }
         (open, openBytes) = (entry, entry.value.count)
+        openElements = entry.kind == .string ? 0 : Self.elements(in: entry.value)
       case .more(let key, let part) where key == open?.key:
         openBytes += part.count
+        openElements += Self.elements(in: part)
         if openBytes <= Self.bytesMax { open?.more.append(part) }
       default: throw Failure(.damagedData, "a node has sent an invalid record")
       }
@@ -38,6 +43,10 @@ package struct RecordKeys {
   /// Parts are somewhat longer than the form of DUMP, which decides whether `import` takes a key.
   private static let bytesMax = 4 * Limits.commandBytesMax
 
+  private static func elements(in part: [UInt8]) -> Int {
+    part.withUnsafeBytes { ShardDigest.elements(inPart: $0) }
+  }
+
   private mutating func close(at clock: UInt64) throws(Failure) -> StoredKey? {
     guard let entry = open.take(), entry.kind != .namespace else { return nil }
     var key = StoredKey(key: entry.key)
@@ -47,14 +56,32 @@ package struct RecordKeys {
     } else if openBytes > Self.bytesMax {
       key.isTooLarge = true
     } else {
-      guard let value = RDBValue(entry.kind, first: entry.value, more: entry.more, now: clock)
+      guard var value = RDBValue(entry.kind, first: entry.value, more: entry.more),
+        value.savedElements == openElements
       else {
         throw Failure(.damagedData, "a node has sent an invalid value of \(shown(entry.key))")
       }
-      if entry.kind == .hash, value.isEmpty { return nil }
+      if case .hash(let fields) = value {
+        value = .hash(fields.filter { $0.deadline == 0 || $0.deadline >= clock })
+        if value.isEmpty { return nil }
+      }
       key.collection = value
       key.isTooLarge = !entry.more.isEmpty && RDBPayload.bytes(value).count > Limits.commandBytesMax
     }
     return key
+  }
+}
+
+extension RDBValue {
+  /// The number of elements as a ``ShardDigest`` counts them.
+  fileprivate var savedElements: Int {
+    switch self {
+    case .string: 0
+    case .list(let elements), .set(let elements): elements.count
+    case .sortedSet(let members): members.count
+    case .hash(let fields): fields.count + fields.count { $0.deadline != 0 }
+    case .stream(let stream):
+      stream.groups.reduce(stream.entries.count) { $0 + 1 + $1.consumers.count + $1.pending.count }
+    }
   }
 }

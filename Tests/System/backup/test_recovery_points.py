@@ -63,6 +63,17 @@ def test_two_exports_do_not_share_a_file(store):
   store.patient("export", "dump.rdb")
 
 
+def test_an_export_to_a_file_shows_one_moment(store):
+  client, keys = ours(store), range(200)
+  client.mset(dict.fromkeys(keys, 0))
+  process, count = store.patient.start("export", "keys.jsonl"), 0
+  while process.poll() is None:
+    client.mset(dict.fromkeys(keys, count := count + 1))
+  lines = pathlib.Path("keys.jsonl").read_text().splitlines()
+  assert (process.returncode, len(lines)) == (0, len(keys))
+  assert len({json.loads(line)["value"] for line in lines}) == 1
+
+
 def test_a_command_that_is_too_long_for_an_import_is_not_skipped(store):
   fields = [word for number in range(64) for word in (b"%d" % number, b"x" * (1 << 20))]
   pathlib.Path("long.resp").write_bytes(request(b"HSET", b"key", *fields))

@@ -1,6 +1,9 @@
+import KVBackup
 import KVBasics
 import KVClerk
 import KVKeyFiles
+import KVKeyspace
+import KVRDB
 import KVRESP
 import KVRedisCommands
 import KVShardMap
@@ -12,6 +15,18 @@ import Testing
 /// An export notices what its own walk has missed.
 struct ExportAuditTests {
   enum Fault: CaseIterable { case none, skippedKey, shortValue, keyDeletedMeanwhile }
+
+  @Test(arguments: ["a", "b"]) func joinedCollectionHasAllElements(second: String) {
+    func part(_ member: String) -> [UInt8] { PortableParts(.set([Array(member.utf8)])).value }
+    var entry = BackupEntry(key: [1], value: part("a"), version: 1, modified: 1)
+    entry.kind = .set
+    var writer = ByteWriter()
+    BackupRecord.entry(entry).write(into: &writer)
+    BackupRecord.more(key: [1], part(second)).write(into: &writer)
+    var records = RecordKeys()
+    let keys = try? records.take(writer.bytes, isLast: true, clock: 1)
+    #expect(keys?.count == (second == "a" ? nil : 1))
+  }
 
   @Test(arguments: Fault.allCases) func walkIsComparedWithTheShard(fault: Fault) throws {
     let layout = try #require(ShardLayout(mapping: .slots, shardCount: 1))

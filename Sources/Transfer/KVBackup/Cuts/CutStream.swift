@@ -147,13 +147,13 @@ package struct CutStream: Sendable {
       (records, keys, next) = (piece.records, keys + piece.entries, ShardID(shard.index + 1))
       if let after = piece.next {
         (stage, progressAt) = (.shard(shard, ticket: ticket, after: after), now)
-        checksum.add(records)
+        if dialect != nil { checksum.add(records) }
         return records
       }
     case .done: return []
     }
     (stage, progressAt) = (.shard(next, ticket: random.next(), after: nil), now)
-    checksum.add(records)
+    if dialect != nil { checksum.add(records) }
     doneCount = next.index
     if next.index < cut?.holders.count ?? 0 { return records }
     stage = .done
@@ -168,6 +168,9 @@ package struct CutStream: Sendable {
     do {
       cut = try attempt.take(outcomes)
       (stage, progressAt) = (cut == nil ? .cut(attempt) : .functions, now)
+      if cut != nil, dialect == nil {
+        stage = .shard(ShardID(0), ticket: random.next(), after: nil)
+      }
     } catch {
       (stage, releases) = (.cut(nil), releases + attempt.releases)
       switch policy.decide(after: error, now: now) {
