@@ -88,18 +88,18 @@ printed() { cat "$LOGS"/* | grep -aE "$1" || true; }
 # Replaces the lines about steps that went well by one line every 15 seconds. Not in awk, which may wait
 # for a full buffer.
 show_progress() {
-  local line progress tests=0 started=0 shown=$SECONDS
+  local line progress started=0 shown=$SECONDS
   while IFS= read -r line || [[ -n $line ]]; do
     case $line in
       '✔ Test run '*) echo "$line" && continue ;;
-      '✔ Test '*) progress="$started tests and cases started, $((++tests)) passed" ;;
       '◇ Test '*)
         # The arguments of a case may have several lines.
         while [[ $line != *' started.' ]] && IFS= read -r line; do :; done
-        progress="$((++started)) tests and cases started, $tests passed"
+        # Not those that have passed, which Swift Testing reports near the end.
+        progress="$((++started)) tests and cases started"
         ;;
       '['[0-9]*/[0-9]*'] '* | 'seed '*': fine'*) progress=$line ;;
-      '◇ '* | '✔ Suite '* | '➜ '* | '↳ Testing Library'* | '↳ Target Platform'* | 'seeds='*) continue ;;
+      '◇ '* | '✔ '* | '➜ '* | '↳ Testing Library'* | '↳ Target Platform'* | 'seeds='*) continue ;;
       *) printf '%s\n' "$line" && continue ;;
     esac
     if ((SECONDS >= shown + 15)); then echo "$progress" && shown=$SECONDS; fi
