@@ -35,7 +35,9 @@ package struct CutStream: Sendable {
   private var cut: ConsistentCut?
   private var checksum: CRC64 = CRC64()
   private var releases: [ClerkOperation] = []
-  private var progressAt: UInt64
+  /// The first failure since the last progress. The time before it does not count, because the
+  /// caller itself may have been paused.
+  private var failingSince: UInt64?
   private var keptAt: UInt64
   /// When the next round may begin.
   package private(set) var notBefore: UInt64 = 0
@@ -58,7 +60,7 @@ package struct CutStream: Sendable {
   package init(
     _ dialect: RDBDialect?, hasKeys: Bool = true, patience: UInt64, seed: UInt64, now: UInt64
   ) {
-    (self.dialect, self.patience, progressAt, keptAt) = (dialect, patience, now, now)
+    (self.dialect, self.patience, keptAt) = (dialect, patience, now)
     random = SeededGenerator(seed: seed)
     policy = CutPolicy(patience: patience, isPartial: false, now: now)
     stage = hasKeys ? .cut(nil) : .functions
@@ -146,13 +148,13 @@ package struct CutStream: Sendable {
       clock = piece.clock
       (records, keys, next) = (piece.records, keys + piece.entries, ShardID(shard.index + 1))
       if let after = piece.next {
-        (stage, progressAt) = (.shard(shard, ticket: ticket, after: after), now)
+        (stage, failingSince) = (.shard(shard, ticket: ticket, after: after), nil)
         if dialect != nil { checksum.add(records) }
         return records
       }
     case .done: return []
     }
-    (stage, progressAt) = (.shard(next, ticket: random.next(), after: nil), now)
+    (stage, failingSince) = (.shard(next, ticket: random.next(), after: nil), nil)
     if dialect != nil { checksum.add(records) }
     doneCount = next.index
     if next.index < cut?.holders.count ?? 0 { return records }
@@ -167,12 +169,15 @@ package struct CutStream: Sendable {
     var attempt: CutAttempt = begun
     do {
       cut = try attempt.take(outcomes)
-      (stage, progressAt) = (cut == nil ? .cut(attempt) : .functions, now)
+      (stage, failingSince) = cut == nil ? (.cut(attempt), failingSince) : (.functions, nil)
       if cut != nil, dialect == nil {
         stage = .shard(ShardID(0), ticket: random.next(), after: nil)
       }
     } catch {
       (stage, releases) = (.cut(nil), releases + attempt.releases)
+      if failingSince == nil {
+        (failingSince, policy) = (now, CutPolicy(patience: patience, isPartial: false, now: now))
+      }
       switch policy.decide(after: error, now: now) {
       case .retry(let time): notBefore = time
       case .giveUp(let reason):
@@ -200,8 +205,9 @@ package struct CutStream: Sendable {
   }
 
   private mutating func retry(_ problem: String, now: UInt64) throws(Failure) -> [UInt8] {
-    guard now < progressAt + patience else { throw Failure(.unavailable, problem) }
-    notBefore = now + Self.retryPause
+    let since = failingSince ?? now
+    guard now < since + patience else { throw Failure(.unavailable, problem) }
+    (failingSince, notBefore) = (since, now + Self.retryPause)
     return []
   }
 
@@ -225,6 +231,8 @@ package struct CutStream: Sendable {
     var names: Set<RESPReply> = []
     var codes: [[UInt8]] = []
     for outcome in outcomes {
+      // The group's feature level has no functions.
+      if case .failed(let error) = outcome, error.needsUpgrade { continue }
       guard case .scripts(.array(let libraries))? = result(outcome) else { return nil }
       for case .map(let fields) in libraries {
         guard let name = fields.first(where: { $0.key == .bulk("library_name") })?.value,
