@@ -34,5 +34,11 @@ for argument in "$@"; do
     *) targets+=("$argument") ;;
   esac
 done
+for target in "${targets[@]}"; do
+  if [[ $target != @(*Tests|*-*) ]] || ! grep -qF "\"$target\"" Package.swift; then
+    echo "build.sh: '$target' is neither a program nor a target of tests; see --help" >&2
+    exit 64
+  fi
+done
 # One run for several targets keeps all processors busy.
 SHARDKV_TARGETS=${targets[*]:-${PROGRAMS[*]}} exec swift build "${configuration[@]}" "${options[@]}"

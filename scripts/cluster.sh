@@ -4,8 +4,9 @@
 set -euo pipefail
 
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
-# Exists if the last `up` had --quick, so that the other commands use the same programs.
-QUICK_MARK=$ROOT/.build/quick
+export SHARDKV_CLUSTER_DIR=${SHARDKV_CLUSTER_DIR:-$ROOT/.cluster}
+# Exists if this cluster's last `up` had --quick, so that the other commands use the same programs.
+QUICK_MARK=$ROOT/.build/quick-$(realpath -m "$SHARDKV_CLUSTER_DIR" | cksum | tr ' ' -)
 
 usage() {
   cat <<'HELP'
@@ -54,6 +55,20 @@ has_local() {
   [[ -x $1/shardkv-server && $("$1/shardkv-server" help local 2>/dev/null) == "shardkv-server local:"* ]]
 }
 
+# The program that checks the options of `up` takes minutes to build.
+check_options() {
+  local argument
+  for argument in "$@"; do
+    case ${argument%%=*} in
+      -h | --help) usage && exit ;;
+      --detach | --routing | --groups | --replicas | --controllers | --shards | --tls | --fresh) ;;
+      --dir | --port-base | --version) ;;
+      --?*) say "cluster.sh: unknown option '$argument'; see 'cluster.sh help'" && exit 64 ;;
+    esac
+  done
+}
+
+# Takes the arguments of `up`, if that is the command.
 build_if_needed() {
   local program start=$SECONDS stale=""
   for program in "$built"/shardkv-{server,cli}; do
@@ -63,6 +78,7 @@ build_if_needed() {
     fi
   done
   [[ -n $stale ]] || return 0
+  check_options "$@"
   say "Building (${built##*/}) ..."
   "$ROOT/scripts/build.sh" $quick shardkv-server shardkv-cli >&2
   touch -c "$built"/shardkv-{server,cli}
@@ -86,7 +102,6 @@ esac
 
 starts='' quick=''
 if [[ $verb == up || $verb == -* ]]; then starts=1; fi
-export SHARDKV_CLUSTER_DIR=${SHARDKV_CLUSTER_DIR:-$ROOT/.cluster}
 
 if [[ -n $starts ]]; then
   arguments=()
@@ -104,7 +119,7 @@ fi
 built=$ROOT/.build/release
 if [[ -n $quick ]]; then built=$ROOT/.build/debug; fi
 if [[ -z ${SHARDKV_BIN:-} && -n $starts ]]; then
-  build_if_needed
+  build_if_needed "$@"
   if [[ -n $quick ]]; then touch "$QUICK_MARK"; else rm -f "$QUICK_MARK"; fi
 fi
 

@@ -51,8 +51,16 @@ pass_format() {
 
 pass_build() { scripts/build.sh --tests "${targets[@]}"; }
 
-# Fails if no test matches.
-run_tests() { NO_COLOR=1 "$SHARDKV_BIN/shardkvPackageTests.xctest" --testing-library swift-testing "$@"; }
+# Fails if no test matches, or if the program ends before its last test.
+run_tests() {
+  local status=0 log=$LOGS/.swift
+  NO_COLOR=1 "$SHARDKV_BIN/shardkvPackageTests.xctest" --testing-library swift-testing "$@" 2>&1 |
+    tee "$log" || status=$?
+  if grep -aq ' Test run with ' "$log"; then return "$status"; fi
+  printf '\nERROR: the tests ended early with code %s; see %s. %s\n' "$status" "$LOGS" \
+    "$(grep -am 1 'Fatal error' "$log")"
+  return 1
+}
 
 pass_tests() { run_tests --skip "$LONGEST"; }
 
@@ -125,7 +133,7 @@ run_pass() {
 # How many tests of Swift and of pytest have ended with this word.
 count() {
   {
-    printed "^[^ ]+ Test .* $1( after|:|\.)" | grep -avcE '^[^ ]+ Test (run|case) ' || true
+    printed "^[^ ]+ Test .* $1( after|:|\.)" | grep -avcE '^[^ ]+ Test (run|case|.* recorded an issue) ' || true
     printed '^=+ [0-9]+ .* in [0-9].* =+$' | grep -oE "[0-9]+ ${2:-$1}" || true
   } | awk '{ sum += $1 } END { print sum }'
 }
@@ -147,6 +155,16 @@ print_summary() {
   counts="$(count passed) passed, $(count failed '(failed|error)') failed, $(count skipped) skipped"
   if ((${#failed[@]})); then echo "FAILED (${failed[*]}): $counts"; else echo "PASSED: $counts"; fi
 }
+
+# A signal to this script alone would leave its pass running.
+stop_children() {
+  local child
+  for child in $(pgrep -P "$1" 2>/dev/null); do
+    stop_children "$child"
+    kill "$child" 2>/dev/null || true
+  done
+}
+trap 'stop_children $$' EXIT
 
 passes=("$@") summary='' failed=() targets=() needs_all=''
 case $* in

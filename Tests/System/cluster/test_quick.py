@@ -24,6 +24,8 @@ def test_commands_use_the_programs_of_the_last_up(folder, ports):
   Command(script).expect(64, "SHARDKV_BIN names others", "up", "--quick")
 
   control = Command("env", "-u", "SHARDKV_BIN", f"SHARDKV_PORT_BASE={ports.block()}", script)
+  assert "Building" not in control.expect(64, "unknown option", "up", "--quik")
+  assert "Building" not in control.expect(0, "--quick", "up", "--help")
   control("up", "--quick", "--detach", "--controllers", 1, "--groups", 1, "--replicas", 1)
   control("cli", "put", "greeting", "hello")
   control("restart", "g1n1")
