@@ -57,13 +57,20 @@ has_local() {
 
 # The program that checks the options of `up` takes minutes to build.
 check_options() {
-  local argument
-  for argument in "$@"; do
+  local argument value
+  if [[ ${1:-} == up ]]; then shift; fi
+  while (($#)); do
+    argument=$1 && shift
     case ${argument%%=*} in
       -h | --help) usage && exit ;;
-      --detach | --routing | --groups | --replicas | --controllers | --shards | --tls | --fresh) ;;
-      --dir | --port-base | --version) ;;
-      --?*) say "cluster.sh: unknown option '$argument'; see 'cluster.sh help'" && exit 64 ;;
+      -d | --detach | --tls | --fresh | --version | --) ;;
+      --routing | --groups | --replicas | --controllers | --shards | --dir | --port-base)
+        if [[ $argument == *=* ]]; then value=${argument#*=}; else value=${1:-} && shift $(($# > 0)); fi
+        if [[ -z $value || $argument == --routing* && ${value,,} != *@(redirect|proxy)* ]]; then
+          say "cluster.sh: invalid value '$value' of ${argument%%=*}; see 'cluster.sh help'" && exit 64
+        fi
+        ;;
+      *) say "cluster.sh: unknown option '$argument'; see 'cluster.sh help'" && exit 64 ;;
     esac
   done
 }
@@ -93,7 +100,9 @@ case $verb in
     ;;
   # Released versions ignore unknown arguments of these commands.
   down | status | env | add-group)
-    if (($# > 1)) && [[ ! " ${*:2} " =~ \ (-h|--help|--dir|--dry-run)[\ =] ]]; then
+    if [[ $* =~ ^down\ (c|g[0-9]+n)[0-9] ]]; then
+      say "cluster.sh: 'down' stops all nodes; for single ones use 'kill'" && exit 64
+    elif (($# > 1)) && [[ $* != add-group*dry* && ! " ${*:2} " =~ \ (-h|--help|--dir|--dry-run)[\ =] ]]; then
       say "cluster.sh: '$verb' ignores ${*:2}"
       set -- "$verb"
     fi

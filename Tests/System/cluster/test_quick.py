@@ -27,6 +27,8 @@ def test_commands_use_the_programs_of_the_last_up(folder, ports):
   assert "Building" not in control.expect(64, "unknown option", "up", "--quik")
   assert "Building" not in control.expect(0, "--quick", "up", "--help")
   control("up", "--quick", "--detach", "--controllers", 1, "--groups", 1, "--replicas", 1)
+  control.expect(64, "--dry-run", "add-group", "--dryrun")
+  control.expect(64, "stops all nodes", "down", "g1n1")
   control("cli", "put", "greeting", "hello")
   control("restart", "g1n1")
   control("down")
