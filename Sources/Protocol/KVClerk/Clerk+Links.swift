@@ -247,6 +247,10 @@ extension Clerk {
       {
         handle(message, connection, index)
       }
+      // On a slow link an answer of any size can take long.
+      if settings.awaitsLongReads, endpoints[index].decoder.bufferedBytes > 0 {
+        endpoints[index].large.receivedAt = now.monotonic
+      }
     } catch {
       failLink(index, Reason(error.description), isClosed: false)
     }

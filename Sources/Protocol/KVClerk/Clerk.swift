@@ -130,7 +130,9 @@ package struct Clerk: Sendable {
       return OperationID(rawValue: key)
     }
     userCount += 1
-    return start(pending)
+    let id = start(pending)
+    if settings.awaitsLongReads, case .redisAt = operation { waitForBusyNodes(id) }
+    return id
   }
 
   /// Drops an operation without a result. It may still be applied.

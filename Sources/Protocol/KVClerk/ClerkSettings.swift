@@ -7,7 +7,8 @@ package struct ClerkSettings: Sendable {
   package var attemptTimeout = 1_000 * nanosecondsPerMillisecond
   /// Whether a read with Redis commands may take all of its time at one node, as DUMP of a large
   /// collection does. After ``attemptTimeout`` the other replicas are still asked for a new leader,
-  /// but the connection stays open, and the node is not asked again: it would begin anew.
+  /// but the connection stays open, and the node is not asked again: it would begin anew. A read
+  /// from one replica outlasts its deadline while answers arrive, by a minute at most.
   package var awaitsLongReads = false
   /// The random pause after a temporary refusal. Repeated refusals extend it up to eight times.
   package var pause = 10 * nanosecondsPerMillisecond...40 * nanosecondsPerMillisecond

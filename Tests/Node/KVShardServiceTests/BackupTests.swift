@@ -100,6 +100,24 @@ struct HeldShardTests {
     #expect(held.deadline == .max)
   }
 
+  @Test func theLastPieceOfAShardCanBeRequestedAgain() throws {
+    let service = try UpgradedLeader.make().seat.table.service
+    var (source, random) = (service.backups, SeededGenerator(seed: 1))
+    func ask(_ step: CutRequest.Step) -> CutAnswer {
+      source.answer(
+        CutRequest(ticket: 1, step), service.machine, applied: LogIndex(1), address: "", now: 0,
+        &random)
+    }
+    func read() -> BackupAnswer? {
+      source.resume(BackupQuestion(ticket: 7, cut: 1), of: ShardID(3), now: 0)
+    }
+    if case .paused(let pause) = ask(.pause(milliseconds: 30)) { _ = ask(.capture(pause: pause)) }
+    _ = ask(.complete([]))
+    let answers = [read(), read()]
+    _ = ask(.release)
+    #expect(answers[0] != .lost && answers[1] == answers[0] && read() == .lost)
+  }
+
   /// A follower with two long values, and the first piece that it gave of them.
   private static func begin(_ seat: inout Seat) throws -> BackupPiece {
     try seat.follow()

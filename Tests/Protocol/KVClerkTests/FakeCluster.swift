@@ -36,6 +36,8 @@ final class FakeNode {
     case reply(Reply.Body)
     /// The reply comes after so many nanoseconds, if the connection is still open then.
     case late(Reply.Body, by: UInt64)
+    /// Its bytes arrive one by one within this time.
+    case slow(Reply.Body, over: UInt64)
     case bytes([UInt8])
   }
 
@@ -314,6 +316,13 @@ final class FakeCluster {
     case .late(let scripted, let delay):
       let bytes = FrameCodec.encode(.reply(Reply(id: request.id, body: scripted)))
       return schedule(.toClerk(.received(connection, bytes)), after: delay)
+    case .slow(let scripted, let time):
+      let bytes = FrameCodec.encode(.reply(Reply(id: request.id, body: scripted)))
+      for (place, byte) in bytes.enumerated() {
+        let delay = time * UInt64(place + 1) / UInt64(bytes.count)
+        schedule(.toClerk(.received(connection, [byte])), after: delay)
+      }
+      return
     case .bytes(let bytes): return answer(connection, bytes)
     case .ordinary: body = ordinary(request.body, node)
     }

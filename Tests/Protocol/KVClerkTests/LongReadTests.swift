@@ -35,6 +35,15 @@ struct LongReadTests {
     #expect(cluster.reply(id) == .redis([7]))
   }
 
+  @Test func aPieceOfABackupMayArriveSlowly() throws {
+    let cluster = try cluster()
+    try cluster.node("g1:1").script = { _ in .slow(.redis([8]), over: 4_000 * millisecond) }
+    let id = cluster.submit(
+      .redisAt(address: "g1:1", ShardID(0), work: [7]), for: 3_000 * millisecond)
+    cluster.runUntilFinished()
+    #expect(cluster.reply(id) == .redis([8]))
+  }
+
   @Test func theReadStillEndsWithItsTime() throws {
     let cluster = try cluster()
     try cluster.node("g1:1").script = { _ in .silence }

@@ -14,6 +14,7 @@ struct BackupSource: Sendable {
   private let bugs: PlantedBugs
   private var shards: HeldShards
   private var cuts = HeldCuts()
+  private var finals = FinalPieces()
   /// `nil`: this replica does not lead.
   private var pause: CommitPause?
   /// Whether there may be a pause or a state. It is stored, because each turn asks.
@@ -25,7 +26,9 @@ struct BackupSource: Sendable {
   }
 
   /// When a pause or a state expires.
-  var deadline: UInt64 { min(shards.deadline, cuts.deadline, pause?.deadline ?? .max) }
+  var deadline: UInt64 {
+    min(shards.deadline, cuts.deadline, finals.deadline, pause?.deadline ?? .max)
+  }
   var pausesCommits: Bool { pause?.isActive == true && !bugs.contains(.cutsUnpaused) }
   var retainsState: Bool { shards.deadline < .max || !cuts.isEmpty }
   var hasDiscarded: Bool { shards.hasDiscarded || cuts.hasDiscarded }
@@ -38,7 +41,10 @@ struct BackupSource: Sendable {
   mutating func beginLeading() { pause = CommitPause() }
   mutating func endLeading() { pause = nil }
   mutating func noteEntry() { shards.noteEntry() }
-  mutating func memoryChanged(isShort: Bool) { shards.memoryChanged(isShort: isShort) }
+  mutating func memoryChanged(isShort: Bool) {
+    shards.memoryChanged(isShort: isShort)
+    if isShort { finals = FinalPieces() }
+  }
 
   mutating func measured(_ allowance: MemoryAllowance, now: UInt64) {
     cuts.measured(allowance, now: now)
@@ -49,6 +55,7 @@ struct BackupSource: Sendable {
     shards.expire(now: now)
     pause?.expire(now: now)
     cuts.expire(now: now)
+    finals.expire(now: now)
     isActive = deadline < .max
   }
 
@@ -57,6 +64,7 @@ struct BackupSource: Sendable {
   /// The answer if the shard is held already; `nil`: its present state is wanted.
   mutating func resume(_ question: BackupQuestion, of shard: ShardID, now: UInt64) -> BackupAnswer?
   {
+    if let piece = finals.piece(for: question, of: shard) { return .piece(piece) }
     let known = shards.answer(question, of: shard, now: now)
     guard let cut = question.cut else { return known }
     let answer =
@@ -64,7 +72,10 @@ struct BackupSource: Sendable {
       ?? cuts.shard(shard, of: cut).map {
         shards.begin(question, of: shard, $0.state, group, identity, index: $0.index, now: now)
       }
-    if case .piece(let piece)? = answer, piece.next == nil { cuts.release(shard, of: cut) }
+    if case .piece(let piece)? = answer, piece.next == nil {
+      cuts.release(shard, of: cut)
+      finals.add(piece, to: question, of: shard, now: now)
+    }
     return answer ?? .lost
   }
 
@@ -109,6 +120,7 @@ struct BackupSource: Sendable {
       pause?.end(ticket, now: now)
       cuts.release(ticket)
       shards.release(cut: ticket)
+      finals.release(cut: ticket)
       return .done
     }
   }
