@@ -57,3 +57,8 @@ size_t shardkv_blocks_used(void);
 // Asks for huge pages for the part of this memory that was not written yet. It is only advice: the
 // contents stay the same, and the system may ignore it.
 void shardkv_prefer_huge_pages(const void *_Nullable memory, size_t size);
+
+// Starts to load the beginning of a block into the processor's cache.
+static inline void shardkv_block_prefetch(const void *_Nonnull block) {
+  __builtin_prefetch(block);
+}

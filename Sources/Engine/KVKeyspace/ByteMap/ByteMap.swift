@@ -87,6 +87,8 @@ package struct ByteMap: @unchecked Sendable {
       let place = cursor.map { view.locate($0) } ?? (index: 0, isFound: false)
       for index in (place.isFound ? place.index + 1 : place.index)..<view.count {
         guard body(Element(view.key(index))) else { return false }
+        // Neighbouring entries are far apart in memory.
+        view.key(min(index &+ 4, view.count &- 1)).prefetch()
       }
       return true
     }

@@ -58,6 +58,9 @@ package struct EntryMarks: Hashable, Sendable {
 package struct KeyEntry {
   private let base: UnsafeMutableRawPointer
 
+  @inline(__always)
+  func prefetch() { shardkv_block_prefetch(base) }
+
   /// The first bytes of the block.
   private struct Header {
     /// Managed by the block itself; never set here.
