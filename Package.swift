@@ -503,9 +503,9 @@ let package = Package(
         target(
           "KVTransactions",
           [
-            "KVBasics", "KVClerk", "KVDataCommands", "KVJSON", "KVLinks", "KVMetrics", "KVPorts",
-            "KVRESP", "KVRedisCommands", "KVShardCommands", "KVShardMap", "KVStoreRequests",
-            "KVWire", "ShardKV",
+            "KVBasics", "KVClerk", "KVDataCommands", "KVJSON", "KVKeyspace", "KVLinks", "KVMetrics",
+            "KVPorts", "KVRESP", "KVRedisCommands", "KVShardCommands", "KVShardMap",
+            "KVStoreRequests", "KVWire", "ShardKV",
           ], .inlined),
         tests(
           "KVHTTPAPITests",

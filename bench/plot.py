@@ -24,15 +24,14 @@ STYLE = """
 """
 
 
-def panel(table: Table, top: int) -> list[str]:
+def panel(title: str, rates: dict[str, list[float]], marked: int, top: int) -> list[str]:
   """One table: a bar for the median of each row, and a line from its least round to its most."""
-  rates = [[sample.rate for sample in one.peaks] for one in table.results]
-  scale = (WIDTH - LEFT - RIGHT) / max(map(max, rates))
-  lines = [f'<text class="title" x="10" y="{top + 24}">{html.escape(table.title)}</text>']
-  for number, (name, row) in enumerate(zip(table.names, rates, strict=True)):
+  scale = (WIDTH - LEFT - RIGHT) / max(map(max, rates.values()))
+  lines = [f'<text class="title" x="10" y="{top + 24}">{html.escape(title)}</text>']
+  for number, (name, row) in enumerate(rates.items()):
     y = top + TITLE + number * ROW
     middle, least, most = (scale * part(row) for part in (statistics.median, min, max))
-    kind = "first" if number == 0 else "other"
+    kind = "first" if number < marked else "other"
     lines += [
       f'<text x="{LEFT - 8}" y="{y + 12}" text-anchor="end">{html.escape(name)}</text>',
       f'<rect class="{kind}" x="{LEFT}" y="{y}" width="{middle:.1f}" height="{BAR}" rx="2"/>',
@@ -42,10 +41,19 @@ def panel(table: Table, top: int) -> list[str]:
 
 
 def as_svg(tables: list[Table]) -> str:
+  return bars({
+    table.title: {
+      name: [sample.rate for sample in one.peaks]
+      for name, one in zip(table.names, table.results, strict=True)}
+    for table in tables}, marked=1)
+
+
+def bars(panels: dict[str, dict[str, list[float]]], marked: int) -> str:
+  """The rates of each round, by title and row. The first `marked` rows of each panel have color."""
   lines, top = [], 0
-  for table in tables:
-    lines += panel(table, top)
-    top += TITLE + len(table.results) * ROW
+  for title, rates in panels.items():
+    lines += panel(title, rates, marked, top)
+    top += TITLE + len(rates) * ROW
   height = top + 16
   return "\n".join([
     f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" width="{WIDTH}" '

@@ -13,6 +13,8 @@ extension RedisSettings {
   init(_ settings: EffectiveSettings) throws(UsageError) {
     self.init()
     routing = settings["redis-routing"].flatMap { Routing(rawValue: $0) } ?? routing
+    pipelineOrder =
+      settings["redis-pipeline-order"].flatMap { PipelineOrder(rawValue: $0) } ?? pipelineOrder
     accounts.password = try settings.secret("redis-password-file", or: "SHARDKV_REDIS_PASSWORD")
     accounts.users = try settings.users(
       beside: accounts.password == nil ? nil : "redis-password-file", otherLogin: "certificate-name"

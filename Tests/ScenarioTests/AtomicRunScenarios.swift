@@ -84,6 +84,20 @@ struct AtomicRunScenarios {
     #expect(try client.ask("SCARD \(keys[1])") == .integer(680) && two.lab.seconds - start < 0.2)
   }
 
+  @Test func anIntersectionLeavesTheLargeSetWhereItIs() throws {
+    _ = try client.ask(
+      "SADD \(keys[1]) " + (0..<12_000).map { "member\($0)" }.joined(separator: " "))
+    _ = try client.ask("SADD \(keys[0]) member7 other")
+    let both = "\(keys[1]) \(keys[0])"
+    let count = try entries { () throws in
+      #expect(try client.ask("SINTER \(both)") == .array([.bulk("member7")]))
+      #expect(try client.ask("SINTERCARD 3 \(both) none") == .integer(0))
+    }
+    #expect(count == 0)
+    #expect(try client.ask("SINTERSTORE \(keys[1]) \(both)") == .integer(1))
+    #expect(try client.ask("SMEMBERS \(keys[1])") == .array([.bulk("member7")]))
+  }
+
   @Test func aScriptVisitsUndeclaredKeysWithFewEntries() throws {
     _ = try client.ask("SADD all " + keys.joined(separator: " "))
     let count = try entries { () throws in

@@ -55,7 +55,11 @@ struct TransactionEdgeScenarios {
       #expect(try client.ask("EXISTS \(a)") == .integer(1))
     }
     #expect(try client.error(of: "FUNCTION FLUSH").hasPrefix("TRYAGAIN"))
-    let error = try client.error(of: "SCRIPT LOAD incr,k1")
+    #expect(try client.error(of: "SCRIPT LOAD incr,k1") == "")
+    // At this level no survey of the groups comes first.
+    let old = try TransactionLab(groups: 2, level: .six)
+    old.stop(3 - first)
+    let error = try old.client(at: first).error(of: "SCRIPT FLUSH")
     #expect(error.hasPrefix("ERR partly carried out") && !error.contains("was changed"), "\(error)")
   }
 

@@ -53,6 +53,10 @@ extension FeatureLevel {
   /// Functions, scripts and keyspace notifications have versions, and move with the shards.
   package static let sharedState: FeatureLevel = seven
   package var versionsSharedState: Bool { self >= .sharedState }
+  /// Many members of a set or sorted set are added or removed run by run, which gives other runs.
+  package var changesRunsInBulk: Bool { self >= .seven }
+  /// Forwarded commands of several clients share a request, and pipelines are no transactions.
+  package var batchesPipelines: Bool { self >= .seven }
 
   /// Revisions that never repeat.
   package static let uniqueRevisions = four

@@ -171,6 +171,14 @@ package enum PlantedBug: UInt8, CaseIterable, Comparable, Sendable {
   case cutsUnpaused
   /// A cut lacks the committed writes that have not reached their groups.
   case cutsWithoutDecisions
+  /// The reads of a pipeline go to all groups at once, and their versions are not compared.
+  case pipelineReadsUnchecked
+  /// The share of a pipeline counts as carried out although its group may have unlocked by itself.
+  case lostSharesConfirmed
+  /// With the order `key`, the reads of a pipeline are in another batch than its writes.
+  case readsOvertakeWrites
+  /// Pops that share a transaction all see the lengths from before the first of them.
+  case popsShareLengths
 
   // Entries that are only on the disk.
 

@@ -41,7 +41,7 @@ extension CommandFunction {
     CommandFunction("sinterstore", "sunionstore", "sdiffstore") { call in
       let members = try call.combinedMembers(call.keys.dropFirst())
       return try call.store(members.count, .set, call.description.name) { set in
-        for member in members { _ = member.withUnsafeBytes { set.insert($0) } }
+        set.fill(members: members)
       }
     },
     CommandFunction("sintercard") { call in

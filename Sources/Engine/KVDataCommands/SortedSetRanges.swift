@@ -63,7 +63,7 @@ extension CommandCall {
     _ members: [([UInt8], Double)]
   ) throws(CommandError) -> RESPReply {
     try store(members.count, .sortedSet, description.name) { set in
-      for (member, score) in members { member.withUnsafeBytes { set.set($0, to: score) } }
+      set.fill(members: members.map(\.0), scores: members.map(\.1))
     }
   }
 }

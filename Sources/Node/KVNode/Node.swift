@@ -247,7 +247,10 @@ package struct Node: Sendable {
       for (share, body) in zip(proposal.others, bodies.dropFirst()) { reply(share.requester, body) }
     case .delivered(_, let body):
       if let body { reply(proposal.requester, body) } else { measure(proposal.requester, .ok) }
-      for share in proposal.others { measure(share.requester, .ok) }
+      // Native requests are measured with their replies.
+      for share in proposal.others where share.requester.origin != .native {
+        measure(share.requester, .ok)
+      }
     case .again, .unreadable:
       effects.rarePaths.insert(.proposalDecidedAnew)
       guard let request = proposal.request else {

@@ -102,6 +102,8 @@ package enum Wait: Sendable {
   /// A read of whole shards waits only for the locks that existed when it was confirmed, which have
   /// serial numbers up to this one.
   case shards(Range<Int>, upTo: UInt64)
+  /// Pipelines have locks.
+  case pipelines
 }
 
 /// What a leader can take on now.

@@ -25,6 +25,7 @@ extension ShardGroupService {
     tracking.beginLeading(number: seed)
     backups.beginLeading()
     transactions.beginLeading(seed: ~seed)
+    pipelines.beginLeading(seed: seed.byteSwapped)
     namespaces.beginLeading(now: now.monotonic)
   }
 
@@ -36,6 +37,7 @@ extension ShardGroupService {
     leadership = nil
     migration.endLeading()
     transactions.endLeading()
+    pipelines.endLeading()
   }
 
   package var isBehind: Bool {

@@ -101,11 +101,18 @@ extension ShardGroupMachine {
     if request.flushesEverywhere { return true }
     guard !ownsAll, level.allowsCrossGroupTransactions else { return false }
     if case .observe = request { return false }
+    if case .commands(let commands) = request, isPipeline(commands, level) { return true }
     guard case .commands(let commands) = request, !commands.isAtomic else {
       return isShared(request.keys)
     }
     return commands.facts.contains { $0.keyPlaces.count > 1 }
       && commands.contains { $0.keys.count > 1 && isShared(Array($0.keys)) }
+  }
+
+  /// Whether these commands need only their order, and no transaction. This group coordinates them
+  /// even if it has none of their keys.
+  func isPipeline(_ commands: KeyedCommands, _ level: FeatureLevel) -> Bool {
+    commands.isAtomic && level.batchesPipelines && configuration.canSplit(commands)
   }
 
   /// Whether the request is a blocking command that would change nothing now. Then a read is enough
@@ -261,6 +268,7 @@ extension TransactionMessage {
     guard level.allowsCrossGroupTransactions else { return false }
     guard case .prepare(let preparation) = self, level < .newest else { return true }
     return (preparation.scope == nil || level.allowsAtomicFlushes)
+      && (!preparation.owner.isPipeline || level.batchesPipelines)
       && max(preparation.commands.level, preparation.writes.level, preparation.conditions.level)
         <= level
   }

@@ -43,6 +43,8 @@ extension ShardGroupService {
     while let wanted = redis.next(replica) {
       if let action = execute(wanted, replica, &clerk) { return action }
     }
+    if batches.isWaiting { batches.send(&clerk, now, timeout: remoteTimeout) }
+    if now.monotonic >= pipelines.deadline { continuePipelines(&clerk) }
     if transfer.isActive { continueTransfer(&clerk) }
     if redis.awaitsRemoteChanges { continueTracking(&clerk) }
     if redis.hasWithdrawn { withdrawAttempts(&clerk) }
@@ -60,7 +62,12 @@ extension ShardGroupService {
   }
 
   /// Whether a client waits for an answer.
-  var isBusy: Bool { redis.isBusy || scripts.isBusy || transactions.isBusy }
+  var isBusy: Bool { redis.isBusy || scripts.isBusy || transactions.isBusy || pipelines.isBusy }
+
+  /// How long another group may take to answer, in nanoseconds.
+  private var remoteTimeout: UInt64 {
+    settings.redis.remoteMilliseconds * nanosecondsPerMillisecond
+  }
 
   /// The action for a write of Redis clients; `nil` if it must wait for the running scripts.
   private mutating func propose(_ write: ProposedWrite?) -> ServiceAction? {
@@ -128,9 +135,10 @@ extension ShardGroupService {
     case .ask(let requester, let shard, let request, let isWrite, let isLong):
       forwarding.send(
         .redis(shard, work: request, isWrite: isWrite), for: requester, &clerk, now: now,
-        timeout: settings.redis.remoteMilliseconds * nanosecondsPerMillisecond
-          + clerk.extraTimeout(forBytes: request.count),
+        timeout: remoteTimeout + clerk.extraTimeout(forBytes: request.count),
         answerTimeout: isLong ? ScriptScheduler.longestNanoseconds : nil)
+    case .batch(let requester, let commands):
+      batches.add(commands, of: requester, machine.configuration)
     case .tellNodes(let requester, let request, let own): messages.add(request, own, for: requester)
     case .transfer(let requester, let options):
       let seed = random.next() ^ now.monotonic
@@ -155,6 +163,13 @@ extension ShardGroupService {
     let (step, warning) = transfer.advance(machine.configuration, redis, &clerk, now)
     if let warning { redis.log(LogEvent(.warning, warning)) }
     redis.take(step)
+  }
+
+  @inline(never)
+  private mutating func continuePipelines(_ clerk: inout Clerk) {
+    for (requester, outcomes) in pipelines.advance(machine.configuration, &clerk, now) {
+      complete(requester, .result(.commands(outcomes)))
+    }
   }
 
   private mutating func continueTracking(_ clerk: inout Clerk) {

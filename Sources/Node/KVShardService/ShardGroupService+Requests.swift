@@ -64,6 +64,9 @@ extension ShardGroupService {
     _ request: ServiceRequest, of requester: Requester, _ context: AdmissionContext,
     _ random: inout SeededGenerator
   ) -> Admission {
+    if case .peer(let work, _, _) = request, let admission = delay(work, context) {
+      return admission
+    }
     // A shard that was copied in advance arrives within some milliseconds. A client that is told to
     // try again would pause for longer.
     if context.mayWait, level.allowsShardCopies, awaitsData(request) {
@@ -98,9 +101,34 @@ extension ShardGroupService {
       {
         return .share(write)
       }
+      if case .peer(.store(let request), _, _) = request, !scripts.isRunning,
+        WriteBatch.isShort(request)
+      {
+        let full = writes.add(request, of: requester, level, now: now.monotonic)
+        return full.map { .share($0) } ?? .taken
+      }
     default: break
     }
     return admission
+  }
+
+  /// `nil`: nothing speaks against serving the request now.
+  private mutating func delay(_ work: PeerRequest, _ context: AdmissionContext) -> Admission? {
+    switch work {
+    case .store(.commands(let commands)) where commands.batching != nil:
+      // One command must not keep those of other clients waiting for long.
+      let request = StoreRequest.commands(commands)
+      let isSlow =
+        !level.batchesPipelines || machine.spansGroups(request, level)
+        || machine.awaitedCount > 0 && machine.standing(of: request.keys) != .served
+        || transactions.isOverdue(request.keys, machine)
+      return isSlow ? .reply(.redis(StoreResult.commands([]).encoded())) : nil
+    case .cut(let request):
+      guard case .pause(1...) = request.step else { return nil }
+      transactions.refusePipelines(until: now.monotonic + holdNanoseconds)
+      return context.mayWait && isBlocked(.pipelines) ? .wait(.pipelines) : nil
+    default: return nil
+    }
   }
 
   /// Changes nothing that matters, so that it also serves ``redirection(of:)``.
@@ -152,6 +180,7 @@ extension ShardGroupService {
     case .data(let request, let orScripts): orScripts && scripts.isRunning || awaitsData(request)
     case .scripts: scripts.holdsLargeWrites
     case .memory: false
+    case .pipelines: transactions.hasPipelines(machine.locks)
     case .keys(let keys): machine.isLocked(keys)
     case .shards(let shards, let serial): machine.hasLocks(in: shards, upTo: serial)
     }
@@ -175,15 +204,28 @@ extension ShardGroupService {
   }
 
   mutating func coordinate(_ request: StoreRequest, of requester: Requester) {
-    if transactions.coordinate(request, of: requester, now: now) { return }
-    complete(requester, .refused(.overloaded))
+    let isTaken =
+      if case .commands(let commands) = request, machine.isPipeline(commands, level) {
+        pipelines.add(commands, of: requester, machine.configuration, now: now)
+      } else {
+        transactions.coordinate(request, of: requester, now: now)
+      }
+    if !isTaken { complete(requester, .refused(.overloaded)) }
   }
 
   mutating func take(_ message: TransactionMessage, of requester: Requester) {
+    if case .outcome(let id, _) = message, pipelines.isOpen(id) {
+      return complete(requester, .result(.outcome(.open)))
+    }
     guard transactions.take(message, of: requester, now: now.monotonic) else {
       return complete(requester, .refused(.overloaded))
     }
-    guard case .prepare(let preparation) = message else { return }
+    if case .resolve(let id, _, let commands) = message,
+      machine.locks.locks[id]?.owner.isPipeline == true
+    {
+      leadership?.traffic.countWrites(.commands(commands))
+    }
+    guard case .prepare(let preparation) = message, !preparation.owner.isPipeline else { return }
     let commands = KeyedCommands(preparation.commands.filter(\.isWrite))
     leadership?.traffic.countWrites(.commands(commands))
   }
@@ -213,6 +255,7 @@ extension ShardGroupService {
     let answer = backups.answer(
       request, machine, applied: applied, address: directory.ownPeerAddress, now: now.monotonic,
       &random)
+    if !backups.pausesCommits { transactions.refusePipelines(until: 0) }
     return .redis(answer.encoded())
   }
 }

@@ -51,9 +51,13 @@ extension ShardGroupService {
         return .reply(.refused(outcome == .expired ? .sessionExpired : .notReady))
       }
       result = .nativeTransaction(answer)
-    case .resolved(let unlocked):
+    case .resolved(let id, let unlocked):
       noteLocks(unlocked: unlocked)
-      result = .ok
+      result = id.flatMap { pipelineReplies[$0] }.map { .commands($0) } ?? .ok
+    case .pipelined(let id, let outcomes, let unlocked):
+      noteLocks(unlocked: unlocked)
+      pipelineReplies.add(outcomes, of: id)
+      result = .commands(outcomes)
     case .done:
       namespaces.needsReview = true
       migration.noteStep(machine)
@@ -88,7 +92,12 @@ extension ShardGroupService {
     let own = outcomes[..<start]
     if requester.origin == .redis { redis.finished(requester, own) }
     for share in others {
-      redis.finished(share.requester, outcomes[start..<start + share.commands])
+      let part = outcomes[start..<start + share.commands]
+      if share.requester.origin == .redis {
+        redis.finished(share.requester, part)
+      } else {
+        complete(share.requester, .result(.commands(Array(part))))
+      }
       start += share.commands
     }
     return requester.origin == .redis ? nil : deliver(.commands(Array(own)), to: requester)

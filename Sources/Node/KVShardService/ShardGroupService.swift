@@ -41,6 +41,9 @@ package struct ShardGroupService: NodeService {
   var keyspace = KeyspaceReader()
   var reads = StateReader()
   var forwarding = Forwarding()
+  var batches: ForwardedBatches
+  var pipelines: PipelineCoordinator
+  var pipelineReplies = PipelineReplies()
   var remoteStreams = RemoteStreams()
   var remoteWaits = RemoteWaits()
   var tracking = RemoteTracking()
@@ -80,6 +83,9 @@ package struct ShardGroupService: NodeService {
       settings.redis, address: directory.ownAddress, replica: identity.replica,
       group: identity.group, identity: identity.groupIdentity, layout: identity.layout)
     sentinel = SentinelPort(settings.redis, address: directory.ownAddress)
+    batches = ForwardedBatches(bugs: settings.bugs)
+    pipelines = PipelineCoordinator(
+      group: identity.group, jobsMax: settings.requestsMax, bugs: settings.bugs)
     notifier = KeyspaceNotifier(settings.redis.notifications)
     transactions = TransactionManager(
       requestsMax: settings.requestsMax, optimisticReadsMax: settings.optimisticReadsMax,
@@ -163,6 +169,11 @@ package struct ShardGroupService: NodeService {
       if let (requester, answer) = forwarding.answered(operation, outcome) {
         take(answer, for: requester)
       }
+    case .batches:
+      for result in batches.answered(operation, outcome, machine.configuration) {
+        redis.finished(result)
+      }
+    case .pipelines: pipelines.answered(operation, outcome)
     case .directory: directory.answered(operation, outcome, now: now.monotonic)
     case .messages:
       answer(messages.answered(operation, outcome, bytesMax: settings.redis.keysBytesMax))
@@ -216,7 +227,8 @@ package struct ShardGroupService: NodeService {
 
   /// When any part has work: see ``ServiceDemand/nextWork``.
   private var nextWork: UInt64 {
-    if !outbox.isEmpty || !nativeWrites.isEmpty { return 0 }
+    if !outbox.isEmpty || !nativeWrites.isEmpty || !writes.isEmpty { return 0 }
+    if batches.isWaiting || pipelines.deadline == 0 { return 0 }
     if redis.wantsTurn || !reads.streams.isEmpty && reads.streams.goOn(redis) { return 0 }
     var time = UInt64.max
     if transactions.isActive {
@@ -233,7 +245,7 @@ package struct ShardGroupService: NodeService {
     time = min(min(time, redis.deadline), remoteWaits.deadline)
     if tracking.isActive { time = min(time, tracking.deadline) }
     if backups.isActive { time = min(time, backups.deadline) }
-    return max(1, min(time, scripts.deadline))
+    return max(1, min(time, min(scripts.deadline, pipelines.deadline)))
   }
 
   package var clockDemand: ClockDemand {

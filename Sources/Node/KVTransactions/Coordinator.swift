@@ -51,6 +51,11 @@ struct Coordinator: Sendable {
 
   mutating func add(_ job: TransactionJob) { queue.add(job) }
 
+  /// Whether it is a pop on keys that an attempt has. A read would only wait for their locks.
+  func hasRivals(ofPop job: TransactionJob) -> Bool {
+    job.mayWait && job.request.isWrite && queue.isClaimed(job.transaction.keys)
+  }
+
   /// A participant asks whether it may unlock. Only a leader with a confirmed state knows that no
   /// commit will follow.
   mutating func ask(
@@ -198,7 +203,10 @@ struct Coordinator: Sendable {
   ) {
     let id = attempt.owner.id
     let now = context.now.monotonic
-    if withdrawals.contains(attempt.jobs[0], now: now) { attempt.fail(.withdrawn) }
+    if attempt.jobs.contains(where: { withdrawals.contains($0, now: now) }) {
+      // The queue takes those out that have left, and the others start again together.
+      attempt.fail(attempt.jobs.count == 1 ? .withdrawn : .busy)
+    }
     if now >= attempt.jobs[0].arrival.monotonic + TransactionJob.lifetime {
       attempt.fail(.error(Self.tooSlow))
     }

@@ -24,6 +24,7 @@ struct OptimisticReads: Sendable {
     var validity = Prepared.Validity()
     var holds = true
     var isChecking = false
+    var rounds = 1
     var awaited = 0
     var setback: Setback?
 
@@ -45,6 +46,8 @@ struct OptimisticReads: Sendable {
   /// The pause after a group has not answered, in nanoseconds.
   private static let pause = 10 * nanosecondsPerMillisecond
 
+  /// The rounds before the check. An intersection needs three.
+  private static let roundsMax = 3
   /// The most bytes of the commands that several clients share a read for.
   private static let batchBytesMax = 4 << 10
 
@@ -95,13 +98,20 @@ struct OptimisticReads: Sendable {
     }
   }
 
+  /// What the jobs of a batch have in common.
+  private enum BatchKey: Hashable {
+    case groups(Set<GroupID>)
+    /// If one of these blocking commands finds something, all need a transaction.
+    case awaitedKeys(Set<[UInt8]>)
+  }
+
   /// Joins short jobs for the same groups, so that they share the messages.
   private static func batches(of jobs: [TransactionJob], _ configuration: Configuration)
     -> [[TransactionJob]]
   {
     guard jobs.count > 1 else { return jobs.map { [$0] } }
     var batches: [[TransactionJob]] = []
-    var open: [Set<GroupID>: (place: Int, bytes: Int)] = [:]
+    var open: [BatchKey: (place: Int, bytes: Int)] = [:]
     for job in jobs {
       let bytes = job.transaction.commands.argumentBytes
       guard job.maySharePlainRead, bytes <= batchBytesMax else {
@@ -109,12 +119,15 @@ struct OptimisticReads: Sendable {
         continue
       }
       let shards = job.transaction.keys.lazy.map { configuration.layout.shard(of: $0) }
-      let groups = Set(shards.map { configuration.owner(of: $0) })
-      if let (place, before) = open[groups], before + bytes <= batchBytesMax {
+      let key: BatchKey =
+        job.mayWait
+        ? .awaitedKeys(Set(job.transaction.keys))
+        : .groups(Set(shards.map { configuration.owner(of: $0) }))
+      if let (place, before) = open[key], before + bytes <= batchBytesMax {
         batches[place].append(job)
-        open[groups] = (place, before + bytes)
+        open[key] = (place, before + bytes)
       } else {
-        open[groups] = (batches.count, bytes)
+        open[key] = (batches.count, bytes)
         batches.append([job])
       }
     }
@@ -167,7 +180,8 @@ struct OptimisticReads: Sendable {
     let setback: Setback
     switch answer {
     case .result(.observed(.seen(let trial, let witness))) where !read.isChecking:
-      read.witnesses[group] = witness
+      // The check then covers the time of all rounds.
+      if read.witnesses[group] == nil { read.witnesses[group] = witness }
       read.holds = read.holds && trial.holds
       for key in trial.shown { read.shown[key.key] = key }
       if let found = trial.validity { read.validity.formIntersection(found) }
@@ -197,6 +211,10 @@ struct OptimisticReads: Sendable {
     if read.validity.isEmpty { return repeatOrHandOn(read.jobs, .changed, context) }
     let commands = read.commands
     read.planner.advance(commands, mayWait: read.job.isOfCommands)
+    if let questions = Self.nextRound(of: read) {
+      read.rounds += 1
+      return ask(questions, for: read)
+    }
     let bytes = read.planner.replies.reduce(0) { $0 + ReplyBudget.bytes(of: $1) }
     guard read.planner.replies.count == commands.count, read.planner.error == nil,
       !read.planner.hasMissing, bytes <= Limits.commandBytesMax
@@ -211,6 +229,22 @@ struct OptimisticReads: Sendable {
     ask(questions, for: read)
   }
 
+  /// Further reads of the same keys that depend on the replies so far; `nil`: there are none.
+  private static func nextRound(of read: Read) -> [(GroupID, GroupRead)]? {
+    guard read.planner.hasMissing, read.rounds < roundsMax, !read.commands.isWrite else {
+      return nil
+    }
+    var questions: [(GroupID, GroupRead)] = []
+    for (group, commands) in read.planner.missing.sorted(by: { $0.key < $1.key }) {
+      var question = GroupRead()
+      (question.commands, question.keys) = (commands, commands.flatMap(\.keys))
+      question.commands.isTouching = false
+      guard Set(read.keys[group] ?? []).isSuperset(of: question.keys) else { return nil }
+      questions.append((group, question))
+    }
+    return questions
+  }
+
   private mutating func finish(_ read: Read) {
     let found = read.job.shown.compactMap { read.shown[$0] }
     for (job, result) in zip(read.jobs, read.jobs.results(read.planner.replies, found)) {
@@ -218,9 +252,12 @@ struct OptimisticReads: Sendable {
     }
   }
 
-  /// Lets the jobs of a batch start again, each alone. A job that was alone needs a transaction.
+  /// Lets the jobs of a batch start again, each alone. A job that was alone needs a transaction,
+  /// and pops share one.
   private mutating func divideOrHandOn(_ jobs: [TransactionJob]) {
-    guard jobs.count > 1 else { return handedOn.append(jobs[0]) }
+    guard jobs.count > 1, !jobs.allSatisfy(\.request.isWrite) else {
+      return handedOn.append(contentsOf: jobs)
+    }
     for var job in jobs {
       job.sharesReads = false
       waiting.append(job)

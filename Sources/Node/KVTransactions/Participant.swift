@@ -71,6 +71,8 @@ struct Participant: Sendable {
   private(set) var overdueShards: Set<ShardID> = []
   private var nextLook: UInt64 = 0
   private var pausedUntil: UInt64 = 0
+  /// Until when pipelines get no new locks, because a backup needs a state without them.
+  var refusesPipelinesUntil: UInt64 = 0
   /// When a committed flush may delete its next keys.
   private var nextDeletion: UInt64 = 0
   /// The flush that is next, and waits until there are no locks.
@@ -82,6 +84,13 @@ struct Participant: Sendable {
 
   var isBusy: Bool { !waiters.isEmpty || !calls.isEmpty || !actions.isEmpty || !seen.isEmpty }
   var waitingCount: Int { waiters.count }
+
+  /// Whether the lock of a pipeline is on its way through the log.
+  var isLockingPipeline: Bool {
+    calls.contains {
+      if case .lock(let waiter) = $0 { waiter.preparation.owner.isPipeline } else { false }
+    }
+  }
 
   /// When ``advance(_:_:_:)`` has something to do, in monotonic nanoseconds.
   func deadline(_ locks: borrowing LockTable, now: UInt64) -> UInt64 {
@@ -197,7 +206,7 @@ struct Participant: Sendable {
     _ capacity: Capacity
   ) -> TransactionAnswer? {
     let (preparation, now) = (waiter.preparation, context.now.monotonic)
-    let (owner, grows) = (preparation.owner, preparation.commands.growsData)
+    let (owner, grows) = (preparation.owner, preparation.growsData)
     if capacity.room == .noWrites || capacity.room == .noGrowth && grows {
       return .refused(.noRoom)
     }
@@ -220,7 +229,8 @@ struct Participant: Sendable {
       if bytes > LargeRequests.certainBytes { agreed[owner.id] = bytes }
       return .result(.prepared(machine.tryOut(preparation)))
     // It must not wait, because the flush may wait for its locks in another group.
-    case _ where isDraining && isNew && !isFlush:
+    case _ where isDraining && isNew && !isFlush,
+      _ where owner.isPipeline && now < refusesPipelinesUntil:
       return refusal(of: preparation, machine, capacity)
     case .free where !isPaused && !context.holdsRequests && !context.areScriptsRunning:
       if preparation.isUnlocked { return .result(.prepared(machine.tryOutUnlocked(preparation))) }
@@ -274,6 +284,7 @@ struct Participant: Sendable {
   }
 
   private func time(of preparation: Preparation, _ context: TransactionContext) -> UInt64? {
+    if preparation.owner.isPipeline { return nil }
     guard context.level.hasTransactionTime, let time = preparation.terms?.time else { return nil }
     let difference = max(time, context.clock) - min(time, context.clock)
     return difference <= Self.clockToleranceMilliseconds ? time : nil
@@ -294,7 +305,8 @@ struct Participant: Sendable {
       guard now >= since + Self.overdueAfter else { continue }
       overdueShards.formUnion(lock.shards(in: machine.layout))
       guard !lock.isCommitted, asked.insert(id).inserted else { continue }
-      if context.givenUp.contains(lock.owner.record.identity) {
+      let isOrphaned = lock.owner.isPipeline && delays[id] == .coordinatorIsSilent
+      if isOrphaned || context.givenUp.contains(lock.owner.record.identity) {
         unlock(id)
       } else {
         let question = TransactionMessage.outcome(id, for: machine.group)

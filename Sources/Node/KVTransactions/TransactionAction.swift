@@ -1,4 +1,5 @@
 import KVBasics
+import KVClerk
 import KVPorts
 import KVRedisCommands
 import KVShardCommands
@@ -59,6 +60,8 @@ struct OpenCalls<Call: Sendable>: Sendable {
 
   subscript(requester: Requester) -> Call? { calls[requester.request] }
 
+  func contains(where isMeant: (Call) -> Bool) -> Bool { calls.values.contains(where: isMeant) }
+
   mutating func add(_ call: Call) -> Requester {
     defer { nextNumber += 1 }
     calls[nextNumber] = call
@@ -74,5 +77,20 @@ struct OpenCalls<Call: Sendable>: Sendable {
   mutating func removeAll() -> [Call] {
     defer { calls = [:] }
     return calls.sorted { $0.key < $1.key }.map(\.value)
+  }
+}
+
+extension TransactionAnswer {
+  /// The answer of another group.
+  static func of(_ outcome: ClerkOutcome) -> TransactionAnswer {
+    switch outcome {
+    case .reply(.redis(let bytes)):
+      (try? StoreResult(encoded: bytes)).map { .result($0) } ?? .refused(.notReady)
+    case .reply(.refused(let refusal)): .refused(refusal)
+    case .failed(let error) where error.code == .noRoom: .refused(.noRoom)
+    case .failed(let error) where error.needsUpgrade: .refused(.invalid(Reason(error.message)))
+    case .reply: .refused(.notReady)
+    case .failed: .unanswered
+    }
   }
 }

@@ -70,7 +70,10 @@ struct TransactionAttempt: Sendable {
     commands = jobs.commands
     planner = TransactionPlanner(
       configuration, speculates: jobs.allSatisfy(\.speculates), avoiding: silent)
-    if context.level.allowsOptimisticCommits, jobs.allSatisfy(\.mayCommitUnlocked),
+    planner.bugs = bugs
+    // A queue with many workers gets new elements all the time.
+    let isBusyQueue = jobs.count > 1 && jobs[0].mayWait
+    if context.level.allowsOptimisticCommits, !isBusyQueue, jobs.allSatisfy(\.mayCommitUnlocked),
       commands.argumentBytes <= OwnTrials.bytesMax, takesTerms(owner.id.coordinator)
     {
       ownTrials = OwnTrials()

@@ -62,9 +62,9 @@ struct TransactionJob: Sendable {
       (transaction, shown) = (native.transaction, native.transaction.conditions.map(\.key))
     default: (transaction, shown) = (Transaction(commands: []), request.keys)
     }
-    isAlone = !shown.isEmpty || !transaction.conditions.isEmpty || transaction.commands.isBlocking
+    isAlone = !shown.isEmpty || !transaction.conditions.isEmpty
     if case .nativeTransaction = request { isAlone = true }
-    if request.flushesEverywhere { isAlone = true }
+    if request.flushesEverywhere || transaction.commands.isBlocking && !mayWait { isAlone = true }
   }
 
   /// Prepares it for the queue of a coordinator.

@@ -114,7 +114,26 @@ package struct TransactionManager: Sendable {
   /// For a leader's status, if a lock is older than a failover takes.
   package func notice(_ locks: LockReport) -> String? { locks.notice(participant.delays) }
 
+  /// Whether pipelines have locks here, or are about to get them.
+  package func hasPipelines(_ locks: LockTable) -> Bool {
+    locks.hasPipelines || participant.isLockingPipeline
+  }
+
+  /// Whether one of these keys may stay locked for long.
+  package func isOverdue(_ keys: @autoclosure () -> [[UInt8]], _ machine: ShardGroupMachine) -> Bool
+  {
+    !participant.overdueShards.isEmpty
+      && keys().contains {
+        machine.isLocked([$0]) && hasOverdueLock(in: machine.layout.shard(of: $0))
+      }
+  }
+
   // Requests.
+
+  /// Gives pipelines no new locks until this time.
+  package mutating func refusePipelines(until time: UInt64) {
+    participant.refusesPipelinesUntil = time
+  }
 
   /// Takes a request with keys of several groups.
   /// - Returns: `false` if too many wait.
@@ -123,7 +142,7 @@ package struct TransactionManager: Sendable {
   {
     guard coordinator.waitingCount + reads.count < requestsMax else { return false }
     let job = TransactionJob(request, of: requester, now: now)
-    if !reads.add(job) { coordinator.add(job) }
+    if coordinator.hasRivals(ofPop: job) || !reads.add(job) { coordinator.add(job) }
     isActive = true
     return true
   }
@@ -162,7 +181,7 @@ package struct TransactionManager: Sendable {
     switch completion {
     case .result(let result): take(.result(result), for: requester)
     case .reply(.refused(let refusal)): take(.refused(refusal), for: requester)
-    case .reply(let body): take(Self.answer(.reply(body)), for: requester)
+    case .reply(let body): take(.of(.reply(body)), for: requester)
     }
   }
 
@@ -183,19 +202,7 @@ package struct TransactionManager: Sendable {
   /// Takes the answer of another group.
   package mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) {
     guard let requester = asked.removeValue(forKey: operation) else { return }
-    take(Self.answer(outcome), for: requester)
-  }
-
-  private static func answer(_ outcome: ClerkOutcome) -> TransactionAnswer {
-    switch outcome {
-    case .reply(.redis(let bytes)):
-      (try? StoreResult(encoded: bytes)).map { .result($0) } ?? .refused(.notReady)
-    case .reply(.refused(let refusal)): .refused(refusal)
-    case .failed(let error) where error.code == .noRoom: .refused(.noRoom)
-    case .failed(let error) where error.needsUpgrade: .refused(.invalid(Reason(error.message)))
-    case .reply: .refused(.notReady)
-    case .failed: .unanswered
-    }
+    take(.of(outcome), for: requester)
   }
 
   /// Takes an answer to the question whether a silent group has left.

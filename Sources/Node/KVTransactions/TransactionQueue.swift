@@ -23,6 +23,7 @@ struct TransactionQueue: Sendable {
       let first = jobs[0]
       guard !job.isAlone, !first.isAlone, groups == self.groups, bytes + size <= batchBytesMax
       else { return false }
+      guard job.mayWait == first.mayWait else { return false }
       guard job.transaction.commands.runsScript || first.transaction.commands.runsScript else {
         return jobs.count < batchMax
       }
@@ -43,6 +44,9 @@ struct TransactionQueue: Sendable {
     jobs[jobs.count - 1].claimKeys()
     deadline = 0
   }
+
+  /// Whether an attempt that is under way has one of these keys.
+  func isClaimed(_ keys: [[UInt8]]) -> Bool { !claimed.isDisjoint(with: keys) }
 
   /// Lets jobs wait again, before all others.
   mutating func putBack(_ again: [TransactionJob]) { jobs.insert(contentsOf: again, at: 0) }

@@ -18,6 +18,12 @@ package struct EncodedCommands: Sendable {
     count += commands.count
   }
 
+  /// Adds one of the commands.
+  package mutating func add(_ place: Int, of commands: KeyedCommands) {
+    commands.arguments.withMemory { bytes.append($0, $1, commands.facts[place].positions) }
+    count += 1
+  }
+
   /// The entry with these commands, for a group of this feature level.
   package func entry(_ level: FeatureLevel) -> [UInt8] {
     let spansShards = level.allowsMultiShardCommands

@@ -26,8 +26,8 @@ package enum PeerRequest: Sendable {
     /// Programs below level 6 answer that they cannot read these.
     case prepareWithTerms = 12, withdrawal, atomicRun, observe, changes, prepareFlush, cut
     case namespace = 19
-    /// Programs below level 7 answer that they cannot read this.
-    case provenBackup = 24
+    /// Programs below level 7 answer that they cannot read these.
+    case provenBackup = 24, batch, preparePipeline
   }
 
   /// Throws if the kind is unknown, or its fields are invalid.
@@ -35,9 +35,9 @@ package enum PeerRequest: Sendable {
     var reader = ByteReader(bytes)
     switch try reader.kindOfWork() {
     case .entry, .versions, .keyspace, .backup, .transact, .values, .atomicRun, .observe,
-      .provenBackup:
+      .provenBackup, .batch:
       self = .store(try StoreRequest(encoded: bytes))
-    case .prepare, .prepareWithTerms, .prepareFlush, .resolve, .outcome:
+    case .prepare, .prepareWithTerms, .prepareFlush, .preparePipeline, .resolve, .outcome:
       self = .transaction(try TransactionMessage(encoded: bytes))
     case .message: self = .message(try MessageRequest(encoded: bytes))
     case .answerPart: self = .answerPart(try AnswerPartRequest(encoded: bytes))

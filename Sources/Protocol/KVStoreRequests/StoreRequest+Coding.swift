@@ -43,6 +43,28 @@ extension StoreRequest {
     return writer.bytes
   }
 
+  /// The request with the commands of several clients.
+  package static func encoded(_ commands: EncodedCommands, _ batching: KeyedCommands.Batching)
+    -> [UInt8]
+  {
+    var writer = ByteWriter(reserving: commands.byteCount + 32)
+    writer.kindOfWork(.batch)
+    writer.u8(batching.rawValue)
+    writer.blob(commands.entry(.zero))
+    return writer.bytes
+  }
+
+  private static func nonblockingCommands(_ reader: inout ByteReader) throws(ByteError)
+    -> KeyedCommands
+  {
+    let place = try reader.place("commands")
+    let entry = try ShardCommand.decode(reader.bytes, in: place, level: .newest)
+    guard case .commands(let commands, _) = entry, !commands.isBlocking else {
+      throw .malformed(field: "commands", offset: reader.offset)
+    }
+    return commands
+  }
+
   package init(encoded bytes: [UInt8]) throws(ByteError) {
     var reader = ByteReader(bytes)
     switch try reader.kindOfWork() {
@@ -53,12 +75,16 @@ extension StoreRequest {
       case .restore(let keys): self = .restore(keys)
       default: throw .malformed(field: "commands", offset: reader.offset)
       }
+    case .batch:
+      let batching = KeyedCommands.Batching(rawValue: try reader.u8("kind of batch"))
+      var commands = try Self.nonblockingCommands(&reader)
+      guard batching == .replies || batching != nil && !commands.isWrite else {
+        throw .malformed(field: "kind of batch", offset: reader.offset)
+      }
+      commands.batching = batching
+      self = .commands(commands)
     case .atomicRun:
-      let place = try reader.place("commands")
-      guard
-        case .commands(var commands, _) = try ShardCommand.decode(bytes, in: place, level: .newest),
-        !commands.isBlocking
-      else { throw .malformed(field: "commands", offset: reader.offset) }
+      var commands = try Self.nonblockingCommands(&reader)
       commands.isAtomic = true
       self = .commands(commands)
     case .observe: self = .observe(try reader.groupRead())

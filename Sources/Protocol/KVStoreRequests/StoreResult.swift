@@ -71,6 +71,15 @@ extension CommandError {
   /// Redis' answer while a script runs for too long.
   package static let scriptBusy = CommandError(
     "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
+
+  package static let outcomeUnknown = CommandError(
+    "ERR outcome unknown: the group's leader changed or was lost before it answered. The command "
+      + "may or may not have been carried out, and was not sent again")
+
+  /// Another group has certainly not carried the command out.
+  package static func unavailable(_ reason: String) -> CommandError {
+    CommandError("TRYAGAIN nothing was changed: \(reason)")
+  }
 }
 
 // The form in bytes between nodes: kind, then fields, as that of a request.
@@ -274,11 +283,12 @@ extension ByteWriter {
 
   fileprivate mutating func outcomes(_ outcomes: [CommandOutcome]) {
     varint(outcomes.count)
+    var scratch = ReplyWriter(version: .three, isForNode: true)
     for outcome in outcomes {
       switch outcome {
       case .reply(let reply):
         u8(1)
-        self.reply(reply)
+        self.reply(reply, using: &scratch)
       case .wrongGroup: u8(2)
       case .notReady: u8(3)
       case .later: u8(4)
@@ -303,7 +313,13 @@ extension ByteWriter {
   /// Writes a reply in the third version of the protocol, which distinguishes all types.
   mutating func reply(_ reply: RESPReply) {
     var writer = ReplyWriter(version: .three, isForNode: true)
-    writer.write(reply)
-    blob(writer.bytes)
+    self.reply(reply, using: &writer)
+  }
+
+  /// The same for one of many replies, which reuse the memory of `scratch`.
+  mutating func reply(_ reply: RESPReply, using scratch: inout ReplyWriter) {
+    scratch.write(reply)
+    blob(scratch.bytes)
+    scratch.bytes.removeAll(keepingCapacity: true)
   }
 }

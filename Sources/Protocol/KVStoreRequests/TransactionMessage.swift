@@ -1,4 +1,5 @@
 import KVBasics
+import KVRESP
 import KVRedisCommands
 import KVShardCommands
 import KVShardMap
@@ -8,7 +9,7 @@ package enum TransactionMessage: Equatable, Sendable {
   /// To a participant; the result is ``StoreResult/prepared(_:)``.
   case prepare(Preparation)
   /// To a participant: see ``LockStep/resolve(_:serial:_:)``. Without commands it only unlocks. The
-  /// result is ``StoreResult/ok``.
+  /// result is ``StoreResult/ok``, or the replies if they are known and the lock is a pipeline's.
   case resolve(TransactionID, serial: UInt64, KeyedCommands)
   /// To the coordinator, from a group whose lock is overdue. The result is
   /// ``StoreResult/outcome(_:)``.
@@ -18,7 +19,8 @@ package enum TransactionMessage: Equatable, Sendable {
     var writer = ByteWriter()
     switch self {
     case .prepare(let preparation):
-      let kind: PeerRequest.Kind = preparation.terms == nil ? .prepare : .prepareWithTerms
+      var kind: PeerRequest.Kind = preparation.terms == nil ? .prepare : .prepareWithTerms
+      if preparation.owner.isPipeline, preparation.terms != nil { kind = .preparePipeline }
       writer.kindOfWork(preparation.scope == nil ? kind : .prepareFlush)
       writer.lockOwner(preparation.owner)
       if let scope = preparation.scope {
@@ -52,7 +54,7 @@ package enum TransactionMessage: Equatable, Sendable {
     var reader = ByteReader(bytes)
     let kind = try reader.kindOfWork()
     switch kind {
-    case .prepare, .prepareWithTerms:
+    case .prepare, .prepareWithTerms, .preparePipeline:
       var preparation = Preparation(owner: try reader.lockOwner())
       preparation.keys = try reader.blobs("keys")
       preparation.conditions = try reader.conditions()
@@ -60,7 +62,7 @@ package enum TransactionMessage: Equatable, Sendable {
       preparation.showsValues = try reader.u8("values") == 1
       preparation.writes = try reader.commandList(.newest)
       preparation.commands = try reader.commandList(.newest)
-      if kind == .prepareWithTerms {
+      if kind != .prepare {
         preparation.terms = Preparation.Terms(
           time: try reader.varint("time"),
           announcedBytes: try reader.count("announced bytes", limit: Limits.commandBytesMax),
@@ -106,7 +108,8 @@ extension ByteWriter {
       varint(trial.serial)
       foundKeys(trial.shown)
       varint(trial.replies.count)
-      for next in trial.replies { reply(next) }
+      var scratch = ReplyWriter(version: .three, isForNode: true)
+      for next in trial.replies { reply(next, using: &scratch) }
       guard let validity = trial.validity else { return }
       u64(validity.from)
       u64(validity.until)

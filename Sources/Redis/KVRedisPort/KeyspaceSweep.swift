@@ -142,6 +142,7 @@ extension RedisPort {
     var sweep = KeyspaceSweep(command, database: database, layout)
     if settings.routing == .proxy {
       sweep.sharedWrite = SharedWrite(command, shardCount: layout.shardCount)
+      sweep.answered = skippedGroups(for: command)
     }
     return sweep
   }

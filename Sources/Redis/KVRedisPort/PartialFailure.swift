@@ -19,7 +19,7 @@ enum PartialFailure {
     return .error("ERR partly carried out, so repeat the command. A part has failed: \(cause)")
   }
 
-  private static let unknown = RESPReply.error(RedisPort.unknown.text)
+  private static let unknown = RESPReply.error(CommandError.outcomeUnknown.text)
   private static let claims = [
     "; nothing was changed", ". Nothing was changed", " nothing was changed:",
   ]

@@ -107,6 +107,13 @@ struct Pipeline: Sendable {
   /// The most commands of a run that is one transaction over several groups.
   var atomicCountMax = Int.max
 
+  /// How often its reads over several groups have found their keys changed.
+  var changedReads = 0
+  /// Whether the present run goes to several groups at once, in the order `key`.
+  var isSplitRun = false
+  /// Whether a batch has left commands open. The next run then has one group and its own request,
+  /// in which it can wait.
+  var runsAlone = false
   /// Whether the present run is such a transaction.
   var isAtomicRun: Bool {
     get { commands.isAtomic }
@@ -139,6 +146,7 @@ struct Pipeline: Sendable {
     waitsSince = nil
     if blocked != nil { blocked = nil }
     (hasWaited, hasTriedAfterClose, longRead, atomicCountMax) = (false, false, nil, .max)
+    (changedReads, isSplitRun, runsAlone) = (0, false, false)
   }
 
   /// Capacity that is kept for the next group of requests; it costs an idle client a few hundred
@@ -256,6 +264,17 @@ struct Pipeline: Sendable {
     if replies[place] == nil { openCount -= 1 }
     replies[place] = reply
     if blocked != nil { blocked = nil }
+  }
+
+  /// Gives the open commands an error for which this is true, up to the first that may block.
+  /// - Returns: whether there were any.
+  mutating func refuse(with error: CommandError, where isMeant: (KeyedCommand) -> Bool) -> Bool {
+    let before = openCount
+    for place in repliesWritten..<commands.count where replies[place] == nil {
+      if commands.facts[place].isBlocking { break }
+      if isMeant(commands[place]) { setReply(.error(error.text), at: place) }
+    }
+    return openCount < before
   }
 
   /// Returns the answers of the first stage in the order of their requests, up to the first unknown

@@ -32,6 +32,18 @@ final class RedisClient: PortClient, @unchecked Sendable {
   /// Whether a node below feature level 6 has refused a request with CLIENT NO-TOUCH.
   @exclusivity(unchecked) var mustTouch = false
 
+  @exclusivity(unchecked) var backlog = Backlog()
+  /// The transactions that are carried out together with that of the pipeline.
+  @exclusivity(unchecked) var merged: MergedTransactions?
+
+  /// What has gone wrong since the client last had all its answers.
+  struct Backlog {
+    /// A group has not answered.
+    var hasTimedOut = false
+    /// Transactions have failed together.
+    var hasFailedMerge = false
+  }
+
   init(_ state: ClientState, to: String, session: RedisSession, _ limits: RequestLimits) {
     self.state = state
     link = ClientDescription.Link(address: Array(state.from.utf8), localAddress: Array(to.utf8))

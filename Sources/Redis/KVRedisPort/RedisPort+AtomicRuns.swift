@@ -25,7 +25,7 @@ extension RedisPort {
       guard room > 0, isOrdinary(command) else { return false }
       room -= 1
       guard steps < Self.stepsMin else { return true }
-      let group = onlyOwner(of: command)
+      let group = configuration.onlyOwner(of: command.keys)
       if group == nil || group != last { steps += 1 }
       last = group
       return true
@@ -38,15 +38,9 @@ extension RedisPort {
 
   /// The others wait, need memory that only their own entry reserves, or bring elements that
   /// waiting clients must get before the next command.
-  private func isOrdinary(_ command: KeyedCommand) -> Bool {
+  func isOrdinary(_ command: KeyedCommand) -> Bool {
     !command.runsScript && !command.isBlocking && !command.facts.flags.contains(.createsData)
       && command.arguments.argumentBytes <= Self.commandBytesMax && !mayServe(command)
-  }
-
-  /// `nil`: the command has keys of several groups.
-  private func onlyOwner(of command: KeyedCommand) -> GroupID? {
-    let owners = command.keys.map { configuration.owner(of: layout.shard(of: $0)) }
-    return owners.allSatisfy { $0 == owners.first } ? owners.first : nil
   }
 
   /// Takes the outcomes of such a run, unless it was carried out.

@@ -23,8 +23,9 @@ extension RedisPort {
       finishTail(server.topics.unsubscribe(client, kind, names), of: client)
       return .answered
     case .publish(let message):
-      let count = deliver(message, from: client)
-      return .action(.tellNodes(requester, .publish([message]), .counts([count])))
+      let messages = [message] + takeMessages(of: client)
+      let counts = messages.map { deliver($0, from: client) }
+      return .action(.tellNodes(requester, .publish(messages), .counts(counts)))
     case .names(let kind, let pattern): request = .names(kind, matching: pattern)
     case .counts(let kind, let names): request = .counts(kind, names)
     case .patternCount: request = .names(.pattern, matching: nil)
@@ -58,10 +59,14 @@ extension RedisPort {
   /// Takes the answers of all nodes to ``Action/tellNodes(_:_:_:)``.
   package mutating func answered(_ requester: Requester, _ answer: MessageAnswer) {
     guard let client = takeWaiting(requester) else { return }
-    guard case .messages(let command, _)? = client.pipeline.tail else {
+    guard case .messages(let command, let style)? = client.pipeline.tail else {
       return clients.putBack(client)
     }
-    finishTail(Self.reply(to: command, answer), of: client)
+    if case .publish = command, case .counts(let counts) = answer {
+      finishTail(counts.flatMap { style.bytes(.integer(Int64($0))) }, of: client)
+    } else {
+      finishTail(Self.reply(to: command, answer), of: client)
+    }
     leave(client)
   }
 

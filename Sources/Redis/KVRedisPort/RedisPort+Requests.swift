@@ -89,7 +89,7 @@ extension RedisPort {
   private static func directRight(_ session: inout RedisSession) -> Right? { session.directRight }
 
   /// Notes a request, and returns what it counts in limits.
-  private mutating func count(_ request: RESPRequest, of client: RedisClient) -> Int {
+  mutating func count(_ request: RESPRequest, of client: RedisClient) -> Int {
     counters.commands += 1
     client.state.requestCount += 1
     client.state.lastRequestAt = now.monotonic
@@ -152,7 +152,7 @@ extension RedisPort {
         track(transaction.commands.filter { !$0.isWrite }.flatMap(\.keys), readBy: client)
       }
       client.pipeline.bytes += queuedBytes
-      client.pipeline.tail = .commit(transaction)
+      client.pipeline.tail = .commit(merge(transaction, of: client))
     case .transfer(let options): client.pipeline.tail = .transfer(options)
     case .describe: client.pipeline.tail = .describe(.request(request))
     }

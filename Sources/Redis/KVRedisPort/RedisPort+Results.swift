@@ -157,7 +157,7 @@ extension RedisPort {
       let isTold =
         refuseForCapacity(client, growthOnly: true) || refuseForCapacity(client, growthOnly: false)
       if !isTold { fail(client, Self.noRoom) }
-    case .unknown: fail(client, Self.unknown)
+    case .unknown: giveUp(client, .outcomeUnknown)
     case .invalid where !client.session.isTouching && !client.mustTouch:
       client.mustTouch = true
       client.pipeline.phase = .new
@@ -167,9 +167,15 @@ extension RedisPort {
       if !asksAsReleased(client), !refuseForSize(client), !refuseForLevel(client, above: .zero) {
         fail(client, CommandError("ERR \(text)"))
       }
-    case .failed(let text): fail(client, CommandError("TRYAGAIN nothing was changed: \(text)"))
+    case .failed(let text): giveUp(client, .unavailable(text))
     }
     leave(consume client)
+  }
+
+  /// A group has not answered.
+  private mutating func giveUp(_ client: RedisClient, _ error: CommandError) {
+    client.backlog.hasTimedOut = true
+    if !skipGroup(for: client) { fail(client, error) }
   }
 
   /// Takes the server's details for a client that needs them.
@@ -280,7 +286,7 @@ extension RedisPort {
     guard client.pipeline.stage == .commands, client.pipeline.run.count == outcomes.count else {
       // This is how a leader sends back a transaction that has waited for memory or a script.
       guard case .commit? = client.pipeline.tail, outcomes == [.later] else {
-        return fail(client, Self.unknown)
+        return fail(client, .outcomeUnknown)
       }
       stall(client, withoutTimeout: true)
       return
@@ -343,6 +349,7 @@ extension RedisPort {
   }
 
   mutating func finish(_ result: Transaction.Result, of client: RedisClient) {
+    if let merged = client.merged.take() { return finish(merged, result, of: client) }
     if case .applied(let replies) = result {
       for case .error(let text, _) in replies { counters.errors.add(text) }
     }
@@ -375,6 +382,7 @@ extension RedisPort {
         address: client.from, client: client.session.clientName)
     }
     client.pipeline.clear()
+    if client.parser.bufferedBytes == 0 { client.backlog = RedisClient.Backlog() }
   }
 
   mutating func finishTail(_ reply: RESPReply, of client: RedisClient) {

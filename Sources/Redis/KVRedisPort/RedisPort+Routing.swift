@@ -20,6 +20,8 @@ extension RedisPort {
       let countsKeys = servesOtherGroups && client.pipeline.showsKeyCounts
       return .action(countsKeys ? .reportWithKeys(requester) : .report(requester))
     }
+    if client.backlog.hasTimedOut, refuseForFailedGroups(&client.pipeline) { return .answered }
+    client.pipeline.isSplitRun = false
     if client.pipeline.stage == .commands, !servesOtherGroups, blocked.isEmpty {
       client.pipeline.chooseRun(upTo: nil)
     } else {
@@ -58,9 +60,7 @@ extension RedisPort {
     if client.pipeline.stage == .tail, case .messages(let command, _)? = client.pipeline.tail {
       return submit(command, of: client, requester)
     }
-    if settings.routing == .proxy, !leads(shard(of: client.pipeline)) {
-      return askOthers(client, requester)
-    }
+    if settings.routing == .proxy, let submission = forward(client, requester) { return submission }
     if !replica.level.allowsLargeValues, refuseForSize(client) { return .answered }
     if replica.level < .newest, refuseForLevel(client, above: replica.level) { return .answered }
     guard replica.isLeader else {
@@ -134,8 +134,10 @@ extension RedisPort {
       guard settings.routing == .proxy, !ownsAll, let first = pipeline.firstOpen else {
         return pipeline.chooseRun(upTo: { mayServe($0) })
       }
-      pipeline.isAtomicRun = isTouching && chooseAtomicRun(&pipeline)
-      if !pipeline.isAtomicRun { chooseRun(&pipeline, from: first) }
+      let order = isTouching && !pipeline.runsAlone ? settings.pipelineOrder : nil
+      pipeline.isAtomicRun = order == .all && chooseAtomicRun(&pipeline)
+      pipeline.isSplitRun = order == .key && chooseSplitRun(&pipeline)
+      if !pipeline.isAtomicRun, !pipeline.isSplitRun { chooseRun(&pipeline, from: first) }
     case (.tail, .keyspace(let command, _)):
       var sweep = pipeline.sweep ?? beginSweep(command, database: pipeline.database)
       sweep.question = question(for: command, &sweep)
@@ -166,9 +168,17 @@ extension RedisPort {
   private func shard(of pipeline: Pipeline) -> ShardID? {
     if let question = pipeline.sweep?.question { return ShardID(question.shards.lowerBound) }
     if pipeline.stage == .commands, let place = pipeline.run.first,
-      let key = pipeline.commands[place].keys.first
+      case let first = pipeline.commands[place], !first.keys.isEmpty
     {
-      return layout.shard(of: key)
+      if pipeline.isAtomicRun, replica.level.batchesPipelines,
+        configuration.canSplit(pipeline.runCommands)
+      {
+        return health.coordinatingShard
+      }
+      if first.facts.keyPlaces.count == 1 { return layout.shard(of: first.keys) }
+      // Workers name the same queues in any order, and must meet at one coordinator.
+      let keys = first.keys.prefix(first.choosesQueue ? .max : 1)
+      return keys.map { layout.shard(of: $0) }.min()
     }
     if let key = pipeline.keys.first { return layout.shard(of: key) }
     return pipeline.runsScript || pipeline.isKeylessTransaction ? Self.keyless : nil
@@ -184,6 +194,18 @@ extension RedisPort {
     return replica.isLeader && configuration.owner(of: shard) == ownGroup
   }
 
+  /// `nil`: this node carries the request out, or coordinates it.
+  private mutating func forward(_ client: RedisClient, _ requester: Requester) -> Submission? {
+    defer { client.pipeline.runsAlone = false }
+    let isHere = leads(shard(of: client.pipeline))
+    if client.pipeline.stage == .commands,
+      !isHere || client.pipeline.isAtomicRun || client.pipeline.isSplitRun, mayBatch(client)
+    {
+      return .action(.batch(requester, client.pipeline.runCommands))
+    }
+    return isHere ? nil : askOthers(client, requester)
+  }
+
   /// Sends the request to the group that has the keys.
   private mutating func askOthers(_ client: RedisClient, _ requester: Requester) -> Submission {
     guard let request = client.request, let shard = shard(of: client.pipeline) else {
@@ -192,10 +214,12 @@ extension RedisPort {
     }
     if configuration.owner(of: shard) == .none { return stall(client) }
     if !fits(client, at: .newest) { return .answered }
+    // Values that are copied between groups are combined in the thread for scripts.
+    let copies = request.keyedCommands.map { $0.createsData && !configuration.canSplit($0) }
     return .action(
       .ask(
         requester, shard, request: request.encoded(), isWrite: request.isWrite,
-        isLong: request.needsScriptEngine))
+        isLong: request.needsScriptEngine || copies == true))
   }
 
   /// Whether a replica that is not the leader may answer from its applied state.

@@ -38,6 +38,9 @@ package struct RedisPort: Sendable {
     /// Ask the group that owns the shard, with an encoded ``StoreRequest``. Send a write only once:
     /// without an answer its outcome is unknown. `isLong`: the answer may take as long as a script.
     case ask(Requester, ShardID, request: [UInt8], isWrite: Bool, isLong: Bool)
+    /// Send each group its share of the commands, with those of other clients, and call
+    /// ``finished(_:)``.
+    case batch(Requester, KeyedCommands)
     /// Report the server's details with ``informed(_:_:)``.
     case report(Requester)
     /// The same, with the keys of all groups.
@@ -96,6 +99,7 @@ package struct RedisPort: Sendable {
     set { server.knowsOlderGroup = newValue }
   }
 
+  private(set) var health = GroupHealth()
   var clients: ClientTable<RedisClient>
   private var clientIDs: ClientIDs
   var blocked = BlockedClients()
@@ -183,6 +187,7 @@ package struct RedisPort: Sendable {
   /// Takes the map of slots and nodes for clients.
   package mutating func learn(_ map: ClusterMap, address: String) {
     server.map = map
+    health = GroupHealth(map, configuration)
     self.address = address
     tellSentinelClients()
   }

@@ -15,7 +15,15 @@ package struct RedisSettings: Sendable {
     case proxy
   }
 
+  /// Which commands of a pipeline keep their order if several groups have their keys.
+  package enum PipelineOrder: String, Sendable {
+    case all
+    /// Those with the same key or hash tag.
+    case key
+  }
+
   package var routing = Routing.redirect
+  package var pipelineOrder = PipelineOrder.all
   /// The users and passwords. If no login is required, only clients on this machine are served.
   package var accounts = Accounts()
   package var allowsDebug = false

@@ -33,11 +33,6 @@ extension RedisPort {
     CommandError(
       "ERR the keys and arguments are too long together: split the request. Nothing was changed")
   }
-  static var unknown: CommandError {
-    CommandError(
-      "ERR outcome unknown: the group's leader changed or was lost before it answered. The command "
-        + "may or may not have been carried out, and was not sent again")
-  }
   /// OOM is Redis' error code for missing memory. Redis refuses the same commands in that case and
   /// accepts the others, and clients know that this error is temporary.
   static var noRoom: CommandError {

@@ -232,6 +232,12 @@ extension RedisSession {
     return Step(action: .answer(done.bytes), effects: done.effects, closes: done.closes)
   }
 
+  /// Whether it waits for a transaction whose commands are all carried out by the store.
+  package var awaitsOnlyStore: Bool {
+    guard case .transaction(let items) = pending else { return false }
+    return items.allSatisfy { if case .stored = $0 { true } else { false } }
+  }
+
   private static func tellDetails(_ items: [Item]) -> Bool {
     items.contains { item in
       if case .local(let request) = item {

@@ -49,8 +49,11 @@ package enum Output: Hashable, Sendable {
   /// The result of ``LockStep/commit(_:_:_:)``, and the keys that are no longer locked. The
   /// ``LockTable`` tells whether other groups have writes to carry out.
   case committed(TransactOutcome, unlocked: [[UInt8]])
-  /// The result of another ``LockStep``.
-  case resolved(unlocked: [[UInt8]])
+  /// The commands of pipelines were carried out under their lock. Replies that may be long are
+  /// replaced by null.
+  indirect case pipelined(TransactionID, [CommandOutcome], unlocked: [[UInt8]])
+  /// The result of another ``LockStep``, and the transaction if the step resolves one.
+  case resolved(TransactionID? = nil, unlocked: [[UInt8]])
   indirect case namespace(NamespaceOutput)
   /// Nothing was done, because these operations on a namespace were applied before. Sessions have
   /// no room for their results.

@@ -51,6 +51,8 @@ package struct LockTable: Sendable {
   /// Whether this group has never taken part in a transaction.
   var isBlank: Bool { serial == 0 && decisions.isEmpty }
 
+  package var hasPipelines: Bool { locks.values.contains(where: \.owner.isPipeline) }
+
   /// The lock of a flush.
   package var flush: Lock? { flushID.flatMap { locks[$0] } }
 

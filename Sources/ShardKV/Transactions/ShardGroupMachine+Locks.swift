@@ -65,7 +65,14 @@ extension ShardGroupMachine {
     case .commitUnlocked(let id, let part, let others, let note):
       return commit(id, part, others, note)
     case .resolve(let id, let serial, let commands):
-      return .resolved(unlocked: resolve(id, serial: serial, commands))
+      guard let lock = locks.locks[id], lock.owner.isPipeline, lock.serial == serial else {
+        return .resolved(id, unlocked: resolve(id, serial: serial, commands))
+      }
+      var outcomes: [CommandOutcome] = []
+      let unlocked = resolve(id, serial: serial, commands) { command, reply in
+        outcomes.append(.reply(command.repliesBriefly ? reply : .null))
+      }
+      return .pipelined(id, outcomes, unlocked: unlocked)
     case .forget(let confirmations):
       for confirmation in confirmations { locks.forget(confirmation.id, of: confirmation.group) }
     }
@@ -148,7 +155,8 @@ extension ShardGroupMachine {
 
   /// - Returns: the keys that were unlocked.
   mutating func resolve(
-    _ id: TransactionID, serial: UInt64, _ commands: KeyedCommands
+    _ id: TransactionID, serial: UInt64, _ commands: KeyedCommands,
+    _ take: (KeyedCommand, RESPReply) -> Void = { _, _ in }
   ) -> [[UInt8]] {
     if let lock = locks.flush, lock.owner.id == id, let scope = lock.scope {
       resolveFlush(lock, scope, serial: serial)
@@ -161,13 +169,17 @@ extension ShardGroupMachine {
     // A late copy of a request may have locked the keys again after the commands were carried out.
     if lock.serial == serial || bugs.contains(.prepareRepeated) {
       var count = WriteCounts()
-      for command in commands
-      where command.keys.allSatisfy({ hasData(layout.shard(of: $0).index) }) {
-        _ = perform(command, under: lock, writes: &count)
+      for command in commands where hasData(for: command.keys) {
+        take(command, perform(command, under: lock, writes: &count))
       }
     }
     noteDeadlines(ofShardsWith: lock.keys)
     return lock.keys
+  }
+
+  private func hasData(for keys: CommandKeys) -> Bool {
+    if !keys.isEmpty, let shard = layout.shard(of: keys) { return hasData(shard.index) }
+    return keys.allSatisfy { hasData(layout.shard(of: $0).index) }
   }
 
   /// A frozen shard is deleted despite its locks if its next owner was given up.

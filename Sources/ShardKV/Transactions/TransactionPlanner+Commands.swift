@@ -32,23 +32,23 @@ extension TransactionPlanner {
       let replies = spread.parts.map { self.reply(to: $0) }.compactMap(\.self)
       return replies.count == spread.parts.count ? .reply(spread.join(replies)) : .asked
     }
+    if command.choosesQueue, command.description.group != .stream { return popFirst(command) }
     let found: RESPReply? =
       switch name {
       case "msetnx": setIfAbsent(command)
       case "msetex": setWithExpiry(command)
       case "lmove", "blmove", "rpoplpush", "brpoplpush": moveElement(command)
       case "smove": moveMember(command.arguments[3], from: first, to: keys[1])
-      case "blpop", "brpop", "lmpop", "blmpop": popFirst(command, counting: "LLEN")
-      case "bzpopmin", "bzpopmax", "zmpop", "bzmpop": popFirst(command, counting: "ZCARD")
       case "xread", "xreadgroup": readStreams(command)
       case "rename", "renamenx", "copy": passOn(command)
+      case "sinter", "sintercard", "sinterstore": intersect(command)
       default: carryOutOnCopies(command)
       }
     return found.map { .reply($0) } ?? .waits
   }
 
   /// The next steps depend on this reply only in a script.
-  private mutating func reply(to command: KeyedCommand) -> RESPReply? {
+  mutating func reply(to command: KeyedCommand) -> RESPReply? {
     pass.scriptStart == nil ? ask(command) : need(command)
   }
 
@@ -124,18 +124,6 @@ extension TransactionPlanner {
       tell("SADD", target, member)
     }
     return isMember
-  }
-
-  /// Commands that take elements from the first key that has some.
-  private mutating func popFirst(_ command: KeyedCommand, counting name: String) -> RESPReply? {
-    let nothing = Self.withoutKeys(command)
-    if nothing.isError { return nothing }
-    guard let counts = need(name, ofEach: Array(command.keys)) else { return nil }
-    guard let first = counts.firstIndex(where: { $0 != .integer(0) }) else { return nothing }
-    if counts[first].isError { return counts[first] }
-    var arguments = Array(command.arguments)
-    for place in command.keys.places { arguments[place] = command.keys[first] }
-    return KeyedCommand(arguments).map { need($0) } ?? nothing
   }
 
   /// XREAD and XREADGROUP, stream by stream.

@@ -67,7 +67,7 @@ extension TransactionPlanner {
     return reply
   }
 
-  private static var options: [[UInt8]] { ["REPLACE", "ABSTTL"].map { Array($0.utf8) } }
+  static var options: [[UInt8]] { ["REPLACE", "ABSTTL"].map { Array($0.utf8) } }
 
   /// The reply of PEXPIRETIME as an argument of RESTORE.
   private static func text(_ deadline: RESPReply) -> [UInt8] {

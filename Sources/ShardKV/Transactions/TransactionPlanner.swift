@@ -1,3 +1,4 @@
+import KVBasics
 import KVRESP
 import KVRedisCommands
 import KVShardMap
@@ -62,6 +63,11 @@ package struct TransactionPlanner: Sendable {
   /// The number of steps that belong to finished commands.
   private var settled = 0
   private(set) var pass = Pass()
+  /// The lengths of queues at the present step, and behind the finished commands. Any write but a
+  /// pop makes them unknown.
+  var lengths = QueueLengths()
+  private var settledLengths = QueueLengths()
+  package var bugs: PlantedBugs = []
   /// The replies of the finished commands.
   package private(set) var replies: [RESPReply] = []
   /// Why the whole transaction must fail: a write has failed on which a reply relies, or the reply
@@ -138,6 +144,7 @@ package struct TransactionPlanner: Sendable {
 
   mutating func beginPass(isBesideLoop: Bool) {
     (cursor, pass) = (settled, Pass(isBesideLoop: isBesideLoop))
+    lengths = settledLengths
     guesses?.beginPass()
   }
 
@@ -167,7 +174,7 @@ package struct TransactionPlanner: Sendable {
   mutating func finish(with reply: RESPReply) {
     guard isCertain else { return }
     replies.append(reply)
-    settled = cursor
+    (settled, settledLengths) = (cursor, lengths)
   }
 
   mutating func beginScript(_ command: KeyedCommand) {
@@ -233,6 +240,7 @@ package struct TransactionPlanner: Sendable {
       exhaust()
     }
     if pass.isExhausted { return nil }
+    if command.isWrite { lengths = QueueLengths() }
     // A script may behave differently although it gets the same replies.
     if cursor < steps.count, steps[cursor].isSpeculative || pass.scriptStart != nil,
       steps[cursor].command != command

@@ -174,6 +174,11 @@ package enum ServerSettings {
         + "tells the client where they are, as Redis Cluster does. proxy: the node asks that group "
         + "itself, so that clients need not know about clusters."),
     Setting(
+      "redis-pipeline-order", in: "redis", .choice(["all", "key"]), default: "all",
+      help: "Which commands of a pipeline keep their order with routing proxy and several groups. "
+        + "all: every command, as with one Redis server. key: those with the same key or hash tag, "
+        + "as with Redis Cluster; this is faster, and takes no locks."),
+    Setting(
       "redis-password-file", in: "redis", .secretFile, example: "/etc/shardkv/redis-password",
       isReloadable: true,
       help: "File whose first line is the password of Redis clients, with all rights. Without a "

@@ -94,7 +94,7 @@ extension CollectionValue {
   }
 
   /// The shortest bytes above `low` and not above `high`.
-  private static func bound(_ low: [UInt8], _ high: [UInt8]) -> [UInt8] {
+  static func bound(_ low: [UInt8], _ high: [UInt8]) -> [UInt8] {
     let shared = low.withUnsafeBytes { low in high.withUnsafeBytes { commonPrefix(low, $0) } }
     return Array(high.prefix(shared + 1))
   }

@@ -104,8 +104,7 @@ extension CollectionValue {
     case .string: break
     case .list(let elements):
       for element in elements { element.withUnsafeBytes { push($0, at: .right) } }
-    case .set(let members):
-      for member in members { _ = member.withUnsafeBytes { insert($0) } }
+    case .set(let members): fill(members: members)
     case .hash(let fields):
       for field in fields {
         _ = field.name.withUnsafeBytes { name in
@@ -113,8 +112,7 @@ extension CollectionValue {
         }
         if field.deadline != 0 { setDeadline(of: field.name, to: field.deadline) }
       }
-    case .sortedSet(let members):
-      for member in members { member.name.withUnsafeBytes { set($0, to: member.score) } }
+    case .sortedSet(let members): fill(members: members.map(\.name), scores: members.map(\.score))
     case .stream(let stream): fill(with: stream)
     }
   }

@@ -72,17 +72,6 @@ extension CollectionValue {
     return true
   }
 
-  /// Removes the members with these ranks.
-  package mutating func removeMembers(_ range: Range<Int>) {
-    guard isLarge else { return remove(range, .scores) }
-    var members: [[UInt8]] = []
-    forEachMember(range) { member, _ in
-      members.append(Array(member))
-      return true
-    }
-    for member in members { _ = member.withUnsafeBytes { removeMember($0) } }
-  }
-
   /// The rank of a member with this score, counted from the lowest.
   package func rank(of member: UnsafeRawBufferPointer, _ score: Double) -> Int {
     rank(atLeast: Score.bytes(score) + member)

@@ -23,7 +23,7 @@ package struct CollectionValue: Sendable {
   /// The number under which a large collection has its runs.
   private var number: UInt64 = 0
   package var store: RunStore
-  private(set) var hasChanged = false
+  var hasChanged = false
   /// What a stream has besides its elements.
   package var stream = StreamState() {
     didSet { hasChanged = true }

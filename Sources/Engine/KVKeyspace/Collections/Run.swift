@@ -290,7 +290,7 @@ package struct Run: Sendable {
     return bytes
   }
 
-  private static func append(_ part: some Collection<UInt8>, to bytes: inout [UInt8]) {
+  static func append(_ part: some Collection<UInt8>, to bytes: inout [UInt8]) {
     var length = part.count
     while length >= 0x80 {
       bytes.append(UInt8(truncatingIfNeeded: length) | 0x80)

@@ -42,7 +42,7 @@ struct Forwarding: Sendable {
     clients.removeValue(forKey: operation).map { ($0, Self.answer(outcome)) }
   }
 
-  private static func answer(_ outcome: ClerkOutcome) -> Answer {
+  static func answer(_ outcome: ClerkOutcome) -> Answer {
     switch outcome {
     case .reply(.redis(let bytes)):
       return (try? StoreResult(encoded: bytes)).map { .result($0.withAdviceToUpgrade) }

@@ -64,6 +64,8 @@ struct HeldCuts: Sendable {
     let bytes = machine.pendingWrites.reduce(0) { $0 + $1.commands.argumentBytes }
     // Finishing a flush on the copy could take seconds.
     guard machine.locks.flush == nil, bytes <= Self.decisionBytesMax else { return }
+    // Other groups may have carried out later commands of the same pipelines.
+    guard !machine.locks.hasPipelines else { return }
     held.append(
       Held(
         ticket: ticket, index: index, state: .captured(machine), until: now + Self.completionTime))

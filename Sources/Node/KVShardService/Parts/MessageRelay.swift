@@ -160,8 +160,11 @@ struct MessageRelay: Sendable {
     guard case .publish = round.request, case .counts(let counts) = round.answer else {
       return round.requesters.compactMap { requester in requester.map { ($0, round.answer) } }
     }
-    return zip(round.requesters, counts).compactMap { requester, count in
-      requester.map { ($0, .counts([count])) }
+    var answers: [(client: Requester, counts: [Int])] = []
+    for case (let client?, let count) in zip(round.requesters, counts) {
+      if answers.last?.client != client { answers.append((client, [])) }
+      answers[answers.count - 1].counts.append(count)
     }
+    return answers.map { ($0.client, .counts($0.counts)) }
   }
 }

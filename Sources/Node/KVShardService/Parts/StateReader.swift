@@ -4,6 +4,7 @@ import KVPorts
 import KVRedisCommands
 import KVRedisPort
 import KVServices
+import KVShardCommands
 import KVShardMap
 import KVStoreRequests
 import KVWire
@@ -120,6 +121,9 @@ struct StateReader: Sendable {
     _ request: StoreRequest, _ form: AnswerForm, _ machine: inout ShardGroupMachine,
     _ leadership: inout LeaderState?, now: UInt64
   ) -> Reading {
+    if case .commands(let commands) = request, commands.batching != nil {
+      return .result(result(ofBatch: commands, &machine, &leadership, now: now))
+    }
     if form == .parts, case .commands(let commands) = request, let first = commands.first,
       streams.hasRoom, StreamedReply.isPossible(for: first)
     {
@@ -130,6 +134,24 @@ struct StateReader: Sendable {
     }
     return .result(
       result(of: request, &machine, &leadership, now: now, bytesMax: Self.bytesMax(form)))
+  }
+
+  /// The most bytes of the replies to the commands of several clients.
+  private static let batchBytesMax = 1 << 20
+
+  private mutating func result(
+    ofBatch commands: KeyedCommands, _ machine: inout ShardGroupMachine,
+    _ leadership: inout LeaderState?, now: UInt64
+  ) -> StoreResult {
+    var found = StoreResult.commands([])
+    guard let number = leadership?.number else { return found }
+    if commands.batching != .versions {
+      found = result(
+        of: .commands(commands), &machine, &leadership, now: now, bytesMax: Self.batchBytesMax)
+    }
+    if commands.batching == .replies { return found }
+    let replies = Prepared.DryRun(serial: 0, holds: true, replies: found.replies, shown: [])
+    return .observed(.seen(replies, machine.witness(of: commands, now: now, leadership: number)))
   }
 
   /// The result of a request that only reads.

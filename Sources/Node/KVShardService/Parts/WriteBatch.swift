@@ -22,6 +22,11 @@ struct WriteBatch: Sendable {
   /// How many commands that return values a client may have in a shared entry.
   private static let valuesMax = 64
 
+  /// Whether the request is small enough to gain from a shared entry.
+  static func isShort(_ request: StoreRequest) -> Bool {
+    if case .commands(let list) = request { list.argumentBytes <= shareBytesMax } else { false }
+  }
+
   /// Adds a request; `false`: it belongs in another entry. The space for answers in an entry is
   /// limited, and what finds none must be requested again. So commands that return values do not
   /// share an entry with others.

@@ -46,7 +46,7 @@ struct WriteBatches: Sendable {
     }
     var batch = WriteBatch()
     // A BLMOVE must not overtake the clients that were woken before it.
-    if commands.isBlocking, requester.origin == .redis { swap(&batch, &returningValues) }
+    if commands.isBlocking { swap(&batch, &returningValues) }
     batch.append(commands, of: requester)
     for (client, attempt) in blocked { batch.append(attempt, of: client) }
     return batch.take(level)

@@ -32,7 +32,7 @@ package struct Witness: Hashable, Sendable {
   package var leadership: UInt64
   package var configuration: ConfigNumber
   /// For a key that exists twice its revision, and for another one twice the number of its shard's
-  /// changes, plus one.
+  /// changes, plus one. In the answer to a batch: a hash of such facts for each command.
   package var marks: [UInt64]
 
   package init(leadership: UInt64, configuration: ConfigNumber, marks: [UInt64]) {

@@ -138,7 +138,7 @@ extension ByteWriter {
   package mutating func lockOwner(_ owner: LockOwner) {
     transactionID(owner.id)
     groupRecord(owner.record)
-    varint(owner.began)
+    varint(owner.began | (owner.isPipeline ? pipelineBit : 0))
   }
 
   /// Writes commands with the version of the parser for their arguments.
@@ -191,7 +191,9 @@ extension ByteReader {
   }
 
   package mutating func lockOwner() throws(ByteError) -> LockOwner {
-    LockOwner(id: try transactionID(), record: try groupRecord(), began: try varint("beginning"))
+    let (id, record, began) = (try transactionID(), try groupRecord(), try varint("beginning"))
+    return LockOwner(
+      id: id, record: record, began: began & ~pipelineBit, isPipeline: began >= pipelineBit)
   }
 
   /// Refuses arguments that are not commands on keys.
@@ -215,3 +217,6 @@ extension ByteReader {
     return list
   }
 }
+
+/// Marks the lock of a pipeline in the time of its owner.
+private let pipelineBit: UInt64 = 1 << 63

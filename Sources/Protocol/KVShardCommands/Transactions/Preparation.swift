@@ -44,6 +44,11 @@ package struct Preparation: Equatable, Sendable {
 
   package init(owner: LockOwner) { self.owner = owner }
 
+  /// Whether the commands may make the data grow. Pipelines announce only such commands.
+  package var growsData: Bool {
+    commands.growsData || owner.isPipeline && terms?.announcedBytes ?? 0 > 0
+  }
+
   /// The size of all commands, or the announced one.
   package var bytes: Int {
     max(terms?.announcedBytes ?? 0, writes.argumentBytes + commands.argumentBytes)

@@ -25,11 +25,15 @@ package struct LockOwner: Equatable, Sendable {
   package let record: GroupRecord
   /// When its first attempt began, in milliseconds since 1970.
   package let began: UInt64
+  /// Whether the lock only keeps the order of pipelines. They have no decision, so a group may
+  /// unlock by itself.
+  package let isPipeline: Bool
 
-  package init(id: TransactionID, record: GroupRecord, began: UInt64) {
+  package init(id: TransactionID, record: GroupRecord, began: UInt64, isPipeline: Bool = false) {
     self.id = id
     self.record = record
     self.began = began
+    self.isPipeline = isPipeline
   }
 
   /// A transaction only waits for younger ones, so there are no deadlocks.

@@ -13,9 +13,21 @@ package struct KeyedCommands: Sendable {
   package private(set) var runsScript = false
   /// Whether they count as uses of their keys, for eviction; `false` after CLIENT NO-TOUCH.
   package var isTouching = true
-  /// Whether they are carried out as one transaction if several groups have their keys. Not part of
-  /// an entry.
+  /// Whether they take effect at one moment if several groups have their keys. Not part of an
+  /// entry.
   package var isAtomic = false
+  /// `nil`: they are those of one client. Not part of an entry.
+  package var batching: Batching?
+
+  /// What a node wants for the commands of several clients, which it has forwarded together. The
+  /// numbers are sent to other nodes.
+  package enum Batching: UInt8, Sendable {
+    case replies = 1
+    /// Of reads: also a number for each that changes whenever one of its keys does.
+    case repliesAndVersions
+    /// Only those numbers.
+    case versions
+  }
 
   package init() {}
 

@@ -34,6 +34,7 @@ package final class LabCluster {
     /// ports.
     package var redis: RedisSettings.Routing?
     /// The feature level of all programs until ``LabCluster/upgrade(_:to:)``.
+    package var pipelineOrder = RedisSettings.PipelineOrder.all
     package var programLevel = FeatureLevel.newest
     /// Whether groups that continue from copies serve clients without asking, as with `run
     /// --accept-copy`.
@@ -73,6 +74,7 @@ package final class LabCluster {
     // The labs expect that a follower that was away needs a snapshot.
     node.raft.absenceTicksMax = 0
     if let routing = settings.redis { node.redis.routing = routing }
+    node.redis.pipelineOrder = settings.pipelineOrder
     cluster = SimulatedCluster(
       plan: ClusterPlan(
         layout: settings.layout, controllers: settings.controllers, groups: settings.groups,

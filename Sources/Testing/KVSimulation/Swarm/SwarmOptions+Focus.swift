@@ -1,4 +1,5 @@
 import KVBasics
+import KVRedisPort
 
 extension SwarmOptions {
   /// What only some seeds use, unless it is asked for.
@@ -20,6 +21,8 @@ extension SwarmOptions {
       }
     }
   }
+
+  var pipelineOrder: RedisSettings.PipelineOrder { seed % 3 == 2 ? .key : .all }
 
   /// Keeps a long log in many segments, and hardly any of it in memory.
   mutating func focusOnStoredLog() {

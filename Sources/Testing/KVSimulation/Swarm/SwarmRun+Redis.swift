@@ -7,7 +7,7 @@ import KVWire
 /// What happens around the transactions of Redis clients while nothing fails by chance: clients
 /// leave, a node joins, a group leaves.
 extension SwarmRun {
-  private typealias Holder = (group: GroupID, shards: [ShardID])
+  typealias Holder = (group: GroupID, shards: [ShardID])
 
   func useRedisPorts() {
     var generator = SeededGenerator(seed: ~options.seed)
@@ -22,6 +22,7 @@ extension SwarmRun {
     guard holders.count > 1, simulator.failure == nil else { return }
     holders.swapAt(0, generator.next(in: holders.indices))
     leaveWorkers(holders, &generator)
+    if simulator.failure == nil { popTogether(holders, &generator) }
     if simulator.failure == nil { sendPipelines(holders, &generator) }
     if simulator.failure == nil { askEmptyNode(holders, &generator) }
     if simulator.failure == nil, holders.count > 2 { retireGroup(holders, &generator) }
@@ -44,47 +45,6 @@ extension SwarmRun {
     pass(milliseconds: 2_500)
     if case .integer(let left)? = ask(producer, "LLEN \(queue)"), left != 3 {
       simulator.fail(.wrongResult, "workers that had left took \(3 - left) of 3 jobs")
-    }
-  }
-
-  /// A pipeline counts keys up in their order, and others read them backwards, while a shard moves
-  /// away and back. Nobody may see a later write without the earlier ones.
-  private func sendPipelines(_ holders: [Holder], _ generator: inout SeededGenerator) {
-    let keys = (0..<6).map { key("order\($0)", of: holders[$0 % holders.count]) }
-    let clients = (0..<3).map { _ in
-      client(of: holders[generator.next(in: holders.indices)].group, &generator)
-    }
-    var (count, hasFailed) = (0, false)
-    clients[0].repeat(
-      {
-        count += 1
-        return keys.map { "SET \($0) \(count)" }
-      }, all: { if $0.contains(where: \.isError) { hasFailed = true } })
-    var wrong: [Int]?
-    for reader in clients.dropFirst() {
-      reader.repeat(
-        { keys.reversed().map { "GET \($0)" } },
-        all: { replies in
-          let numbers = replies.filter { !$0.isError }.map {
-            Int(String(decoding: $0.bulkBytes ?? [], as: UTF8.self)) ?? 0
-          }
-          if numbers != numbers.sorted() { wrong = numbers }
-        })
-    }
-    pass(milliseconds: generator.next(in: 50...200))
-    for group in generator.chance(0.5) ? [holders[1].group, holders[0].group] : [] {
-      administrator.insist(on: [.move(holders[0].shards[0], to: group)]) {}
-      wait("the move to group \(group)", nil) { [self] in
-        !administrator.isBusy
-          && heldShards().filter { $0.shards.contains(holders[0].shards[0]) }.map(\.group) == [
-            group
-          ]
-      }
-    }
-    for client in clients { client.leave() }
-    // A write that has failed leaves its key behind the others.
-    if let wrong, !hasFailed, simulator.failure == nil {
-      simulator.fail(.wrongResult, "a pipeline has read \(wrong), from its last key to its first")
     }
   }
 
@@ -165,7 +125,7 @@ extension SwarmRun {
   }
 
   /// A name in the group's first shard. The first byte may choose the shard.
-  private func key(_ name: String, of holder: Holder) -> String {
+  func key(_ name: String, of holder: Holder) -> String {
     let names = (0..<10_000).lazy.map { "\(Unicode.Scalar(UInt8(65 + $0 % 26)))\(name)-\($0)" }
     let layout = cluster.plan.layout
     guard let key = names.first(where: { layout.shard(of: Array($0.utf8)) == holder.shards[0] })
@@ -173,17 +133,17 @@ extension SwarmRun {
     return key
   }
 
-  private func client(of group: GroupID, _ generator: inout SeededGenerator) -> SwarmRedisClient {
+  func client(of group: GroupID, _ generator: inout SeededGenerator) -> SwarmRedisClient {
     let replicas = cluster.voters(of: group)
     return SwarmRedisClient(of: replicas[generator.next(in: replicas.indices)], simulator)
   }
 
   /// The reply to the last command. The commands are repeated while nothing was changed.
-  private func ask(_ client: SwarmRedisClient, _ lines: String...) -> RESPReply? {
+  func ask(_ client: SwarmRedisClient, _ lines: String...) -> RESPReply? {
     ask(client, lines)
   }
 
-  private func ask(_ client: SwarmRedisClient, _ lines: [String]) -> RESPReply? {
+  func ask(_ client: SwarmRedisClient, _ lines: [String]) -> RESPReply? {
     var answer: RESPReply??
     func send() {
       client.send(lines) { reply in
@@ -218,7 +178,7 @@ extension SwarmRun {
     return replicas
   }
 
-  private func pass(milliseconds: Int) {
+  func pass(milliseconds: Int) {
     simulator.run(until: simulator.now + UInt64(milliseconds) * nanosecondsPerMillisecond)
   }
 }

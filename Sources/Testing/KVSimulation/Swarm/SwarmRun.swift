@@ -128,6 +128,7 @@ package final class SwarmRun {
     settings.scrubMilliseconds = UInt64(options.scrubPause)
     if options.keepsTwoSnapshots { settings.folderFactor = .infinity }
     settings.redis.routing = .proxy
+    settings.redis.pipelineOrder = options.pipelineOrder
     // Otherwise few reads would meet faults while they have locks.
     settings.optimisticReadsMax = options.freezesCoordinators ? 0 : Int(options.seed % 4)
     (settings.bugs, settings.historyBytesMax) = (options.bugs, options.historyBytes)

@@ -73,6 +73,7 @@ final class SwarmTransactor: SwarmUser {
       switch generator.next(in: 0..<(options.freezesCoordinators ? 10 : 12)) {
       case _ where promise != nil: append(promise ?? "", &record)
       case _ where onlyReads: values(keys)
+      case 0...1 where options.freezesCoordinators: exec(keys, &record, isPipeline: true)
       case 0...7 where options.freezesCoordinators: append(keys[0], &record)
       case 0...6 where known != nil: native([known ?? ""] + keys.filter { $0 != known }, &record)
       case 0...2: exec(keys, &record)
@@ -163,7 +164,7 @@ final class SwarmTransactor: SwarmUser {
       + keys.map { Self.words("GET", $0) }
     let transaction = Transaction(commands: lines.compactMap { KeyedCommand($0) })
     if isPipeline, options.upgradePause == 0, record.appended.count < 2 {
-      return pipeline(transaction.commands, reading: keys)
+      return pipeline(transaction.commands, reading: keys, record)
     }
     let read: Reader = { [unowned self] body, record in
       if Self.result(body) == .commands([.later]) {
@@ -186,7 +187,7 @@ final class SwarmTransactor: SwarmUser {
 
   /// A group that has all keys may carry out only the first commands. So the run writes at most one
   /// key; otherwise an unknown outcome could hide a part.
-  private func pipeline(_ commands: KeyedCommands, reading keys: [String])
+  private func pipeline(_ commands: KeyedCommands, reading keys: [String], _ begun: Record)
     -> (ClerkOperation, Reader)
   {
     var commands = commands
@@ -194,6 +195,10 @@ final class SwarmTransactor: SwarmUser {
     let read: Reader = { [unowned self, count = commands.count] body, record in
       guard let replies = replies(body) else {
         record.fate = .aborted
+        return true
+      }
+      if replies.contains(.error(CommandError.outcomeUnknown.text)) {
+        record = begun
         return true
       }
       let values = replies.dropFirst(record.appended.count)

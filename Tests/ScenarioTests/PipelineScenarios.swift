@@ -1,0 +1,156 @@
+import KVBasics
+import KVRESP
+import KVRedisPort
+import Testing
+
+@testable import KVSimulation
+
+/// What the pipelines and pops of many clients cost, and how far a failed group reaches.
+struct PipelineScenarios {
+  typealias Order = RedisSettings.PipelineOrder
+
+  /// Keys of these groups by turns.
+  private func keys(_ store: TransactionLab, _ groups: [Int], each count: Int = 4) throws
+    -> [String]
+  {
+    let all = try groups.map { try store.keys(of: $0, count) }
+    return (0..<count).flatMap { place in all.map { $0[place] } }
+  }
+
+  /// The replies to forty clients at all groups, and the entries that they have caused.
+  private func crowd(_ store: TransactionLab, _ lines: (Int) -> [String]) throws -> (
+    replies: [RESPReply], entries: UInt64
+  ) {
+    let clients = try (0..<40).map { try store.client(at: 1 + $0 % store.groups.count) }
+    for client in clients { _ = try client.ask("PING") }
+    var (replies, done) = ([RESPReply](), 0)
+    let before = try store.entries()
+    // So that each node finds the requests of its clients in one turn.
+    let hosts = try store.groups.indices.map { try store.leader($0 + 1).host }
+    for host in hosts { store.lab.simulator.pause(host) }
+    for (number, client) in clients.enumerated() {
+      client.begin(lines(number)) { answers in
+        for case .reply(let reply) in answers { replies.append(reply) }
+        done += 1
+      }
+    }
+    try store.lab.run(milliseconds: 10)
+    for host in hosts { store.lab.simulator.resume(host) }
+    try store.lab.require("all answers") { done == clients.count }
+    return (replies, try store.entries() - before)
+  }
+
+  @Test(arguments: [Order.all, .key]) func pipelinesOnBusyKeysShareEntries(order: Order) throws {
+    let store = try TransactionLab(groups: 3, order: order)
+    let keys = try keys(store, [1, 2, 3], each: 2)
+    let (replies, entries) = try crowd(store) { number in
+      keys.indices.map { "INCR \(keys[($0 + number) % keys.count])" }
+    }
+    #expect(replies.count { $0 == .integer(40) } == keys.count)
+    #expect(entries <= 18)
+  }
+
+  @Test func forwardedWritesShareEntries() throws {
+    let store = try TransactionLab(groups: 2)
+    let key = try store.keys(of: 1)[0]
+    let (replies, entries) = try crowd(store) { _ in ["INCR \(key)"] }
+    #expect(Set(replies) == Set((1...40).map { .integer($0) }) && entries <= 2)
+  }
+
+  @Test(arguments: ["BRPOP # 0", "LMPOP 2 # LEFT COUNT 2", "BZPOPMIN # 0", "BZMPOP 0 2 # MAX"])
+  func popsShareCommits(form: String) throws {
+    let store = try TransactionLab(groups: 2)
+    let queues = try keys(store, [1, 2], each: 1)
+    for (queue, count) in zip(queues, [5, 90]) {
+      let elements = (0..<count).map { form.contains("Z") ? "1 \($0)" : "\($0)" }
+      let words = [form.contains("Z") ? "ZADD" : "RPUSH", queue] + elements
+      _ = try store.client(at: 1).ask(words.joined(separator: " "))
+    }
+    let (replies, entries) = try crowd(store) {
+      [form.replacing("#", with: ($0 % 3 == 0 ? queues.reversed() : queues).joined(separator: " "))]
+    }
+    #expect(Set(replies).count == 40 && !replies.contains { $0.isError || $0 == .nullArray })
+    #expect(entries <= 12)
+  }
+
+  /// One of the two groups coordinates.
+  @Test(arguments: [1, 2]) func aGroupThatDiesLeavesNoKeysLocked(dead: Int) throws {
+    let store = try TransactionLab(groups: 2)
+    let (healthy, keys) = (3 - dead, try keys(store, [3 - dead, dead]))
+    try store.client(at: healthy).begin(keys.map { "SET \($0) 1" }) { _ in }
+    try store.step { store.hasTransactions(healthy) }
+    store.stop(dead)
+    try store.lab.run(milliseconds: 2_500)
+    #expect(!store.hasTransactions(healthy))
+    #expect(try store.client(at: healthy).error(of: "SET \(keys[0]) 2") == "")
+  }
+
+  @Test(arguments: [Order.all, .key], [1, 2, 3])
+  func aDeadGroupFailsOnlyItsKeys(order: Order, dead: Int) throws {
+    let store = try TransactionLab(groups: 3, order: order)
+    let healthy = [1, 2, 3].filter { $0 != dead }
+    let (others, mixed) = (try keys(store, healthy), try keys(store, [healthy[0], dead]))
+    let client = try store.client(at: healthy[0])
+    store.stop(dead)
+    try store.lab.run(milliseconds: 8_000)
+    for name in ["INCR", "GET"] {
+      let start = store.lab.seconds
+      let replies = try store.pipeline(others.map { "\(name) \($0)" }, by: client)
+      #expect(!replies.contains(where: \.isError) && store.lab.seconds - start < 0.1)
+      let errors = try store.pipeline(mixed.map { "\(name) \($0)" }, by: client).map(\.isError)
+      #expect(errors == mixed.indices.map { $0 % 2 == 1 } && store.lab.seconds - start < 8)
+    }
+    #expect(try client.error(of: "SCRIPT LOAD get,k1") == "")
+  }
+
+  @Test func aKeyThatStaysLockedDelaysNoOtherClientOfItsBatch() throws {
+    let store = try TransactionLab(groups: 3)
+    let (keys, first) = (try store.keys(of: 2), try store.keys(of: 1)[0])
+    try store.client(at: 1).begin("MSET \(first) 1 \(keys[0]) 1") { _ in }
+    try store.step { store.hasTransactions(2) }
+    store.stop(1)
+    try store.lab.run(milliseconds: 1_000)
+    let (host, clients) = (
+      try store.leader(3).host, try (0..<2).map { _ in try store.client(at: 3) }
+    )
+    for client in clients { _ = try client.ask("PING") }
+    var replies: [RESPReply] = []
+    store.lab.simulator.pause(host)
+    for (client, key) in zip(clients, keys) {
+      client.begin("INCR \(key)") { if case .reply(let reply) = $0 { replies.append(reply) } }
+      try store.lab.run(milliseconds: 10)
+    }
+    store.lab.simulator.resume(host)
+    try store.lab.run(milliseconds: 100)
+    #expect(replies == [.integer(1)])
+  }
+
+  @Test func transactionsOfAPipelineShareAnEntryButNoRefusal() throws {
+    let store = try TransactionLab(groups: 2)
+    let (client, key) = (try store.client(at: 1), try store.keys(of: 2)[0])
+    func run(_ lines: [String]) throws -> [RESPReply] {
+      try store.pipeline(lines.flatMap { ["MULTI", $0, "EXEC"] }, by: client)
+    }
+    let before = try store.entries()
+    let expected = (1...20).flatMap { [RESPReply.ok, .simple("QUEUED"), .array([.integer($0)])] }
+    #expect(try run((1...20).map { _ in "INCR \(key)" }) == expected)
+    #expect(try store.entries() - before <= 2)
+    try store.measure(2, used: 95, of: 96)
+    let replies = try run(["GET \(key)", "INCR \(key)", "DEL \(key)"])
+    #expect(replies[2] == .array([.bulk("20")]) && replies[5].isError)
+    #expect(replies[8] == .array([.integer(1)]))
+  }
+
+  @Test func messagesOfAPipelineShareARoundTrip() throws {
+    let store = try TransactionLab(groups: 2)
+    let (publisher, subscriber) = (try store.client(at: 1), try store.client(at: 2))
+    _ = try subscriber.ask("SUBSCRIBE c1")
+    var times = [store.lab.seconds]
+    for count in [1, 100] {
+      let replies = try store.pipeline((0..<count).map { "PUBLISH c\($0 % 2) x" }, by: publisher)
+      #expect(replies == (0..<count).map { .integer(Int64($0 % 2)) })
+      times.append(store.lab.seconds)
+    }
+    #expect(times[2] - times[1] < 3 * (times[1] - times[0]))
+  }
+}
