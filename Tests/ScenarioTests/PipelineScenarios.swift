@@ -73,6 +73,31 @@ struct PipelineScenarios {
     #expect(entries <= 12)
   }
 
+  /// Some commands need rounds, and others are independent of them.
+  @Test func randomTransactionsAnswerAsInOneGroup() throws {
+    let stores = try [1, 2].map { try TransactionLab(groups: $0) }
+    let (clients, keys) = (
+      try stores.map { try $0.client(at: 1) }, try keys(stores[1], [1, 2], each: 6)
+    )
+    let forms = [
+      "RPUSH # % %", "LPUSH # %", "LPUSH # %", "LPOP #", "LRANGE # 0 -1", "INCR #", "DEL # #",
+      "LMOVE # # LEFT RIGHT", "BRPOP # # # 0", "BRPOP # # # x", "LMPOP 2 # # LEFT COUNT 2",
+      "BZPOPMIN # # 0", "RENAME # #",
+    ]
+    var random = SeededGenerator(seed: 1)
+    for _ in 0..<300 {
+      let lines = (0..<random.next(in: 2...12)).map { _ in
+        forms[random.next(in: forms.indices)].split(separator: " ").map {
+          $0 == "#" ? keys[random.next(in: keys.indices)] : $0 == "%" ? "\(random.next())" : "\($0)"
+        }.joined(separator: " ")
+      }
+      let replies = try zip(stores, clients).map {
+        try $0.pipeline(["MULTI"] + lines + ["EXEC"], by: $1)
+      }
+      try #require(replies[0] == replies[1], "\(lines)")
+    }
+  }
+
   /// One of the two groups coordinates.
   @Test(arguments: [1, 2]) func aGroupThatDiesLeavesNoKeysLocked(dead: Int) throws {
     let store = try TransactionLab(groups: 2)

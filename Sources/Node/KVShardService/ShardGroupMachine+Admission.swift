@@ -5,16 +5,67 @@ import KVKeyspace
 import KVRESP
 import KVRaftMessages
 import KVRedisCommands
+import KVRedisPort
 import KVServices
 import KVSessions
 import KVShardCommands
 import KVShardMap
 import KVStoreRequests
+import KVTransactions
 import KVWire
 import ShardKV
 
 /// What the applied state says about a request, before anything is done for it.
 extension ShardGroupMachine {
+  /// Decides about the requests for which the state is enough.
+  @inline(__always)
+  func admit(_ request: ServiceRequest, nonce: UInt64, _ level: FeatureLevel, _ sizes: SizeLimits)
+    -> Admission
+  {
+    switch request {
+    case .native(.get), .native(.getAnywhere): .read
+    case .native(.write(let id, let key, let operation)):
+      admit(id, key, operation, level: level, sizes: sizes)
+    case .native(.openSession(let shard?)):
+      .reply(
+        issueSession(shard: shard, nonce: nonce).map { .session($0) }
+          ?? wrongGroup(shard))
+    case .native(.deleteShard(let shard, let left)):
+      admitDeletion(of: shard, left: left)
+    case .peer(.store(let request), let shard, let bytes):
+      admit(request, at: shard, bytes: bytes, level: level, sizes: sizes)
+    case .peer(.transaction(let message), _, _) where message.isReadable(at: level): .taken
+    case .peer(.changes, _, _): .taken
+    case .peer(.cut, _, _): .read
+    case .peer: .reply(ServiceRequest.unreadable)
+    case .native:
+      .reply(
+        .refused(
+          .invalid("this is shard group \(group): send this request to a controller")))
+    }
+  }
+
+  /// Whether the request's shard has not arrived yet, or it writes a locked key.
+  @inline(__always)
+  func awaitsData(for request: ServiceRequest, _ level: FeatureLevel, _ bugs: PlantedBugs) -> Bool {
+    if !locks.isEmpty, !bugs.contains(.writesIgnoreLocks),
+      writesLockedKey(request, level)
+    {
+      return true
+    }
+    return awaitedCount > 0 && awaitsShard(of: request)
+  }
+
+  /// Whether one command of a batch could keep those of other clients waiting for long.
+  func wouldDelay(_ batch: KeyedCommands, _ transactions: TransactionManager, _ level: FeatureLevel)
+    -> Bool
+  {
+    let request = StoreRequest.commands(batch)
+    return !level.batchesPipelines || spansGroups(request, level)
+      || awaitedCount > 0 && standing(of: request.keys) != .served
+      || transactions.isOverdue(request.keys, self)
+  }
+
   /// Decides what to do with a request of etcd's API.
   /// - Parameter historyMax: the most bytes of the namespace's history.
   func admit(_ request: NamespaceRequest, historyMax: Int, _ level: FeatureLevel) -> Admission {
@@ -103,10 +154,13 @@ extension ShardGroupMachine {
     if case .observe = request { return false }
     if case .commands(let commands) = request, isPipeline(commands, level) { return true }
     guard case .commands(let commands) = request, !commands.isAtomic else {
+      if case .multiExec(let transaction) = request, transaction.conditions.isEmpty {
+        return isShared(transaction.commands.lazy.flatMap(\.keys))
+      }
       return isShared(request.keys)
     }
     return commands.facts.contains { $0.keyPlaces.count > 1 }
-      && commands.contains { $0.keys.count > 1 && isShared(Array($0.keys)) }
+      && commands.contains { $0.keys.count > 1 && isShared($0.keys) }
   }
 
   /// Whether these commands need only their order, and no transaction. This group coordinates them
@@ -166,6 +220,15 @@ extension ShardGroupMachine {
       .shards(question.shards, upTo: locks.serial)
     case .backup: .shards(shard.index..<shard.index + 1, upTo: locks.serial)
     default: .keys(request.keys)
+    }
+  }
+
+  /// The same for the question of a Redis client.
+  func locks(before question: RedisPort.Question) -> Wait {
+    switch question {
+    case .store(let request): locks(before: request, at: ShardID(0))
+    case .commands: .keys(question.keys)
+    case .slots: .shards(0..<layout.shardCount, upTo: locks.serial)
     }
   }
 
@@ -261,6 +324,16 @@ extension KeyspaceQuestion.Topic {
 }
 
 extension TransactionMessage {
+  /// The writes that it adds to a group's load. Each is in several messages, but counts once.
+  func newWrites(_ locks: LockTable) -> KeyedCommands {
+    switch self {
+    case .resolve(let id, _, let commands) where locks.locks[id]?.owner.isPipeline == true: commands
+    case .prepare(let preparation) where !preparation.owner.isPipeline:
+      KeyedCommands(preparation.commands.lazy.filter(\.isWrite))
+    default: []
+    }
+  }
+
   /// Whether a group of this feature level can carry the message out.
   func isReadable(at level: FeatureLevel) -> Bool {
     // An earlier leader may have begun a transaction at a level that was never committed.

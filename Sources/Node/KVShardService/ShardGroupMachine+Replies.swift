@@ -1,12 +1,40 @@
 import KVBasics
 import KVRaftMessages
+import KVServices
 import KVShardCommands
+import KVStoreRequests
 import KVTransactions
 import KVWire
 import ShardKV
 
 /// Results of the state machine as replies for native clients.
 extension ShardGroupMachine {
+  /// The answer to an applied entry with one request. Namespaces have answers of their own.
+  @inline(__always)
+  func completion(
+    of entry: Entry, _ output: Output, _ pipelines: PipelineReplies, _ level: FeatureLevel
+  ) -> Completion {
+    switch output {
+    case .write, .expired, .tooLarge, .wrongGroup:
+      .reply(Self.reply(toWrite: output, level) ?? wrongGroup(entry))
+    case .transacted(.answer(let answer)), .committed(.answer(let answer), _):
+      .result(.nativeTransaction(answer))
+    case .transacted(.expired), .committed(.expired, _): .refused(.sessionExpired)
+    case .transacted(.wrongGroup): .reply(wrongGroup(entry))
+    case .transacted(.notReady), .committed, .partsMissing, .notServed, .locked: .refused(.notReady)
+    case .commands(let outcomes), .pipelined(_, let outcomes, _): .result(.commands(outcomes))
+    case .multiExec(let outcome): .result(.multiExec(outcome))
+    case .shardsChanged(let isDone), .scripted(let isDone): .result(isDone ? .ok : .elsewhere)
+    case .flushed(let left): .result(left.map { .count($0) } ?? .elsewhere)
+    case .answered(let reply): .result(.scripts(reply))
+    case .merged: .result(.shared(sharedChanges(after: .max)))
+    case .restored(let answer): .result(.restore(answer))
+    case .resolved(let id, _): .result(id.flatMap { pipelines[$0] }.map { .commands($0) } ?? .ok)
+    case .done, .parts: .reply(.done(configuration.number))
+    case .writes, .namespace, .repeatedInNamespace, .unreadable: .refused(.outcomeUnknown)
+    }
+  }
+
   /// The answer to a native write; `nil`: another group has its key.
   static func reply(toWrite output: Output, _ level: FeatureLevel) -> Reply.Body? {
     switch output {
@@ -53,4 +81,8 @@ extension ShardGroupMachine {
     case let refusal: return refusal
     }
   }
+}
+
+extension Reply.Body {
+  var ifWrongGroup: Self? { if case .refused(.wrongGroup) = self { self } else { nil } }
 }

@@ -76,12 +76,7 @@ extension ShardGroupService {
       wait = machine.locks(before: request, at: shard)
     case nil where requester.origin == .redis:
       guard let reader = redis.takeReader(requester) else { return nil }
-      wait =
-        switch reader.question {
-        case .store(let request): machine.locks(before: request, at: ShardID(0))
-        case .commands: .keys(reader.question.keys)
-        case .slots: .shards(0..<identity.layout.shardCount, upTo: machine.locks.serial)
-        }
+      wait = machine.locks(before: reader.question)
       redis.putBack(reader)
     case nil: wait = .keys(transactions.question(of: requester)?.keys ?? [])
     default: return nil

@@ -29,10 +29,7 @@ extension ShardGroupService {
 
   package func report(to status: inout NodeStatus) {
     migration.report(to: &status, machine)
-    if case let seconds = Int(scripts.seconds(now.monotonic)), seconds > 0 {
-      let text = "A script has run for \(seconds) s, and writes wait for it. SCRIPT KILL ends it."
-      status.notices.append(NodeStatus.Notice("scripts", text))
-    }
+    if let notice = scripts.notice(now: now.monotonic) { status.notices.append(notice) }
     if let text = mixedKeys.notice(machine) {
       status.notices.append(NodeStatus.Notice("keys", text))
     }

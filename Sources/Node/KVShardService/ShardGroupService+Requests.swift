@@ -48,16 +48,9 @@ extension ShardGroupService {
 
   /// The answer if another group owns the shard.
   private mutating func redirection(of request: ServiceRequest) -> Reply.Body? {
-    let admission: Admission =
-      if case .native(.get(let key)) = request {
-        .reply(machine.reply(toReadOf: key))
-      } else {
-        decide(request, nonce: 0)
-      }
-    guard case .reply(let answer) = admission, case .refused(.wrongGroup) = answer else {
-      return nil
-    }
-    return answer
+    if case .native(.get(let key)) = request { return machine.reply(toReadOf: key).ifWrongGroup }
+    guard case .reply(let answer) = decide(request, nonce: 0) else { return nil }
+    return answer.ifWrongGroup
   }
 
   package mutating func admit(
@@ -69,7 +62,9 @@ extension ShardGroupService {
     }
     // A shard that was copied in advance arrives within some milliseconds. A client that is told to
     // try again would pause for longer.
-    if context.mayWait, level.allowsShardCopies, awaitsData(request) {
+    if context.mayWait, level.allowsShardCopies,
+      machine.awaitsData(for: request, level, settings.bugs)
+    {
       return .wait(.data(request, orScripts: false))
     }
     let admission = decide(request, nonce: random.next())
@@ -94,16 +89,14 @@ extension ShardGroupService {
       if case .native = request, nativeWrites.add(entry, of: requester, level) {
         return (nativeWrites.isFull ? nativeWrites.take(level) : nil).map { .share($0) } ?? .taken
       }
-      if case .peer(.store(let request), _, _) = request,
-        let write = growingWrite(request, of: requester)
-          ?? serveBlocked(by: request, of: requester)
-          ?? (entry.isEmpty ? ProposedWrite(request, for: requester, level) : nil)
+      guard case .peer(.store(let request), _, _) = request else { break }
+      if let write = growingWrite(request, of: requester)
+        ?? serveBlocked(by: request, of: requester)
+        ?? (entry.isEmpty ? ProposedWrite(request, for: requester, level) : nil)
       {
         return .share(write)
       }
-      if case .peer(.store(let request), _, _) = request, !scripts.isRunning,
-        WriteBatch.isShort(request)
-      {
+      if !scripts.isRunning, WriteBatch.isShort(request) {
         let full = writes.add(request, of: requester, level, now: now.monotonic)
         return full.map { .share($0) } ?? .taken
       }
@@ -116,12 +109,7 @@ extension ShardGroupService {
   private mutating func delay(_ work: PeerRequest, _ context: AdmissionContext) -> Admission? {
     switch work {
     case .store(.commands(let commands)) where commands.batching != nil:
-      // One command must not keep those of other clients waiting for long.
-      let request = StoreRequest.commands(commands)
-      let isSlow =
-        !level.batchesPipelines || machine.spansGroups(request, level)
-        || machine.awaitedCount > 0 && machine.standing(of: request.keys) != .served
-        || transactions.isOverdue(request.keys, machine)
+      let isSlow = machine.wouldDelay(commands, transactions, level)
       return isSlow ? .reply(.redis(StoreResult.commands([]).encoded())) : nil
     case .cut(let request):
       guard case .pause(1...) = request.step else { return nil }
@@ -134,50 +122,23 @@ extension ShardGroupService {
   /// Changes nothing that matters, so that it also serves ``redirection(of:)``.
   private mutating func decide(_ request: ServiceRequest, nonce: UInt64) -> Admission {
     switch request {
-    case .native(.get), .native(.getAnywhere): .read
-    case .native(.write(let id, let key, let operation)):
-      machine.admit(id, key, operation, level: level, sizes: settings.redis.sizes)
-    case .native(.openSession(let shard?)):
-      .reply(
-        machine.issueSession(shard: shard, nonce: nonce).map { .session($0) }
-          ?? machine.wrongGroup(shard))
-    case .native(.deleteShard(let shard, let left)):
-      machine.admitDeletion(of: shard, left: left)
     case .native(.copyShard(let shard, let cursor)):
       machine.admitCopy(
         of: shard, cursor, hasOverdueLock: transactions.hasOverdueLock(in: shard),
         isBusy: migration.areClientsActive, settings, level)
     case .native(.query(nil)):
       .reply(.configuration(migration.newestConfiguration(machine), controllers: []))
-    case .peer(.store(let request), let shard, let bytes):
-      machine.admit(request, at: shard, bytes: bytes, level: level, sizes: settings.redis.sizes)
-    case .peer(.transaction(let message), _, _) where message.isReadable(at: level): .taken
-    case .peer(.changes, _, _): .taken
-    case .peer(.cut, _, _): .read
     case .peer(.namespace(let request), _, _):
       machine.admit(request, historyMax: historyBytesMax, level)
-    case .peer: .reply(ServiceRequest.unreadable)
-    case .native:
-      .reply(
-        .refused(
-          .invalid("this is shard group \(identity.group): send this request to a controller")))
+    default: machine.admit(request, nonce: nonce, level, settings.redis.sizes)
     }
-  }
-
-  /// Whether the request's shard has not arrived yet, or it writes a locked key.
-  private mutating func awaitsData(_ request: ServiceRequest) -> Bool {
-    if !machine.locks.isEmpty, !settings.bugs.contains(.writesIgnoreLocks),
-      machine.writesLockedKey(request, level)
-    {
-      return true
-    }
-    return machine.awaitedCount > 0 && machine.awaitsShard(of: request)
   }
 
   package mutating func isBlocked(_ wait: Wait) -> Bool {
     switch wait {
     case .configuration(let number): number > machine.configuration.number
-    case .data(let request, let orScripts): orScripts && scripts.isRunning || awaitsData(request)
+    case .data(let request, let orScripts):
+      orScripts && scripts.isRunning || machine.awaitsData(for: request, level, settings.bugs)
     case .scripts: scripts.holdsLargeWrites
     case .memory: false
     case .pipelines: transactions.hasPipelines(machine.locks)
@@ -208,7 +169,7 @@ extension ShardGroupService {
       if case .commands(let commands) = request, machine.isPipeline(commands, level) {
         pipelines.add(commands, of: requester, machine.configuration, now: now)
       } else {
-        transactions.coordinate(request, of: requester, now: now)
+        transactions.coordinate(request, of: requester, machine.layout, now: now)
       }
     if !isTaken { complete(requester, .refused(.overloaded)) }
   }
@@ -220,14 +181,7 @@ extension ShardGroupService {
     guard transactions.take(message, of: requester, now: now.monotonic) else {
       return complete(requester, .refused(.overloaded))
     }
-    if case .resolve(let id, _, let commands) = message,
-      machine.locks.locks[id]?.owner.isPipeline == true
-    {
-      leadership?.traffic.countWrites(.commands(commands))
-    }
-    guard case .prepare(let preparation) = message, !preparation.owner.isPipeline else { return }
-    let commands = KeyedCommands(preparation.commands.filter(\.isWrite))
-    leadership?.traffic.countWrites(.commands(commands))
+    leadership?.traffic.countWrites(.commands(message.newWrites(machine.locks)))
   }
 
   mutating func withdraw(_ request: UInt64?, on connection: ConnectionID) {

@@ -19,56 +19,35 @@ extension ShardGroupService {
       index: entry.index.rawValue, stamp: entry.stamp, payload: entry.payload)
     machine.rules = level
     publishChanges()
-    let result: StoreResult
     switch output {
     case .commands(let outcomes):
       let reply = requester.flatMap { deliver(outcomes, to: $0, others) }
       return .delivered(commands: outcomes.count, reply: reply)
-    case .write, .expired, .tooLarge, .wrongGroup:
-      return .reply(ShardGroupMachine.reply(toWrite: output, level) ?? machine.wrongGroup(entry))
     case .writes(let outputs): return .replies(machine.replies(toWrites: outputs, in: entry, level))
-    case .transacted(.expired): return .reply(.refused(.sessionExpired))
-    case .transacted(.wrongGroup): return .reply(machine.wrongGroup(entry))
-    case .transacted(.notReady), .partsMissing, .notServed: return .reply(.refused(.notReady))
-    case .multiExec(let outcome): result = .multiExec(outcome)
-    case .transacted(.answer(let answer)): result = .nativeTransaction(answer)
-    case .shardsChanged(let isDone), .scripted(let isDone): result = isDone ? .ok : .elsewhere
-    case .flushed(let left): result = left.map { .count($0) } ?? .elsewhere
-    case .answered(let reply): result = .scripts(reply)
-    case .merged:
-      migration.noteMerge()
-      result = .shared(machine.sharedChanges(after: .max))
-    case .restored(let answer): (result, namespaces.needsReview) = (.restore(answer), true)
+    case .unreadable(let reason): return .unreadable(reason)
     case .namespace(let output): return .reply(applied(output))
     case .repeatedInNamespace(let id, let count):
       return .reply(.redis(namespaces.answers.answer(to: id, operations: count)))
-    case .locked(let isSweep):
-      if isSweep { transactions.makeRoomForSweep(now: now.monotonic) }
-      return .reply(.refused(.notReady))
-    case .committed(let outcome, let unlocked):
-      noteLocks(unlocked: unlocked)
-      guard case .answer(let answer) = outcome else {
-        return .reply(.refused(outcome == .expired ? .sessionExpired : .notReady))
-      }
-      result = .nativeTransaction(answer)
-    case .resolved(let id, let unlocked):
-      noteLocks(unlocked: unlocked)
-      result = id.flatMap { pipelineReplies[$0] }.map { .commands($0) } ?? .ok
+    case .merged: migration.noteMerge()
+    case .restored: namespaces.needsReview = true
+    case .locked(true): transactions.makeRoomForSweep(now: now.monotonic)
+    case .committed(_, let unlocked), .resolved(_, let unlocked): noteLocks(unlocked: unlocked)
     case .pipelined(let id, let outcomes, let unlocked):
       noteLocks(unlocked: unlocked)
       pipelineReplies.add(outcomes, of: id)
-      result = .commands(outcomes)
     case .done:
       namespaces.needsReview = true
       migration.noteStep(machine)
       // The next result in this turn may already need the new owner of its keys.
       if redis.clientCount > 0 { refreshMap() }
       for move in machine.finishedMoves { leadership?.traffic.measures.record(move) }
-      return .reply(.done(machine.configuration.number))
-    case .parts: return .reply(.done(machine.configuration.number))
-    case .unreadable(let reason): return .unreadable(reason)
+    default: break
     }
-    return .delivered(commands: 1, reply: requester.flatMap { deliver(result, to: $0) })
+    switch machine.completion(of: entry, output, pipelineReplies, level) {
+    case .reply(let reply): return .reply(reply)
+    case .result(let result):
+      return .delivered(commands: 1, reply: requester.flatMap { deliver(result, to: $0) })
+    }
   }
 
   /// - Returns: the answer for a native requester, which the node sends at once.

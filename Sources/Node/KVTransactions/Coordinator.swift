@@ -53,7 +53,7 @@ struct Coordinator: Sendable {
 
   /// Whether it is a pop on keys that an attempt has. A read would only wait for their locks.
   func hasRivals(ofPop job: TransactionJob) -> Bool {
-    job.mayWait && job.request.isWrite && queue.isClaimed(job.transaction.keys)
+    job.mayWait && job.request.isWrite && queue.isClaimed(job.claims)
   }
 
   /// A participant asks whether it may unlock. Only a leader with a confirmed state knows that no

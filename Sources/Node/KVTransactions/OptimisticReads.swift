@@ -1,5 +1,6 @@
 import KVBasics
 import KVDataCommands
+import KVKeyspace
 import KVPorts
 import KVRESP
 import KVRedisCommands
@@ -102,7 +103,7 @@ struct OptimisticReads: Sendable {
   private enum BatchKey: Hashable {
     case groups(Set<GroupID>)
     /// If one of these blocking commands finds something, all need a transaction.
-    case awaitedKeys(Set<[UInt8]>)
+    case awaitedKeys(Set<KeyHash>)
   }
 
   /// Joins short jobs for the same groups, so that they share the messages.
@@ -118,11 +119,10 @@ struct OptimisticReads: Sendable {
         batches.append([job])
         continue
       }
-      let shards = job.transaction.keys.lazy.map { configuration.layout.shard(of: $0) }
       let key: BatchKey =
         job.mayWait
-        ? .awaitedKeys(Set(job.transaction.keys))
-        : .groups(Set(shards.map { configuration.owner(of: $0) }))
+        ? .awaitedKeys(Set(job.claims))
+        : .groups(job.groups(in: configuration))
       if let (place, before) = open[key], before + bytes <= batchBytesMax {
         batches[place].append(job)
         open[key] = (place, before + bytes)

@@ -303,7 +303,7 @@ struct Participant: Sendable {
       let (id, since) = (lock.owner.id, before[lock.owner.id] ?? now)
       seen[id] = since
       guard now >= since + Self.overdueAfter else { continue }
-      overdueShards.formUnion(lock.shards(in: machine.layout))
+      overdueShards.formUnion(lock.shards)
       guard !lock.isCommitted, asked.insert(id).inserted else { continue }
       let isOrphaned = lock.owner.isPipeline && delays[id] == .coordinatorIsSilent
       if isOrphaned || context.givenUp.contains(lock.owner.record.identity) {

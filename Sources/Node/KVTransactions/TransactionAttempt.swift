@@ -68,8 +68,9 @@ struct TransactionAttempt: Sendable {
     (bugs, begunAt) = (context.bugs, context.now.monotonic)
     groups = jobs[0].groups(in: configuration)
     commands = jobs.commands
-    planner = TransactionPlanner(
-      configuration, speculates: jobs.allSatisfy(\.speculates), avoiding: silent)
+    // The first pop asks for all lengths, so guesses would find no further steps.
+    let speculates = jobs.allSatisfy(\.speculates) && !jobs.shareQueues
+    planner = TransactionPlanner(configuration, speculates: speculates, avoiding: silent)
     planner.bugs = bugs
     // A queue with many workers gets new elements all the time.
     let isBusyQueue = jobs.count > 1 && jobs[0].mayWait
@@ -138,29 +139,35 @@ struct TransactionAttempt: Sendable {
       })
   }
 
-  private mutating func prepare(_ missing: [GroupID: KeyedCommands]) -> Step {
-    var parts: [GroupID: Preparation] = [:]
-    let (blank, writes) = (Preparation(owner: owner), planner.writes)
+  /// What each group must lock, check and try in the next round.
+  private func parts(with missing: [GroupID: KeyedCommands]) -> [GroupID: Preparation] {
+    var (parts, keys) = ([GroupID: Preparation](), KeysToLock(configuration))
+    let (blank, writes, job) = (Preparation(owner: owner), planner.relevantWrites, jobs[0])
     for (group, commands) in missing.sorted(by: { $0.key < $1.key }) {
       parts[group, default: blank].commands = commands
       parts[group]?.writes = writes[group] ?? []
-      parts[group]?.keys = commands.flatMap(\.keys)
+      keys.add(commands)
     }
     if rounds == 0 {
-      let job = jobs[0]
-      for key in commands.flatMap(\.keys) {
-        parts[planner.owner(of: key), default: blank].keys.append(key)
-      }
+      keys.add(commands)
       for condition in job.transaction.conditions {
         parts[planner.owner(of: condition.key), default: blank].conditions.append(condition)
       }
       for key in job.shown { parts[planner.owner(of: key), default: blank].shown.append(key) }
+      let lax = bugs.contains(.readKeysUnlocked) ? keys.shares.map(\.group) : []
+      let read = job.transaction.conditions.map(\.key) + job.shown
+      keys.add(read.filter { !lax.contains(planner.owner(of: $0)) })
     }
+    for share in keys.shares { parts[share.group, default: blank].keys = share.keys }
+    return parts
+  }
+
+  private mutating func prepare(_ missing: [GroupID: KeyedCommands]) -> Step {
     let replyBytesMax =
       jobs.allSatisfy(\.isPipeline)
       ? min(jobs.count * GroupRead.runReplyBytesMax, GroupRead.replyBytesMax)
       : Limits.commandBytesMax
-    var list = parts.sorted { $0.key < $1.key }
+    var list = parts(with: missing).sorted { $0.key < $1.key }
     for (place, (group, part)) in list.enumerated() {
       guard configuration.groups[group] != nil else { return .abort(.conflict) }
       guard Self.fit(part.writes, part.commands) else {
@@ -169,15 +176,11 @@ struct TransactionAttempt: Sendable {
       }
       if isUnlocked(group), part.bytes > OwnTrials.bytesMax { return .abort(.busy) }
       list[place].value.isUnlocked = isUnlocked(group)
-      var seen: Set<[UInt8]> = []
-      let isLax = bugs.contains(.readKeysUnlocked) && !part.keys.isEmpty
-      let keys = part.keys + (isLax ? [] : part.conditions.map(\.key) + part.shown)
-      list[place].value.keys = keys.filter { seen.insert($0).inserted }
       list[place].value.showsValues = jobs[0].showsValues
       if takesTerms(group) {
         list[place].value.terms = Preparation.Terms(time: time, replyBytesMax: replyBytesMax)
       }
-      if keys.contains(where: { $0.count > Limits.keyBytesMax }) {
+      if part.keys.contains(where: { $0.count > Limits.keyBytesMax }) {
         return .abort(.error(.keyTooLong))
       }
     }

@@ -1,4 +1,5 @@
 import KVBasics
+import KVKeyspace
 import KVPorts
 import KVRESP
 import KVRedisCommands
@@ -30,7 +31,7 @@ struct TransactionJob: Sendable {
   var attempts = 0
   /// The next attempt must not have an earlier time, in milliseconds since 1970.
   var earliestTime: UInt64 = 0
-  /// The groups that earlier attempts needed, besides those with its ``keys``.
+  /// The groups that earlier attempts needed, besides those with its ``shards``.
   var foundGroups: Set<GroupID> = []
   /// The beginning of the failed attempts since other transactions have last kept it waiting, in
   /// monotonic nanoseconds; `nil`: there is none.
@@ -41,13 +42,13 @@ struct TransactionJob: Sendable {
   var changedReads = 0
   /// Whether such a read may be that of other jobs, too.
   var sharesReads = true
-  /// The keys that are known in advance, after ``claimKeys()``.
-  private var keys: Set<[UInt8]> = []
+  /// The shards of the keys that are known in advance.
+  private var shards = ShardSet()
   /// What no other attempt of the coordinator may have at the same time: the keys, or the name of a
   /// script without keys, whose runs probably use the same ones.
-  private(set) var claims: Set<[UInt8]> = []
+  private(set) var claims: [KeyHash] = []
 
-  init(_ request: StoreRequest, of requester: Requester, now: Moment) {
+  init(_ request: StoreRequest, of requester: Requester, _ layout: ShardLayout, now: Moment) {
     self.requester = requester
     self.request = request
     arrival = now
@@ -65,12 +66,19 @@ struct TransactionJob: Sendable {
     isAlone = !shown.isEmpty || !transaction.conditions.isEmpty
     if case .nativeTransaction = request { isAlone = true }
     if request.flushesEverywhere || transaction.commands.isBlocking && !mayWait { isAlone = true }
+    claimKeys(layout)
   }
 
-  /// Prepares it for the queue of a coordinator.
-  mutating func claimKeys() {
-    keys = Set(transaction.keys + shown)
-    claims = keys.isEmpty ? Set(transaction.commands.map { $0.arguments[1] }) : keys
+  private mutating func claimKeys(_ layout: ShardLayout) {
+    func claim(_ key: UnsafeRawBufferPointer) {
+      claims.append(KeyHash(key))
+      shards.insert(layout.shard(of: key))
+    }
+    let commands = transaction.commands
+    claims.reserveCapacity(commands.keyCount)
+    commands.forEachKey { claim($1) }
+    for key in transaction.conditions.map(\.key) + shown { key.withUnsafeBytes(claim) }
+    if claims.isEmpty { claims = commands.map { KeyHash($0.arguments[1]) } }
   }
 
   /// When it gets no more attempts although nothing has failed, in monotonic nanoseconds.
@@ -120,7 +128,7 @@ struct TransactionJob: Sendable {
   func groups(in configuration: Configuration) -> Set<GroupID> {
     if let scopes = flushScopes(in: configuration) { return Set(scopes.keys) }
     return foundGroups.filter { configuration.groups[$0] != nil }
-      .union(keys.lazy.map { configuration.owner(of: configuration.layout.shard(of: $0)) })
+      .union(shards.members.lazy.map { configuration.owner(of: $0) })
   }
 
   /// Whether it is the attempt of a client that waits for elements.
@@ -197,6 +205,14 @@ extension [TransactionJob] {
   /// The commands of a batch, in the order of its jobs.
   var commands: KeyedCommands {
     count == 1 ? self[0].transaction.commands : KeyedCommands(flatMap(\.transaction.commands))
+  }
+
+  /// Whether all are blocking pops on the queues of the first.
+  var shareQueues: Bool {
+    guard self[0].mayWait, case let queues = Set(self[0].claims) else { return false }
+    return allSatisfy {
+      queues.isSuperset(of: $0.claims) && $0.transaction.commands.allSatisfy(\.popsFirstQueue)
+    }
   }
 
   /// Divides the replies to these ``commands`` among the jobs.

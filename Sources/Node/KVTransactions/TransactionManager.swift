@@ -137,11 +137,13 @@ package struct TransactionManager: Sendable {
 
   /// Takes a request with keys of several groups.
   /// - Returns: `false` if too many wait.
-  package mutating func coordinate(_ request: StoreRequest, of requester: Requester, now: Moment)
+  package mutating func coordinate(
+    _ request: StoreRequest, of requester: Requester, _ layout: ShardLayout, now: Moment
+  )
     -> Bool
   {
     guard coordinator.waitingCount + reads.count < requestsMax else { return false }
-    let job = TransactionJob(request, of: requester, now: now)
+    let job = TransactionJob(request, of: requester, layout, now: now)
     if coordinator.hasRivals(ofPop: job) || !reads.add(job) { coordinator.add(job) }
     isActive = true
     return true

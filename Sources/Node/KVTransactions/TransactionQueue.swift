@@ -1,4 +1,5 @@
 import KVBasics
+import KVKeyspace
 import KVShardMap
 
 /// The jobs of a coordinator that wait for an attempt. Those that are ready together become one
@@ -27,13 +28,13 @@ struct TransactionQueue: Sendable {
       guard job.transaction.commands.runsScript || first.transaction.commands.runsScript else {
         return jobs.count < batchMax
       }
-      return job.claims == first.claims && jobs.count < scriptsMax
+      return jobs.count < scriptsMax && Set(job.claims) == Set(first.claims)
     }
   }
 
   private var jobs: [TransactionJob] = []
   /// The claims of the attempts that are under way.
-  private var claimed: Set<[UInt8]> = []
+  private var claimed: Set<KeyHash> = []
   /// When to look at the jobs again, in monotonic nanoseconds.
   private(set) var deadline = UInt64.max
 
@@ -41,12 +42,11 @@ struct TransactionQueue: Sendable {
 
   mutating func add(_ job: TransactionJob) {
     jobs.append(job)
-    jobs[jobs.count - 1].claimKeys()
     deadline = 0
   }
 
   /// Whether an attempt that is under way has one of these keys.
-  func isClaimed(_ keys: [[UInt8]]) -> Bool { !claimed.isDisjoint(with: keys) }
+  func isClaimed(_ keys: [KeyHash]) -> Bool { !claimed.isDisjoint(with: keys) }
 
   /// Lets jobs wait again, before all others.
   mutating func putBack(_ again: [TransactionJob]) { jobs.insert(contentsOf: again, at: 0) }
@@ -54,6 +54,8 @@ struct TransactionQueue: Sendable {
   /// An attempt with these jobs has ended.
   mutating func release(_ batch: [TransactionJob]) {
     for job in batch { claimed.subtract(job.claims) }
+    // Gives back the memory of a large transaction.
+    if claimed.isEmpty { claimed = [] }
     if !jobs.isEmpty { deadline = 0 }
   }
 
@@ -74,8 +76,8 @@ struct TransactionQueue: Sendable {
   ) -> Taken {
     var (taken, batches, rest) = (Taken(), [Batch](), [TransactionJob]())
     var counts = underWay ?? [:]
-    var places: [[UInt8]: Int] = [:]
-    var reserved: Set<[UInt8]> = []
+    var places: [KeyHash: Int] = [:]
+    var reserved: Set<KeyHash> = []
     deadline = .max
     for job in jobs {
       let missing = silent.isEmpty ? [] : silent.intersection(job.groups(in: configuration))
@@ -86,9 +88,10 @@ struct TransactionQueue: Sendable {
       // A long command may have kept this node from the attempt that was due.
       let mayBegin: Bool = !isWithdrawn && now < job.end && job.notBefore < end
       if mayBegin, underWay != nil, missing.isEmpty, now >= job.notBefore,
-        job.claims.isDisjoint(with: claimed), job.claims.isDisjoint(with: reserved),
+        claimed.isDisjoint(with: job.claims), reserved.isDisjoint(with: job.claims),
         let place = Self.add(job, to: &batches, &counts, places, configuration)
       {
+        places.reserveCapacity(job.claims.count)
         for claim in job.claims { places[claim] = place }
         continue
       }
@@ -103,6 +106,7 @@ struct TransactionQueue: Sendable {
       deadline = min(deadline, job.notBefore > now ? job.notBefore : now + Self.fairAfter, end)
     }
     jobs = rest
+    claimed.reserveCapacity(claimed.count + places.count)
     claimed.formUnion(places.keys)
     taken.batches = batches.map(\.jobs)
     return taken
@@ -112,9 +116,9 @@ struct TransactionQueue: Sendable {
   /// - Returns: the position of the job's batch; `nil`: it must wait.
   private static func add(
     _ job: TransactionJob, to batches: inout [Batch], _ counts: inout [Set<GroupID>: Int],
-    _ places: [[UInt8]: Int], _ configuration: Configuration
+    _ places: [KeyHash: Int], _ configuration: Configuration
   ) -> Int? {
-    let rivals = Set(job.claims.compactMap { places[$0] })
+    let rivals = job.claims.compactMap { places[$0] }
     let groups = job.groups(in: configuration)
     let size = job.transaction.commands.argumentBytes
     for place in batches.indices

@@ -181,6 +181,21 @@ package struct RESPRequest: RandomAccessCollection, Sendable {
     return start..<places.count
   }
 
+  /// A copy of some arguments, which has no ``whole``.
+  package func selecting(_ selection: [Int]) -> RESPRequest {
+    var (copied, spans) = ([UInt8](), [Place]())
+    copied.reserveCapacity(selection.reduce(0) { $0 + range($1).count })
+    spans.reserveCapacity(selection.count)
+    bytes.withUnsafeBufferPointer { bytes in
+      for place in selection {
+        let start = copied.count
+        copied += UnsafeBufferPointer(rebasing: bytes[range(place)])
+        spans.append(Place(start..<copied.count))
+      }
+    }
+    return RESPRequest(copied, spans, spans.indices)
+  }
+
   /// The same request without the bytes of others, for keeping it long.
   package var alone: RESPRequest {
     bytes.count > 2 * argumentBytes + Self.strangeBytesMax ? RESPRequest(Array(self)) : self

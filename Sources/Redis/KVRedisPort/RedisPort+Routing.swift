@@ -149,16 +149,15 @@ extension RedisPort {
   /// Selects the next commands for the group of the first.
   private func chooseRun(_ pipeline: inout Pipeline, from first: KeyedCommand) {
     func owner(_ command: KeyedCommand) -> GroupID {
-      configuration.owner(of: command.keys.first.map { layout.shard(of: $0) } ?? Self.keyless)
+      configuration.owner(
+        of: command.keys.isEmpty ? Self.keyless : layout.shard(ofKey: 0, in: command.keys))
     }
-    func spansGroups(_ command: KeyedCommand, _ group: GroupID) -> Bool {
-      command.facts.keyPlaces.count > 1
-        && command.keys.contains { configuration.owner(of: layout.shard(of: $0)) != group }
+    func spansGroups(_ command: KeyedCommand) -> Bool {
+      command.facts.keyPlaces.count > 1 && !configuration.hasOneOwner(command)
     }
-    let group = owner(first)
-    let isSpanning = spansGroups(first, group)
+    let (group, isSpanning) = (owner(first), spansGroups(first))
     func belongs(_ command: KeyedCommand) -> Bool {
-      owner(command) == group && spansGroups(command, group) == isSpanning
+      owner(command) == group && spansGroups(command) == isSpanning
     }
     if settings.bugs.contains(.pipelinesReordered) { return pipeline.chooseAll(belongs) }
     pipeline.chooseRun(upTo: { mayServe($0) }, belongs)
@@ -177,8 +176,8 @@ extension RedisPort {
       }
       if first.facts.keyPlaces.count == 1 { return layout.shard(of: first.keys) }
       // Workers name the same queues in any order, and must meet at one coordinator.
-      let keys = first.keys.prefix(first.choosesQueue ? .max : 1)
-      return keys.map { layout.shard(of: $0) }.min()
+      let places = first.keys.indices.prefix(first.choosesQueue ? .max : 1)
+      return places.lazy.map { layout.shard(ofKey: $0, in: first.keys) }.min()
     }
     if let key = pipeline.keys.first { return layout.shard(of: key) }
     return pipeline.runsScript || pipeline.isKeylessTransaction ? Self.keyless : nil

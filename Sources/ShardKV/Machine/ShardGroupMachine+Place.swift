@@ -85,8 +85,13 @@ extension ShardGroupMachine {
 
 extension ShardGroupMachine {
   /// Whether this group owns some of the keys, but not all.
-  package func isShared(_ keys: [[UInt8]]) -> Bool {
-    let count = keys.count { owns(layout.shard(of: $0)) }
-    return count > 0 && count < keys.count
+  @inline(__always)
+  package func isShared(_ keys: some Sequence<[UInt8]>) -> Bool {
+    var found = (own: false, other: false)
+    for key in keys {
+      if owns(layout.shard(of: key)) { found.own = true } else { found.other = true }
+      if found.own, found.other { return true }
+    }
+    return false
   }
 }

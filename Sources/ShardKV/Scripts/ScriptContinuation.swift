@@ -46,7 +46,8 @@ extension ScriptRun {
       let command = script.commands[place]
       let goesOn =
         command.runsScript
-        ? resume(&script, at: place, &engine) : script.planner.advance(command, mayWait: false)
+        ? resume(&script, at: place, &engine)
+        : script.planner.advance(command, at: place, mayWait: false)
       if !goesOn { break }
     }
     script.planner.endPass(of: script.commands)

@@ -25,9 +25,10 @@ package struct LockTable: Sendable {
     /// Whether it is that of a flush which has begun to delete its keys.
     package fileprivate(set) var isCommitted = false
 
-    package func shards(in layout: ShardLayout) -> [ShardID] {
-      scope?.shards ?? keys.map { layout.shard(of: $0) }
-    }
+    fileprivate var shardsOfKeys = ShardSet()
+
+    package var shards: [ShardID] { scope?.shards ?? shardsOfKeys.members }
+    fileprivate var pausesExpiry: Bool { scope != nil || !rules.expiresBesideLocks }
   }
 
   package private(set) var locks: [TransactionID: Lock] = [:]
@@ -38,10 +39,10 @@ package struct LockTable: Sendable {
   package private(set) var serial: UInt64 = 0
   /// Whether no key is locked. Every request checks this.
   package private(set) var isEmpty = true
-  private var holders: [[UInt8]: TransactionID] = [:]
+  private var holders: [HashedKey: TransactionID] = [:]
   /// There is one at a time.
   private var flushID: TransactionID?
-  /// How many keys of a shard are locked; no entry: none.
+  /// How many locks have keys of a shard; no entry: none.
   private var counts: [Int: Int] = [:]
   /// The same for locks of levels at which no key of such a shard expires.
   private var pausingCounts: [Int: Int] = [:]
@@ -59,12 +60,14 @@ package struct LockTable: Sendable {
   package func holder(of key: [UInt8]) -> Lock? { holderID(of: key).flatMap { locks[$0] } }
 
   package func holderID(of key: [UInt8]) -> TransactionID? {
-    holders[key] ?? (flush?.scope?.concerns(key) == true ? flushID : nil)
+    holders[HashedKey(key)] ?? (flush?.scope?.concerns(key) == true ? flushID : nil)
   }
 
   func isLocked(_ key: [UInt8]) -> Bool { holderID(of: key) != nil }
   /// Whether any key that is locked by its name, and not by a flush, is such a one.
-  func hasKey(where isWanted: ([UInt8]) -> Bool) -> Bool { holders.keys.contains(where: isWanted) }
+  func hasKey(where isWanted: ([UInt8]) -> Bool) -> Bool {
+    holders.keys.contains { isWanted($0.bytes) }
+  }
   func hasLocks(in shard: Int) -> Bool { !isEmpty && counts[shard] != nil }
   func hasLocks(in shards: Range<Int>) -> Bool { counts.keys.contains { shards.contains($0) } }
 
@@ -88,11 +91,15 @@ package struct LockTable: Sendable {
   }
 
   private mutating func add(_ keys: [[UInt8]], to lock: inout Lock, _ layout: ShardLayout) {
-    for key in keys where holders.updateValue(lock.owner.id, forKey: key) != lock.owner.id {
-      let shard = layout.shard(of: key).index
+    let id = lock.owner.id
+    holders.reserveCapacity(holders.count + keys.count)
+    for key in keys where holders.updateValue(id, forKey: HashedKey(key)) != id {
       lock.keys.append(key)
-      counts[shard, default: 0] += 1
-      if !lock.rules.expiresBesideLocks { pausingCounts[shard, default: 0] += 1 }
+      guard case let shard = layout.shard(of: key), lock.shardsOfKeys.insert(shard) else {
+        continue
+      }
+      counts[shard.index, default: 0] += 1
+      if lock.pausesExpiry { pausingCounts[shard.index, default: 0] += 1 }
     }
     locks[lock.owner.id] = lock
     isEmpty = false
@@ -119,18 +126,14 @@ package struct LockTable: Sendable {
   /// Keeps the lock of a flush until all its keys are deleted.
   mutating func commit(_ id: TransactionID) { locks[id]?.isCommitted = true }
 
-  mutating func remove(_ id: TransactionID, _ layout: ShardLayout) -> Lock? {
+  mutating func remove(_ id: TransactionID) -> Lock? {
     guard let lock = locks.removeValue(forKey: id) else { return nil }
     func lowered(_ count: Int?) -> Int? { count.flatMap { $0 > 1 ? $0 - 1 : nil } }
-    for key in lock.keys {
-      holders[key] = nil
-      let shard = layout.shard(of: key).index
-      counts[shard] = lowered(counts[shard])
-      if !lock.rules.expiresBesideLocks { pausingCounts[shard] = lowered(pausingCounts[shard]) }
-    }
-    for shard in lock.scope?.shards ?? [] {
+    if locks.isEmpty { holders = [:] }
+    for key in locks.isEmpty ? [] : lock.keys { holders[HashedKey(key)] = nil }
+    for shard in lock.shards {
       counts[shard.index] = lowered(counts[shard.index])
-      pausingCounts[shard.index] = lowered(pausingCounts[shard.index])
+      if lock.pausesExpiry { pausingCounts[shard.index] = lowered(pausingCounts[shard.index]) }
     }
     if flushID == id { flushID = nil }
     isEmpty = locks.isEmpty

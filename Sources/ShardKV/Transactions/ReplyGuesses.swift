@@ -1,4 +1,5 @@
 import KVDataCommands
+import KVKeyspace
 import KVRESP
 import KVRedisCommands
 
@@ -23,7 +24,7 @@ struct ReplyGuesses: Sendable {
 
   /// The replies to steps that were tried behind a wrong guess, the first one last. Most of them
   /// will be needed in another order.
-  private var dropped: [[[UInt8]]: [RESPReply]] = [:]
+  private var dropped: [[KeyHash]: [RESPReply]] = [:]
   /// The latest reply to commands of each shape, because loops mostly find similar keys.
   private var latest: [Shape: RESPReply] = [:]
   /// What this pass has set last, by key and field, because scripts read such values again.
@@ -99,9 +100,14 @@ struct ReplyGuesses: Sendable {
     Shape(command: command.facts.number, argumentCount: command.arguments.count)
   }
 
-  private static func name(of command: KeyedCommand) -> [[UInt8]] {
-    command.arguments.argumentBytes <= shortBytesMax
-      ? Array(command.arguments) : [command.arguments[0]] + command.keys
+  private static func name(of command: KeyedCommand) -> [KeyHash] {
+    let arguments = command.arguments
+    let isShort = arguments.argumentBytes <= shortBytesMax
+    return arguments.bytes.withUnsafeBytes { bytes in
+      (isShort ? Array(arguments.indices) : [0] + command.facts.keyPlaces).map {
+        KeyHash(UnsafeRawBufferPointer(rebasing: bytes[arguments.range($0)]))
+      }
+    }
   }
 
   private static func weight(of command: KeyedCommand) -> Int {

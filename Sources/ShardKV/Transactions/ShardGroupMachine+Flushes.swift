@@ -25,7 +25,7 @@ extension ShardGroupMachine {
         return locks.commit(lock.owner.id)
       }
     }
-    _ = locks.remove(lock.owner.id, layout)
+    _ = locks.remove(lock.owner.id)
     for shard in held { noteDeadline(shard) }
   }
 

@@ -26,7 +26,7 @@ extension ShardGroupMachine {
   /// Whether a lock with this serial number or a lower one has a key of these shards.
   package func hasLocks(in shards: Range<Int>, upTo serial: UInt64) -> Bool {
     locks.locks.values.contains { lock in
-      lock.serial <= serial && lock.shards(in: layout).contains { shards.contains($0.index) }
+      lock.serial <= serial && lock.shards.contains { shards.contains($0.index) }
     }
   }
 
@@ -84,8 +84,13 @@ extension ShardGroupMachine {
       !keys.isEmpty
     else { return }
     let time = locks.locks[owner.id]?.time ?? time
-    for key in keys where !locks.isLocked(key) {
+    var used = ShardSet()
+    for key in keys {
       let shard = layout.shard(of: key).index
+      used.insert(ShardID(shard))
+      guard shards[shard].keys.firstExpiry < max(clock, time), !locks.isLocked(key) else {
+        continue
+      }
       // A key that is missing for this group or for the transaction must stay so for both.
       let now: UInt64 = expiryTime(in: shard, at: max(clock, time))
       guard shards[shard].keys.marks(of: key, now: 0)?.isAlive(at: now) == false else {
@@ -100,11 +105,7 @@ extension ShardGroupMachine {
       if listsEvents { events.append(KeyEvent(.expired, "expired", key)) }
     }
     locks.add(keys, for: owner, time: time, clock: clock, rules: rules, layout)
-    noteDeadlines(ofShardsWith: keys)
-  }
-
-  private mutating func noteDeadlines(ofShardsWith keys: [[UInt8]]) {
-    for shard in Set(keys.map { layout.shard(of: $0).index }).sorted() { noteDeadline(shard) }
+    for shard in used.members { noteDeadline(shard.index) }
   }
 
   /// The earliest deadline in a shard, without those of locked keys that are past.
@@ -162,7 +163,7 @@ extension ShardGroupMachine {
       resolveFlush(lock, scope, serial: serial)
       return []
     }
-    guard let lock = locks.remove(id, layout) else {
+    guard let lock = locks.remove(id) else {
       if bugs.contains(.resolveRepeated) { for next in commands { _ = perform(next, at: clock) } }
       return []
     }
@@ -173,7 +174,7 @@ extension ShardGroupMachine {
         take(command, perform(command, under: lock, writes: &count))
       }
     }
-    noteDeadlines(ofShardsWith: lock.keys)
+    for shard in lock.shards { noteDeadline(shard.index) }
     return lock.keys
   }
 

@@ -22,6 +22,7 @@ extension ShardGroupMachine {
   }
 
   package func standing(of keys: [[UInt8]], for owner: LockOwner) -> LockStanding {
+    if locks.locks[owner.id]?.keys == keys { return .held }
     var standing = LockStanding.held
     for key in keys {
       let id = locks.holderID(of: key)
@@ -74,7 +75,8 @@ extension ShardGroupMachine {
   }
 
   private func firstDeadline(of lock: LockTable.Lock) -> UInt64 {
-    lock.keys.reduce(.max) { first, key in
+    if lock.shards.allSatisfy({ shards[$0.index].keys.firstExpiry == .max }) { return .max }
+    return lock.keys.reduce(.max) { first, key in
       let shard: Int = layout.shard(of: key).index
       if shards[shard].keys.isExpirySuspended { return first }
       let deadline: UInt64 = shards[shard].keys.marks(of: key, now: 0)?.deadline ?? 0
@@ -84,8 +86,16 @@ extension ShardGroupMachine {
   }
 
   private func areLocked(_ commands: KeyedCommands, by lock: LockTable.Lock) -> Bool {
-    !commands.runsScript
-      && commands.allSatisfy { $0.keys.allSatisfy { locks.holderID(of: $0) == lock.owner.id } }
+    var (areLocked, next) = (!commands.runsScript, 0)
+    commands.forEachKey { _, key in
+      // In the first round the lock has them in the same order, which saves the lookups.
+      if next < lock.keys.count, lock.keys[next].elementsEqual(key) {
+        next += 1
+      } else if locks.holderID(of: Array(key)) != lock.owner.id {
+        areLocked = false
+      }
+    }
+    return areLocked
   }
 }
 

@@ -14,13 +14,9 @@ extension TransactionPlanner {
   }
 
   private mutating func divide(_ command: KeyedCommand) -> Progress {
-    if command.facts.keyPlaces.count == 1 { return reply(to: command).map { .reply($0) } ?? .asked }
-    let (keys, name) = (Array(command.keys), command.description.name)
-    guard let first = keys.first else { return .reply(Self.withoutKeys(command)) }
-    let group = owner(of: first)
-    if keys.allSatisfy({ owner(of: $0) == group }) {
-      return reply(to: command).map { .reply($0) } ?? .asked
-    }
+    if configuration.hasOneOwner(command) { return reply(to: command).map { .reply($0) } ?? .asked }
+    let (keys, name) = (command.keys, command.description.name)
+    if keys.isEmpty { return .reply(Self.withoutKeys(command)) }
     if command.keys.isUneven, !command.description.hasMovableKeys {
       return .reply(.error(CommandError.arity(name).text))
     }
@@ -32,13 +28,13 @@ extension TransactionPlanner {
       let replies = spread.parts.map { self.reply(to: $0) }.compactMap(\.self)
       return replies.count == spread.parts.count ? .reply(spread.join(replies)) : .asked
     }
-    if command.choosesQueue, command.description.group != .stream { return popFirst(command) }
+    if command.popsFirstQueue { return popFirst(command) }
     let found: RESPReply? =
       switch name {
       case "msetnx": setIfAbsent(command)
       case "msetex": setWithExpiry(command)
       case "lmove", "blmove", "rpoplpush", "brpoplpush": moveElement(command)
-      case "smove": moveMember(command.arguments[3], from: first, to: keys[1])
+      case "smove": moveMember(command.arguments[3], from: keys[0], to: keys[1])
       case "xread", "xreadgroup": readStreams(command)
       case "rename", "renamenx", "copy": passOn(command)
       case "sinter", "sintercard", "sinterstore": intersect(command)

@@ -1,39 +1,50 @@
+import KVKeyspace
 import KVRESP
 import KVRedisCommands
 
 /// The replies to LLEN, or to ZCARD, that a planner knows without asking again.
 struct QueueLengths: Sendable {
   fileprivate var areOfLists = true
-  fileprivate var replies: [[UInt8]: RESPReply] = [:]
+  fileprivate var replies: [HashedKey: RESPReply] = [:]
+  /// The latest pop with valid arguments.
+  fileprivate var checked: KeyedCommand?
 }
 
 extension TransactionPlanner {
   /// A command that takes elements from the first key that has some. Consecutive ones count the
   /// lengths down, so any number of them needs two rounds.
   mutating func popFirst(_ command: KeyedCommand) -> Progress {
-    let nothing = Self.withoutKeys(command)
-    if nothing.isError { return .reply(nothing) }
-    let (keys, areLists) = (Array(command.keys), command.description.group == .list)
+    let (keys, areLists) = (command.keys, command.description.group == .list)
     if lengths.areOfLists != areLists { lengths = QueueLengths(areOfLists: areLists) }
+    if lengths.checked?.differsOnlyInKeys(from: command) != true {
+      if case let nothing = Self.withoutKeys(command), nothing.isError { return .reply(nothing) }
+      lengths.checked = command
+    }
+    for place in keys.indices {
+      let key = HashedKey(keys[place])
+      guard let reply = lengths.replies[key] ?? findLengths(of: keys)?[key] else { return .waits }
+      guard case .integer(let length) = reply else { return .reply(reply) }
+      guard length > 0, let pop = command.narrowed(toKey: place) else { continue }
+      var after = lengths
+      lengths = QueueLengths()
+      if !bugs.contains(.popsShareLengths) {
+        after.replies[key] = .integer(max(0, length - Self.elementCount(of: command)))
+      }
+      defer { lengths = after }
+      return self.reply(to: pop).map { .reply($0) } ?? .asked
+    }
+    return .reply(.nullArray)
+  }
+
+  /// Asks for those that are not known; `nil`: one is missing.
+  private mutating func findLengths(of keys: CommandKeys) -> [HashedKey: RESPReply]? {
     var seen: Set<[UInt8]> = []
-    let unknown = keys.filter { lengths.replies[$0] == nil && seen.insert($0).inserted }
-    guard let found = need(areLists ? "LLEN" : "ZCARD", ofEach: unknown) else { return .waits }
-    for (key, reply) in zip(unknown, found) { lengths.replies[key] = reply }
-    guard let key = keys.first(where: { lengths.replies[$0] != .integer(0) }) else {
-      return .reply(nothing)
+    let unknown = keys.filter { lengths.replies[HashedKey($0)] == nil && seen.insert($0).inserted }
+    guard let found = need(lengths.areOfLists ? "LLEN" : "ZCARD", ofEach: unknown) else {
+      return nil
     }
-    guard case .integer(let length)? = lengths.replies[key] else {
-      return .reply(lengths.replies[key] ?? nothing)
-    }
-    var arguments = Array(command.arguments)
-    for place in command.keys.places { arguments[place] = key }
-    guard let pop = KeyedCommand(arguments) else { return .reply(nothing) }
-    var after = lengths
-    if !bugs.contains(.popsShareLengths) {
-      after.replies[key] = .integer(max(0, length - Self.elementCount(of: command)))
-    }
-    defer { lengths = after }
-    return reply(to: pop).map { .reply($0) } ?? .asked
+    for (key, reply) in zip(unknown, found) { lengths.replies[HashedKey(key)] = reply }
+    return lengths.replies
   }
 
   /// The most elements that a valid pop takes.
@@ -42,5 +53,31 @@ extension TransactionPlanner {
     let last = command.arguments.count - 1
     guard command.keys.places.last == last - 3 else { return 1 }
     return strictInteger(command.arguments[last]) ?? 1
+  }
+}
+
+extension KeyedCommand {
+  /// The positions of a pop's keys among its arguments.
+  private var queuePlaces: Range<Int> {
+    facts.keyPlaces[0]..<facts.keyPlaces[0] + facts.keyPlaces.count
+  }
+
+  fileprivate func differsOnlyInKeys(from other: KeyedCommand) -> Bool {
+    let (queues, theirs) = (queuePlaces, other.arguments)
+    return arguments.count == theirs.count
+      && arguments.indices.allSatisfy {
+        queues.contains($0)
+          || arguments.bytes[arguments.range($0)] == theirs.bytes[theirs.range($0)]
+      }
+  }
+
+  /// The same pop on one of its keys.
+  fileprivate func narrowed(toKey place: Int) -> KeyedCommand? {
+    let queues = queuePlaces
+    var selection = Array(arguments.indices)
+    // If an argument says how many keys there are, that must stay true.
+    let count = description.hasMovableKeys ? queues.count : 1
+    selection.replaceSubrange(queues, with: repeatElement(queues.lowerBound + place, count: count))
+    return KeyedCommand(arguments.selecting(selection))
   }
 }

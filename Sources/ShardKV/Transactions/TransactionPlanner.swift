@@ -14,6 +14,8 @@ package struct TransactionPlanner: Sendable {
   struct Step: Sendable {
     let group: GroupID
     let command: KeyedCommand
+    /// The position of the transaction's command to which it belongs.
+    let place: Int
     var reply: RESPReply?
     /// Whether its command has failed as a whole, so that it must not be written.
     var isUndone = false
@@ -24,7 +26,8 @@ package struct TransactionPlanner: Sendable {
     /// Whether a pass has used its reply.
     var isSeen = false
 
-    var isMissing: Bool { reply == nil && !isUndone }
+    var isMissing: Bool { if case nil = reply { !isUndone } else { false } }
+    var isWritten: Bool { command.isWrite && !isMissing && !isUndone }
   }
 
   /// How far a command has got.
@@ -47,6 +50,8 @@ package struct TransactionPlanner: Sendable {
     var isExhausted = false
     /// The first step of the present script; `nil`: the command is no script.
     var scriptStart: Int?
+    /// The position of the present command, unless it is a script.
+    var place = 0
   }
 
   /// The most steps of one script, which bounds its memory.
@@ -58,9 +63,11 @@ package struct TransactionPlanner: Sendable {
   /// `nil`: a pass ends at the first missing reply that it needs.
   private var guesses: ReplyGuesses?
   private var steps: [Step] = []
+  /// The step of each command that is independent of all that need rounds; empty: none is.
+  private var independent: [Int?] = []
   /// The position of the next step.
   private(set) var cursor = 0
-  /// The number of steps that belong to finished commands.
+  /// The number of steps that belong to finished or independent commands.
   private var settled = 0
   private(set) var pass = Pass()
   /// The lengths of queues at the present step, and behind the finished commands. Any write but a
@@ -99,16 +106,25 @@ package struct TransactionPlanner: Sendable {
   }
 
   /// The steps without a reply, by group.
-  package var missing: [GroupID: KeyedCommands] { commands(where: \.isMissing) }
-
-  /// The steps with a reply that may change keys, by group.
-  package var writes: [GroupID: KeyedCommands] {
-    commands { $0.reply != nil && $0.command.isWrite && !$0.isUndone }
+  package var missing: [GroupID: KeyedCommands] {
+    commands(steps.indices.filter { steps[$0].isMissing })
   }
 
-  private func commands(where isMeant: (Step) -> Bool) -> [GroupID: KeyedCommands] {
+  /// The steps with a reply that may change keys, by group and in the order of their commands.
+  package var writes: [GroupID: KeyedCommands] {
+    commands(independent.isEmpty ? written : written.sorted { steps[$0].place < steps[$1].place })
+  }
+
+  /// Those of them that the ``missing`` steps may have to see.
+  package var relevantWrites: [GroupID: KeyedCommands] {
+    commands(written.filter { independent.isEmpty || independent[steps[$0].place] == nil })
+  }
+
+  private var written: [Int] { steps.indices.filter { steps[$0].isWritten } }
+
+  private func commands(_ places: [Int]) -> [GroupID: KeyedCommands] {
     var found: [GroupID: KeyedCommands] = [:]
-    for step in steps where isMeant(step) { found[step.group, default: []].append(step.command) }
+    for place in places { found[steps[place].group, default: []].append(steps[place].command) }
     return found
   }
 
@@ -133,13 +149,26 @@ package struct TransactionPlanner: Sendable {
   /// a command is unfinished, a ``ScriptContinuation`` must go on.
   /// - Parameter mayWait: whether the client can wait for elements: not in a transaction.
   package mutating func advance(_ commands: KeyedCommands, mayWait: Bool) {
+    if steps.isEmpty, replies.isEmpty { addIndependentSteps(of: commands) }
     beginPass(isBesideLoop: false)
     for place in replies.count..<commands.count {
-      guard !commands.facts[place].runsScript, advance(commands[place], mayWait: mayWait) else {
+      guard !commands.facts[place].runsScript, advance(commands[place], at: place, mayWait: mayWait)
+      else {
         break
       }
     }
     endPass(of: commands)
+  }
+
+  /// They come first, so that no wrong guess drops them.
+  private mutating func addIndependentSteps(of commands: KeyedCommands) {
+    for place in commands.independentPlaces {
+      if independent.isEmpty { independent = Array(repeating: nil, count: commands.count) }
+      independent[place] = steps.count
+      let group = configuration.owner(ofCommand: place, in: commands) ?? .none
+      steps.append(Step(group: group, command: commands[place], place: place))
+    }
+    settled = steps.count
   }
 
   mutating func beginPass(isBesideLoop: Bool) {
@@ -154,9 +183,16 @@ package struct TransactionPlanner: Sendable {
 
   /// Carries out a command that is no script.
   /// - Returns: whether the pass can go on.
-  mutating func advance(_ command: KeyedCommand, mayWait: Bool) -> Bool {
+  mutating func advance(_ command: KeyedCommand, at place: Int, mayWait: Bool) -> Bool {
     guesses?.begin(command)
-    switch execute(command, mayWait: mayWait) {
+    pass.place = place
+    let progress: Progress =
+      if !independent.isEmpty, let step = independent[place] {
+        steps[step].reply.map { .reply($0) } ?? .asked
+      } else {
+        execute(command, mayWait: mayWait)
+      }
+    switch progress {
     case .reply(.error(let text, .tooLong)):
       if isCertain { error = CommandError(text: text) }
       return false
@@ -251,14 +287,17 @@ package struct TransactionPlanner: Sendable {
       (steps[cursor].isSpeculative, steps[cursor].mustSucceed) = (false, mustSucceed)
       checkSuccess(cursor)
     } else {
-      let group = owner(of: command.keys.first ?? [])
+      let (layout, keys) = (configuration.layout, command.keys)
+      let group = configuration.owner(
+        of: keys.isEmpty ? ShardID(0) : layout.shard(ofKey: 0, in: keys))
       if pass.isGuessing, !maySpeculate(on: command, at: group) {
         exhaust()
         return nil
       }
       steps.append(
         Step(
-          group: group, command: command, mustSucceed: mustSucceed, isSpeculative: pass.isGuessing))
+          group: group, command: command, place: pass.place, mustSucceed: mustSucceed,
+          isSpeculative: pass.isGuessing))
     }
     cursor += 1
     return cursor - 1

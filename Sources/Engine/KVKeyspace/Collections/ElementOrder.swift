@@ -52,7 +52,7 @@ package struct ElementOrder: Equatable, Sendable {
     return hash
   }
 
-  private static func mixed(_ value: UInt64) -> UInt64 {
+  static func mixed(_ value: UInt64) -> UInt64 {
     var value = value
     value = (value ^ value >> 32) &* 0xD6E8_FEB8_6659_FD93
     value = (value ^ value >> 32) &* 0xD6E8_FEB8_6659_FD93

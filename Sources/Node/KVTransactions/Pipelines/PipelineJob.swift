@@ -23,17 +23,10 @@ struct PipelineJob: Sendable {
   }
 
   /// The hashes of its keys.
-  var claims: [UInt64] {
-    commands.arguments.withMemory { bytes, places in
-      var hashes: [UInt64] = []
-      hashes.reserveCapacity(commands.count)
-      for facts in commands.facts {
-        for place in facts.keyPlaces {
-          let range = places[facts.positions.lowerBound + place].range
-          hashes.append(ElementOrder.hash(.init(rebasing: bytes[range])))
-        }
-      }
-      return hashes
-    }
+  var claims: [KeyHash] {
+    var hashes: [KeyHash] = []
+    hashes.reserveCapacity(commands.count)
+    commands.forEachKey { hashes.append(KeyHash($1)) }
+    return hashes
   }
 }

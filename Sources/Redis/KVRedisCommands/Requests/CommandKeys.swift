@@ -96,7 +96,13 @@ extension ShardLayout {
   @inline(__always)
   package func shard(of keys: CommandKeys) -> ShardID? {
     if mapping == .slots, case .one(let slot) = keys.slots { return shard(ofSlot: slot) }
-    return shard(ofAll: keys)
+    let first = keys.isEmpty ? ShardID(0) : shard(ofKey: 0, in: keys)
+    return keys.indices.dropFirst().allSatisfy { shard(ofKey: $0, in: keys) == first } ? first : nil
+  }
+
+  /// The shard of one of these keys.
+  package func shard(ofKey place: Int, in keys: CommandKeys) -> ShardID {
+    shard(of: keys.arguments.bytes, in: keys.range(place))
   }
 
   /// The shard of these keys; `nil`: they are in several shards. Without keys it is any shard.

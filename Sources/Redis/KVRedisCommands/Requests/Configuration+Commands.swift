@@ -11,9 +11,10 @@ extension Configuration {
   }
 
   /// The group with all these keys; `nil`: there are several, or no keys.
-  package func onlyOwner(of keys: some Collection<[UInt8]>) -> GroupID? {
-    let first = keys.first.map { owner(of: layout.shard(of: $0)) }
-    return keys.dropFirst().allSatisfy { owner(of: layout.shard(of: $0)) == first } ? first : nil
+  package func onlyOwner(of keys: CommandKeys) -> GroupID? {
+    let owners = keys.indices.lazy.map { owner(of: layout.shard(ofKey: $0, in: keys)) }
+    let first = owners.first
+    return owners.dropFirst().allSatisfy { $0 == first } ? first : nil
   }
 
   /// Whether one group has all keys of this command.

@@ -72,6 +72,9 @@ package struct KeyedCommand: Sendable {
     isBlocking ? isWrite && !growsData : description.name.hasSuffix("mpop")
   }
 
+  /// Whether it takes only from the first of them.
+  package var popsFirstQueue: Bool { choosesQueue && description.group != .stream }
+
   /// The feature level that a group needs for this command.
   package var level: FeatureLevel {
     // MOVE is carried out as a COPY.

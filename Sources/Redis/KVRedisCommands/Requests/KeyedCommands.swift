@@ -94,6 +94,22 @@ package struct KeyedCommands: Sendable {
       return sum
     }
   }
+  /// The number of keys of all commands, with repetitions.
+  package var keyCount: Int { facts.reduce(0) { $0 + $1.keyPlaces.count } }
+
+  /// Visits each key with the position of its command, without copying it.
+  @inline(__always)
+  package func forEachKey(_ body: (_ command: Int, UnsafeRawBufferPointer) -> Void) {
+    arguments.withMemory { bytes, places in
+      for (command, facts) in facts.enumerated() {
+        for key in 0..<facts.keyPlaces.count {
+          let range = places[facts.positions.lowerBound + facts.keyPlaces[key]].range
+          body(command, UnsafeRawBufferPointer(rebasing: bytes[range]))
+        }
+      }
+    }
+  }
+
   /// Whether ``KeyedCommand/repliesBriefly`` applies to all commands.
   package var repliesBriefly: Bool {
     for (place, facts) in facts.enumerated() {

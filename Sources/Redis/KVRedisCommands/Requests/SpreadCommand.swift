@@ -18,26 +18,30 @@ package struct SpreadCommand: Sendable {
   /// can; MSETNX depends on all of its keys.
   package init?(_ command: KeyedCommand, layout: ShardLayout) {
     let tips = command.description.tips
-    guard tips.contains(.manyShards), let name = command.arguments.first else { return nil }
-    var order: [ShardID] = []
-    var places: [ShardID: [Int]] = [:]
-    for (place, key) in command.keys.enumerated() {
-      let shard = layout.shard(of: key)
-      if places[shard] == nil { order.append(shard) }
-      places[shard, default: []].append(place)
-    }
+    guard tips.contains(.manyShards) else { return nil }
+    let keys = command.keys
     // Consecutive parts for the same group are carried out together.
-    order.sort()
-    if tips.contains(.sum) {
-      joint = .sum
-    } else if tips.contains(.allSucceed) {
-      joint = .allWell
-    } else {
-      joint = .places(order.map { places[$0] ?? [] })
+    let places = Self.places(of: keys, layout)
+    joint = tips.contains(.sum) ? .sum : tips.contains(.allSucceed) ? .allWell : .places(places)
+    parts = places.compactMap { part in
+      var selection = [0]
+      for key in part {
+        selection += keys.places[key]..<keys.places.next(after: key, end: command.arguments.count)
+      }
+      return KeyedCommand(command.arguments.selecting(selection))
     }
-    parts = order.compactMap { shard in
-      KeyedCommand([name] + (places[shard] ?? []).flatMap { command.keys.arguments(ofKey: $0) })
-    }
+  }
+
+  /// The positions of the keys of each shard that has some, in the order of the shards.
+  private static func places(of keys: CommandKeys, _ layout: ShardLayout) -> [[Int]] {
+    let shards = keys.indices.map { layout.shard(ofKey: $0, in: keys) }
+    var used = ShardSet()
+    for shard in shards { used.insert(shard) }
+    var ranks = [UInt16](repeating: 0, count: layout.shardCount)
+    for (rank, shard) in used.members.sorted().enumerated() { ranks[shard.index] = UInt16(rank) }
+    var places = [[Int]](repeating: [], count: used.members.count)
+    for (place, shard) in shards.enumerated() { places[Int(ranks[shard.index])].append(place) }
+    return places
   }
 
   /// The combined answer; if a part failed, its error.

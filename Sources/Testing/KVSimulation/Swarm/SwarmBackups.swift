@@ -8,6 +8,8 @@ import KVStoreRequests
 /// transaction that reads all their keys.
 final class SwarmBackups: SwarmUser {
   private let notes: SwarmTransactor.Notes
+  /// Another check of the strings of each backup.
+  var check: ([[UInt8]: [UInt8]]) -> Void = { _ in }
   private var began: UInt64 = 0
   private var found: [[UInt8]: [UInt8]] = [:]
 
@@ -20,7 +22,7 @@ final class SwarmBackups: SwarmUser {
   }
 
   func begin() {
-    pause(600) { [unowned self] in
+    pause(options.onlyPipelines ? 30 : 600) { [unowned self] in
       ask(.query(nil)) { [unowned self] outcome in
         guard case .reply(.configuration(let configuration, _)) = outcome, !isStopping else {
           return begin()
@@ -92,6 +94,7 @@ final class SwarmBackups: SwarmUser {
     if case let values = SwarmTransactor.linkedKeys.map({ found[$0] }), Set(values).count > 1 {
       cluster.simulator.fail(.wrongResult, "a backup has \(values) for keys that are always equal")
     }
+    check(found)
     counters[.checkedBackups] += 1
     begin()
   }

@@ -4,7 +4,7 @@ import KVRedisPort
 extension SwarmOptions {
   /// What only some seeds use, unless it is asked for.
   package enum Focus: String, CaseIterable, Sendable {
-    case parts, transactions, memory, fields, namespaces
+    case parts, transactions, pipelines, memory, fields, namespaces
     case storedLog = "stored-log"
     /// Backups, restores, exports and imports, which have a run of their own.
     case transfers
@@ -15,6 +15,7 @@ extension SwarmOptions {
       case PlantedBug.backupTicketsRepeat...: self = .transfers
       case PlantedBug.slowWatchersSkip...: self = .namespaces
       case PlantedBug.readsReplacedEntries...: self = .storedLog
+      case PlantedBug.pipelineReadsUnchecked...: self = .pipelines
       case PlantedBug.readsIgnoreLocks...: self = .transactions
       case PlantedBug.snapshotWithoutParts...: self = .parts
       default: return nil
@@ -45,6 +46,27 @@ extension SwarmOptions {
     if controlPause == 0 { controlPause = 1_500 }
   }
 
+  /// Spends the time of a run on the pipelines and pops of Redis clients.
+  mutating func focusOnPipelines() {
+    if groups.count == 1 { groups.append(3) }
+    groups = groups.map { min(3, $0) }
+    (shardCount, thinkTime, transactors) = (max(4, shardCount), 1_000...3_000, 0)
+    (servesRedis, onlyPipelines, upgradePause) = (true, true, 0)
+    reduceFaults()
+  }
+
+  /// With all kinds of faults, few transactions get as far as their commit.
+  private mutating func reduceFaults() {
+    (massCrashPause, partitionPause, graphPause, flapPause, stopPause) = (0, 0, 0, 0, 0)
+    (syncStallPause, syncFailurePause, fullDiskPause, damagePause) = (0, 0, 0, 0)
+    (misdirectPause, wipePause, drainPause, crashPause, operators) = (0, 0, 0, 0, 0)
+    (changesMembers, replacesItself, losesGroup, putsBackCopies) = (false, false, false, false)
+    controllers = 1
+    (strikeChance, candidateStrikeChance, memberStrikeChance) = (strikeChance / 2, 0, 0)
+    (conditions.loss, conditions.holding) = (conditions.loss / 10, conditions.holding / 10)
+    (conditions.breaking, conditions.corruption) = (conditions.breaking / 10, 0)
+  }
+
   /// Spreads the keys over several groups, and spends the time of a run on transactions.
   mutating func focusOnTransactions(_ generator: inout SeededGenerator) {
     if groups.count == 1 { groups.append(3) }
@@ -57,15 +79,7 @@ extension SwarmOptions {
     transactionStrikePause = generator.chance(0.8) ? generator.next(in: 1_500...3_500) : 0
     conditions.repetition = generator.chance(0.5) ? 0.3 : 0
     guard generator.chance(0.7) else { return }
-    // With all kinds of faults, few transactions get as far as their commit.
-    (massCrashPause, partitionPause, graphPause, flapPause, stopPause) = (0, 0, 0, 0, 0)
-    (syncStallPause, syncFailurePause, fullDiskPause, damagePause) = (0, 0, 0, 0)
-    (misdirectPause, wipePause, drainPause, crashPause, operators) = (0, 0, 0, 0, 0)
-    (changesMembers, replacesItself, losesGroup, putsBackCopies) = (false, false, false, false)
-    controllers = 1
-    (strikeChance, candidateStrikeChance, memberStrikeChance) = (strikeChance / 2, 0, 0)
-    (conditions.loss, conditions.holding) = (conditions.loss / 10, conditions.holding / 10)
-    (conditions.breaking, conditions.corruption) = (conditions.breaking / 10, 0)
+    reduceFaults()
     guard generator.chance(0.2) else {
       servesRedis = upgradePause == 0
       return

@@ -175,6 +175,8 @@ package struct SwarmOptions: Sendable {
   package var freezesCoordinators = false
   /// Whether the run ends with Redis clients: see ``SwarmRun/useRedisPorts()``.
   package var servesRedis = false
+  /// Whether these only send pipelines and pops.
+  var onlyPipelines = false
   /// The number of clients of the kind ``SwarmFieldClient``.
   package var fieldClients: Int = 0
   /// The most bytes of a namespace's history; 0: no namespace is used.
@@ -213,6 +215,7 @@ package struct SwarmOptions: Sendable {
     storedLog = StoredLogOptions(seed: seed)
     memoryPause = Self.drawMemoryPause(seed: seed, isCertain: focus == .memory)
     if focus == .storedLog { focusOnStoredLog() }
+    if focus == .pipelines { focusOnPipelines() }
     if focus == .fields { focusOnFields() }
     if focus == .namespaces { focusOnNamespaces() }
     slowsFollower = Self.drawSlowFollower(seed: seed) && hasSlowSnapshots && !putsBackCopies

@@ -6,7 +6,8 @@ final class SwarmRedisClient {
   private let process = RedisProcess()
   private let host: SimulatedHost
   private let address: String
-  private var isRepeating = false
+  /// How often ``repeat(_:all:)`` still takes replies.
+  var roundsLeft = Int.max
 
   init(of replica: SimulatedCluster.Replica, _ simulator: Simulator) {
     self.simulator = simulator
@@ -37,17 +38,17 @@ final class SwarmRedisClient {
   func `repeat`(
     _ lines: @escaping () -> [String], all: @escaping ([RESPReply]) -> Void = { _ in }
   ) {
-    isRepeating = true
     exchange(lines()) { [self] replies in
-      guard let replies, isRepeating else { return }
+      guard let replies, roundsLeft > 0 else { return roundsLeft = 0 }
       all(replies)
-      self.repeat(lines, all: all)
+      roundsLeft -= 1
+      if roundsLeft > 0 { self.repeat(lines, all: all) }
     }
   }
 
   /// Closes the connection, without waiting for answers.
   func leave() {
-    isRepeating = false
+    roundsLeft = 0
     process.leave()
     simulator.wake(host)
   }

@@ -3,8 +3,9 @@ import KVRESP
 
 /// Commands of Redis clients that share requests and locks.
 extension SwarmRun {
-  /// A pipeline counts keys up in their order, and others read them backwards, while a shard moves
-  /// away and back. With the order `all`, nobody may see a later write without the earlier ones.
+  /// A pipeline counts keys up in their order, and others read them backwards or back them up,
+  /// while a shard moves away and back. With the order `all`, nobody may see a later write without
+  /// the earlier ones.
   func sendPipelines(_ holders: [Holder], _ generator: inout SeededGenerator) {
     let keys = (0..<6).map { key("order\($0)", of: holders[$0 % holders.count]) }
     let clients = (0..<3).map { _ in
@@ -17,16 +18,20 @@ extension SwarmRun {
         return keys.map { "SET \($0) \(count)" }
       }, all: { if $0.contains(where: \.isError) { hasFailed = true } })
     var wrong: [Int]?
+    func check(_ values: [[UInt8]?]) {
+      let numbers = values.map { Int(String(decoding: $0 ?? [], as: UTF8.self)) ?? 0 }
+      if numbers != numbers.sorted() { wrong = numbers }
+    }
     for reader in clients.dropFirst() {
       reader.repeat(
         { keys.reversed().map { "GET \($0)" } },
-        all: { replies in
-          let numbers = replies.filter { !$0.isError }.map {
-            Int(String(decoding: $0.bulkBytes ?? [], as: UTF8.self)) ?? 0
-          }
-          if numbers != numbers.sorted() { wrong = numbers }
-        })
+        all: { check($0.filter { !$0.isError }.map(\.bulkBytes)) })
     }
+    let backups = SwarmBackups(cluster, options, notes: .init(), generator: generator.fork())
+    backups.check = { found in check(keys.reversed().map { found[Array($0.utf8)] }) }
+    if options.onlyPipelines, generator.chance(0.5) { backups.begin() }
+    pipelineBackups = backups
+    defer { backups.isStopping = true }
     let counters = (0..<3).map { countOwnKeys("own\($0)", holders, &generator) }
     pass(milliseconds: generator.next(in: 50...200))
     for group in generator.chance(0.5) ? [holders[1].group, holders[0].group] : [] {
@@ -41,8 +46,35 @@ extension SwarmRun {
     for client in clients + counters { client.leave() }
     // A write that has failed leaves its key behind the others.
     if let wrong, !hasFailed, options.pipelineOrder == .all, simulator.failure == nil {
-      simulator.fail(.wrongResult, "a pipeline has read \(wrong), from its last key to its first")
+      simulator.fail(.wrongResult, "a pipeline's keys were \(wrong), from the last to the first")
     }
+  }
+
+  /// A group, or only its leader, crashes or freezes in the middle of pipelines, and comes back.
+  func interruptPipelines(_ holders: [Holder], _ generator: inout SeededGenerator) {
+    guard simulator.failure == nil else { return }
+    let clients = (0..<3).map { countOwnKeys("hit\($0)", holders, &generator) }
+    pass(milliseconds: generator.next(in: 10...60))
+    let group = holders[generator.next(in: holders.indices)].group
+    let (hitsAll, freezes) = (generator.chance(0.6), generator.chance(0.3))
+    let hosts = cluster.replicas(of: group).map(\.host).filter {
+      $0.isUp && (hitsAll || $0 === cluster.leader(of: group)?.host)
+    }
+    for host in hosts {
+      if freezes {
+        simulator.pause(host)
+      } else {
+        simulator.crash(host, losesUnsynced: true, silently: false)
+      }
+    }
+    for client in clients { client.roundsLeft = min(client.roundsLeft, 6) }
+    pass(milliseconds: generator.next(in: 500...6_000))
+    for host in hosts { if freezes { simulator.resume(host) } else { simulator.start(host) } }
+    wait("the last pipelines and their locks", nil) { [self] in
+      clients.allSatisfy { $0.roundsLeft == 0 }
+        && holders.allSatisfy { cluster.leader(of: $0.group)?.node?.hasTransactions == false }
+    }
+    for client in clients { client.leave() }
   }
 
   /// A client whose pipelines increment and read keys that nobody else uses. With either order,
@@ -54,22 +86,25 @@ extension SwarmRun {
     let steps = (0..<12).map { _ in
       (key: generator.next(in: keys.indices), adds: generator.next(in: 0...1))
     }
-    // `nil`: an outcome is unknown.
-    var counts: [Int?] = keys.map { _ in 0 }
+    // An increment whose outcome is unknown may still take effect later.
+    var counts = keys.map { _ in (least: 0, most: 0) }
     let client = client(of: holders[generator.next(in: holders.indices)].group, &generator)
     client.repeat(
       { steps.map { "\($0.adds == 1 ? "INCR" : "GET") \(keys[$0.key])" } },
       all: { [unowned self] replies in
         for (step, reply) in zip(steps, replies) {
           if case .error(let text, _) = reply {
-            if !text.starts(with: "TRYAGAIN".utf8) { counts[step.key] = nil }
+            if !text.starts(with: "TRYAGAIN".utf8) { counts[step.key].most += step.adds }
             continue
           }
-          counts[step.key]? += step.adds
-          guard let count = counts[step.key] else { continue }
-          if ![.integer(Int64(count)), count == 0 ? .null : .bulk("\(count)")].contains(reply) {
-            simulator.fail(.wrongResult, "\(keys[step.key]) is \(count), but has given \(reply)")
+          let possible = counts[step.key].least + step.adds...counts[step.key].most + step.adds
+          let found = possible.first {
+            [.integer(Int64($0)), $0 == 0 ? .null : .bulk("\($0)")].contains(reply)
           }
+          guard let found else {
+            return simulator.fail(.wrongResult, "\(keys[step.key]) is \(possible), not \(reply)")
+          }
+          counts[step.key] = (found, possible.upperBound)
         }
       })
     return client

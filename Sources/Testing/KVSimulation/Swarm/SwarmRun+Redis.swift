@@ -21,9 +21,10 @@ extension SwarmRun {
     var holders = heldShards().filter { !$0.shards.isEmpty }
     guard holders.count > 1, simulator.failure == nil else { return }
     holders.swapAt(0, generator.next(in: holders.indices))
-    leaveWorkers(holders, &generator)
+    if !options.onlyPipelines { leaveWorkers(holders, &generator) }
     if simulator.failure == nil { popTogether(holders, &generator) }
     if simulator.failure == nil { sendPipelines(holders, &generator) }
+    if options.onlyPipelines { return interruptPipelines(holders, &generator) }
     if simulator.failure == nil { askEmptyNode(holders, &generator) }
     if simulator.failure == nil, holders.count > 2 { retireGroup(holders, &generator) }
   }

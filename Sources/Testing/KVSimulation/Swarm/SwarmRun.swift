@@ -23,11 +23,12 @@ package final class SwarmRun {
   private var rival: SwarmRival?
   private var upgrader: SwarmUpgrader?
   private var backups: SwarmBackups?
+  var pipelineBackups: SwarmBackups?
   /// What the run counts itself.
   var counters = SwarmTotals()
   var simulator: Simulator { cluster.simulator }
   private var users: [SwarmUser] {
-    let others: [SwarmUser?] = [administrator, rival, upgrader, backups]
+    let others: [SwarmUser?] = [administrator, rival, upgrader, backups, pipelineBackups]
     let kinds: [[SwarmUser]] = [clients, transactors, fieldClients, operators]
     return kinds.flatMap { $0 } + others.compactMap { $0 }
   }

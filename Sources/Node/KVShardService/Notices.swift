@@ -1,3 +1,4 @@
+import KVScripts
 import KVWire
 import ShardKV
 
@@ -10,5 +11,14 @@ extension ShardGroupMachine {
         "The namespace \(name) is not served, because its restore is unfinished. If 'shardkv-cli "
           + "restore' has stopped, run it again.")
     }
+  }
+}
+
+extension ScriptScheduler {
+  /// For the status, while a script keeps writes waiting. `now` is in monotonic nanoseconds.
+  func notice(now: UInt64) -> NodeStatus.Notice? {
+    guard case let seconds = Int(seconds(now)), seconds > 0 else { return nil }
+    let text = "A script has run for \(seconds) s, and writes wait for it. SCRIPT KILL ends it."
+    return NodeStatus.Notice("scripts", text)
   }
 }
