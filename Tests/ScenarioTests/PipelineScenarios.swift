@@ -73,6 +73,36 @@ struct PipelineScenarios {
     #expect(entries <= 12)
   }
 
+  @Test func aWorkerWhoseFirstQueueHasJobsNeedsNoTransaction() throws {
+    let store = try TransactionLab(groups: 2)
+    let (queues, client) = (try keys(store, [2, 1], each: 1), try store.client(at: 1))
+    for queue in queues { _ = try client.ask("RPUSH \(queue) 1 2 3") }
+    let pop = "BLPOP \(queues[0]) \(queues[1]) 0"
+    _ = try store.pipeline([pop, pop], by: client)
+    try store.lab.run(milliseconds: 1_000)
+    let before = try store.entries()
+    #expect(try client.ask(pop) == .array([.bulk(queues[0]), .bulk("3")]))
+    #expect(try store.entries() == before + 1)
+    #expect(try client.ask(pop) == .array([.bulk(queues[1]), .bulk("1")]))
+  }
+
+  @Test func aWorkerThatLeavesBehindALockTakesNothing() throws {
+    let store = try TransactionLab(groups: 3)
+    let (keys, producer) = (try keys(store, [1, 2], each: 1), try store.client(at: 1))
+    let worker = SwarmRedisClient(of: try store.leader(3), store.lab.simulator)
+    let coordinator = try store.leader(1).host
+    producer.begin(["MULTI"] + keys.map { "RPUSH \($0) job" } + ["EXEC"]) { _ in }
+    try store.step { store.hasTransactions(2) }
+    store.lab.simulator.pause(coordinator)
+    worker.send(["BLPOP \(keys[1]) 0"])
+    try store.lab.run(milliseconds: 50)
+    worker.leave()
+    try store.lab.run(milliseconds: 50)
+    store.lab.simulator.resume(coordinator)
+    try store.lab.run(milliseconds: 1_000)
+    #expect(try producer.ask("LLEN \(keys[1])") == .integer(1))
+  }
+
   /// Some commands need rounds, and others are independent of them.
   @Test func randomTransactionsAnswerAsInOneGroup() throws {
     let stores = try [1, 2].map { try TransactionLab(groups: $0) }

@@ -205,13 +205,15 @@ private struct SetCombination {
     for (key, weight) in zip(keys, weights) {
       sets.append((try Self.members(key, call), weight))
     }
-    var scores: [[UInt8]: Double] = [:]
+    var scores: [HashedKey: Double] = [:]
     switch operation {
     case .union:
+      scores.reserveCapacity(sets.map { $0.set?.count ?? 0 }.max() ?? 0)
       for (set, weight) in sets {
         set?.forEachScored { member, score in
           let new = Self.weighted(score, weight)
-          scores[member] = scores[member].map { aggregate.combined($0, new) } ?? new
+          guard let old = scores.updateValue(new, forKey: HashedKey(member)) else { return }
+          scores[HashedKey(member)] = aggregate.combined(old, new)
         }
       }
     case .intersection:
@@ -225,19 +227,19 @@ private struct SetCombination {
           let part = call.rules.correctsCommands ? other * weight : Self.weighted(other, weight)
           sum = aggregate.combined(sum, part)
         }
-        scores[member] = sum
+        scores[HashedKey(member)] = sum
       }
     case .difference:
       sets[0].set?.forEachScored { member, score in
         if !sets.dropFirst().contains(where: { $0.set?.scored(member) != nil }) {
-          scores[member] = score
+          scores[HashedKey(member)] = score
         }
       }
     }
     return scores.sorted {
       $0.value == $1.value
-        ? $0.key.lexicographicallyPrecedes($1.key) : $0.value < $1.value
-    }.map { ($0.key, $0.value) }
+        ? $0.key.bytes.lexicographicallyPrecedes($1.key.bytes) : $0.value < $1.value
+    }.map { ($0.key.bytes, $0.value) }
   }
 
   private static func weighted(_ score: Double, _ weight: Double) -> Double {

@@ -2,6 +2,7 @@ import KVBasics
 import KVDataCommands
 import KVEtcdMessages
 import KVKeyspace
+import KVPorts
 import KVRESP
 import KVRaftMessages
 import KVRedisCommands
@@ -47,7 +48,7 @@ extension ShardGroupMachine {
 
   /// Whether the request's shard has not arrived yet, or it writes a locked key.
   @inline(__always)
-  func awaitsData(for request: ServiceRequest, _ level: FeatureLevel, _ bugs: PlantedBugs) -> Bool {
+  func awaitsData(for request: ServiceRequest, _ level: FeatureLevel) -> Bool {
     if !locks.isEmpty, !bugs.contains(.writesIgnoreLocks),
       writesLockedKey(request, level)
     {
@@ -56,8 +57,22 @@ extension ShardGroupMachine {
     return awaitedCount > 0 && awaitsShard(of: request)
   }
 
+  /// The answer to a batch or a blocking command that is not carried out now; `nil`: it is.
+  func sendBack(
+    _ commands: KeyedCommands, of requester: Requester, _ transactions: TransactionManager,
+    _ level: FeatureLevel
+  ) -> Admission? {
+    // The client may have left while its command waited for a lock.
+    let isBatch = commands.batching != nil
+    guard isBatch ? wouldDelay(commands, transactions, level) : transactions.isWithdrawn(requester)
+    else { return nil }
+    return .reply(.redis(StoreResult.commands(isBatch ? [] : [.later]).encoded()))
+  }
+
   /// Whether one command of a batch could keep those of other clients waiting for long.
-  func wouldDelay(_ batch: KeyedCommands, _ transactions: TransactionManager, _ level: FeatureLevel)
+  private func wouldDelay(
+    _ batch: KeyedCommands, _ transactions: TransactionManager, _ level: FeatureLevel
+  )
     -> Bool
   {
     let request = StoreRequest.commands(batch)

@@ -57,14 +57,12 @@ extension ShardGroupService {
     _ request: ServiceRequest, of requester: Requester, _ context: AdmissionContext,
     _ random: inout SeededGenerator
   ) -> Admission {
-    if case .peer(let work, _, _) = request, let admission = delay(work, context) {
+    if case .peer(let work, _, _) = request, let admission = delay(work, of: requester, context) {
       return admission
     }
     // A shard that was copied in advance arrives within some milliseconds. A client that is told to
     // try again would pause for longer.
-    if context.mayWait, level.allowsShardCopies,
-      machine.awaitsData(for: request, level, settings.bugs)
-    {
+    if context.mayWait, level.allowsShardCopies, machine.awaitsData(for: request, level) {
       return .wait(.data(request, orScripts: false))
     }
     let admission = decide(request, nonce: random.next())
@@ -106,11 +104,12 @@ extension ShardGroupService {
   }
 
   /// `nil`: nothing speaks against serving the request now.
-  private mutating func delay(_ work: PeerRequest, _ context: AdmissionContext) -> Admission? {
+  private mutating func delay(
+    _ work: PeerRequest, of requester: Requester, _ context: AdmissionContext
+  ) -> Admission? {
     switch work {
-    case .store(.commands(let commands)) where commands.batching != nil:
-      let isSlow = machine.wouldDelay(commands, transactions, level)
-      return isSlow ? .reply(.redis(StoreResult.commands([]).encoded())) : nil
+    case .store(.commands(let commands)) where commands.batching != nil || commands.isBlocking:
+      return machine.sendBack(commands, of: requester, transactions, level)
     case .cut(let request):
       guard case .pause(1...) = request.step else { return nil }
       transactions.refusePipelines(until: now.monotonic + holdNanoseconds)
@@ -138,7 +137,7 @@ extension ShardGroupService {
     switch wait {
     case .configuration(let number): number > machine.configuration.number
     case .data(let request, let orScripts):
-      orScripts && scripts.isRunning || machine.awaitsData(for: request, level, settings.bugs)
+      orScripts && scripts.isRunning || machine.awaitsData(for: request, level)
     case .scripts: scripts.holdsLargeWrites
     case .memory: false
     case .pipelines: transactions.hasPipelines(machine.locks)

@@ -172,6 +172,11 @@ package struct TransactionManager: Sendable {
     coordinator.withdrawals.add(request, on: connection, now: now)
   }
 
+  /// Whether the client of this request has left.
+  package func isWithdrawn(_ requester: Requester) -> Bool {
+    coordinator.withdrawals.contains(requester)
+  }
+
   /// SCRIPT KILL, for a script that may be between two rounds.
   /// - Returns: whether there was one.
   package mutating func killScript() -> Bool { coordinator.killScript() }

@@ -35,9 +35,13 @@ struct Withdrawals: Sendable {
     guard !keys.isEmpty else { return false }
     let isLong =
       job.transaction.commands.runsScript && now >= job.arrival.monotonic + Self.shortTime
-    guard job.mayWait || isLong else { return false }
-    return [nil, job.requester.request].contains {
-      keys.contains(Key(connection: job.requester.connection, request: $0))
-    }
+    return (job.mayWait || isLong) && contains(job.requester)
+  }
+
+  func contains(_ requester: Requester) -> Bool {
+    !keys.isEmpty
+      && [nil, requester.request].contains {
+        keys.contains(Key(connection: requester.connection, request: $0))
+      }
   }
 }

@@ -114,6 +114,8 @@ struct Pipeline: Sendable {
   /// Whether a batch has left commands open. The next run then has one group and its own request,
   /// in which it can wait.
   var runsAlone = false
+  /// Whether the present run is a pop that tries only its first queue.
+  var isShortcut = false
   /// Whether the present run is such a transaction.
   var isAtomicRun: Bool {
     get { commands.isAtomic }
@@ -146,7 +148,7 @@ struct Pipeline: Sendable {
     waitsSince = nil
     if blocked != nil { blocked = nil }
     (hasWaited, hasTriedAfterClose, longRead, atomicCountMax) = (false, false, nil, .max)
-    (changedReads, isSplitRun, runsAlone) = (0, false, false)
+    (changedReads, isSplitRun, runsAlone, isShortcut) = (0, false, false, false)
   }
 
   /// Capacity that is kept for the next group of requests; it costs an idle client a few hundred
@@ -234,10 +236,11 @@ struct Pipeline: Sendable {
 
   @inline(__always)
   var runCommands: KeyedCommands {
-    run.count == commands.count ? commands : partialRun()
+    run.count == commands.count && !isShortcut ? commands : partialRun()
   }
 
   private func partialRun() -> KeyedCommands {
+    if isShortcut, let pop = commands[run[0]].narrowed(toKey: 0) { return [pop] }
     var part = KeyedCommands(run.map { commands[$0] })
     part.isAtomic = isAtomicRun
     return part

@@ -33,6 +33,7 @@ final class RedisClient: PortClient, @unchecked Sendable {
   @exclusivity(unchecked) var mustTouch = false
 
   @exclusivity(unchecked) var backlog = Backlog()
+  @exclusivity(unchecked) var pops = PopShortcut()
   /// The transactions that are carried out together with that of the pipeline.
   @exclusivity(unchecked) var merged: MergedTransactions?
 

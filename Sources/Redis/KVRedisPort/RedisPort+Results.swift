@@ -297,7 +297,7 @@ extension RedisPort {
       switch outcome {
       case .reply(let reply):
         if client.pipeline.commands.facts[place].isBlocking {
-          if block(client, after: reply) { return }
+          if !isFinal(reply, at: place, client) || block(client, after: reply) { return }
         }
         client.pipeline.waitsSince = nil
         if reply.isTooLong, needsParts(at: place, client.pipeline, outcomes) {

@@ -21,11 +21,12 @@ extension RedisPort {
       return .action(countsKeys ? .reportWithKeys(requester) : .report(requester))
     }
     if client.backlog.hasTimedOut, refuseForFailedGroups(&client.pipeline) { return .answered }
-    client.pipeline.isSplitRun = false
+    (client.pipeline.isSplitRun, client.pipeline.isShortcut) = (false, false)
     if client.pipeline.stage == .commands, !servesOtherGroups, blocked.isEmpty {
       client.pipeline.chooseRun(upTo: nil)
     } else {
       choose(&client.pipeline, isTouching: client.session.isTouching)
+      client.pipeline.isShortcut = servesOtherGroups && takesShortcut(client)
     }
     if server.lacksMap || !server.knowsLevel && dependsOnLevel(client.pipeline) {
       return stall(client)
@@ -176,7 +177,7 @@ extension RedisPort {
       }
       if first.facts.keyPlaces.count == 1 { return layout.shard(of: first.keys) }
       // Workers name the same queues in any order, and must meet at one coordinator.
-      let places = first.keys.indices.prefix(first.choosesQueue ? .max : 1)
+      let places = first.keys.indices.prefix(first.choosesQueue && !pipeline.isShortcut ? .max : 1)
       return places.lazy.map { layout.shard(ofKey: $0, in: first.keys) }.min()
     }
     if let key = pipeline.keys.first { return layout.shard(of: key) }

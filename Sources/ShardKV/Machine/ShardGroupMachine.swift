@@ -16,7 +16,7 @@ package struct ShardGroupMachine: Sendable {
   package let identity: GroupIdentity
   package let layout: ShardLayout
   let limits: MachineLimits
-  let bugs: PlantedBugs
+  package let bugs: PlantedBugs
 
   /// The configuration that this group uses.
   package internal(set) var configuration: Configuration {

@@ -67,14 +67,6 @@ package struct KeyedCommand: Sendable {
   package var growsData: Bool { facts.growsData }
   /// The keys from which a blocking command takes elements. The last key of a BLMOVE gets them.
   package var awaitedKeys: [[UInt8]] { growsData ? Array(keys.prefix(1)) : Array(keys) }
-  /// Whether it takes from those of its keys that have elements.
-  package var choosesQueue: Bool {
-    isBlocking ? isWrite && !growsData : description.name.hasSuffix("mpop")
-  }
-
-  /// Whether it takes only from the first of them.
-  package var popsFirstQueue: Bool { choosesQueue && description.group != .stream }
-
   /// The feature level that a group needs for this command.
   package var level: FeatureLevel {
     // MOVE is carried out as a COPY.

@@ -110,31 +110,36 @@ extension SwarmRun {
     return client
   }
 
-  /// Many workers pop once from the queues of two groups. They must get the first jobs, each once.
+  /// Many workers pop from the queues of two groups. They must get the first jobs, each once.
   func popTogether(_ holders: [Holder], _ generator: inout SeededGenerator) {
     let queues = holders.prefix(2).map { key("jobs", of: $0) }
-    let (urgent, workers) = (generator.next(in: 1...20), generator.next(in: 10...40))
+    let (urgent, workers) = (generator.next(in: 1...30), generator.next(in: 4...40))
+    let each = 48 / workers
     let producer = client(of: holders[0].group, &generator)
     for (queue, jobs) in zip(queues, [0..<urgent, urgent..<50]) {
       let line = "RPUSH \(queue) " + jobs.map(String.init).joined(separator: " ")
       guard ask(producer, line) == .integer(Int64(jobs.count)) else { return }
     }
-    var replies: [RESPReply?] = []
+    var (replies, clients) = ([RESPReply](), [SwarmRedisClient]())
     let both = queues.joined(separator: " ")
     for _ in 0..<workers {
       let worker = client(of: holders[generator.next(in: holders.indices)].group, &generator)
-      worker.send([generator.chance(0.5) ? "BLPOP \(both) 0" : "LMPOP 2 \(both) LEFT"]) {
-        replies.append($0)
-        worker.leave()
-      }
+      // There are enough jobs, so none may wait.
+      let line = generator.chance(0.7) ? "BLPOP \(both) 0.001" : "LMPOP 2 \(both) LEFT"
+      worker.roundsLeft = each
+      worker.repeat({ [line] }, all: { replies += $0 })
+      clients.append(worker)
     }
-    wait("the jobs of \(workers) workers", nil) { replies.count == workers }
+    wait("the jobs of \(workers) workers", nil) { clients.allSatisfy { $0.roundsLeft == 0 } }
+    for client in clients { client.leave() }
     func job(_ reply: RESPReply?) -> Int {
       if case .array(let parts)? = reply { return job(parts.last) }
       return Int(String(decoding: reply?.bulkBytes ?? [], as: UTF8.self)) ?? -1
     }
-    guard simulator.failure == nil, replies.allSatisfy({ $0?.isError == false }) else { return }
-    if case let jobs = replies.map(job).sorted(), jobs != Array(0..<workers) {
+    guard simulator.failure == nil, replies.count(where: { !$0.isError }) == workers * each else {
+      return
+    }
+    if case let jobs = replies.map(job).sorted(), jobs != Array(0..<workers * each) {
       simulator.fail(.wrongResult, "\(workers) workers have got the jobs \(jobs)")
     }
   }
