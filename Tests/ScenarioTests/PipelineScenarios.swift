@@ -103,6 +103,22 @@ struct PipelineScenarios {
     #expect(try producer.ask("LLEN \(keys[1])") == .integer(1))
   }
 
+  @Test func aWorkerThatLeavesWhileTheLeaderHangsTakesNothing() throws {
+    let store = try TransactionLab(groups: 2)
+    let (queue, producer) = (try store.keys(of: 1)[0], try store.client(at: 2))
+    let worker = SwarmRedisClient(of: try store.leader(2), store.lab.simulator)
+    let host = try store.leader(1).host
+    _ = try producer.ask("RPUSH \(queue) job")
+    store.lab.simulator.pause(host)
+    worker.send(["BLPOP \(queue) 0"])
+    try store.lab.run(milliseconds: 50)
+    worker.leave()
+    try store.lab.run(milliseconds: 50)
+    store.lab.simulator.resume(host)
+    try store.lab.run(milliseconds: 100)
+    #expect(try producer.ask("LLEN \(queue)") == .integer(1))
+  }
+
   /// Some commands need rounds, and others are independent of them.
   @Test func randomTransactionsAnswerAsInOneGroup() throws {
     let stores = try [1, 2].map { try TransactionLab(groups: $0) }
@@ -156,6 +172,65 @@ struct PipelineScenarios {
       #expect(errors == mixed.indices.map { $0 % 2 == 1 } && store.lab.seconds - start < 8)
     }
     #expect(try client.error(of: "SCRIPT LOAD get,k1") == "")
+  }
+
+  @Test func aGroupThatHangsDelaysNoClientWithoutItsKeys() throws {
+    for hung in 1...3 {
+      let store = try TransactionLab(groups: 3)
+      let healthy = [1, 2, 3].filter { $0 != hung }
+      let client = try store.client(at: healthy[0])
+      let lines = try keys(store, healthy).map { "INCR \($0)" }
+      _ = try store.pipeline(lines + ["SCRIPT LOAD get,k1"], by: client)
+      store.lab.simulator.pause(try store.leader(hung).host)
+      let start = store.lab.seconds
+      #expect(try store.pipeline(lines, by: client) == lines.map { _ in .integer(2) })
+      #expect(store.lab.seconds - start < 0.1)
+      #expect(try client.error(of: "SCRIPT LOAD get,k2") == "" && store.lab.seconds - start < 8)
+    }
+  }
+
+  @Test(arguments: ["MGET # %", "MULTI,INCR %,EXEC", "MULTI,INCR #,INCR %,EXEC"])
+  func aPipelineWaitsOnceForADeadGroup(form: String) throws {
+    let store = try TransactionLab(groups: 2)
+    let (keys, client) = (try keys(store, [1, 2]), try store.client(at: 1))
+    let lines = form.replacing("#", with: keys[0]).replacing("%", with: keys[1]).split(
+      separator: ",")
+    store.stop(2)
+    try store.lab.run(milliseconds: 8_000)
+    let start = store.lab.seconds
+    let replies = try store.pipeline((0..<10).flatMap { _ in lines.map(String.init) }, by: client)
+    #expect(replies.count(where: \.isError) == 10 && store.lab.seconds - start < 8)
+  }
+
+  @Test(arguments: [1, 2]) func aGroupThatWakesUpOverwritesNothing(hung: Int) throws {
+    let store = try TransactionLab(groups: 2)
+    let keys = try keys(store, [3 - hung, hung])
+    let (client, other) = (try store.client(at: 3 - hung), try store.client(at: 3 - hung))
+    _ = try store.pipeline(keys.map { "SET \($0) 0" }, by: client)
+    let host = try store.leader(hung).host
+    store.lab.simulator.pause(host)
+    var isAnswered = false
+    client.begin(keys.map { "SET \($0) early" }) { _ in isAnswered = true }
+    try store.lab.run(milliseconds: 900)
+    // This keeps the connection between the nodes open.
+    other.begin("INCR \(keys[1])") { _ in }
+    try store.lab.require("the end of the wait") { isAnswered }
+    _ = try client.ask("SET \(keys[0]) late")
+    store.lab.simulator.resume(host)
+    try store.lab.run(milliseconds: 3_000)
+    #expect(try client.ask("GET \(keys[0])") == .bulk("late"))
+  }
+
+  @Test(arguments: [false, true]) func aBlockedClientComesBetweenPushAndPop(inMulti: Bool) throws {
+    let store = try TransactionLab(groups: 2)
+    let queue = try store.keys(of: 1)[0]
+    try store.client(at: 1).begin("BLPOP \(queue) 0") { _ in }
+    try store.lab.run(milliseconds: 100)
+    let lines = ["RPUSH \(queue) job", "LPOP \(queue)"].flatMap {
+      inMulti ? ["MULTI", $0, "EXEC"] : [$0]
+    }
+    let last = try store.pipeline(lines, by: store.client(at: 2)).last
+    #expect(last == (inMulti ? .array([.null]) : .null))
   }
 
   @Test func aKeyThatStaysLockedDelaysNoOtherClientOfItsBatch() throws {

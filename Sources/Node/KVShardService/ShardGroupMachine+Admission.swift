@@ -64,7 +64,9 @@ extension ShardGroupMachine {
   ) -> Admission? {
     // The client may have left while its command waited for a lock.
     let isBatch = commands.batching != nil
-    guard isBatch ? wouldDelay(commands, transactions, level) : transactions.isWithdrawn(requester)
+    guard
+      isBatch
+        ? wouldDelay(commands, transactions, level) : transactions.withdrawals.contains(requester)
     else { return nil }
     return .reply(.redis(StoreResult.commands(isBatch ? [] : [.later]).encoded()))
   }

@@ -43,17 +43,18 @@ extension ShardGroupService {
     while let wanted = redis.next(replica) {
       if let action = execute(wanted, replica, &clerk) { return action }
     }
-    if batches.isWaiting { batches.send(&clerk, now, timeout: remoteTimeout) }
+    if batches.isWaiting { batches.send(&clerk, now, timeout: settings.remoteTimeout) }
     if now.monotonic >= pipelines.deadline { continuePipelines(&clerk) }
     if transfer.isActive { continueTransfer(&clerk) }
     if redis.awaitsRemoteChanges { continueTracking(&clerk) }
-    if redis.hasWithdrawn { withdrawAttempts(&clerk) }
+    if redis.hasWithdrawn || !forwarding.expired.isEmpty { withdrawAttempts(&clerk) }
     if messages.isWaiting {
       answer(messages.send(to: directory.otherNodes(machine.configuration), &clerk, now))
     }
     if !writes.isEmpty {
       if let action = propose(writes.takeBrief(level)) { return action }
-      if let action = propose(writes.takeReturningValues(level)) { return action }
+      let others = writes.takeReturningValues(level, now: now.monotonic)
+      if let action = propose(others) { return action }
     }
     // After the plain writes that have waited for locks, which new locks would keep out again.
     if transactions.isActive, let action = nextOfTransactions(replica, &clerk) { return action }
@@ -63,11 +64,6 @@ extension ShardGroupService {
 
   /// Whether a client waits for an answer.
   var isBusy: Bool { redis.isBusy || scripts.isBusy || transactions.isBusy || pipelines.isBusy }
-
-  /// How long another group may take to answer, in nanoseconds.
-  private var remoteTimeout: UInt64 {
-    settings.redis.remoteMilliseconds * nanosecondsPerMillisecond
-  }
 
   /// The action for a write of Redis clients; `nil` if it must wait for the running scripts.
   private mutating func propose(_ write: ProposedWrite?) -> ServiceAction? {
@@ -135,7 +131,7 @@ extension ShardGroupService {
     case .ask(let requester, let shard, let request, let isWrite, let isLong):
       forwarding.send(
         .redis(shard, work: request, isWrite: isWrite), for: requester, &clerk, now: now,
-        timeout: remoteTimeout + clerk.extraTimeout(forBytes: request.count),
+        timeout: settings.remoteTimeout + clerk.extraTimeout(forBytes: request.count),
         answerTimeout: isLong ? ScriptScheduler.longestNanoseconds : nil)
     case .batch(let requester, let commands):
       batches.add(commands, of: requester, machine.configuration)
@@ -167,9 +163,8 @@ extension ShardGroupService {
 
   @inline(never)
   private mutating func continuePipelines(_ clerk: inout Clerk) {
-    for (requester, outcomes) in pipelines.advance(machine.configuration, &clerk, now) {
-      complete(requester, .result(.commands(outcomes)))
-    }
+    let ended = pipelines.advance(machine.configuration, transactions.withdrawals, &clerk, now)
+    for (requester, outcomes) in ended { complete(requester, .result(.commands(outcomes))) }
   }
 
   private mutating func continueTracking(_ clerk: inout Clerk) {
@@ -188,6 +183,7 @@ extension ShardGroupService {
       redis.refused(requester, .notNow)
       return nil
     }
+    if scripts.isRunning, redis.abandonShortcut(of: requester) { return nil }
     leadership?.traffic.countWrites(request)
     if machine.findsNothing(request, level) { return .read(requester) }
     if machine.needsDryRun(request, level) {

@@ -95,7 +95,7 @@ extension ShardGroupService {
         return .share(write)
       }
       if !scripts.isRunning, WriteBatch.isShort(request) {
-        let full = writes.add(request, of: requester, level, now: now.monotonic)
+        let full = writes.add(forwarded: request, of: requester, level, now: now.monotonic)
         return full.map { .share($0) } ?? .taken
       }
     default: break
@@ -186,6 +186,8 @@ extension ShardGroupService {
   mutating func withdraw(_ request: UInt64?, on connection: ConnectionID) {
     guard isLeading, !machine.ownsAll else { return }
     transactions.withdraw(request, on: connection, now: now.monotonic)
+    let pops = writes.withdraw(request, on: connection)
+    for pop in pops { complete(pop, .result(.commands([.later]))) }
   }
 
   // Backups.

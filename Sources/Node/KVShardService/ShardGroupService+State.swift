@@ -61,11 +61,10 @@ extension ShardGroupService {
   private mutating func deliver(
     _ outcomes: [CommandOutcome], to requester: Requester, _ others: [CommandShare]
   ) -> Reply.Body? {
-    if requester.omitted > 0 {
-      let omitted = repeatElement(CommandOutcome.later, count: Int(requester.omitted))
-      return deliver(.commands(outcomes + omitted), to: requester)
+    let omitted = repeatElement(CommandOutcome.later, count: Int(requester.omitted))
+    if others.isEmpty {
+      return deliver(.commands(omitted.isEmpty ? outcomes : outcomes + omitted), to: requester)
     }
-    if others.isEmpty { return deliver(.commands(outcomes), to: requester) }
     if case .later? = outcomes.last { writes.noteFullReply(now: now.monotonic) }
     var start = outcomes.count - others.reduce(0) { $0 + $1.commands }
     let own = outcomes[..<start]
@@ -79,7 +78,8 @@ extension ShardGroupService {
       }
       start += share.commands
     }
-    return requester.origin == .redis ? nil : deliver(.commands(Array(own)), to: requester)
+    return requester.origin == .redis
+      ? nil : deliver(.commands(Array(own) + omitted), to: requester)
   }
 
   package mutating func advanceClock(to stamp: UInt64) {

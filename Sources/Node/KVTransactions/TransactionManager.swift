@@ -172,10 +172,8 @@ package struct TransactionManager: Sendable {
     coordinator.withdrawals.add(request, on: connection, now: now)
   }
 
-  /// Whether the client of this request has left.
-  package func isWithdrawn(_ requester: Requester) -> Bool {
-    coordinator.withdrawals.contains(requester)
-  }
+  /// The requests for which nobody waits any more.
+  package var withdrawals: Withdrawals { coordinator.withdrawals }
 
   /// SCRIPT KILL, for a script that may be between two rounds.
   /// - Returns: whether there was one.

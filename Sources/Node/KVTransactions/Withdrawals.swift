@@ -5,7 +5,7 @@ import KVPorts
 /// The clients that have left lately, and the requests that other nodes have withdrawn for theirs.
 /// A blocking command of these must take nothing, wherever it has waited in the meantime, and
 /// a long script must end.
-struct Withdrawals: Sendable {
+package struct Withdrawals: Sendable {
   private struct Key: Hashable, Sendable {
     let connection: ConnectionID
     /// `nil`: all requests of the connection.
@@ -38,7 +38,7 @@ struct Withdrawals: Sendable {
     return (job.mayWait || isLong) && contains(job.requester)
   }
 
-  func contains(_ requester: Requester) -> Bool {
+  package func contains(_ requester: Requester) -> Bool {
     !keys.isEmpty
       && [nil, requester.request].contains {
         keys.contains(Key(connection: requester.connection, request: $0))

@@ -268,14 +268,14 @@ extension Clerk {
 
   mutating func fail(_ id: OperationID, _ code: ClerkError.Code, _ reason: Reason) {
     guard let pending = operations[id] else { return }
-    finish(
-      id,
-      .failed(
-        ClerkError(
-          code: code, message: reason.text, endpoint: pending.lastEndpoint,
-          attempts: pending.attempts,
-          mayHaveBeenApplied: code == .outcomeUnknown || pending.mayHaveBeenApplied,
-          reason: reason.code)))
+    var error = ClerkError(
+      code: code, message: reason.text, endpoint: pending.lastEndpoint, attempts: pending.attempts,
+      mayHaveBeenApplied: code == .outcomeUnknown || pending.mayHaveBeenApplied, reason: reason.code
+    )
+    if case .inFlight(let request) = pending.state, pending.work.isForOnce {
+      error.openRequest = request
+    }
+    finish(id, .failed(error))
   }
 
   private mutating func finish(_ id: OperationID, _ outcome: ClerkOutcome) {

@@ -97,6 +97,8 @@ package struct ClerkError: Error, Hashable, Sendable, CustomStringConvertible {
   package var attempts: Int
   package var mayHaveBeenApplied: Bool
   package var reason: Reason.Code?
+  /// The number of a request at ``endpoint`` that has no answer, and must not be repeated.
+  package var openRequest: UInt64?
 
   /// Together with `invalid`: possible after the group's upgrade is confirmed.
   package var needsUpgrade: Bool { reason == .upgradeNeeded }

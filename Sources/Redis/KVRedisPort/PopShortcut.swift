@@ -1,7 +1,10 @@
 import KVBasics
+import KVPorts
 import KVRESP
 import KVRedisCommands
+import KVShardCommands
 import KVShardMap
+import KVStoreRequests
 
 /// Decides when a client's blocking pop over several groups first tries only its first queue. If
 /// that has elements, the others do not matter, and no transaction is needed.
@@ -38,6 +41,17 @@ extension RedisPort {
       let pop = client.pipeline.firstOpen
     else { return false }
     return pop.popsFirstQueue && !configuration.hasOneOwner(pop)
+  }
+
+  /// Lets a pop go on with all its queues, because a write that waits for scripts could not be
+  /// withdrawn.
+  /// - Returns: `false` if the request is no shortcut.
+  package mutating func abandonShortcut(of requester: Requester) -> Bool {
+    guard let client = takeWaiting(requester) else { return false }
+    let isShortcut = client.pipeline.isShortcut
+    clients.putBack(client)
+    if isShortcut { finished(requester, [.reply(.nullArray)]) }
+    return isShortcut
   }
 
   /// Takes the reply to the blocking command at this position.

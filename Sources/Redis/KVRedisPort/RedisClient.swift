@@ -34,6 +34,7 @@ final class RedisClient: PortClient, @unchecked Sendable {
 
   @exclusivity(unchecked) var backlog = Backlog()
   @exclusivity(unchecked) var pops = PopShortcut()
+  @exclusivity(unchecked) var coordinator = CoordinatorChoice()
   /// The transactions that are carried out together with that of the pipeline.
   @exclusivity(unchecked) var merged: MergedTransactions?
 
@@ -43,6 +44,11 @@ final class RedisClient: PortClient, @unchecked Sendable {
     var hasTimedOut = false
     /// Transactions have failed together.
     var hasFailedMerge = false
+
+    /// A coordinator may have waited for the client.
+    mutating func note(error: [UInt8]) {
+      if error.starts(with: "TRYAGAIN".utf8) { hasTimedOut = true }
+    }
   }
 
   init(_ state: ClientState, to: String, session: RedisSession, _ limits: RequestLimits) {

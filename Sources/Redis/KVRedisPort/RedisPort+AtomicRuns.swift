@@ -33,6 +33,16 @@ extension RedisPort {
     return steps >= Self.stepsMin
   }
 
+  /// A shard of the group that coordinates the run; `nil`: it goes to that of its first key.
+  @inline(__always)
+  func coordinator(for client: RedisClient) -> ShardID? {
+    guard client.pipeline.isAtomicRun, client.pipeline.stage == .commands,
+      server.replica.level.batchesPipelines, case let commands = client.pipeline.runCommands,
+      configuration.canSplit(commands)
+    else { return nil }
+    return client.coordinator.choose(for: commands, configuration, health)
+  }
+
   /// The time of a longer command is not spent on waiting for a commit.
   private static var commandBytesMax: Int { 256 << 10 }
 

@@ -65,13 +65,18 @@ extension RedisPort {
 
   /// Refuses the next commands for groups that have failed, so that a client waits only once.
   /// - Returns: whether there were any.
-  func refuseForFailedGroups(_ pipeline: inout Pipeline) -> Bool {
+  mutating func refuseForFailedGroups(_ client: RedisClient) -> Bool {
+    guard client.backlog.hasTimedOut else { return false }
     let error = CommandError.unavailable("the group with these keys does not answer")
-    return pipeline.refuse(with: error) { command in
-      command.keys.contains {
-        health.failed.contains(configuration.owner(of: layout.shard(of: $0)))
-      }
+    func hasFailed(_ key: [UInt8]) -> Bool {
+      health.failed.contains(configuration.owner(of: layout.shard(of: key)))
     }
+    guard client.pipeline.stage == .tail else {
+      return client.pipeline.refuse(with: error) { $0.keys.contains(where: hasFailed) }
+    }
+    guard client.pipeline.keys.contains(where: hasFailed) else { return false }
+    fail(client, error)
+    return true
   }
 }
 

@@ -88,9 +88,16 @@ extension RedisPort {
     else { return first }
     let groups = owners(of: first)
     var (merged, commands) = (MergedTransactions(first: first), first.commands)
+    var pushed = Set(first.commands.filter(\.mayBringElements).flatMap(\.keys))
     while let next = ahead.transaction(server), next.size.bytes <= room,
       next.commands.allSatisfy(isOrdinary), owners(of: next) == groups
     {
+      // Clients that wait at another node must get the elements before anything else meets them.
+      let others = next.commands.lazy.filter {
+        !$0.growsData || !$0.mayBringElements || $0.keys.count > 1
+      }
+      guard pushed.isEmpty || pushed.isDisjoint(with: others.flatMap(\.keys)) else { break }
+      pushed.formUnion(next.commands.filter(\.mayBringElements).flatMap(\.keys))
       room -= next.size.bytes
       merged.counts.append(next.commands.count)
       for command in next.commands { commands.append(command) }
@@ -141,6 +148,15 @@ extension RedisPort {
       requestsLeft -= 1
       _ = count(request, of: client)
       counters.byCommand.add(command, isRejected: false)
+    }
+  }
+}
+
+extension KeyedCommand {
+  fileprivate var mayBringElements: Bool {
+    switch description.group {
+    case .list, .sortedSet, .stream, .geo: growsData
+    default: description.name.hasPrefix("rename")
     }
   }
 }

@@ -7,23 +7,6 @@ import KVRedisSessions
 import KVShardCommands
 import KVStoreRequests
 
-/// Why an action for a client has no result.
-package enum ActionRefusal: Equatable, Sendable {
-  /// The action was certainly not carried out, and is repeated, because the leader or the owner of
-  /// the shard may change.
-  case notNow
-  case overloaded
-  /// A script has kept the group from writing for too long. Nothing was carried out.
-  case busy
-  case noRoom
-  /// The action may have been carried out, or may still be.
-  case unknown
-  /// The receiver does not understand the action.
-  case invalid(String)
-  /// The action was certainly not carried out. The client may try again.
-  case failed(String)
-}
-
 /// Results: each is assigned to its commands, and the answers known so far are written.
 extension RedisPort {
   /// A client that waits for a read, until it gets the answer or is put back.
@@ -300,6 +283,7 @@ extension RedisPort {
           if !isFinal(reply, at: place, client) || block(client, after: reply) { return }
         }
         client.pipeline.waitsSince = nil
+        if case .error(let text, _) = reply { client.backlog.note(error: text) }
         if reply.isTooLong, needsParts(at: place, client.pipeline, outcomes) {
           client.pipeline.longRead = place
         } else if case .null = reply, client.pipeline.commands.facts[place].isBlocking {
@@ -349,6 +333,7 @@ extension RedisPort {
   }
 
   mutating func finish(_ result: Transaction.Result, of client: RedisClient) {
+    if case .failed(let error) = result { client.backlog.note(error: error.text) }
     if let merged = client.merged.take() { return finish(merged, result, of: client) }
     if case .applied(let replies) = result {
       for case .error(let text, _) in replies { counters.errors.add(text) }

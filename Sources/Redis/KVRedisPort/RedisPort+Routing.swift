@@ -20,7 +20,7 @@ extension RedisPort {
       let countsKeys = servesOtherGroups && client.pipeline.showsKeyCounts
       return .action(countsKeys ? .reportWithKeys(requester) : .report(requester))
     }
-    if client.backlog.hasTimedOut, refuseForFailedGroups(&client.pipeline) { return .answered }
+    if !health.failed.isEmpty, refuseForFailedGroups(client) { return .answered }
     (client.pipeline.isSplitRun, client.pipeline.isShortcut) = (false, false)
     if client.pipeline.stage == .commands, !servesOtherGroups, blocked.isEmpty {
       client.pipeline.chooseRun(upTo: nil)
@@ -170,11 +170,6 @@ extension RedisPort {
     if pipeline.stage == .commands, let place = pipeline.run.first,
       case let first = pipeline.commands[place], !first.keys.isEmpty
     {
-      if pipeline.isAtomicRun, replica.level.batchesPipelines,
-        configuration.canSplit(pipeline.runCommands)
-      {
-        return health.coordinatingShard
-      }
       if first.facts.keyPlaces.count == 1 { return layout.shard(of: first.keys) }
       // Workers name the same queues in any order, and must meet at one coordinator.
       let places = first.keys.indices.prefix(first.choosesQueue && !pipeline.isShortcut ? .max : 1)
@@ -197,18 +192,21 @@ extension RedisPort {
   /// `nil`: this node carries the request out, or coordinates it.
   private mutating func forward(_ client: RedisClient, _ requester: Requester) -> Submission? {
     defer { client.pipeline.runsAlone = false }
-    let isHere = leads(shard(of: client.pipeline))
+    let shard = coordinator(for: client) ?? shard(of: client.pipeline)
+    let isHere = leads(shard)
     if client.pipeline.stage == .commands,
       !isHere || client.pipeline.isAtomicRun || client.pipeline.isSplitRun, mayBatch(client)
     {
       return .action(.batch(requester, client.pipeline.runCommands))
     }
-    return isHere ? nil : askOthers(client, requester)
+    return isHere ? nil : askOthers(client, requester, shard)
   }
 
   /// Sends the request to the group that has the keys.
-  private mutating func askOthers(_ client: RedisClient, _ requester: Requester) -> Submission {
-    guard let request = client.request, let shard = shard(of: client.pipeline) else {
+  private mutating func askOthers(_ client: RedisClient, _ requester: Requester, _ shard: ShardID?)
+    -> Submission
+  {
+    guard let request = client.request, let shard else {
       fail(client, CommandError("ERR this server cannot forward this command to other servers"))
       return .answered
     }
@@ -219,7 +217,8 @@ extension RedisPort {
     return .action(
       .ask(
         requester, shard, request: request.encoded(), isWrite: request.isWrite,
-        isLong: request.needsScriptEngine || copies == true))
+        isLong: request.needsScriptEngine && sweepWithoutGroup(client.pipeline) == nil
+          || copies == true))
   }
 
   /// Whether a replica that is not the leader may answer from its applied state.

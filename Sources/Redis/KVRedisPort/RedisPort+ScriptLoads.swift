@@ -12,13 +12,18 @@ extension RedisPort {
   /// Goes on without a group that has not answered.
   /// - Returns: `false` if the command needs it.
   func skipGroup(for client: RedisClient) -> Bool {
-    guard settings.routing == .proxy, case .keyspace(let command, _)? = client.pipeline.tail,
-      command.needsAnyGroup, var sweep = client.pipeline.sweep, let asked = sweep.question.take()
-    else { return false }
-    sweep.answered.insert(configuration.owner(of: ShardID(asked.shards.lowerBound)))
-    guard !sweep.replies.isEmpty || hasOwner(besides: sweep.answered) else { return false }
+    guard let sweep = sweepWithoutGroup(client.pipeline) else { return false }
     (client.pipeline.sweep, client.pipeline.phase) = (sweep, .new)
     return true
+  }
+
+  /// The command's state if the group that it asks now is left out; `nil`: it needs that group.
+  func sweepWithoutGroup(_ pipeline: Pipeline) -> KeyspaceSweep? {
+    guard settings.routing == .proxy, case .keyspace(let command, _)? = pipeline.tail,
+      command.needsAnyGroup, var sweep = pipeline.sweep, let asked = sweep.question.take()
+    else { return nil }
+    sweep.answered.insert(configuration.owner(of: ShardID(asked.shards.lowerBound)))
+    return !sweep.replies.isEmpty || hasOwner(besides: sweep.answered) ? sweep : nil
   }
 
   private func hasOwner(besides groups: Set<GroupID>) -> Bool {

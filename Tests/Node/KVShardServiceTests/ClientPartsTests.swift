@@ -26,7 +26,7 @@ struct ClientPartsTests {
     let isAlone = [second - 1, second].map {
       writes.add(pop, of: client(1), .newest, now: $0) != nil
     }
-    let (brief, shared) = (writes.takeBrief(.newest), writes.takeReturningValues(.newest))
+    let (brief, shared) = (writes.takeBrief(.newest), writes.takeReturningValues(.newest, now: 0))
     #expect(isAlone == [true, false] && brief == nil && shared?.requester == client(1))
   }
 

@@ -46,12 +46,15 @@ struct TransactionManagerTests {
 
   @Test mutating func requestsAboveTheLimitAreNotTaken() throws {
     let write = try request("MSET a 1 b 2")
-    let taken = [1, 2].map { manager.coordinate(write, of: client($0), now: group.now) }
+    let taken = [1, 2].map {
+      manager.coordinate(write, of: client($0), group.machine.layout, now: group.now)
+    }
     #expect(taken == [true, false])
   }
 
   @Test mutating func ownKeysOfASmallTransactionAreNotLocked() throws {
-    _ = manager.coordinate(try request("MSET a 1 b 2"), of: client(1), now: group.now)
+    _ = manager.coordinate(
+      try request("MSET a 1 b 2"), of: client(1), group.machine.layout, now: group.now)
     let (completions, tags) = (run(), group.operations().map(\.tag))
     #expect(completions.isEmpty && tags == [OperationOwner.transactions.rawValue])
     #expect(!group.machine.isLocked([bytes("b")]))
@@ -59,7 +62,7 @@ struct TransactionManagerTests {
 
   @Test mutating func ownKeysOfALargeTransactionAreLockedWhileTheOtherGroupIsAsked() throws {
     let write = try request("MSET a 1 b " + String(repeating: "x", count: 300_000))
-    _ = manager.coordinate(write, of: client(1), now: group.now)
+    _ = manager.coordinate(write, of: client(1), group.machine.layout, now: group.now)
     let (completions, tags) = (run(), group.operations().map(\.tag))
     #expect(completions.isEmpty && tags == [OperationOwner.transactions.rawValue])
     #expect(group.machine.isLocked([bytes("b")]))
@@ -69,7 +72,8 @@ struct TransactionManagerTests {
   }
 
   @Test mutating func aFormerLeaderRefusesWhatItHasNotProposedToCommit() throws {
-    _ = manager.coordinate(try request("MSET a 1 b 2"), of: client(1), now: group.now)
+    _ = manager.coordinate(
+      try request("MSET a 1 b 2"), of: client(1), group.machine.layout, now: group.now)
     _ = run()
     manager.endLeading()
     let replies = run(isLeader: false).map { completion -> Reply.Body? in

@@ -5,6 +5,7 @@ import KVPorts
 import KVRESP
 import KVRedisCommands
 import KVRedisPort
+import KVServices
 import KVShardCommands
 import KVShardMap
 import KVStoreRequests
@@ -20,6 +21,8 @@ struct Forwarding: Sendable {
   private var clients: [OperationID: Requester] = [:]
   /// Reads that this follower answers itself, because the leader's answer would be too long.
   private var localReads: [Requester] = []
+  /// Requests whose time is over. A node that hangs should not begin them when it wakes up.
+  private(set) var expired: [(address: String, request: UInt64)] = []
 
   /// - Parameters:
   ///   - timeout: for the whole operation, in nanoseconds.
@@ -39,7 +42,12 @@ struct Forwarding: Sendable {
   /// Takes the outcome of a request, and returns it with its client.
   mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) -> (Requester, Answer)?
   {
-    clients.removeValue(forKey: operation).map { ($0, Self.answer(outcome)) }
+    if case .failed(let error) = outcome, let address = error.endpoint,
+      let request = error.openRequest
+    {
+      expired.append((address, request))
+    }
+    return clients.removeValue(forKey: operation).map { ($0, Self.answer(outcome)) }
   }
 
   static func answer(_ outcome: ClerkOutcome) -> Answer {
@@ -60,10 +68,11 @@ struct Forwarding: Sendable {
   }
 
   /// These clients have left, so their blocking commands must take nothing at another node.
-  func withdraw(_ gone: Set<ConnectionID>, _ clerk: inout Clerk, now: Moment) {
+  /// Also withdraws the ``expired`` requests.
+  mutating func withdraw(_ gone: Set<ConnectionID>, _ clerk: inout Clerk, now: Moment) {
     let operations = clients.filter { gone.contains($0.value.connection) }.keys.sorted()
-    for operation in operations {
-      guard let (address, request) = clerk.withdraw(operation) else { continue }
+    defer { expired = [] }
+    for (address, request) in expired + operations.compactMap({ clerk.withdraw($0) }) {
       // The answer to the attempt tells what has come of it.
       clerk.tell([address], Withdrawal(request: request).encoded(), now: now)
     }
@@ -103,4 +112,10 @@ extension StoreResult {
     default: return self
     }
   }
+}
+
+extension NodeSettings {
+  /// How long another group may take to answer, in nanoseconds.
+  @inline(__always)
+  var remoteTimeout: UInt64 { redis.remoteMilliseconds * nanosecondsPerMillisecond }
 }

@@ -1,4 +1,5 @@
 import KVBasics
+import KVLinks
 import KVPorts
 import KVRedisCommands
 import KVShardCommands
@@ -13,11 +14,13 @@ struct WriteBatches: Sendable {
   private var returningValues = WriteBatch()
   /// Blocked clients that wait for what the last entry may bring.
   private var served = WriteBatch()
+  /// Blocking pops of other nodes. After a pause, the same turn may bring their withdrawals.
+  private var pops = Queue<(request: StoreRequest, requester: Requester)>()
   /// Until then, in monotonic nanoseconds, writes that return values have their own entries.
   private var aloneUntil: UInt64 = 0
 
   @inline(__always)
-  var isEmpty: Bool { brief.isEmpty && returningValues.isEmpty && served.isEmpty }
+  var isEmpty: Bool { brief.isEmpty && returningValues.isEmpty && served.isEmpty && pops.isEmpty }
 
   /// Adds a write.
   /// - Returns: an entry that must be proposed now.
@@ -28,6 +31,29 @@ struct WriteBatches: Sendable {
     guard now >= aloneUntil, returningValues.add(request, of: requester, returningValues: true)
     else { return ProposedWrite(request, for: requester, level) }
     return returningValues.isFull ? returningValues.take(level) : nil
+  }
+
+  /// The same for a write of another node.
+  mutating func add(
+    forwarded request: StoreRequest, of requester: Requester, _ level: FeatureLevel, now: UInt64
+  ) -> ProposedWrite? {
+    guard case .commands(let commands) = request, commands.isBlocking, !commands.growsData else {
+      return add(request, of: requester, level, now: now)
+    }
+    pops.append((request, requester))
+    return nil
+  }
+
+  /// Removes a pop whose client has left, or with `nil` all of the connection.
+  mutating func withdraw(_ request: UInt64?, on connection: ConnectionID) -> [Requester] {
+    var gone: [Requester] = []
+    for pop in pops.removeAll() {
+      let isGone =
+        pop.requester.connection == connection
+        && (request == nil || request == pop.requester.request)
+      if isGone { gone.append(pop.requester) } else { pops.append(pop) }
+    }
+    return gone
   }
 
   /// Not all answers of a shared entry had room. Those of one client could keep others waiting
@@ -47,15 +73,31 @@ struct WriteBatches: Sendable {
     var batch = WriteBatch()
     // A BLMOVE must not overtake the clients that were woken before it.
     if commands.isBlocking { swap(&batch, &returningValues) }
-    batch.append(commands, of: requester)
+    // Another node does not know who waits here, so its run may go on to remove the elements.
+    var requester = requester
+    let end =
+      requester.origin == .native
+      ? Self.endOfPushes(in: commands, to: Set(blocked.flatMap(\.commands).flatMap(\.awaitedKeys)))
+      : nil
+    requester.omitted = UInt32(commands.count - (end ?? commands.count))
+    batch.append(end.map { KeyedCommands(commands.prefix($0)) } ?? commands, of: requester)
     for (client, attempt) in blocked { batch.append(attempt, of: client) }
     return batch.take(level)
   }
 
+  /// The position of the first command that does something else with these keys after a push.
+  private static func endOfPushes(in commands: KeyedCommands, to keys: Set<[UInt8]>) -> Int? {
+    commands.indices.filter { !keys.isDisjoint(with: commands[$0].keys) }
+      .drop { !commands.facts[$0].growsData }.first { !commands.facts[$0].growsData }
+  }
+
   mutating func takeServed(_ level: FeatureLevel) -> ProposedWrite? { served.take(level) }
   mutating func takeBrief(_ level: FeatureLevel) -> ProposedWrite? { brief.take(level) }
-  mutating func takeReturningValues(_ level: FeatureLevel) -> ProposedWrite? {
-    returningValues.take(level)
+  mutating func takeReturningValues(_ level: FeatureLevel, now: UInt64) -> ProposedWrite? {
+    while let (request, requester) = pops.popFirst() {
+      if let full = add(request, of: requester, level, now: now) { return full }
+    }
+    return returningValues.take(level)
   }
 }
 

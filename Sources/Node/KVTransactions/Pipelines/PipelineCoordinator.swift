@@ -7,8 +7,8 @@ import KVShardMap
 import KVStoreRequests
 import KVWire
 
-/// Carries out pipelines over several groups in batches. All nodes send them to the same leader, so
-/// they do not compete for locks. It logs nothing, and asks its own group like any other. Times are
+/// Carries out pipelines over several groups in batches. Rivals go to the same leader, so
+/// they seldom compete for locks. It logs nothing, and asks its own group like any other. Times are
 /// monotonic nanoseconds.
 package struct PipelineCoordinator: Sendable {
   /// A batch takes no more jobs from this size of their arguments on.
@@ -39,7 +39,7 @@ package struct PipelineCoordinator: Sendable {
   private var notBefore: UInt64 = 0
   private var nextOverlap: UInt64 = 0
   private var answers: [(Requester, [CommandOutcome])] = []
-  /// When ``advance(_:_:_:)`` has something to do; 0: at once. It is stored, because each turn
+  /// When ``advance(_:_:_:_:)`` has something to do; 0: at once. It is stored, because each turn
   /// asks.
   package private(set) var deadline = UInt64.max
 
@@ -88,12 +88,14 @@ package struct PipelineCoordinator: Sendable {
   /// Does everything that is possible now.
   /// - Returns: the outcomes of the jobs that have ended. Those of one that was not carried out are
   ///   all `later` if a part of it may succeed, and otherwise `notReady`.
-  package mutating func advance(_ configuration: Configuration, _ clerk: inout Clerk, _ now: Moment)
+  package mutating func advance(
+    _ configuration: Configuration, _ withdrawals: Withdrawals, _ clerk: inout Clerk, _ now: Moment
+  )
     -> [(Requester, [CommandOutcome])]
   {
     let time = now.monotonic
     while let place = batches.firstIndex(where: \.awaited.isEmpty) {
-      proceed(batches.remove(at: place), &clerk, now)
+      proceed(batches.remove(at: place), withdrawals, &clerk, now)
     }
     if time >= health.deadline {
       for silent in health.beginProbes(in: configuration, now: time) {
@@ -101,7 +103,11 @@ package struct PipelineCoordinator: Sendable {
         send(.outcome(id, for: group), to: silent, for: nil, configuration, &clerk, now)
       }
     }
-    if !waiting.isEmpty, time >= nextBegin { begin(configuration, &clerk, now) }
+    if !waiting.isEmpty, time >= nextBegin {
+      for job in waiting where job.isStale(withdrawals) { sendBack(job, .later) }
+      waiting.removeAll { $0.isStale(withdrawals) }
+      begin(configuration, &clerk, now)
+    }
     let hasEnded = batches.contains(where: \.awaited.isEmpty)
     deadline = hasEnded ? 0 : min(health.deadline, waiting.isEmpty ? .max : nextBegin)
     defer { answers = [] }
@@ -151,11 +157,15 @@ package struct PipelineCoordinator: Sendable {
 
   /// Continues when all groups have answered.
   private mutating func proceed(
-    _ batch: consuming PipelineBatch, _ clerk: inout Clerk, _ now: Moment
+    _ batch: consuming PipelineBatch, _ withdrawals: Withdrawals, _ clerk: inout Clerk,
+    _ now: Moment
   ) {
     switch batch.stage {
     case .locking:
-      batch.decide(mayExecute: random != nil && now.monotonic < batch.begunAt + Self.lockTimeout)
+      let isInTime =
+        now.monotonic < batch.begunAt + Self.lockTimeout
+        && !batch.jobs.contains { $0.isStale(withdrawals) }
+      batch.decide(mayExecute: random != nil && isInTime)
       if batch.stage == .unlocking { repeatOrSendBack(batch, now: now.monotonic) }
       start(batch, &clerk, now)
     case .executing: answers += zip(batch.jobs.map(\.requester), batch.results)

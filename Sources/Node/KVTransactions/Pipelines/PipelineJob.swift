@@ -22,6 +22,11 @@ struct PipelineJob: Sendable {
     owners = commands.indices.map { configuration.owner(ofCommand: $0, in: commands) ?? .none }
   }
 
+  /// Whether the client's node has given it up. It would overwrite the client's later writes.
+  func isStale(_ withdrawals: Withdrawals) -> Bool {
+    requester.origin == .native && withdrawals.contains(requester)
+  }
+
   /// The hashes of its keys.
   var claims: [KeyHash] {
     var hashes: [KeyHash] = []
