@@ -113,7 +113,8 @@ def work(store: Store, options: argparse.Namespace) -> int:
   sizes = [int(size) for size in options.groups]
   found = {(name, size): run(size, options) for size in sizes for name, run in systems.items()}
   print(f"Thousands of commands a second by the number of groups, on {machine()}.\n")
-  print("| Load | System", *sizes, sep=" | ", end=" |\n| --- | --- |" + " ---: |" * len(sizes) + "\n")
+  print("| Load | System", *sizes, sep=" | ", end=" |\n")
+  print("| --- | --- |" + " ---: |" * len(sizes))
   for load in LOADS:
     for name in systems:
       rates = [statistics.median(found[name, size][load]) for size in sizes]

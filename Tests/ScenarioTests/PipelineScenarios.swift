@@ -233,6 +233,17 @@ struct PipelineScenarios {
     #expect(last == (inMulti ? .array([.null]) : .null))
   }
 
+  @Test func aForwardedWriteOnAKeyThatStaysLockedHasAKnownOutcome() throws {
+    let store = try TransactionLab(groups: 3)
+    let keys = try keys(store, [1, 2], each: 1)
+    try store.client(at: 1).begin("MSET \(keys[0]) 1 \(keys[1]) 1") { _ in }
+    try store.step { store.hasTransactions(2) }
+    store.stop(1)
+    for _ in 0..<8 {
+      #expect(try store.client(at: 3).error(of: "INCR \(keys[1])").hasPrefix("TRYAGAIN"))
+    }
+  }
+
   @Test func aKeyThatStaysLockedDelaysNoOtherClientOfItsBatch() throws {
     let store = try TransactionLab(groups: 3)
     let (keys, first) = (try store.keys(of: 2), try store.keys(of: 1)[0])

@@ -17,7 +17,9 @@ package struct HashedKey: Hashable, Sendable {
 
   package init(_ bytes: [UInt8]) { self.bytes = bytes }
 
-  package func hash(into hasher: inout Hasher) {
-    bytes.withUnsafeBytes { hasher.combine(bytes: $0) }
+  /// Each dictionary has a seed of its own, so clients cannot prepare keys that collide.
+  package func _rawHashValue(seed: Int) -> Int {
+    let seed = UInt64(truncatingIfNeeded: seed)
+    return Int(truncatingIfNeeded: bytes.withUnsafeBytes { ElementOrder.hash($0, seed: seed) })
   }
 }

@@ -109,6 +109,11 @@ extension Clerk {
     case .notReady:
       operations[id]?.lastProblem = "\(address) is not ready"
       if pending.work.isForAnyReplica { return askAnother(id, attempt) }
+      // A write that the leader still holds at the deadline would have an unknown outcome.
+      if pending.work.isForOnce, pending.patience != nil, pending.deadline > settings.attemptTimeout
+      {
+        operations[id]?.sendBy = min(pending.sendBy, pending.deadline - settings.attemptTimeout)
+      }
       rest(id, pending, address, attempt.party)
     case .overloaded:
       operations[id]?.lastProblem = "\(address) is overloaded"
@@ -272,7 +277,8 @@ extension Clerk {
       code: code, message: reason.text, endpoint: pending.lastEndpoint, attempts: pending.attempts,
       mayHaveBeenApplied: code == .outcomeUnknown || pending.mayHaveBeenApplied, reason: reason.code
     )
-    if case .inFlight(let request) = pending.state, pending.work.isForOnce {
+    if case .inFlight(let request) = pending.state, pending.work.isForOnce, code == .outcomeUnknown
+    {
       error.openRequest = request
     }
     finish(id, .failed(error))

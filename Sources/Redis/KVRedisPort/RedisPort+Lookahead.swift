@@ -88,22 +88,26 @@ extension RedisPort {
     else { return first }
     let groups = owners(of: first)
     var (merged, commands) = (MergedTransactions(first: first), first.commands)
-    var pushed = Set(first.commands.filter(\.mayBringElements).flatMap(\.keys))
+    var pushed = Set(remoteQueues(of: first))
     while let next = ahead.transaction(server), next.size.bytes <= room,
       next.commands.allSatisfy(isOrdinary), owners(of: next) == groups
     {
       // Clients that wait at another node must get the elements before anything else meets them.
-      let others = next.commands.lazy.filter {
-        !$0.growsData || !$0.mayBringElements || $0.keys.count > 1
-      }
-      guard pushed.isEmpty || pushed.isDisjoint(with: others.flatMap(\.keys)) else { break }
-      pushed.formUnion(next.commands.filter(\.mayBringElements).flatMap(\.keys))
+      guard pushed.isEmpty || pushed.isDisjoint(with: next.keys) else { break }
+      pushed.formUnion(remoteQueues(of: next))
       room -= next.size.bytes
       merged.counts.append(next.commands.count)
       for command in next.commands { commands.append(command) }
     }
     if !merged.counts.isEmpty { client.merged = merged }
     return Transaction(commands: commands)
+  }
+
+  /// The keys of other leaders that may get elements.
+  private func remoteQueues(of transaction: Transaction) -> [[UInt8]] {
+    transaction.commands.filter(\.mayBringElements).flatMap(\.keys).filter {
+      !leads(layout.shard(of: $0))
+    }
   }
 
   private func owners(of transaction: Transaction) -> Set<GroupID> {

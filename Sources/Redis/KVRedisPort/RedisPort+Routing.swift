@@ -184,7 +184,7 @@ extension RedisPort {
   private static let keyless = ShardID(0)
 
   /// Whether this node leads the group that owns the shard.
-  private func leads(_ shard: ShardID?) -> Bool {
+  func leads(_ shard: ShardID?) -> Bool {
     guard let shard else { return true }
     return replica.isLeader && configuration.owner(of: shard) == ownGroup
   }

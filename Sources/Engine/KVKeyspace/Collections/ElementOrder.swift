@@ -43,7 +43,12 @@ package struct ElementOrder: Equatable, Sendable {
 
   /// A hash that decides where elements are stored, so it never changes.
   package static func hash(_ name: UnsafeRawBufferPointer) -> UInt64 {
-    var hash = mixed(UInt64(name.count) &+ 0x9E37_79B9_7F4A_7C15)
+    hash(name, seed: 0x9E37_79B9_7F4A_7C15)
+  }
+
+  @inline(__always)
+  static func hash(_ name: UnsafeRawBufferPointer, seed: UInt64) -> UInt64 {
+    var hash = mixed(UInt64(name.count) &+ seed)
     var place = 0
     while place < name.count {
       hash = mixed(hash ^ keyWord(name, at: place))
