@@ -106,6 +106,16 @@ def change_password(kubelet: Kubelet) -> None:
              f"replica {number} does not read its new password", 0.5)
 
 
+def lose_volumes(replicas: str) -> None:
+  """kubectl's own wait can take the next pod of the same name for the deleted one, and hang."""
+  uids = "--output=jsonpath={.items[*].metadata.uid}{.metadata.uid}"
+  old = set(shell(f"kubectl get pod shardkv-{replicas} '{uids}'").split())
+  assert old
+  follow("pvc data-shardkv-g1-1", **{"g1-1": replicas})
+  wait_for(lambda: old.isdisjoint(kubectl("get", "pods", uids).split()), HEAL_SECONDS,
+           f"the pods {replicas} do not end", 0.5)
+
+
 def lose_nothing(kubelet: Kubelet) -> None:
   follow("apply -f tasks/backups.yaml")
   bench = kubectl.start("exec", "shardkv-backups", "--", "shardkv-cli", "bench", "--verify",
@@ -120,8 +130,8 @@ def lose_nothing(kubelet: Kubelet) -> None:
       pod.signal(signal.SIGKILL)
   kubectl("wait", "--for=condition=ready=false", "pod/shardkv-c-0")
   wait_healthy()
-  follow("pvc data-shardkv-g1-1", **{"g1-1": "c-1"})
-  follow("pvc data-shardkv-g1-1")
+  lose_volumes("c-1")
+  lose_volumes("g1-1")
   wait_healthy()
   configuration = client("query")
   follow("shardkv-c --replicas=0")
@@ -135,7 +145,7 @@ def lose_nothing(kubelet: Kubelet) -> None:
 
 def recover_from_one_replica(group: str) -> None:
   names = {"g1": group} | ({"add 1": "add 0", "+6379": ""} if group == "c" else {})
-  shell(commands("pvc data-shardkv-g1-1", **{"g1-1": group + "-{1,2}"}))
+  lose_volumes(group + "-{1,2}")
   stop, start = commands("tasks/recover.yaml", **names).rstrip().rsplit("\n", 1)
   shell.expect(0, "Kept: everything", stop)
   shell.expect(1, "scaled to 0", "./roll-out.sh")
