@@ -14,8 +14,9 @@ struct WriteBatches: Sendable {
   private var returningValues = WriteBatch()
   /// Blocked clients that wait for what the last entry may bring.
   private var served = WriteBatch()
-  /// Blocking pops of other nodes. After a pause, the same turn may bring their withdrawals.
-  private var pops = Queue<(request: StoreRequest, requester: Requester)>()
+  /// Blocking pops and moves of other nodes, in their order. After a pause, the same turn may bring
+  /// their withdrawals.
+  private var pops = Queue<(commands: KeyedCommands, requester: Requester)>()
   /// Until then, in monotonic nanoseconds, writes that return values have their own entries.
   private var aloneUntil: UInt64 = 0
 
@@ -37,10 +38,10 @@ struct WriteBatches: Sendable {
   mutating func add(
     forwarded request: StoreRequest, of requester: Requester, _ level: FeatureLevel, now: UInt64
   ) -> ProposedWrite? {
-    guard case .commands(let commands) = request, commands.isBlocking, !commands.growsData else {
+    guard case .commands(let commands) = request, commands.isBlocking else {
       return add(request, of: requester, level, now: now)
     }
-    pops.append((request, requester))
+    pops.append((commands, requester))
     return nil
   }
 
@@ -72,7 +73,10 @@ struct WriteBatches: Sendable {
     }
     var batch = WriteBatch()
     // A BLMOVE must not overtake the clients that were woken before it.
-    if commands.isBlocking { swap(&batch, &returningValues) }
+    if commands.isBlocking {
+      swap(&batch, &returningValues)
+      for pop in pops.removeAll() { batch.append(pop.commands, of: pop.requester) }
+    }
     // Another node does not know who waits here, so its run may go on to remove the elements.
     var requester = requester
     let end =
@@ -94,8 +98,8 @@ struct WriteBatches: Sendable {
   mutating func takeServed(_ level: FeatureLevel) -> ProposedWrite? { served.take(level) }
   mutating func takeBrief(_ level: FeatureLevel) -> ProposedWrite? { brief.take(level) }
   mutating func takeReturningValues(_ level: FeatureLevel, now: UInt64) -> ProposedWrite? {
-    while let (request, requester) = pops.popFirst() {
-      if let full = add(request, of: requester, level, now: now) { return full }
+    while let (commands, requester) = pops.popFirst() {
+      if let full = add(.commands(commands), of: requester, level, now: now) { return full }
     }
     return returningValues.take(level)
   }
