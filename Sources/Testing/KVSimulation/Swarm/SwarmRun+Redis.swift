@@ -22,6 +22,7 @@ extension SwarmRun {
     guard holders.count > 1, simulator.failure == nil else { return }
     holders.swapAt(0, generator.next(in: holders.indices))
     if !options.onlyPipelines { leaveWorkers(holders, &generator) }
+    if !options.onlyPipelines, simulator.failure == nil { leaveDuringPause(holders, &generator) }
     if simulator.failure == nil { popTogether(holders, &generator) }
     if simulator.failure == nil { sendPipelines(holders, &generator) }
     if options.onlyPipelines { return interruptPipelines(holders, &generator) }
@@ -46,6 +47,27 @@ extension SwarmRun {
     pass(milliseconds: 2_500)
     if case .integer(let left)? = ask(producer, "LLEN \(queue)"), left != 3 {
       simulator.fail(.wrongResult, "workers that had left took \(3 - left) of 3 jobs")
+    }
+  }
+
+  /// Workers leave while their coordinator waits for the group with the jobs, which must stay.
+  private func leaveDuringPause(_ holders: [Holder], _ generator: inout SeededGenerator) {
+    // The group with the lowest shard coordinates.
+    let pair = holders.prefix(2).sorted { $0.shards[0] < $1.shards[0] }
+    let queues = pair.map { key("paused", of: $0) }
+    let producer = client(of: pair[1].group, &generator)
+    guard ask(producer, "LPUSH \(queues[1]) 1 2 3") == .integer(3) else { return }
+    let hosts = cluster.replicas(of: pair[1].group).map(\.host).filter(\.isUp)
+    for host in hosts { simulator.pause(host) }
+    let workers = (0..<3).map { _ in client(of: pair[0].group, &generator) }
+    for worker in workers { worker.send(["BRPOP \(queues[0]) \(queues[1]) 0"]) }
+    pass(milliseconds: generator.next(in: 5...30))
+    for worker in workers { worker.leave() }
+    pass(milliseconds: 20)
+    for host in hosts { simulator.resume(host) }
+    pass(milliseconds: 500)
+    if case .integer(let left)? = ask(producer, "LLEN \(queues[1])"), left != 3 {
+      simulator.fail(.wrongResult, "workers that left during a pause took \(3 - left) of 3 jobs")
     }
   }
 
