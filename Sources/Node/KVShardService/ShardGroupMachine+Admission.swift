@@ -171,10 +171,15 @@ extension ShardGroupMachine {
     if case .observe = request { return false }
     if case .commands(let commands) = request, isPipeline(commands, level) { return true }
     guard case .commands(let commands) = request, !commands.isAtomic else {
-      if case .multiExec(let transaction) = request, transaction.conditions.isEmpty {
-        return isShared(transaction.commands.lazy.flatMap(\.keys))
+      // The first few keys mostly decide, so the others are not copied.
+      return switch request {
+      case .multiExec(let transaction) where transaction.conditions.isEmpty:
+        isShared(transaction.commands.lazy.flatMap(\.keys))
+      case .nativeTransaction(let native):
+        isShared(native.transaction.commands.prefix(16).lazy.flatMap(\.keys))
+          || isShared(request.keys)
+      default: isShared(request.keys)
       }
-      return isShared(request.keys)
     }
     return commands.facts.contains { $0.keyPlaces.count > 1 }
       && commands.contains { $0.keys.count > 1 && isShared($0.keys) }

@@ -330,7 +330,9 @@ extension ShardGroupMachine {
     let isGuarded = isWrite && rules.undoesLongReplies
     let savepoint = isGuarded && facts.changesBeforeReplying ? savepoint(facts, arguments) : nil
     if maySuspendExpiry, let key = facts.keyPlaces.first {
-      call.now = expiryTime(in: home ?? layout.shard(of: arguments[key]).index, at: call.clock)
+      // With `??`, the compiler copies the whole machine.
+      let shard = if let home { home } else { layout.shard(of: arguments[key]).index }
+      call.now = expiryTime(in: shard, at: call.clock)
     }
     swap(&call.shards, &shards)
     let reply = call.execute(facts, arguments, in: home, replyBytesMax: budget.left)

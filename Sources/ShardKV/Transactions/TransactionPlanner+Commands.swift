@@ -99,11 +99,18 @@ extension TransactionPlanner {
     let namesEnds = command.description.name.hasSuffix("move")
     let isFromLeft = namesEnds && arguments.isWord("LEFT", at: 3)
     let isToLeft = !namesEnds || arguments.isWord("LEFT", at: 4)
-    let end = need("LINDEX", source, Array((isFromLeft ? "0" : "-1").utf8))
-    guard let length = need("LLEN", target), let end else { return nil }
+    let (length, pop) = (need("LLEN", target), isFromLeft ? "LPOP" : "RPOP")
+    // Pops find the elements of many moves in one round. A move that may be alone looks first,
+    // because it then writes nothing if the source is empty.
+    let isLater = pass.scriptStart == nil && pass.place > 0 && !command.isBlocking
+    if isLater, length == nil { return nil }
+    let popsFirst = isLater && length?.isError == false
+    let end =
+      popsFirst ? need(pop, source) : need("LINDEX", source, Array((isFromLeft ? "0" : "-1").utf8))
+    guard let length, let end else { return nil }
     guard case .bulk(let element) = end else { return end.isError ? end : nothing }
     if length.isError { return length }
-    tell(isFromLeft ? "LPOP" : "RPOP", source)
+    if !popsFirst { tell(pop, source) }
     tell(isToLeft ? "LPUSH" : "RPUSH", target, element)
     return end
   }

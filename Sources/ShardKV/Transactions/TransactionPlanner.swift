@@ -149,7 +149,10 @@ package struct TransactionPlanner: Sendable {
   /// a command is unfinished, a ``ScriptContinuation`` must go on.
   /// - Parameter mayWait: whether the client can wait for elements: not in a transaction.
   package mutating func advance(_ commands: KeyedCommands, mayWait: Bool) {
-    if steps.isEmpty, replies.isEmpty { addIndependentSteps(of: commands) }
+    if steps.isEmpty, replies.isEmpty {
+      steps.reserveCapacity(commands.count)
+      addIndependentSteps(of: commands)
+    }
     beginPass(isBesideLoop: false)
     for place in replies.count..<commands.count {
       guard !commands.facts[place].runsScript, advance(commands[place], at: place, mayWait: mayWait)
