@@ -128,7 +128,7 @@ struct PipelineScenarios {
     let forms = [
       "RPUSH # % %", "LPUSH # %", "LPUSH # %", "LPOP #", "LRANGE # 0 -1", "INCR #", "DEL # #",
       "LMOVE # # LEFT RIGHT", "BRPOP # # # 0", "BRPOP # # # x", "LMPOP 2 # # LEFT COUNT 2",
-      "BZPOPMIN # # 0", "RENAME # #",
+      "BZPOPMIN # # 0", "RENAME # #", "RPOPLPUSH # #", "BLMOVE # # RIGHT RIGHT 0",
     ]
     var random = SeededGenerator(seed: 1)
     for _ in 0..<300 {
@@ -172,6 +172,20 @@ struct PipelineScenarios {
       #expect(errors == mixed.indices.map { $0 % 2 == 1 } && store.lab.seconds - start < 8)
     }
     #expect(try client.error(of: "SCRIPT LOAD get,k1") == "")
+  }
+
+  @Test(arguments: [1, 2, 3]) func aPipelineForADeadGroupHoldsUpNoOther(dead: Int) throws {
+    let store = try TransactionLab(groups: 3)
+    let healthy = [1, 2, 3].filter { $0 != dead }
+    let (others, mixed) = (try keys(store, healthy), try keys(store, healthy + [dead]))
+    let client = try store.client(at: healthy[0])
+    store.stop(dead)
+    try store.lab.run(milliseconds: 8_000)
+    try store.client(at: healthy[0]).begin(mixed.map { "INCR \($0)" }) { _ in }
+    try store.lab.run(milliseconds: 100)
+    let start = store.lab.seconds
+    let replies = try store.pipeline(others.map { "INCR \($0)" }, by: client)
+    #expect(!replies.contains(where: \.isError) && store.lab.seconds - start < 0.1)
   }
 
   @Test func aGroupThatHangsDelaysNoClientWithoutItsKeys() throws {

@@ -5,6 +5,8 @@ import KVShardMap
 struct GroupHealth: Sendable {
   /// The groups whose leaders have been silent for seconds.
   private(set) var failed: Set<GroupID> = []
+  /// Those, and the groups whose leaders may have failed.
+  private(set) var suspected: Set<GroupID> = []
   /// The groups whose leaders answer, each with its first shard, in the order of these.
   private(set) var answering: [(group: GroupID, shard: ShardID)] = []
 
@@ -17,6 +19,7 @@ struct GroupHealth: Sendable {
       let health = group.leader.map { group.nodes[$0].health }
       if health != .online { excluded.insert(id) }
       if health == .fail { failed.insert(id) }
+      if health == .fail || health == .suspected { suspected.insert(id) }
     }
     for (index, shard) in configuration.shards.enumerated()
     where excluded.insert(shard.owner).inserted {

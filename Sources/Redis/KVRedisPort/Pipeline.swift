@@ -104,7 +104,7 @@ struct Pipeline: Sendable {
   var hasTriedAfterClose = false
   /// The position of a read that must be carried out alone, so that its answer can come in parts.
   var longRead: Int?
-  /// The most commands of a run that is one transaction over several groups.
+  /// The most commands of a run that goes to several groups at once.
   var atomicCountMax = Int.max
 
   /// How often its reads over several groups have found their keys changed.

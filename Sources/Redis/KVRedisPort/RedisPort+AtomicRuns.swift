@@ -23,6 +23,12 @@ extension RedisPort {
     var (steps, last, room) = (0, GroupID?.none, pipeline.atomicCountMax)
     pipeline.chooseRun(upTo: { _ in false }) { command in
       guard room > 0, isOrdinary(command) else { return false }
+      // The pipelines of other clients in its batch would wait for that group, too.
+      if !health.suspected.isEmpty, let group = configuration.onlyOwner(of: command.keys),
+        health.suspected.contains(group)
+      {
+        return false
+      }
       room -= 1
       guard steps < Self.stepsMin else { return true }
       let group = configuration.onlyOwner(of: command.keys)

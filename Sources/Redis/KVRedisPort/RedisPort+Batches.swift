@@ -33,7 +33,11 @@ extension RedisPort {
   /// - Returns: `false` if they must be carried out group by group.
   func chooseSplitRun(_ pipeline: inout Pipeline) -> Bool {
     guard allowsBatches, pipeline.openCount > 1 else { return false }
-    pipeline.chooseRun(upTo: { _ in false }) { isOrdinary($0) && configuration.hasOneOwner($0) }
+    var room = pipeline.atomicCountMax
+    pipeline.chooseRun(upTo: { _ in false }) { command in
+      room -= 1
+      return room >= 0 && isOrdinary(command) && configuration.hasOneOwner(command)
+    }
     let owners = pipeline.run.lazy.map { [commands = pipeline.commands, configuration] in
       configuration.owner(ofCommand: $0, in: commands)
     }
@@ -93,6 +97,8 @@ extension Pipeline {
       case .later, .wrongGroup:
         runsAlone = true
         if isAtomicRun { return atomicCountMax = max(done, outcomes.count / 2) }
+        // Otherwise the long replies of other groups would pile up behind this command.
+        if isSplitRun { atomicCountMax = outcomes.count / 2 }
       }
     }
   }

@@ -44,9 +44,10 @@ def execute(pipeline):
 class Cache:
   """A group of three whose database 1 is a cache."""
 
-  def __init__(self, start_store, limit, groups=1):
+  def __init__(self, start_store, limit, groups=1, **settings):
     self.limit, self.nodes = limit, Store.nodes(*range(1, groups + 1))
-    self.store = start_store(groups=groups, controllers=1, routing="proxy", memory_max=str(limit))
+    self.store = start_store(groups=groups, controllers=1, routing="proxy", memory_max=str(limit),
+                             **settings)
     self.store.patient("eviction", "allkeys-lru", "--database", 1)
     wait_for(lambda: self.client().info()["maxmemory_policy"] == "allkeys-lru", 30, "no policy")
 

@@ -287,8 +287,9 @@ def test_a_follower_gets_a_snapshot_under_load(cache, size):
   cache.check(may_start_over=True)
 
 
-def test_pipelines_over_two_groups(start_store, size):
-  cache = Cache(start_store, size(128, 1024) * MIB, groups=2)
+@pytest.mark.parametrize("order", ["all", "key"])
+def test_pipelines_over_two_groups(start_store, size, order):
+  cache = Cache(start_store, size(128, 1024) * MIB, groups=2, redis_pipeline_order=order)
   cache.write("page", 100_000, 1.2, depth=10)
   count = cache.client().dbsize()
   together(*[lambda: cache.send((("GET", f"page:{one}") for one in range(300)), 300)] * 24)

@@ -136,8 +136,11 @@ struct StateReader: Sendable {
       result(of: request, &machine, &leadership, now: now, bytesMax: Self.bytesMax(form)))
   }
 
-  /// The most bytes of the replies to the commands of several clients.
-  private static let batchBytesMax = 1 << 20
+  /// The most bytes of the replies to a batch. Nobody reserves memory for them, and each client may
+  /// have a batch under way.
+  private static func bytesMax(ofBatch commands: KeyedCommands) -> Int {
+    min(max(128 << 10, commands.count << 10), 1 << 20)
+  }
 
   private mutating func result(
     ofBatch commands: KeyedCommands, _ machine: inout ShardGroupMachine,
@@ -147,7 +150,8 @@ struct StateReader: Sendable {
     guard let number = leadership?.number else { return found }
     if commands.batching != .versions {
       found = result(
-        of: .commands(commands), &machine, &leadership, now: now, bytesMax: Self.batchBytesMax)
+        of: .commands(commands), &machine, &leadership, now: now,
+        bytesMax: Self.bytesMax(ofBatch: commands))
     }
     if commands.batching == .replies { return found }
     let replies = Prepared.DryRun(serial: 0, holds: true, replies: found.replies, shown: [])
