@@ -4,7 +4,7 @@ import KVShardMap
 import KVSimulation
 import Testing
 
-/// Redis clients of other nodes, while a node of one of two groups is asked to stop.
+/// Redis clients whose requests are forwarded, while a node of one of two groups is asked to stop.
 struct ForwardedStopScenarios {
   private static let groups = [GroupID(1), GroupID(2)]
 
@@ -133,6 +133,45 @@ struct ForwardedStopScenarios {
       }
       try lab.run(milliseconds: 400)
     }
+  }
+
+  /// The clients of the node itself lose their connections, but no element that they have popped.
+  /// `depth` commands are sent together; the deepest pipelines outlast the stop.
+  @Test(arguments: [(leads: true, depth: 1), (false, 1), (true, 20), (false, 3_000)])
+  func itsOwnClientsLoseNoElement(leads: Bool, depth: Int) throws {
+    let lab = try Self.lab()
+    let (tags, checker) = (try Self.tags(lab), lab.makeRedisClient())
+    let (urgent, usual, total) = ("\(tags[0])urgent", "\(tags[1])usual", 20_000)
+    checker.address = lab.servers(of: Self.groups[1])[0].member.redis
+    #expect(
+      try checker.ask("RPUSH \(usual)" + String(repeating: " job", count: total))
+        == .integer(Int64(total)))
+    let place = try lab.leader(of: Self.groups[0]) + (leads ? 0 : 1)
+    let server = lab.servers(of: Self.groups[0])[place % 3]
+    var (taken, running) = (0, 0)
+    for line in ["BRPOP \(urgent) \(usual) 0", "BLPOP \(usual) 0", "RPOP \(usual)", "BRPOP none 0"]
+    {
+      let client = lab.makeRedisClient()
+      client.address = server.member.redis
+      running += 1
+      // Plain pops share an entry, and would empty the list.
+      let depth = line.hasPrefix("B") ? depth : min(depth, 20)
+      func next() {
+        client.begin(Array(repeating: line, count: depth)) { answers in
+          let replies = answers.compactMap { if case .reply(let reply) = $0 { reply } else { nil } }
+          taken += replies.count { !$0.isError && $0 != .null }
+          if replies.count == depth { next() } else { running -= 1 }
+        }
+      }
+      next()
+    }
+    try lab.run(milliseconds: 50)
+    lab.terminate(server)
+    try lab.require("the node to stop", within: depth > 100 ? 1.2 : 0.5) { !server.host.isUp }
+    try lab.require("the connections to end") { running == 0 }
+    try lab.run(milliseconds: 500)
+    #expect(taken > 0 && taken < total)
+    #expect(try checker.ask("LLEN \(usual)") == .integer(Int64(total - taken)))
   }
 
   /// The next leader has the write at once, but no other disk has it for 0.8 s.

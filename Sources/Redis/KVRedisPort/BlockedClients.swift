@@ -131,6 +131,11 @@ package struct BlockedClients: Sendable {
   /// The keys for which clients wait, sorted.
   package var keys: [[UInt8]] { lines.keys.sorted { $0.lexicographicallyPrecedes($1) } }
 
+  /// The clients that wait, in their order.
+  var connections: [ConnectionID] {
+    waits.values.sorted { $0.order < $1.order }.map(\.client.connection)
+  }
+
   /// Whether a client waits to take elements of this key.
   func hasTakers(of key: [UInt8]) -> Bool { lines[key].map { $0.takers > 0 } ?? false }
 

@@ -124,6 +124,8 @@ package struct RedisPort: Sendable {
   var bytesLeft = 0
   private var nextPipeline: UInt64 = 1
   var pause: Pause?
+  /// Set while the node stops: until when commands may begin, in monotonic nanoseconds.
+  var stopDeadline: UInt64?
   /// Where scans continue that a leader of the released version has answered.
   var cursors = ScanCursors()
   /// The version of the keyspace notifications that CONFIG GET shows.
@@ -240,6 +242,7 @@ package struct RedisPort: Sendable {
       stalled = []
       nextRetry = now.monotonic + settings.retryMilliseconds * nanosecondsPerMillisecond
     }
+    if replica.isDraining { continueStop() }
     while beginsMore, let client = clients.nextReady() {
       let action = advance(client)
       settle(consume client)
@@ -341,6 +344,7 @@ package struct RedisPort: Sendable {
 
   private mutating func receive(_ bytes: [UInt8], of client: RedisClient) {
     counters.bytesIn += Int64(bytes.count)
+    if stopDeadline != nil { return settle(consume client) }
     if let reason = client.objection(to: bytes) { return close(client, reason) }
     client.parser.append(bytes)
     // Bytes that wait behind other work are handled when that is done.
@@ -381,18 +385,4 @@ package struct RedisPort: Sendable {
   mutating func settle(_ client: RedisClient) {
     if !clients.settle(client, now: now.monotonic) { close(client, nil) }
   }
-}
-
-/// Counters since the start of the process or CONFIG RESETSTAT.
-package struct RedisCounters: Sendable {
-  package var connections: Int64 = 0
-  package var rejected: Int64 = 0
-  package var commands: Int64 = 0
-  package var bytesIn: Int64 = 0
-  package var bytesOut: Int64 = 0
-  package var protocolErrors: Int64 = 0
-  package var dropped: Int64 = 0
-  package var keys = KeyCounts()
-  package var errors = ErrorCounts()
-  var byCommand: CommandStatistics = CommandStatistics()
 }

@@ -59,6 +59,9 @@ package struct RedisSettings: Sendable {
   package var retryMilliseconds: UInt64 = 10
   /// How long a request waits until a leader is elected or a shard has arrived.
   package var timeoutMilliseconds: UInt64 = 2_000
+  /// How long a node that stops goes on with the requests that it has received. The last ones need
+  /// the rest of its time.
+  package var stopMilliseconds: UInt64 = 1_000
   /// The most bytes of names that one client, and all clients, may subscribe to, where each name
   /// counts 128 more. All clients get at most a sixteenth of the memory, and one a quarter of that.
   package var subscriptionBytesMax = 16 << 20

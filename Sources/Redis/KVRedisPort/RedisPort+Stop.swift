@@ -1,0 +1,28 @@
+import KVBasics
+import KVLinks
+import KVPorts
+
+/// A node that is asked to stop. With routing `proxy` it could forward requests until it ends, and
+/// the answers to the last ones would be lost, with the elements that they have popped. So it
+/// finishes the requests that it has received, and ignores later ones.
+extension RedisPort {
+  /// Closes the clients whose commands could otherwise be under way when the node ends.
+  @inline(never)
+  mutating func continueStop() {
+    guard settings.routing == .proxy else { return }
+    let deadline =
+      stopDeadline ?? now.monotonic + settings.stopMilliseconds * nanosecondsPerMillisecond
+    stopDeadline = deadline
+    for connection in blocked.connections {
+      if let client = clients.take(connection) { close(client, nil) }
+    }
+    guard now.monotonic >= deadline else { return }
+    while let client = clients.nextReady() {
+      if case .underWay = client.pipeline.phase {
+        clients.putBack(client)
+      } else {
+        close(client, nil)
+      }
+    }
+  }
+}
