@@ -14,6 +14,9 @@ package struct ScratchStore: Sendable {
   /// - Parameter hasAllKeys: otherwise commands fail that read keys which they do not name.
   package init(hasAllKeys: Bool = true) { self.hasAllKeys = hasAllKeys }
 
+  /// About how many bytes of memory the keys take.
+  package var memoryBytes: Int { shards[0].keys.memoryBytes }
+
   /// Carries a command out at the time `now`, in milliseconds since 1970.
   package mutating func run(_ command: KeyedCommand, now: UInt64) -> RESPReply {
     guard let layout = ShardLayout(mapping: .slots, shardCount: 1) else { return .null }

@@ -11,6 +11,12 @@ struct ReplyGuesses: Sendable {
     let argumentCount: Int
   }
 
+  private struct DroppedReply: Sendable {
+    let reply: RESPReply
+    /// Whether the ``WriteModel`` has predicted it, so it probably follows from earlier steps.
+    let isPredicted: Bool
+  }
+
   /// How many guesses a pass earns with each new reply, and with each element of it. So a loop that
   /// is guessed correctly grows by this factor in each pass, and one that is not stays short.
   private static let growth = 16
@@ -21,21 +27,32 @@ struct ReplyGuesses: Sendable {
   private static let bytesPerGuess = 256
   /// Longer replies and commands are not compared or repeated.
   private static let shortBytesMax = 4 << 10
+  /// After so many passes with a wrong guess, a ``WriteModel`` is worth its time.
+  private static let missesBeforeModel = 2
 
   /// The replies to steps that were tried behind a wrong guess, the first one last. Most of them
   /// will be needed in another order.
-  private var dropped: [[KeyHash]: [RESPReply]] = [:]
+  private var dropped: [[KeyHash]: [DroppedReply]] = [:]
   /// The latest reply to commands of each shape, because loops mostly find similar keys.
   private var latest: [Shape: RESPReply] = [:]
   /// What this pass has set last, by key and field, because scripts read such values again.
   private var written: [[UInt8]: [[UInt8]?: [UInt8]]] = [:]
   private var allowance = 0
   private var passes = 0
+  private var misses = 0
+  private var model: WriteModel?
 
   mutating func beginPass() {
     (passes, written) = (passes + 1, [:])
     allowance = passes <= Self.freePasses ? Self.freeGuesses : 0
+    if misses >= Self.missesBeforeModel { model = WriteModel() }
   }
+
+  mutating func endPass() { model = nil }
+
+  /// The pass has come to a step. Returns its reply if only the earlier steps of the pass had
+  /// written; `nil`: that is not known.
+  mutating func predict(_ command: KeyedCommand) -> RESPReply? { model?.run(command) }
 
   /// The pass has reached a command of the client.
   mutating func begin(_ command: KeyedCommand) {
@@ -72,17 +89,20 @@ struct ReplyGuesses: Sendable {
 
   /// Keeps the replies to steps that turned out to be in the wrong place.
   mutating func keep(_ steps: ArraySlice<TransactionPlanner.Step>) {
-    dropped = [:]
+    (dropped, misses) = ([:], misses + 1)
     for step in steps.reversed() {
-      if let reply = step.reply { dropped[Self.name(of: step.command), default: []].append(reply) }
+      guard let reply = step.reply else { continue }
+      dropped[Self.name(of: step.command), default: []].append(
+        DroppedReply(reply: reply, isPredicted: reply == step.prediction))
     }
   }
 
   /// `nil`: this pass has guessed enough.
-  mutating func guess(_ command: KeyedCommand) -> RESPReply? {
-    if !dropped.isEmpty, let reply = dropped[Self.name(of: command)]?.popLast() {
-      learn(reply, to: command)
-      return writtenValue(for: command).map { .bulk($0) } ?? reply
+  mutating func guess(_ command: KeyedCommand, prediction: RESPReply?) -> RESPReply? {
+    if !dropped.isEmpty, let last = dropped[Self.name(of: command)]?.popLast() {
+      learn(last.reply, to: command)
+      if last.isPredicted, let prediction { return prediction }
+      return writtenValue(for: command).map { .bulk($0) } ?? last.reply
     }
     allowance -= Self.weight(of: command)
     guard allowance >= 0 else { return nil }

@@ -17,6 +17,8 @@ package struct TransactionPlanner: Sendable {
     /// The position of the transaction's command to which it belongs.
     let place: Int
     var reply: RESPReply?
+    /// The reply of a ``WriteModel``.
+    var prediction: RESPReply?
     /// Whether its command has failed as a whole, so that it must not be written.
     var isUndone = false
     /// Whether its command has gone on without the reply, which therefore must not be an error.
@@ -181,6 +183,7 @@ package struct TransactionPlanner: Sendable {
   }
 
   mutating func endPass(of commands: KeyedCommands) {
+    guesses?.endPass()
     if replies.count == commands.count { steps.removeLast(steps.count - settled) }
   }
 
@@ -249,7 +252,7 @@ package struct TransactionPlanner: Sendable {
     guard let place = step(command, mustSucceed: false) else { return nil }
     if pass.scriptStart != nil, command.isWrite { guesses?.note(write: command) }
     guard let reply = steps[place].reply else {
-      let guess = guesses?.guess(command)
+      let guess = guesses?.guess(command, prediction: steps[place].prediction)
       if guess != nil { pass.isGuessing = true }
       return guess
     }
@@ -302,6 +305,7 @@ package struct TransactionPlanner: Sendable {
           group: group, command: command, place: pass.place, mustSucceed: mustSucceed,
           isSpeculative: pass.isGuessing))
     }
+    if let prediction = guesses?.predict(command) { steps[cursor].prediction = prediction }
     cursor += 1
     return cursor - 1
   }
