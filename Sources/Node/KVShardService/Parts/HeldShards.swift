@@ -182,7 +182,12 @@ struct HeldShards: Sendable {
       looksLeft -= 1
       last = element.key
       if state.isOver(element) { return true }
-      if isChanged {
+      if isChanged, element.marks.kind == .string {
+        // Copies of the key and the value would cost a small key more than the census does.
+        (piece.entries, piece.bytes) = (piece.entries + 1, piece.bytes + size)
+        piece.note(valueBytes: element.value.count)
+        writer.entry(element)
+      } else if isChanged {
         piece.entries += 1
         let (value, next) = state.value(of: element, from: 0)
         piece.bytes += element.key.count + value.count
