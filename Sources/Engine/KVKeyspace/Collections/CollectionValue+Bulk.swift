@@ -53,11 +53,17 @@ extension CollectionValue {
   private mutating func putRuns(
     _ places: [Int], _ order: ElementOrder, _ element: (Int) -> (name: [UInt8], value: [UInt8]?)
   ) {
+    // In the order of the runs, each element would wait for its own miss of the processor's cache.
+    var (encoded, starts) = ([UInt8](), [0])
+    for place in places.indices {
+      let (name, value) = element(place)
+      Run.append(name, to: &encoded)
+      if let value { Run.append(value, to: &encoded) }
+      starts.append(encoded.count)
+    }
     var (key, bytes, count) = (prefix(order), [UInt8](), 0)
     for (index, place) in places.enumerated() {
-      let (name, value) = element(place)
-      Run.append(name, to: &bytes)
-      if let value { Run.append(value, to: &bytes) }
+      encoded.withUnsafeBytes { bytes += $0[starts[place]..<starts[place + 1]] }
       count += 1
       let isLast = index == places.count - 1
       guard isLast || bytes.count >= Run.joinedMax else { continue }
@@ -65,8 +71,9 @@ extension CollectionValue {
       run.replace(at: Run.headBytes, removing: 0, with: bytes, count: count)
       store.put(key, run)
       if isLast { return }
+      let last = element(place).name.withUnsafeBytes(order.sortKey)
       let next = element(places[index + 1]).name.withUnsafeBytes(order.sortKey)
-      (key, count) = (prefix(order) + Self.bound(name.withUnsafeBytes(order.sortKey), next), 0)
+      (key, count) = (prefix(order) + Self.bound(last, next), 0)
       bytes.removeAll(keepingCapacity: true)
     }
   }
