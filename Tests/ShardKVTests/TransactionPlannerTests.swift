@@ -12,6 +12,8 @@ struct TransactionPlannerTests {
   private struct Groups {
     private let configuration: Configuration
     private var stores = [GroupID(1): ScratchStore(), GroupID(2): ScratchStore()]
+    /// The commands that the groups have tried.
+    private(set) var tried: [KeyedCommand] = []
 
     init() {
       var controller = TestController(layout: layoutOfFour, groups: [GroupID(1), GroupID(2)])
@@ -26,6 +28,7 @@ struct TransactionPlannerTests {
         rounds += planner.hasMissing ? 1 : 0
         try #require(rounds <= 2 * lines.count + 2)
         for (group, missing) in planner.missing {
+          tried += missing
           var copy = try #require(stores[group])
           for write in planner.relevantWrites[group] ?? [] { _ = copy.run(write, now: 1_000) }
           let isComplete = planner.learn(missing.map { copy.run($0, now: 1_000) }, from: group)
@@ -73,5 +76,22 @@ struct TransactionPlannerTests {
       #expect(isEqual, "\(lines[0])")
       #expect(rounds <= 8, "\(lines[0])")
     }
+  }
+
+  @Test(arguments: [
+    "ZUNIONSTORE a 1 b", "ZUNIONSTORE a 1 bnone", "ZUNIONSTORE a 1 btext", "ZUNIONSTORE a 2 b a",
+    "ZUNIONSTORE a 1 b WEIGHTS", "ZINTERSTORE a 2 b bnone", "ZDIFFSTORE a 2 b b",
+    "ZRANGESTORE a b 0 0", "ZRANGESTORE a bnone 0 0", "SUNIONSTORE a bnone", "SDIFFSTORE a btext",
+    "GEOSEARCHSTORE a bnone FROMLONLAT 0 0 BYRADIUS 1 km",
+  ])
+  func theTargetTravelsOnlyIfItIsASource(line: String) throws {
+    var (groups, single) = (Groups(), ScratchStore())
+    for lines in [
+      ["ZADD a 9 old", "EXPIRE a 100", "ZADD b 1 x 2 y", "SET btext 1"], [line],
+      ["ZRANGE a 0 -1 WITHSCORES", "TTL a"],
+    ] {
+      #expect(try groups.transact(lines).replies == lines.map { single.run(keyed($0), now: 1_000) })
+    }
+    #expect(groups.tried.contains(keyed("DUMP a")) == line.hasSuffix(" a"))
   }
 }

@@ -57,6 +57,8 @@ extension FeatureLevel {
   package var changesRunsInBulk: Bool { self >= .seven }
   /// Forwarded commands of several clients share a request, and pipelines are no transactions.
   package var batchesPipelines: Bool { self >= .seven }
+  /// Equal blocking pops of a transaction are one change of their list, with one revision.
+  package var joinsEqualPops: Bool { self >= .seven }
 
   /// Revisions that never repeat.
   package static let uniqueRevisions = four

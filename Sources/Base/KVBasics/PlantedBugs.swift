@@ -179,6 +179,8 @@ package enum PlantedBug: UInt8, CaseIterable, Comparable, Sendable {
   case readsOvertakeWrites
   /// Pops that share a transaction all see the lengths from before the first of them.
   case popsShareLengths
+  /// Equal pops that change their list together all get the first element.
+  case joinedPopsShareElement
   /// A pop that has tried only its first queue does not go on to the others.
   case shortcutsFinal
 

@@ -41,8 +41,9 @@ struct TransactionQueue: Sendable {
   var count: Int { jobs.count }
 
   mutating func add(_ job: TransactionJob) {
+    // Otherwise each new rival of an attempt would make it look at all that wait for its end.
+    deadline = isClaimed(job.claims) ? min(deadline, job.arrival.monotonic + Self.fairAfter) : 0
     jobs.append(job)
-    deadline = 0
   }
 
   /// Whether an attempt that is under way has one of these keys.

@@ -170,42 +170,15 @@ extension ShardGroupMachine {
     // A late copy of a request may have locked the keys again after the commands were carried out.
     if lock.serial == serial || bugs.contains(.prepareRepeated) {
       var count = WriteCounts()
-      for command in commands where hasData(for: command.keys) {
-        take(command, perform(command, under: lock, writes: &count))
+      perform(commands, under: lock, writes: &count) { command, reply in
+        take(command, reply)
+        return true
       }
     }
     for shard in lock.shards { noteDeadline(shard.index) }
     return lock.keys
   }
 
-  private func hasData(for keys: CommandKeys) -> Bool {
-    if !keys.isEmpty, let shard = layout.shard(of: keys) { return hasData(shard.index) }
-    return keys.allSatisfy { hasData(layout.shard(of: $0).index) }
-  }
-
   /// A frozen shard is deleted despite its locks if its next owner was given up.
   func hasData(_ shard: Int) -> Bool { isServed(shard) || shards[shard].status == .bePulling }
-
-  /// Carries out a command whose result depends only on its keys, its lock, and the number of
-  /// writes before it.
-  mutating func perform(
-    _ command: KeyedCommand, under lock: LockTable.Lock, writes count: inout WriteCounts
-  ) -> RESPReply {
-    let entryRules = rules
-    rules = lock.rules
-    defer { rules = entryRules }
-    // Otherwise each write that a planner inserts would change all later pops.
-    let isPop = lock.rules.hasIndependentPops && command.description.name == "spop"
-    let seed = lock.owner.id.number &+ (isPop ? count.pops : count.all)
-    if command.isWrite { count.all += 1 }
-    if isPop { count.pops += 1 }
-    return perform(command, at: lock.time, seed: seed)
-  }
-}
-
-/// The writes of a transaction so far, from which its commands get their random numbers.
-struct WriteCounts {
-  fileprivate var all: UInt64 = 0
-  /// Those that choose at random.
-  fileprivate var pops: UInt64 = 0
 }

@@ -64,14 +64,14 @@ extension ShardGroupMachine {
     var (count, left) = (
       WriteCounts(), min(limits.replyBytesMax, preparation.terms?.replyBytesMax ?? .max)
     )
-    for command in preparation.writes { _ = copy.perform(command, under: lock, writes: &count) }
-    for command in preparation.commands {
-      let reply = copy.perform(command, under: lock, writes: &count)
+    copy.perform(preparation.writes, under: lock, writes: &count) { _, _ in true }
+    copy.perform(preparation.commands, under: lock, writes: &count) { _, reply in
       left -= ReplyBudget.bytes(of: reply)
-      guard left >= 0 else { return .tooLong }
       trial.replies.append(reply)
+      return left >= 0
     }
-    return .locked(trial)
+    if left < 0 { return .tooLong }
+    return trial.replies.count == preparation.commands.count ? .locked(trial) : .refused
   }
 
   private func firstDeadline(of lock: LockTable.Lock) -> UInt64 {

@@ -31,8 +31,10 @@ extension TransactionPlanner {
   mutating func carryOutOnCopies(_ command: KeyedCommand) -> RESPReply? {
     var seen: Set<[UInt8]> = []
     let keys = command.keys.filter { seen.insert($0).inserted }
-    let deadlines = need("PEXPIRETIME", ofEach: keys)
-    guard let payloads = need("DUMP", ofEach: keys), let deadlines else { return nil }
+    let target = command.replacedKey
+    let sources = keys.filter { $0 != target }
+    let deadlines = need("PEXPIRETIME", ofEach: sources)
+    guard let payloads = need("DUMP", ofEach: sources), let deadlines else { return nil }
     let size = payloads.reduce(0) { $0 + ReplyBudget.bytes(of: $1) }
     guard size <= Self.loopBytesMax || pass.isBesideLoop && !pass.isGuessing else {
       exhaust()
@@ -44,7 +46,7 @@ extension TransactionPlanner {
     func run(_ words: [[UInt8]]) -> RESPReply {
       KeyedCommand(words).map { store.run($0, now: now) } ?? .null
     }
-    for (key, (payload, deadline)) in zip(keys, zip(payloads, deadlines)) {
+    for (key, (payload, deadline)) in zip(sources, zip(payloads, deadlines)) {
       if payload.isError { return payload }
       guard case .bulk(let bytes) = payload else { continue }
       let restored = run([Array("RESTORE".utf8), key, Self.text(deadline), bytes] + Self.options)
@@ -53,7 +55,8 @@ extension TransactionPlanner {
     let before = keys.map { store.revision(of: $0, now: now) }
     let (reply, start) = (store.run(command, now: now), cursor)
     guard command.isWrite else { return reply }
-    for (key, revision) in zip(keys, before) where store.revision(of: key, now: now) != revision {
+    for (key, revision) in zip(keys, before)
+    where store.revision(of: key, now: now) != revision || key == target && !reply.isError {
       switch run([Array("DUMP".utf8), key]) {
       case .bulk(let bytes):
         let deadline = Self.text(run([Array("PEXPIRETIME".utf8), key]))
@@ -73,5 +76,13 @@ extension TransactionPlanner {
   private static func text(_ deadline: RESPReply) -> [UInt8] {
     guard case .integer(let time) = deadline, time > 0 else { return [UInt8(ascii: "0")] }
     return Array(String(time).utf8)
+  }
+}
+
+extension KeyedCommand {
+  /// The target of ZUNIONSTORE and its like, whose old value does not matter unless it is a source.
+  fileprivate var replacedKey: [UInt8]? {
+    guard description.name.hasSuffix("store"), case let target = keys[0] else { return nil }
+    return keys.dropFirst().contains(target) ? nil : target
   }
 }

@@ -8,6 +8,8 @@ struct QueueLengths: Sendable {
   fileprivate var replies: [HashedKey: RESPReply] = [:]
   /// The latest pop with valid arguments.
   fileprivate var checked: KeyedCommand?
+  /// That pop on the latest queue that had elements.
+  fileprivate var narrowed: (key: HashedKey, pop: KeyedCommand)?
 }
 
 extension TransactionPlanner {
@@ -18,13 +20,17 @@ extension TransactionPlanner {
     if lengths.areOfLists != areLists { lengths = QueueLengths(areOfLists: areLists) }
     if lengths.checked?.differsOnlyInKeys(from: command) != true {
       if case let nothing = Self.withoutKeys(command), nothing.isError { return .reply(nothing) }
-      lengths.checked = command
+      (lengths.checked, lengths.narrowed) = (command, nil)
     }
     for place in keys.indices {
       let key = HashedKey(keys[place])
       guard let reply = lengths.replies[key] ?? findLengths(of: keys)?[key] else { return .waits }
       guard case .integer(let length) = reply else { return .reply(reply) }
-      guard length > 0, let pop = command.narrowed(toKey: place) else { continue }
+      guard length > 0 else { continue }
+      if lengths.narrowed?.key != key {
+        lengths.narrowed = command.narrowed(toKey: place).map { (key, $0) }
+      }
+      guard let pop = lengths.narrowed?.pop else { continue }
       var after = lengths
       lengths = QueueLengths()
       if !bugs.contains(.popsShareLengths) {
