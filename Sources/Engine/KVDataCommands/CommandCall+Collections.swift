@@ -22,16 +22,20 @@ extension CommandCall {
 
   /// Lets `body` change a collection, which is new if the key does not exist, and is removed if it
   /// has no elements afterwards.
+  /// - Parameter replaces: whether the command has just removed the key's earlier value.
   @discardableResult
   mutating func change<Result>(
-    _ key: Int, _ kind: ValueKind, _ body: (inout CollectionValue) throws(CommandError) -> Result
+    _ key: Int, _ kind: ValueKind, replaces: Bool = false,
+    _ body: (inout CollectionValue) throws(CommandError) -> Result
   ) throws(CommandError) -> Result {
     let (name, now, rules) = (self[key], now, rules)
+    let mayBeNew = events != nil && !replaces && !exists(key)
     let outcome = change(key) { keys, _ in
       Swift.Result { () throws(CommandError) in
         try keys.change(name, kind, now: now, rules: rules, body)
       }
     }
+    if mayBeNew, exists(key) { note(.new, "new", key) }
     return try outcome.get().result
   }
 }

@@ -111,8 +111,8 @@ extension CommandCall {
   ) throws(CommandError) {
     if case .string(let text) = value { return try put(1, text, deadline: deadline) }
     let now = now
-    _ = change(1) { $0.remove($1, now: now) }
-    try change(1, value.kind) { $0.fill(with: value) }
+    let existed = change(1) { $0.remove($1, now: now) }
+    try change(1, value.kind, replaces: existed) { $0.fill(with: value) }
     note(.general, "restore", 1)
     if deadline != 0 { change(1) { $0.edit($1, deadline: deadline, now: now) { _ in } } }
   }

@@ -195,6 +195,10 @@ extension CommandCall {
     guard case .bulk(let element)? = try pop(1, from: 1, from).parts.first else {
       return refuseElement(instead: .null)
     }
+    // Redis announces the push first.
+    let eventsOfPop = events ?? []
+    events?.removeAll()
+    defer { events?.append(contentsOf: eventsOfPop) }
     try change(2, .list) { list in element.withUnsafeBytes { list.push($0, at: to) } }
     note(.list, to == .left ? "lpush" : "rpush", 2)
     return .bulk(element)
@@ -211,8 +215,8 @@ extension CommandCall {
       element.withUnsafeBytes { list.push($0, at: to) }
       return element
     }
-    note(.list, from == .left ? "lpop" : "rpop", 1)
     note(.list, to == .left ? "lpush" : "rpush", 1)
+    note(.list, from == .left ? "lpop" : "rpop", 1)
     return .bulk(element)
   }
 

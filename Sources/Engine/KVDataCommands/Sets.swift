@@ -157,7 +157,7 @@ extension CommandCall {
       if existed { note(.general, "del", key) }
       return .integer(0)
     }
-    try change(key, kind) { fill(&$0) }
+    try change(key, kind, replaces: existed) { fill(&$0) }
     note(kind == .set ? .set : kind == .list ? .list : .sortedSet, event, key)
     return .integer(Int64(size))
   }

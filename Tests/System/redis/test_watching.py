@@ -80,3 +80,22 @@ def test_deadlines_of_fields_have_the_events_of_redis(store, start_redis):
     return names
 
   assert events(store.redis_address("g1n1")) == events(start_redis(package=conda.REDIS_8).address)
+
+
+def test_new_keys_of_every_type_are_announced_as_by_redis(store, start_redis):
+  def events(address):
+    listener, client = Connection(address), Connection(address)
+    client.ask("DEL", "{a}")
+    assert client.ask("CONFIG", "SET", "notify-keyspace-events", "KAn").content == b"OK"
+    listener.ask("PSUBSCRIBE", "__keyspace@0__:*")
+    for line in 2 * ("RPUSH {a}l 1 2", "SADD {a}s 1", "ZADD {a}z 1 m", "HSET {a}h f v",
+                     "XADD {a}x * f v", "LMOVE {a}l {a}m LEFT LEFT", "LMOVE {a}l {a}l LEFT RIGHT",
+                     "SUNIONSTORE {a}u {a}s", "ZUNIONSTORE {a}v 1 {a}z", "ZADD {a}none XX 1 m",
+                     "SREM {a}none 1") + ("SET {a}end 1",):
+      assert client.ask(*line.split()).kind != "-"
+    found = []
+    while (b"__keyspace@0__:{a}end", b"set") not in found:
+      found.append(tuple(part.content for part in receive(listener, 1)[0][2:]))
+    return found
+
+  assert events(store.redis_address("g1n1")) == events(start_redis(package=conda.REDIS_8).address)
