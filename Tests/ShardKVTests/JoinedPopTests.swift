@@ -1,4 +1,5 @@
 import KVBasics
+import KVDataCommands
 import KVRESP
 import KVShardMap
 import Testing
@@ -9,11 +10,11 @@ import Testing
 
 /// Equal pops of a transaction over several groups, beside the same pops one by one.
 struct JoinedPopTests {
-  private static let long = String(repeating: "x", count: 80)
+  private static let long = String(repeating: "x", count: 300)
 
   private static func group(_ level: FeatureLevel) -> TestMachine {
     var limits = MachineLimits()
-    limits.replyBytesMax = 300
+    limits.replyBytesMax = 1_000
     var group = TestMachine.alone(limits: limits)
     group.level = level
     _ = group.run("RPUSH 0a 1 2 3", "RPUSH 0b 4 5 6", "SET 0text 1")

@@ -41,11 +41,15 @@ struct ReplyGuesses: Sendable {
   private var passes = 0
   private var misses = 0
   private var model: WriteModel?
+  private let time: UInt64
+
+  /// - Parameter time: that of the transaction, in milliseconds since 1970.
+  init(time: UInt64) { self.time = time }
 
   mutating func beginPass() {
     (passes, written) = (passes + 1, [:])
     allowance = passes <= Self.freePasses ? Self.freeGuesses : 0
-    if misses >= Self.missesBeforeModel { model = WriteModel() }
+    if misses >= Self.missesBeforeModel { model = WriteModel(time: time) }
   }
 
   mutating func endPass() { model = nil }
@@ -53,6 +57,11 @@ struct ReplyGuesses: Sendable {
   /// The pass has come to a step. Returns its reply if only the earlier steps of the pass had
   /// written; `nil`: that is not known.
   mutating func predict(_ command: KeyedCommand) -> RESPReply? { model?.run(command) }
+
+  /// The step of the latest prediction has this reply.
+  mutating func confirm(_ reply: RESPReply, to command: KeyedCommand) {
+    model?.learn(reply, to: command)
+  }
 
   /// The pass has reached a command of the client.
   mutating func begin(_ command: KeyedCommand) {
@@ -101,6 +110,7 @@ struct ReplyGuesses: Sendable {
   mutating func guess(_ command: KeyedCommand, prediction: RESPReply?) -> RESPReply? {
     if !dropped.isEmpty, let last = dropped[Self.name(of: command)]?.popLast() {
       learn(last.reply, to: command)
+      confirm(last.reply, to: command)
       if last.isPredicted, let prediction { return prediction }
       return writtenValue(for: command).map { .bulk($0) } ?? last.reply
     }

@@ -83,12 +83,14 @@ package struct TransactionPlanner: Sendable {
   /// to a command is too long.
   package private(set) var error: CommandError?
 
+  /// - Parameter time: when the commands run, in milliseconds since 1970. Only guesses need it.
   package init(
-    _ configuration: Configuration, speculates: Bool, avoiding avoided: Set<GroupID> = []
+    _ configuration: Configuration, speculates: Bool, time: UInt64 = 1,
+    avoiding avoided: Set<GroupID> = []
   ) {
     self.configuration = configuration
     self.avoided = avoided
-    guesses = speculates ? ReplyGuesses() : nil
+    guesses = speculates ? ReplyGuesses(time: time) : nil
   }
 
   package func owner(of key: [UInt8]) -> GroupID {
@@ -258,6 +260,7 @@ package struct TransactionPlanner: Sendable {
     }
     if !steps[place].isSeen { guesses?.learn(reply, to: command) }
     steps[place].isSeen = true
+    guesses?.confirm(reply, to: command)
     return reply
   }
 
@@ -305,7 +308,7 @@ package struct TransactionPlanner: Sendable {
           group: group, command: command, place: pass.place, mustSucceed: mustSucceed,
           isSpeculative: pass.isGuessing))
     }
-    if let prediction = guesses?.predict(command) { steps[cursor].prediction = prediction }
+    steps[cursor].prediction = guesses?.predict(command)
     cursor += 1
     return cursor - 1
   }
