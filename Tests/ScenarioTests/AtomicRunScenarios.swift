@@ -60,6 +60,18 @@ struct AtomicRunScenarios {
     #expect(two.lab.seconds - start > 2)
   }
 
+  /// The result is too large for a commit without locks, and takes longer than a request of another
+  /// node may wait for its next attempt.
+  @Test func aLargeForwardedCopyIsComputedOnce() throws {
+    let member = String(repeating: "x", count: 300_000)
+    #expect(try client.ask("SADD \(keys[1]) \(member)") == .integer(1))
+    two.lab.simulator.timing.background = 3_500_000_000...3_500_000_000
+    var isDone = false
+    try two.client(at: 2).begin("SUNIONSTORE \(keys[0]) \(keys[1])") { _ in isDone = true }
+    try two.lab.require("the answer", within: 4) { isDone }
+    #expect(try client.ask("SCARD \(keys[0])") == .integer(1))
+  }
+
   @Test func eachCommandOfAPipelineGetsItsOwnAnswerIfAGroupHasNoMemory() throws {
     try two.measure(2, used: 95, of: 96)
     let replies = try two.pipeline(keys.prefix(6).map { "SET \($0) 1" }, by: client)

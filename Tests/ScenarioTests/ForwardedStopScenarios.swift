@@ -1,5 +1,6 @@
 import KVBasics
 import KVRESP
+import KVRedisPort
 import KVShardMap
 import KVSimulation
 import Testing
@@ -172,6 +173,61 @@ struct ForwardedStopScenarios {
     try lab.run(milliseconds: 500)
     #expect(taken > 0 && taken < total)
     #expect(try checker.ask("LLEN \(usual)") == .integer(Int64(total - taken)))
+  }
+
+  /// No successor finishes the pipelines and transactions that it coordinates or has locked for.
+  @Test(arguments: [RedisSettings.PipelineOrder.all, .key], UInt64(1)...4)
+  func theOnlyReplicaOfAGroupLosesNoElement(order: RedisSettings.PipelineOrder, seed: UInt64) throws
+  {
+    let lab = try LabCluster.with(groups: Self.groups, seed: seed) {
+      ($0.redis, $0.pipelineOrder, $0.groups) = (.proxy, order, Self.groups.map { ($0, 1) })
+    }
+    try lab.awaitShards(of: Self.groups)
+    try lab.run(milliseconds: 2_000)
+    let (tags, checker, total) = (try Self.tags(lab), lab.makeRedisClient(), 5_000)
+    let servers = Self.groups.flatMap(lab.servers)
+    for tag in tags {
+      _ = try checker.ask("RPUSH \(tag)" + String(repeating: " job", count: total))
+    }
+    var (taken, running, isOver, errors) = (0, 0, false, Set<String>())
+    func count(_ reply: RESPReply) {
+      if case .array(let parts) = reply { parts.forEach(count) }
+      if case .error(let text, _) = reply { errors.insert(String(decoding: text, as: UTF8.self)) }
+      if reply == .bulk("job") { taken += 1 }
+    }
+    for (a, b) in [(tags[0], tags[1]), (tags[1], tags[0])] {
+      for server in servers {
+        for lines in [
+          [a, b, a, b].map { "RPOP \($0)" }, ["BRPOP \(a)none \(b) 1"],
+          ["MULTI", "RPOP \(a)", "RPOP \(b)", "EXEC"],
+        ] {
+          let client = lab.makeRedisClient()
+          client.address = server.member.redis
+          running += 1
+          func next() {
+            client.begin(lines) { answers in
+              for case .reply(let reply) in answers { count(reply) }
+              if !isOver, server.host.isUp, case .reply? = answers.last { return next() }
+              running -= 1
+            }
+          }
+          next()
+        }
+      }
+    }
+    try lab.run(milliseconds: 100)
+    try Self.stop(servers[Int(seed % 2)], lab)
+    isOver = true
+    try lab.run(milliseconds: 6_000)
+    lab.start(servers[Int(seed % 2)])
+    try lab.require("all answers") { running == 0 }
+    #expect(!errors.contains { $0.contains("unknown") }, "\(errors)")
+    try lab.run(milliseconds: 1_000)
+    var left = 0
+    for tag in tags {
+      if case .integer(let length) = try checker.ask("LLEN \(tag)") { left += Int(length) }
+    }
+    #expect(taken > 0 && left > 0 && taken + left == 2 * total)
   }
 
   /// The next leader has the write at once, but no other disk has it for 0.8 s.

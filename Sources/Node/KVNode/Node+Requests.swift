@@ -90,8 +90,9 @@ extension Node {
 
   /// Decides what happens to a request that only the leader may answer.
   mutating func lead(_ request: ServiceRequest, of requester: Requester) {
-    if holdsRequests { return hold(request, of: requester) }
-    guard raft.role == .leader, !succession.isDraining else {
+    let goesOn = succession.isDraining && servesWhileStopping(request)
+    if holdsRequests, !goesOn { return hold(request, of: requester) }
+    guard raft.role == .leader, !succession.isDraining || goesOn else {
       return reply(requester, .refused(.wrongLeader(hint: leaderAddress)))
     }
     guard waiters.count < settings.requestsMax else {

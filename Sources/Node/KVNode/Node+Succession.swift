@@ -89,6 +89,12 @@ extension Node {
       until: now.monotonic + settings.drainMilliseconds * nanosecondsPerMillisecond)
   }
 
+  /// A group's only replica has no successor that could finish what other groups have begun. So it
+  /// serves other nodes until they leave, and only takes no new locks.
+  func servesWhileStopping(_ request: ServiceRequest) -> Bool {
+    if case .peer = request { isAlone } else { false }
+  }
+
   /// Ends a node that was asked to stop, once no client waits for it and other nodes have left.
   mutating func drain() {
     guard let deadline = succession.drainDeadline else { return }
@@ -99,16 +105,18 @@ extension Node {
       }
     }
     let hasHandedOver = raft.role != .leader || isAlone
-    if !succession.hasAnnouncedStop,
-      isLate || hasHandedOver && waiters.count == 0 && !service.usage.offersStreams
-    {
-      announceStop()
-    }
+    if !succession.hasAnnouncedStop, isLate || hasHandedOver && !needsOtherNodes { announceStop() }
     guard let noticeDeadline = succession.noticeDeadline,
       callers.forwarders.isEmpty || now.monotonic >= noticeDeadline,
       isLate || hasHandedOver && isIdle
     else { return }
     effects.stop = effects.stop ?? .drained
+  }
+
+  /// Whether work under way needs further requests of other nodes, or of this one's own clerk.
+  private var needsOtherNodes: Bool {
+    let usage = service.usage
+    return usage.offersStreams || (isAlone ? usage.isBusy || usage.hasLocks : waiters.count > 0)
   }
 
   /// Asks other nodes to close their connections. If this node closed them, a write that was just

@@ -130,6 +130,8 @@ package struct ServiceUsage: Sendable {
   package var awaitsCommittedWrites = false
   /// Whether a client waits for an answer.
   package var isBusy = false
+  /// Whether a transaction or pipeline has locked keys.
+  package var hasLocks = false
   /// How many clients wait in a blocking command.
   package var blockedClients = 0
   /// Whether other nodes are still fetching streamed replies that only this node has.

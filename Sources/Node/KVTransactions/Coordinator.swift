@@ -95,6 +95,7 @@ struct Coordinator: Sendable {
     }
     if now >= health.deadline { probeSilentGroups(machine, now: now) }
     guard now >= queue.deadline else { return }
+    if context.isStopping { return sendBackWaiting() }
     let record = machine.configuration.groups[machine.group]
     let underWay = attempts.values.reduce(into: [:]) { $0[$1.groups, default: 0] += 1 }
     let taken = queue.take(
@@ -118,6 +119,10 @@ struct Coordinator: Sendable {
         silent: health.silent, context)
       proceed(attempt, machine, context)
     }
+  }
+
+  private mutating func sendBackWaiting() {
+    for job in queue.removeAll() { actions.append(.answer(job.requester, .refused(.notReady))) }
   }
 
   /// Asks about a transaction that does not exist, which needs a leader and no entry of the log.
@@ -318,6 +323,7 @@ struct Coordinator: Sendable {
       if attempt.hasOverreached { job.speculates = false }
       job.failingSince = failure == .conflict ? job.failingSince ?? attempt.begunAt : nil
       job.notBefore = now + (job.attempts == 0 ? 0 : 250_000 << min(job.attempts, 7))
+      if job.mayCommitUnlocked, failure == .busy { job.extraTime = now - attempt.begunAt }
       job.attempts += 1
       if attempt.validity.isEmpty { job.earliestTime = attempt.validity.from }
       if job.transaction.commands.runsScript { job.foundGroups = attempt.certainGroups }
@@ -358,7 +364,7 @@ struct Coordinator: Sendable {
     var open = calls.removeAll()
     while let (call, _) = answers.popFirst() { open.append(call) }
     for case .outcome(_, let asker) in open { actions.append(.answer(asker, .refused(.notReady))) }
-    for job in queue.removeAll() { actions.append(.answer(job.requester, .refused(.notReady))) }
+    sendBackWaiting()
     for (_, var attempt) in attempts.sorted(by: { $0.key < $1.key }) where !attempt.isOver {
       for job in attempt.jobs {
         let isUnknown = attempt.isProposed && job.request.isWrite

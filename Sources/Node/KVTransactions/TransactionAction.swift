@@ -40,6 +40,8 @@ struct TransactionContext {
   let level: FeatureLevel
   /// Whether it accepts no new work for the moment, because it hands its leadership over.
   let holdsRequests: Bool
+  /// Whether it will accept none any more, because the node stops.
+  let isStopping: Bool
   /// Scripts run on a copy of the state, which must show all locks and writes.
   let areScriptsRunning: Bool
   /// The groups that will never answer again.

@@ -70,7 +70,8 @@ struct TransactionAttempt: Sendable {
     commands = jobs.commands
     // The first pop asks for all lengths, so guesses would find no further steps.
     let speculates = jobs.allSatisfy(\.speculates) && !jobs.shareQueues
-    planner = TransactionPlanner(configuration, speculates: speculates, avoiding: silent)
+    planner = TransactionPlanner(
+      configuration, speculates: speculates, time: time, avoiding: silent)
     planner.bugs = bugs
     // A queue with many workers gets new elements all the time.
     let isBusyQueue = jobs.count > 1 && jobs[0].mayWait
@@ -115,6 +116,8 @@ struct TransactionAttempt: Sendable {
     if let error = planner.error { return .abort(.error(error)) }
     let missing = planner.missing
     if missing.isEmpty, planner.replies.count < commands.count {
+      // The values are large, so the result would probably be too large for a commit without locks.
+      if isOptimistic, commands.isWrite { return .abort(.busy) }
       return .run(ScriptContinuation(commands, planner, time: time, seed: owner.id.number))
     }
     if rounds == 0 || !missing.isEmpty { return prepare(missing) }

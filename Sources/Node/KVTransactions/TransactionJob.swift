@@ -29,6 +29,9 @@ struct TransactionJob: Sendable {
   /// When the next attempt may begin, in monotonic nanoseconds.
   var notBefore: UInt64 = 0
   var attempts = 0
+  /// How long a first attempt took that must be repeated with locks, in nanoseconds. Without this
+  /// extension a large command would be sent back, and begin without locks again.
+  var extraTime: UInt64 = 0
   /// The next attempt must not have an earlier time, in milliseconds since 1970.
   var earliestTime: UInt64 = 0
   /// The groups that earlier attempts needed, besides those with its ``shards``.
@@ -84,7 +87,7 @@ struct TransactionJob: Sendable {
   /// When it gets no more attempts although nothing has failed, in monotonic nanoseconds.
   var end: UInt64 {
     let isPatient = requester.origin == .redis || transaction.commands.runsScript
-    return arrival.monotonic + (isPatient ? Self.lifetime : Self.forwardedLifetime)
+    return arrival.monotonic + (isPatient ? Self.lifetime : Self.forwardedLifetime + extraTime)
   }
 
   /// Whether it is no transaction of a client, so that its blocking commands may wait.

@@ -301,7 +301,7 @@ package struct TransactionManager: Sendable {
   ) {
     let context = TransactionContext(
       now: replica.now, clock: clock.time, level: facts.level,
-      holdsRequests: replica.holdsRequests || replica.isDraining,
+      holdsRequests: replica.holdsRequests || replica.isDraining, isStopping: replica.isDraining,
       areScriptsRunning: facts.areScriptsRunning, givenUp: facts.givenUp, bugs: bugs)
     reads.advance(machine, context)
     while let job = reads.handedOn.popFirst() { coordinator.add(job) }

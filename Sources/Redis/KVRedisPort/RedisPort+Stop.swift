@@ -1,6 +1,7 @@
 import KVBasics
 import KVLinks
 import KVPorts
+import KVRedisCommands
 
 /// A node that is asked to stop. With routing `proxy` it could forward requests until it ends, and
 /// the answers to the last ones would be lost, with the elements that they have popped. So it
@@ -21,8 +22,14 @@ extension RedisPort {
       if case .underWay = client.pipeline.phase {
         clients.putBack(client)
       } else {
+        // With the order `key`, the replies to later commands may wait behind these.
+        if client.pipeline.refuse(with: Self.stops, where: { _ in true }) {
+          writeAnswers(of: client)
+        }
         close(client, nil)
       }
     }
   }
+
+  private static let stops = CommandError("TRYAGAIN this node is stopping; nothing was changed")
 }
