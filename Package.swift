@@ -542,8 +542,8 @@ let package = Package(
           [
             "KVBackup", "KVBasics", "KVClerk", "KVKeyspace", "KVMigration", "KVNode",
             "KVNodeFixtures", "KVPorts", "KVRESP", "KVRaftMessages", "KVRedisCommands",
-            "KVServices", "KVSessions", "KVShardCommands", "KVShardMap", "KVShardService",
-            "KVStoreRequests", "KVTransactions", "KVWire", "Raft", "ShardKV",
+            "KVRedisPort", "KVServices", "KVSessions", "KVShardCommands", "KVShardMap",
+            "KVShardService", "KVStoreRequests", "KVTransactions", "KVWire", "Raft", "ShardKV",
           ]),
       ]),
     // The load balancer and database proxy.

@@ -86,6 +86,53 @@ struct PipelineScenarios {
     #expect(try client.ask(pop) == .array([.bulk(queues[1]), .bulk("1")]))
   }
 
+  /// Each job from one queue leaves a question at the other queue's leader, which nobody needs any
+  /// more. Then a worker waits at the same node, or at another.
+  @Test(arguments: [(node: 1, seconds: 0.02), (2, 0.15)])
+  func earlierWaitsDoNotDelayAWorker(node: Int, seconds: Double) throws {
+    let store = try TransactionLab(groups: 3)
+    let (queues, producer) = (
+      try [2, 3].map { try store.keys(of: $0)[0] }, try store.client(at: 3)
+    )
+    for (round, queue) in [0, 0, 0, 0, 1].enumerated() {
+      var isServed = false
+      try store.client(at: round < 4 ? 1 : node).begin(["BRPOP \(queues[0]) \(queues[1]) 5"]) { _ in
+        isServed = true
+      }
+      try store.lab.run(milliseconds: 20)
+      #expect(try producer.ask("LPUSH \(queues[queue]) job") == .integer(1))
+      let start = store.lab.seconds
+      try store.step { isServed }
+      #expect(store.lab.seconds - start < seconds)
+    }
+  }
+
+  @Test func idleWorkersShareTheirQuestionsAndKeepTheirOrder() throws {
+    let store = try TransactionLab(groups: 3)
+    let (queues, producer) = (
+      try (1...3).map { try store.keys(of: $0)[0] }, try store.client(at: 3)
+    )
+    var served: [Int] = []
+    for worker in 0..<100 {
+      let names = worker % 2 == 0 ? queues : queues.reversed()
+      try store.client(at: 1).begin(["BRPOP \(names.joined(separator: " ")) 0"]) { _ in
+        served.append(worker)
+      }
+      try store.lab.run(milliseconds: 10)
+    }
+    let before = try store.requests(at: 2)
+    try store.lab.run(milliseconds: 4_000)
+    #expect(try store.requests(at: 2) - before < 200)
+    for queue in queues + queues {
+      _ = try producer.ask("LPUSH \(queue) job")
+      try store.lab.run(milliseconds: 20)
+    }
+    #expect(served == Array(0..<6))
+    _ = try producer.ask("LPUSH \(queues[1])" + String(repeating: " job", count: 94))
+    try store.lab.run(milliseconds: 100)
+    #expect(served.count == 100)
+  }
+
   @Test func aWorkerThatLeavesBehindALockTakesNothing() throws {
     let store = try TransactionLab(groups: 3)
     let (keys, producer) = (try keys(store, [1, 2], each: 1), try store.client(at: 1))

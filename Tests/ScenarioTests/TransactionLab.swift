@@ -64,6 +64,9 @@ struct TransactionLab {
     }
   }
 
+  /// How many requests a group's leader has got from other nodes and native clients.
+  func requests(at group: Int) throws -> UInt64 { try leader(group).node?.counters.requests ?? 0 }
+
   /// Sends requests together, and returns their replies.
   func pipeline(_ lines: [String], by client: LabRedisClient) throws -> [RESPReply] {
     var answers: [LabRedisClient.Answer]?

@@ -44,7 +44,7 @@ extension ShardGroupService {
       if let action = execute(wanted, replica, &clerk) { return action }
     }
     if batches.isWaiting { batches.send(&clerk, now, timeout: settings.remoteTimeout) }
-    if now.monotonic >= pipelines.deadline { continuePipelines(&clerk) }
+    if now.monotonic >= pipelines.deadline { continuePipelines(replica, &clerk) }
     if transfer.isActive { continueTransfer(&clerk) }
     if redis.awaitsRemoteChanges { continueTracking(&clerk) }
     if redis.hasWithdrawn || !forwarding.expired.isEmpty { withdrawAttempts(&clerk) }
@@ -99,13 +99,13 @@ extension ShardGroupService {
       machine.listsEvents = true
       for key in redis.takeKeysToCheck() { wakeClients(waitingFor: key) }
     }
-    if redis.hasForeignWaits {
-      for wait in redis.takeForeignWaits() {
-        remoteWaits.ask(for: wait.command, at: wait.place, machine.configuration, &clerk, now)
-      }
+    for wait in redis.takeForeignWaits() {
+      remoteWaits.ask(for: wait, machine.configuration, &clerk, now)
     }
     if now.monotonic >= remoteWaits.deadline {
-      for node in remoteWaits.takeDue(now: now.monotonic) { complete(node, .result(.count(0))) }
+      for (node, reply) in remoteWaits.takeDue(machine, now: now.monotonic) {
+        complete(node, reply)
+      }
     }
   }
 
@@ -162,7 +162,8 @@ extension ShardGroupService {
   }
 
   @inline(never)
-  private mutating func continuePipelines(_ clerk: inout Clerk) {
+  private mutating func continuePipelines(_ replica: ReplicaState, _ clerk: inout Clerk) {
+    if replica.isDraining { pipelines.endLeading() }
     let ended = pipelines.advance(machine.configuration, transactions.withdrawals, &clerk, now)
     for (requester, outcomes) in ended { complete(requester, .result(.commands(outcomes))) }
   }

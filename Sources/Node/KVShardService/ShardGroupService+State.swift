@@ -151,7 +151,8 @@ extension ShardGroupService {
   }
 
   private mutating func answerWaits(for keys: [[UInt8]]) {
-    for node in remoteWaits.takeSupplied(keys, machine) { complete(node, .result(.count(1))) }
+    let nodes = remoteWaits.takeSupplied(keys, machine, now: now.monotonic)
+    for node in nodes { complete(node, .result(.count(1))) }
   }
 
   // Snapshots and comparisons.

@@ -180,8 +180,8 @@ package struct ShardGroupService: NodeService {
     case .notifications: notifier.answered(operation, outcome)
     case .remoteStreams: redis.take(remoteStreams.answered(operation, outcome, now: now.monotonic))
     case .remoteWaits:
-      if let (place, isSupplied) = remoteWaits.answered(operation, outcome) {
-        redis.continueForeignWait(at: place, isSupplied: isSupplied)
+      if let (subject, isSupplied, isLast) = remoteWaits.answered(operation, outcome) {
+        redis.continueWait(for: subject, isSupplied: isSupplied, isLast: isLast)
       }
     case .remoteChanges:
       redis.invalidate(remote: tracking.feeds.answered(operation, outcome, now: now.monotonic))

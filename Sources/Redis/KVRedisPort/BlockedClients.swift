@@ -17,8 +17,10 @@ package struct BlockedClients: Sendable {
     /// Whether the client takes out what it gets, so that it can be served together with the write
     /// that brings it.
     let takesElements: Bool
-    /// Whether another group has one of the keys, so that this node does not see it change.
-    let isForeign: Bool
+    /// Set if another group has one of the keys, so that this node does not see it change.
+    let subject: ForeignWait.Subject?
+    /// Whether ``retryAt`` counts only if the other groups do not answer.
+    var isAsking = false
     /// The consumer group, whose clients share what a stream has for them.
     let group: [UInt8]?
     let keys: [[UInt8]]
@@ -32,7 +34,7 @@ package struct BlockedClients: Sendable {
       self.order = order
       self.until = until
       self.retryAt = retryAt
-      self.isForeign = isForeign
+      subject = isForeign ? ForeignWait.Subject(command, order: order) : nil
       self.takesElements = takesElements
       group = (try? StreamReadOptions(command))?.group?.name
       var keys: [[UInt8]] = []
@@ -42,18 +44,29 @@ package struct BlockedClients: Sendable {
 
     /// When something must be done for the client.
     fileprivate var dueAt: UInt64 { min(until, retryAt) }
+    fileprivate var demand: Demand {
+      Demand(group: command.description.group, takesElements: takesElements)
+    }
   }
 
   /// The clients that wait for a key.
   private struct Line: Sendable {
     /// Their places in the order, lowest first.
     var orders: [UInt64] = []
-    /// How many of them take elements.
-    var takers = 0
+    /// How many of them have each demand; never 0.
+    var demands: [Demand: Int] = [:]
+  }
+
+  /// The clients that wait for a subject in other groups.
+  private struct ForeignLine: Sendable {
+    var orders: [UInt64] = []
+    /// Until when the latest answer makes their retries needless, in monotonic nanoseconds.
+    var trustedUntil: UInt64 = 0
   }
 
   private var waits: [UInt64: Wait] = [:]
   private var lines: [[UInt8]: Line] = [:]
+  private var foreignLines: [ForeignWait.Subject: ForeignLine] = [:]
   private var nextOrder: UInt64 = 1
   /// Has a timer for each wait that is due at some time, and some that no longer matter.
   private var timers = TimerHeap<UInt64>()
@@ -85,9 +98,13 @@ package struct BlockedClients: Sendable {
     for key in wait.keys {
       var line = lines.removeValue(forKey: key) ?? Line()
       line.orders.insert(wait.order, at: Self.place(of: wait.order, in: line.orders))
-      if wait.takesElements { line.takers += 1 }
+      line.demands[wait.demand, default: 0] += 1
       lines[key] = line
     }
+    guard let subject = wait.subject else { return }
+    var line = foreignLines.removeValue(forKey: subject) ?? ForeignLine()
+    line.orders.insert(wait.order, at: Self.place(of: wait.order, in: line.orders))
+    foreignLines[subject] = line
   }
 
   private mutating func setTimer(_ wait: Wait) {
@@ -117,13 +134,21 @@ package struct BlockedClients: Sendable {
     guard let wait = waits.removeValue(forKey: order) else { return nil }
     for key in wait.keys {
       guard var line = lines.removeValue(forKey: key) else { continue }
-      let place = Self.place(of: order, in: line.orders)
-      if place < line.orders.count, line.orders[place] == order { line.orders.remove(at: place) }
-      if wait.takesElements { line.takers -= 1 }
+      Self.remove(order, from: &line.orders)
+      line.demands[wait.demand] = line.demands[wait.demand].flatMap { $0 > 1 ? $0 - 1 : nil }
       if !line.orders.isEmpty { lines[key] = line }
+    }
+    if let subject = wait.subject, var line = foreignLines.removeValue(forKey: subject) {
+      Self.remove(order, from: &line.orders)
+      if !line.orders.isEmpty { foreignLines[subject] = line }
     }
     dropSpentTimers()
     return wait
+  }
+
+  private static func remove(_ order: UInt64, from orders: inout [UInt64]) {
+    let place = place(of: order, in: orders)
+    if place < orders.count, orders[place] == order { orders.remove(at: place) }
   }
 
   package func isAwaited(_ key: [UInt8]) -> Bool { lines[key] != nil }
@@ -137,10 +162,12 @@ package struct BlockedClients: Sendable {
   }
 
   /// Whether a client waits to take elements of this key.
-  func hasTakers(of key: [UInt8]) -> Bool { lines[key].map { $0.takers > 0 } ?? false }
+  func hasTakers(of key: [UInt8]) -> Bool {
+    lines[key]?.demands.keys.contains(where: \.takesElements) ?? false
+  }
 
   /// What decides how much a key has for a client, apart from streams.
-  private struct Demand: Hashable {
+  fileprivate struct Demand: Hashable {
     let group: CommandDescription.Group
     let takesElements: Bool
   }
@@ -159,12 +186,14 @@ package struct BlockedClients: Sendable {
       if wait.command.description.group == .stream {
         most = supply(wait)
       } else {
-        let demand = Demand(
-          group: wait.command.description.group, takesElements: wait.takesElements)
-        most = known[demand] ?? supply(wait)
-        known[demand] = most
+        most = known[wait.demand] ?? supply(wait)
+        known[wait.demand] = most
       }
-      guard before < most else { continue }
+      guard before < most else {
+        // Thousands of workers may wait behind those that get something.
+        if known.count == line.demands.count, known.values.allSatisfy({ $0 <= before }) { break }
+        continue
+      }
       taken[wait.group] = before + 1
       found.append(wait)
     }
@@ -172,24 +201,30 @@ package struct BlockedClients: Sendable {
     return found
   }
 
-  /// Whether a client's time is over, or it is about to try again.
-  func isDue(_ order: UInt64, now: UInt64) -> Bool { waits[order].map { $0.dueAt <= now } ?? false }
+  /// The first client that waits for a subject, and how many do.
+  func first(waitingFor subject: ForeignWait.Subject) -> (wait: Wait, count: Int)? {
+    guard let orders = foreignLines[subject]?.orders, let wait = waits[orders[0]] else {
+      return nil
+    }
+    return (wait, orders.count)
+  }
+
+  /// Another group has answered, so those who wait for the subject need no retry before this time.
+  mutating func trust(_ subject: ForeignWait.Subject, until time: UInt64) {
+    foreignLines[subject]?.trustedUntil = time
+  }
 
   /// Lets a client try again at another time.
-  /// - Returns: how it waits; `nil`: it does not any more.
-  @discardableResult
-  mutating func reschedule(_ order: UInt64, to time: UInt64) -> Wait? {
-    guard var wait = waits[order] else { return nil }
-    wait.retryAt = time
-    waits[order] = wait
-    setTimer(wait)
+  private mutating func reschedule(_ order: UInt64, to time: UInt64) {
+    waits[order]?.retryAt = time
+    if let wait = waits[order] { setTimer(wait) }
     dropSpentTimers()
-    return wait
   }
 
   /// Lets the clients try again for which this is true.
   mutating func retry(at time: UInt64, where isMeant: (Wait) -> Bool) {
     for order in waits.keys.sorted() where waits[order].map(isMeant) ?? false {
+      waits[order]?.isAsking = false
       reschedule(order, to: time)
     }
   }
@@ -199,7 +234,13 @@ package struct BlockedClients: Sendable {
     var due: [Wait] = []
     while let timer = timers.first, timer.at <= now {
       _ = timers.popFirst()
-      if let wait = remove(timer.kind) { due.append(wait) }
+      if let wait = waits[timer.kind], wait.isAsking, wait.until > now,
+        let time = wait.subject.flatMap({ foreignLines[$0]?.trustedUntil }), time > now
+      {
+        reschedule(wait.order, to: time)
+      } else if let wait = remove(timer.kind) {
+        due.append(wait)
+      }
     }
     return due.sorted { $0.order < $1.order }
   }

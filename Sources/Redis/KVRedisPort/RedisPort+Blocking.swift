@@ -6,6 +6,7 @@ import KVRESP
 import KVRedisCommands
 import KVRedisSessions
 import KVShardCommands
+import KVShardMap
 import KVStoreRequests
 
 /// Blocking commands. If one finds nothing, which costs no entry of the log, the client waits
@@ -51,8 +52,8 @@ extension RedisPort {
       add(client, command, wait)
       keyChecks.addAtOnce(command.awaitedKeys)
     } else {
-      add(client, command, wait, retryAfter: Self.foreignNanoseconds)
-      foreignWaits.append((wait.order, command))
+      add(client, command, wait, retryAfter: Self.foreignNanoseconds, isAsking: true)
+      askOtherGroups(for: ForeignWait.Subject(command, order: wait.order), command, count: nil)
     }
     return true
   }
@@ -64,7 +65,7 @@ extension RedisPort {
 
   /// Lets the clients try again whose keys this node no longer sees change, or sees from now on.
   mutating func retryAfterMoves() {
-    blocked.retry(at: now.monotonic) { [self] in sees($0.command) == $0.isForeign }
+    blocked.retry(at: now.monotonic) { [self] in sees($0.command) == ($0.subject != nil) }
   }
 
   /// A client has closed its side of the connection. If it waits, it gets nothing more: whoever has
@@ -147,17 +148,18 @@ extension RedisPort {
 
   private mutating func add(
     _ client: RedisClient, _ command: KeyedCommand, _ wait: Pipeline.Wait,
-    retryAfter span: UInt64? = nil
+    retryAfter span: UInt64? = nil, isAsking: Bool = false
   ) {
     client.pipeline.phase = .blocked
     client.pipeline.blocked?.isSupplied = false
-    blocked.add(
-      BlockedClients.Wait(
-        Requester(.redis, client.connection, request: client.pipeline.number), command,
-        order: wait.order, until: wait.until, retryAt: span.map { now.monotonic + $0 } ?? .max,
-        isForeign: !sees(command),
-        takesElements: command.isWrite && span == nil
-          && !command.mayMixCollections(in: layout, at: server.replica.level)))
+    var entry = BlockedClients.Wait(
+      Requester(.redis, client.connection, request: client.pipeline.number), command,
+      order: wait.order, until: wait.until, retryAt: span.map { now.monotonic + $0 } ?? .max,
+      isForeign: !sees(command),
+      takesElements: command.isWrite && span == nil
+        && !command.mayMixCollections(in: layout, at: server.replica.level))
+    entry.isAsking = isAsking
+    blocked.add(entry)
   }
 
   /// Whether the node must say which keys change.
@@ -178,35 +180,54 @@ extension RedisPort {
   package mutating func wake(_ key: [UInt8], _ supply: (KeyedCommand) -> Int) {
     let woken = blocked.take(waitingFor: key) { supply($0.command) }
     if !woken.isEmpty, blocked.isAwaited(key) { keyChecks.addLater(key, now: now.monotonic) }
-    for wait in woken {
-      guard let client = clients.take(wait.client.connection) else { continue }
-      client.pipeline.phase = .new
-      client.pipeline.blocked?.isSupplied = true
-      clients.enqueue(client)
-      clients.putBack(client)
-    }
+    for wait in woken { wake(wait) }
+  }
+
+  private mutating func wake(_ wait: BlockedClients.Wait) {
+    guard let client = clients.take(wait.client.connection) else { return }
+    client.pipeline.phase = .new
+    client.pipeline.blocked?.isSupplied = true
+    clients.enqueue(client)
+    clients.putBack(client)
   }
 
   package var hasForeignWaits: Bool { !foreignWaits.isEmpty }
 
-  /// The clients that have begun to wait for keys of other groups, with their places among all that
-  /// wait.
-  package mutating func takeForeignWaits() -> [(place: UInt64, command: KeyedCommand)] {
+  /// What other groups must be asked for.
+  package mutating func takeForeignWaits() -> [ForeignWait] {
     defer { foreignWaits = [] }
     return foreignWaits
   }
 
-  /// Continues the wait of a client whose keys have another owner, which has said whether there is
-  /// something for it now.
-  package mutating func continueForeignWait(at place: UInt64, isSupplied: Bool) {
-    // Another of its groups may just have said that it has something.
-    guard isSupplied || !blocked.isDue(place, now: now.monotonic) else { return }
-    let next = isSupplied ? now.monotonic : now.monotonic + Self.foreignNanoseconds
-    guard let wait = blocked.reschedule(place, to: next) else { return }
-    if !isSupplied { return foreignWaits.append((place, wait.command)) }
-    guard let client = clients.take(wait.client.connection) else { return }
-    client.pipeline.blocked?.isSupplied = true
-    clients.putBack(client)
+  private mutating func askOtherGroups(
+    for subject: ForeignWait.Subject, _ command: KeyedCommand, count: Int?
+  ) {
+    // This node sees its own group's keys change, but not what a shard brings along.
+    keyChecks.addAtOnce(command.awaitedKeys)
+    var groups: Set = [ownGroup]
+    let all = command.awaitedKeys.map { layout.shard(of: $0) }
+    let others = all.filter { groups.insert(configuration.owner(of: $0)).inserted }
+    // Without any question the clients would poll.
+    let shards = others.isEmpty ? Array(all.prefix(1)) : others
+    foreignWaits.append(
+      ForeignWait(subject: subject, command: command, shards: shards, count: count))
+  }
+
+  /// Takes another group's answer: whether it has something for the first client that waits.
+  /// - Parameter isLast: whether no other question for the subject is open there.
+  package mutating func continueWait(
+    for subject: ForeignWait.Subject, isSupplied: Bool, isLast: Bool
+  ) {
+    blocked.trust(subject, until: now.monotonic + Self.foreignNanoseconds)
+    if isSupplied, let (first, _) = blocked.first(waitingFor: subject) {
+      blocked.remove(first.order)
+      wake(first)
+    }
+    // A new question would find the element again that the woken client is about to take.
+    guard !isSupplied || isLast, let (next, count) = blocked.first(waitingFor: subject) else {
+      return
+    }
+    askOtherGroups(for: subject, next.command, count: count)
   }
 
   /// Whether the command may bring elements for which clients wait.

@@ -110,7 +110,7 @@ package struct RedisPort: Sendable {
   package var lacksMemoryForAnswers = false
   /// Clients that have missed a message for that reason.
   var lostSubscribers: [ConnectionID] = []
-  var foreignWaits: [(place: UInt64, command: KeyedCommand)] = []
+  var foreignWaits: [ForeignWait] = []
   /// Clients that wait for a leader, a shard or the end of a pause.
   var stalled: [ConnectionID] = []
   /// When to check these clients again, in monotonic nanoseconds.

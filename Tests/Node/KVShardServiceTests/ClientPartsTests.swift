@@ -11,6 +11,7 @@ import ShardKV
 import Testing
 
 @testable import KVNodeFixtures
+@testable import KVRedisPort
 @testable import KVShardService
 
 /// The small parts that serve clients.
@@ -85,17 +86,20 @@ struct ClientPartsTests {
     #expect(endings == [nil, .reached, .noRoom, .reached, .notLeader])
   }
 
-  @Test mutating func anotherGroupIsAskedOnceForEachBlockedClient() throws {
+  @Test(arguments: [("BLPOP a c 0", 16), ("XREAD BLOCK 0 STREAMS a 0", 1)])
+  mutating func clientsShareTheQuestionsToAnotherGroup(line: String, count: Int) throws {
     var waits = RemoteWaits()
-    for _ in 0..<2 {
-      waits.ask(
-        for: try command("BLPOP a c 0"), at: 7, group.configuration, &group.clerk, group.now)
-    }
+    let wait = ForeignWait(
+      subject: .init(try command(line), order: 7), command: try command(line), shards: [ShardID(1)],
+      count: nil)
+    for _ in 0..<100 { waits.ask(for: wait, group.configuration, &group.clerk, group.now) }
     let operations = group.operations()
-    #expect(operations.map(\.tag) == [OperationOwner.remoteWaits.rawValue])
+    #expect(
+      operations.map(\.tag) == Array(repeating: OperationOwner.remoteWaits.rawValue, count: count))
     let supplied = ClerkOutcome.reply(.redis(StoreResult.count(1).encoded()))
-    let answer = waits.answered(try #require(operations.first).id, supplied)
-    #expect(answer?.place == 7 && answer?.isSupplied == true)
+    let answers = operations.compactMap { waits.answered($0.id, supplied) }
+    #expect(answers.allSatisfy { $0.subject == wait.subject && $0.isSupplied })
+    #expect(answers.firstIndex(where: \.isLast) == count - 1)
   }
 
   @Test mutating func aNodeIsHeldUntilThereIsSomethingOrHalfASecond() throws {
@@ -106,8 +110,8 @@ struct ClientPartsTests {
         countMax: 2, now: 0) == nil
     }
     try group.run("LPUSH b x")
-    let supplied = waits.takeSupplied([bytes("b"), bytes("d")], group.machine)
-    let due = [second / 2 - 1, second / 2].map { waits.takeDue(now: $0) }
+    let supplied = waits.takeSupplied([bytes("b"), bytes("d")], group.machine, now: 0)
+    let due = [second / 2 - 1, second / 2].map { waits.takeDue(group.machine, now: $0).map(\.0) }
     #expect(isHeld == [true, true, false] && supplied == [client(0, .native)])
     #expect(due == [[], [client(1, .native)]])
   }

@@ -14,49 +14,67 @@ import ShardKV
 /// the question costs no entry of the log. This value has both sides. Times are monotonic
 /// nanoseconds.
 struct RemoteWaits: Sendable {
-  /// A client's place among all that wait here, and the group that is asked for it.
   private struct Question: Hashable, Sendable {
-    let place: UInt64
+    let subject: ForeignWait.Subject
     let group: GroupID
   }
 
+  /// When a key is looked at again, and how many nodes are then woken for each of its elements.
+  private struct Check: Sendable {
+    let at: UInt64
+    let factor: Int
+  }
+
+  /// A question stays here after its client has left or got something elsewhere, and may then take
+  /// the place of one that is needed. So more are answered if a key stays as it is for this time.
+  private static let checkDelay = 25 * nanosecondsPerMillisecond
+
+  /// Each answer wakes one client, so this many can be woken at once.
+  private static let equalQuestionsMax = 16
+
   private var asked: [OperationID: Question] = [:]
-  /// The same questions. A client with keys of several groups has one for each.
-  private var open: Set<Question> = []
+  /// How often each of these questions is open; never 0.
+  private var open: [Question: Int] = [:]
   /// Other nodes that wait for an answer.
   private var held = BlockedClients()
+  private var checks: [[UInt8]: Check] = [:]
+  /// The times of these checks in their order, and of those that later ones have replaced.
+  private var checkTimes = Queue<(key: [UInt8], at: UInt64)>()
 
   // The node of the client.
 
-  /// Asks the groups with the keys of a command, unless they were asked for this client before.
+  /// Asks the groups once for each client, as far as the open questions do not suffice.
   mutating func ask(
-    for command: KeyedCommand, at place: UInt64, _ configuration: Configuration,
-    _ clerk: inout Clerk, _ now: Moment
+    for wait: ForeignWait, _ configuration: Configuration, _ clerk: inout Clerk, _ now: Moment
   ) {
-    for shard in command.awaitedKeys.map({ configuration.layout.shard(of: $0) }) {
-      let question = Question(place: place, group: configuration.owner(of: shard))
-      guard open.insert(question).inserted else { continue }
-      let request = StoreRequest.keyspace(
-        KeyspaceQuestion(
-          topic: .supply(for: command.arguments), shards: shard.index..<shard.index + 1))
-      let operation = clerk.submit(
-        .redis(shard, work: request.encoded(), isWrite: false), for: .remoteWaits,
-        deadline: now.monotonic + 2 * holdNanoseconds, now: now)
-      asked[operation] = question
+    let most = if case .queues = wait.subject { Self.equalQuestionsMax } else { 1 }
+    for shard in wait.shards {
+      let question = Question(subject: wait.subject, group: configuration.owner(of: shard))
+      let wanted = min(most, wait.count ?? open[question, default: 0] + 1)
+      while open[question, default: 0] < wanted {
+        let request = StoreRequest.keyspace(
+          KeyspaceQuestion(
+            topic: .supply(for: wait.command.arguments), shards: shard.index..<shard.index + 1))
+        let operation = clerk.submit(
+          .redis(shard, work: request.encoded(), isWrite: false), for: .remoteWaits,
+          deadline: now.monotonic + 2 * holdNanoseconds, now: now)
+        asked[operation] = question
+        open[question, default: 0] += 1
+      }
     }
   }
 
-  /// Takes the answer of another group; `nil`: there was none, and the client tries again after a
-  /// while.
+  /// Takes the answer of another group; `nil`: there was none, and the clients try again after a
+  /// while. `isLast`: whether no equal question is open.
   mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) -> (
-    place: UInt64, isSupplied: Bool
+    subject: ForeignWait.Subject, isSupplied: Bool, isLast: Bool
   )? {
     guard let question = asked.removeValue(forKey: operation) else { return nil }
-    open.remove(question)
+    open[question] = open[question].flatMap { $0 > 1 ? $0 - 1 : nil }
     guard case .reply(.redis(let bytes)) = outcome,
       case .count(let count)? = try? StoreResult(encoded: bytes)
     else { return nil }
-    return (question.place, count > 0)
+    return (question.subject, count > 0, open[question] == nil)
   }
 
   // The leader with the keys.
@@ -64,8 +82,8 @@ struct RemoteWaits: Sendable {
   /// Whether no other node waits here.
   var isEmpty: Bool { held.isEmpty }
   var keys: [[UInt8]] { held.keys }
-  /// When the next node must be told that there is nothing.
-  var deadline: UInt64 { held.deadline }
+  /// When ``takeDue(_:now:)`` has something to do.
+  var deadline: UInt64 { min(held.deadline, checkTimes.first?.at ?? .max) }
 
   /// Holds another node's question until there is something.
   /// - Returns: the answer if it is not held.
@@ -84,14 +102,35 @@ struct RemoteWaits: Sendable {
   }
 
   /// The nodes for which one of these keys has something now.
-  mutating func takeSupplied(_ keys: [[UInt8]], _ machine: ShardGroupMachine) -> [Requester] {
-    var nodes: [Requester] = []
-    for key in keys where held.isAwaited(key) {
-      nodes += held.take(waitingFor: key) { machine.supply(of: key, for: $0.command) }.map(\.client)
-    }
-    return nodes
+  mutating func takeSupplied(_ keys: [[UInt8]], _ machine: ShardGroupMachine, now: UInt64)
+    -> [Requester]
+  {
+    keys.flatMap { takeSupplied(by: $0, factor: 1, machine, now: now) }
   }
 
-  /// The nodes that have waited for long enough.
-  mutating func takeDue(now: UInt64) -> [Requester] { held.takeDue(now: now).map(\.client) }
+  private mutating func takeSupplied(
+    by key: [UInt8], factor: Int, _ machine: ShardGroupMachine, now: UInt64
+  ) -> [Requester] {
+    guard held.isAwaited(key) else { return [] }
+    let count = held.count
+    let woken = held.take(waitingFor: key) {
+      min(machine.supply(of: key, for: $0.command), count) * factor
+    }
+    if !woken.isEmpty, held.isAwaited(key) {
+      checks[key] = Check(at: now + Self.checkDelay, factor: min(2 * factor, count))
+      checkTimes.append((key, now + Self.checkDelay))
+    }
+    return woken.map(\.client)
+  }
+
+  /// The answers for the nodes that have waited for long enough, or while a key had something.
+  mutating func takeDue(_ machine: ShardGroupMachine, now: UInt64) -> [(Requester, Completion)] {
+    var supplied: [Requester] = []
+    while checkTimes.first?.at ?? .max <= now, let (key, at) = checkTimes.popFirst() {
+      guard checks[key]?.at == at, let check = checks.removeValue(forKey: key) else { continue }
+      supplied += takeSupplied(by: key, factor: check.factor, machine, now: now)
+    }
+    return supplied.map { ($0, .result(.count(1))) }
+      + held.takeDue(now: now).map { ($0.client, .result(.count(0))) }
+  }
 }
