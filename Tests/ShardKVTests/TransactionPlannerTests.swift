@@ -86,13 +86,14 @@ struct TransactionPlannerTests {
 
   /// Each element comes round many times, behind those that the lists had before.
   @Test(
-    arguments: [(lists: 5, elements: 2), (2, 1), (3, 7), (5, 30)], ["RIGHT LEFT", "LEFT RIGHT"])
+    arguments: [(lists: 5, elements: 2), (2, 1), (3, 1), (3, 7), (5, 30)],
+    ["RIGHT LEFT", "LEFT RIGHT"])
   func aRingOfListsTakesAFewRounds(ring: (lists: Int, elements: Int), ends: String) throws {
     let keys = (0..<ring.lists).map(Self.key)
     var (groups, single) = (Groups(), ScratchStore())
     for lines in [
       keys.flatMap { key in (0..<ring.elements).map { "RPUSH \(key) \(key).\($0)" } },
-      (0..<Self.links).map {
+      (0..<4 * Self.links).map {
         "LMOVE \(keys[$0 % keys.count]) \(keys[($0 + 1) % keys.count]) \(ends)"
       },
       keys.map { "LRANGE \($0) 0 -1" },

@@ -52,6 +52,8 @@ struct ReplyGuesses: Sendable {
     if misses >= Self.missesBeforeModel { model = WriteModel(time: time) }
   }
 
+  var hasModel: Bool { model != nil }
+
   mutating func endPass() { model = nil }
 
   /// The pass has come to a step. Returns its reply if only the earlier steps of the pass had

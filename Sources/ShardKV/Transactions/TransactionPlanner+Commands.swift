@@ -14,7 +14,9 @@ extension TransactionPlanner {
   }
 
   private mutating func divide(_ command: KeyedCommand) -> Progress {
-    if configuration.hasOneOwner(command) { return reply(to: command).map { .reply($0) } ?? .asked }
+    if configuration.hasOneOwner(command), !isMoveForModel(command) {
+      return reply(to: command).map { .reply($0) } ?? .asked
+    }
     let (keys, name) = (command.keys, command.description.name)
     if keys.isEmpty { return .reply(Self.withoutKeys(command)) }
     if command.keys.isUneven, !command.description.hasMovableKeys {
@@ -41,6 +43,13 @@ extension TransactionPlanner {
       default: carryOutOnCopies(command)
       }
     return found.map { .reply($0) } ?? .waits
+  }
+
+  /// A move within a group is divided, too, if the model must follow its element.
+  private func isMoveForModel(_ command: KeyedCommand) -> Bool {
+    command.facts.keyPlaces.count == 2 && isNewToModel(command)
+      && ["lmove", "blmove", "rpoplpush", "brpoplpush"].contains(command.description.name)
+      && command.keys[0] != command.keys[1]
   }
 
   /// The next steps depend on this reply only in a script.

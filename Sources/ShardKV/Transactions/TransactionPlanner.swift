@@ -211,6 +211,11 @@ package struct TransactionPlanner: Sendable {
     return !pass.isExhausted
   }
 
+  /// Whether a ``WriteModel`` follows this pass, and no earlier pass has made this its next step.
+  func isNewToModel(_ command: KeyedCommand) -> Bool {
+    guesses?.hasModel == true && (cursor == steps.count || steps[cursor].command != command)
+  }
+
   /// Whether the present command has got only true replies, and all before it are finished.
   var isCertain: Bool { pass.isWhole && !pass.isGuessing }
 
