@@ -122,13 +122,19 @@ struct PipelineScenarios {
     }
     let before = try store.requests(at: 2)
     try store.lab.run(milliseconds: 4_000)
-    #expect(try store.requests(at: 2) - before < 200)
+    #expect(try store.requests(at: 2) - before < 60)
     for queue in queues + queues {
       _ = try producer.ask("LPUSH \(queue) job")
       try store.lab.run(milliseconds: 20)
     }
     #expect(served == Array(0..<6))
-    _ = try producer.ask("LPUSH \(queues[1])" + String(repeating: " job", count: 94))
+    // Each push of an entry has its own event, but must not wake workers for all elements again.
+    let forwarded = try store.requests(at: 2) + store.requests(at: 3)
+    _ = try store.pipeline(Array(repeating: "LPUSH \(queues[0]) job", count: 10), by: producer)
+    try store.lab.run(milliseconds: 100)
+    #expect(served.sorted() == Array(0..<16))
+    #expect(try store.requests(at: 2) + store.requests(at: 3) - forwarded < 40)
+    _ = try producer.ask("LPUSH \(queues[1])" + String(repeating: " job", count: 84))
     try store.lab.run(milliseconds: 100)
     #expect(served.count == 100)
   }

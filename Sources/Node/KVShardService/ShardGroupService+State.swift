@@ -151,8 +151,8 @@ extension ShardGroupService {
   }
 
   private mutating func answerWaits(for keys: [[UInt8]]) {
-    let nodes = remoteWaits.takeSupplied(keys, machine, now: now.monotonic)
-    for node in nodes { complete(node, .result(.count(1))) }
+    let answers = remoteWaits.takeSupplied(keys, machine, now: now.monotonic)
+    for (node, answer) in answers { complete(node, answer) }
   }
 
   // Snapshots and comparisons.

@@ -180,8 +180,8 @@ package struct ShardGroupService: NodeService {
     case .notifications: notifier.answered(operation, outcome)
     case .remoteStreams: redis.take(remoteStreams.answered(operation, outcome, now: now.monotonic))
     case .remoteWaits:
-      if let (subject, isSupplied, isLast) = remoteWaits.answered(operation, outcome) {
-        redis.continueWait(for: subject, isSupplied: isSupplied, isLast: isLast)
+      if let (subject, supply) = remoteWaits.answered(operation, outcome) {
+        redis.continueWait(for: subject, supply: supply)
       }
     case .remoteChanges:
       redis.invalidate(remote: tracking.feeds.answered(operation, outcome, now: now.monotonic))

@@ -60,6 +60,8 @@ package struct BlockedClients: Sendable {
   /// The clients that wait for a subject in other groups.
   private struct ForeignLine: Sendable {
     var orders: [UInt64] = []
+    /// Those that were woken, and whose attempts are under way.
+    var woken: Set<UInt64> = []
     /// Until when the latest answer makes their retries needless, in monotonic nanoseconds.
     var trustedUntil: UInt64 = 0
   }
@@ -104,6 +106,7 @@ package struct BlockedClients: Sendable {
     guard let subject = wait.subject else { return }
     var line = foreignLines.removeValue(forKey: subject) ?? ForeignLine()
     line.orders.insert(wait.order, at: Self.place(of: wait.order, in: line.orders))
+    line.woken.remove(wait.order)
     foreignLines[subject] = line
   }
 
@@ -173,7 +176,7 @@ package struct BlockedClients: Sendable {
   }
 
   /// Takes out the first clients that wait for a key, as many as `supply` says; of each consumer
-  /// group by itself.
+  /// group by itself. Clients that were woken for the same subject count as taken.
   package mutating func take(waitingFor key: [UInt8], _ supply: (Wait) -> Int) -> [Wait] {
     guard let line = lines[key] else { return [] }
     var taken: [[UInt8]?: Int] = [:]
@@ -186,7 +189,7 @@ package struct BlockedClients: Sendable {
       if wait.command.description.group == .stream {
         most = supply(wait)
       } else {
-        most = known[wait.demand] ?? supply(wait)
+        most = known[wait.demand] ?? supply(wait) - (wait.subject.map(wokenCount) ?? 0)
         known[wait.demand] = most
       }
       guard before < most else {
@@ -201,12 +204,23 @@ package struct BlockedClients: Sendable {
     return found
   }
 
-  /// The first client that waits for a subject, and how many do.
-  func first(waitingFor subject: ForeignWait.Subject) -> (wait: Wait, count: Int)? {
-    guard let orders = foreignLines[subject]?.orders, let wait = waits[orders[0]] else {
-      return nil
+  /// The first client that waits for a subject.
+  func first(waitingFor subject: ForeignWait.Subject) -> Wait? {
+    foreignLines[subject].flatMap { waits[$0.orders[0]] }
+  }
+
+  /// How many clients were woken for a subject, and will take what there is.
+  func wokenCount(of subject: ForeignWait.Subject) -> Int {
+    foreignLines[subject]?.woken.count ?? 0
+  }
+
+  /// The attempt of a client that was woken for a subject begins or ends.
+  mutating func noteAttempt(_ order: UInt64, for subject: ForeignWait.Subject, isUnderWay: Bool) {
+    if isUnderWay {
+      foreignLines[subject]?.woken.insert(order)
+    } else {
+      foreignLines[subject]?.woken.remove(order)
     }
-    return (wait, orders.count)
   }
 
   /// Another group has answered, so those who wait for the subject need no retry before this time.

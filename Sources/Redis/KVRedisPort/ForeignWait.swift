@@ -22,6 +22,4 @@ package struct ForeignWait: Sendable {
   package let command: KeyedCommand
   /// One for each group that must be asked.
   package let shards: [ShardID]
-  /// How many wait; `nil`: one more has begun.
-  package let count: Int?
 }

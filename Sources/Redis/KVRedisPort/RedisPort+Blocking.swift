@@ -6,7 +6,6 @@ import KVRESP
 import KVRedisCommands
 import KVRedisSessions
 import KVShardCommands
-import KVShardMap
 import KVStoreRequests
 
 /// Blocking commands. If one finds nothing, which costs no entry of the log, the client waits
@@ -18,11 +17,17 @@ extension RedisPort {
   private static let retryNanoseconds = 500 * nanosecondsPerMillisecond
   /// The time until the next attempt if the owner of the keys does not say whether there is
   /// something.
-  private static let foreignNanoseconds = 1_500 * nanosecondsPerMillisecond
+  static let foreignNanoseconds = 1_500 * nanosecondsPerMillisecond
 
   /// Lets the client wait if the only command of its run is a blocking one that found nothing.
   /// - Returns: whether the client waits.
   mutating func block(_ client: RedisClient, after reply: RESPReply) -> Bool {
+    if beginWait(of: client, after: reply) { return true }
+    endAttempt(of: client)
+    return false
+  }
+
+  private mutating func beginWait(of client: RedisClient, after reply: RESPReply) -> Bool {
     var reply = reply
     if case .push(let ids) = reply, client.pipeline.run.count == 1 {
       client.pipeline.continueReading(after: ids)
@@ -53,7 +58,7 @@ extension RedisPort {
       keyChecks.addAtOnce(command.awaitedKeys)
     } else {
       add(client, command, wait, retryAfter: Self.foreignNanoseconds, isAsking: true)
-      askOtherGroups(for: ForeignWait.Subject(command, order: wait.order), command, count: nil)
+      askOtherGroups(for: ForeignWait.Subject(command, order: wait.order), command)
     }
     return true
   }
@@ -183,51 +188,15 @@ extension RedisPort {
     for wait in woken { wake(wait) }
   }
 
-  private mutating func wake(_ wait: BlockedClients.Wait) {
+  mutating func wake(_ wait: BlockedClients.Wait) {
     guard let client = clients.take(wait.client.connection) else { return }
+    if let subject = wait.subject {
+      blocked.noteAttempt(wait.order, for: subject, isUnderWay: true)
+    }
     client.pipeline.phase = .new
     client.pipeline.blocked?.isSupplied = true
     clients.enqueue(client)
     clients.putBack(client)
-  }
-
-  package var hasForeignWaits: Bool { !foreignWaits.isEmpty }
-
-  /// What other groups must be asked for.
-  package mutating func takeForeignWaits() -> [ForeignWait] {
-    defer { foreignWaits = [] }
-    return foreignWaits
-  }
-
-  private mutating func askOtherGroups(
-    for subject: ForeignWait.Subject, _ command: KeyedCommand, count: Int?
-  ) {
-    // This node sees its own group's keys change, but not what a shard brings along.
-    keyChecks.addAtOnce(command.awaitedKeys)
-    var groups: Set = [ownGroup]
-    let all = command.awaitedKeys.map { layout.shard(of: $0) }
-    let others = all.filter { groups.insert(configuration.owner(of: $0)).inserted }
-    // Without any question the clients would poll.
-    let shards = others.isEmpty ? Array(all.prefix(1)) : others
-    foreignWaits.append(
-      ForeignWait(subject: subject, command: command, shards: shards, count: count))
-  }
-
-  /// Takes another group's answer: whether it has something for the first client that waits.
-  /// - Parameter isLast: whether no other question for the subject is open there.
-  package mutating func continueWait(
-    for subject: ForeignWait.Subject, isSupplied: Bool, isLast: Bool
-  ) {
-    blocked.trust(subject, until: now.monotonic + Self.foreignNanoseconds)
-    if isSupplied, let (first, _) = blocked.first(waitingFor: subject) {
-      blocked.remove(first.order)
-      wake(first)
-    }
-    // A new question would find the element again that the woken client is about to take.
-    guard !isSupplied || isLast, let (next, count) = blocked.first(waitingFor: subject) else {
-      return
-    }
-    askOtherGroups(for: subject, next.command, count: count)
   }
 
   /// Whether the command may bring elements for which clients wait.

@@ -378,6 +378,7 @@ package struct RedisPort: Sendable {
     withdrawAttempt(of: client)
     if client.session.isMonitor { monitors.removeAll { $0 == client.connection } }
     if let wait = client.pipeline.blocked { blocked.remove(wait.order) }
+    endAttempt(of: client)
     if client.session.tracking != nil { server.tracking.remove(client.connection) }
   }
 

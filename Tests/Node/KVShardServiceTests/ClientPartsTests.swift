@@ -86,20 +86,19 @@ struct ClientPartsTests {
     #expect(endings == [nil, .reached, .noRoom, .reached, .notLeader])
   }
 
-  @Test(arguments: [("BLPOP a c 0", 16), ("XREAD BLOCK 0 STREAMS a 0", 1)])
-  mutating func clientsShareTheQuestionsToAnotherGroup(line: String, count: Int) throws {
+  @Test mutating func workersOnTheSameQueuesShareTheirQuestion() throws {
     var waits = RemoteWaits()
-    let wait = ForeignWait(
-      subject: .init(try command(line), order: 7), command: try command(line), shards: [ShardID(1)],
-      count: nil)
-    for _ in 0..<100 { waits.ask(for: wait, group.configuration, &group.clerk, group.now) }
+    let pops = try ["BLPOP a c 0", "BRPOP c a 5"].map(command)
+    for (order, pop) in pops.enumerated() {
+      let wait = ForeignWait(
+        subject: .init(pop, order: UInt64(order)), command: pop, shards: [ShardID(1)])
+      waits.ask(for: wait, group.configuration, &group.clerk, group.now)
+    }
     let operations = group.operations()
-    #expect(
-      operations.map(\.tag) == Array(repeating: OperationOwner.remoteWaits.rawValue, count: count))
-    let supplied = ClerkOutcome.reply(.redis(StoreResult.count(1).encoded()))
-    let answers = operations.compactMap { waits.answered($0.id, supplied) }
-    #expect(answers.allSatisfy { $0.subject == wait.subject && $0.isSupplied })
-    #expect(answers.firstIndex(where: \.isLast) == count - 1)
+    #expect(operations.map(\.tag) == [OperationOwner.remoteWaits.rawValue])
+    let supplied = ClerkOutcome.reply(.redis(StoreResult.count(3).encoded()))
+    let answer = waits.answered(try #require(operations.first).id, supplied)
+    #expect(answer?.subject == .init(pops[0], order: 0) && answer?.supply == 3)
   }
 
   @Test mutating func aNodeIsHeldUntilThereIsSomethingOrHalfASecond() throws {
@@ -110,7 +109,7 @@ struct ClientPartsTests {
         countMax: 2, now: 0) == nil
     }
     try group.run("LPUSH b x")
-    let supplied = waits.takeSupplied([bytes("b"), bytes("d")], group.machine, now: 0)
+    let supplied = waits.takeSupplied([bytes("b"), bytes("d")], group.machine, now: 0).map(\.0)
     let due = [second / 2 - 1, second / 2].map { waits.takeDue(group.machine, now: $0).map(\.0) }
     #expect(isHeld == [true, true, false] && supplied == [client(0, .native)])
     #expect(due == [[], [client(1, .native)]])

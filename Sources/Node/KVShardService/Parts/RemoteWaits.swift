@@ -29,12 +29,12 @@ struct RemoteWaits: Sendable {
   /// the place of one that is needed. So more are answered if a key stays as it is for this time.
   private static let checkDelay = 25 * nanosecondsPerMillisecond
 
-  /// Each answer wakes one client, so this many can be woken at once.
-  private static let equalQuestionsMax = 16
+  /// More than any node has clients.
+  private static let supplyMax = 1 << 20
 
   private var asked: [OperationID: Question] = [:]
-  /// How often each of these questions is open; never 0.
-  private var open: [Question: Int] = [:]
+  /// The same questions.
+  private var open: Set<Question> = []
   /// Other nodes that wait for an answer.
   private var held = BlockedClients()
   private var checks: [[UInt8]: Check] = [:]
@@ -43,38 +43,34 @@ struct RemoteWaits: Sendable {
 
   // The node of the client.
 
-  /// Asks the groups once for each client, as far as the open questions do not suffice.
+  /// Asks the groups, unless the same question is open there.
   mutating func ask(
     for wait: ForeignWait, _ configuration: Configuration, _ clerk: inout Clerk, _ now: Moment
   ) {
-    let most = if case .queues = wait.subject { Self.equalQuestionsMax } else { 1 }
     for shard in wait.shards {
       let question = Question(subject: wait.subject, group: configuration.owner(of: shard))
-      let wanted = min(most, wait.count ?? open[question, default: 0] + 1)
-      while open[question, default: 0] < wanted {
-        let request = StoreRequest.keyspace(
-          KeyspaceQuestion(
-            topic: .supply(for: wait.command.arguments), shards: shard.index..<shard.index + 1))
-        let operation = clerk.submit(
-          .redis(shard, work: request.encoded(), isWrite: false), for: .remoteWaits,
-          deadline: now.monotonic + 2 * holdNanoseconds, now: now)
-        asked[operation] = question
-        open[question, default: 0] += 1
-      }
+      guard open.insert(question).inserted else { continue }
+      let request = StoreRequest.keyspace(
+        KeyspaceQuestion(
+          topic: .supply(for: wait.command.arguments), shards: shard.index..<shard.index + 1))
+      let operation = clerk.submit(
+        .redis(shard, work: request.encoded(), isWrite: false), for: .remoteWaits,
+        deadline: now.monotonic + 2 * holdNanoseconds, now: now)
+      asked[operation] = question
     }
   }
 
-  /// Takes the answer of another group; `nil`: there was none, and the clients try again after a
-  /// while. `isLast`: whether no equal question is open.
+  /// Takes the answer of another group: for how many clients it has something, of which released
+  /// programs name at most one. `nil`: there was none, and the clients try again after a while.
   mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) -> (
-    subject: ForeignWait.Subject, isSupplied: Bool, isLast: Bool
+    subject: ForeignWait.Subject, supply: Int
   )? {
     guard let question = asked.removeValue(forKey: operation) else { return nil }
-    open[question] = open[question].flatMap { $0 > 1 ? $0 - 1 : nil }
+    open.remove(question)
     guard case .reply(.redis(let bytes)) = outcome,
       case .count(let count)? = try? StoreResult(encoded: bytes)
     else { return nil }
-    return (question.subject, count > 0, open[question] == nil)
+    return (question.subject, max(0, count))
   }
 
   // The leader with the keys.
@@ -95,22 +91,34 @@ struct RemoteWaits: Sendable {
       return .reply(ServiceRequest.unreadable)
     }
     guard held.count < countMax else { return .refused(.overloaded) }
-    if machine.hasSupply(for: command) { return .result(.count(1)) }
+    if machine.hasSupply(for: command) { return Self.answer(to: command, sharedBy: 1, machine) }
     let order = held.makeOrder()
     held.add(BlockedClients.Wait(node, command, order: order, until: now + holdNanoseconds))
     return nil
   }
 
-  /// The nodes for which one of these keys has something now.
+  /// Tells a node its share of what there is for a command.
+  private static func answer(
+    to command: KeyedCommand, sharedBy nodes: Int, _ machine: ShardGroupMachine
+  )
+    -> Completion
+  {
+    let supply = command.awaitedKeys.reduce(0) {
+      $0 + min(machine.supply(of: $1, for: command), supplyMax)
+    }
+    return .result(.count((supply + nodes - 1) / nodes))
+  }
+
+  /// The answers for the nodes for which one of these keys has something now.
   mutating func takeSupplied(_ keys: [[UInt8]], _ machine: ShardGroupMachine, now: UInt64)
-    -> [Requester]
+    -> [(Requester, Completion)]
   {
     keys.flatMap { takeSupplied(by: $0, factor: 1, machine, now: now) }
   }
 
   private mutating func takeSupplied(
     by key: [UInt8], factor: Int, _ machine: ShardGroupMachine, now: UInt64
-  ) -> [Requester] {
+  ) -> [(Requester, Completion)] {
     guard held.isAwaited(key) else { return [] }
     let count = held.count
     let woken = held.take(waitingFor: key) {
@@ -120,17 +128,16 @@ struct RemoteWaits: Sendable {
       checks[key] = Check(at: now + Self.checkDelay, factor: min(2 * factor, count))
       checkTimes.append((key, now + Self.checkDelay))
     }
-    return woken.map(\.client)
+    return woken.map { ($0.client, Self.answer(to: $0.command, sharedBy: woken.count, machine)) }
   }
 
   /// The answers for the nodes that have waited for long enough, or while a key had something.
   mutating func takeDue(_ machine: ShardGroupMachine, now: UInt64) -> [(Requester, Completion)] {
-    var supplied: [Requester] = []
+    var supplied: [(Requester, Completion)] = []
     while checkTimes.first?.at ?? .max <= now, let (key, at) = checkTimes.popFirst() {
       guard checks[key]?.at == at, let check = checks.removeValue(forKey: key) else { continue }
       supplied += takeSupplied(by: key, factor: check.factor, machine, now: now)
     }
-    return supplied.map { ($0, .result(.count(1))) }
-      + held.takeDue(now: now).map { ($0.client, .result(.count(0))) }
+    return supplied + held.takeDue(now: now).map { ($0.client, .result(.count(0))) }
   }
 }
