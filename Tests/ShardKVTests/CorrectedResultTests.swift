@@ -167,6 +167,17 @@ struct CorrectedResultTests {
     }
   }
 
+  @Test func unionsAddTheScoresOfSmallSetsFirst() {
+    for (level, sum, zero) in [(FeatureLevel.six, "$1 1", "$2 -0"), (.seven, "$1 0", "$1 0")] {
+      var group = Self.group(level)
+      _ = group.run("ZADD 0a inf m 2 n 3 o", "ZADD 0b -inf m 2 n", "ZADD 0c 1 m")
+      _ = group.run("ZUNIONSTORE 0d 3 0a 0b 0c")
+      #expect(group.run("ZSCORE 0d m") == [sum])
+      let highest = group.run("ZUNION 2 0c 0c WEIGHTS 0 -0 AGGREGATE MAX WITHSCORES")
+      #expect(highest.map { $0.hasSuffix(zero) } == [true], "\(highest)")
+    }
+  }
+
   @Test func valuesOfValkeyAreRestored() {
     // A hash with the field a as Valkey 9 dumps it.
     let payload: [UInt8] = [

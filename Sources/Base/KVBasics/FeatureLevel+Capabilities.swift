@@ -59,6 +59,8 @@ extension FeatureLevel {
   package var batchesPipelines: Bool { self >= .seven }
   /// Equal blocking pops of a transaction are one change of their list, with one revision.
   package var joinsEqualPops: Bool { self >= .seven }
+  /// ZUNION and ZINTER combine scores in Redis' order, which decides how sums are rounded.
+  package var ordersScoresLikeRedis: Bool { self >= .seven }
 
   /// Revisions that never repeat.
   package static let uniqueRevisions = four

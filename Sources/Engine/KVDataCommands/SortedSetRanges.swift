@@ -1,3 +1,4 @@
+import KVBasics
 import KVKeyspace
 import KVRESP
 import KVRedisCommands
@@ -135,12 +136,14 @@ private struct SetCombination {
   private enum Aggregate: String {
     case sum, min, max
 
-    func combined(_ one: Double, _ other: Double) -> Double {
+    func combined(_ one: Double, _ other: Double, rules: FeatureLevel) -> Double {
       switch self {
       case .sum:
         let sum = one + other
         return sum.isNaN ? 0 : sum
       case .min: return Swift.min(one, other)
+      // Of 0 and -0, Redis keeps the first.
+      case .max where one == other && rules.ordersScoresLikeRedis: return one
       case .max: return Swift.max(one, other)
       }
     }
@@ -205,6 +208,11 @@ private struct SetCombination {
     for (key, weight) in zip(keys, weights) {
       sets.append((try Self.members(key, call), weight))
     }
+    let rules = call.rules
+    // Redis begins with the smallest set, and sums of floating-point numbers depend on the order.
+    if operation == .intersection || operation == .union && rules.ordersScoresLikeRedis {
+      sets.sort { ($0.set?.count ?? 0) < ($1.set?.count ?? 0) }
+    }
     var scores: [HashedKey: Double] = [:]
     switch operation {
     case .union:
@@ -213,19 +221,18 @@ private struct SetCombination {
         set?.forEachScored { member, score in
           let new = Self.weighted(score, weight)
           guard let old = scores.updateValue(new, forKey: HashedKey(member)) else { return }
-          scores[HashedKey(member)] = aggregate.combined(old, new)
+          scores[HashedKey(member)] = aggregate.combined(old, new, rules: rules)
         }
       }
     case .intersection:
       guard sets.allSatisfy({ $0.set != nil }) else { return [] }
-      let sorted = sets.sorted { ($0.set?.count ?? 0) < ($1.set?.count ?? 0) }
-      sorted[0].set?.forEachScored { member, score in
-        var sum = Self.weighted(score, sorted[0].weight)
-        for (set, weight) in sorted.dropFirst() {
+      sets[0].set?.forEachScored { member, score in
+        var sum = Self.weighted(score, sets[0].weight)
+        for (set, weight) in sets.dropFirst() {
           guard let other = set?.scored(member) else { return }
           // As in Redis, a sum with an infinite part of nothing is 0.
-          let part = call.rules.correctsCommands ? other * weight : Self.weighted(other, weight)
-          sum = aggregate.combined(sum, part)
+          let part = rules.correctsCommands ? other * weight : Self.weighted(other, weight)
+          sum = aggregate.combined(sum, part, rules: rules)
         }
         scores[HashedKey(member)] = sum
       }
