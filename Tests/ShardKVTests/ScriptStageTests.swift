@@ -208,6 +208,7 @@ struct ScriptStageTests {
     #expect(events("SET 0a 1 EX 10") == ["nnew 0a", "$set 0a", "gexpire 0a"])
     #expect(events("INCR 0a", "APPEND 0a 1") == ["$incrby 0a", "$append 0a"])
     #expect(events("RENAME 0a 0b") == ["nnew 0b", "grename_from 0a", "grename_to 0b"])
+    #expect(events("COPY 0b 0d", "RENAME 0d 0b").count { $0.hasPrefix("nnew") } == 2)
     #expect(events("PERSIST 0b", "EXPIRE 0b 5") == ["gpersist 0b", "gexpire 0b"])
     #expect(events("DEL 0b 0none", "GET 0b") == ["gdel 0b"])
     #expect(

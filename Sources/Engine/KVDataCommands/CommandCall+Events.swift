@@ -16,7 +16,9 @@ extension CommandCall {
   /// Call this before a key is written.
   mutating func noteWrite(_ key: Int, hasDeadline: Bool = false) {
     guard events != nil else { return }
-    if !exists(key) { note(.new, "new", key) }
+    // These remove the earlier value first in Redis.
+    let replaces = description.name == "rename" || description.name == "copy"
+    if replaces || !exists(key) { note(.new, "new", key) }
     switch description.name {
     case "append": note(.string, "append", key)
     case "incr", "decr", "incrby", "decrby": note(.string, "incrby", key)
