@@ -164,9 +164,17 @@ extension RedisSession {
     if !watched.isEmpty { try checkPlace(of: keys + watched.map(\.key), mayBeStale, facts) }
     var items: [Item] = []
     var commands = KeyedCommands()
+    let publishes = transaction.queue.contains { $0.description.group == .pubsub }
     for queued in transaction.queue {
       let isFirst = commands.isEmpty
-      items.append(read(queued, facts.settings, &commands))
+      var item = read(queued, facts.settings, &commands)
+      if publishes, queued.description.runsScript, case .stored = item,
+        let request = ReturnedMessages.request
+      {
+        commands.append(request)
+        item = .scriptWithMessages
+      }
+      items.append(item)
       // Otherwise the arguments would be copied each time that their memory grows.
       if isFirst, commands.count == 1, transaction.bytes - queued.arguments.cost > 64 << 10 {
         commands.reserve(transaction.bytes)
@@ -281,6 +289,11 @@ extension RedisSession {
       var reply: RESPReply?
       switch item {
       case .stored: reply = rest.popFirst() ?? .null
+      case .scriptWithMessages:
+        let script = ReturnedMessages.split(rest.popFirst() ?? .null)
+        rest = rest.dropFirst()
+        reply = script.reply
+        done.effects += script.messages.map { .publish($0) }
       case .refused(let error): reply = .error(error.text)
       case .local(let request):
         let decided = local(request, facts)

@@ -87,6 +87,8 @@ package struct RedisSession: Sendable {
   enum Item: Sendable {
     /// The next command that the store carries out.
     case stored
+    /// The same for a script, which is followed by ``ReturnedMessages/request``.
+    case scriptWithMessages
     case local(RedisRequest)
     case refused(CommandError)
   }

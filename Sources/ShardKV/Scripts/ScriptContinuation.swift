@@ -78,8 +78,12 @@ extension ScriptRun {
       script.failure = (CommandError(text: text), place)
       return false
     }
-    script.planner.finish(with: reply)
-    script.messages += own.stage.published
+    if ReturnedMessages.areWanted(of: place, in: script.commands) {
+      script.planner.finish(with: ReturnedMessages.add(own.stage.published, to: reply))
+    } else {
+      script.planner.finish(with: reply)
+      script.messages += own.stage.published
+    }
     return true
   }
 }

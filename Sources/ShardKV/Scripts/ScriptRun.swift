@@ -55,10 +55,13 @@ package struct ScriptRun: Sendable {
     let mark = stage.mark
     var room = stage.machine.replyBytesMax
     var replies: [RESPReply] = []
-    for command in transaction.commands {
+    for (place, command) in transaction.commands.enumerated() {
+      let start = stage.mark
       let outcome = run(command, &engine, room: &room)
       if case .reply(let reply) = outcome, !isOver {
-        replies.append(reply)
+        let returnsMessages = ReturnedMessages.areWanted(of: place, in: transaction.commands)
+        let messages = returnsMessages ? stage.takeMessages(since: start) : []
+        replies.append(ReturnedMessages.add(messages, to: reply))
         continue
       }
       stage.cut(to: mark)
@@ -133,6 +136,7 @@ package struct ScriptRun: Sendable {
     _ command: KeyedCommand, _ engine: inout some ScriptEngine
   ) -> CommandOutcome {
     if command.description.name.hasPrefix("fcall") { return runFunction(command, &engine) }
+    if ReturnedMessages.isRequest(command) { return .reply(.null) }
     let arguments = command.arguments
     let name = command.description.name
     let isKnown = name.hasPrefix("evalsha")

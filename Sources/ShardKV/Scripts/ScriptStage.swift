@@ -123,6 +123,12 @@ package struct ScriptStage: Sendable {
     writtenBytes = mark.bytes
   }
 
+  /// Takes out the messages that were published since then.
+  mutating func takeMessages(since mark: Mark) -> [ChannelMessage] {
+    defer { messages.removeLast(messages.count - mark.messages) }
+    return Array(messages[mark.messages...])
+  }
+
   /// Begins another script.
   mutating func begin(isReadOnly: Bool, database: Int) {
     self.isReadOnly = isReadOnly

@@ -212,6 +212,23 @@ def test_a_group_that_is_busy_with_a_long_command_is_waited_for(store):
       copies = int(copies * min(4, 6 / took)) + 1
 
 
+@pytest.mark.needs(LUA)
+def test_the_messages_of_a_transaction_with_scripts_keep_their_order(store):
+  client, tags = connect(store), [store.tag_of(group) for group in (1, 2, 3)]
+  script = "redis.call('publish', 'news', ARGV[1]) return redis.call('incr', KEYS[#KEYS]) > 0"
+  subscribers = [connect(store, node).pubsub() for node in ("g1n1", "g2n1")]
+  for subscriber in subscribers:
+    subscriber.subscribe("news")
+    assert subscriber.get_message(timeout=30)["type"] == "subscribe"
+  for keys in (tags[:1], tags[1:2], tags[:2], tags[1:]):
+    transaction = client.pipeline().publish("news", 1).eval(script, len(keys), *keys, 2)
+    transaction.publish("news", 3).eval(script, len(keys), *keys, 4).set(keys[0], 1)
+    assert transaction.execute() == [1, 1, 1, 1, True]
+    client.publish("news", 5)
+    for subscriber in subscribers:
+      assert [int(subscriber.get_message(timeout=30)["data"]) for _ in range(5)] == [1, 2, 3, 4, 5]
+
+
 def test_a_client_hears_of_changes_in_all_groups(store):
   with socket.create_connection(store.redis_address("g1n1"), 10) as link:
     lines = link.makefile("rb")
