@@ -50,13 +50,18 @@ extension Clerk {
     if endpoints[index].connection == nil { connect(index) }
     if isOpen(index), endpoints[index].queue.isEmpty,
       endpoints[index].large.windowQueue.isEmpty,
-      endpoints[index].inFlight < settings.requestsPerLinkMax
+      hasRoomForRequest(on: index)
     {
       return send(ticket, party, on: index)
     }
     endpoints[index].queue.append((ticket, party))
     // It must not take the room in the window for which others have waited.
     if !endpoints[index].large.windowQueue.isEmpty { touch(index) }
+  }
+
+  @inline(__always)
+  private func hasRoomForRequest(on index: Int) -> Bool {
+    endpoints[index].inFlight - endpoints[index].held < settings.requestsPerLinkMax
   }
 
   mutating func connect(_ index: Int) {
@@ -109,10 +114,12 @@ extension Clerk {
     guard let body = work.body(write, at: operations[id]?.shard) else {
       return fail(id, .outcomeUnknown, "the request lost its number")
     }
+    let isHeld = operations[id]?.tag == OperationOwner.remoteWaits.rawValue
+    if isHeld { endpoints[index].held += 1 }
     let request = attempts.insert(
       Attempt(
         operation: id, connection: connection, endpoint: index, party: party,
-        sentAt: now.monotonic))
+        sentAt: now.monotonic, isHeld: isHeld))
     if patience > 0 {
       endpoints[index].large.request = request
       endpoints[index].large.requestDeadline = now.monotonic + patience
@@ -202,7 +209,7 @@ extension Clerk {
       {
         send(ticket, party, on: index)
       }
-      while isOpen(index), endpoints[index].inFlight < settings.requestsPerLinkMax,
+      while isOpen(index), hasRoomForRequest(on: index),
         let (ticket, party) = endpoints[index].queue.popFirst()
       {
         send(ticket, party, on: index)

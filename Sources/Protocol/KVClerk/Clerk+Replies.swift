@@ -15,7 +15,7 @@ extension Clerk {
     endpoints[index].failures = 0
     if !attempt.isLate {
       let took = now.monotonic - min(attempt.sentAt, now.monotonic)
-      requestEnded(index, attempt.party, .success, took: took)
+      requestEnded(attempt, .success, took: took)
     }
     if parties[attempt.party]?.failures ?? 0 > 0 { parties[attempt.party]?.failures = 0 }
     if case .refused(let refusal) = reply.body {
@@ -48,11 +48,11 @@ extension Clerk {
   }
 
   /// The request no longer counts for its connection.
-  private mutating func requestEnded(
-    _ index: Int, _ party: Party, _ outcome: Outcome, took: UInt64? = nil
-  ) {
+  private mutating func requestEnded(_ attempt: Attempt, _ outcome: Outcome, took: UInt64? = nil) {
+    let index = attempt.endpoint
     endpoints[index].inFlight -= 1
-    parties[party]?.pool.ended(
+    if attempt.isHeld { endpoints[index].held -= 1 }
+    parties[attempt.party]?.pool.ended(
       endpoints[index].backend, outcome, now: now.monotonic, took: took)
     if !endpoints[index].queue.isEmpty || endpoints[index].large.hasQueued
       || endpoints[index].retirement != nil
@@ -202,7 +202,7 @@ extension Clerk {
     }
     let id = attempt.operation
     attempts[request]?.isLate = true
-    requestEnded(index, attempt.party, .abandoned)
+    requestEnded(attempt, .abandoned)
     if operations[id]?.work.isForAnyReplica == true {
       operations[id]?.tried.append(endpoints[index].backend)
     }
@@ -297,7 +297,7 @@ extension Clerk {
     if pending.work.isUser { userCount -= 1 }
     if case .inFlight(let request) = pending.state, let attempt = attempts[request] {
       attempts[request] = nil
-      requestEnded(attempt.endpoint, attempt.party, .abandoned)
+      requestEnded(attempt, .abandoned)
     }
     for request in pending.late { attempts[request] = nil }
     switch pending.work {

@@ -140,6 +140,8 @@ struct Attempt {
   var endpoint: Int
   var party: Party
   var sentAt: UInt64
+  /// Whether the server holds it until something changes.
+  var isHeld = false
   var isLate = false
 }
 
@@ -162,6 +164,8 @@ struct ServerLink {
   var large = LargeTraffic()
   /// Open requests without late ones.
   var inFlight = 0
+  /// Those of them that are held. They are no load, so they must not keep others waiting.
+  var held = 0
   var lastReceived: UInt64 = 0
   /// Failures since the last reply.
   var failures = 0

@@ -37,6 +37,17 @@ struct BusyNodeTests {
     cluster.skip(milliseconds * millisecond + 1)
   }
 
+  @Test func questionsOfBlockedClientsDelayNoOtherRequest() {
+    leader.script = { _ in .late(.redis([8]), by: 500 * millisecond) }
+    let now = Moment(monotonic: cluster.now, wall: 0)
+    for _ in 0..<2 * ClerkSettings().requestsPerLinkMax {
+      cluster.clerk.submit(Self.read, for: .remoteWaits, deadline: .max, now: now)
+    }
+    cluster.submit(Self.read)
+    cluster.run(for: 100 * millisecond)
+    #expect(leader.works.count == 2 * ClerkSettings().requestsPerLinkMax + 1)
+  }
+
   @Test func onlyPatientOperationsOutlastTheirDeadlines() {
     leader.script = { _ in .late(.redis([8]), by: 4_500 * millisecond) }
     let (patient, other) = (ask(), cluster.submit(Self.read, for: 1_500 * millisecond))
