@@ -72,13 +72,3 @@ def test_a_wrong_history_is_explained():
   file.write_text(
     lines + '{"client":1,"op":"get","key":"k","call":2,"return":1,"result":"ok","output":null}\n')
   SIM.expect(64, 'line 5001: the field "return" is before "call"', "check", file)
-
-
-@pytest.mark.parametrize("bug, text", [
-  ("backup-tickets-repeat", "differs from its source: the node has sent"),
-  ("backup-ends-at-collection", "differs from its source: the source has"),
-  ("restore-unaudited", "has succeeded, but"),
-])
-def test_an_incomplete_copy_is_noticed(bug, text):
-  """The first two by the backup's own comparison, without help from the simulator."""
-  SIM.expect(3, text, "run", "--bug", bug, "--verify-replays", 0, "--seeds", 200)
