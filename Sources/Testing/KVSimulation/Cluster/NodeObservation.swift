@@ -49,7 +49,8 @@ package final class NodeObservation: Sendable {
   /// The number of messages from other replicas since the node started.
   package let messagesReceived: UInt64
 
-  init(_ node: Node) {
+  /// It changes nothing. Without `inout` the whole node would be copied in each turn.
+  init(_ node: inout Node) {
     replica = node.identity.replica
     role = node.raft.role
     term = node.raft.term

@@ -56,7 +56,8 @@ package final class NodeProcess: SimulatedNode {
     host.disk.copySeenAt = nil
     for text in start.notes { note(text) }
     nextDeadline = start.node.nextDeadline
-    observation = NodeObservation(start.node)
+    var recovered = start.node
+    observation = NodeObservation(&recovered)
     node = start.repaired()
   }
 
@@ -72,7 +73,7 @@ package final class NodeProcess: SimulatedNode {
   ) -> NodeEffects {
     let effects = node.turn(now, inputs)
     nextDeadline = node.nextDeadline
-    observation = NodeObservation(node)
+    observation = NodeObservation(&node)
     return effects
   }
 
