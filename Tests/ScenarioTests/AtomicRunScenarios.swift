@@ -72,6 +72,16 @@ struct AtomicRunScenarios {
     #expect(try client.ask("SCARD \(keys[0])") == .integer(1))
   }
 
+  @Test(arguments: [0, 1]) func aWriteOverGroupsDoesNotWaitForAnEndlessScript(place: Int) throws {
+    two.lab.simulator.timing.background = 40_000_000_000...40_000_000_000
+    try two.client(at: place + 1).begin("EVAL incr,k1 1 \(keys[2 + place])") { _ in }
+    try two.lab.run(milliseconds: 1_000)
+    var reply: RESPReply?
+    client.begin("MSET \(keys[0]) 1 \(keys[1]) 1") { if case .reply(let own) = $0 { reply = own } }
+    try two.lab.require("the answer", within: 10) { reply != nil }
+    #expect(reply?.isError == true)
+  }
+
   @Test func eachCommandOfAPipelineGetsItsOwnAnswerIfAGroupHasNoMemory() throws {
     try two.measure(2, used: 95, of: 96)
     let replies = try two.pipeline(keys.prefix(6).map { "SET \($0) 1" }, by: client)

@@ -47,7 +47,7 @@ struct ForwardedStopScenarios {
   }
 
   /// A hash tag for each group.
-  private static func tags(_ lab: LabCluster) throws -> [String] {
+  private static func tags(_ lab: LabCluster, of groups: [GroupID] = groups) throws -> [String] {
     let configuration = try lab.query()
     return try groups.map { group in
       try #require(
@@ -176,16 +176,17 @@ struct ForwardedStopScenarios {
   }
 
   /// No successor finishes the pipelines and transactions that it coordinates or has locked for.
-  @Test(arguments: [RedisSettings.PipelineOrder.all, .key], UInt64(1)...4)
+  @Test(arguments: [RedisSettings.PipelineOrder.all, .key], UInt64(1)...6)
   func theOnlyReplicaOfAGroupLosesNoElement(order: RedisSettings.PipelineOrder, seed: UInt64) throws
   {
-    let lab = try LabCluster.with(groups: Self.groups, seed: seed) {
-      ($0.redis, $0.pipelineOrder, $0.groups) = (.proxy, order, Self.groups.map { ($0, 1) })
+    let groups = Self.groups + [GroupID(3)]
+    let lab = try LabCluster.with(groups: groups, seed: seed) {
+      ($0.redis, $0.pipelineOrder, $0.groups) = (.proxy, order, groups.map { ($0, 1) })
     }
-    try lab.awaitShards(of: Self.groups)
+    try lab.awaitShards(of: groups)
     try lab.run(milliseconds: 2_000)
-    let (tags, checker, total) = (try Self.tags(lab), lab.makeRedisClient(), 5_000)
-    let servers = Self.groups.flatMap(lab.servers)
+    let (tags, checker, total) = (try Self.tags(lab, of: groups), lab.makeRedisClient(), 5_000)
+    let servers = groups.flatMap(lab.servers)
     for tag in tags {
       _ = try checker.ask("RPUSH \(tag)" + String(repeating: " job", count: total))
     }
@@ -195,11 +196,11 @@ struct ForwardedStopScenarios {
       if case .error(let text, _) = reply { errors.insert(String(decoding: text, as: UTF8.self)) }
       if reply == .bulk("job") { taken += 1 }
     }
-    for (a, b) in [(tags[0], tags[1]), (tags[1], tags[0])] {
+    for (a, b) in zip(tags, tags.dropFirst() + tags) {
       for server in servers {
         for lines in [
           [a, b, a, b].map { "RPOP \($0)" }, ["BRPOP \(a)none \(b) 1"],
-          ["MULTI", "RPOP \(a)", "RPOP \(b)", "EXEC"],
+          ["MULTI", "RPOP \(a)", "RPOP \(b)", "EXEC"], ["MULTI", "RPOP \(b)", "RPOP \(a)", "EXEC"],
         ] {
           let client = lab.makeRedisClient()
           client.address = server.member.redis
@@ -216,10 +217,10 @@ struct ForwardedStopScenarios {
       }
     }
     try lab.run(milliseconds: 100)
-    try Self.stop(servers[Int(seed % 2)], lab)
+    try Self.stop(servers[Int(seed % 3)], lab)
     isOver = true
-    try lab.run(milliseconds: 6_000)
-    lab.start(servers[Int(seed % 2)])
+    try lab.run(milliseconds: seed % 2 == 0 ? 6_000 : 100)
+    lab.start(servers[Int(seed % 3)])
     try lab.require("all answers") { running == 0 }
     #expect(!errors.contains { $0.contains("unknown") }, "\(errors)")
     try lab.run(milliseconds: 1_000)
@@ -227,7 +228,7 @@ struct ForwardedStopScenarios {
     for tag in tags {
       if case .integer(let length) = try checker.ask("LLEN \(tag)") { left += Int(length) }
     }
-    #expect(taken > 0 && left > 0 && taken + left == 2 * total)
+    #expect(taken > 0 && left > 0 && taken + left == 3 * total)
   }
 
   /// The next leader has the write at once, but no other disk has it for 0.8 s.

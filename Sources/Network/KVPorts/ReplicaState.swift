@@ -32,6 +32,9 @@ package struct ReplicaState: Sendable {
   package var holdsRequests = false
   /// Whether the replica is about to stop.
   package var isDraining = false
+  /// Whether transactions that have no locks here yet get none, because no other replica could
+  /// finish them after this one has stopped.
+  package var refusesLocks = false
   package var room = Room.enough
   /// Whether the limit of active requests is reached.
   package var isOverloaded = false

@@ -96,8 +96,11 @@ extension Node {
     state.isReplaying = raft.isOnlyOnDisk(applied.next)
     let isBehind = isBehind
     state.isCaughtUp = knowsWhatIsCommitted && !isBehind
-    state.holdsRequests = holdsRequests || isBehind
+    // No next leader would take over the locks and scripts of a group's only replica.
+    let stopsAlone = succession.isDraining && isAlone
+    state.holdsRequests = holdsRequests && !stopsAlone || isBehind
     state.isDraining = succession.isDraining
+    state.refusesLocks = stopsAlone && succession.refusesLocks(now: now.monotonic)
     if awaitsMemory {
       state.room = .awaited
     } else if refusesGrowth {

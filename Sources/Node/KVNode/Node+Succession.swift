@@ -90,7 +90,7 @@ extension Node {
   }
 
   /// A group's only replica has no successor that could finish what other groups have begun. So it
-  /// serves other nodes until they leave, and only takes no new locks.
+  /// serves other nodes until they leave.
   func servesWhileStopping(_ request: ServiceRequest) -> Bool {
     if case .peer = request { isAlone } else { false }
   }
@@ -104,6 +104,7 @@ extension Node {
         reply(request.requester, .refused(.wrongLeader(hint: leaderAddress)))
       }
     }
+    if !service.usage.isBusy { succession.noteIdle() }
     let hasHandedOver = raft.role != .leader || isAlone
     if !succession.hasAnnouncedStop, isLate || hasHandedOver && !needsOtherNodes { announceStop() }
     guard let noticeDeadline = succession.noticeDeadline,

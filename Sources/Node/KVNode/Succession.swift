@@ -34,6 +34,8 @@ struct Succession: Sendable {
   private static let proposalPause = 1_000 * nanosecondsPerMillisecond
   /// The least time that other nodes get to close their connections before this one stops.
   private static let noticePause = 250 * nanosecondsPerMillisecond
+  /// The least time before the end of a stop in which locks can only become fewer.
+  private static let unlockPause = 400 * nanosecondsPerMillisecond
   /// How long a request waits until the next leader is known.
   private static let holdPause = 1_000 * nanosecondsPerMillisecond
 
@@ -46,6 +48,9 @@ struct Succession: Sendable {
   private(set) var drainDeadline: UInt64?
   /// Set when other nodes were told of the stop: until when it waits for them to leave.
   private(set) var noticeDeadline: UInt64?
+
+  /// Whether this node, since it was asked to stop, has had a moment without work of its own.
+  private var hasBeenIdle = false
 
   var hasAnnouncedStop: Bool { noticeDeadline != nil }
 
@@ -65,6 +70,14 @@ struct Succession: Sendable {
   mutating func end() { transfer = nil }
 
   mutating func drain(until deadline: UInt64) { drainDeadline = drainDeadline ?? deadline }
+
+  mutating func noteIdle() { hasBeenIdle = true }
+
+  /// The requests of this node's own clients may be coordinated elsewhere and need locks here, or
+  /// wait behind others that do. So locks are refused only after them.
+  func refusesLocks(now: UInt64) -> Bool {
+    drainDeadline.map { hasBeenIdle || now + Self.unlockPause >= $0 } ?? false
+  }
 
   mutating func announceStop(now: UInt64) {
     noticeDeadline = max(drainDeadline ?? now, now + Self.noticePause)

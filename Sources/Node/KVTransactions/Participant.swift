@@ -15,6 +15,8 @@ struct Participant: Sendable {
     let room: ReplicaState.Room
     /// How many more bytes of memory the process can use before writes are refused.
     let spareBytes: Int
+    /// Whether scripts have run for so long that waiting for their end does not help.
+    let areScriptsOverdue: Bool
   }
 
   /// Why a lock is overdue.
@@ -229,7 +231,7 @@ struct Participant: Sendable {
       if bytes > LargeRequests.certainBytes { agreed[owner.id] = bytes }
       return .result(.prepared(machine.tryOut(preparation)))
     // It must not wait, because the flush may wait for its locks in another group.
-    case _ where isDraining && isNew && !isFlush,
+    case _ where isDraining && isNew && !isFlush, _ where context.refusesLocks && isNew,
       _ where owner.isPipeline && now < refusesPipelinesUntil:
       return refusal(of: preparation, machine, capacity)
     case .free where !isPaused && !context.holdsRequests && !context.areScriptsRunning:
@@ -258,7 +260,7 @@ struct Participant: Sendable {
           && (delays.isEmpty
             || !preparation.keys.contains { isStuck(machine.locks.holderID(of: $0)) })
       }
-    return .result(.prepared(isBusy ? .busy : .refused))
+    return .result(.prepared(isBusy && !capacity.areScriptsOverdue ? .busy : .refused))
   }
 
   private mutating func keep(_ waiter: Waiter) -> TransactionAnswer? {

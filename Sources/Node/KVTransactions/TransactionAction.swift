@@ -42,6 +42,8 @@ struct TransactionContext {
   let holdsRequests: Bool
   /// Whether it will accept none any more, because the node stops.
   let isStopping: Bool
+  /// See ``ReplicaState/refusesLocks``.
+  let refusesLocks: Bool
   /// Scripts run on a copy of the state, which must show all locks and writes.
   let areScriptsRunning: Bool
   /// The groups that will never answer again.

@@ -35,6 +35,8 @@ package struct TransactionManager: Sendable {
   package struct Facts: Sendable {
     package var level = FeatureLevel.zero
     package var areScriptsRunning = false
+    /// Whether they have run for so long that writes are refused.
+    package var areScriptsOverdue = false
     /// The groups that will never answer again.
     package var givenUp: Set<GroupIdentity> = []
 
@@ -301,12 +303,14 @@ package struct TransactionManager: Sendable {
   ) {
     let context = TransactionContext(
       now: replica.now, clock: clock.time, level: facts.level,
-      holdsRequests: replica.holdsRequests || replica.isDraining, isStopping: replica.isDraining,
+      holdsRequests: replica.holdsRequests, isStopping: replica.isDraining,
+      refusesLocks: replica.refusesLocks,
       areScriptsRunning: facts.areScriptsRunning, givenUp: facts.givenUp, bugs: bugs)
     reads.advance(machine, context)
     while let job = reads.handedOn.popFirst() { coordinator.add(job) }
     coordinator.advance(machine, context)
-    let capacity = Participant.Capacity(room: replica.room, spareBytes: spareBytes)
+    let capacity = Participant.Capacity(
+      room: replica.room, spareBytes: spareBytes, areScriptsOverdue: facts.areScriptsOverdue)
     participant.advance(machine, context, capacity)
     guard departureDeadline <= replica.now.monotonic else { return }
     let present =

@@ -146,7 +146,7 @@ package struct ScriptScheduler: Sendable {
   }
 
   /// Whether writes are refused, because the present scripts take too long.
-  private func refusesWrites(_ now: UInt64) -> Bool {
+  package func refusesWrites(_ now: UInt64) -> Bool {
     running.map { now >= $0.since + Self.busyAfter } ?? false
   }
 
