@@ -256,7 +256,7 @@ struct PipelineScenarios {
     }
   }
 
-  @Test(arguments: ["MGET # %", "MULTI,INCR %,EXEC", "MULTI,INCR #,INCR %,EXEC"])
+  @Test(arguments: ["MGET # %", "BLPOP % 0.01", "MULTI,INCR %,EXEC", "MULTI,INCR #,INCR %,EXEC"])
   func aPipelineWaitsOnceForADeadGroup(form: String) throws {
     let store = try TransactionLab(groups: 2)
     let (keys, client) = (try keys(store, [1, 2]), try store.client(at: 1))

@@ -183,6 +183,8 @@ package enum PlantedBug: UInt8, CaseIterable, Comparable, Sendable {
   case joinedPopsShareElement
   /// A pop that has tried only its first queue does not go on to the others.
   case shortcutsFinal
+  /// Workers that share a question to another group do not ask again after one of them is served.
+  case sharedQuestionsEnd
 
   // Entries that are only on the disk.
 

@@ -100,13 +100,11 @@ extension ShardGroupService {
       for key in redis.takeKeysToCheck() { wakeClients(waitingFor: key) }
     }
     for wait in redis.takeForeignWaits() {
-      remoteWaits.ask(for: wait, machine.configuration, &clerk, now)
+      if remoteWaits.ask(for: wait, machine.configuration, &clerk, now) { continue }
+      redis.continueWait(for: wait.subject, supply: nil)
     }
-    if now.monotonic >= remoteWaits.deadline {
-      for (node, reply) in remoteWaits.takeDue(machine, now: now.monotonic) {
-        complete(node, reply)
-      }
-    }
+    guard now.monotonic >= remoteWaits.deadline else { return }
+    for (node, reply) in remoteWaits.takeDue(machine, now: now.monotonic) { complete(node, reply) }
   }
 
   // The Redis port.
@@ -355,6 +353,7 @@ extension ShardGroupService {
     var facts = TransactionManager.Facts()
     (facts.level, facts.givenUp) = (level, migration.givenUp)
     facts.areScriptsRunning = scripts.isRunning
+    facts.areScriptsOverdue = scripts.refusesWrites(now.monotonic)
     if replica.isLeader, transactions.isSlow(machine.locks) { redis.slowLocksAt = now.monotonic }
     while let action = transactions.next(machine, replica, facts, &clerk) {
       switch action {

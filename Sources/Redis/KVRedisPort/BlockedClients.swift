@@ -21,8 +21,7 @@ package struct BlockedClients: Sendable {
     let subject: ForeignWait.Subject?
     /// Whether ``retryAt`` counts only if the other groups do not answer.
     var isAsking = false
-    /// The consumer group, whose clients share what a stream has for them.
-    let group: [UInt8]?
+    private let streams: [[UInt8]: StreamDemand]
     let keys: [[UInt8]]
 
     package init(
@@ -34,9 +33,9 @@ package struct BlockedClients: Sendable {
       self.order = order
       self.until = until
       self.retryAt = retryAt
-      subject = isForeign ? ForeignWait.Subject(command, order: order) : nil
+      subject = isForeign ? ForeignWait.Subject(command) : nil
       self.takesElements = takesElements
-      group = (try? StreamReadOptions(command))?.group?.name
+      streams = StreamDemand.all(of: command)
       var keys: [[UInt8]] = []
       for key in command.awaitedKeys where !keys.contains(key) { keys.append(key) }
       self.keys = keys
@@ -44,8 +43,11 @@ package struct BlockedClients: Sendable {
 
     /// When something must be done for the client.
     fileprivate var dueAt: UInt64 { min(until, retryAt) }
-    fileprivate var demand: Demand {
-      Demand(group: command.description.group, takesElements: takesElements)
+    /// The consumer group, whose clients share what a stream has for them.
+    var group: [UInt8]? { streams.first?.value.group }
+
+    fileprivate func demand(for key: [UInt8]) -> Demand {
+      Demand(kind: command.description.group, takesElements: takesElements, stream: streams[key])
     }
   }
 
@@ -100,7 +102,7 @@ package struct BlockedClients: Sendable {
     for key in wait.keys {
       var line = lines.removeValue(forKey: key) ?? Line()
       line.orders.insert(wait.order, at: Self.place(of: wait.order, in: line.orders))
-      line.demands[wait.demand, default: 0] += 1
+      line.demands[wait.demand(for: key), default: 0] += 1
       lines[key] = line
     }
     guard let subject = wait.subject else { return }
@@ -138,7 +140,8 @@ package struct BlockedClients: Sendable {
     for key in wait.keys {
       guard var line = lines.removeValue(forKey: key) else { continue }
       Self.remove(order, from: &line.orders)
-      line.demands[wait.demand] = line.demands[wait.demand].flatMap { $0 > 1 ? $0 - 1 : nil }
+      let demand = wait.demand(for: key)
+      line.demands[demand] = line.demands[demand].flatMap { $0 > 1 ? $0 - 1 : nil }
       if !line.orders.isEmpty { lines[key] = line }
     }
     if let subject = wait.subject, var line = foreignLines.removeValue(forKey: subject) {
@@ -169,10 +172,11 @@ package struct BlockedClients: Sendable {
     lines[key]?.demands.keys.contains(where: \.takesElements) ?? false
   }
 
-  /// What decides how much a key has for a client, apart from streams.
+  /// What decides how much a key has for a client.
   fileprivate struct Demand: Hashable {
-    let group: CommandDescription.Group
+    let kind: CommandDescription.Group
     let takesElements: Bool
+    let stream: StreamDemand?
   }
 
   /// Takes out the first clients that wait for a key, as many as `supply` says; of each consumer
@@ -184,17 +188,16 @@ package struct BlockedClients: Sendable {
     var found: [Wait] = []
     for order in line.orders {
       guard let wait = waits[order] else { continue }
-      let before = taken[wait.group, default: 0]
-      let most: Int
-      if wait.command.description.group == .stream {
-        most = supply(wait)
-      } else {
-        most = known[wait.demand] ?? supply(wait) - (wait.subject.map(wokenCount) ?? 0)
-        known[wait.demand] = most
-      }
+      let (before, demand) = (taken[wait.group, default: 0], wait.demand(for: key))
+      let most = known[demand] ?? supply(wait) - (wait.subject.map(wokenCount) ?? 0)
+      known[demand] = most
       guard before < most else {
         // Thousands of workers may wait behind those that get something.
-        if known.count == line.demands.count, known.values.allSatisfy({ $0 <= before }) { break }
+        if known.count == line.demands.count,
+          known.allSatisfy({ $0.value <= taken[$0.key.stream?.group, default: 0] })
+        {
+          break
+        }
         continue
       }
       taken[wait.group] = before + 1
@@ -226,6 +229,11 @@ package struct BlockedClients: Sendable {
   /// Another group has answered, so those who wait for the subject need no retry before this time.
   mutating func trust(_ subject: ForeignWait.Subject, until time: UInt64) {
     foreignLines[subject]?.trustedUntil = time
+  }
+
+  /// A group has not answered. Those who wait for the subject try again, whatever others answer.
+  mutating func distrust(_ subject: ForeignWait.Subject) {
+    for order in foreignLines[subject]?.orders ?? [] { waits[order]?.isAsking = false }
   }
 
   /// Lets a client try again at another time.

@@ -7,13 +7,18 @@ package struct ForeignWait: Sendable {
   /// nothing each.
   package enum Subject: Hashable, Sendable {
     case queues(CommandDescription.Group, keys: Set<[UInt8]>)
-    /// Each reader of streams has its own positions. This is its place among all that wait.
-    case streams(order: UInt64)
+    case streams([[UInt8]: StreamDemand])
 
-    init(_ command: KeyedCommand, order: UInt64) {
+    init(_ command: KeyedCommand) {
       let kind = command.description.group
       self =
-        kind == .stream ? .streams(order: order) : .queues(kind, keys: Set(command.awaitedKeys))
+        kind == .stream
+        ? .streams(StreamDemand.all(of: command)) : .queues(kind, keys: Set(command.awaitedKeys))
+    }
+
+    /// Whether each client gets all that there is, as with XREAD.
+    var isForAll: Bool {
+      if case .streams(let demands) = self { demands.first?.value.group == nil } else { false }
     }
   }
 

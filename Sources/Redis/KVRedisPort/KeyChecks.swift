@@ -24,7 +24,8 @@ struct KeyChecks: Sendable {
   }
 
   mutating func takeDue(now: UInt64) -> [[UInt8]] {
-    var due = urgent
+    var seen: Set<[UInt8]> = []
+    var due = urgent.filter { seen.insert($0).inserted }
     urgent = []
     while deadline <= now, let (key, _) = delayed.popFirst() {
       delayedKeys.remove(key)

@@ -61,6 +61,8 @@ struct Pipeline: Sendable {
     let until: UInt64
     /// Whether one of the keys had something when the command was tried again.
     var isSupplied = false
+    /// Since when all its attempts have been refused, in monotonic nanoseconds.
+    var refusedSince: UInt64?
 
     /// The answer when the time is over, whatever the command would get.
     static let reply = RESPReply.nullArray
@@ -269,13 +271,18 @@ struct Pipeline: Sendable {
     if blocked != nil { blocked = nil }
   }
 
-  /// Gives the open commands an error for which this is true, up to the first that may block.
+  /// Gives the open commands an error for which this is true, up to the first left to block.
   /// - Returns: whether there were any.
   mutating func refuse(with error: CommandError, where isMeant: (KeyedCommand) -> Bool) -> Bool {
     let before = openCount
     for place in repliesWritten..<commands.count where replies[place] == nil {
-      if commands.facts[place].isBlocking { break }
-      if isMeant(commands[place]) { setReply(.error(error.text), at: place) }
+      let isBlocking = commands.facts[place].isBlocking
+      if isBlocking, blocked != nil { break }
+      if isMeant(commands[place]) {
+        setReply(.error(error.text), at: place)
+      } else if isBlocking {
+        break
+      }
     }
     return openCount < before
   }

@@ -34,6 +34,9 @@ final class RedisClient: PortClient, @unchecked Sendable {
 
   @exclusivity(unchecked) var backlog = Backlog()
   @exclusivity(unchecked) var pops = PopShortcut()
+  /// Set while it tries again for keys of other groups, so that other waiting clients leave it an
+  /// element.
+  @exclusivity(unchecked) var foreignAttempt: (order: UInt64, subject: ForeignWait.Subject)?
   @exclusivity(unchecked) var coordinator = CoordinatorChoice()
   /// The transactions that are carried out together with that of the pipeline.
   @exclusivity(unchecked) var merged: MergedTransactions?

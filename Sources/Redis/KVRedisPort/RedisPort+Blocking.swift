@@ -22,12 +22,6 @@ extension RedisPort {
   /// Lets the client wait if the only command of its run is a blocking one that found nothing.
   /// - Returns: whether the client waits.
   mutating func block(_ client: RedisClient, after reply: RESPReply) -> Bool {
-    if beginWait(of: client, after: reply) { return true }
-    endAttempt(of: client)
-    return false
-  }
-
-  private mutating func beginWait(of client: RedisClient, after reply: RESPReply) -> Bool {
     var reply = reply
     if case .push(let ids) = reply, client.pipeline.run.count == 1 {
       client.pipeline.continueReading(after: ids)
@@ -53,12 +47,13 @@ extension RedisPort {
         until: timeout.end(after: now.monotonic))
     guard wait.until > now.monotonic else { return false }
     client.pipeline.blocked = wait
+    client.pipeline.blocked?.refusedSince = nil
     if sees(command) {
       add(client, command, wait)
       keyChecks.addAtOnce(command.awaitedKeys)
     } else {
       add(client, command, wait, retryAfter: Self.foreignNanoseconds, isAsking: true)
-      askOtherGroups(for: ForeignWait.Subject(command, order: wait.order), command)
+      askOtherGroups(for: ForeignWait.Subject(command), command)
     }
     return true
   }
@@ -139,13 +134,19 @@ extension RedisPort {
     return blocked.withdrawn
   }
 
-  /// Lets a client wait on whose new attempt was certainly not carried out.
+  /// Lets a client wait on whose new attempt was certainly not carried out, unless its time is over
+  /// or its attempts have been refused for too long.
   /// - Returns: whether the client waits.
   mutating func continueWaiting(_ client: RedisClient) -> Bool {
     guard !client.state.isFinished, let wait = client.pipeline.blocked,
       let place = client.pipeline.run.first
     else {
       return false
+    }
+    if !isPaused(client) {
+      let since = min(wait.refusedSince ?? now.monotonic, leaderOutage.since ?? .max)
+      guard now.monotonic < min(wait.until, since + LeaderOutage.patience) else { return false }
+      client.pipeline.blocked?.refusedSince = since
     }
     add(client, client.pipeline.commands[place], wait, retryAfter: Self.retryNanoseconds)
     return true
@@ -157,6 +158,7 @@ extension RedisPort {
   ) {
     client.pipeline.phase = .blocked
     client.pipeline.blocked?.isSupplied = false
+    client.foreignAttempt = nil
     var entry = BlockedClients.Wait(
       Requester(.redis, client.connection, request: client.pipeline.number), command,
       order: wait.order, until: wait.until, retryAt: span.map { now.monotonic + $0 } ?? .max,
@@ -192,6 +194,7 @@ extension RedisPort {
     guard let client = clients.take(wait.client.connection) else { return }
     if let subject = wait.subject {
       blocked.noteAttempt(wait.order, for: subject, isUnderWay: true)
+      client.foreignAttempt = (wait.order, subject)
     }
     client.pipeline.phase = .new
     client.pipeline.blocked?.isSupplied = true
@@ -300,14 +303,25 @@ extension RedisPort {
 
   /// Answers clients whose time is over, and lets others try again.
   mutating func endWaits() {
+    if leaderOutage.takeDue(now: now.monotonic) { blocked.retry(at: now.monotonic) { _ in true } }
     for wait in blocked.takeDue(now: now.monotonic) {
       guard let client = clients.take(wait.client.connection) else { continue }
       client.pipeline.phase = .new
-      if wait.until <= now.monotonic, let place = client.pipeline.run.first {
+      if wait.until <= now.monotonic, !mayHaveMissedElements(client, wait),
+        let place = client.pipeline.run.first
+      {
         client.pipeline.setReply(Pipeline.Wait.reply, at: place)
       }
       clients.enqueue(client)
       clients.putBack(client)
     }
+  }
+
+  /// Whether this node cannot tell that a client's keys are still empty. Then a last attempt
+  /// decides when the client's time is over.
+  private func mayHaveMissedElements(_ client: RedisClient, _ wait: BlockedClients.Wait) -> Bool {
+    !isPaused(client)
+      && (leaderOutage.since != nil || client.pipeline.blocked?.refusedSince != nil
+        || wait.subject != nil && !wait.isAsking)
   }
 }

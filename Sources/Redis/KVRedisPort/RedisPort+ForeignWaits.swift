@@ -1,3 +1,4 @@
+import KVBasics
 import KVRedisCommands
 import KVShardMap
 
@@ -23,11 +24,12 @@ extension RedisPort {
     foreignWaits.append(ForeignWait(subject: subject, command: command, shards: shards))
   }
 
-  /// Takes another group's answer: for how many clients it has something.
-  package mutating func continueWait(for subject: ForeignWait.Subject, supply: Int) {
+  /// Takes another group's answer: for how many clients it has something; `nil`: there was none.
+  package mutating func continueWait(for subject: ForeignWait.Subject, supply: Int?) {
+    guard let supply else { return blocked.distrust(subject) }
     blocked.trust(subject, until: now.monotonic + Self.foreignNanoseconds)
     if supply == 0 { return askAgain(for: subject) }
-    var left = supply - blocked.wokenCount(of: subject)
+    var left = subject.isForAll ? .max : supply - blocked.wokenCount(of: subject)
     while left > 0, let first = blocked.first(waitingFor: subject) {
       blocked.remove(first.order)
       wake(first)
@@ -35,14 +37,18 @@ extension RedisPort {
     }
   }
 
-  /// A client that has waited has its reply, or has left. Others may get what it has not taken.
+  /// Call this when a client may have got a reply or an error.
+  @inline(__always)
+  mutating func endFinishedAttempt(of client: RedisClient) {
+    if client.foreignAttempt != nil, client.pipeline.blocked == nil { endAttempt(of: client) }
+  }
+
+  /// A client that was woken has its reply, or has left. Others may get what it has not taken.
+  @inline(never)
   mutating func endAttempt(of client: RedisClient) {
-    guard servesOtherGroups, let wait = client.pipeline.blocked,
-      let place = client.pipeline.run.first
-    else { return }
-    let subject = ForeignWait.Subject(client.pipeline.commands[place], order: wait.order)
-    blocked.noteAttempt(wait.order, for: subject, isUnderWay: false)
-    askAgain(for: subject)
+    guard let (order, subject) = client.foreignAttempt.take() else { return }
+    blocked.noteAttempt(order, for: subject, isUnderWay: false)
+    if !settings.bugs.contains(.sharedQuestionsEnd) { askAgain(for: subject) }
   }
 
   private mutating func askAgain(for subject: ForeignWait.Subject) {

@@ -225,6 +225,7 @@ extension RedisPort {
   /// Leaves a client whose pipeline has made progress. Its answers are written, and its next
   /// requests start when it is the client's turn.
   mutating func leave(_ client: consuming RedisClient) {
+    endFinishedAttempt(of: client)
     writeAnswers(of: client)
     sendInvalidations(to: client)
     let rests =

@@ -236,7 +236,7 @@ extension RedisPort {
     }
   }
 
-  private func isPaused(_ client: RedisClient) -> Bool {
+  func isPaused(_ client: RedisClient) -> Bool {
     guard let pause, now.monotonic < pause.until else { return false }
     return !pause.writesOnly || client.pipeline.isWrite
   }

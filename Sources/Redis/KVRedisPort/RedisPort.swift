@@ -104,6 +104,7 @@ package struct RedisPort: Sendable {
   private var clientIDs: ClientIDs
   var blocked = BlockedClients()
   var keyChecks = KeyChecks()
+  var leaderOutage = LeaderOutage()
   var abandonedScripts = AbandonedScripts()
   /// Whether clients that have begun to track keys wait for ``noteRemoteChanges()``.
   package internal(set) var awaitsRemoteChanges = false
@@ -227,6 +228,7 @@ package struct RedisPort: Sendable {
   /// The next action for a client; `nil`: no more in this turn.
   package mutating func next(_ replica: ReplicaState) -> Action? {
     server.replica = replica
+    leaderOutage.note(hasLeader: replica.leader != nil, now: now.monotonic)
     if !outgoing.isEmpty { return takeOutgoing() }
     if now.monotonic >= abandonedScripts.deadline { withdrawScripts() }
     if clients.count == 0 {
@@ -384,6 +386,7 @@ package struct RedisPort: Sendable {
 
   /// Puts a client back that was taken out, or closes its connection if it is done.
   mutating func settle(_ client: RedisClient) {
+    endFinishedAttempt(of: client)
     if !clients.settle(client, now: now.monotonic) { close(client, nil) }
   }
 }

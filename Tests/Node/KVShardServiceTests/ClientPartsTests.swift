@@ -89,16 +89,30 @@ struct ClientPartsTests {
   @Test mutating func workersOnTheSameQueuesShareTheirQuestion() throws {
     var waits = RemoteWaits()
     let pops = try ["BLPOP a c 0", "BRPOP c a 5"].map(command)
-    for (order, pop) in pops.enumerated() {
-      let wait = ForeignWait(
-        subject: .init(pop, order: UInt64(order)), command: pop, shards: [ShardID(1)])
-      waits.ask(for: wait, group.configuration, &group.clerk, group.now)
+    for pop in pops {
+      let wait = ForeignWait(subject: .init(pop), command: pop, shards: [ShardID(1)])
+      _ = waits.ask(for: wait, group.configuration, &group.clerk, group.now)
     }
     let operations = group.operations()
     #expect(operations.map(\.tag) == [OperationOwner.remoteWaits.rawValue])
     let supplied = ClerkOutcome.reply(.redis(StoreResult.count(3).encoded()))
     let answer = waits.answered(try #require(operations.first).id, supplied)
-    #expect(answer?.subject == .init(pops[0], order: 0) && answer?.supply == 3)
+    #expect(answer?.subject == .init(pops[0]) && answer?.supply == 3)
+  }
+
+  @Test func theSupplyOfAStreamIsComputedOnceForEachConsumerGroup() throws {
+    var (blocked, subjects) = (BlockedClients(), Set<ForeignWait.Subject>())
+    for number in 0..<100 {
+      let read = try command("XREADGROUP GROUP g\(number / 50) c\(number) BLOCK 0 STREAMS a >")
+      blocked.add(.init(client(1), read, order: blocked.makeOrder(), until: .max))
+      subjects.insert(.init(read))
+    }
+    var calls = 0
+    let woken = blocked.take(waitingFor: bytes("a")) { _ in
+      calls += 1
+      return 2
+    }
+    #expect(woken.map(\.order) == [1, 2, 51, 52] && calls == 2 && subjects.count == 2)
   }
 
   @Test mutating func aNodeIsHeldUntilThereIsSomethingOrHalfASecond() throws {

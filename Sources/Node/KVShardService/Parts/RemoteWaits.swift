@@ -32,6 +32,13 @@ struct RemoteWaits: Sendable {
   /// More than any node has clients.
   private static let supplyMax = 1 << 20
 
+  /// Enough for the clerk to close a silent connection, before the clients try again. An attempt on
+  /// that connection would have an unknown outcome.
+  private static let timeout = ClerkSettings().attemptTimeout + holdNanoseconds / 2
+
+  /// Half of the operations that a clerk takes.
+  private static let questionsMax = ClerkSettings().operationsMax / 2
+
   private var asked: [OperationID: Question] = [:]
   /// The same questions.
   private var open: Set<Question> = []
@@ -44,9 +51,11 @@ struct RemoteWaits: Sendable {
   // The node of the client.
 
   /// Asks the groups, unless the same question is open there.
+  /// - Returns: `false` if too many questions are open.
   mutating func ask(
     for wait: ForeignWait, _ configuration: Configuration, _ clerk: inout Clerk, _ now: Moment
-  ) {
+  ) -> Bool {
+    guard asked.count < Self.questionsMax else { return false }
     for shard in wait.shards {
       let question = Question(subject: wait.subject, group: configuration.owner(of: shard))
       guard open.insert(question).inserted else { continue }
@@ -55,21 +64,22 @@ struct RemoteWaits: Sendable {
           topic: .supply(for: wait.command.arguments), shards: shard.index..<shard.index + 1))
       let operation = clerk.submit(
         .redis(shard, work: request.encoded(), isWrite: false), for: .remoteWaits,
-        deadline: now.monotonic + 2 * holdNanoseconds, now: now)
+        deadline: now.monotonic + Self.timeout, now: now)
       asked[operation] = question
     }
+    return true
   }
 
   /// Takes the answer of another group: for how many clients it has something, of which released
-  /// programs name at most one. `nil`: there was none, and the clients try again after a while.
+  /// programs name at most one. `supply` is `nil` if the group has not answered.
   mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) -> (
-    subject: ForeignWait.Subject, supply: Int
+    subject: ForeignWait.Subject, supply: Int?
   )? {
     guard let question = asked.removeValue(forKey: operation) else { return nil }
     open.remove(question)
     guard case .reply(.redis(let bytes)) = outcome,
       case .count(let count)? = try? StoreResult(encoded: bytes)
-    else { return nil }
+    else { return (question.subject, nil) }
     return (question.subject, max(0, count))
   }
 

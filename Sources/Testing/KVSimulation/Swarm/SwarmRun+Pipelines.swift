@@ -143,4 +143,34 @@ extension SwarmRun {
       simulator.fail(.wrongResult, "\(workers) workers have got the jobs \(jobs)")
     }
   }
+
+  /// Idle workers of one node wait for the same queues, and jobs come one by one to another group.
+  /// Each job must wake a worker, long before the workers would try again by themselves.
+  func waitTogether(_ holders: [Holder], _ generator: inout SeededGenerator) {
+    let queues = holders.prefix(2).map { key("idle", of: $0) }
+    let producer = client(of: holders[1].group, &generator)
+    let nodes = cluster.voters(of: holders[0].group)
+    let (node, jobs) = (nodes[generator.next(in: nodes.indices)], 6)
+    var served = 0
+    let workers = (0..<jobs + generator.next(in: 0...10)).map { _ in
+      let worker = SwarmRedisClient(of: node, simulator)
+      worker.send(["BRPOP \(queues[0]) \(queues[1]) 0"]) { if case .array? = $0 { served += 1 } }
+      return worker
+    }
+    defer { for worker in workers { worker.leave() } }
+    var late = 0
+    for job in 1...jobs {
+      pass(milliseconds: generator.next(in: 20...100))
+      guard ask(producer, "LPUSH \(queues[1]) \(job)") == .integer(1) else { return }
+      let limit = simulator.now + 700 * nanosecondsPerMillisecond
+      wait("a worker for job \(job)", nil) { served == job || simulator.now > limit }
+      guard served < job else { continue }
+      late += 1
+      wait("a late worker for job \(job)", nil) { served == job }
+    }
+    // One may be late because of an election.
+    if late > 1, simulator.failure == nil {
+      simulator.fail(.noProgress, "\(late) of \(jobs) jobs were left beside waiting workers")
+    }
+  }
 }

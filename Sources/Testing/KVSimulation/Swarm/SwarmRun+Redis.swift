@@ -25,7 +25,10 @@ extension SwarmRun {
     if !options.onlyPipelines, simulator.failure == nil { leaveDuringPause(holders, &generator) }
     if simulator.failure == nil { popTogether(holders, &generator) }
     if simulator.failure == nil { sendPipelines(holders, &generator) }
-    if options.onlyPipelines { return interruptPipelines(holders, &generator) }
+    if options.onlyPipelines {
+      if simulator.failure == nil { waitTogether(holders, &generator) }
+      return interruptPipelines(holders, &generator)
+    }
     if simulator.failure == nil { askEmptyNode(holders, &generator) }
     if simulator.failure == nil, holders.count > 2 { retireGroup(holders, &generator) }
   }
