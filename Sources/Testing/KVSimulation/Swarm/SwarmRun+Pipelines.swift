@@ -75,6 +75,10 @@ extension SwarmRun {
         && holders.allSatisfy { cluster.leader(of: $0.group)?.node?.hasTransactions == false }
     }
     for client in clients { client.leave() }
+    // The next step stops a follower, and the others must then be a quorum.
+    wait("the replicas of group \(group) to count again", nil) { [self] in
+      !cluster.voters(of: group).contains(where: cluster.isInDoubt)
+    }
   }
 
   /// A client whose pipelines increment and read keys that nobody else uses. With either order,
@@ -154,7 +158,12 @@ extension SwarmRun {
     var served = 0
     let workers = (0..<jobs + generator.next(in: 0...10)).map { _ in
       let worker = SwarmRedisClient(of: node, simulator)
-      worker.send(["BRPOP \(queues[0]) \(queues[1]) 0"]) { if case .array? = $0 { served += 1 } }
+      // An attempt fails if it meets a connection that an earlier crash has broken.
+      worker.repeat(
+        { ["BRPOP \(queues[0]) \(queues[1]) 0"] },
+        all: { [unowned worker] replies in
+          if case .array? = replies.first { (served, worker.roundsLeft) = (served + 1, 0) }
+        })
       return worker
     }
     defer { for worker in workers { worker.leave() } }
