@@ -95,6 +95,7 @@ extension Node {
       } else if now.monotonic < read.until {
         waiters.locked.append(read)
       } else {
+        if raft.role == .leader { service.noteTimeout(of: read.wait) }
         reply(read.reader.requester, .refused(.notReady))
       }
     }

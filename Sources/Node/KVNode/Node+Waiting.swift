@@ -63,6 +63,7 @@ extension Node {
   }
 
   mutating func giveUp(_ request: ServiceRequest, of requester: Requester, _ wait: Wait) {
+    if raft.role == .leader { service.noteTimeout(of: wait) }
     // These end by themselves, so they must not use up the time limit of the sender.
     let isPassing =
       switch wait {

@@ -104,6 +104,15 @@ package enum Wait: Sendable {
   case shards(Range<Int>, upTo: UInt64)
   /// Pipelines have locks.
   case pipelines
+
+  /// The keys of a request that waits until none of them is locked; otherwise empty.
+  package var keys: [[UInt8]] {
+    switch self {
+    case .keys(let keys): keys
+    case .data(.peer(.store(let request), _, _), _): request.keys
+    default: []
+    }
+  }
 }
 
 /// What a leader can take on now.

@@ -10,10 +10,8 @@ extension ShardGroupService {
   package mutating func read(
     _ request: ServiceRequest?, of requester: Requester, _ context: ReadContext
   ) -> ReadResult {
-    if !machine.locks.isEmpty, !context.hasWaited, let wait = locks(before: request, of: requester)
-    {
-      return .wait(wait)
-    }
+    let mayWait = !machine.locks.isEmpty && !context.hasWaited
+    if mayWait, let wait = locks(before: request, of: requester) { return .wait(wait) }
     let time = max(context.time, machine.clock)
     switch request {
     case nil where requester.origin == .redis:

@@ -146,6 +146,10 @@ extension ShardGroupService {
     }
   }
 
+  package mutating func noteTimeout(of wait: Wait) {
+    transactions.reserve(wait.keys, machine, now: now.monotonic)
+  }
+
   // Requests that are answered later.
 
   private mutating func take(_ request: StoreRequest, of requester: Requester) {

@@ -323,7 +323,7 @@ struct Coordinator: Sendable {
       if attempt.hasOverreached { job.speculates = false }
       job.failingSince = failure == .conflict ? job.failingSince ?? attempt.begunAt : nil
       job.notBefore = now + (job.attempts == 0 ? 0 : 250_000 << min(job.attempts, 7))
-      if job.mayCommitUnlocked, failure == .busy { job.extraTime = now - attempt.begunAt }
+      if job.mayCommitUnlocked, failure == .busy { job.extraTime += now - attempt.begunAt }
       job.attempts += 1
       if attempt.validity.isEmpty { job.earliestTime = attempt.validity.from }
       if job.transaction.commands.runsScript { job.foundGroups = attempt.certainGroups }

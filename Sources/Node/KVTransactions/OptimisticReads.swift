@@ -46,6 +46,8 @@ struct OptimisticReads: Sendable {
 
   /// The pause after a group has not answered, in nanoseconds.
   private static let pause = 10 * nanosecondsPerMillisecond
+  /// After this time a read whose keys are busy locks them.
+  private static let patience = 500 * nanosecondsPerMillisecond
 
   /// The rounds before the check. An intersection needs three.
   private static let roundsMax = 3
@@ -269,19 +271,22 @@ struct OptimisticReads: Sendable {
   ) {
     guard jobs.count == 1 else { return divideOrHandOn(jobs) }
     var job = jobs[0]
-    let isPatient: Bool = context.now.monotonic < job.arrival.monotonic + TransactionJob.patience
+    let age: UInt64 = context.now.monotonic - job.arrival.monotonic
     switch setback {
-    case .changed where job.changedReads + 1 < triesMax:
+    case .changed where job.changedReads + 1 < triesMax && age < Self.patience:
       job.changedReads += 1
       waiting.append(job)
     case .tooLong where job.isPipeline:
       actions.append(.answer(job.requester, job.answer(.tooLong)))
     // A transaction would keep the keys of the other groups locked while it waits for this one.
-    case .notReady where isPatient, .unanswered where isPatient:
+    case .notReady where age < Self.patience, .unanswered where age < TransactionJob.patience:
       job.notBefore = context.now.monotonic + Self.pause
       waiting.append(job)
     // Only a transaction learns whether locked keys are just busy.
-    case .changed, .needsLocks, .tooLong, .notReady: handedOn.append(job)
+    case .changed, .needsLocks, .tooLong, .notReady:
+      // If it were sent back, it would begin without locks again.
+      if !job.request.isWrite { job.extraTime = age }
+      handedOn.append(job)
     case .unanswered: actions.append(.answer(job.requester, job.answer(.conflict)))
     }
   }

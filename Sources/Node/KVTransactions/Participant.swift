@@ -42,6 +42,9 @@ struct Participant: Sendable {
 
   /// How long a transaction waits for younger ones. All times are in nanoseconds.
   private static let timeout = 200 * nanosecondsPerMillisecond
+  /// The same for a transaction that began ``starvingMilliseconds`` ago. It reserves its keys.
+  private static let starvingTimeout = 700 * nanosecondsPerMillisecond
+  private static let starvingMilliseconds: UInt64 = 500
   /// How long a large one waits for a snapshot or for evictions to free memory. After a second its
   /// coordinator would send it again.
   private static let memoryTimeout = 800 * nanosecondsPerMillisecond
@@ -57,6 +60,7 @@ struct Participant: Sendable {
   private static let sweepTime = 60 * nanosecondsPerMillisecond
 
   private var waiters: [Waiter] = []
+  private var reservations = KeyReservations()
   private var calls = OpenCalls<Call>(.participant)
   /// When this leader has first seen each lock.
   private var seen: [TransactionID: UInt64] = [:]
@@ -109,7 +113,12 @@ struct Participant: Sendable {
   }
 
   /// The state or the time has changed.
-  mutating func noteChange() { if !waiters.isEmpty { hasNews = true } }
+  mutating func noteChange() { if !waiters.isEmpty || reservations.hasCommands { hasNews = true } }
+
+  /// A command has waited for the locks on these keys for long.
+  mutating func reserve(_ keys: [[UInt8]], _ machine: ShardGroupMachine, now: UInt64) {
+    if isOnlyBusy(keys, machine) { reservations.add(commandOn: keys, now: now) }
+  }
 
   mutating func makeRoomForSweep(now: UInt64) { pausedUntil = now + Self.sweepTime }
 
@@ -119,7 +128,7 @@ struct Participant: Sendable {
     case (.lock(let waiter)?, .result):
       waiters.append(waiter)
       hasNews = true
-    case (.lock(let waiter)?, _): actions.append(.answer(waiter.requester, .refused(.notReady)))
+    case (.lock(let waiter)?, _): finish(waiter, .refused(.notReady))
     case (.question(let id)?, .result(.outcome(.over))): unlock(id)
     case (.question(let id)?, .result(.outcome(let state))):
       delays[id] = .coordinatorSays(state)
@@ -188,6 +197,7 @@ struct Participant: Sendable {
     pacing.note(isLocked: machine.locks.flush != nil, now: context.now.monotonic)
     guard hasNews else { return }
     (hasNews, lackingBytes) = (false, 0)
+    if reservations.hasCommands { endReservations(machine, now: context.now.monotonic) }
     if !agreed.isEmpty { agreed = agreed.filter { machine.locks.locks[$0.key] != nil } }
     let all = waiters
     waiters = []
@@ -196,10 +206,18 @@ struct Participant: Sendable {
     let oldest = flushes.min { $0.isOlder(than: $1) }
     nextFlush = pacing.allowsFlush(now: context.now.monotonic) ? oldest?.id : nil
     for waiter in all {
-      if let answer = serve(waiter, machine, context, capacity) {
-        actions.append(.answer(waiter.requester, answer))
-      }
+      if let answer = serve(waiter, machine, context, capacity) { finish(waiter, answer) }
     }
+  }
+
+  /// A command that waits because something has failed must not keep healthy keys from others.
+  private mutating func endReservations(_ machine: ShardGroupMachine, now: UInt64) {
+    reservations.endCommands(now: now) { [self] in machine.isLocked($0) && isOnlyBusy($0, machine) }
+  }
+
+  private mutating func finish(_ waiter: Waiter, _ answer: TransactionAnswer) {
+    reservations.remove(waiter.preparation.owner.id)
+    actions.append(.answer(waiter.requester, answer))
   }
 
   /// - Returns: `nil` if the request waits, here or for its lock.
@@ -232,7 +250,8 @@ struct Participant: Sendable {
       return .result(.prepared(machine.tryOut(preparation)))
     // It must not wait, because the flush may wait for its locks in another group.
     case _ where isDraining && isNew && !isFlush, _ where context.refusesLocks && isNew,
-      _ where owner.isPipeline && now < refusesPipelinesUntil:
+      _ where owner.isPipeline && now < refusesPipelinesUntil,
+      _ where isNew && reservations.exclude(preparation):
       return refusal(of: preparation, machine, capacity)
     case .free where !isPaused && !context.holdsRequests && !context.areScriptsRunning:
       if preparation.isUnlocked { return .result(.prepared(machine.tryOutUnlocked(preparation))) }
@@ -241,10 +260,28 @@ struct Participant: Sendable {
         ?? .lock(owner, keys: preparation.keys, time: time(of: preparation, context))
       actions.append(.propose(calls.add(.lock(waiter)), lock))
       return nil
+    case .awaited where isStarving(preparation, machine, context):
+      guard now < waiter.since + Self.starvingTimeout else { fallthrough }
+      reservations.add(preparation, now: now)
+      return keep(waiter)
     case .free, .awaited:
       return mayWait ? keep(waiter) : refusal(of: preparation, machine, capacity)
     case .refused: return refusal(of: preparation, machine, capacity)
     }
+  }
+
+  /// Whether it has tried for long, although nothing has failed.
+  private func isStarving(
+    _ preparation: Preparation, _ machine: ShardGroupMachine, _ context: TransactionContext
+  ) -> Bool {
+    preparation.scope == nil
+      && context.now.wall > preparation.owner.began &+ Self.starvingMilliseconds
+      && isOnlyBusy(preparation.keys, machine)
+  }
+
+  private func isOnlyBusy(_ keys: [[UInt8]], _ machine: ShardGroupMachine) -> Bool {
+    machine.standing(of: keys) == .served
+      && (delays.isEmpty || !keys.contains { isStuck(machine.locks.holderID(of: $0)) })
   }
 
   /// Tells the coordinator whether waiting helps.
@@ -256,9 +293,7 @@ struct Participant: Sendable {
         scope.shards.allSatisfy(machine.canServe) && !delays.keys.contains(where: isStuck)
       } else {
         preparation.terms != nil && capacity.room != .sought
-          && machine.standing(of: preparation.keys) == .served
-          && (delays.isEmpty
-            || !preparation.keys.contains { isStuck(machine.locks.holderID(of: $0)) })
+          && isOnlyBusy(preparation.keys, machine)
       }
     return .result(.prepared(isBusy && !capacity.areScriptsOverdue ? .busy : .refused))
   }
@@ -320,8 +355,9 @@ struct Participant: Sendable {
   /// This replica no longer leads. Its locks stay, and the next leader watches them.
   mutating func abandon() {
     for case .lock(let waiter) in calls.removeAll() { waiters.append(waiter) }
-    for waiter in waiters { actions.append(.answer(waiter.requester, .refused(.notReady))) }
+    for waiter in waiters { finish(waiter, .refused(.notReady)) }
     (waiters, seen, asked, overdueShards, hasNews) = ([], [:], [], [], false)
     (delays, agreed, resolving, lackingBytes, nextDeletion) = ([:], [:], [], 0, 0)
+    reservations = KeyReservations()
   }
 }

@@ -245,6 +245,11 @@ package struct TransactionManager: Sendable {
     return isFlushLocked && !isLocked
   }
 
+  /// A command on keys of this group has waited for their locks for long.
+  package mutating func reserve(_ keys: [[UInt8]], _ machine: ShardGroupMachine, now: UInt64) {
+    if machine.isLocked(keys) { participant.reserve(keys, machine, now: now) }
+  }
+
   /// A command on whole shards has found locks.
   package mutating func makeRoomForSweep(now: UInt64) { participant.makeRoomForSweep(now: now) }
 

@@ -155,6 +155,13 @@ extension RedisPort {
     leave(consume client)
   }
 
+  /// Whether the client's request has waited for as long as one of another node would be held.
+  package mutating func hasWaitedLong(_ requester: Requester) -> Bool {
+    guard let client = takeWaiting(requester) else { return false }
+    defer { clients.putBack(client) }
+    return !client.pipeline.hasWaited && now.monotonic >= client.pipeline.begunAt + holdNanoseconds
+  }
+
   /// A group has not answered.
   private mutating func giveUp(_ client: RedisClient, _ error: CommandError) {
     client.backlog.hasTimedOut = true
