@@ -111,6 +111,7 @@ extension Node {
       callers.forwarders.isEmpty || now.monotonic >= noticeDeadline,
       isLate || hasHandedOver && isIdle
     else { return }
+    if service.usage.hasLastWrites, succession.awaitsLastWrites(now: now.monotonic) { return }
     effects.stop = effects.stop ?? .drained
   }
 

@@ -36,6 +36,9 @@ struct Succession: Sendable {
   private static let noticePause = 250 * nanosecondsPerMillisecond
   /// The least time before the end of a stop in which locks can only become fewer.
   private static let unlockPause = 400 * nanosecondsPerMillisecond
+  /// How much longer a stop may take for the writes of this node's own clients. Docker and our
+  /// units for systemd kill a process after 10 s.
+  private static let lastWritesPause = 5_500 * nanosecondsPerMillisecond
   /// How long a request waits until the next leader is known.
   private static let holdPause = 1_000 * nanosecondsPerMillisecond
 
@@ -77,6 +80,11 @@ struct Succession: Sendable {
   /// wait behind others that do. So locks are refused only after them.
   func refusesLocks(now: UInt64) -> Bool {
     drainDeadline.map { hasBeenIdle || now + Self.unlockPause >= $0 } ?? false
+  }
+
+  /// Whether there is time for the answers to writes, which may hold popped elements.
+  func awaitsLastWrites(now: UInt64) -> Bool {
+    drainDeadline.map { now < $0 + Self.lastWritesPause } ?? false
   }
 
   mutating func announceStop(now: UInt64) {

@@ -130,6 +130,8 @@ package struct ServiceUsage: Sendable {
   package var awaitsCommittedWrites = false
   /// Whether a client waits for an answer.
   package var isBusy = false
+  /// Whether a node that stops still has writes of its own Redis clients under way.
+  package var hasLastWrites = false
   /// Whether a transaction or pipeline has locked keys.
   package var hasLocks = false
   /// How many clients wait in a blocking command.

@@ -20,7 +20,7 @@ extension ShardGroupService {
     usage.evicts = !evictor.hasNoVictims && machine.hasCachedKeys
     usage.awaitsCommittedWrites = transactions.awaitsCommittedWrites
     (usage.isBusy, usage.hasLocks) = (isBusy, !machine.locks.isEmpty)
-    usage.blockedClients = redis.blockedCount
+    (usage.blockedClients, usage.hasLastWrites) = (redis.blockedCount, redis.hasLastWrites)
     usage.offersStreams = reads.streams.hasOffers
     return usage
   }

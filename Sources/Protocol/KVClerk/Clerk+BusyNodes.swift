@@ -5,6 +5,8 @@ import KVBasics
 extension Clerk {
   /// The most time by which an operation outlasts its deadline, in nanoseconds.
   private static let extensionMax: UInt64 = 60_000 * nanosecondsPerMillisecond
+  /// Enough for a leader to carry out or send back a write that is no script, in nanoseconds.
+  private static let answerTimeMax: UInt64 = 5_000 * nanosecondsPerMillisecond
 
   /// Lets an operation outlast its deadline, by a minute at most: as long as the node that has its
   /// request says that it works or sends a large answer, and see ``wasBusy(since:for:)``.
@@ -34,10 +36,21 @@ extension Clerk {
     guard let pending = operations[id], let patience = pending.patience else { return expire(id) }
     let excusedUntil: UInt64 =
       openAttempt(of: pending).map { endpoints[$0.endpoint].large.excusedUntil(settings) } ?? 0
-    let deadline: UInt64 = min(max(pending.deadline, excusedUntil), patience.until)
+    let answerDeadline: UInt64 = answerDeadline(of: pending, patience)
+    if answerDeadline > now.monotonic { operations[id]?.sendBy = 0 }
+    let deadline: UInt64 = min(max(pending.deadline, excusedUntil, answerDeadline), patience.until)
     guard deadline > now.monotonic else { return expire(id) }
     timers.push(.deadline(id), at: deadline)
     extendedUntil = max(extendedUntil, deadline)
+  }
+
+  /// A write that was refused and sent again gets its whole time for the answer. Otherwise its
+  /// outcome would be unknown although nothing has failed. 0: there is no such write.
+  private func answerDeadline(of pending: Pending, _ patience: Pending.Patience) -> UInt64 {
+    guard pending.work.isForOnce, pending.attempts > 1, let attempt = openAttempt(of: pending),
+      pending.deadline > patience.submittedAt
+    else { return 0 }
+    return attempt.sentAt + min(pending.deadline - patience.submittedAt, Self.answerTimeMax)
   }
 
   private func openAttempt(of pending: Pending) -> Attempt? {

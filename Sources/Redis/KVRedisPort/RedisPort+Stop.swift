@@ -31,5 +31,15 @@ extension RedisPort {
     }
   }
 
+  /// Whether the node is stopping, and a client's write has been submitted but not answered.
+  package var hasLastWrites: Bool {
+    guard server.replica.isDraining else { return false }
+    var isFound = false
+    clients.forEach { client in
+      if case .underWay = client.pipeline.phase, client.pipeline.isWrite { isFound = true }
+    }
+    return isFound
+  }
+
   private static let stops = CommandError("TRYAGAIN this node is stopping; nothing was changed")
 }
