@@ -7,23 +7,24 @@ import Testing
 struct BlockingOutageScenarios {
   private final class Worker {
     var reply: RESPReply?
+
+    var error: String {
+      if case .error(let text, _)? = reply { String(decoding: text, as: UTF8.self) } else { "" }
+    }
+
+    /// Whether it was told that nothing was changed.
+    var isRefused: Bool { error.hasPrefix("CLUSTERDOWN") || error.hasPrefix("TRYAGAIN") }
   }
 
-  private let groups = [1, 2, 3].map { GroupID($0) }
-  private let lab: LabCluster
+  private let three: TransactionLab
   /// One for each group.
   private let keys: [String]
+  private var lab: LabCluster { three.lab }
+  private var groups: [GroupID] { three.groups }
 
   init() throws {
-    lab = try LabCluster.with(groups: groups) { $0.redis = .proxy }
-    let configuration = try lab.settledConfiguration()
-    try lab.run(milliseconds: 2_000)
-    keys = try groups.map { group in
-      let key = (0..<1_000).map { "queue\($0)" }.first {
-        configuration.owner(of: configuration.layout.shard(of: Array($0.utf8))) == group
-      }
-      return try #require(key)
-    }
+    let three = try TransactionLab(groups: 3, replicas: 3)
+    (self.three, keys) = (three, try (1...3).map { try three.keys(of: $0)[0] })
   }
 
   private func node(of place: Int, leads: Bool) throws -> SimulatedCluster.Replica {
@@ -56,7 +57,26 @@ struct BlockingOutageScenarios {
     let push = pop.hasPrefix("X") ? "XADD \(keys[0]) * job 1" : "RPUSH \(keys[0]) job"
     #expect(try begin(push, at: leader).reply?.isError == false)
     try lab.require("an answer", within: pop.hasSuffix("0") ? 25 : 12) { worker.reply != nil }
-    #expect(worker.reply?.isError == true)
+    #expect(worker.isRefused, "\(worker.error)")
+  }
+
+  /// The node's requests still arrive, so an attempt would take the job and lose it.
+  @Test(arguments: ["0", "3"], [0, 300])
+  func aWorkerTakesNothingWhileAnswersAreLost(timeout: String, phase: Int) throws {
+    let follower = try node(of: 1, leads: false)
+    let worker = try begin("BLPOP \(keys[0]) \(timeout)", at: follower)
+    try lab.run(milliseconds: phase)
+    _ = try begin("GET \(keys[0])", at: follower)
+    lab.simulator.changeNetwork { network in
+      for server in lab.servers(of: groups[0]) {
+        network.cut(from: server.host.index, to: follower.host.index)
+      }
+    }
+    let leader = try node(of: 0, leads: true)
+    _ = try begin("RPUSH \(keys[0]) job", at: leader)
+    try lab.require("an answer", within: 25) { worker.reply != nil }
+    #expect(worker.isRefused, "\(worker.error)")
+    #expect(try begin("LLEN \(keys[0])", at: leader).reply == .integer(1))
   }
 
   @Test func theAnswersOfOneGroupDoNotHideThatAnotherIsDown() throws {
@@ -83,20 +103,16 @@ struct BlockingOutageScenarios {
     #expect(workers.compactMap(\.reply) == [.array([.bulk(keys[0]), .bulk("job")])])
   }
 
-  /// The first worker is woken for a job, but cannot move it to the group that is down.
+  /// The first worker is woken for a job, but its destination is no list.
   @Test func aWorkerWhoseAttemptFailsLeavesTheJobsToOthers() throws {
     let node = try node(of: 0, leads: true)
-    let mover = try begin("BLMOVE \(keys[1]) \(keys[2]) LEFT LEFT 1", at: node)
+    _ = try begin("SET \(keys[2]) text", at: node)
+    let mover = try begin("BLMOVE \(keys[1]) \(keys[2]) LEFT LEFT 0", at: node)
     let workers = try (0..<3).map { _ in try begin("BLPOP \(keys[1]) 0", at: node) }
-    lab.stop(groups[2])
-    _ = try begin("RPUSH \(keys[1]) job", at: node)
-    try lab.require("two answers", within: 20) {
-      mover.reply != nil && workers.contains { $0.reply != nil }
-    }
-    #expect(mover.reply?.isError == true)
-    for served in 2...3 {
+    for served in 1...3 {
       _ = try begin("RPUSH \(keys[1]) job", at: node)
       #expect(workers.count { $0.reply?.isError == false } == served)
     }
+    #expect(mover.error.hasPrefix("WRONGTYPE"))
   }
 }

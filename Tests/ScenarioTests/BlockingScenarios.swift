@@ -45,6 +45,24 @@ struct BlockingScenarios {
     #expect(Set(answers.jobs).count == producer.addresses.count)
   }
 
+  @Test func aReaderOfTheLastEntryGetsOnlyThatOne() throws {
+    let lab = try Self.lab()
+    let producer = lab.makeRedisClient()
+    var replies: [RESPReply] = []
+    for address in producer.addresses {
+      let reader = lab.makeRedisClient()
+      reader.address = address
+      reader.begin("XREAD BLOCK 0 STREAMS s +") {
+        if case .reply(let reply) = $0 { replies.append(reply) }
+      }
+    }
+    try lab.run(milliseconds: 1_000)
+    producer.begin(["MULTI", "XADD s 1 job 1", "XADD s 2 job 2", "EXEC"]) { _ in }
+    try lab.run(milliseconds: 100)
+    let last = try producer.ask("XREAD STREAMS s 1")
+    #expect(replies == producer.addresses.map { _ in last })
+  }
+
   /// Whoever waits without a time limit must not wait at a group that has lost the key.
   @Test(arguments: [RedisSettings.Routing.proxy, .redirect])
   func clientsFollowTheKeysForWhichTheyWait(routing: RedisSettings.Routing) throws {

@@ -101,7 +101,7 @@ extension ShardGroupService {
     }
     for wait in redis.takeForeignWaits() {
       if remoteWaits.ask(for: wait, machine.configuration, &clerk, now) { continue }
-      redis.continueWait(for: wait.subject, supply: nil)
+      redis.continueUnasked(wait.subject)
     }
     guard now.monotonic >= remoteWaits.deadline else { return }
     for (node, reply) in remoteWaits.takeDue(machine, now: now.monotonic) { complete(node, reply) }
@@ -179,6 +179,7 @@ extension ShardGroupService {
       return nil
     }
     guard !machine.mustWait(for: request.keys) else {
+      if redis.hasWaitedLong(requester) { noteTimeout(of: .keys(request.keys)) }
       redis.refused(requester, .notNow)
       return nil
     }

@@ -179,10 +179,7 @@ package struct ShardGroupService: NodeService {
       answer(messages.answered(operation, outcome, bytesMax: settings.redis.keysBytesMax))
     case .notifications: notifier.answered(operation, outcome)
     case .remoteStreams: redis.take(remoteStreams.answered(operation, outcome, now: now.monotonic))
-    case .remoteWaits:
-      if let (subject, supply) = remoteWaits.answered(operation, outcome) {
-        redis.continueWait(for: subject, supply: supply)
-      }
+    case .remoteWaits: redis.continueWait(after: remoteWaits.answered(operation, outcome))
     case .remoteChanges:
       redis.invalidate(remote: tracking.feeds.answered(operation, outcome, now: now.monotonic))
     case .census:

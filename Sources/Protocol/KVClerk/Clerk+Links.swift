@@ -114,7 +114,7 @@ extension Clerk {
     guard let body = work.body(write, at: operations[id]?.shard) else {
       return fail(id, .outcomeUnknown, "the request lost its number")
     }
-    let isHeld = operations[id]?.tag == OperationOwner.remoteWaits.rawValue
+    let isHeld = operations[id]?.isHeld ?? false
     if isHeld { endpoints[index].held += 1 }
     let request = attempts.insert(
       Attempt(

@@ -144,6 +144,10 @@ package struct Clerk: Sendable {
   /// time, in monotonic nanoseconds. Its deadline then only limits the wait for the answer.
   package mutating func send(_ id: OperationID, by time: UInt64) { operations[id]?.sendBy = time }
 
+  /// Notes that the node keeps this request until it has something to say. Such requests do not
+  /// count towards ``ClerkSettings/requestsPerLinkMax``.
+  package mutating func expectHold(of id: OperationID) { operations[id]?.isHeld = true }
+
   /// Sends the operation of a Redis client no more. It fails as `unavailable`, unless a request for
   /// it is open: then the reply to that one still counts.
   /// - Returns: that request; `nil`: there is none.

@@ -28,7 +28,7 @@ package struct ClerkSettings: Sendable {
   /// The limit for numbers between the first unanswered write and the newest. More writes wait.
   /// Less than the number of answers that a server keeps per session.
   package var sessionWindow: UInt64 = 256
-  /// The limit for open requests per connection, besides those of blocked clients. More wait.
+  /// The limit for open requests per connection, besides those that are held. More wait.
   package var requestsPerLinkMax = 1_024
   /// The limit for known addresses. Further hints are ignored.
   package var endpointsMax = 4_096

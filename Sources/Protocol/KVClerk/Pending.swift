@@ -51,6 +51,8 @@ struct Pending {
   var deadline: UInt64
   var patience: Patience?
   var state = State.ready
+  /// See ``Clerk/expectHold(of:)``.
+  var isHeld = false
   /// Incremented with each change of `state`.
   var token: UInt32 = 0
   var write: WriteID?

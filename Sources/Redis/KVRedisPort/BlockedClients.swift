@@ -2,6 +2,7 @@ import KVBasics
 import KVLinks
 import KVPorts
 import KVRedisCommands
+import KVShardMap
 
 /// Clients that wait in a blocking command, in the order in which they began to wait.
 package struct BlockedClients: Sendable {
@@ -77,6 +78,8 @@ package struct BlockedClients: Sendable {
 
   /// Clients that have left while an attempt of theirs was under way.
   var withdrawn: [ConnectionID] = []
+  /// The groups that have not answered their latest question.
+  var silentGroups: Set<GroupID> = []
 
   package init() {}
 

@@ -22,6 +22,22 @@ package struct ForeignWait: Sendable {
     }
   }
 
+  /// The outcome of a question to one group.
+  package struct Answer: Sendable {
+    package let subject: Subject
+    let group: GroupID
+    /// For how many clients the group has something, of which released programs name at most one;
+    /// `nil`: it has not said.
+    package var supply: Int?
+    /// Whether no leader of the group has answered in time.
+    package var isMissing = false
+
+    package init(subject: Subject, group: GroupID) {
+      self.subject = subject
+      self.group = group
+    }
+  }
+
   package let subject: Subject
   /// The command of one of them.
   package let command: KeyedCommand

@@ -253,16 +253,10 @@ struct Pipeline: Sendable {
     run = replies.indices.filter { replies[$0] == nil && belongs(commands[$0]) }
   }
 
-  /// Replaces the IDs of an XREAD that waits by those after which it has seen nothing.
-  mutating func continueReading(after ids: [RESPReply]) {
-    guard let place = run.first else { return }
-    var arguments = Array(commands[place].arguments)
-    for (index, id) in zip(arguments.indices.suffix(ids.count), ids) {
-      if case .bulk(let text) = id { arguments[index] = text }
-    }
-    guard let command = KeyedCommand(arguments) else { return }
+  /// Replaces the first command of the run.
+  mutating func replaceFirst(with command: KeyedCommand) {
     commands = KeyedCommands(
-      commands.enumerated().map { $0.offset == place ? command : $0.element })
+      commands.enumerated().map { $0.offset == run.first ? command : $0.element })
   }
 
   mutating func setReply(_ reply: RESPReply, at place: Int) {

@@ -37,7 +37,7 @@ extension RedisPort {
     }
     guard reply == .nullArray || reply == .null, client.pipeline.run.count == 1,
       !client.state.isFinished, let place = client.pipeline.run.first,
-      case let command = client.pipeline.commands[place], command.isBlocking,
+      client.pipeline.commands[place].isBlocking, let command = client.pipeline.awaitedCommand,
       let timeout = BlockingTimeout(of: command)
     else { return false }
     let wait =
@@ -139,7 +139,7 @@ extension RedisPort {
   /// - Returns: whether the client waits.
   mutating func continueWaiting(_ client: RedisClient) -> Bool {
     guard !client.state.isFinished, let wait = client.pipeline.blocked,
-      let place = client.pipeline.run.first
+      let command = client.pipeline.awaitedCommand
     else {
       return false
     }
@@ -148,7 +148,7 @@ extension RedisPort {
       guard now.monotonic < min(wait.until, since + LeaderOutage.patience) else { return false }
       client.pipeline.blocked?.refusedSince = since
     }
-    add(client, client.pipeline.commands[place], wait, retryAfter: Self.retryNanoseconds)
+    add(client, command, wait, retryAfter: Self.retryNanoseconds)
     return true
   }
 

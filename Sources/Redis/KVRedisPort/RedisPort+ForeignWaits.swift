@@ -24,9 +24,20 @@ extension RedisPort {
     foreignWaits.append(ForeignWait(subject: subject, command: command, shards: shards))
   }
 
-  /// Takes another group's answer: for how many clients it has something; `nil`: there was none.
-  package mutating func continueWait(for subject: ForeignWait.Subject, supply: Int?) {
-    guard let supply else { return blocked.distrust(subject) }
+  /// No question could be sent, so the clients must try again by themselves.
+  package mutating func continueUnasked(_ subject: ForeignWait.Subject) {
+    blocked.distrust(subject)
+  }
+
+  /// Takes the outcome of a question to another group.
+  package mutating func continueWait(after answer: ForeignWait.Answer?) {
+    guard let answer, case let subject = answer.subject else { return }
+    if answer.isMissing {
+      blocked.silentGroups.insert(answer.group)
+    } else {
+      blocked.silentGroups.remove(answer.group)
+    }
+    guard let supply = answer.supply else { return blocked.distrust(subject) }
     blocked.trust(subject, until: now.monotonic + Self.foreignNanoseconds)
     if supply == 0 { return askAgain(for: subject) }
     var left = subject.isForAll ? .max : supply - blocked.wokenCount(of: subject)
@@ -35,6 +46,18 @@ extension RedisPort {
       wake(first)
       left -= 1
     }
+  }
+
+  /// Whether the next attempt of a blocked client must wait until the owner of the shard answers.
+  /// If only the answers are lost, the attempt would take an element that nobody gets.
+  mutating func postponesAttempt(of client: RedisClient, at shard: ShardID?) -> Bool {
+    guard client.pipeline.blocked != nil, let shard, let command = client.pipeline.awaitedCommand
+    else { return false }
+    let group = configuration.owner(of: shard)
+    if group == ownGroup { return server.replica.leader == nil }
+    guard blocked.silentGroups.contains(group) else { return false }
+    foreignWaits.append(ForeignWait(subject: .init(command), command: command, shards: [shard]))
+    return true
   }
 
   /// Call this when a client may have got a reply or an error.

@@ -194,6 +194,7 @@ extension RedisPort {
     defer { client.pipeline.runsAlone = false }
     let shard = coordinator(for: client) ?? shard(of: client.pipeline)
     let isHere = leads(shard)
+    if !isHere, postponesAttempt(of: client, at: shard) { return stall(client) }
     if client.pipeline.stage == .commands,
       !isHere || client.pipeline.isAtomicRun || client.pipeline.isSplitRun, mayBatch(client)
     {

@@ -41,11 +41,20 @@ struct BusyNodeTests {
     leader.script = { _ in .late(.redis([8]), by: 500 * millisecond) }
     let now = Moment(monotonic: cluster.now, wall: 0)
     for _ in 0..<2 * ClerkSettings().requestsPerLinkMax {
-      cluster.clerk.submit(Self.read, for: .remoteWaits, deadline: .max, now: now)
+      cluster.clerk.expectHold(of: cluster.clerk.submit(Self.read, deadline: .max, now: now))
     }
     cluster.submit(Self.read)
     cluster.run(for: 100 * millisecond)
     #expect(leader.works.count == 2 * ClerkSettings().requestsPerLinkMax + 1)
+  }
+
+  @Test func aWriteThatIsSentAgainHasItsWholeTimeForTheAnswer() {
+    var answers: [Reply.Body] = [.redis([8]), .refused(.notReady)]
+    leader.script = { _ in .late(answers.popLast() ?? .redis([9]), by: 3_000 * millisecond) }
+    let id = cluster.submit(.redis(ShardID(0), work: [7], isWrite: true), for: 5_000 * millisecond)
+    cluster.clerk.waitForBusyNodes(id)
+    cluster.runUntilFinished()
+    #expect(cluster.reply(id) == .redis([8]))
   }
 
   @Test func onlyPatientOperationsOutlastTheirDeadlines() {

@@ -32,8 +32,8 @@ struct RemoteWaits: Sendable {
   /// More than any node has clients.
   private static let supplyMax = 1 << 20
 
-  /// Enough for the clerk to close a silent connection, before the clients try again. An attempt on
-  /// that connection would have an unknown outcome.
+  /// Enough for the clerk to close a silent connection, and less than the clients wait before they
+  /// try again.
   private static let timeout = ClerkSettings().attemptTimeout + holdNanoseconds / 2
 
   /// Half of the operations that a clerk takes.
@@ -65,22 +65,27 @@ struct RemoteWaits: Sendable {
       let operation = clerk.submit(
         .redis(shard, work: request.encoded(), isWrite: false), for: .remoteWaits,
         deadline: now.monotonic + Self.timeout, now: now)
+      clerk.expectHold(of: operation)
+      clerk.waitForBusyNodes(operation)
       asked[operation] = question
     }
     return true
   }
 
-  /// Takes the answer of another group: for how many clients it has something, of which released
-  /// programs name at most one. `supply` is `nil` if the group has not answered.
-  mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) -> (
-    subject: ForeignWait.Subject, supply: Int?
-  )? {
+  /// Takes the outcome of a question.
+  mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) -> ForeignWait.Answer? {
     guard let question = asked.removeValue(forKey: operation) else { return nil }
     open.remove(question)
-    guard case .reply(.redis(let bytes)) = outcome,
-      case .count(let count)? = try? StoreResult(encoded: bytes)
-    else { return (question.subject, nil) }
-    return (question.subject, max(0, count))
+    var answer = ForeignWait.Answer(subject: question.subject, group: question.group)
+    switch outcome {
+    case .reply(.redis(let bytes)):
+      if case .count(let count)? = try? StoreResult(encoded: bytes) {
+        answer.supply = max(0, count)
+      }
+    case .reply: break
+    case .failed(let error): answer.isMissing = error.code != .invalid
+    }
+    return answer
   }
 
   // The leader with the keys.
