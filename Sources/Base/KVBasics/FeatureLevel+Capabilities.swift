@@ -62,6 +62,17 @@ extension FeatureLevel {
   /// ZUNION and ZINTER combine scores in Redis' order, which decides how sums are rounded.
   package var ordersScoresLikeRedis: Bool { self >= .seven }
 
+  /// A leader tells callers which of their requests wait in its queues or run.
+  package var confirmsPendingRequests: Bool { self >= .seven }
+  /// Replicas tell each other that they run, and relay connections to each other.
+  package var watchesLinks: Bool { self >= .seven }
+  /// Scripts can tell the node of a client with a cache which keys they have read.
+  package var reportsScriptReads: Bool { self >= .seven }
+  /// Scripts that EVAL has stored are forgotten before those of SCRIPT LOAD.
+  package var keepsLoadedScripts: Bool { self >= .seven }
+  /// A deletion in a namespace that is too large for its history is not recorded there.
+  package var skipsLargeHistory: Bool { self >= .seven }
+
   /// Revisions that never repeat.
   package static let uniqueRevisions = four
   package var hasUniqueRevisions: Bool { self >= .uniqueRevisions }

@@ -33,7 +33,7 @@ package struct ConnectionID: Hashable, Comparable, Sendable {
   /// and takes several times as long. Nobody else chooses these numbers.
   package func _rawHashValue(seed: Int) -> Int {
     let mixed =
-      (number ^ UInt64(portKind.rawValue) &<< 56 ^ UInt64(truncatingIfNeeded: seed))
+      (number ^ UInt64(portKind.rawValue) &<< 32 ^ UInt64(truncatingIfNeeded: seed))
       &* 0x9E37_79B9_7F4A_7C15
     return Int(truncatingIfNeeded: mixed ^ mixed &>> 32)
   }

@@ -250,6 +250,7 @@ package struct ClientTable<Client: PortClient>: Sendable {
     let holds = isFull && isWaiting || client.state.isFinished || lacksMemory
     if holds != client.state.isPaused {
       client.state.isPaused = holds
+      if holds, !client.state.isFinished { client.state.wasPaused = true }
       links.append(holds ? .pause(client.connection) : .resume(client.connection))
     }
     return isWaiting

@@ -62,4 +62,7 @@ package struct MemoryAllowance: Hashable, Sendable {
   package var isRetaining = false
 
   package init() {}
+
+  /// Whether long answers must wait until clients have read earlier ones.
+  package var lacksAnswerRoom: Bool { answerRoom <= 0 && output >= 1 << 20 }
 }

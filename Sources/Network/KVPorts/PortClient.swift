@@ -39,6 +39,8 @@ package struct ClientState: Sendable {
   package internal(set) var isCongested = false
   /// Whether the port has stopped reading from the client.
   package internal(set) var isPaused = false
+  /// Whether it has ever done so. The end of the input may then be noticed long after it arrived.
+  package internal(set) var wasPaused = false
   /// Requests since the loads of hosts were computed.
   package var requestCount = 0
   /// Whether the client has ended its direction of the connection, which closes once everything is

@@ -17,6 +17,8 @@ package struct Requester: Hashable, Sendable {
   }
 
   package let origin: Origin
+  /// Whether its sender is another node that waits for as long as it is told to.
+  package var isPatient = false
   /// How many of its last commands are not in its entry, and must be sent again.
   package var omitted: UInt32 = 0
   /// The client's connection. A part of the node has one that no port ever creates.

@@ -30,6 +30,8 @@ final class AcceptedLink: PortClient, @unchecked Sendable {
   var level = FeatureLevel.zero
   /// Requests on this connection that are not answered yet.
   @exclusivity(unchecked) var openRequests = 0
+  /// The ids of the open requests that are queued, each with whether it was so at the last look.
+  @exclusivity(unchecked) var queued: [UInt64: Bool] = [:]
   /// Set when the other side has ended its direction: the connection closes when everything is
   /// answered, or at this time at the latest, in monotonic nanoseconds.
   @exclusivity(unchecked) var endsAt: UInt64?

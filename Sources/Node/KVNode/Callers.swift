@@ -19,6 +19,9 @@ struct Callers: Sendable {
   private var nextQueueNotice: UInt64 = 0
   /// Until when the ``forwarders`` are told that answers come later, and when next.
   private var busyNotices: (until: UInt64, next: UInt64) = (0, 0)
+  /// The callers that may have queued requests, and when to look at them.
+  private var queuers: Set<ConnectionID> = []
+  private var nextPendingLook: UInt64 = 0
   /// Connections that do not take what was sent, and those that have enough for this turn.
   private var congested: Set<ConnectionID> = []
   private var filled: Set<ConnectionID> = []
@@ -33,7 +36,9 @@ struct Callers: Sendable {
   /// The memory of large frames that are arriving.
   var large: LargeRequests { table.large }
   /// When to look for expired connections, or at the clients that wait to be read.
-  var deadline: UInt64 { count == 0 ? .max : min(nextCheck, table.queueDeadline) }
+  var deadline: UInt64 {
+    count == 0 ? .max : min(min(nextCheck, table.queueDeadline), pendingDeadline)
+  }
   /// About how many bytes of memory the frames take that are arriving.
   var requestBytes: Int { table.requestBytes }
 
@@ -195,13 +200,40 @@ struct Callers: Sendable {
   }
 
   /// Counts a request, and returns who has sent it; `nil`: the caller is no client.
-  mutating func beginRequest(on connection: ConnectionID) -> Login? {
+  mutating func beginRequest(on connection: ConnectionID) -> AcceptedLink? {
     guard let link = self[connection], link.isClient else { return nil }
     link.openRequests += 1
-    return link.login
+    return link
   }
 
-  mutating func endRequest(on connection: ConnectionID) { self[connection]?.openRequests -= 1 }
+  mutating func endRequest(of requester: Requester) {
+    guard let link = self[requester.connection] else { return }
+    link.openRequests -= 1
+    if !link.queued.isEmpty { link.queued[requester.request] = nil }
+  }
+
+  /// A request waits in a queue of the service, or runs there.
+  mutating func noteQueued(_ requester: Requester, now: UInt64) {
+    guard let link = self[requester.connection], link.level.confirmsPendingRequests else { return }
+    if queuers.isEmpty { nextPendingLook = now + Self.queueNoticePause }
+    link.queued[requester.request] = false
+    queuers.insert(requester.connection)
+  }
+
+  /// When to call ``takePending(now:)``.
+  var pendingDeadline: UInt64 { queuers.isEmpty ? .max : nextPendingLook }
+
+  /// The requests that were already queued at the last call, by their connections.
+  mutating func takePending(now: UInt64) -> [(ConnectionID, [UInt64])] {
+    nextPendingLook = now + Self.queueNoticePause
+    let links = queuers.sorted().compactMap { self[$0] }.filter { !$0.queued.isEmpty }
+    queuers = Set(links.map(\.connection))
+    return links.compactMap { link in
+      let old = link.queued.filter(\.value).keys.sorted()
+      link.queued = link.queued.mapValues { _ in true }
+      return old.isEmpty ? nil : (link.connection, old)
+    }
+  }
 
   /// The other side has ended its direction of the connection.
   mutating func ended(_ connection: ConnectionID, now: UInt64) {

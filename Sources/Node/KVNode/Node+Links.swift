@@ -81,8 +81,8 @@ extension Node {
     {
       return take(message, on: connection)
     }
-    if case .request(let request) = message, let login = callers.beginRequest(on: connection) {
-      return handle(request, on: connection, by: login)
+    if case .request(let request) = message, let link = callers.beginRequest(on: connection) {
+      return handle(request, from: link)
     }
     guard let link = callers[connection] else { return }
     switch (link.standing, message) {
@@ -209,10 +209,10 @@ extension Node {
     callers.remove(connection)
   }
 
-  /// A request on this connection was answered.
-  mutating func noteAnswer(on connection: ConnectionID) {
-    callers.endRequest(on: connection)
-    closeIfAnswered(connection)
+  /// A caller's request was answered.
+  mutating func noteAnswer(to requester: Requester) {
+    callers.endRequest(of: requester)
+    closeIfAnswered(requester.connection)
   }
 
   private mutating func closeIfAnswered(_ connection: ConnectionID) {

@@ -36,6 +36,8 @@ struct Waiters: Sendable {
   /// Requests that are not admitted yet, the oldest first.
   var blocked: [BlockedRequest] = []
   var reaches = ReachQuestions()
+  /// The applied entry when callers were last told that their requests are pending.
+  var appliedAtNotice = LogIndex.zero
 
   /// The number of requests that are being carried out.
   var count: Int { proposals.count + long.count + reads.count + backlog.count + locked.count }
@@ -43,11 +45,13 @@ struct Waiters: Sendable {
 
 extension Node {
   /// Takes a request of a client or another group.
-  mutating func handle(_ message: Request, on connection: ConnectionID, by login: Login) {
+  mutating func handle(_ message: Request, from link: AcceptedLink) {
+    let (connection, login) = (link.connection, link.login)
     counters.requests += 1
     var requester = Requester(.native, connection, request: message.id)
     requester.operation = RequestOperation(message.body).rawValue
     requester.since = now.monotonic
+    requester.isPatient = link.skipsQueue && link.level.confirmsPendingRequests
     guard let request = ServiceRequest(message.body) else {
       return reply(requester, ServiceRequest.unreadable)
     }
@@ -123,6 +127,7 @@ extension Node {
       reply(requester, answer)
     case .read: waiters.reads.add(Reader(requester: requester, request: request))
     case .taken: break
+    case .queued: callers.noteQueued(requester, now: now.monotonic)
     case .wait(let wait): block(request, of: requester, by: wait)
     case .share(let write): propose(write)
     case .propose(let payload, let grows):
@@ -173,7 +178,7 @@ extension Node {
     } else {
       outbox.send(.reply(Reply(id: requester.request, body: body)), on: requester.connection)
     }
-    noteAnswer(on: requester.connection)
+    noteAnswer(to: requester)
   }
 
   private static var checkedAnswerBytes: Int { 16 << 10 }

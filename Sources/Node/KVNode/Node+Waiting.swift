@@ -58,6 +58,15 @@ extension Node {
     }
   }
 
+  /// Tells callers that their queued requests are not lost, unless the group commits nothing.
+  mutating func confirmPendingRequests() {
+    let isStuck = !waiters.proposals.isEmpty && applied == waiters.appliedAtNotice
+    waiters.appliedAtNotice = applied
+    for (connection, requests) in callers.takePending(now: now.monotonic) where !isStuck {
+      outbox.send(.pending(requests: requests), on: connection)
+    }
+  }
+
   private mutating func isBlocked(_ wait: Wait) -> Bool {
     if case .memory = wait { awaitsMemory } else { service.isBlocked(wait) }
   }

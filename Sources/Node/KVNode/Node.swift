@@ -146,6 +146,7 @@ package struct Node: Sendable {
     noteGroupCapacity()
     noteClocks()
     sendAwayRivalOfLeader()
+    if now.monotonic >= callers.pendingDeadline { confirmPendingRequests() }
     checkCopies()
     searchGroup()
   }

@@ -72,6 +72,8 @@ package enum Admission: Sendable {
   case reply(Reply.Body)
   /// The service answers later, by ``ServiceAction/reply(_:_:)``.
   case taken
+  /// The same if that may take long. The caller is told that its request is not lost.
+  case queued
   /// Decide again when the request is no longer blocked.
   case wait(Wait)
 }

@@ -83,7 +83,7 @@ extension ShardGroupService {
     redis.limitRequests(to: allowance.requests, copies: isLeading ? 1 : 2)
     redis.lacksMemoryForAnswers = allowance.answerRoom <= 0
     redis.learn(memoryMax: allowance.limit)
-    transactions.spareBytes = allowance.requests.spare
+    transactions.measured(allowance)
     scripts.measured(allowance, now: now.monotonic)
     backups.measured(allowance, now: now.monotonic)
     if isLeading { evictor.check(machine, memory) }

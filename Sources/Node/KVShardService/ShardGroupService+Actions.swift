@@ -128,9 +128,9 @@ extension ShardGroupService {
       if let reader = redis.takeReader(requester) { answer(reader, now: machine.clock) }
     case .ask(let requester, let shard, let request, let isWrite, let isLong):
       forwarding.send(
-        .redis(shard, work: request, isWrite: isWrite), for: requester, &clerk, now: now,
-        timeout: settings.remoteTimeout + clerk.extraTimeout(forBytes: request.count),
-        answerTimeout: isLong ? ScriptScheduler.longestNanoseconds : nil)
+        request, to: shard, isWrite: isWrite, for: requester, &clerk, now: now,
+        timeout: settings.remoteTimeout,
+        longTimeout: isLong ? ScriptScheduler.longestNanoseconds : 0)
     case .batch(let requester, let commands):
       batches.add(commands, of: requester, machine.configuration)
     case .tellNodes(let requester, let request, let own): messages.add(request, own, for: requester)
@@ -222,11 +222,11 @@ extension ShardGroupService {
     return machine.mustWait(for: reader.question.keys)
   }
 
-  /// Keeps the attempts of clients that have left from taking elements, here or at another node.
+  /// Withdraws the requests of clients that have left, here or at another node.
   private mutating func withdrawAttempts(_ clerk: inout Clerk) {
     let clients = redis.takeWithdrawn()
     for client in clients { withdraw(nil, on: client) }
-    forwarding.withdraw(Set(clients), &clerk, now: now)
+    forwarding.withdraw(clients, &clerk, now: now)
   }
 
   /// Takes another node's answer for a Redis client.
@@ -239,6 +239,8 @@ extension ShardGroupService {
     case .result(let result)
     where result.isTooLong && machine.ownsAll && redis.onlyReads(requester):
       forwarding.readLocally(requester)
+    case .result(let result)
+    where memory.lacksAnswerRoom && redis.postpones(result, for: requester): break
     case .result(let result): complete(requester, .result(result))
     }
   }

@@ -77,7 +77,9 @@ extension ShardGroupService {
         request, of: requester, countMax: settings.requestsMax, now: now.monotonic)
       if tracking.isActive { machine.listsEvents = true }
       if let answer { complete(requester, answer) }
-    case (.taken, .peer(.store(let request), _, _)): take(request, of: requester)
+    case (.taken, .peer(.store(let request), _, _)):
+      take(request, of: requester)
+      if !request.asksForSupply { return .queued }
     case (.propose, .native(.write)), (.propose, .peer):
       if scripts.isRunning, context.mayWait { return .wait(.data(request, orScripts: true)) }
       guard case .propose(let entry, let grows) = admission,
@@ -188,7 +190,7 @@ extension ShardGroupService {
   }
 
   mutating func withdraw(_ request: UInt64?, on connection: ConnectionID) {
-    guard isLeading, !machine.ownsAll else { return }
+    guard isLeading, !machine.ownsAll || scripts.isBusy else { return }
     transactions.withdraw(request, on: connection, now: now.monotonic)
     let pops = writes.withdraw(request, on: connection)
     for pop in pops { complete(pop, .result(.commands([.later]))) }

@@ -28,6 +28,8 @@ struct OptimisticReads: Sendable {
     var rounds = 1
     var awaited = 0
     var setback: Setback?
+    /// The size of the answers so far, in bytes.
+    var bytes = 0
 
     /// Only a job that is alone has more than commands.
     var job: TransactionJob { jobs[0] }
@@ -42,6 +44,8 @@ struct OptimisticReads: Sendable {
     let read: UInt64
     let group: GroupID
     let question: GroupRead
+    /// What it has reserved in the window, in bytes.
+    let reserved: Int
   }
 
   /// The pause after a group has not answered, in nanoseconds.
@@ -49,14 +53,21 @@ struct OptimisticReads: Sendable {
   /// After this time a read whose keys are busy locks them.
   private static let patience = 500 * nanosecondsPerMillisecond
 
+  /// How long a large read waits for clients that do not read their answers.
+  private static let roomTimeout = 10_000 * nanosecondsPerMillisecond
+  /// The time between two looks at jobs that wait for room.
+  private static let lookPause = 20 * nanosecondsPerMillisecond
   /// The rounds before the check. An intersection needs three.
   private static let roundsMax = 3
-  /// The most bytes of the commands that several clients share a read for.
-  private static let batchBytesMax = 4 << 10
 
   /// How often a read finds its keys changed before it locks them.
   private let triesMax: Int
-  private var waiting: [TransactionJob] = []
+  private var waiting = Backlog<TransactionJob>()
+  /// When a waiting job may be able to begin.
+  private var nextLook = UInt64.max
+  /// The groups that have not answered their latest question.
+  private var silent: Set<GroupID> = []
+  var window = ReadWindow()
   private var reads: [UInt64: Read] = [:]
   private var nextNumber: UInt64 = 0
   private var calls = OpenCalls<Call>(.reader)
@@ -71,12 +82,13 @@ struct OptimisticReads: Sendable {
   var count: Int { waiting.count + reads.count }
 
   /// When ``advance(_:_:)`` has something to do, in monotonic nanoseconds.
-  var deadline: UInt64 { answers.isEmpty ? waiting.lazy.map(\.notBefore).min() ?? .max : 0 }
+  var deadline: UInt64 { answers.isEmpty ? nextLook : 0 }
 
   /// - Returns: `false` if the job needs a transaction.
   mutating func add(_ job: TransactionJob) -> Bool {
     guard triesMax > 0, job.mayOnlyRead else { return false }
     waiting.append(job)
+    nextLook = 0
     return true
   }
 
@@ -88,52 +100,47 @@ struct OptimisticReads: Sendable {
   }
 
   /// Does everything that is possible now.
-  mutating func advance(_ machine: ShardGroupMachine, _ context: TransactionContext) {
+  mutating func advance(
+    _ machine: ShardGroupMachine, _ context: TransactionContext, _ withdrawals: Withdrawals
+  ) {
     while let (call, answer) = answers.popFirst() {
+      window.reserve(-call.reserved, in: [call.group])
+      if case .unanswered = answer { silent.insert(call.group) } else { silent.remove(call.group) }
       guard var read = reads.removeValue(forKey: call.read) else { continue }
+      window.hold(-read.bytes)
       Self.take(answer, from: call.group, into: &read)
-      if read.awaited > 0 { reads[call.read] = read } else { proceed(read, context) }
+      if read.awaited > 0 { keep(read, as: call.read) } else { proceed(read, context) }
     }
-    let due = waiting.filter { $0.notBefore <= context.now.monotonic }
-    waiting.removeAll { $0.notBefore <= context.now.monotonic }
-    for batch in Self.batches(of: due, machine.configuration) {
-      begin(batch, machine.configuration)
+    let (configuration, now) = (machine.configuration, context.now.monotonic)
+    var batches = ReadBatches(window, configuration)
+    var next = UInt64.max
+    waiting.visit(now: now) { [silent] job in
+      if withdrawals.contains(waiting: job, now: now) {
+        batches.failed.append((job, .withdrawn))
+        return .abandoned
+      }
+      let lacksRoom =
+        job.isLargeRead && batches.window.room == 0 && now < job.arrivedAt + Self.roomTimeout
+      if now >= job.notBefore, !lacksRoom, batches.add(job) { return .taken }
+      if now >= job.arrivedAt + TransactionJob.patience,
+        !silent.isDisjoint(with: job.groups(in: configuration))
+      {
+        batches.failed.append((job, .conflict))
+        return .taken
+      }
+      next = min(next, now < job.notBefore ? job.notBefore : now + Self.lookPause)
+      return .waits
     }
+    nextLook = next
+    for (job, failure) in batches.failed {
+      actions.append(.answer(job.requester, job.answer(failure)))
+    }
+    for batch in batches.all { begin(batch, configuration) }
   }
 
-  /// What the jobs of a batch have in common.
-  private enum BatchKey: Hashable {
-    case groups(Set<GroupID>)
-    /// If one of these blocking commands finds something, all need a transaction.
-    case awaitedKeys(Set<KeyHash>)
-  }
-
-  /// Joins short jobs for the same groups, so that they share the messages.
-  private static func batches(of jobs: [TransactionJob], _ configuration: Configuration)
-    -> [[TransactionJob]]
-  {
-    guard jobs.count > 1 else { return jobs.map { [$0] } }
-    var batches: [[TransactionJob]] = []
-    var open: [BatchKey: (place: Int, bytes: Int)] = [:]
-    for job in jobs {
-      let bytes = job.transaction.commands.argumentBytes
-      guard job.maySharePlainRead, bytes <= batchBytesMax else {
-        batches.append([job])
-        continue
-      }
-      let key: BatchKey =
-        job.mayWait
-        ? .awaitedKeys(Set(job.claims))
-        : .groups(job.groups(in: configuration))
-      if let (place, before) = open[key], before + bytes <= batchBytesMax {
-        batches[place].append(job)
-        open[key] = (place, before + bytes)
-      } else {
-        open[key] = (batches.count, bytes)
-        batches.append([job])
-      }
-    }
-    return batches
+  private mutating func keep(_ read: consuming Read, as number: UInt64) {
+    window.hold(read.bytes)
+    reads[number] = read
   }
 
   private mutating func begin(_ jobs: [TransactionJob], _ configuration: Configuration) {
@@ -154,7 +161,7 @@ struct OptimisticReads: Sendable {
     let questions = parts.sorted { $0.key < $1.key }.map { group, part in
       var part = part
       part.keys += part.conditions.map(\.key) + part.shown
-      (part.showsValues, part.isRun) = (job.showsValues, job.isPipeline || jobs.count > 1)
+      (part.showsValues, part.isRun) = (job.showsValues, !job.isLargeRead)
       read.keys[group] = part.keys
       return (group, part)
     }
@@ -170,10 +177,13 @@ struct OptimisticReads: Sendable {
     for (group, question) in questions {
       guard let record = read.configuration.groups[group] else { continue }
       read.awaited += 1
-      let requester = calls.add(Call(read: nextNumber, group: group, question: question))
+      let bytes = read.isChecking ? 0 : read.job.answerBytesMax
+      window.reserve(bytes, in: [group])
+      let requester = calls.add(
+        Call(read: nextNumber, group: group, question: question, reserved: bytes))
       actions.append(.observe(requester, group, record, question))
     }
-    reads[nextNumber] = read
+    keep(read, as: nextNumber)
   }
 
   private static func take(_ answer: TransactionAnswer, from group: GroupID, into read: inout Read)
@@ -185,6 +195,7 @@ struct OptimisticReads: Sendable {
       // The check then covers the time of all rounds.
       if read.witnesses[group] == nil { read.witnesses[group] = witness }
       read.holds = read.holds && trial.holds
+      read.bytes += trial.replies.reduce(0) { $0 + ReplyBudget.bytes(of: $1) }
       for key in trial.shown { read.shown[key.key] = key }
       if let found = trial.validity { read.validity.formIntersection(found) }
       if !trial.holds || read.planner.learn(trial.replies, from: group) { return }
@@ -241,6 +252,7 @@ struct OptimisticReads: Sendable {
       var question = GroupRead()
       (question.commands, question.keys) = (commands, commands.flatMap(\.keys))
       question.commands.isTouching = false
+      question.isRun = !read.job.isLargeRead
       guard Set(read.keys[group] ?? []).isSuperset(of: question.keys) else { return nil }
       questions.append((group, question))
     }
@@ -260,10 +272,15 @@ struct OptimisticReads: Sendable {
     guard jobs.count > 1, !jobs.allSatisfy(\.request.isWrite) else {
       return handedOn.append(contentsOf: jobs)
     }
-    for var job in jobs {
+    for var job in jobs.reversed() {
       job.sharesReads = false
-      waiting.append(job)
+      putBack(job)
     }
+  }
+
+  private mutating func putBack(_ job: TransactionJob) {
+    waiting.putBack([job])
+    nextLook = 0
   }
 
   private mutating func repeatOrHandOn(
@@ -275,13 +292,16 @@ struct OptimisticReads: Sendable {
     switch setback {
     case .changed where job.changedReads + 1 < triesMax && age < Self.patience:
       job.changedReads += 1
-      waiting.append(job)
+      putBack(job)
     case .tooLong where job.isPipeline:
       actions.append(.answer(job.requester, job.answer(.tooLong)))
+    case .tooLong where !job.isLargeRead:
+      (job.isLargeRead, job.isAlone) = (true, true)
+      putBack(job)
     // A transaction would keep the keys of the other groups locked while it waits for this one.
     case .notReady where age < Self.patience, .unanswered where age < TransactionJob.patience:
       job.notBefore = context.now.monotonic + Self.pause
-      waiting.append(job)
+      putBack(job)
     // Only a transaction learns whether locked keys are just busy.
     case .changed, .needsLocks, .tooLong, .notReady:
       // If it were sent back, it would begin without locks again.
@@ -294,9 +314,11 @@ struct OptimisticReads: Sendable {
   /// This replica no longer leads.
   mutating func abandon() {
     let jobs =
-      waiting + reads.sorted { $0.key < $1.key }.flatMap(\.value.jobs) + handedOn.removeAll()
+      waiting.removeAll() + reads.sorted { $0.key < $1.key }.flatMap(\.value.jobs)
+      + handedOn.removeAll()
     for job in jobs { actions.append(.answer(job.requester, .refused(.notReady))) }
-    (waiting, reads, answers) = ([], [:], Queue())
+    (reads, answers, silent, nextLook) = ([:], Queue(), [], .max)
+    window.releaseAll()
     _ = calls.removeAll()
   }
 }

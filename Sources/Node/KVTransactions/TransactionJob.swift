@@ -9,7 +9,7 @@ import KVStoreRequests
 import KVWire
 
 /// A client's request with keys of several groups, from when it arrives until it is answered.
-struct TransactionJob: Sendable {
+struct TransactionJob: BacklogJob {
   /// How long it gets new attempts while something has failed, in nanoseconds.
   static let patience = 2_000 * nanosecondsPerMillisecond
   /// How long it may take while nothing has failed.
@@ -45,6 +45,8 @@ struct TransactionJob: Sendable {
   var changedReads = 0
   /// Whether such a read may be that of other jobs, too.
   var sharesReads = true
+  /// Whether a group's answer to it has been too long for a read that reserves little memory.
+  var isLargeRead = false
   /// The shards of the keys that are known in advance.
   private var shards = ShardSet()
   /// What no other attempt of the coordinator may have at the same time: the keys, or the name of a
@@ -84,9 +86,12 @@ struct TransactionJob: Sendable {
     if claims.isEmpty { claims = commands.map { KeyHash($0.arguments[1]) } }
   }
 
+  var arrivedAt: UInt64 { arrival.monotonic }
+
   /// When it gets no more attempts although nothing has failed, in monotonic nanoseconds.
   var end: UInt64 {
-    let isPatient = requester.origin == .redis || transaction.commands.runsScript
+    let isPatient =
+      requester.origin == .redis || requester.isPatient || transaction.commands.runsScript
     return arrival.monotonic + (isPatient ? Self.lifetime : Self.forwardedLifetime + extraTime)
   }
 
@@ -168,7 +173,7 @@ struct TransactionJob: Sendable {
     switch failure {
     case .noRoom: return .refused(.noRoom)
     case .withdrawn where transaction.commands.runsScript: error = Self.abandoned
-    case .withdrawn: return .result(result([], []))
+    case .withdrawn: return isOfCommands ? .result(result([], [])) : .refused(.notReady)
     case .busy where isOfCommands && requester.origin != .redis && !transaction.commands.runsScript:
       return .result(result([], []))
     case .conflict, .busy: error = Self.unavailable
@@ -239,7 +244,7 @@ enum TransactionFailure: Equatable, Sendable {
   case tooLong
   case noRoom
   case needsUpgrade
-  /// The client of a blocking command or a script has left.
+  /// The client has left.
   case withdrawn
   /// `command`: the position of the command that is to blame, if that is known.
   case error(CommandError, command: Int? = nil)

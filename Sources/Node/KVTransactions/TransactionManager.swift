@@ -77,6 +77,11 @@ package struct TransactionManager: Sendable {
   package var isBusy: Bool { coordinator.isBusy || reads.isBusy }
   /// How many more bytes of memory a transaction waits for.
   package var lackingBytes: Int { participant.lackingBytes }
+  /// Takes a measurement of the memory.
+  package mutating func measured(_ memory: MemoryAllowance) {
+    reads.window.room = memory.lacksAnswerRoom ? 0 : max(1, memory.answerRoom)
+  }
+
   /// Whether keys stay locked until a committed transaction's writes have arrived.
   package var awaitsCommittedWrites: Bool { participant.awaitsWrites }
   /// Whether ``next(_:_:_:_:)`` has an action even without a deadline.
@@ -311,7 +316,7 @@ package struct TransactionManager: Sendable {
       holdsRequests: replica.holdsRequests, isStopping: replica.isDraining,
       refusesLocks: replica.refusesLocks,
       areScriptsRunning: facts.areScriptsRunning, givenUp: facts.givenUp, bugs: bugs)
-    reads.advance(machine, context)
+    reads.advance(machine, context, coordinator.withdrawals)
     while let job = reads.handedOn.popFirst() { coordinator.add(job) }
     coordinator.advance(machine, context)
     let capacity = Participant.Capacity(
@@ -370,6 +375,7 @@ package struct TransactionManager: Sendable {
       .toGroup(group, record, .redis(shard, work: work)), for: .transactions,
       deadline: now.monotonic + timeout, now: now)
     clerk.waitForBusyNodes(operation)
+    clerk.exemptFromLimit(operation)
     asked[operation] = requester
   }
 }

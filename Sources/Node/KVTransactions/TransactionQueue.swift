@@ -1,5 +1,6 @@
 import KVBasics
 import KVKeyspace
+import KVPorts
 import KVShardMap
 
 /// The jobs of a coordinator that wait for an attempt. Those that are ready together become one
@@ -32,7 +33,7 @@ struct TransactionQueue: Sendable {
     }
   }
 
-  private var jobs: [TransactionJob] = []
+  private var jobs = Backlog<TransactionJob>()
   /// The claims of the attempts that are under way.
   private var claimed: Set<KeyHash> = []
   /// When to look at the jobs again, in monotonic nanoseconds.
@@ -50,7 +51,7 @@ struct TransactionQueue: Sendable {
   func isClaimed(_ keys: [KeyHash]) -> Bool { !claimed.isDisjoint(with: keys) }
 
   /// Lets jobs wait again, before all others.
-  mutating func putBack(_ again: [TransactionJob]) { jobs.insert(contentsOf: again, at: 0) }
+  mutating func putBack(_ again: [TransactionJob]) { jobs.putBack(again) }
 
   /// An attempt with these jobs has ended.
   mutating func release(_ batch: [TransactionJob]) {
@@ -75,17 +76,16 @@ struct TransactionQueue: Sendable {
     underWay: [Set<GroupID>: Int]?, silent: Set<GroupID>, _ withdrawals: Withdrawals,
     _ configuration: Configuration, now: UInt64
   ) -> Taken {
-    var (taken, batches, rest) = (Taken(), [Batch](), [TransactionJob]())
+    var (taken, batches, next) = (Taken(), [Batch](), UInt64.max)
     var counts = underWay ?? [:]
     var places: [KeyHash: Int] = [:]
     var reserved: Set<KeyHash> = []
-    deadline = .max
-    for job in jobs {
+    jobs.visit(now: now) { [claimed] job in
       let missing = silent.isEmpty ? [] : silent.intersection(job.groups(in: configuration))
       // Time in a queue that advances does not count.
       let since = missing.isEmpty && underWay != nil ? job.failingSince : job.arrival.monotonic
       let end = min(job.end, since.map { $0 + TransactionJob.patience } ?? .max)
-      let isWithdrawn = withdrawals.contains(job, now: now)
+      let isWithdrawn = withdrawals.contains(waiting: job, now: now)
       // A long command may have kept this node from the attempt that was due.
       let mayBegin: Bool = !isWithdrawn && now < job.end && job.notBefore < end
       if mayBegin, underWay != nil, missing.isEmpty, now >= job.notBefore,
@@ -94,19 +94,19 @@ struct TransactionQueue: Sendable {
       {
         places.reserveCapacity(job.claims.count)
         for claim in job.claims { places[claim] = place }
-        continue
+        return .taken
       }
       guard now < end, !isWithdrawn else {
         taken.failed.append((job, isWithdrawn ? .withdrawn : since == nil ? .busy : .conflict))
-        continue
+        return isWithdrawn ? .abandoned : .taken
       }
-      rest.append(job)
       if missing.isEmpty, now >= job.arrival.monotonic + Self.fairAfter {
         reserved.formUnion(job.claims)
       }
-      deadline = min(deadline, job.notBefore > now ? job.notBefore : now + Self.fairAfter, end)
+      next = min(next, job.notBefore > now ? job.notBefore : now + Self.fairAfter, end)
+      return .waits
     }
-    jobs = rest
+    deadline = next
     claimed.reserveCapacity(claimed.count + places.count)
     claimed.formUnion(places.keys)
     taken.batches = batches.map(\.jobs)
@@ -137,6 +137,6 @@ struct TransactionQueue: Sendable {
   /// Returns all jobs, and starts again.
   mutating func removeAll() -> [TransactionJob] {
     defer { self = TransactionQueue() }
-    return jobs
+    return jobs.removeAll()
   }
 }

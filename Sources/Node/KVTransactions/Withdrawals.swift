@@ -4,7 +4,7 @@ import KVPorts
 
 /// The clients that have left lately, and the requests that other nodes have withdrawn for theirs.
 /// A blocking command of these must take nothing, wherever it has waited in the meantime, and
-/// a long script must end.
+/// a long script must end. Any other request is dropped if it waits in a queue.
 package struct Withdrawals: Sendable {
   private struct Key: Hashable, Sendable {
     let connection: ConnectionID
@@ -16,6 +16,8 @@ package struct Withdrawals: Sendable {
   private static let lifetime = 10_000 * nanosecondsPerMillisecond
   /// Shorter scripts are finished, because their clients may have closed only their own sides.
   private static let shortTime = 1_000 * nanosecondsPerMillisecond
+  /// Other requests are dropped only after this time, for the same reason.
+  private static let waitingTime = 100 * nanosecondsPerMillisecond
   private static let countMax = 65_536
 
   private var keys: Set<Key> = []
@@ -31,6 +33,17 @@ package struct Withdrawals: Sendable {
     if keys.insert(key).inserted { oldestFirst.append((key, now + Self.lifetime)) }
   }
 
+  /// Whether a job that has no attempt under way must be dropped.
+  func contains(waiting job: TransactionJob, now: UInt64) -> Bool {
+    job.mayWait ? contains(job.requester) : contains(job.requester, since: job.arrivedAt, now: now)
+  }
+
+  /// The same for a request that has waited since this time, and takes no elements.
+  package func contains(_ requester: Requester, since: UInt64, now: UInt64) -> Bool {
+    now >= since + Self.waitingTime && contains(requester)
+  }
+
+  /// Whether an attempt with this job must be aborted.
   func contains(_ job: TransactionJob, now: UInt64) -> Bool {
     guard !keys.isEmpty else { return false }
     let isLong =

@@ -4,16 +4,22 @@ import KVBasics
 /// monotonic nanoseconds.
 extension Clerk {
   /// The most time by which an operation outlasts its deadline, in nanoseconds.
-  private static let extensionMax: UInt64 = 60_000 * nanosecondsPerMillisecond
+  private static let extensionMax: UInt64 = 600_000 * nanosecondsPerMillisecond
   /// Enough for a leader to carry out or send back a write that is no script, in nanoseconds.
   private static let answerTimeMax: UInt64 = 5_000 * nanosecondsPerMillisecond
 
-  /// Lets an operation outlast its deadline, by a minute at most: as long as the node that has its
+  /// Lets an operation outlast its deadline, by ten minutes at most: as long as the node that has its
   /// request says that it works or sends a large answer, and see ``wasBusy(since:for:)``.
   package mutating func waitForBusyNodes(_ id: OperationID) {
     guard let deadline = operations[id]?.deadline else { return }
     operations[id]?.patience = Pending.Patience(
       submittedAt: now.monotonic, until: deadline + Self.extensionMax)
+  }
+
+  /// Lets an operation that ``waitForBusyNodes(_:)`` wait until this time for the answer of a node
+  /// that cannot say whether it still works on it.
+  package mutating func allowOlderNodes(_ id: OperationID, until time: UInt64) {
+    operations[id]?.olderNodesDeadline = time
   }
 
   /// The caller's turn at `begin` has taken `duration` nanoseconds, and nothing was sent until its
@@ -34,14 +40,23 @@ extension Clerk {
   /// Ends an operation whose deadline has come, or gives it a later one.
   mutating func expireOrExtend(_ id: OperationID) {
     guard let pending = operations[id], let patience = pending.patience else { return expire(id) }
-    let excusedUntil: UInt64 =
-      openAttempt(of: pending).map { endpoints[$0.endpoint].large.excusedUntil(settings) } ?? 0
+    let excusedUntil: UInt64 = openAttempt(of: pending).map { excuse(for: $0, pending) } ?? 0
     let answerDeadline: UInt64 = answerDeadline(of: pending, patience)
     if answerDeadline > now.monotonic { operations[id]?.sendBy = 0 }
     let deadline: UInt64 = min(max(pending.deadline, excusedUntil, answerDeadline), patience.until)
     guard deadline > now.monotonic else { return expire(id) }
     timers.push(.deadline(id), at: deadline)
     extendedUntil = max(extendedUntil, deadline)
+  }
+
+  /// Until when the node that has the request may take for its answer.
+  private func excuse(for attempt: Attempt, _ pending: Pending) -> UInt64 {
+    let confirms = endpoints[attempt.endpoint].welcome?.level.confirmsPendingRequests ?? false
+    let own =
+      !confirms
+      ? pending.olderNodesDeadline
+      : attempt.confirmedAt > 0 ? attempt.confirmedAt + Self.answerTimeMax : 0
+    return max(own, endpoints[attempt.endpoint].large.excusedUntil(settings))
   }
 
   /// A write that was refused and sent again gets its whole time for the answer. Otherwise its

@@ -48,9 +48,9 @@ extension Clerk {
   mutating func post(_ id: OperationID, _ party: Party, at index: Int) {
     let ticket = enter(.queued, id)
     if endpoints[index].connection == nil { connect(index) }
-    if isOpen(index), endpoints[index].queue.isEmpty,
-      endpoints[index].large.windowQueue.isEmpty,
-      hasRoomForRequest(on: index)
+    if isOpen(index),
+      endpoints[index].queue.isEmpty && endpoints[index].large.windowQueue.isEmpty
+        && hasRoomForRequest(on: index) || operations[id]?.isExempt == true
     {
       return send(ticket, party, on: index)
     }
@@ -61,7 +61,7 @@ extension Clerk {
 
   @inline(__always)
   private func hasRoomForRequest(on index: Int) -> Bool {
-    endpoints[index].inFlight - endpoints[index].held < settings.requestsPerLinkMax
+    endpoints[index].inFlight - endpoints[index].exempt < settings.requestsPerLinkMax
   }
 
   mutating func connect(_ index: Int) {
@@ -114,12 +114,12 @@ extension Clerk {
     guard let body = work.body(write, at: operations[id]?.shard) else {
       return fail(id, .outcomeUnknown, "the request lost its number")
     }
-    let isHeld = operations[id]?.isHeld ?? false
-    if isHeld { endpoints[index].held += 1 }
+    let isExempt = operations[id]?.isExempt ?? false
+    if isExempt { endpoints[index].exempt += 1 }
     let request = attempts.insert(
       Attempt(
         operation: id, connection: connection, endpoint: index, party: party,
-        sentAt: now.monotonic, isHeld: isHeld))
+        sentAt: now.monotonic, isExempt: isExempt))
     if patience > 0 {
       endpoints[index].large.request = request
       endpoints[index].large.requestDeadline = now.monotonic + patience
@@ -285,6 +285,10 @@ extension Clerk {
     case .stopping where endpoints[index].welcome != nil: retire(index, "is stopping")
     case .queued where endpoints[index].welcome != nil:
       endpoints[index].large.receivedAt = now.monotonic
+    case .pending(let requests) where endpoints[index].welcome != nil:
+      for request in requests where attempts[request]?.connection == connection {
+        attempts[request]?.confirmedAt = now.monotonic
+      }
     case .goodbye(let reason):
       let isStranger = endpoints[index].welcome == nil
       if isStranger { turnedAway = reason.at(endpoints[index].address) }

@@ -51,7 +51,7 @@ extension Clerk {
   private mutating func requestEnded(_ attempt: Attempt, _ outcome: Outcome, took: UInt64? = nil) {
     let index = attempt.endpoint
     endpoints[index].inFlight -= 1
-    if attempt.isHeld { endpoints[index].held -= 1 }
+    if attempt.isExempt { endpoints[index].exempt -= 1 }
     parties[attempt.party]?.pool.ended(
       endpoints[index].backend, outcome, now: now.monotonic, took: took)
     if !endpoints[index].queue.isEmpty || endpoints[index].large.hasQueued
@@ -188,7 +188,9 @@ extension Clerk {
   mutating func timeOut(_ request: UInt64) {
     guard let attempt = attempts[request], !attempt.isLate else { return }
     let index = attempt.endpoint
-    if isSlowedDown(index) || now.monotonic < attempt.sentAt + settings.attemptTimeout {
+    if isSlowedDown(index)
+      || now.monotonic < max(attempt.sentAt, attempt.confirmedAt) + settings.attemptTimeout
+    {
       return timeouts.append((request, now.monotonic + settings.attemptTimeout))
     }
     if operations[attempt.operation]?.work.isForOnce == true {

@@ -140,13 +140,10 @@ package struct Clerk: Sendable {
     if operations[id]?.work.isUser == true { forget(id) }
   }
 
-  /// Lets the operation of a Redis client fail as `unavailable` if no leader has taken it by this
-  /// time, in monotonic nanoseconds. Its deadline then only limits the wait for the answer.
-  package mutating func send(_ id: OperationID, by time: UInt64) { operations[id]?.sendBy = time }
-
-  /// Notes that the node keeps this request until it has something to say. Such requests do not
-  /// count towards ``ClerkSettings/requestsPerLinkMax``.
-  package mutating func expectHold(of id: OperationID) { operations[id]?.isHeld = true }
+  /// Sends an operation however many others are open, and does not count it towards
+  /// ``ClerkSettings/requestsPerLinkMax``. For requests that are no load, and for those that open
+  /// requests may be waiting for. The caller must limit their number.
+  package mutating func exemptFromLimit(_ id: OperationID) { operations[id]?.isExempt = true }
 
   /// Sends the operation of a Redis client no more. It fails as `unavailable`, unless a request for
   /// it is open: then the reply to that one still counts.

@@ -8,7 +8,7 @@ package struct ClerkSettings: Sendable {
   /// Whether a read with Redis commands may take all of its time at one node, as DUMP of a large
   /// collection does. After ``attemptTimeout`` the other replicas are still asked for a new leader,
   /// but the connection stays open, and the node is not asked again: it would begin anew. A read
-  /// from one replica outlasts its deadline while answers arrive, by a minute at most.
+  /// from one replica outlasts its deadline while answers arrive, by ten minutes at most.
   package var awaitsLongReads = false
   /// The random pause after a temporary refusal. Repeated refusals extend it up to eight times.
   package var pause = 10 * nanosecondsPerMillisecond...40 * nanosecondsPerMillisecond
@@ -28,7 +28,7 @@ package struct ClerkSettings: Sendable {
   /// The limit for numbers between the first unanswered write and the newest. More writes wait.
   /// Less than the number of answers that a server keeps per session.
   package var sessionWindow: UInt64 = 256
-  /// The limit for open requests per connection, besides those that are held. More wait.
+  /// The limit for open requests per connection, besides those that are exempt. More wait.
   package var requestsPerLinkMax = 1_024
   /// The limit for known addresses. Further hints are ignored.
   package var endpointsMax = 4_096

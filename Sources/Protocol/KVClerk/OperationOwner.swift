@@ -28,9 +28,10 @@ extension Clerk {
   /// reached within a second misses it.
   package mutating func tell(_ addresses: [String], _ work: [UInt8], now: Moment) {
     for address in addresses {
-      submit(
+      let operation = submit(
         .redisAt(address: address, ShardID(0), work: work), for: .nobody,
         deadline: now.monotonic + 1_000 * nanosecondsPerMillisecond, now: now)
+      exemptFromLimit(operation)
     }
   }
 }

@@ -51,8 +51,10 @@ struct Pending {
   var deadline: UInt64
   var patience: Patience?
   var state = State.ready
-  /// See ``Clerk/expectHold(of:)``.
-  var isHeld = false
+  /// See ``Clerk/exemptFromLimit(_:)``.
+  var isExempt = false
+  /// See ``Clerk/allowOlderNodes(_:until:)``.
+  var olderNodesDeadline: UInt64 = 0
   /// Incremented with each change of `state`.
   var token: UInt32 = 0
   var write: WriteID?
@@ -142,8 +144,10 @@ struct Attempt {
   var endpoint: Int
   var party: Party
   var sentAt: UInt64
-  /// Whether the server holds it until something changes.
-  var isHeld = false
+  /// See ``Clerk/exemptFromLimit(_:)``.
+  var isExempt = false
+  /// When the server has last said that it has the request, in monotonic nanoseconds; 0: never.
+  var confirmedAt: UInt64 = 0
   var isLate = false
 }
 
@@ -166,8 +170,8 @@ struct ServerLink {
   var large = LargeTraffic()
   /// Open requests without late ones.
   var inFlight = 0
-  /// Those of them that are held. They are no load, so they must not keep others waiting.
-  var held = 0
+  /// Those of them that do not count towards the limit.
+  var exempt = 0
   var lastReceived: UInt64 = 0
   /// Failures since the last reply.
   var failures = 0

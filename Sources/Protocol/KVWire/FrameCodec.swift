@@ -1,3 +1,4 @@
+import KVBasics
 import KVJSON
 import KVRaftMessages
 
@@ -22,6 +23,14 @@ package enum FrameCodec {
     case .dismissal(let reason): part("dismissal", Reason(reason), &bytes)
     case .stopping: part("stopping", "this node is stopping", &bytes)
     case .queued: part("queued", "this node will answer later", &bytes)
+    case .alive: part("alive", "this replica runs", &bytes)
+    case .pending(let requests):
+      var writer = FrameWriter(.goodbye, takingOver: &bytes, reserving: 64 + 8 * requests.count)
+      writer.open("pending")
+      var ids = ByteWriter(reserving: 8 * requests.count)
+      for request in requests { ids.u64(request) }
+      writer.tail("requests", ids.bytes)
+      writer.finish(into: &bytes)
     }
   }
 
@@ -34,6 +43,18 @@ package enum FrameCodec {
     writer.finish(into: &bytes)
   }
 
+  private static func requests(in object: JSONObject) throws(JSONError) -> [UInt64] {
+    var reader = ByteReader(try object.content("requests"))
+    var ids: [UInt64] = []
+    while !reader.isAtEnd {
+      guard let id = try? reader.u64("request") else {
+        throw .badField("requests", problem: "ends within a number")
+      }
+      ids.append(id)
+    }
+    return ids
+  }
+
   static func decode(_ kind: FrameHeader.Kind, _ frame: FrameBytes) throws(JSONError) -> WireMessage
   {
     if kind == .raft, let message = try Message(frequent: frame) { return .raft(message) }
@@ -42,12 +63,16 @@ package enum FrameCodec {
     case .hello: return .hello(try Hello(object))
     case .welcome: return .welcome(try Welcome(object))
     case .goodbye:
+      if "pending" ~= (try object.word("type")) {
+        return .pending(requests: try requests(in: object))
+      }
       let reason = try Reason(object)
       switch try object.word("type") {
       case "goodbye": return .goodbye(reason: reason)
       case "dismissal": return .dismissal(reason: reason.text)
       case "stopping": return .stopping
       case "queued": return .queued
+      case "alive": return .alive
       case let word: throw .unknownType(word.description)
       }
     case .raft:

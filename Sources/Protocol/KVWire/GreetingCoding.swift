@@ -30,6 +30,7 @@ extension Hello {
     if !programVersion.isEmpty { writer.text("programVersion", programVersion) }
     if level != .zero { writer.number("level", level.rawValue) }
     if takesParts { writer.flag("takesParts", true) }
+    if !target.isEmpty { writer.text("target", target) }
     if let credentials {
       if let user = credentials.user { writer.content("user", user) }
       writer.content("password", credentials.password)
@@ -51,6 +52,7 @@ extension Hello {
       credentials: object.has("password") ? try Credentials(object) : nil)
     level = try object.level("level")
     takesParts = object.has("takesParts") ? try object.flag("takesParts") : false
+    target = try object.optionalText("target") ?? ""
   }
 }
 

@@ -22,6 +22,11 @@ package enum WireMessage: Hashable, Sendable {
   /// leader that is busy with a long command to other nodes: the node works, so do not send the
   /// request elsewhere.
   case queued
+  /// From a leader to a caller: these requests of yours wait in a queue or run, so do not give them
+  /// up or send them again.
+  case pending(requests: [UInt64])
+  /// From a replica to each other one of its group, once a second, so that they notice a cut link.
+  case alive
   /// A message between two replicas of a group.
   case raft(Message)
   /// A replica's report to the other replicas about its state at an index.
@@ -45,6 +50,9 @@ package struct Hello: Hashable, Sendable {
   package var level = FeatureLevel.zero
   /// Whether the client is a node that fetches long answers in parts.
   package var takesParts = false
+  /// The address of another replica of the receiver's group, to which the receiver must relay the
+  /// connection; empty: the connection is for the receiver itself.
+  package var target = ""
 
   package init(
     versions: ClosedRange<Int>, cluster: ClusterID?, replica: ReplicaHello?,

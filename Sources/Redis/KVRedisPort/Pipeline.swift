@@ -118,6 +118,8 @@ struct Pipeline: Sendable {
   var runsAlone = false
   /// Whether the present run is a pop that tries only its first queue.
   var isShortcut = false
+  /// Whether another node's long answer has found no memory, so that the read must be repeated.
+  var awaitsAnswerRoom = false
   /// Whether the present run is such a transaction.
   var isAtomicRun: Bool {
     get { commands.isAtomic }
@@ -151,6 +153,7 @@ struct Pipeline: Sendable {
     if blocked != nil { blocked = nil }
     (hasWaited, hasTriedAfterClose, longRead, atomicCountMax) = (false, false, nil, .max)
     (changedReads, isSplitRun, runsAlone, isShortcut) = (0, false, false, false)
+    awaitsAnswerRoom = false
   }
 
   /// Capacity that is kept for the next group of requests; it costs an idle client a few hundred

@@ -32,7 +32,9 @@ final class RedisClient: PortClient, @unchecked Sendable {
   /// Whether a node below feature level 6 has refused a request with CLIENT NO-TOUCH.
   @exclusivity(unchecked) var mustTouch = false
 
-  @exclusivity(unchecked) var backlog = Backlog()
+  /// Whether it has closed the connection after waiting in vain for an answer.
+  @exclusivity(unchecked) var hasGivenUp = false
+  @exclusivity(unchecked) var setbacks = Setbacks()
   @exclusivity(unchecked) var pops = PopShortcut()
   /// Set while it tries again for keys of other groups, so that other waiting clients leave it an
   /// element.
@@ -42,7 +44,7 @@ final class RedisClient: PortClient, @unchecked Sendable {
   @exclusivity(unchecked) var merged: MergedTransactions?
 
   /// What has gone wrong since the client last had all its answers.
-  struct Backlog {
+  struct Setbacks {
     /// A group has not answered.
     var hasTimedOut = false
     /// Transactions have failed together.

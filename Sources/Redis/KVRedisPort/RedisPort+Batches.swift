@@ -61,7 +61,7 @@ extension RedisPort {
 
   package mutating func finished(_ result: BatchResult) {
     guard let client = takeWaiting(result.requester) else { return }
-    if result.hasTimedOut { client.backlog.hasTimedOut = true }
+    if result.hasTimedOut { client.setbacks.hasTimedOut = true }
     client.pipeline.phase = .new
     client.pipeline.take(batched: result.outcomes)
     leave(consume client)
@@ -70,7 +70,7 @@ extension RedisPort {
   /// Refuses the next commands for groups that have failed, so that a client waits only once.
   /// - Returns: whether there were any.
   mutating func refuseForFailedGroups(_ client: RedisClient) -> Bool {
-    guard client.backlog.hasTimedOut else { return false }
+    guard client.setbacks.hasTimedOut else { return false }
     let error = CommandError.unavailable("the group with these keys does not answer")
     func hasFailed(_ key: [UInt8]) -> Bool {
       health.failed.contains(configuration.owner(of: layout.shard(of: key)))

@@ -75,6 +75,7 @@ extension RedisPort {
     switch (client.pipeline.phase, client.pipeline.tail) {
     case (.blocked, _), (.stalled, .replicas): close(client, nil)
     default:
+      noteDeparture(of: client)
       withdrawAttempt(of: client)
       clients.putBack(client)
     }
@@ -128,7 +129,7 @@ extension RedisPort {
 
   package var hasWithdrawn: Bool { !blocked.withdrawn.isEmpty }
 
-  /// The clients that have left while a blocking command or a script of theirs was under way.
+  /// The clients that have left, and whose requests under way must be withdrawn.
   package mutating func takeWithdrawn() -> [ConnectionID] {
     defer { blocked.withdrawn = [] }
     return blocked.withdrawn

@@ -81,7 +81,7 @@ extension RedisPort {
 
   /// The transaction with those behind it that have the same groups.
   func merge(_ first: Transaction, of client: RedisClient) -> Transaction {
-    guard first.conditions.isEmpty, !client.backlog.hasFailedMerge,
+    guard first.conditions.isEmpty, !client.setbacks.hasFailedMerge,
       var ahead = lookahead(of: client), client.session.awaitsOnlyStore,
       case var room = Self.lookaheadBytesMax - first.size.bytes, room > 0,
       first.commands.allSatisfy(isOrdinary)
@@ -125,7 +125,7 @@ extension RedisPort {
       finish(.applied(Array(replies.prefix(merged.first.commands.count))), of: client)
     case .failed(.outcomeUnknown): finish(result, of: client)
     case .failed, .changed:
-      client.backlog.hasFailedMerge = true
+      client.setbacks.hasFailedMerge = true
       (client.pipeline.tail, client.pipeline.phase) = (.commit(merged.first), .new)
       return
     }

@@ -120,6 +120,7 @@ extension RedisPort {
   /// An action was not carried out.
   package mutating func refused(_ requester: Requester, _ refusal: ActionRefusal) {
     guard let client = takeWaiting(requester) else { return }
+    if client.hasGivenUp { return close(client, nil) }
     if client.pipeline.stage == .commands, client.pipeline.isAtomicRun, refusal != .unknown {
       // The commands for the other groups may be possible.
       _ = divideAtomicRun(after: [], &client.pipeline)
@@ -164,7 +165,7 @@ extension RedisPort {
 
   /// A group has not answered.
   private mutating func giveUp(_ client: RedisClient, _ error: CommandError) {
-    client.backlog.hasTimedOut = true
+    client.setbacks.hasTimedOut = true
     if !skipGroup(for: client) { fail(client, error) }
   }
 
@@ -291,7 +292,7 @@ extension RedisPort {
           if !isFinal(reply, at: place, client) || block(client, after: reply) { return }
         }
         client.pipeline.waitsSince = nil
-        if case .error(let text, _) = reply { client.backlog.note(error: text) }
+        if case .error(let text, _) = reply { client.setbacks.note(error: text) }
         if reply.isTooLong, needsParts(at: place, client.pipeline, outcomes) {
           client.pipeline.longRead = place
         } else if case .null = reply, client.pipeline.commands.facts[place].isBlocking {
@@ -341,7 +342,7 @@ extension RedisPort {
   }
 
   mutating func finish(_ result: Transaction.Result, of client: RedisClient) {
-    if case .failed(let error) = result { client.backlog.note(error: error.text) }
+    if case .failed(let error) = result { client.setbacks.note(error: error.text) }
     if let merged = client.merged.take() { return finish(merged, result, of: client) }
     if case .applied(let replies) = result {
       for case .error(let text, _) in replies { counters.errors.add(text) }
@@ -375,7 +376,7 @@ extension RedisPort {
         address: client.from, client: client.session.clientName)
     }
     client.pipeline.clear()
-    if client.parser.bufferedBytes == 0 { client.backlog = RedisClient.Backlog() }
+    if client.parser.bufferedBytes == 0 { client.setbacks = RedisClient.Setbacks() }
   }
 
   mutating func finishTail(_ reply: RESPReply, of client: RedisClient) {

@@ -15,6 +15,7 @@ extension RedisPort {
   }
 
   mutating func submit(_ client: RedisClient) -> Submission {
+    if client.hasGivenUp, dropsRequests(of: client) { return .answered }
     let requester = Requester(.redis, client.connection, request: client.pipeline.number)
     if client.pipeline.stage == .tail, case .describe? = client.pipeline.tail {
       let countsKeys = servesOtherGroups && client.pipeline.showsKeyCounts
@@ -195,6 +196,9 @@ extension RedisPort {
     let shard = coordinator(for: client) ?? shard(of: client.pipeline)
     let isHere = leads(shard)
     if !isHere, postponesAttempt(of: client, at: shard) { return stall(client) }
+    if client.pipeline.awaitsAnswerRoom, lacksAnswerRoom(for: client) {
+      return stall(client, withoutTimeout: true)
+    }
     if client.pipeline.stage == .commands,
       !isHere || client.pipeline.isAtomicRun || client.pipeline.isSplitRun, mayBatch(client)
     {

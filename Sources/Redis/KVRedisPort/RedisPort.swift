@@ -218,6 +218,7 @@ package struct RedisPort: Sendable {
     case .received(let client, let bytes): receive(bytes, of: client)
     case .left(let client, let fault):
       if let fault { noteSlowness(of: client, fault) }
+      noteDeparture(of: client)
       forget(client)
     case nil: if case .finished(let connection) = link { endWait(of: connection) }
     }

@@ -21,7 +21,7 @@ extension ShardGroupMachine {
         && zip(question.keys, expected.marks).allSatisfy { isUnchanged($0, since: $1, now: now) }
       return isSame ? .unchanged : .changed
     }
-    var room = question.showsValues ? GroupRead.replyBytesMax : -1
+    var room = question.showsValues ? question.answerBytesMax : -1
     let shown = question.shown.map { found($0, now: now, room: &room) }
     if question.showsValues, room < 0 { return .tooLong }
     var trial = Prepared.DryRun(
@@ -50,12 +50,12 @@ extension ShardGroupMachine {
     _ counts: inout KeyCounts
   ) -> GroupReadAnswer? {
     let commands = question.commands
-    let bytesMax = question.isRun ? GroupRead.runReplyBytesMax : GroupRead.replyBytesMax
+
     if commands.isWrite, commands.contains(where: { $0.isWrite && !findsNothing($0) }) {
       return .needsLocks
     }
     let outcomes = answer(
-      commands, now: now, spansShards: true, bytesMax: bytesMax, &counts)
+      commands, now: now, spansShards: true, bytesMax: question.answerBytesMax, &counts)
     for (facts, outcome) in zip(commands.facts, outcomes) {
       guard case .reply(let reply) = outcome, !reply.isTooLong else { return .tooLong }
       if facts.isWrite, reply != .null, reply != .nullArray, !reply.isError { return .needsLocks }

@@ -41,7 +41,7 @@ struct BusyNodeTests {
     leader.script = { _ in .late(.redis([8]), by: 500 * millisecond) }
     let now = Moment(monotonic: cluster.now, wall: 0)
     for _ in 0..<2 * ClerkSettings().requestsPerLinkMax {
-      cluster.clerk.expectHold(of: cluster.clerk.submit(Self.read, deadline: .max, now: now))
+      cluster.clerk.exemptFromLimit(cluster.clerk.submit(Self.read, deadline: .max, now: now))
     }
     cluster.submit(Self.read)
     cluster.run(for: 100 * millisecond)

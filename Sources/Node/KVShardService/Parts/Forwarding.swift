@@ -18,25 +18,32 @@ struct Forwarding: Sendable {
     case refused(ActionRefusal)
   }
 
+  /// Requests up to this size are sent at once, so that the leader can choose among all that wait.
+  private static let shortBytesMax = 1 << 10
+
   private var clients: [OperationID: Requester] = [:]
+  /// The latest operation of each client.
+  private var operations: [ConnectionID: OperationID] = [:]
   /// Reads that this follower answers itself, because the leader's answer would be too long.
   private var localReads: [Requester] = []
   /// Requests whose time is over. A node that hangs should not begin them when it wakes up.
   private(set) var expired: [(address: String, request: UInt64)] = []
 
   /// - Parameters:
-  ///   - timeout: for the whole operation, in nanoseconds.
-  ///   - answerTimeout: replaces `timeout` once a leader has the request. A script may run for
-  ///     long, but a group that is down must not keep its client as long.
+  ///   - timeout: in nanoseconds. It is extended while a leader says that it has the request.
+  ///   - longTimeout: how long a leader that cannot say so may take; 0: no longer.
   mutating func send(
-    _ request: ClerkOperation, for client: Requester, _ clerk: inout Clerk, now: Moment,
-    timeout: UInt64, answerTimeout: UInt64?
+    _ work: [UInt8], to shard: ShardID, isWrite: Bool, for client: Requester, _ clerk: inout Clerk,
+    now: Moment, timeout: UInt64,
+    longTimeout: UInt64
   ) {
+    let deadline = now.monotonic + timeout + clerk.extraTimeout(forBytes: work.count)
     let operation = clerk.submit(
-      request, for: .forwarding, deadline: now.monotonic + (answerTimeout ?? timeout), now: now)
-    if answerTimeout != nil { clerk.send(operation, by: now.monotonic + timeout) }
+      .redis(shard, work: work, isWrite: isWrite), for: .forwarding, deadline: deadline, now: now)
     clerk.waitForBusyNodes(operation)
-    clients[operation] = client
+    if longTimeout > 0 { clerk.allowOlderNodes(operation, until: now.monotonic + longTimeout) }
+    if work.count <= Self.shortBytesMax { clerk.exemptFromLimit(operation) }
+    (clients[operation], operations[client.connection]) = (client, operation)
   }
 
   /// Takes the outcome of a request, and returns it with its client.
@@ -47,7 +54,9 @@ struct Forwarding: Sendable {
     {
       expired.append((address, request))
     }
-    return clients.removeValue(forKey: operation).map { ($0, Self.answer(outcome)) }
+    guard let client = clients.removeValue(forKey: operation) else { return nil }
+    operations[client.connection] = nil
+    return (client, Self.answer(outcome))
   }
 
   static func answer(_ outcome: ClerkOutcome) -> Answer {
@@ -67,10 +76,10 @@ struct Forwarding: Sendable {
     }
   }
 
-  /// These clients have left, so their blocking commands must take nothing at another node.
+  /// These clients have left, so other nodes should not carry out their requests.
   /// Also withdraws the ``expired`` requests.
-  mutating func withdraw(_ gone: Set<ConnectionID>, _ clerk: inout Clerk, now: Moment) {
-    let operations = clients.filter { gone.contains($0.value.connection) }.keys.sorted()
+  mutating func withdraw(_ gone: [ConnectionID], _ clerk: inout Clerk, now: Moment) {
+    let operations = gone.compactMap { self.operations[$0] }
     defer { expired = [] }
     for (address, request) in expired + operations.compactMap({ clerk.withdraw($0) }) {
       // The answer to the attempt tells what has come of it.

@@ -65,7 +65,7 @@ struct RemoteWaits: Sendable {
       let operation = clerk.submit(
         .redis(shard, work: request.encoded(), isWrite: false), for: .remoteWaits,
         deadline: now.monotonic + Self.timeout, now: now)
-      clerk.expectHold(of: operation)
+      clerk.exemptFromLimit(operation)
       clerk.waitForBusyNodes(operation)
       asked[operation] = question
     }

@@ -21,7 +21,8 @@ package struct PipelineCoordinator: Sendable {
   /// replaced.
   private static let lockTimeout = 1_500 * nanosecondsPerMillisecond
   private static let executionTimeout = 3_000 * nanosecondsPerMillisecond
-  /// How long a job is tried again while its keys are busy, and how long it waits in any case.
+  /// How long a job is tried again while its keys are busy, and how long it waits without
+  /// progress.
   private static let busyTimeout = 250 * nanosecondsPerMillisecond
   private static let queueTimeout = 2_000 * nanosecondsPerMillisecond
 
@@ -30,7 +31,7 @@ package struct PipelineCoordinator: Sendable {
   private let bugs: PlantedBugs
   /// Numbers the batches; `nil`: this replica does not lead.
   private var random: SeededGenerator?
-  private var waiting: [PipelineJob] = []
+  private var waiting = Backlog<PipelineJob>()
   private var batches: [PipelineBatch] = []
   /// The open requests. A probe belongs to no batch.
   private var asked: [OperationID: (batch: TransactionID?, group: GroupID)] = [:]
@@ -38,6 +39,8 @@ package struct PipelineCoordinator: Sendable {
   /// The end of the pause after a conflict, and when a batch may begin beside others.
   private var notBefore: UInt64 = 0
   private var nextOverlap: UInt64 = 0
+  /// When a batch was last carried out.
+  private var progressAt: UInt64 = 0
   private var answers: [(Requester, [CommandOutcome])] = []
   /// When ``advance(_:_:_:_:)`` has something to do; 0: at once. It is stored, because each turn
   /// asks.
@@ -103,11 +106,7 @@ package struct PipelineCoordinator: Sendable {
         send(.outcome(id, for: group), to: silent, for: nil, configuration, &clerk, now)
       }
     }
-    if !waiting.isEmpty, time >= nextBegin {
-      for job in waiting where job.isStale(withdrawals) { sendBack(job, .later) }
-      waiting.removeAll { $0.isStale(withdrawals) }
-      begin(configuration, &clerk, now)
-    }
+    if !waiting.isEmpty, time >= nextBegin { begin(configuration, withdrawals, &clerk, now) }
     let hasEnded = batches.contains(where: \.awaited.isEmpty)
     deadline = hasEnded ? 0 : min(health.deadline, waiting.isEmpty ? .max : nextBegin)
     defer { answers = [] }
@@ -116,13 +115,15 @@ package struct PipelineCoordinator: Sendable {
 
   private var nextBegin: UInt64 { max(notBefore, batches.isEmpty ? 0 : nextOverlap) }
 
-  private mutating func begin(_ configuration: Configuration, _ clerk: inout Clerk, _ now: Moment) {
+  private mutating func begin(
+    _ configuration: Configuration, _ withdrawals: Withdrawals, _ clerk: inout Clerk, _ now: Moment
+  ) {
     nextOverlap = now.monotonic + Self.overlapAfter
     guard let number = random?.next(), let record = configuration.groups[group] else {
-      for job in waiting { sendBack(job, .later) }
-      return waiting.removeAll()
+      for job in waiting.removeAll() { sendBack(job, .later) }
+      return
     }
-    let jobs = takeJobs(configuration, now: now.monotonic)
+    let jobs = takeJobs(configuration, withdrawals, now: now.monotonic)
     guard let first = jobs.first else { return }
     let owner = LockOwner(
       id: TransactionID(coordinator: group, number: number), record: record.forPeers,
@@ -131,27 +132,39 @@ package struct PipelineCoordinator: Sendable {
   }
 
   /// Removes the jobs for the next batch, and sends back those that cannot be carried out.
-  private mutating func takeJobs(_ configuration: Configuration, now: UInt64) -> [PipelineJob] {
+  private mutating func takeJobs(
+    _ configuration: Configuration, _ withdrawals: Withdrawals, now: UInt64
+  ) -> [PipelineJob] {
     let usable = configuration.groupIDs.filter { !health.silent.contains($0) }
     var claimed = Set(batches.flatMap(\.jobs).flatMap(\.claims))
-    var (jobs, rest) = ([PipelineJob](), [PipelineJob]())
+    var (jobs, refused) = ([PipelineJob](), [(PipelineJob, CommandOutcome)]())
     var room = batches.count < Self.batchesMax ? Self.batchBytes : 0
-    for job in waiting {
-      let claims = claimed.isEmpty || room <= 0 ? [] : job.claims
+    waiting.visit(now: now) { [progressAt] job in
+      if job.isStale(withdrawals)
+        || withdrawals.contains(job.requester, since: job.arrivedAt, now: now)
+      {
+        refused.append((job, .later))
+        return .abandoned
+      }
+      // A node that cannot be told to wait would give up without knowing the outcome.
+      let isPatient = job.requester.origin == .redis || job.requester.isPatient
       if !job.owners.allSatisfy(usable.contains) {
-        sendBack(job, .notReady)
-      } else if now >= job.arrival.monotonic + Self.queueTimeout {
-        sendBack(job, .later)
-      } else if room > 0, claimed.isDisjoint(with: claims) {
+        refused.append((job, .notReady))
+      } else if now >= max(job.arrivedAt, isPatient ? progressAt : 0) + Self.queueTimeout {
+        refused.append((job, .later))
+      } else {
+        guard room > 0 else { return .waits }
+        if case let claims = claimed.isEmpty ? [] : job.claims, !claimed.isDisjoint(with: claims) {
+          // Otherwise later jobs could keep it waiting forever.
+          claimed.formUnion(claims)
+          return .waits
+        }
         jobs.append(job)
         room -= job.commands.argumentBytes
-      } else {
-        // Otherwise later jobs could keep it waiting forever.
-        claimed.formUnion(claims)
-        rest.append(job)
       }
+      return .taken
     }
-    waiting = rest
+    for (job, outcome) in refused { sendBack(job, outcome) }
     return jobs
   }
 
@@ -168,7 +181,9 @@ package struct PipelineCoordinator: Sendable {
       batch.decide(mayExecute: random != nil && isInTime)
       if batch.stage == .unlocking { repeatOrSendBack(batch, now: now.monotonic) }
       start(batch, &clerk, now)
-    case .executing: answers += zip(batch.jobs.map(\.requester), batch.results)
+    case .executing:
+      progressAt = now.monotonic
+      answers += zip(batch.jobs.map(\.requester), batch.results)
     case .unlocking: break
     }
   }
@@ -186,7 +201,7 @@ package struct PipelineCoordinator: Sendable {
       case .allCommands: sendBack(job, .notReady)
       }
     }
-    waiting.insert(contentsOf: again, at: 0)
+    waiting.putBack(again)
   }
 
   private mutating func sendBack(_ job: PipelineJob, _ outcome: CommandOutcome) {
@@ -214,6 +229,7 @@ package struct PipelineCoordinator: Sendable {
       .toGroup(group, record, .redis(ShardID(0), work: message.encoded())), for: .pipelines,
       deadline: now.monotonic + timeout, now: now)
     clerk.waitForBusyNodes(operation)
+    clerk.exemptFromLimit(operation)
     asked[operation] = (batch, group)
   }
 }

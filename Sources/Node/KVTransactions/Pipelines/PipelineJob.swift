@@ -6,7 +6,7 @@ import KVShardCommands
 import KVShardMap
 
 /// Consecutive commands of one client for several groups. Each has keys of one group.
-struct PipelineJob: Sendable {
+struct PipelineJob: BacklogJob {
   let requester: Requester
   let commands: KeyedCommands
   let arrival: Moment
@@ -21,6 +21,8 @@ struct PipelineJob: Sendable {
     (self.requester, self.commands, arrival) = (requester, commands, now)
     owners = commands.indices.map { configuration.owner(ofCommand: $0, in: commands) ?? .none }
   }
+
+  var arrivedAt: UInt64 { arrival.monotonic }
 
   /// Whether the client's node has given it up. It would overwrite the client's later writes.
   func isStale(_ withdrawals: Withdrawals) -> Bool {

@@ -6,7 +6,8 @@ import KVShardMap
 package struct GroupRead: Equatable, Sendable {
   /// The most bytes of one group's answer. Longer ones need a transaction.
   package static let replyBytesMax = 4 << 20
-  /// The same for a run of a pipeline, which can be divided. Many clients may have one at a time.
+  /// The same for a run of a pipeline, which can be divided, and for the first try of any read.
+  /// Many clients may have one at a time.
   package static let runReplyBytesMax = 256 << 10
 
   /// All keys of the other fields.
@@ -18,12 +19,14 @@ package struct GroupRead: Equatable, Sendable {
   package var shown: [[UInt8]] = []
   /// Whether it also shows their values.
   package var showsValues = false
-  /// Whether the commands are a run of a pipeline.
+  /// Whether the answer may have only ``runReplyBytesMax``.
   package var isRun = false
   /// In the second request, which has only ``keys``: the witness of the first answer.
   package var expected: Witness?
 
   package init() {}
+
+  package var answerBytesMax: Int { isRun ? Self.runReplyBytesMax : Self.replyBytesMax }
 }
 
 /// Lets a leader find out whether keys have changed since it has read them.

@@ -1,0 +1,63 @@
+import KVBasics
+import KVDataCommands
+import KVPorts
+import KVRESP
+import KVRedisCommands
+import KVStoreRequests
+
+/// Work that would only add to an overload: that of clients which have given up, and long answers
+/// for which there is no memory.
+extension RedisPort {
+  /// A client that closes its side sooner may only have finished sending. In nanoseconds.
+  private static var giveUpTime: UInt64 { 100 * nanosecondsPerMillisecond }
+  /// How long a read waits for clients that do not read their answers, in nanoseconds.
+  private static var answerRoomTimeout: UInt64 { 10_000 * nanosecondsPerMillisecond }
+  private static var shortAnswerBytes: Int { 64 << 10 }
+
+  /// A client has closed its connection or its side of it. If it had sent everything long before,
+  /// and has waited since, its request is withdrawn from the queue in which it may be.
+  mutating func noteDeparture(of client: RedisClient) {
+    guard !client.hasGivenUp, !client.pipeline.isIdle, !client.state.wasPaused,
+      client.parser.bufferedBytes == 0, !client.session.style.isMuted,
+      now.monotonic >= client.pipeline.begunAt + Self.giveUpTime
+    else { return }
+    client.hasGivenUp = true
+    if case .underWay = client.pipeline.phase { blocked.withdrawn.append(client.connection) }
+  }
+
+  /// Refuses the commands of a client that has given up, unless a part of them was carried out.
+  /// - Returns: whether it has refused any.
+  mutating func dropsRequests(of client: RedisClient) -> Bool {
+    guard client.pipeline.stage == .commands,
+      client.pipeline.openCount == client.pipeline.commands.count,
+      client.pipeline.refuse(with: Self.abandoned, where: { _ in true })
+    else { return false }
+    (client.pipeline.tail, client.pipeline.phase, client.state.isClosing) = (nil, .new, true)
+    return true
+  }
+
+  private static var abandoned: CommandError {
+    CommandError(
+      "TRYAGAIN the client has closed its connection while it waited; nothing was changed")
+  }
+
+  /// Call this with another node's answer while answers lack memory.
+  /// - Returns: whether the answer is dropped, and its read repeated when there is memory.
+  package mutating func postpones(_ result: StoreResult, for requester: Requester) -> Bool {
+    guard let client = takeWaiting(requester) else { return false }
+    guard client.pipeline.request?.isWrite == false, lacksAnswerRoom(for: client),
+      result.replies.reduce(0, { $0 + ReplyBudget.bytes(of: $1) }) > Self.shortAnswerBytes
+    else {
+      clients.putBack(client)
+      return false
+    }
+    client.pipeline.awaitsAnswerRoom = true
+    stall(client, withoutTimeout: true)
+    leave(client)
+    return true
+  }
+
+  func lacksAnswerRoom(for client: RedisClient) -> Bool {
+    lacksMemoryForAnswers && now.monotonic < client.pipeline.begunAt + Self.answerRoomTimeout
+  }
+}
