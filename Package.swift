@@ -633,7 +633,8 @@ let package = Package(
         target(
           "KVSimulation",
           [
-            "KVBackup", "KVBasics", "KVChecksums", "KVClerk", "KVControllerService",
+            "KVBackup", "KVBasics", "KVChecksums", "KVClerk", "KVClusterView",
+            "KVControllerService",
             "KVDataCommands", "KVEtcdMessages", "KVEtcdPort", "KVJSON", "KVJournal", "KVLinks",
             "KVNode", "KVPorts", "KVRESP", "KVRaftMessages", "KVRedisCommands", "KVRedisPort",
             "KVReplicaRecovery", "KVSavedShards", "KVScripts", "KVServices", "KVSessions",

@@ -87,10 +87,26 @@ groups:
         annotations:
           summary: Group {{ $labels.group }} stops if one more replica fails.
           description: >-
-            Everything works, but so many replicas are down or in doubt that no more may fail.
+            Everything works, but so many replicas are down, cut off, in doubt or on one host that no
+            more may fail.
           action: >-
             'shardkv-cli status' lists these replicas. Start their nodes again. If one is lost for
             good, 'shardkv-cli status' also prints the commands that replace it.
+
+      - alert: ShardkvLinkCut
+        # A replica that is down is silent for all others, and has an alert of its own.
+        expr: |-
+          shardkv_raft_peer_silent_seconds > 3
+            and on (cluster, group, peer) shardkv_raft_peer_silent_seconds <= 3
+          or shardkv_raft_detours > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach a node that others can reach."
+          description: >-
+            Requests take another way, but a group with a cut link survives fewer failures.
+          action: "'shardkv-cli status' names both ends of the link. Check the network between them."
 
       - alert: ShardkvNodeDown
         expr: up{job="shardkv"} == 0

@@ -88,6 +88,24 @@ tests:
           - labels: '{alertname="ShardkvGroupToleratesNoFailure"}'
             value: 1
 
+  - name: a link is cut in group 1, and a replica of group 2 is down
+    interval: 15s
+    input_series:
+      - {series: 'shardkv_raft_peer_silent_seconds{group="1", instance="a", peer="b"}', values: '0+15x120'}
+      - {series: 'shardkv_raft_peer_silent_seconds{group="1", instance="c", peer="b"}', values: '1x120'}
+      - {series: 'shardkv_raft_peer_silent_seconds{group="2", instance="d", peer="e"}', values: '0+15x120'}
+      - {series: 'shardkv_raft_peer_silent_seconds{group="2", instance="f", peer="e"}', values: '0+15x120'}
+      - {series: 'shardkv_raft_detours{group="2", instance="d"}', values: '1x120'}
+      - {series: 'shardkv_raft_detours{group="2", instance="f"}', values: '0x120'}
+    promql_expr_test:
+      - expr: 'count by (instance) (ALERTS{alertname="ShardkvLinkCut", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - labels: '{instance="a"}'
+            value: 1
+          - labels: '{instance="d"}'
+            value: 1
+
   - name: all nodes are down
     interval: 15s
     input_series:

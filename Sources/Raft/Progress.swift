@@ -29,6 +29,8 @@ struct Progress: Sendable {
   /// The node's ticks at the last message from the follower and to it.
   var heardTick: UInt64
   var sentTick: UInt64
+  /// The next message from this tick on tells the group's clock.
+  var nextClockTick: UInt64 = 0
   /// Whether a message must be sent even without entries.
   var isHeartbeatDue = false
   /// The last round that was sent to the follower, and the last one that it answered.

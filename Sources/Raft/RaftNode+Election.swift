@@ -164,7 +164,7 @@ extension RaftNode {
   func answer(to request: VoteRequest, isGranted: Bool) -> VoteReply {
     VoteReply(
       isGranted: isGranted, isPreVote: request.isPreVote, trust: voterTrust,
-      askedDoubts: request.trust.doubts, isDamaged: !mayStand)
+      askedDoubts: request.trust.doubts, isDamaged: !mayStand, clock: pace.isRunning ? clock : 0)
   }
 
   mutating func handle(_ request: VoteRequest, _ message: Message) {
@@ -201,6 +201,7 @@ extension RaftNode {
     let expected: Standing = reply.isPreVote ? .preCandidate : .candidate
     guard standing == expected, reply.askedDoubts == trust.doubts else { return }
     if reply.isPreVote, reply.isGranted, message.term != term.next { return }
+    if reply.clock > 0, !pace.isRunning { followClock(reply.clock) }
     if reply.isGranted {
       if !ballot.isGranted(by: message.from) {
         ballot.grants.append(

@@ -16,6 +16,7 @@ extension RaftNode {
     guard request.isSound(term: term), !refusesSecondLeader(sender) else { return }
     hearLeader(sender)
     hearOfDoubt(request.settles)
+    if request.clock > 0 { followClock(request.clock) }
     if isRestoring {
       reply(.heard, round: request.round)
       return
@@ -46,7 +47,7 @@ extension RaftNode {
     if known < request.entries.count, !isFull {
       guard cut(from: request.entries[known].index) else { return }
       for entry in request.entries[known...] { append(entry) }
-      followClock(request.entries)
+      if request.clock == 0 { followClock(by: request) }
     }
     // Only up to the last entry of this message: later entries in this log may be another leader's.
     commit(

@@ -118,10 +118,14 @@ extension RaftNode {
   /// with an active leader ignore it, but the leader tells it about its removal.
   /// - Returns: whether the message came from such a replica.
   mutating func answerRemoved(_ message: Message) -> Bool {
-    guard case .voteRequest = message.body, !membership.includes(message.from), isReadyToServe,
-      isMembershipSettled
-    else { return false }
-    send(.removed(at: membershipIndex), to: message.from)
+    if case .voteRequest = message.body { tellIfRemoved(message.from) } else { false }
+  }
+
+  /// On a leader: tells a replica that the committed membership does not contain it, if that is so.
+  @discardableResult
+  package mutating func tellIfRemoved(_ replica: ReplicaID) -> Bool {
+    guard !membership.includes(replica), isReadyToServe, isMembershipSettled else { return false }
+    send(.removed(at: membershipIndex), to: replica)
     return true
   }
 

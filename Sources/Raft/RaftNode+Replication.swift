@@ -5,6 +5,8 @@ extension RaftNode {
   /// The size of the entries in one probe, in bytes. It is small, because a probe may have to be
   /// repeated.
   private static let probeBytesMax = 64 << 10
+  /// The time between two messages that tell a follower the group's clock.
+  private static let clockTicks = 500 / RaftSettings.tickMilliseconds
 
   // Proposing.
 
@@ -98,14 +100,14 @@ extension RaftNode {
 
   /// This replica has computed for so many ticks, which does not count as waiting for its disk.
   /// Followers carry out the same entries later, so a leader accepts their silence for twice that
-  /// time longer than usual, at most 10 s. It serves no reads without them.
+  /// time longer than usual, at most 4 minutes. It serves no reads without them.
   package mutating func wasBusy(ticks count: UInt64) {
     timers.diskWait -= min(timers.diskWait, Int(clamping: count))
     let patience = UInt64(settings.electionTicks.lowerBound) + 2 * min(count, Self.silentTicksMax)
     leadership.silentUntil = max(leadership.silentUntil, ticks + min(patience, Self.silentTicksMax))
   }
 
-  private static let silentTicksMax = 10_000 / RaftSettings.tickMilliseconds
+  private static let silentTicksMax = 240_000 / RaftSettings.tickMilliseconds
 
   /// Sends every follower what it lacks.
   mutating func lead() {
@@ -166,9 +168,15 @@ extension RaftNode {
   }
 
   private mutating func sendAppend(previous: EntryID, _ entries: [Entry], to position: Int) {
-    let request = AppendRequest(
+    var request = AppendRequest(
       previous: previous, entries: entries, commit: commitIndex, round: leadership.round,
       settles: settlement(of: leadership.peers[position]))
+    if ticks >= leadership.peers[position].nextClockTick, pace.isRunning,
+      !settings.bugs.contains(.oldEntriesSetClock)
+    {
+      request.clock = clock
+      leadership.peers[position].nextClockTick = ticks + Self.clockTicks
+    }
     send(.append(request), to: leadership.peers[position].id)
     leadership.peers[position].commitSent = commitIndex
     leadership.peers[position].roundSent = leadership.round

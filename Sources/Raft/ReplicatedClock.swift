@@ -33,6 +33,8 @@ struct PacedClock: Sendable {
   /// The clock of the applied state, in milliseconds; a shard may bring the higher clock of another
   /// group.
   private(set) var least: UInt64 = 0
+  /// The term in which it has last followed another replica's clock.
+  var term = Term.zero
   /// The beginning of the previous turn in monotonic nanoseconds; only used by a planted bug.
   var turnBefore: UInt64 = 0
 
@@ -66,8 +68,8 @@ extension RaftNode {
   /// The stamp for an entry that is proposed now, in milliseconds since 1970: the last stamp plus
   /// the time since, adjusted towards the median of the voters' clocks.
   ///
-  /// Only a replica that does not know how long ago the last stamp was made, as after a restart,
-  /// adopts the median directly, once it knows a majority of the clocks. Until then the clock
+  /// Only a replica that has learned the time neither from a leader nor from a voter, as after a
+  /// restart of all, adopts the median directly, once it knows a majority of the clocks. Until then the clock
   /// stands still, so that a leader with a wrong clock cannot change the time alone. The first
   /// stamp of a group uses the clocks that are known.
   package var clock: UInt64 {
@@ -136,11 +138,23 @@ extension RaftNode {
     pace.raise(to: applied, at: now.monotonic)
   }
 
-  /// A leader of this term created these entries just now, or recently, so its clock showed these
-  /// stamps. The first one of its term may be older than its knowledge of the clocks.
-  mutating func followClock(_ entries: [Entry]) {
-    guard let last = entries.last, last.term == term, last.kind != .empty else { return }
-    pace.set(last.stamp.multipliedClamped(by: nanosecondsPerMillisecond), at: now.monotonic)
+  /// Follows the stamp of the last entry in a message, if the leader has just created that entry.
+  /// The first one of its term may be older than its knowledge of the clocks.
+  mutating func followClock(by request: AppendRequest) {
+    guard let last = request.entries.last, last.term == term, last.kind != .empty,
+      last.index > request.commit || settings.bugs.contains(.oldEntriesSetClock)
+    else { return }
+    followClock(last.stamp)
+  }
+
+  /// The group's clock has shown this time when another replica sent a message. That may be long ago,
+  /// so within a term the clock is set back no further than it can have drifted.
+  mutating func followClock(_ milliseconds: UInt64) {
+    let shown = milliseconds.multipliedClamped(by: nanosecondsPerMillisecond)
+    let isSameTerm = pace.term == term && !settings.bugs.contains(.oldEntriesSetClock)
+    let slowest = isSameTerm ? pace.reading(at: now.monotonic, walls: 0) : nil
+    pace.set(max(shown, slowest ?? 0), at: now.monotonic)
+    pace.term = term
   }
 }
 

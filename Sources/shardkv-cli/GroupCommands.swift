@@ -257,7 +257,8 @@ struct GroupParty {
       do {
         return try look()
       } catch {
-        guard app.clients.pause(milliseconds: 100, before: deadline) else { throw error }
+        guard error.code == .unavailable, app.clients.pause(milliseconds: 100, before: deadline)
+        else { throw error }
       }
     }
   }
@@ -272,6 +273,9 @@ struct GroupParty {
       for (_, status) in replicas { search.hear(status) }
     }
     guard let roster = search.roster else {
+      if let reason = app.clients.turnedAway, reason.code?.isDenial == true {
+        throw Failure(.usage, reason.text, because: reason.code)
+      }
       throw Failure(
         .unavailable,
         "no leader of group \(group) answers at \(search.asked.sorted().joined(separator: ", "))")

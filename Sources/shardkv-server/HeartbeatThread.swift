@@ -1,3 +1,4 @@
+import Glibc
 import KVBasics
 import KVEventLoop
 import KVLinks
@@ -24,8 +25,8 @@ final class HeartbeatThread: @unchecked Sendable {
   private static let patience = 150 * nanosecondsPerMillisecond
   /// The time between two checks.
   private static let pause = 100 * nanosecondsPerMillisecond
-  /// After this time the leader counts as hung, and must be replaced.
-  private static let longest = 10_000 * nanosecondsPerMillisecond
+  /// A leader that has not computed for this time counts as hung, and must be replaced.
+  private static let idleTimeMax = 10_000 * nanosecondsPerMillisecond
 
   private let owner = Atomic<UInt8>(Owner.node)
   private let busySince = Atomic<UInt64>(0)
@@ -34,9 +35,15 @@ final class HeartbeatThread: @unchecked Sendable {
   private let loop: Loop
   private var link = LeaderLink()
   private var nextUpdate: UInt64 = 0
+  /// The clock of the processor time of the node's thread.
+  private var nodeClock = clockid_t()
+  /// That time in units of ``pause``, and when it last changed.
+  private var progress: (time: UInt64, at: UInt64) = (0, 0)
 
+  /// Call this in the node's thread.
   init(_ loop: Loop) {
     self.loop = loop
+    pthread_getcpuclockid(pthread_self(), &nodeClock)
     startThread { self.run() }
   }
 
@@ -79,9 +86,23 @@ final class HeartbeatThread: @unchecked Sendable {
       else { continue }
       let now = Loop.monotonic()
       let busy = now - min(now, busySince.load(ordering: .relaxed))
-      if Self.patience...Self.longest ~= busy { send() }
+      if Self.patience...LeaderLink.busyTimeMax ~= busy, isComputing(now) || busy < Self.idleTimeMax
+      {
+        send()
+      }
       owner.store(Owner.none, ordering: .releasing)
     }
+  }
+
+  /// Whether the node's thread has lately used the processor.
+  private func isComputing(_ now: UInt64) -> Bool {
+    var clock = timespec()
+    guard clock_gettime(nodeClock, &clock) == 0 else { return false }
+    let time =
+      (UInt64(clock.tv_sec) * 1_000 * nanosecondsPerMillisecond + UInt64(clock.tv_nsec))
+      / Self.pause
+    if time != progress.time { progress = (time, now) }
+    return now < progress.at + Self.idleTimeMax
   }
 
   private func send() {

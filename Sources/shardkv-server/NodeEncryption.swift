@@ -58,7 +58,7 @@ struct NodeEncryption {
       loop.secure(portKind, accepted: context, plain: takesPlain ? .served : .refused(refusal))
       if context != nil, !takesPlain { loop.closePlainConnections(at: portKind) }
     }
-    for portKind in [PortKind.peers, .clerk] { loop.secure(portKind, opened: opened) }
+    for portKind in [PortKind.peers, .clerk, .relays] { loop.secure(portKind, opened: opened) }
     loop.closeUntrustedConnections()
   }
 

@@ -57,6 +57,7 @@ func serve(_ command: ParsedCommand) throws {
   settings.http.hosts += own.compactMap { Endpoint($0)?.host }
   fit(&settings, into: raiseDescriptorLimit(), servesHTTP: given["http-listen"] != nil, log)
   let loop = Loop(limits: .store)
+  loop.relay(at: .relays)
   loop.catchSignals([SIGTERM, SIGINT] + HarmlessSignals.numbers)
   let (address, latePort) = try listen(
     loop, given, recovery.ownAddress, identity, &settings, log)
@@ -150,7 +151,7 @@ private func fit(
   let httpMax = min(settings.http.clients.table.clientsMax, max(16, descriptors / 16))
   settings.http.clients.table.clientsMax = httpMax
   // The loop accepts some more, to answer them with an error.
-  let http = servesHTTP ? httpMax + 16 : 0
+  let http = servesHTTP ? httpMax + HTTPClientLimits.excessMax : 0
   let ports = settings.redis.sentinelOffset == nil ? 1 : 2
   let left = max(16, (descriptors - min(settings.connectionsMax, 1_024) - http - 64) / ports)
   guard settings.redis.clients.clientsMax > left else { return }
@@ -299,7 +300,8 @@ extension PortLimits {
 
   fileprivate init(forHTTP settings: HTTPSettings) {
     self.init(
-      acceptedMax: settings.clients.table.clientsMax + 16, refusal: HTTPClientLimits.fullHouse)
+      acceptedMax: settings.clients.table.clientsMax + HTTPClientLimits.excessMax,
+      refusal: HTTPClientLimits.fullHouse)
     crowdRefusal = HTTPClientLimits.fullHouse
   }
 }

@@ -4,18 +4,21 @@ import KVNode
 import KVScripts
 import KVWire
 
-/// Runs scripts in a thread, so that the event loop continues. The thread starts with the first
-/// script.
+/// Runs scripts in a thread for each lane, so that the event loop continues. A thread starts with
+/// its first script.
 struct ScriptThread {
   /// Long patterns need a deep stack; the system allocates only what is used.
   private static let stackBytes = 64 << 20
 
-  private let batches = Mailbox<ScriptBatch>()
+  private let main = Mailbox<ScriptBatch>()
+  private let slow = Mailbox<ScriptBatch>()
   private let results = Mailbox<NodeInput>()
-  private let stop = ScriptStop()
+  private let stops = (main: ScriptStop(), slow: ScriptStop())
   private let bytesMax: Int
   private let version: String
-  private var hasBegun = false
+  private var hasBegun = (main: false, slow: false)
+  /// The number of the latest batch in the lane for slow scripts.
+  private var slowBatch: UInt64 = 0
 
   /// Wakes the loop when there are results.
   var wakeup: Wakeup { results.wakeup }
@@ -30,7 +33,7 @@ struct ScriptThread {
 
   /// Notices for the operator after a client has sent a script.
   var notices: [NodeStatus.Notice] {
-    guard hasBegun, let problem = LuaEngine.problem else { return [] }
+    guard hasBegun.main, let problem = LuaEngine.problem else { return [] }
     let sentence = problem.prefix(1).uppercased() + problem.dropFirst()
     return [NodeStatus.Notice("scripts", "\(sentence).")]
   }
@@ -40,18 +43,22 @@ struct ScriptThread {
   mutating func order(_ orders: [ScriptOrder]) {
     for order in orders {
       switch order {
-      case .stop(let batch): stop.stop(batch)
+      case .stop(let batch): (batch == slowBatch ? stops.slow : stops.main).stop(batch)
+      case .yield(let batch): (batch == slowBatch ? stops.slow : stops.main).askToYield(batch)
+      case .run(let batch) where batch.isSlow:
+        if !hasBegun.slow { begin(slow, stops.slow) }
+        (hasBegun.slow, slowBatch) = (true, batch.number)
+        slow.send(batch)
       case .run(let batch):
-        if !hasBegun { begin() }
-        batches.send(batch)
+        if !hasBegun.main { begin(main, stops.main) }
+        hasBegun.main = true
+        main.send(batch)
       }
     }
   }
 
-  private mutating func begin() {
-    hasBegun = true
-    let (batches, results, stop) = (batches, results, stop)
-    let (bytesMax, version) = (bytesMax, version)
+  private func begin(_ batches: Mailbox<ScriptBatch>, _ stop: ScriptStop) {
+    let (results, bytesMax, version) = (results, bytesMax, version)
     startThread(stackBytes: Self.stackBytes) {
       let engine = LuaEngine(stop: stop, bytesMax: bytesMax, version: version)
       var missing = MissingEngine(reason: LuaEngine.problem ?? "")

@@ -68,6 +68,8 @@ extension FeatureLevel {
   package var watchesLinks: Bool { self >= .seven }
   /// Scripts can tell the node of a client with a cache which keys they have read.
   package var reportsScriptReads: Bool { self >= .seven }
+  /// Groups tell each other for INFO how many hashes have fields with deadlines.
+  package var countsFieldDeadlines: Bool { self >= .seven }
   /// Scripts that EVAL has stored are forgotten before those of SCRIPT LOAD.
   package var keepsLoadedScripts: Bool { self >= .seven }
   /// A deletion in a namespace that is too large for its history is not recorded there.

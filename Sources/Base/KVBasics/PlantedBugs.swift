@@ -216,6 +216,15 @@ package enum PlantedBug: UInt8, CaseIterable, Comparable, Sendable {
   /// A lock of a namespace ends while a transaction that has checked it is not committed yet.
   case fencesUnlocked
 
+  // Cut links and restarts.
+
+  /// A follower sets the group's clock by entries of any age.
+  case oldEntriesSetClock
+  /// Replicas report no silence of each other, so that a cut link goes unnoticed.
+  case silenceUnreported
+  /// A node that is cut off from its leader tells clients with caches nothing.
+  case cutNodeKeepsCaches
+
   // Backups and restores.
 
   /// A backup that starts again repeats its tickets, and nodes tell shards apart only by those.

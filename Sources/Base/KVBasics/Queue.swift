@@ -10,6 +10,10 @@ package struct Queue<Element: Sendable>: Sendable {
   package var count: Int { elements.count - head }
   package var first: Element? { isEmpty ? nil : elements[head] }
 
+  package func contains(where isMeant: (Element) -> Bool) -> Bool {
+    elements[head...].contains { $0.map(isMeant) ?? false }
+  }
+
   package mutating func append(_ element: Element) { elements.append(element) }
 
   package mutating func append(contentsOf others: [Element]) {

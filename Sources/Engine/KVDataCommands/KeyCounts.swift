@@ -4,6 +4,8 @@ package struct KeyCounts: Hashable, Sendable {
   package var misses: Int64 = 0
   /// How many keys were removed because their time was over.
   package var expired: Int64 = 0
+  /// The same for fields of hashes.
+  package var expiredFields: Int64 = 0
   /// How many keys were deleted because memory ran out.
   package var evicted: Int64 = 0
 
@@ -16,6 +18,7 @@ package struct KeyCounts: Hashable, Sendable {
     counts.hits += more.hits
     counts.misses += more.misses
     counts.expired += more.expired
+    counts.expiredFields += more.expiredFields
     counts.evicted += more.evicted
   }
 

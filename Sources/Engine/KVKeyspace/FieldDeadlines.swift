@@ -42,6 +42,18 @@ package struct FieldDeadlines: Sendable {
     return least
   }
 
+  /// The number of hashes, or of those whose stored names are in a range.
+  package func count(from start: [UInt8]? = nil, below end: [UInt8] = []) -> Int {
+    guard let start else { return map.count / 2 }
+    var count: Int = 0
+    map.forEach(after: [Self.byKey] + start.dropLast()) { element in
+      guard element.key.dropFirst().lexicographicallyPrecedes(end) else { return false }
+      if !element.key.dropFirst().lexicographicallyPrecedes(start) { count += 1 }
+      return true
+    }
+    return count
+  }
+
   /// Visits the hashes in the order of their deadlines until `body` returns `false`.
   package func forEach(_ body: (_ deadline: UInt64, _ key: [UInt8]) -> Bool) {
     map.forEach { element in
@@ -55,10 +67,13 @@ package struct FieldDeadlines: Sendable {
 extension Keyspace {
   /// Removes up to `max` fields of a hash that have expired, and the key with its last field. The
   /// key keeps its version, by which a restore that is still adding deadlines recognizes it.
-  /// - Returns: how much work that was, in fields; at least 1.
-  package mutating func removeExpiredFields(of key: [UInt8], now: UInt64, max: Int) -> Int {
+  /// - Returns: how much work that was, in fields and at least 1, and how many fields are gone.
+  package mutating func removeExpiredFields(of key: [UInt8], now: UInt64, max: Int) -> (
+    work: Int, fields: Int
+  ) {
     key.withUnsafeBytes { name in
-      guard let old = read(name, now: 0, { $0.marks }) else { return 1 }
+      guard let old = read(name, now: 0, { $0.marks }) else { return (1, 0) }
+      var whole: Int?
       let version = old.version
       defer {
         if hasRestores { noteExpiry(from: old.modified, to: marks(of: key, now: 0)?.modified) }
@@ -68,9 +83,10 @@ extension Keyspace {
       ) { hash in
         hash.now = now
         // Then the key goes at once, and its runs step by step.
-        return hash.removeExpired(max: hash.expiredCount == hash.count ? 1 : max)
+        if hash.expiredCount == hash.count { whole = hash.count }
+        return hash.removeExpired(max: whole == nil ? max : 1)
       }
-      return Swift.max(1, removed?.result ?? 1)
+      return (Swift.max(1, removed?.result ?? 1), whole ?? removed?.result ?? 0)
     }
   }
 }

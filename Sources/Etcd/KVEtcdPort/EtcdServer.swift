@@ -54,6 +54,7 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
       grpc.port.adopt(state, all, now: now)
       (hasWork, servesGRPC) = (true, true)
     } else {
+      if servesGRPC { port.releasedCount = grpc.port.connectionCount }
       port.handle(link)
       if json.note(link, &calls, &port) { hasWork = true }
     }

@@ -18,6 +18,8 @@ package struct KeyRecord {
   var version: Int64 { content.number(at: 16) }
   package var lease: Int64 { content.number(at: 24) }
   var value: UnsafeRawBufferPointer { content.after(32) }
+  /// About how many bytes its deletion adds to the history.
+  var historyBytes: Int { 2 * (key.count + Namespace.rowBytes) + content.count }
   /// About its size in an answer.
   func bytes(withValue: Bool = true) -> Int { key.count + (withValue ? content.count : 32) + 16 }
 
@@ -128,13 +130,18 @@ extension Namespace {
   }
 
   /// Sets a key, or with `nil` deletes it, as a change of the next revision.
-  /// - Parameter number: how many changes that revision has before this one.
-  mutating func change(_ key: [UInt8], to new: KeyValue?, number: Int) {
+  /// - Parameter number: how many changes that revision has before this one; `nil`: this one is not
+  ///   recorded in the history.
+  mutating func change(_ key: [UInt8], to new: KeyValue?, number: Int?) {
     let place: [UInt8] = row(.keys, key)
     let old: [UInt8] = content(of: place).map { Array($0) } ?? []
     let revision: Int64 = head.revision &+ 1
-    set(pastRow(of: key, at: revision), to: old)
-    set(changeRow(at: revision, number: Int64(number)), to: key)
+    if let number {
+      set(pastRow(of: key, at: revision), to: old)
+      set(changeRow(at: revision, number: Int64(number)), to: key)
+    } else {
+      lacksHistory = true
+    }
     set(place, to: new.map(KeyRecord.content))
     let leases: (old: Int64, new: Int64) = (
       old.withUnsafeBytes { $0.number(at: 24) }, new?.lease ?? 0

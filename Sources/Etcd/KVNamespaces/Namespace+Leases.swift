@@ -28,15 +28,20 @@ extension Namespace {
     return ids.compactMap(lease)
   }
 
-  /// The keys that are attached to a lease, in their order.
-  package func keys(ofLease id: Int64) -> [[UInt8]] {
+  /// The first keys that are attached to a lease, in their order.
+  package func keys(ofLease id: Int64, max count: Int = .max) -> [[UInt8]] {
     var keys: [[UInt8]] = []
-    forEachRow(from: row(.attached, id.orderedBytes), below: end(of: .attached)) { place, _ in
-      guard place.number(at: 0) == id else { return false }
-      keys.append(Array(place.after(8)))
-      return true
+    forEachKey(ofLease: id) { key in
+      keys.append(Array(key))
+      return keys.count < count
     }
     return keys
+  }
+
+  private func forEachKey(ofLease id: Int64, _ body: (UnsafeRawBufferPointer) -> Bool) {
+    forEachRow(from: row(.attached, id.orderedBytes), below: end(of: .attached)) { place, _ in
+      place.number(at: 0) == id && body(place.after(8))
+    }
   }
 
   /// Whether a key that has got a lock still proves it.
@@ -81,9 +86,16 @@ extension Namespace {
   /// Removes a lease, and deletes its keys in one revision.
   mutating func revoke(_ id: Int64) throws(EtcdError) {
     guard lease(id) != nil else { throw .leaseNotFound }
-    let keys: [[UInt8]] = keys(ofLease: id)
-    for (number, key) in keys.enumerated() { change(key, to: nil, number: number) }
-    if !keys.isEmpty { head.revision &+= 1 }
+    var historyBytes: Int = 0
+    forEachKey(ofLease: id) { key in
+      historyBytes +=
+        KeyRecord(key: key, content: content(of: row(.keys, key)) ?? KeyRecord.missing).historyBytes
+      return historyBytes <= historyRoom
+    }
+    let number: Int? = takeHistoryRoom(historyBytes) ? 0 : nil
+    if deleteKeys(number: number, firstKeys: { $0.keys(ofLease: id, max: $1) }) > 0 {
+      head.revision &+= 1
+    }
     remove(row(.leases, id.orderedBytes))
   }
 }

@@ -46,6 +46,7 @@ extension Namespace {
     } catch {
       outcome = .failure(error)
     }
+    defer { compactUnrecorded() }
     return NamespaceResult(outcome, at: revision)
   }
 

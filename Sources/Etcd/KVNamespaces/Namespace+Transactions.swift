@@ -119,20 +119,30 @@ extension Namespace {
     throws(EtcdError) -> DeleteRangeResponse
   {
     var response: DeleteRangeResponse = DeleteRangeResponse()
-    var keys: [[UInt8]] = []
-    forEachKey(in: KeySpan(request.key, request.rangeEnd)) { record in
-      keys.append(Array(record.key))
+    let span: KeySpan = KeySpan(request.key, request.rangeEnd)
+    var historyBytes: Int = 0
+    forEachKey(in: span) { record in
+      historyBytes += record.historyBytes
       guard request.wantsPrevious else { return true }
       response.previous.append(record.message())
       progress.room -= record.bytes()
       return progress.room >= 0
     }
     guard progress.room >= 0 else { throw .answerTooLarge(limit: EtcdLimits.answerBytesMax) }
-    for key in keys {
-      change(key, to: nil, number: progress.changeCount)
-      progress.changeCount += 1
+    // A range at an earlier revision needs the history, also that of this transaction.
+    let isRecorded: Bool =
+      takeHistoryRoom(historyBytes) || progress.steps.contains { $0.range?.revision ?? 0 > 0 }
+    let count: Int = deleteKeys(number: isRecorded ? progress.changeCount : nil) {
+      namespace, most in
+      var keys: [[UInt8]] = []
+      namespace.forEachKey(in: span) { record in
+        keys.append(Array(record.key))
+        return keys.count < most
+      }
+      return keys
     }
-    (response.count, response.header) = (Int64(keys.count), header(progress))
+    progress.changeCount += count
+    (response.count, response.header) = (Int64(count), header(progress))
     return response
   }
 }

@@ -25,13 +25,17 @@ package struct Namespace: Sendable {
   }
 
   /// About the memory that a row takes besides its bytes.
-  private static let rowBytes: Int = 64
+  static let rowBytes: Int = 64
 
   package let name: NamespaceName
   package var rows: RunStore
   package var head: NamespaceHead = NamespaceHead()
   let bugs: PlantedBugs
   private let prefix: [UInt8]
+  /// How many more bytes deletions may add to the history. Not part of the state.
+  package var historyRoom: Int = .max
+  /// Whether the present revision has changes that are not in the history.
+  var lacksHistory: Bool = false
 
   /// A namespace that does not exist is empty.
   /// - Parameter changes: the change number of its shard.

@@ -11,6 +11,8 @@ final class HTTPClient<Resource: HTTPResource>: PortClient, @unchecked Sendable 
   var requestCount: UInt64 = 0
   /// Whether the request is being carried out.
   var isWaiting = false
+  /// Whether it is above the limit of connections.
+  var isSpare = false
   /// The size of the last body, which the owner of the port has while the client waits.
   var bodyBytes = 0
   /// The first bytes of the connection, as long as they may be those of HTTP/2.

@@ -24,11 +24,19 @@ package struct HTTPClientLimits: Sendable {
 
   package init() {}
 
+  /// How many connections above the limit may send one request that ``HTTPResource/isProbe``, and
+  /// how long they have for that.
+  package static let spareCount = 16
+  static let spareMilliseconds: UInt64 = 1_000
+  /// How many connections an event loop must accept above the limit. It accepts many in one turn.
+  package static let excessMax = spareCount + 80
+
+  static let tooManyConnections = HTTPError.unavailable(
+    "tooManyConnections", "too many HTTP connections are open")
   /// The answer to a client above the limit, also from an event loop that accepts no more.
   package static let fullHouse: [UInt8] = {
     var writer = HTTPWriter()
-    writer.write(
-      HTTPError.unavailable("tooManyConnections", "too many HTTP connections are open"))
+    writer.write(tooManyConnections)
     return writer.takeBytes()
   }()
 }

@@ -44,10 +44,13 @@ extension HTTPPort {
     {
       noteWrongPassword(client.from)
     }
+    if client.isSpare, (try? resource.get())?.isProbe != true {
+      throw HTTPClientLimits.tooManyConnections
+    }
     client.requestCount += 1
     client.request = ClientRequest(
       number: client.requestCount, resource: resource, isForHEAD: head.method == "HEAD",
-      keepsAlive: head.keepsAlive, version: head.version)
+      keepsAlive: head.keepsAlive && !client.isSpare, version: head.version)
     client.state.noteRequest()
     guard head.framing != .none, head.framing != .length(0) else { return }
     _ = try resource.get()

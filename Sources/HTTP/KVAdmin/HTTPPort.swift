@@ -9,6 +9,9 @@ package protocol HTTPResource: Sendable {
   var takesBody: Bool { get }
   /// A longer body is refused as soon as that shows.
   var bodyBytesMax: Int { get }
+  /// Whether it is served above the limit of connections, because a supervisor would otherwise
+  /// restart a healthy program.
+  var isProbe: Bool { get }
   /// The answer for a client that has waited for ``HTTPClientLimits/answerMilliseconds``; `nil`:
   /// the source of the answer has a time limit of its own.
   func lateAnswer(seconds: UInt64) -> Result<Response, HTTPError>?
@@ -16,6 +19,7 @@ package protocol HTTPResource: Sendable {
 
 extension HTTPResource {
   package var bodyBytesMax: Int { .max }
+  package var isProbe: Bool { false }
 }
 
 /// The clients of one HTTP port and their requests, which are carried out one after the other:
@@ -49,6 +53,10 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
   var bytesLeft = 0
   var events: [LogEvent] = []
   var wrongPasswords = RareLine()
+  /// How many connections of this port another protocol serves. They count towards the limit.
+  package var releasedCount = 0
+  /// The connections above the limit, the oldest first.
+  private var spares: [ConnectionID] = []
 
   package init(_ limits: HTTPClientLimits) {
     self.limits = limits
@@ -66,14 +74,30 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
   package mutating func handle(_ link: LinkInput) {
     switch clients.handle(link, now: now.monotonic) {
     case .accepted(let connection, let from):
-      let state = ClientState(connection, from: from, openedAt: now.monotonic)
-      guard clients.excess(from: state.host) == nil else {
-        return clients.refuse(connection, with: HTTPClientLimits.fullHouse)
-      }
-      clients.add(HTTPClient(state, limits.message))
+      accept(ClientState(connection, from: from, openedAt: now.monotonic))
     case .received(let client, let bytes): receive(bytes, from: client)
     case .left, nil: break
     }
+  }
+
+  private mutating func accept(_ state: ClientState) {
+    if clients.excess(from: state.host) == .clientsOfAddress {
+      return clients.refuse(state.connection, with: HTTPClientLimits.fullHouse)
+    }
+    let client = HTTPClient<Resource>(state, limits.message)
+    if !spares.isEmpty { spares = spares.filter { clients.client(of: $0) != nil } }
+    if clients.count - spares.count + releasedCount >= limits.table.clientsMax {
+      if spares.count >= HTTPClientLimits.spareCount { refuseOldestSpare() }
+      client.isSpare = true
+      spares.append(state.connection)
+    }
+    clients.add(client)
+  }
+
+  private mutating func refuseOldestSpare() {
+    guard let client = clients.take(spares.removeFirst()) else { return }
+    refuse(client, HTTPClientLimits.tooManyConnections)
+    clients.close(client)
   }
 
   /// Gives a connection up if these bytes, which have just arrived, show that it speaks HTTP/2.
@@ -82,7 +106,8 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
   package mutating func releaseHTTP2(_ connection: ConnectionID, _ bytes: [UInt8])
     -> (state: ClientState, bytes: [UInt8])?
   {
-    guard let client = clients.client(of: connection), let before = client.firstBytes.take()
+    guard let client = clients.client(of: connection), !client.isSpare,
+      let before = client.firstBytes.take()
     else { return nil }
     // The method that is reserved for the preface (RFC 9113, section 3.4).
     let (first, method): ([UInt8], [UInt8]) = (before + bytes.prefix(4), Array("PRI ".utf8))
@@ -159,6 +184,7 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
   package mutating func limitRequests(to allowance: RequestAllowance) {
     clients.limitRequests(to: allowance)
   }
+  package mutating func take(_ verdicts: MemoryVerdicts) { clients.take(verdicts) }
   package var isEmpty: Bool { clients.count == 0 }
   /// Whether a client is connected and waits for the answer to this request.
   package func isWaiting(_ requester: Requester) -> Bool {
@@ -182,6 +208,12 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
   /// Ends connections that are too slow or idle, and requests whose answer is late.
   private mutating func endOverdue() {
     guard now.monotonic >= clients.deadline else { return }
+    while let oldest = spares.first,
+      now.monotonic >= (clients.client(of: oldest)?.state.openedAt ?? 0) + HTTPClientLimits
+        .spareMilliseconds * nanosecondsPerMillisecond
+    {
+      refuseOldestSpare()
+    }
     for (client, _) in clients.takeOverdue(now: now.monotonic) {
       // An idle client could take a response for the answer to a request that is on its way.
       if client.request != nil || !client.parser.isBetweenRequests {
@@ -190,7 +222,7 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
       }
       clients.close(client)
     }
-    for client in clients.takeStarved(now: now.monotonic) {
+    for client in clients.takeStarved() {
       let message = "this server has too little memory for such a large request at the moment"
       refuse(client, .unavailable("tooManyBytes", message))
       clients.close(client)

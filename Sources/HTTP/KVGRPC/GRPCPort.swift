@@ -64,6 +64,8 @@ package struct GRPCPort: Sendable {
     handle(.received(state.connection, bytes), now: now)
   }
 
+  package var connectionCount: Int { clients.count }
+
   /// Takes an event of a connection that it ``serves(_:)``.
   package mutating func handle(_ link: LinkInput, now: UInt64) {
     switch clients.handle(link, now: now) {

@@ -42,6 +42,11 @@ package struct Backlog<Job: BacklogJob>: Sendable {
   package var count: Int { front.count + back.count + deferred.count }
   package var isEmpty: Bool { count == 0 }
 
+  package func contains(where isMeant: (Job) -> Bool) -> Bool {
+    front.contains(where: isMeant) || back.contains(where: isMeant)
+      || deferred.contains(where: isMeant)
+  }
+
   package mutating func append(_ job: Job) { back.append(job) }
 
   /// Lets jobs wait again, before all others.

@@ -69,9 +69,11 @@ package struct ClientTable<Client: PortClient>: Sendable {
     to allowance: RequestAllowance, copies: Int = 1, readsOldest: Bool = false
   ) {
     large.measured(spare: allowance.spare, copies: copies, readsOldest: readsOldest)
-    if allowance.isFreeing { large.noteProgress() }
+
     (inputMax, admission.allowance) = (allowance.inputMax, allowance)
   }
+
+  package mutating func take(_ verdicts: MemoryVerdicts) { large.take(verdicts) }
 
   // Events.
 
@@ -330,8 +332,8 @@ package struct ClientTable<Client: PortClient>: Sendable {
 
   /// Takes out the clients whose large requests have waited for memory for too long. Refuse these
   /// requests, and settle or close the clients.
-  package mutating func takeStarved(now: UInt64) -> [Client] {
-    large.starved(now: now).compactMap { connection in
+  package mutating func takeStarved() -> [Client] {
+    large.starved.compactMap { connection in
       client(of: connection)?.isIdle == true ? take(connection) : nil
     }
   }

@@ -9,8 +9,8 @@ import KVLinks
 package struct LargeRequests: Sendable {
   /// A request with more bytes is large.
   package static let bytesMin = (1 << 20) + (128 << 10)
-  /// How long a large request waits for memory while no other one ends.
-  package static let timeout = 4_000 * nanosecondsPerMillisecond
+  /// After this time the others no longer wait for the client of the oldest request.
+  private static let slowClientTime = 1_000 * nanosecondsPerMillisecond
   /// The most bytes of all but the oldest.
   private static let sharedBytesMax = 64 << 20
   /// The oldest is always read up to this size, so that a full node can still delete many keys.
@@ -21,12 +21,16 @@ package struct LargeRequests: Sendable {
   private struct Request: Sendable {
     let connection: ConnectionID
     var bytes: Int
-    /// Since when the client is not read; `nil`: it is.
-    var heldSince: UInt64?
+    /// Whether the client is not read, and whether that has lasted too long.
+    var isHeld = false
+    var isRefused = false
     /// Whether it is being carried out, so that it does not need to be read any more.
     var isComplete = false
 
-    var waitsSince: UInt64? { isComplete ? nil : heldSince }
+    var isWaiting: Bool { isHeld && !isComplete }
+    var key: Reservation.Key {
+      Reservation.Key(.largeRequest, connection.number << 8 | UInt64(connection.portKind.rawValue))
+    }
   }
 
   /// The oldest first.
@@ -37,8 +41,8 @@ package struct LargeRequests: Sendable {
   private var capacity = Int.max
   private var copies = 1
   private var readsOldest = false
-  /// Whether a request has ended since the last ``takeChanges(now:)``, and when one did before.
-  private var progress = (isNew: false, at: UInt64(0))
+  /// How many requests have been read to their end.
+  private var progress: UInt64 = 0
   /// Since when others have waited for the client of the oldest request, and whether that is so
   /// long that they need memory of their own.
   private var delay: (since: UInt64, isLong: Bool)?
@@ -47,17 +51,32 @@ package struct LargeRequests: Sendable {
 
   package var isEmpty: Bool { requests.isEmpty }
 
+  /// The requests that are not read for lack of memory.
+  package var reservations: [Reservation] {
+    let lacking = lackingBytes
+    return requests.filter(\.isWaiting).map {
+      Reservation($0.key, .more(lacking), progress: progress)
+    }
+  }
+
+  /// Notes which requests have waited for too long.
+  package mutating func take(_ verdicts: MemoryVerdicts) {
+    for place in requests.indices {
+      requests[place].isRefused = verdicts[requests[place].key] == .refused
+    }
+  }
+
   /// How many more bytes of memory would let the oldest request continue for a while, or the others
   /// if its client is slow.
-  package var lackingBytes: Int {
+  var lackingBytes: Int {
     guard let oldest = requests.first else { return 0 }
-    if oldest.waitsSince != nil { return oldest.bytes }
+    if oldest.isWaiting { return oldest.bytes }
     guard delay?.isLong == true, areOthersWaiting, total - oldest.bytes < Self.sharedBytesMax
     else { return 0 }
     return max(0, (copies + 1) * (total + 1) - capacity)
   }
 
-  private var areOthersWaiting: Bool { requests.dropFirst().contains { $0.waitsSince != nil } }
+  private var areOthersWaiting: Bool { requests.dropFirst().contains(where: \.isWaiting) }
 
   /// Takes the memory that the process can still use, in bytes.
   /// - Parameters:
@@ -67,12 +86,9 @@ package struct LargeRequests: Sendable {
     (capacity, self.copies, self.readsOldest) = (max(0, spare + total), copies, readsOldest)
   }
 
-  /// Memory is being freed for the waiting requests, so their time limit begins again.
-  package mutating func noteProgress() { progress.isNew = true }
-
   /// Whether the rest of this client's request is not read for lack of memory.
   func awaitsMemory(_ connection: ConnectionID) -> Bool {
-    requests.contains { $0.connection == connection && $0.waitsSince != nil }
+    requests.contains { $0.connection == connection && $0.isWaiting }
   }
 
   /// Notes the present size of a client's request; 0 if it has none.
@@ -94,7 +110,7 @@ package struct LargeRequests: Sendable {
     if isLarge {
       (requests[place].bytes, requests[place].isComplete) = (bytes, isComplete)
     } else {
-      if requests.remove(at: place).heldSince == nil { progress.isNew = true }
+      if !requests.remove(at: place).isHeld { progress += 1 }
       if place == 0 { delay = nil }
     }
     return isLarge
@@ -112,15 +128,15 @@ package struct LargeRequests: Sendable {
 
   /// The clients that must no longer be read, or be read again.
   package mutating func takeChanges(now: UInt64) -> [(connection: ConnectionID, isHeld: Bool)] {
-    if progress.isNew { progress = (false, now) }
+
     var changes: [(ConnectionID, Bool)] = []
-    for place in requests.indices where mayRead(place) == (requests[place].heldSince != nil) {
-      requests[place].heldSince = requests[place].heldSince == nil ? now : nil
-      changes.append((requests[place].connection, requests[place].heldSince != nil))
+    for place in requests.indices where mayRead(place) == requests[place].isHeld {
+      requests[place].isHeld.toggle()
+      changes.append((requests[place].connection, requests[place].isHeld))
     }
     if requests.first?.isComplete == false, delay != nil || areOthersWaiting {
       let since: UInt64 = delay?.since ?? now
-      delay = (since, now >= since + Self.timeout / 4)
+      delay = (since, now >= since + Self.slowClientTime)
     } else {
       delay = nil
     }
@@ -128,12 +144,9 @@ package struct LargeRequests: Sendable {
   }
 
   /// The clients whose requests must be refused, because they cannot wait any longer.
-  package func starved(now: UInt64) -> [ConnectionID] {
-    requests.indices.compactMap { place in
-      guard let since = requests[place].waitsSince,
-        place >= Self.countMax || now >= max(since, progress.at) + Self.timeout
-      else { return nil }
-      return requests[place].connection
-    }
+  package var starved: [ConnectionID] {
+    requests.indices.filter {
+      requests[$0].isWaiting && (requests[$0].isRefused || $0 >= Self.countMax)
+    }.map { requests[$0].connection }
   }
 }

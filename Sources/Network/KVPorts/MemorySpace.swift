@@ -55,9 +55,7 @@ package struct MemoryAllowance: Hashable, Sendable {
   package var output = 0
   /// The longest answer to a read that is made as a whole.
   package var answerBytesMax = Int.max
-  /// How much the engine for scripts can grow; negative if their copy of the state has no room for
-  /// the large commands that are proposed and not applied.
-  package var scriptRoom: Int = .max / 2
+
   /// Whether a copy of the state keeps old values, so that changing a value may copy it.
   package var isRetaining = false
 

@@ -26,6 +26,10 @@ package struct ReplicaState: Sendable {
   /// Whether the applied state has contained everything acknowledged at some time since this
   /// process started.
   package var isCaughtUp = false
+  /// Whether it contains everything that was acknowledged half a second ago.
+  package var isCurrent = true
+  /// Whether the replica is no longer a member of its group.
+  package var isRemoved = false
   /// Whether entries that are not applied yet must be read from the disk first.
   package var isReplaying = false
   /// Whether new requests must wait until the next leader is known.

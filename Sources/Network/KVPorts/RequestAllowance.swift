@@ -4,8 +4,7 @@ package struct RequestAllowance: Hashable, Sendable {
   package var spare: Int = .max / 2
   /// What unparsed requests may take before clients that wait for an answer are not read.
   package var inputMax: Int = .max / 2
-  /// Whether memory is being freed for the requests that wait, so that they are not refused.
-  package var isFreeing: Bool = false
+
   /// Whether the process must not grow.
   package var isFull: Bool = false
 

@@ -120,6 +120,7 @@ package struct HTTPAPI: Sendable {
   package mutating func limitRequests(to allowance: RequestAllowance) {
     port.limitRequests(to: allowance)
   }
+  package mutating func take(_ verdicts: MemoryVerdicts) { port.take(verdicts) }
 
   /// Whether ``next(_:_:)`` may have something to do.
   package var hasWork: Bool { !port.isEmpty || wantsTurn || etcd.servesGRPC }

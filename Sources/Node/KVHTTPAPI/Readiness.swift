@@ -29,7 +29,12 @@ struct Readiness: Sendable {
     let missing: String? =
       lacksConfigurations ? "the controllers lack the configurations of the groups" : nil
     checks = [
-      ("running", replica.isDraining ? "draining: the node is stopping" : nil),
+      (
+        "running",
+        replica.isDraining
+          ? "draining: the node is stopping"
+          : replica.isRemoved ? "it was removed from its group" : nil
+      ),
       (
         "trust",
         status.doubt.map {

@@ -63,6 +63,8 @@ enum Resource: HTTPResource {
     }
   }
 
+  var isProbe: Bool { isOpen }
+
   /// The right that a client needs.
   var right: Right {
     switch self {

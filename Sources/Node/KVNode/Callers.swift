@@ -144,6 +144,8 @@ struct Callers: Sendable {
     table.limitRequests(to: allowance, readsOldest: readsOldest)
   }
 
+  mutating func take(_ verdicts: MemoryVerdicts) { table.take(verdicts) }
+
   /// Skips the large request that is arriving; `false`: that is not possible.
   mutating func skipRequest(on connection: ConnectionID) -> Bool {
     self[connection]?.decoder.skipRequest() == true
@@ -248,7 +250,7 @@ struct Callers: Sendable {
   /// Returns connections without a hello, ended ones whose answers take too long, and those whose
   /// large frames find no memory.
   mutating func takeOverdue(now: UInt64) -> [(ConnectionID, Overdue)] {
-    let starved = large.isEmpty ? [] : large.starved(now: now).map { ($0, Overdue.starved) }
+    let starved = large.isEmpty ? [] : large.starved.map { ($0, Overdue.starved) }
     guard now >= nextCheck, starved.isEmpty else { return starved }
     nextCheck = now + timeout / 4
     return links { $0.endsAt != nil || !$0.isLoggedIn }.compactMap { link in

@@ -4,6 +4,9 @@ import KVRaftMessages
 
 /// What another thread needs to send heartbeats for a leader that is busy.
 package struct LeaderLink: Sendable {
+  /// A leader that computes for longer must be replaced, in nanoseconds.
+  package static let busyTimeMax: UInt64 = 120_000 * nanosecondsPerMillisecond
+
   /// `nil`: the node does not lead.
   package var term: Term?
   package var followers: [Follower] = []

@@ -1,33 +1,28 @@
 import KVBasics
 import KVJournal
+import KVPorts
 
 /// Reads of the log that wait for memory. Times are monotonic nanoseconds.
-///
-/// They cannot wait for ever: the evictions or deletes that would make room may come later in the
-/// log, or need the follower to be committed.
 struct LogReadQueue: Sendable {
-  private static let timeout: UInt64 = 1_000 * nanosecondsPerMillisecond
+  /// Reads that follow each other within this time are a series.
+  private static let seriesPause: UInt64 = 1_000 * nanosecondsPerMillisecond
 
   private var reads: [FileRead] = []
-  /// The first and the latest time at which reads did not fit. One wait serves for a whole series,
-  /// or a node that stays full would read one segment a second.
-  private var shortage: ClosedRange<UInt64>?
+  /// When reads were last forced to begin. One wait serves for a whole series, or a node that stays
+  /// full would read one segment a second.
+  private var forcedAt: UInt64?
 
   var isEmpty: Bool { reads.isEmpty }
+  /// Whether it has a reservation.
+  var isActive: Bool { !reads.isEmpty || forcedAt != nil }
 
   mutating func append(_ read: FileRead) { reads.append(read) }
 
-  /// Removes the reads that begin after a new measurement of the memory.
-  /// - Parameter isRetaining: whether a snapshot or comparison will free memory when it ends.
-  mutating func takeDue(fits: Bool, isRetaining: Bool, now: UInt64) -> [FileRead] {
-    guard !reads.isEmpty else { return [] }
-    var since: UInt64 = now
-    if let shortage, !isRetaining, now < shortage.upperBound + Self.timeout {
-      since = min(now, shortage.lowerBound)
-    }
-    shortage = fits ? nil : since...now
-    guard fits || now >= since + Self.timeout else { return [] }
-    defer { reads = [] }
+  /// Removes the reads that begin after this verdict on their reservation.
+  mutating func takeDue(_ verdict: MemoryVerdict?, now: UInt64) -> [FileRead] {
+    if let time = forcedAt, now >= time + Self.seriesPause { forcedAt = nil }
+    guard let verdict, !reads.isEmpty else { return [] }
+    defer { (reads, forcedAt) = ([], verdict == .forced ? now : nil) }
     return reads
   }
 }

@@ -35,11 +35,11 @@ struct LongProposals: Sendable {
   private var entries: [[LogIndex]] = Lane.allCases.map { _ in [] }
   /// The entries that carry out commands and may not be applied yet, with what they allocate.
   private var growths: [(index: LogIndex, bytes: Int)] = []
-  /// When an entry was last proposed, or memory freed for one, in monotonic nanoseconds.
+  /// When an entry was last proposed, in monotonic nanoseconds.
   private var progressAt: UInt64 = 0
   private(set) var count = 0
-  /// How many more bytes of memory the next command of a client waits for.
-  var lackingBytes = 0
+  /// The memory that the next command of a client waits for.
+  private(set) var reservation: Reservation?
 
   /// Whether a command of this size can wait here.
   func hasRoom(for bytes: Int) -> Bool {
@@ -82,8 +82,12 @@ struct LongProposals: Sendable {
   /// Since when a command has waited while nothing was proposed, in monotonic nanoseconds.
   func stallBegin(of command: Command) -> UInt64 { max(progressAt, command.proposal.since) }
 
-  /// Memory is being freed for the waiting commands, so their time limit begins again.
-  mutating func noteProgress(now: UInt64) { progressAt = now }
+  /// The next command of a client needs this memory before it begins.
+  mutating func reserve(_ need: Reservation.Need) -> Reservation.Key {
+    let key = Reservation.Key(.longCommand)
+    reservation = Reservation(key, need, progress: progressAt)
+    return key
+  }
 
   /// Notes an entry with so many more bytes of the first command; 0: the one that carries it out.
   mutating func proposed(
@@ -93,6 +97,7 @@ struct LongProposals: Sendable {
     if bytes == 0, case let command = queues[place][0] {
       growths = growths.filter { $0.index > applied } + [(index, command.count + command.growth)]
     }
+    if lane == .clients { reservation = nil }
     queues[place][0].rest.removeFirst(bytes)
     entries[place] = entries[place].filter { $0 > applied } + [index]
     progressAt = now
@@ -101,7 +106,7 @@ struct LongProposals: Sendable {
   mutating func removeFirst(of lane: Lane) {
     queues[Int(lane.rawValue)].removeFirst()
     count -= 1
-    if lane == .clients { lackingBytes = 0 }
+    if lane == .clients { reservation = nil }
   }
 
   /// Returns all clients, none of whose commands was carried out, and starts again.

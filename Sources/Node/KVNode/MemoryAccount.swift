@@ -30,8 +30,8 @@ struct MemoryAccount: Sendable {
     var lastIndex = LogIndex.zero
   }
 
-  /// How long writes wait while nothing frees memory.
-  private static let timeout = LargeRequests.timeout
+  private static let timeout = MemoryQueue.timeout
+  private static let writes = Reservation.Key(.writes)
   /// The time between two increases of ``pressure``, in which the allocator returns memory.
   private static let pressurePause = 50 * nanosecondsPerMillisecond
   /// The same if the allocator is asked less often, because it has many free blocks.
@@ -79,8 +79,13 @@ struct MemoryAccount: Sendable {
   private var reservations: [(index: LogIndex, bytes: Int)] = []
   /// Followers apply evictions and deletes later, and replay a log at their own pace.
   private var relievesUntil: UInt64 = 0
-  /// Since when there has been no budget, and nothing was freed; `nil`: there is some.
-  private var stalledSince: UInt64?
+  private(set) var queue = MemoryQueue()
+  /// What the parts of the node wait for.
+  private var wanted: [Reservation] = []
+  /// How much of ``scriptRoom`` the large commands take that are proposed and not applied.
+  var proposedGrowth = 0
+  /// How many measurements have shown that memory was freed.
+  private var freeings: UInt64 = 0
   /// Since when there has been neither a budget nor a snapshot or comparison, whatever was freed.
   private var heldSince: UInt64?
 
@@ -144,7 +149,11 @@ struct MemoryAccount: Sendable {
 
   /// Whether the process has room for reads of the log that need so many bytes, so many times over.
   func fitsLogReads(_ bytes: Int, times: Int = 1) -> Bool {
-    processRoom + margin - reserved >= times * margin(forLogReads: bytes)
+    lackingBytes(forLogReads: bytes, times: times) <= 0
+  }
+
+  private func lackingBytes(forLogReads bytes: Int, times: Int = 1) -> Int {
+    times * margin(forLogReads: bytes) - (processRoom + margin - reserved)
   }
 
   /// How much answers can still take. They leave a part of the reserve for writes.
@@ -152,9 +161,9 @@ struct MemoryAccount: Sendable {
     space.map { min($0.outputMax - $0.output, processRoom - reserve / 8) } ?? .max / 2
   }
 
-  /// How much a batch of scripts can take. It has a part of the margin, so that usual ones never
-  /// wait.
-  var scriptRoom: Int { max(0, processRoom - reserved) + reserve / 16 }
+  /// How much a batch of scripts can take; negative if its copy of the state has no room for the
+  /// proposed commands. It has a part of the margin, so that usual ones never wait.
+  var scriptRoom: Int { max(0, processRoom - reserved) + reserve / 16 - proposedGrowth }
 
   /// Whether the process has only the margin for work that has begun.
   var isProcessFull: Bool { processRoom <= 0 }
@@ -167,7 +176,7 @@ struct MemoryAccount: Sendable {
   var requestAllowance: RequestAllowance {
     var allowance = RequestAllowance()
     (allowance.spare, allowance.inputMax) = (spareBytes, reserve / 8)
-    (allowance.isFreeing, allowance.isFull) = (isFreeingForRequests, isProcessFull)
+    allowance.isFull = isProcessFull
     return allowance
   }
 
@@ -184,7 +193,8 @@ struct MemoryAccount: Sendable {
 
   /// Whether copies of the state that can be given up, as those of backups, must be.
   func isShort(now: UInt64) -> Bool {
-    level != .enough || !facts.isRetaining && hasStalled(for: Self.timeout / 4, now)
+    level != .enough
+      || !facts.isRetaining && queue.stallTime(of: Self.writes, now: now) >= Self.timeout / 4
   }
 
   /// How soon the allocator should return its free memory to the system.
@@ -193,14 +203,29 @@ struct MemoryAccount: Sendable {
     return fragmentation > 0 || level != .enough ? .occasional : .none
   }
 
-  private func hasStalled(for duration: UInt64, _ now: UInt64) -> Bool {
-    stalledSince.map { now >= $0 + duration } ?? false
-  }
-
   // Changes.
 
   /// Reserves memory for an entry that is proposed now, until it is applied and measured.
   mutating func reserve(_ bytes: Int) { reserved += bytes }
+
+  /// Decides about the work that waits, by the latest measurement.
+  mutating func serve(_ reservations: [Reservation], now: UInt64) {
+    wanted = reservations
+    let writes = budget > 0 ? [] : [Reservation(Self.writes, .more(0), progress: freeings)]
+    let relief = MemoryQueue.Relief(
+      isEvicting: isFreeingForRequests, retentionTimeout: facts.isRetaining ? retentionTimeout : nil
+    )
+    var queue = queue
+    queue.serve(reservations + writes, relief, now: now) { owner, lasting, peak in
+      switch owner {
+      case .logReads: lackingBytes(forLogReads: peak)
+      // What the proposed commands take comes back by itself, so nothing is evicted for it.
+      case .scriptBatch: scriptRoom < 0 ? max(1, peak) : peak - scriptRoom
+      default: lackingBytes(lasting: lasting, atOnce: peak)
+      }
+    }
+    self.queue = queue
+  }
 
   /// Too few replicas of the group have room from now on.
   mutating func noteShortGroup(now: UInt64) {
@@ -238,9 +263,10 @@ struct MemoryAccount: Sendable {
     if facts.evicts, facts.isLeader {
       budget = min(budget, writeCeiling + reserve / 4 - facts.data)
     }
-    stalledSince = budget > 0 ? nil : isFreeing ? now : stalledSince ?? now
+    if isFreeing { freeings += 1 }
+    serve(wanted, now: now)
     heldSince = budget > 0 || facts.isRetaining ? nil : heldSince ?? now
-    let isStalled = hasStalled(for: facts.isRetaining ? retentionTimeout : Self.timeout, now)
+    let isStalled = queue.verdicts[Self.writes] == .refused
     // Some slack, so that the level does not change with each measurement.
     let room = dataRoom + (facts.evicts ? reserve / 2 : 0) - (level == .enough ? 0 : reserve / 10)
     level = isStalled || room < 0 && !(facts.evicts && facts.isLeader) ? .low : .enough

@@ -64,7 +64,7 @@ extension Node {
       tell(
         .scriptsMayRun(
           proposed: raft.entries(after: applied), time: raft.nextStamp(),
-          refusesGrowth: refusesGrowth, room: scriptRoom))
+          refusesGrowth: refusesGrowth, room: scriptRoom()))
     case .scripts(let order): effects.scripts.append(order)
     }
   }
@@ -95,7 +95,10 @@ extension Node {
     state.applied = applied.rawValue
     state.isReplaying = raft.isOnlyOnDisk(applied.next)
     let isBehind = isBehind
-    state.isCaughtUp = knowsWhatIsCommitted && !isBehind
+    let age = age
+    state.isCaughtUp = age != nil && !isBehind
+    state.isCurrent = age ?? .max <= 500 || settings.bugs.contains(.cutNodeKeepsCaches)
+    state.isRemoved = raft.isRemoved
     // No next leader would take over the locks and scripts of a group's only replica.
     let stopsAlone = succession.isDraining && isAlone
     state.holdsRequests = holdsRequests && !stopsAlone || isBehind

@@ -8,10 +8,14 @@ import KVWire
 struct ClockWatch: Sendable {
   /// The clocks differ too much from so many milliseconds on, and are close again at half of that.
   static let farMilliseconds: UInt64 = 1_000
+  /// The most entries that are proposed together for their stamps.
+  static let entriesMax: UInt64 = 64
 
   var isFar = false
   /// The last entry that was proposed only for its stamp.
   var entry: LogIndex?
+  /// When it was proposed, in monotonic nanoseconds.
+  var proposedAt: UInt64 = 0
   /// When to check again, in monotonic nanoseconds.
   var nextLook: UInt64 = 0
 }
@@ -23,7 +27,14 @@ extension Node {
   mutating func proposeClock() {
     lookForComparison()
     guard isClockWanted, raft.isReadyToServe, !isTransferring else { return }
-    clockWatch.entry = raft.propose([], kind: .clock)?.index
+    // An entry removes few expired keys, and the longer that takes the more requests must skip them.
+    // So if some are left, one is proposed for each millisecond that the last round has taken.
+    let isBehind = service.clockDemand.nextExpiry.map { $0 < service.clock } ?? false
+    let count = isBehind ? (now.monotonic - clockWatch.proposedAt) / nanosecondsPerMillisecond : 1
+    for _ in 0..<min(max(count, 1), ClockWatch.entriesMax) {
+      clockWatch.entry = raft.propose([], kind: .clock)?.index
+    }
+    clockWatch.proposedAt = now.monotonic
   }
 
   var isClockWanted: Bool {

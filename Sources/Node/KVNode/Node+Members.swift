@@ -18,6 +18,8 @@ extension Node {
       }
     }
     peers.keep(roster.membership, now: now.monotonic)
+    let others = roster.membership.everyone.filter { $0 != identity.replica }
+    linkWatch.follow(roster.level.watchesLinks ? others : [], now: now.monotonic)
     settleClaims()
     dismissImpostors()
     if let known = roster.member(identity.replica)?.incarnation, known != .unknown,

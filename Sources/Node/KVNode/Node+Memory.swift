@@ -15,22 +15,20 @@ extension Node {
       max(usage.requestBytes, waiters.long.bytes) + callers.requestBytes + http.requestBytes
       + usage.partBytes + space.input
     (facts.isLeader, facts.isRetaining) = (raft.role == .leader, isRetaining)
-    (facts.applied, facts.lastIndex, facts.lacking) = (applied, raft.lastIndex, lackingBytes)
+    (facts.applied, facts.lastIndex) = (applied, raft.lastIndex)
+    facts.lacking = capacity.memory.queue.lackingBytes
     facts.logReads = logReadBytes
     facts.isQuiet =
       applied == raft.lastIndex && !isRetaining && !usage.retainsState && disk.flight == nil
       && space.output == 0 && usage.partBytes == 0
     capacity.memory.measured(space, facts, now: now.monotonic)
-    effects.background += disk.logReadQueue.takeDue(
-      fits: capacity.memory.fitsLogReads(facts.logReads), isRetaining: facts.isRetaining,
-      now: now.monotonic
-    ).map { .read($0) }
+
     raft.bufferBytesMax = max(2 << 20, Int(clamping: space.reserve / 8))
     let allowance = capacity.memory.requestAllowance
     callers.limitRequests(to: allowance, readsOldest: usage.awaitsCommittedWrites)
     http.limitRequests(to: allowance)
-    if allowance.isFreeing { waiters.long.noteProgress(now: now.monotonic) }
-    tell(.memoryMeasured(memoryAllowance))
+    tell(.memoryMeasured(capacity.memory.allowance))
+    if usesMemoryQueue { serveMemoryQueue() }
     if case let isShort = capacity.memory.isShort(now: now.monotonic), isShort != capacity.isShort {
       capacity.isShort = isShort
       tell(.memoryChanged(isShort: isShort))
@@ -41,14 +39,44 @@ extension Node {
     if let event = capacity.memory.event(after: before) { effects.events.append(event) }
   }
 
-  private var memoryAllowance: MemoryAllowance {
-    var allowance: MemoryAllowance = capacity.memory.allowance
-    allowance.scriptRoom = scriptRoom
-    return allowance
+  /// Whether work waits for memory, or has done so in the last turn.
+  @inline(__always)
+  var usesMemoryQueue: Bool {
+    !capacity.memory.queue.isEmpty || !demand.reservations.isEmpty
+      || waiters.long.reservation != nil
+      || !callers.large.isEmpty || !http.large.isEmpty || disk.logReadQueue.isActive
   }
 
-  /// See ``MemoryAllowance/scriptRoom``.
-  var scriptRoom: Int { capacity.memory.scriptRoom - waiters.long.growth(after: applied) }
+  private var reservations: [Reservation] {
+    let reads = Reservation(Reservation.Key(.logReads), .bytes(lasting: 0, peak: logReadBytes))
+    return demand.reservations + callers.large.reservations + http.large.reservations
+      + [waiters.long.reservation, disk.logReadQueue.isActive ? reads : nil].compactMap { $0 }
+  }
+
+  /// Whether the service has asked for memory that the queue has not decided about yet.
+  var hasNewReservations: Bool {
+    !demand.reservations.isEmpty
+      && demand.reservations.contains { !capacity.memory.queue.contains($0.key) }
+  }
+
+  /// Lets the queue decide, and tells the owners of the reservations.
+  @inline(never)
+  mutating func serveMemoryQueue() {
+    capacity.memory.proposedGrowth = waiters.long.growth(after: applied)
+    capacity.memory.serve(reservations, now: now.monotonic)
+    let verdicts = capacity.memory.queue.verdicts
+    let reads = disk.logReadQueue.takeDue(verdicts[Reservation.Key(.logReads)], now: now.monotonic)
+    effects.background += reads.map { .read($0) }
+    callers.take(verdicts)
+    http.take(verdicts)
+    tell(.memoryDecided(verdicts))
+  }
+
+  /// How much the engine for scripts can grow: see ``MemoryAccount/scriptRoom``.
+  mutating func scriptRoom() -> Int {
+    capacity.memory.proposedGrowth = waiters.long.growth(after: applied)
+    return capacity.memory.scriptRoom
+  }
 
   /// Takes note of deletes at once while writes are refused, because their clients expect that the
   /// next write is accepted.
@@ -69,7 +97,7 @@ extension Node {
   mutating func noteRetaining() {
     guard capacity.memory.space != nil else { return }
     capacity.memory.noteRetaining()
-    tell(.memoryMeasured(memoryAllowance))
+    tell(.memoryMeasured(capacity.memory.allowance))
   }
 
   /// Whether committed entries wait for memory. A leader lets new writes wait instead, so that it
@@ -89,15 +117,10 @@ extension Node {
       && capacity.memory.mayRelieveFollowers(now: now.monotonic)
   }
 
-  /// How many bytes of memory large requests wait for.
-  private var lackingBytes: Int {
-    waiters.long.lackingBytes + callers.large.lackingBytes + http.large.lackingBytes
-      + demand.lackingBytes
-  }
-
   /// Whether work waits for the next measurement of the memory.
   package var awaitsMeasurement: Bool {
-    capacity.memory.holdsWrites && hasRoom || lackingBytes > 0 || !disk.logReadQueue.isEmpty
+    capacity.memory.holdsWrites && hasRoom || capacity.memory.queue.lackingBytes > 0
+      || !disk.logReadQueue.isEmpty
   }
 
   /// How many bytes of memory answers can still take; not positive if there are none.

@@ -61,11 +61,13 @@ extension Node {
   private mutating func proposeNext(of lane: CommandParts.Lane) -> Bool {
     guard var command = waiters.long.first(of: lane) else { return false }
     let (count, offset) = (command.count, command.offset)
-    if offset == 0, let refusal = refusalToBegin(command, lane) {
-      return refuse(command, of: lane, refusal)
+    if offset == 0 {
+      if let refusal = refusalToBegin(command) { return refuse(command, of: lane, refusal) }
+      guard let verdict = reserveMemory(for: command, lane) else { return false }
+      if verdict == .refused { return refuse(command, of: lane, .noRoom) }
     }
     let part = needsParts(count) ? command.rest.prefix(settings.partBytes) : []
-    guard offset > 0 || lane == .scripts || waiters.long.lackingBytes == 0,
+    guard
       !needsParts(count)
         || waiters.long.entryCount(of: lane, after: applied) < settings.partsAheadMax,
       // Scripts run on a copy of the state, which must stay right.
@@ -94,11 +96,8 @@ extension Node {
     return true
   }
 
-  /// Checks the memory for a command of which no part is in the log.
-  /// - Returns: why it will not be carried out; `nil`: it can begin, or wait for memory.
-  private mutating func refusalToBegin(
-    _ command: LongProposals.Command, _ lane: CommandParts.Lane
-  ) -> Refusal? {
+  /// Why a command of which no part is in the log will not be carried out; `nil`: it will.
+  private func refusalToBegin(_ command: LongProposals.Command) -> Refusal? {
     // A client that has sent its request again elsewhere must not be in the queue twice.
     let requester = command.proposal.requester
     if requester.origin == .native, command.proposal.others.isEmpty,
@@ -106,24 +105,34 @@ extension Node {
     {
       return .notReady
     }
+    return capacity.memory.mayEverFit(command.growth) || command.growth == 0 ? nil : .noRoom
+  }
+
+  /// - Returns: `nil` if the command must wait for its memory.
+  private mutating func reserveMemory(for command: LongProposals.Command, _ lane: CommandParts.Lane)
+    -> MemoryVerdict?
+  {
     // The joined command and the state each have the bytes, and a collection copies them twice
     // more. But followers never had the request.
     let count = command.count
     let isChecked =
       count > LargeRequests.certainBytes && !LockStep.isResolution(Array(command.rest.prefix(3)))
-    guard capacity.memory.mayEverFit(command.growth) || command.growth == 0 else { return .noRoom }
+
     let (size, growth) = (isChecked ? count : 0, command.growth)
     let (lasting, atOnce) = command.isKeptAsValue ? (size, size) : (2 * size, 3 * size)
-    let lacking =
-      size + growth == 0
-      ? 0 : capacity.memory.lackingBytes(lasting: lasting + growth, atOnce: atOnce + growth)
-    if lane == .clients { waiters.long.lackingBytes = max(0, lacking) }
+    guard size + growth > 0 else { return .granted }
     // All writes would wait together with scripts.
-    return lacking > 0 && (lane == .scripts || hasWaitedTooLong(command)) ? .noRoom : nil
+    if lane == .scripts {
+      return capacity.memory.lackingBytes(lasting: lasting + growth, atOnce: atOnce + growth) > 0
+        ? .refused : .granted
+    }
+    let key = waiters.long.reserve(.bytes(lasting: lasting + growth, peak: atOnce + growth))
+    serveMemoryQueue()
+    return capacity.memory.queue.verdicts[key]
   }
 
   private func hasWaitedTooLong(_ command: LongProposals.Command) -> Bool {
-    now.monotonic >= waiters.long.stallBegin(of: command) + LargeRequests.timeout
+    now.monotonic >= waiters.long.stallBegin(of: command) + MemoryQueue.timeout
   }
 
   /// - Returns: `true`, because the next command of the lane can continue.

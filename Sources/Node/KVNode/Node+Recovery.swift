@@ -122,6 +122,7 @@ extension Node {
     clerkSettings.programVersion = settings.redis.program.version
     clerkSettings.credentials = settings.access.credentials
     (clerkSettings.level, clerkSettings.takesParts) = (settings.level, true)
+    clerkSettings.takesDetours = settings.level.watchesLinks
     clerk = Clerk(
       settings: clerkSettings, controllers: settings.controllers,
       cluster: recovery.identity.cluster, portKind: .clerk, seed: random.next())

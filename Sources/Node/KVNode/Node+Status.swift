@@ -36,6 +36,7 @@ extension Node {
     status.uptimeSeconds = elapsed(since: schedule.startedAt) / 1_000_000_000
     status.lastStamp = raft.stamp
     status.controllers = controllersReport
+    reportLinks(to: &status)
     if raft.role == .leader {
       status.groupRoom = groupRoom
       service.report(to: &status)

@@ -46,7 +46,7 @@ extension Node {
 
   /// The value of ``nextDeadline`` after this turn; without upkeep at most the next tick.
   func deadline(afterUpkeep: Bool) -> UInt64 {
-    if wantsTurn { return now.monotonic }
+    if wantsTurn || hasNewReservations { return now.monotonic }
     var deadline = schedule.nextTick
     if afterUpkeep, !settings.wakesAtEachTick, !needsEachTick {
       // All deadlines except the clerk's are rounded up to a tick, so that turns at nearly the same
@@ -79,7 +79,7 @@ extension Node {
   /// many things may become possible with time.
   private var needsEachTick: Bool {
     isTransferring || !succession.held.isEmpty || waiters.long.count > 0
-      || !callers.large.isEmpty
+      || !callers.large.isEmpty || !demand.reservations.isEmpty
   }
 
   /// When the node itself next has something to do, apart from Raft and the clerk, in monotonic
@@ -91,6 +91,7 @@ extension Node {
     deadline = min(min(deadline, groupSearchDeadline), waiters.locked.first?.until ?? .max)
     if let again = disk.receiveAgainAt { deadline = min(deadline, again) }
     deadline = min(min(deadline, http.deadline), demand.nextWork)
+    deadline = min(deadline, linkWatch.deadline)
     return min(min(deadline, callers.deadline), peers.deadline)
   }
 
@@ -98,6 +99,7 @@ extension Node {
   mutating func wasBusy(since begin: UInt64, for duration: UInt64) {
     raft.wasBusy(ticks: duration / Self.tickNanoseconds)
     clerk.wasBusy(since: begin, for: duration)
+    linkWatch.wasBusy(for: duration)
     tell(.wasBusy(since: begin, duration: duration))
     guard raft.role == .leader, roster.members.count > 1, duration >= Self.longCommand else {
       return
@@ -105,7 +107,7 @@ extension Node {
     // The followers carry the command out next, and the leader can answer nothing without them.
     // They get as much time as from Raft.
     callers.sendBusyNotices(
-      until: now.monotonic + min(2 * duration, 10_000 * nanosecondsPerMillisecond))
+      until: now.monotonic + 2 * min(duration, LeaderLink.busyTimeMax))
   }
 
   /// The usual timeouts cover a shorter command at the leader and then at its followers.
@@ -144,5 +146,6 @@ extension Node {
     }
     expireHellos()
     connectPeers()
+    if now.monotonic >= linkWatch.deadline { sendAlive() }
   }
 }

@@ -57,6 +57,8 @@ package struct Node: Sendable {
   var roster: Roster
   var callers: Callers
   var peers = PeerLinks()
+  var linkWatch = LinkWatch()
+  var relays = Relays()
   /// The bytes to send at the end of this turn, in the order of first use.
   var outbox = Outbox()
 
@@ -101,6 +103,8 @@ package struct Node: Sendable {
       case .measured(let process): counters.process = process
       case .noticed(let notices): counters.notices = notices
       case .settings(let new):
+        // The callers of relays must log in again.
+        effects.links += relays.closeAll()
         take(new)
       case .stop: beginDraining()
       case .link(let link): handle(link, &clerkInputs)
@@ -109,6 +113,7 @@ package struct Node: Sendable {
     if case .rebuild? = effects.stop { return endForRebuild() }
     isUpkeepDue = isUpkeepDue || !clerkInputs.isEmpty || needsUpkeep
     noteJournalCapacity()
+    if usesMemoryQueue { serveMemoryQueue() }
     if isUpkeepDue { upkeepBeforeRequests() }
     runBackgroundRequests(clerkInputs)
     if isUpkeepDue { noteFindings() }

@@ -11,6 +11,10 @@ struct PeerLink: Sendable {
   var isOpen = false
   /// Whether the replica has answered the hello.
   var isWelcome = false
+  /// Whether it has ever done so.
+  var wasWelcome = false
+  /// Whether its program knows ``WireMessage/alive``.
+  var takesAlive = false
   /// Why it refused the last connection, as the log says.
   var refusal: String?
   /// When to try to connect again, in monotonic nanoseconds.
@@ -66,6 +70,13 @@ struct PeerLinks: Sendable {
   func connections(to members: Membership) -> [ConnectionID] {
     peers.compactMap { $0.isOpen && members.includes($0.address.id) ? $0.connection : nil }
   }
+
+  /// The connections to members that know ``WireMessage/alive``.
+  var connectionsTakingAlive: [ConnectionID] {
+    peers.compactMap { $0.isWelcome && $0.takesAlive && $0.leavesAt == nil ? $0.connection : nil }
+  }
+
+  var hasReachedAny: Bool { peers.contains(where: \.wasWelcome) }
 
   /// When something must be done for one of the links.
   var deadline: UInt64 {

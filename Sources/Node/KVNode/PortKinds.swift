@@ -11,4 +11,6 @@ extension PortKind {
   package static let clerk = PortKind(rawValue: 4)
   /// Connections from clients of Redis Sentinel.
   package static let sentinel = PortKind(rawValue: 6)
+  /// Connections to other replicas of the group, for nodes that cannot reach them directly.
+  package static let relays = PortKind(rawValue: 7)
 }

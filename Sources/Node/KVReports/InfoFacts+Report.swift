@@ -19,7 +19,7 @@ extension InfoFacts {
     if let memory = report.status.memory, let uses = memory.uses {
       memoryUses = (uses.named + [("available", memory.available)]).map { .init($0, bytes: $1) }
     }
-    databases = machine.census
+    databases = machine.census(withFields: true)
     isSnapshotUnderWay = report.isWritingSnapshot
     disk = report.status.disk.map {
       Disk(free: $0.free, total: $0.total, reserve: report.diskReserve, room: $0.room.rawValue)
@@ -29,7 +29,8 @@ extension InfoFacts {
 
 extension ShardGroupMachine {
   /// The databases that have keys in the shards which this group serves.
-  package var census: [InfoFacts.Database] {
+  /// - Parameter withFields: whether to count the hashes with deadlines of fields.
+  package func census(withFields: Bool) -> [InfoFacts.Database] {
     let used = databases()
     let (keys, life) = deadlineCounts()
     let others = used.reduce(0) { $0 + $1.withDeadline }
@@ -37,7 +38,8 @@ extension ShardGroupMachine {
       .init(
         number: database.number, keys: database.keys,
         withDeadline: database.number == 0 ? keys - others : database.withDeadline,
-        meanLifeMilliseconds: database.number == 0 ? life : 0)
+        meanLifeMilliseconds: database.number == 0 ? life : 0,
+        withFieldDeadlines: withFields ? countOfHashesWithDeadlines(in: database.number) : 0)
     }
   }
 }

@@ -37,7 +37,7 @@ extension MetricsTable {
     },
     NodeMetric(
       "shardkv_raft_tolerated_failures", .gauge,
-      "How many more voters may fail before the group stops; from a leader."
+      "How many more hosts may fail before the group stops; from a leader."
     ) { $0.status.isLeader ? Double($0.status.toleratedFailures) : nil },
     NodeMetric(
       "shardkv_raft_in_doubt", .gauge,
@@ -85,6 +85,18 @@ extension MetricsTable {
         Sample(Double($0.silentMilliseconds) / 1_000, reading.status.address(of: $0.replica))
       }
     },
+    NodeMetric(
+      "shardkv_raft_peer_silent_seconds", .gauge,
+      "Time since this replica has heard from another member of its group.", labels: ["peer"]
+    ) { reading in
+      reading.status.peers.map {
+        Sample(Double($0.silentMilliseconds) / 1_000, reading.status.address(of: $0.replica))
+      }
+    },
+    NodeMetric(
+      "shardkv_raft_detours", .gauge,
+      "Nodes that this one reaches only through another replica of their group."
+    ) { Double($0.status.detours.count) },
     NodeMetric(
       "shardkv_raft_round_trip_duration_seconds", .histogram,
       "Time until a follower has received and synced what its leader sends; from a leader.",

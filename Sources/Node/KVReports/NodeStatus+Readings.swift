@@ -7,9 +7,6 @@ import KVWire
 
 /// Values for metrics that are derived from the status.
 extension NodeStatus {
-  /// A voter that has been silent for so long counts as failed. Healthy voters answer many
-  /// heartbeats in this time.
-  private static let silenceMilliseconds: UInt64 = 3_000
 
   var isLeader: Bool { role == .leader }
 
@@ -27,16 +24,12 @@ extension NodeStatus {
     replicas.first { $0.id == replica }?.peer ?? "\(replica)"
   }
 
-  /// How many more voters may fail before the group stops, as its leader sees it. In joint
-  /// consensus both sets of voters must keep a majority. Never below 0, because a leader has a
-  /// quorum, or stops soon.
+  /// How many more hosts may fail before the group stops, as its leader sees it. Never below 0,
+  /// because a leader has a quorum, or stops soon.
   var toleratedFailures: Int {
-    let silent = Set(
-      followers.lazy.filter { $0.silentMilliseconds > Self.silenceMilliseconds }.map(\.replica))
-    let margins = [voters, outgoing].filter { !$0.isEmpty }.map { voters in
-      voters.count { !silent.contains($0) } - (voters.count / 2 + 1)
-    }
-    return max(0, margins.min() ?? 0)
+    var tolerance = FaultTolerance(self)
+    tolerance.working.subtract(unheard)
+    return max(0, tolerance.hostFailures)
   }
 }
 

@@ -35,6 +35,8 @@ package enum ServiceEvent: Sendable {
   /// Another replica of this group has connected. `url` is that of its HTTP port; empty: none.
   indirect case greeted(by: ReplicaID, url: String)
   indirect case memoryMeasured(MemoryAllowance)
+  /// What has come of ``ServiceDemand/reservations``.
+  case memoryDecided(MemoryVerdicts)
   /// The memory of the process has become low, or is sufficient again.
   case memoryChanged(isShort: Bool)
   /// The client of another node's request has left; with `nil`, that node's connection has ended.
@@ -51,8 +53,8 @@ package enum ServiceEvent: Sendable {
   /// The group's clock, in milliseconds since 1970.
   case clockRead(UInt64)
   /// Scripts may run at this time of the group's clock. `proposed` are the entries after the
-  /// applied state. `refusesGrowth`: there is no space for more data. `room`: see
-  /// ``MemoryAllowance/scriptRoom``.
+  /// applied state. `refusesGrowth`: there is no space for more data. `room`: the bytes by
+  /// which the engine can grow; negative if a copy of the state has no room for `proposed`.
   case scriptsMayRun(proposed: [Entry], time: UInt64, refusesGrowth: Bool, room: Int)
   indirect case scriptsFinished(ScriptResults)
   /// Whether what scripts have written is still being proposed in parts.
@@ -92,8 +94,8 @@ package enum ServiceAction: Sendable {
 package struct ServiceDemand: Sendable {
   /// When it has work, in monotonic nanoseconds; 0: at once. Other times are rounded up to a tick.
   package var nextWork = UInt64.max
-  /// How many bytes of memory its large requests wait for.
-  package var lackingBytes = 0
+  /// The work that waits for memory.
+  package var reservations: [Reservation] = []
   /// Whether the leader must commit nothing from the end of this turn on.
   package var pausesCommits = false
 
@@ -148,7 +150,7 @@ extension ServiceAction {
     switch step {
     case .propose(let write): self = .propose(write)
     case .confirm(let requester): self = .read(requester)
-    case .stop(let batch): self = .scripts(.stop(batch))
+    case .order(let order): self = .scripts(order)
     }
   }
 }

@@ -178,3 +178,13 @@ package enum AnswerForm: Sendable {
     self = !hello.level.allowsLargeValues ? .released : hello.takesParts ? .parts : .whole
   }
 }
+
+extension Wait {
+  /// Whether running scripts make the request wait.
+  package var isForScripts: Bool {
+    switch self {
+    case .data(_, orScripts: true), .scripts: true
+    default: false
+    }
+  }
+}

@@ -74,7 +74,7 @@ extension ShardGroupService {
     return commands.map { ShardCommand.encode($0) } + namespaceProposals()
   }
 
-  // Eviction.
+  // Memory.
 
   mutating func measured(_ allowance: MemoryAllowance) {
     memory = allowance
@@ -84,9 +84,33 @@ extension ShardGroupService {
     redis.lacksMemoryForAnswers = allowance.answerRoom <= 0
     redis.learn(memoryMax: allowance.limit)
     transactions.measured(allowance)
-    scripts.measured(allowance, now: now.monotonic)
+    scripts.memoryMax = Int(clamping: allowance.limit)
     backups.measured(allowance, now: now.monotonic)
     if isLeading { evictor.check(machine, memory) }
+  }
+
+  mutating func memoryChanged(isShort: Bool) {
+    backups.memoryChanged(isShort: isShort)
+    scripts.isMemoryShort = isShort
+  }
+
+  /// Whether there may be ``reservations``. Each turn asks.
+  @inline(__always)
+  var awaitsMemory: Bool {
+    !redis.large.isEmpty || scripts.awaitsMemory || !transactions.reservations.isEmpty
+      || shortage.isReported(now: now.monotonic)
+  }
+
+  var reservations: [Reservation] {
+    let lacking = shortage.lackingBytes(data: machine.memoryBytes, now: now.monotonic)
+    return redis.large.reservations + transactions.reservations + scripts.reservations
+      + (lacking > 0 ? [Reservation(Reservation.Key(.follower), .more(lacking))] : [])
+  }
+
+  mutating func take(_ verdicts: MemoryVerdicts) {
+    redis.take(verdicts)
+    transactions.take(verdicts)
+    scripts.take(verdicts)
   }
 
   private mutating func evictions() -> [ShardCommand] {

@@ -15,10 +15,11 @@ extension ShardGroupMachine {
 }
 
 extension ScriptScheduler {
-  /// For the status, while a script keeps writes waiting. `now` is in monotonic nanoseconds.
+  /// For the status, while a script runs for long. `now` is in monotonic nanoseconds.
   func notice(now: UInt64) -> NodeStatus.Notice? {
     guard case let seconds = Int(seconds(now)), seconds > 0 else { return nil }
-    let text = "A script has run for \(seconds) s, and writes wait for it. SCRIPT KILL ends it."
+    let effect = isRunning && !hasSlowScript ? ", and writes wait for it" : ""
+    let text = "A script has run for \(seconds) s\(effect). SCRIPT KILL ends it."
     return NodeStatus.Notice("scripts", text)
   }
 }

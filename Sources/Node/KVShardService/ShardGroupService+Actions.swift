@@ -140,7 +140,8 @@ extension ShardGroupService {
     case .report(let requester): return .report(requester)
     case .reportWithKeys(let requester):
       let waits = census.ask(
-        for: requester, machine.configuration, besides: identity.groupIdentity, &clerk, now)
+        for: requester, machine.configuration, besides: identity.groupIdentity,
+        withFields: level.countsFieldDeadlines && !redis.knowsOlderGroup, &clerk, now)
       return waits ? nil : .report(requester)
     case .countReplicas(let requester, let index):
       if countsFollowers(replica) {
@@ -190,8 +191,10 @@ extension ShardGroupService {
       addScripts(request, of: requester)
       return nil
     }
+    let isAlone = redis.tracksKeys && redis.ignoresOwnWrites(requester)
     return propose(
       growingWrite(request, of: requester) ?? serveBlocked(by: request, of: requester)
+        ?? (isAlone ? ProposedWrite(request, for: requester, level) : nil)
         ?? writes.add(request, of: requester, level, now: now.monotonic))
   }
 
@@ -298,16 +301,22 @@ extension ShardGroupService {
     -> ServiceAction?
   {
     guard let growthMax = scripts.admit(room: room) else { return nil }
-    let (number, jobs) = scripts.begin(seeing: proposed.last?.index ?? .zero, now: now.monotonic)
-    let tasks = jobs.map { job -> ScriptBatch.Work in
+    let (withdrawals, now) = (transactions.withdrawals, now.monotonic)
+    let begun = scripts.begin(seeing: proposed.last?.index ?? .zero, now: now) {
+      withdrawals.contains($0.requester, since: $0.arrivedAt, now: now)
+    }
+    takeScriptEffects()
+    guard let begun else { return nil }
+    let tasks = begun.jobs.map { job -> ScriptBatch.Work in
       guard job.requester.origin == .coordinator else { return .request(job.request) }
       return .continued(job.requester, transactions.script(of: job.requester))
     }
     var batch = ScriptBatch(
-      number: number, tasks, on: machine, after: proposed, level: level, time: time,
+      number: begun.number, tasks, on: machine, after: proposed, level: level, time: time,
       refusesGrowth: refusesGrowth, allowsDebug: settings.redis.allowsDebug,
       random: SeededGenerator(seed: random.next()))
     (batch.spareBytes, batch.engineGrowthMax) = (memory.requests.spare, growthMax)
+    (batch.isSlow, batch.firstMayYield) = (begun.isSlow, begun.mayYield)
     let assured: Int = ScriptBatch.scriptBytesMax(memoryMax: Int(clamping: memory.limit))
     batch.writeBytes = (granted: min(growthMax, max(room, assured)), assured: assured)
     return .scripts(.run(batch))
@@ -315,7 +324,8 @@ extension ShardGroupService {
 
   mutating func finishScripts(_ results: ScriptResults) -> ServiceAction? {
     reads.keyUses.add(machine.noteUse(of: results.readKeys))
-    namespaces.writesWaited(for: scripts.holdTime(now.monotonic), now: now.monotonic)
+    namespaces.writesWaited(
+      for: scripts.holdTime(of: results.number, now.monotonic), now: now.monotonic)
     let step = scripts.finished(results)
     evictor.check(machine, memory)
     takeScriptEffects()
@@ -356,6 +366,7 @@ extension ShardGroupService {
     var facts = TransactionManager.Facts()
     (facts.level, facts.givenUp) = (level, migration.givenUp)
     facts.areScriptsRunning = scripts.isRunning
+    if scripts.isRunning, transactions.hasWaitingLocks { scripts.noteWaiter() }
     facts.areScriptsOverdue = scripts.refusesWrites(now.monotonic)
     if replica.isLeader, transactions.isSlow(machine.locks) { redis.slowLocksAt = now.monotonic }
     while let action = transactions.next(machine, replica, facts, &clerk) {

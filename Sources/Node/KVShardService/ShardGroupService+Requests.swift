@@ -136,7 +136,8 @@ extension ShardGroupService {
   }
 
   package mutating func isBlocked(_ wait: Wait) -> Bool {
-    switch wait {
+    if wait.isForScripts { scripts.noteWaiter() }
+    return switch wait {
     case .configuration(let number): number > machine.configuration.number
     case .data(let request, let orScripts):
       orScripts && scripts.isRunning || machine.awaitsData(for: request, level)

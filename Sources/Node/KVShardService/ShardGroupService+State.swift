@@ -18,7 +18,7 @@ extension ShardGroupService {
     let output = machine.apply(
       index: entry.index.rawValue, stamp: entry.stamp, payload: entry.payload)
     machine.rules = level
-    publishChanges()
+    publishChanges(by: others.isEmpty ? requester : nil)
     switch output {
     case .commands(let outcomes):
       let reply = requester.flatMap { deliver(outcomes, to: $0, others) }
@@ -84,13 +84,14 @@ extension ShardGroupService {
 
   package mutating func advanceClock(to stamp: UInt64) {
     machine.advanceClock(to: stamp)
-    publishChanges()
+    publishChanges(by: nil)
   }
 
   // Changes of keys.
 
   /// Tells subscribers, blocked clients and clients with caches what was applied.
-  private mutating func publishChanges() {
+  /// - Parameter requester: the only one that waits for the entry.
+  private mutating func publishChanges(by requester: Requester?) {
     // As in Redis, replicas do not count what their leader has done.
     let counts = machine.takeKeyCounts()
     if isLeading { redis.count(counts) }
@@ -103,7 +104,10 @@ extension ShardGroupService {
       return
     }
     let events = machine.takeEvents()
-    if redis.tracksKeys { redis.invalidate(events) }
+    if redis.tracksKeys {
+      let writer = requester?.origin == .scripts ? requester.flatMap(scripts.onlyClient) : requester
+      redis.invalidate(events, writtenBy: writer?.origin == .redis ? writer?.connection : nil)
+    }
     if tracking.isActive { tracking.add(events) }
     if events.contains(where: { $0.kind == .flushed }) { checkAllAwaited() }
     if redis.hasBlocked { for event in events { wakeClients(waitingFor: event.key) } }

@@ -135,7 +135,8 @@ package struct ShardGroupService: NodeService {
       (namespaces.members.replicas, namespaces.members.learners) = (replicas, learners)
     case .greeted(let replica, let url): namespaces.members.note(url, of: replica)
     case .memoryMeasured(let allowance): measured(allowance)
-    case .memoryChanged(let isShort): backups.memoryChanged(isShort: isShort)
+    case .memoryDecided(let verdicts): take(verdicts)
+    case .memoryChanged(let isShort): memoryChanged(isShort: isShort)
     case .withdrawn(let request, let connection): withdraw(request, on: connection)
     case .refused(let requester, let refusal): complete(requester, .reply(refusal))
     case .answered(let owner, let operation, let outcome): answered(owner, operation, outcome)
@@ -214,9 +215,7 @@ package struct ShardGroupService: NodeService {
 
   package var demand: ServiceDemand {
     var demand = ServiceDemand()
-    demand.lackingBytes =
-      redis.large.lackingBytes + transactions.lackingBytes + scripts.lackingBytes
-      + shortage.lackingBytes(data: machine.memoryBytes, now: now.monotonic)
+    if awaitsMemory { demand.reservations = reservations }
     demand.nextWork = nextWork
     demand.pausesCommits = backups.isActive && backups.pausesCommits
     return demand

@@ -13,8 +13,7 @@ struct Participant: Sendable {
   /// What the leader can take on now.
   struct Capacity {
     let room: ReplicaState.Room
-    /// How many more bytes of memory the process can use before writes are refused.
-    let spareBytes: Int
+
     /// Whether scripts have run for so long that waiting for their end does not help.
     let areScriptsOverdue: Bool
   }
@@ -45,11 +44,7 @@ struct Participant: Sendable {
   /// The same for a transaction that began ``starvingMilliseconds`` ago. It reserves its keys.
   private static let starvingTimeout = 700 * nanosecondsPerMillisecond
   private static let starvingMilliseconds: UInt64 = 500
-  /// How long a large one waits for a snapshot or for evictions to free memory. After a second its
-  /// coordinator would send it again.
-  private static let memoryTimeout = 800 * nanosecondsPerMillisecond
-  /// Large writes are in memory as a request, in the log and in the state.
-  private static let copiesOfWrites = 3
+
   /// The time of a coordinator is taken over if it differs by no more milliseconds from this
   /// group's. Otherwise its wrong clock would let keys expire here.
   private static let clockToleranceMilliseconds: UInt64 = 5_000
@@ -67,12 +62,10 @@ struct Participant: Sendable {
   private var asked: Set<TransactionID> = []
   /// What is known about overdue locks.
   private(set) var delays: [TransactionID: Delay] = [:]
-  /// The bytes of the large writes that this leader has agreed to.
-  private var agreed: [TransactionID: Int] = [:]
+  private(set) var memory = TransactionMemory()
   /// Large or overdue transactions whose writes have arrived, and are being carried out.
   private var resolving: Set<TransactionID> = []
-  /// How many more bytes of memory a transaction waits for.
-  private(set) var lackingBytes = 0
+
   /// The shards with overdue locks.
   private(set) var overdueShards: Set<ShardID> = []
   private var nextLook: UInt64 = 0
@@ -112,6 +105,11 @@ struct Participant: Sendable {
     hasNews = true
   }
 
+  mutating func take(_ verdicts: MemoryVerdicts) {
+    memory.verdicts = verdicts
+    if !memory.wanted.isEmpty { hasNews = true }
+  }
+
   /// The state or the time has changed.
   mutating func noteChange() { if !waiters.isEmpty || reservations.hasCommands { hasNews = true } }
 
@@ -148,7 +146,7 @@ struct Participant: Sendable {
   mutating func resolve(
     _ id: TransactionID, serial: UInt64, _ commands: KeyedCommands, for requester: Requester
   ) {
-    if agreed[id] != nil || delays[id] != nil { resolving.insert(id) }
+    if memory.hasPromised(to: id) || delays[id] != nil { resolving.insert(id) }
     actions.append(.propose(requester, .resolve(id, serial: serial, commands)))
   }
 
@@ -196,9 +194,10 @@ struct Participant: Sendable {
     }
     pacing.note(isLocked: machine.locks.flush != nil, now: context.now.monotonic)
     guard hasNews else { return }
-    (hasNews, lackingBytes) = (false, 0)
+    hasNews = false
+    if !memory.wanted.isEmpty { memory.wanted = [] }
     if reservations.hasCommands { endReservations(machine, now: context.now.monotonic) }
-    if !agreed.isEmpty { agreed = agreed.filter { machine.locks.locks[$0.key] != nil } }
+    memory.keep(machine.locks)
     let all = waiters
     waiters = []
     // All groups choose the oldest, so that flushes seldom abort each other.
@@ -217,6 +216,7 @@ struct Participant: Sendable {
 
   private mutating func finish(_ waiter: Waiter, _ answer: TransactionAnswer) {
     reservations.remove(waiter.preparation.owner.id)
+    memory.withdraw(waiter.preparation.owner.id)
     actions.append(.answer(waiter.requester, answer))
   }
 
@@ -230,12 +230,9 @@ struct Participant: Sendable {
     if capacity.room == .noWrites || capacity.room == .noGrowth && grows {
       return .refused(.noRoom)
     }
-    let bytes = Self.bytes(of: preparation, machine)
-    if case let lacking = lackingBytes(bytes, for: owner.id, capacity), lacking > 0 {
-      let mayWait = now < waiter.since + Self.memoryTimeout
-      if mayWait { lackingBytes = max(lackingBytes, lacking) }
-      return mayWait ? keep(waiter) : .refused(.noRoom)
-    }
+    let bytes = TransactionMemory.bytes(of: preparation, machine)
+    guard let verdict = memory.reserve(bytes, for: owner.id) else { return keep(waiter) }
+    if verdict == .refused { return .refused(.noRoom) }
     let mayWait = now < waiter.since + Self.timeout
     if capacity.room == .sought || capacity.room == .awaited, grows {
       return mayWait ? keep(waiter) : refusal(of: preparation, machine, capacity)
@@ -246,7 +243,7 @@ struct Participant: Sendable {
     if isNew, !isFlush, isDraining || machine.locks.flush != nil { pacing.noteRefusal(now: now) }
     switch machine.standing(of: preparation) {
     case .held:
-      if bytes > LargeRequests.certainBytes { agreed[owner.id] = bytes }
+      memory.promise(bytes, to: owner.id)
       return .result(.prepared(machine.tryOut(preparation)))
     // It must not wait, because the flush may wait for its locks in another group.
     case _ where isDraining && isNew && !isFlush, _ where context.refusesLocks && isNew,
@@ -303,23 +300,6 @@ struct Participant: Sendable {
     return nil
   }
 
-  /// The size of the commands, with a share of what they create besides their arguments.
-  private static func bytes(of preparation: Preparation, _ machine: ShardGroupMachine) -> Int {
-    var growth = GrowthEstimate(isRetaining: true)
-    for commands in [preparation.writes, preparation.commands] where commands.createsData {
-      for command in commands { growth.add(command, machine) }
-    }
-    // That is in memory only once, on trial or for good.
-    return preparation.bytes + growth.bytes / copiesOfWrites
-  }
-
-  /// How much more memory the group needs before it can agree to writes of this size.
-  private func lackingBytes(_ bytes: Int, for id: TransactionID, _ capacity: Capacity) -> Int {
-    guard bytes > max(LargeRequests.certainBytes, agreed[id] ?? 0) else { return 0 }
-    let promised = agreed.reduce(bytes) { $0 + ($1.key == id ? 0 : $1.value) }
-    return Self.copiesOfWrites * promised - capacity.spareBytes
-  }
-
   private func time(of preparation: Preparation, _ context: TransactionContext) -> UInt64? {
     if preparation.owner.isPipeline { return nil }
     guard context.level.hasTransactionTime, let time = preparation.terms?.time else { return nil }
@@ -357,7 +337,7 @@ struct Participant: Sendable {
     for case .lock(let waiter) in calls.removeAll() { waiters.append(waiter) }
     for waiter in waiters { finish(waiter, .refused(.notReady)) }
     (waiters, seen, asked, overdueShards, hasNews) = ([], [:], [], [], false)
-    (delays, agreed, resolving, lackingBytes, nextDeletion) = ([:], [:], [], 0, 0)
+    (delays, resolving, nextDeletion, memory) = ([:], [], 0, TransactionMemory())
     reservations = KeyReservations()
   }
 }

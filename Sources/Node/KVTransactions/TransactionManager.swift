@@ -59,8 +59,6 @@ package struct TransactionManager: Sendable {
   private var clock = (time: UInt64(0), readAt: UInt64.max)
   /// Requests to other groups, with who waits for them.
   private var asked: [OperationID: Requester] = [:]
-  /// How many more bytes of memory the process can use before writes are refused.
-  package var spareBytes = Int.max / 2
   /// Whether there may be something to do. Every turn checks this.
   package private(set) var isActive = false
 
@@ -75,8 +73,11 @@ package struct TransactionManager: Sendable {
 
   /// Whether a client waits for an answer, or keys are still to be unlocked.
   package var isBusy: Bool { coordinator.isBusy || reads.isBusy }
-  /// How many more bytes of memory a transaction waits for.
-  package var lackingBytes: Int { participant.lackingBytes }
+  /// Whether transactions wait for locks in this group.
+  package var hasWaitingLocks: Bool { participant.waitingCount > 0 }
+  /// The memory that transactions wait for.
+  package var reservations: [Reservation] { participant.memory.wanted }
+  package mutating func take(_ verdicts: MemoryVerdicts) { participant.take(verdicts) }
   /// Takes a measurement of the memory.
   package mutating func measured(_ memory: MemoryAllowance) {
     reads.window.room = memory.lacksAnswerRoom ? 0 : max(1, memory.answerRoom)
@@ -320,7 +321,7 @@ package struct TransactionManager: Sendable {
     while let job = reads.handedOn.popFirst() { coordinator.add(job) }
     coordinator.advance(machine, context)
     let capacity = Participant.Capacity(
-      room: replica.room, spareBytes: spareBytes, areScriptsOverdue: facts.areScriptsOverdue)
+      room: replica.room, areScriptsOverdue: facts.areScriptsOverdue)
     participant.advance(machine, context, capacity)
     guard departureDeadline <= replica.now.monotonic else { return }
     let present =

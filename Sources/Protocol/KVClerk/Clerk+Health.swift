@@ -74,17 +74,11 @@ extension Clerk {
   }
 
   /// Checks whether a failed address is healthy again. A completed greeting is sufficient.
-  mutating func probe(_ index: Int) {
+  mutating func probe(_ index: Int, through relay: String? = nil) {
     guard endpoints[index].isSuspect, endpoints[index].retryAt <= now.monotonic,
       endpoints[index].connection == nil
     else { return }
-    connect(index)
-  }
-
-  /// A node reports that this address leads, so it may be healthy before its rest is over.
-  mutating func probeHinted(_ hint: String) {
-    guard let index = endpoint(at: hint, isHint: true) else { return }
-    probe(index)
+    connect(index, through: relay)
   }
 
   /// The greeting succeeded, so operations may use the endpoint again.

@@ -64,19 +64,22 @@ extension Clerk {
     endpoints[index].inFlight - endpoints[index].exempt < settings.requestsPerLinkMax
   }
 
-  mutating func connect(_ index: Int) {
-    let connection = ConnectionID(numbering.portKind, numbering.next)
-    numbering.next += 1
+  /// - Parameter relay: the address of the node that passes the connection on; `nil`: it is direct.
+  mutating func connect(_ index: Int, through relay: String? = nil) {
+    let connection = numbering.take()
+    endpoints[index].relay = relay
+    if relay != nil { scheduleDirectAttempt(besides: connection) }
     connections[connection] = index
     endpoints[index].connection = connection
     endpoints[index].decoder = FrameDecoder(limits: .greeting)
-    effects.links.append(.connect(connection, endpoints[index].address))
+    effects.links.append(.connect(connection, relay ?? endpoints[index].address))
     var hello = Hello(
       versions: 1...1, cluster: cluster, replica: nil, programVersion: settings.programVersion,
       credentials: settings.credentials)
     if settings.level.allowsLargeValues {
       (hello.level, hello.takesParts) = (settings.level, settings.takesParts)
     }
+    if relay != nil { hello.target = endpoints[index].address }
     effects.links.append(.send(connection, FrameCodec.encode(.hello(hello))))
     // TLS handshakes that share a busy processor would otherwise all time out, again and again.
     let timeout = settings.attemptTimeout << UInt64(min(endpoints[index].failures, 2))
@@ -290,7 +293,7 @@ extension Clerk {
         attempts[request]?.confirmedAt = now.monotonic
       }
     case .goodbye(let reason):
-      let isStranger = endpoints[index].welcome == nil
+      let isStranger = endpoints[index].welcome == nil && endpoints[index].relay == nil
       if isStranger { turnedAway = reason.at(endpoints[index].address) }
       failLink(index, reason, isClosed: false)
       if isStranger, reason.code?.isDenial == true { loginRejected(at: index, reason) }

@@ -44,6 +44,7 @@ extension Clerk {
       if !attempt.isLate { findKeys(of: request, for: id) }
       return
     }
+    if case .status(let status) = reply.body { noteAlive(in: status, witness: index) }
     complete(id, work, reply.body)
   }
 
@@ -154,7 +155,10 @@ extension Clerk {
     guard let hint, hint != address, pending.hops < 3,
       let index = endpoint(at: hint, isHint: true), !endpoints[index].isSuspect
     else {
-      if let hint, hint != address { probeHinted(hint) }
+      // The leader may be healthy before its rest is over.
+      if let hint, hint != address, let witness = endpointIndex[address] {
+        noteAlive(hint, witness: witness)
+      }
       passOver(address, of: party)
       missLeader(of: party)
       return pause(id)

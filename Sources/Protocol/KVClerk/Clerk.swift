@@ -42,6 +42,8 @@ package struct Clerk: Sendable {
   var endpoints: [ServerLink] = []
   var endpointIndex: [String: Int] = [:]
   var connections: [ConnectionID: Int] = [:]
+  /// Connections that only test the direct way, each with the relayed one.
+  var directAttempts: [ConnectionID: ConnectionID] = [:]
   var numbering: Numbering
   /// The last refusal of a node to communicate with this clerk, unless another has accepted it
   /// since.
@@ -88,6 +90,11 @@ package struct Clerk: Sendable {
   struct Numbering: Sendable {
     let portKind: PortKind
     var next: UInt64 = 1
+
+    mutating func take() -> ConnectionID {
+      defer { next += 1 }
+      return ConnectionID(portKind, next)
+    }
   }
 
   /// - Parameters:
@@ -165,9 +172,11 @@ package struct Clerk: Sendable {
       monotonic: max(self.now.monotonic, now.monotonic), wall: now.wall)
     for input in inputs {
       switch input {
-      case .accepted, .connected, .finished, .congested, .name, .certified: break
+      case .accepted, .finished, .congested, .name, .certified: break
+      case .connected(let connection): directAttemptEnded(connection, isOpen: true)
       case .received(let connection, let bytes): receive(bytes, on: connection)
       case .closed(let connection, let reason, _):
+        directAttemptEnded(connection, isOpen: false)
         if let endpoint = connections[connection] {
           failLink(endpoint, Reason(reason), isClosed: true)
         }
@@ -220,6 +229,7 @@ package struct Clerk: Sendable {
         if let endpoint = connections[connection], endpoints[endpoint].welcome == nil {
           failLink(endpoint, "no answer to the hello", isClosed: false, isSilent: true)
         }
+      case .directAttempt(let connection): attemptDirectly(besides: connection)
       case .refresh:
         refreshing.isScheduled = false
         refresh()
@@ -251,6 +261,7 @@ package struct Clerk: Sendable {
     case .wake(let ticket): isCurrent(ticket)
     case .greeting(let connection):
       connections[connection].map { endpoints[$0].welcome == nil } ?? false
+    case .directAttempt(let connection): connections[connection] != nil
     case .refresh: refreshing.isScheduled
     case .search: refreshing.search.nextAt == timer.at
     }

@@ -45,6 +45,9 @@ package struct ClerkSettings: Sendable {
   /// Whether the caller fetches long answers to Redis commands in parts.
   package var takesParts = false
 
+  /// Whether a node that cannot be reached is tried through another replica of its group. That needs
+  /// the right to administer.
+  package var takesDetours = false
   package var bugs: PlantedBugs = []
 
   package init() {}

@@ -7,6 +7,8 @@ enum ClerkTimer {
   case wake(Ticket)
   /// The timeout for opening a connection.
   case greeting(ConnectionID)
+  /// Tries the direct way to the node behind this relayed connection.
+  case directAttempt(ConnectionID)
   case refresh
   /// Asks other nodes if the controllers have not answered.
   case search

@@ -160,6 +160,8 @@ struct ServerLink {
   var party: Party?
   /// `nil`: not connected.
   var connection: ConnectionID?
+  /// The address of the node that passes the connection on; `nil`: it is direct.
+  var relay: String?
   /// The node's greeting; `nil`: not complete.
   var welcome: Welcome?
   /// Why the connection takes no more requests, and is about to be closed; `nil`: it stays.

@@ -67,11 +67,14 @@ package struct VoteReply: Hashable, Sendable {
   /// Whether the voter knows that it lacks data which it acknowledged. If all voters grant the
   /// election, those without such a loss must still be a quorum.
   package var isDamaged: Bool
+  /// The group's clock at the voter, in milliseconds since 1970; 0: unknown.
+  package var clock: UInt64 = 0
 
   package init(
     isGranted: Bool, isPreVote: Bool, trust: TrustReport = .sound, askedDoubts: UInt64 = 0,
-    isDamaged: Bool = false
+    isDamaged: Bool = false, clock: UInt64 = 0
   ) {
+    self.clock = clock
     self.isDamaged = isDamaged
     self.isGranted = isGranted
     self.isPreVote = isPreVote
@@ -91,11 +94,14 @@ package struct AppendRequest: Hashable, Sendable {
   package var round: UInt64
   /// For a follower in doubt: how its doubt is settled.
   package var settles: Settlement?
+  /// The group's clock at the leader, in milliseconds since 1970; 0: not told in this message.
+  package var clock: UInt64 = 0
 
   package init(
     previous: EntryID, entries: [Entry], commit: LogIndex, round: UInt64,
-    settles: Settlement? = nil
+    settles: Settlement? = nil, clock: UInt64 = 0
   ) {
+    self.clock = clock
     self.previous = previous
     self.entries = entries
     self.commit = commit

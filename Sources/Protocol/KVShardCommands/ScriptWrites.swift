@@ -26,17 +26,22 @@ package struct ScriptWrites: Equatable, Sendable {
   package let commands: KeyedCommands
   /// Scripts that the group must know from now on.
   package let texts: [[UInt8]]
+  /// The same for scripts that EVAL has run. Below feature level 7 they are in ``texts``.
+  package let evaluated: [[UInt8]]
 
-  package init(time: UInt64, used: [Used], commands: KeyedCommands, texts: [[UInt8]]) {
+  package init(
+    time: UInt64, used: [Used], commands: KeyedCommands, texts: [[UInt8]], evaluated: [[UInt8]] = []
+  ) {
     self.time = time
     self.used = used
     self.commands = commands
     self.texts = texts
+    self.evaluated = evaluated
   }
 }
 
 extension ByteWriter {
-  mutating func scriptWrites(_ writes: ScriptWrites) {
+  mutating func scriptWrites(_ writes: ScriptWrites, _ level: FeatureLevel) {
     varint(writes.time)
     varint(writes.used.count)
     for used in writes.used {
@@ -46,6 +51,10 @@ extension ByteWriter {
     }
     varint(writes.texts.count)
     for text in writes.texts { blob(text) }
+    if level.keepsLoadedScripts {
+      varint(writes.evaluated.count)
+      for text in writes.evaluated { blob(text) }
+    }
     keyedCommands(writes.commands)
   }
 }
@@ -59,9 +68,15 @@ extension ByteReader {
         ScriptWrites.Used(
           shard: try shardID("shard"), changes: try varint("changes"), keys: try count("keys")))
     }
+    let (texts, evaluated) = (try scriptTexts(), level.keepsLoadedScripts ? try scriptTexts() : [])
+    return ScriptWrites(
+      time: time, used: used, commands: try keyedCommands(level), texts: texts, evaluated: evaluated
+    )
+  }
+
+  private mutating func scriptTexts() throws(ByteError) -> [[UInt8]] {
     var texts: [[UInt8]] = []
     for _ in 0..<(try count("scripts", limit: remaining)) { texts.append(try blob("script")) }
-    return ScriptWrites(
-      time: time, used: used, commands: try keyedCommands(level), texts: texts)
+    return texts
   }
 }

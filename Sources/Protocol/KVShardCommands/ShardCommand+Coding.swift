@@ -158,13 +158,15 @@ extension ShardCommand {
     case .locks(let step): writer.lockStep(step)
     case .raiseRevisions, .scripted, .forgetScripts, .flushDatabase, .deleteLibrary, .swapDatabases,
       .notify, .suspendExpiry, .namespace, .share:
-      encodeLeveled(command, into: &writer)
+      encodeLeveled(command, rules, into: &writer)
     }
     return writer.bytes
   }
 
   /// Commands that exist from level 4 on.
-  private static func encodeLeveled(_ command: ShardCommand, into writer: inout ByteWriter) {
+  private static func encodeLeveled(
+    _ command: ShardCommand, _ rules: FeatureLevel, into writer: inout ByteWriter
+  ) {
     switch command {
     case .raiseRevisions(let shards, let least):
       writer.shards(Tag.raiseRevisions.rawValue, shards)
@@ -175,7 +177,7 @@ extension ShardCommand {
     case .scripted(let writes):
       writer.u8(Tag.scripted.rawValue)
       writer.dialect(true)
-      writer.scriptWrites(writes)
+      writer.scriptWrites(writes, rules)
     case .forgetScripts: writer.u8(Tag.forgetScripts.rawValue)
     case .flushDatabase(let database, let shards):
       writer.shards(Tag.flushDatabase.rawValue, shards)

@@ -137,7 +137,8 @@ extension StoreRequest {
     case 9: return .scripts(try reader.scriptCommand())
     case 10: return .notify(try reader.text("notifications"))
     case 12: return .supply(for: RESPRequest(try reader.blobs("command")))
-    case 13: return .census
+    case 13: return .census(withFields: false)
+    case 22: return .census(withFields: true)
     case 16: return .shared(try SharedRequest(from: &reader))
     case 15: return .suspendExpiry(try reader.count("switch", limit: 1) == 1)
     case 14:
@@ -195,7 +196,7 @@ extension ByteWriter {
     case .supply(let command):
       u8(12)
       blobs(Array(command))
-    case .census: u8(13)
+    case .census(let withFields): u8(withFields ? 22 : 13)
     case .shared(let request):
       u8(16)
       request.write(into: &self)

@@ -222,8 +222,9 @@ package struct KeyspaceQuestion: Equatable, Sendable {
     /// answers when it could, or after half a second.
     case supply(for: RESPRequest)
     /// The number of keys in each database, in all shards that the group serves. Programs below
-    /// feature level 6 cannot read this.
-    case census
+    /// feature level 6 cannot read this, and those below level 7 not with `withFields`, which also
+    /// counts the hashes that have fields with deadlines.
+    case census(withFields: Bool)
     /// Deletes the keys of a database, or of all with `nil`, in all groups at one moment. Programs
     /// below feature level 6 cannot read this.
     case flushEverywhere(database: Int?)

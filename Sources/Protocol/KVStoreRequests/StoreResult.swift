@@ -146,7 +146,6 @@ extension StoreResult {
       writer.u8(21)
       changes.write(into: &writer)
     case .census(let databases):
-      writer.u8(22)
       writer.census(databases)
     case .shared(let reply):
       writer.u8(23)
@@ -237,13 +236,14 @@ extension ByteReader {
     case 20: return .observed(try observed())
     case 21: return .changes(try KeyChanges(from: &self))
     case 26: return .unchanged(try UnchangedKeys(from: &self))
-    case 22:
+    case 22, 27:
       var databases: [InfoFacts.Database] = []
       for _ in 0..<(try count("number of databases", limit: DatabaseNames.count)) {
         databases.append(
           InfoFacts.Database(
             number: try count("database"), keys: try count("keys"), withDeadline: try count("keys"),
-            meanLifeMilliseconds: try varint("time to live")))
+            meanLifeMilliseconds: try varint("time to live"),
+            withFieldDeadlines: kind == 27 ? try count("hashes") : 0))
       }
       return .census(databases)
     case 23: return .shared(try SharedReply(from: &self))
@@ -259,10 +259,13 @@ extension ByteWriter {
   }
 
   fileprivate mutating func census(_ databases: [InfoFacts.Database]) {
+    let hasFields = databases.contains { $0.withFieldDeadlines > 0 }
+    u8(hasFields ? 27 : 22)
     varint(databases.count)
     for database in databases {
       for number in [database.number, database.keys, database.withDeadline] { varint(number) }
       varint(database.meanLifeMilliseconds)
+      if hasFields { varint(database.withFieldDeadlines) }
     }
   }
 

@@ -11,7 +11,7 @@ extension Message {
   func writeFrequent(to bytes: inout [UInt8]) -> Bool {
     let start = bytes.count
     switch body {
-    case .append(let request) where request.settles == nil:
+    case .append(let request) where request.settles == nil && request.clock == 0:
       if start == 0 { bytes.reserveCapacity(sizeHint) }
       bytes.append(addingCapacity: Self.templateBytesMax) { out in
         begin(&out, "{\"type\":\"appendEntries\",\"from\":\"")

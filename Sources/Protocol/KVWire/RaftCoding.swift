@@ -21,6 +21,7 @@ extension Message {
       writer.wide("commit", request.commit.rawValue)
       writer.wide("round", request.round)
       writer.number("entries", request.entries.count)
+      if request.clock > 0 { writer.wide("clock", request.clock) }
       if let settles = request.settles {
         writer.wide("settlesDoubts", settles.doubts)
         writer.wide("settlesIndex", settles.index.rawValue)
@@ -38,6 +39,7 @@ extension Message {
       writer.trust(reply.trust)
       if reply.askedDoubts > 0 { writer.wide("askedDoubts", reply.askedDoubts) }
       if reply.isDamaged { writer.flag("damaged", true) }
+      if reply.clock > 0 { writer.wide("clock", reply.clock) }
     case .snapshot(let chunk):
       writer.snapshotMetadata(chunk.metadata)
       writer.number("section", chunk.section)
@@ -94,7 +96,8 @@ extension Message {
         AppendRequest(
           previous: try object.entryID("previousIndex", "previousTerm"),
           entries: try EntryTail.read(count, from: frame), commit: try object.logIndex("commit"),
-          round: try object.counter("round"), settles: try object.settlement()))
+          round: try object.counter("round"), settles: try object.settlement(),
+          clock: try object.optionalCounter("clock")))
     case "appendEntriesReply": body = .appendReply(try AppendReply(object))
     case "voteRequest":
       body = .voteRequest(
@@ -106,7 +109,8 @@ extension Message {
         VoteReply(
           isGranted: try object.flag("granted"), isPreVote: try object.flag("preVote"),
           trust: try object.trust(), askedDoubts: try object.optionalCounter("askedDoubts"),
-          isDamaged: object.has("damaged") ? try object.flag("damaged") : false))
+          isDamaged: object.has("damaged") ? try object.flag("damaged") : false,
+          clock: try object.optionalCounter("clock")))
     case "snapshot":
       body = .snapshot(
         SnapshotChunk(

@@ -69,6 +69,7 @@ extension FrameWriter {
       }
     }
     news(status)
+    links(status)
     moves(status)
   }
 
@@ -196,6 +197,7 @@ extension NodeStatus {
     if object.has("recovered") { recovered = try Recovered(object.object("recovered")) }
     if object.has("openPorts") { openPorts = try Self.openPorts(object.list("openPorts")) }
     try readMoves(object)
+    try readLinks(object)
     if object.has("uptimeSeconds") { uptimeSeconds = try object.wide("uptimeSeconds") }
     if object.has("lastStamp") { lastStamp = try object.counter("lastStamp") }
     // Words that this program does not know are skipped.

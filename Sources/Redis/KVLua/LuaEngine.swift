@@ -5,14 +5,20 @@ import KVRedisCommands
 import ShardKV
 import Synchronization
 
-/// Ends scripts from any thread.
+/// Interrupts scripts from any thread.
 package final class ScriptStop: Sendable {
   /// The number of the batch whose scripts must end.
   private let batch = Atomic<UInt64>(0)
+  /// The number of the batch that others wait for.
+  private let awaited = Atomic<UInt64>(0)
 
   package init() {}
 
   package func stop(_ batch: UInt64) { self.batch.store(batch, ordering: .relaxed) }
+  package func askToYield(_ batch: UInt64) { awaited.store(batch, ordering: .relaxed) }
+
+  func isAwaited(_ batch: UInt64) -> Bool { batch > 0 && awaited.load(ordering: .relaxed) == batch }
+
   func isFor(_ batch: UInt64) -> Bool { self.batch.load(ordering: .relaxed) == batch }
 }
 
@@ -114,6 +120,8 @@ package final class LuaEngine: ScriptEngine {
     loadPrelude()
   }
 
+  package var isAskedToYield: Bool { stop.isAwaited(batch) }
+
   package func check(_ text: [UInt8]) -> CommandError? {
     do throws(CommandError) {
       _ = try function(for: text, SHA1(of: text))
@@ -187,7 +195,8 @@ package final class LuaEngine: ScriptEngine {
           functions.run(function, self.state, state, on: stage)
         },
         mustStop: { [stop, batch] in
-          stop.isFor(batch) || stage.pointee.mustEnd()
+          stop.isFor(batch)
+            || stage.pointee.mustEnd(isAskedToYield: limit == nil && stop.isAwaited(batch))
             || limit.map { Self.processorTime > $0 } ?? false
         })
     }

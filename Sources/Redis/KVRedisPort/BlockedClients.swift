@@ -85,6 +85,8 @@ package struct BlockedClients: Sendable {
 
   package var count: Int { waits.count }
   package var isEmpty: Bool { waits.isEmpty }
+  /// For how many keys clients wait.
+  var keyCount: Int { lines.count }
   /// When the next client must be looked at, in monotonic nanoseconds.
   package var deadline: UInt64 { timers.first?.at ?? .max }
 

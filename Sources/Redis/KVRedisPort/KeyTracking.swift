@@ -1,34 +1,76 @@
+import KVBasics
 import KVLinks
 
 /// The keys that clients have read and may have cached (CLIENT TRACKING), by their stored names.
 struct KeyTracking: Sendable {
   /// With more keys all are forgotten, and the clients are told so.
   static let keysMax = 200_000
+  /// While a node may be missing changes, clients are told to forget all keys at this interval, in
+  /// nanoseconds.
+  private static let blindTime = 1_000 * nanosecondsPerMillisecond
+  private static let slotCount = 4_096
 
-  private var readers: [[UInt8]: [ConnectionID]] = [:]
-  /// The clients that hear of changes, in the order in which they asked for it.
-  private(set) var clients: [ConnectionID] = []
+  private var readers: [[UInt8]: Set<ConnectionID>] = [:]
+  /// The keys of each client that hears of changes.
+  private var keys: [ConnectionID: Set<[UInt8]>] = [:]
+  /// The clients that hear of keys which they have not read.
+  private(set) var broadcasters: [ConnectionID] = []
+  /// How many changes there have been, and the number of the latest one for each slot of keys.
+  private(set) var changeCount: UInt64 = 0
+  private var lastChanges: [UInt64] = []
+  /// Since when the node may be missing changes that clients have not been warned of.
+  private var blindSince: UInt64?
 
+  var isEmpty: Bool { keys.isEmpty }
   var isFull: Bool { readers.count >= Self.keysMax }
+  var clients: [ConnectionID] { keys.keys.sorted() }
 
-  mutating func add(_ client: ConnectionID) {
-    if !clients.contains(client) { clients.append(client) }
+  mutating func add(_ client: ConnectionID, isBroadcast: Bool) {
+    if isEmpty { lastChanges = Array(repeating: 0, count: Self.slotCount) }
+    if keys[client] == nil { keys[client] = [] }
+    if isBroadcast, !broadcasters.contains(client) { broadcasters.append(client) }
   }
 
   mutating func remove(_ client: ConnectionID) {
-    clients.removeAll { $0 == client }
-    if clients.isEmpty { readers = [:] }
+    for key in keys.removeValue(forKey: client) ?? [] {
+      readers[key]?.remove(client)
+      if readers[key]?.isEmpty == true { readers[key] = nil }
+    }
+    broadcasters.removeAll { $0 == client }
+    if isEmpty { self = KeyTracking() }
   }
 
   mutating func note(_ key: [UInt8], readBy client: ConnectionID) {
-    if readers[key]?.contains(client) ?? false { return }
-    readers[key, default: []].append(client)
+    if keys[client]?.insert(key).inserted == true { readers[key, default: []].insert(client) }
   }
 
-  /// The clients that have read a key since it was last taken.
-  mutating func takeReaders(of key: [UInt8]) -> [ConnectionID] {
-    readers.removeValue(forKey: key) ?? []
+  /// A key has changed: returns the clients that have read it since its last change.
+  mutating func takeReaders(of key: [UInt8]) -> Set<ConnectionID> {
+    guard !isEmpty else { return [] }
+    changeCount += 1
+    lastChanges[Self.slot(of: key)] = changeCount
+    let clients = readers.removeValue(forKey: key) ?? []
+    for client in clients { keys[client]?.remove(key) }
+    return clients
   }
 
-  mutating func removeAllKeys() { readers = [:] }
+  /// Whether a key may have changed since ``changeCount`` had this value.
+  func mayHaveChanged(_ key: [UInt8], since count: UInt64) -> Bool {
+    isEmpty || lastChanges[Self.slot(of: key)] > count
+  }
+
+  private static func slot(of key: [UInt8]) -> Int {
+    Int(key.reduce(UInt32(0)) { $0 &* 31 &+ UInt32($1) } % UInt32(slotCount))
+  }
+
+  /// Notes whether the node sees the changes of its group.
+  /// - Returns: whether clients must now forget all keys.
+  mutating func note(seesChanges: Bool, now: UInt64) -> Bool {
+    let since = blindSince ?? now
+    let isDue = !seesChanges && now >= since + Self.blindTime
+    blindSince = seesChanges ? nil : isDue ? now : since
+    return isDue
+  }
+
+  mutating func removeAllKeys() { (readers, keys) = ([:], keys.mapValues { _ in [] }) }
 }

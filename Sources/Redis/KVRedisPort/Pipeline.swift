@@ -234,8 +234,8 @@ struct Pipeline: Sendable {
 
   /// What SLOWLOG shows of the requests: the first that is on keys.
   var firstRequest: RESPRequest? {
-    if let first = commands.first { return first.arguments }
-    if case .commit(let transaction)? = tail { return transaction.commands.first?.arguments }
+    if let first = commands.first { return first.asSent }
+    if case .commit(let transaction)? = tail { return transaction.commands.first?.asSent }
     return nil
   }
 

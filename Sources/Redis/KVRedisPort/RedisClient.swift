@@ -32,6 +32,12 @@ final class RedisClient: PortClient, @unchecked Sendable {
   /// Whether a node below feature level 6 has refused a request with CLIENT NO-TOUCH.
   @exclusivity(unchecked) var mustTouch = false
 
+  /// Whether the scripts of its pipeline may read keys that it will cache.
+  @exclusivity(unchecked) var tracksScripts = false
+  /// ``KeyTracking/changeCount`` when its present request began, if that asks for ``ReturnedKeys``.
+  @exclusivity(unchecked) var keysAskedAt: UInt64?
+  /// The commands of its transaction, which monitors see when it is carried out.
+  @exclusivity(unchecked) var unshown: [MonitoredCommand] = []
   /// Whether it has closed the connection after waiting in vain for an answer.
   @exclusivity(unchecked) var hasGivenUp = false
   @exclusivity(unchecked) var setbacks = Setbacks()
@@ -66,7 +72,8 @@ final class RedisClient: PortClient, @unchecked Sendable {
   /// The next request of the pipeline.
   @inline(__always)
   var request: StoreRequest? {
-    session.isTouching || mustTouch ? pipeline.request : pipeline.request?.untouched
+    let request = keysAskedAt == nil ? pipeline.request : pipeline.request?.askingForKeys
+    return session.isTouching || mustTouch ? request : request?.untouched
   }
 
   var heldBytes: Int { parser.bufferedBytes }

@@ -1,8 +1,17 @@
 import KVAccess
 import KVRESP
 import KVRedisCommands
+import KVRedisSessions
 
-/// MONITOR: clients that see the commands of all clients of this node, as these arrive.
+/// A request as a monitor sees it.
+struct MonitoredCommand: Sendable {
+  let request: RESPRequest
+  let command: CommandDescription
+  let database: Int
+}
+
+/// MONITOR: clients that see the commands of all clients of this node, as these arrive. Those of a
+/// transaction are shown when it has been carried out.
 extension RedisPort {
   /// Longer arguments, and more of them, are left out, so that one request cannot fill the memory.
   private static let shownBytesMax: Int = 64 << 10
@@ -12,12 +21,36 @@ extension RedisPort {
     if client.session.isMonitor { monitors.append(client.connection) }
   }
 
+  mutating func show(
+    _ request: RESPRequest, _ command: CommandDescription, _ step: Step, of client: RedisClient
+  ) {
+    let shown = MonitoredCommand(
+      request: request.alone, command: command, database: client.session.database)
+    switch step.action {
+    case .commit where !client.unshown.isEmpty: return client.unshown.append(shown)
+    case _ where client.session.isQueued(command):
+      if client.session.wasAdmitted { client.unshown.append(shown) }
+      return
+    case .answer(let bytes) where bytes.first == UInt8(ascii: "-"): break
+    default: if command.name == "exec" { for queued in client.unshown { show(queued, of: client) } }
+    }
+    if command.name == "exec" || !client.session.isInTransaction { client.unshown = [] }
+    if client.session.wasAdmitted { show(shown, of: client) }
+  }
+
+  /// Shows EXEC, and before it the commands if they have run.
+  mutating func showTransaction(of client: RedisClient, _ result: Transaction.Result) {
+    let hasRun = if case .applied = result { true } else { false }
+    for shown in client.unshown.suffix(hasRun ? .max : 1) { show(shown, of: client) }
+    client.unshown = []
+  }
+
   /// As in Redis, administrative commands are not shown, because they may contain secrets.
-  mutating func show(_ request: RESPRequest, _ command: CommandDescription, of client: RedisClient)
-  {
+  private mutating func show(_ shown: MonitoredCommand, of client: RedisClient) {
+    let (request, command) = (shown.request, shown.command)
     guard !command.flags.contains(.admin) else { return }
     let time: String = "\(now.wall / 1_000).\(String(now.wall % 1_000 + 1_000).dropFirst())000"
-    let head: String = "+\(time) [\(client.session.database) \(client.from)]"
+    let head: String = "+\(time) [\(shown.database)  \(client.from)]"
     let line: [UInt8] = head.utf8 + Self.quoted(request, command) + [0x0D, 0x0A]
     for monitor in monitors where monitor != client.connection {
       // The user may have lost the right since.

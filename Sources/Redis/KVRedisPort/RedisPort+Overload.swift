@@ -41,6 +41,9 @@ extension RedisPort {
       "TRYAGAIN the client has closed its connection while it waited; nothing was changed")
   }
 
+  /// Takes the decisions about the large requests that wait for memory.
+  package mutating func take(_ verdicts: MemoryVerdicts) { clients.take(verdicts) }
+
   /// Call this with another node's answer while answers lack memory.
   /// - Returns: whether the answer is dropped, and its read repeated when there is memory.
   package mutating func postpones(_ result: StoreResult, for requester: Requester) -> Bool {

@@ -149,7 +149,7 @@ extension RedisPort {
       }
     case .commit(let transaction):
       if client.session.isTracked {
-        track(transaction.commands.filter { !$0.isWrite }.flatMap(\.keys), readBy: client)
+        for command in transaction.commands { track(command, of: client) }
       }
       client.pipeline.bytes += queuedBytes
       client.pipeline.tail = .commit(merge(transaction, of: client))
@@ -169,7 +169,7 @@ extension RedisPort {
       if !isRejected { counters.byCommand.addFailure(of: command) }
     }
     if case .run = step.action {} else { counters.byCommand.add(command, isRejected: isRejected) }
-    if !monitors.isEmpty, client.session.wasAdmitted { show(request, command, of: client) }
+    if !monitors.isEmpty || !client.unshown.isEmpty { show(request, command, step, of: client) }
   }
 
   /// Carries out the effects of a step besides its answer.
@@ -197,11 +197,7 @@ extension RedisPort {
   ) {
     client.pipeline.bytes += cost
     client.redirectedSince = 0
-    if client.session.isTracked,
-      command.description.flags.contains(.readOnly) || command.runsScript
-    {
-      track(command.keys, readBy: client)
-    }
+    if client.session.isTracked { track(command, of: client) }
     let isTogether = ownsAll && server.replica.level.allowsMultiShardCommands
     if (settings.routing == .redirect || isTogether) && !command.facts.keyPlaces.isEmpty {
       client.pipeline.add(command, style, mayBeStale: mayBeStale)
@@ -266,7 +262,7 @@ extension RedisPort {
   /// Refuses the large requests that have waited for memory for too long. Their clients stay
   /// connected.
   mutating func refuseStarved() {
-    for client in clients.takeStarved(now: now.monotonic) {
+    for client in clients.takeStarved() {
       client.parser.abandon()
       client.session.abandonTransaction()
       clients.enqueue(client)

@@ -169,57 +169,6 @@ extension RedisPort {
     if !skipGroup(for: client) { fail(client, error) }
   }
 
-  /// Takes the server's details for a client that needs them.
-  package mutating func informed(_ requester: Requester, _ information: InfoFacts) {
-    guard let client = takeWaiting(requester) else { return }
-    guard case .describe(let undescribed)? = client.pipeline.tail else {
-      return clients.putBack(consume client)
-    }
-    server.details = details(information, for: client)
-    let step =
-      switch undescribed {
-      case .request(let request): client.session.receive(request, server)
-      case .result(let result): client.session.finishTransaction(result, server)
-      }
-    server.details = nil
-    if case .answer(let bytes) = step.action { finishTail(bytes, of: client) }
-    follow(step, of: client)
-    leave(consume client)
-  }
-
-  private func details(_ information: InfoFacts, for client: RedisClient) -> ServerDetails {
-    var information = information
-    information.connectedClients = clients.count
-    information.blockedClients = blocked.count
-    information.pausedReason =
-      pause.map { $0.writesOnly ? "client_pause_write" : "client_pause" } ?? "none"
-    information.connectionsReceived = counters.connections
-    information.connectionsRejected = counters.rejected
-    information.commandsProcessed = counters.commands
-    information.bytesIn = counters.bytesIn
-    information.bytesOut = counters.bytesOut
-    information.protocolErrors = counters.protocolErrors
-    information.keyHits = counters.keys.hits
-    information.keyMisses = counters.keys.misses
-    information.expiredKeys = counters.keys.expired
-    information.evictedKeys = counters.keys.evicted
-    information.errorReplies = counters.errors.total
-    information.errors = counters.errors.sorted.map { .init(word: $0.word, count: $0.count) }
-    information.commands = counters.byCommand.sorted
-    information.channels = server.topics.count(.channel)
-    information.patterns = server.topics.count(.pattern)
-    var others: [ClientDescription] = []
-    information.trackingClients = client.session.tracking == nil ? 0 : 1
-    clients.forEach {
-      others.append($0.session.description($0.link(at: now.monotonic)))
-      if $0.session.tracking != nil { information.trackingClients += 1 }
-    }
-    information.subscribers =
-      others.count { $0.kind == .pubsub } + (client.subscriptions == nil ? 0 : 1)
-    return ServerDetails(
-      information: information, link: client.link(at: now.monotonic), otherClients: others)
-  }
-
   /// Returns the client that waits for exactly this action.
   mutating func takeWaiting(_ requester: Requester) -> RedisClient? {
     guard let client = clients.take(requester.connection) else { return nil }
@@ -275,6 +224,7 @@ extension RedisPort {
 
   /// Assigns the answers to their commands, and repeats the commands whose keys have moved.
   private mutating func take(_ outcomes: ArraySlice<CommandOutcome>, for client: RedisClient) {
+    let outcomes = client.keysAskedAt == nil ? outcomes : takeKeys(from: outcomes, for: client)
     guard client.pipeline.stage == .commands, client.pipeline.run.count == outcomes.count else {
       // This is how a leader sends back a transaction that has waited for memory or a script.
       guard case .commit? = client.pipeline.tail, outcomes == [.later] else {
@@ -342,6 +292,8 @@ extension RedisPort {
   }
 
   mutating func finish(_ result: Transaction.Result, of client: RedisClient) {
+    let result = client.keysAskedAt == nil ? result : takeKeys(from: result, for: client)
+    if !client.unshown.isEmpty { showTransaction(of: client, result) }
     if case .failed(let error) = result { client.setbacks.note(error: error.text) }
     if let merged = client.merged.take() { return finish(merged, result, of: client) }
     if case .applied(let replies) = result {
@@ -376,6 +328,7 @@ extension RedisPort {
         address: client.from, client: client.session.clientName)
     }
     client.pipeline.clear()
+    if client.tracksScripts { (client.tracksScripts, client.keysAskedAt) = (false, nil) }
     if client.parser.bufferedBytes == 0 { client.setbacks = RedisClient.Setbacks() }
   }
 

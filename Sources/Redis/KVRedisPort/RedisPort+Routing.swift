@@ -29,6 +29,7 @@ extension RedisPort {
       choose(&client.pipeline, isTouching: client.session.isTouching)
       client.pipeline.isShortcut = servesOtherGroups && takesShortcut(client)
     }
+    if client.tracksScripts { askForKeys(of: client) }
     if server.lacksMap || !server.knowsLevel && dependsOnLevel(client.pipeline) {
       return stall(client)
     }

@@ -3,9 +3,9 @@ import KVLinks
 import KVPorts
 import KVRedisCommands
 
-/// A node that is asked to stop. With routing `proxy` it could forward requests until it ends, and
-/// the answers to the last ones would be lost, with the elements that they have popped. So it
-/// finishes the requests that it has received, and ignores later ones.
+/// A node that stops, or was removed from its group. With routing `proxy` one that stops could
+/// forward requests until it ends, and the answers to the last ones would be lost, with the elements
+/// that they have popped. So it finishes the requests that it has received, and ignores later ones.
 extension RedisPort {
   /// Closes the clients whose commands could otherwise be under way when the node ends.
   @inline(never)
@@ -30,6 +30,22 @@ extension RedisPort {
       }
     }
   }
+
+  /// A replica that was removed from its group sees no more changes, so it could neither wake blocked
+  /// clients nor invalidate caches. Each client is closed once it has its answers.
+  @inline(never)
+  mutating func sendClientsAway() {
+    var remaining: [ConnectionID] = []
+    clients.forEach { if !$0.state.isClosing || $0.isBlocked { remaining.append($0.connection) } }
+    for connection in remaining {
+      guard let client = clients.take(connection) else { continue }
+      client.state.isClosing = true
+      if case .blocked = client.pipeline.phase { close(client, nil) } else { settle(client) }
+    }
+  }
+
+  static let removed = Array(
+    "-ERR this replica was removed from its group; connect to another node\r\n".utf8)
 
   /// Whether the node is stopping, and a client's write has been submitted but not answered.
   package var hasLastWrites: Bool {

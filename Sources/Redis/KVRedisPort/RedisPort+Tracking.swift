@@ -1,4 +1,5 @@
 import KVLinks
+import KVPorts
 import KVRESP
 import KVRedisCommands
 import KVRedisSessions
@@ -9,7 +10,7 @@ import KVRedisSessions
 /// back until they are sent: the answer may have the older value.
 extension RedisPort {
   /// Whether the node must say which keys change.
-  package var tracksKeys: Bool { !server.tracking.clients.isEmpty }
+  package var tracksKeys: Bool { !server.tracking.isEmpty }
 
   /// Whether it must also say which keys change in other groups.
   package var tracksRemoteKeys: Bool { tracksKeys && servesOtherGroups }
@@ -30,9 +31,25 @@ extension RedisPort {
   }
 
   /// Call this before the client's request is carried out.
-  mutating func track(_ keys: some Sequence<[UInt8]>, readBy client: RedisClient) {
-    guard client.session.isTracked, !(client.session.tracking?.isBroadcast ?? true) else { return }
-    for key in keys { server.tracking.note(key, readBy: client.connection) }
+  mutating func track(_ command: KeyedCommand, of client: RedisClient) {
+    guard !command.isWrite || command.runsScript || command.description.flags.contains(.readOnly),
+      client.session.tracking?.isBroadcast == false
+    else { return }
+    if command.runsScript { client.tracksScripts = true }
+    for key in command.keys { server.tracking.note(key, readBy: client.connection) }
+  }
+
+  /// Whether the client has NOLOOP. Its writes need entries of their own, or they could not be told
+  /// from those of other clients.
+  package func ignoresOwnWrites(_ requester: Requester) -> Bool {
+    clients.client(of: requester.connection)?.session.tracking?.ignoresOwn ?? false
+  }
+
+  /// A node that is cut off from its leader, or far behind, cannot tell which keys change.
+  mutating func noteFreshness() {
+    if server.tracking.note(seesChanges: server.replica.isCurrent, now: now.monotonic) {
+      invalidateAll()
+    }
   }
 
   /// The client's options have changed.
@@ -41,14 +58,18 @@ extension RedisPort {
       server.tracking.remove(client.connection)
     } else {
       if !tracksKeys, servesOtherGroups { awaitsRemoteChanges = true }
-      server.tracking.add(client.connection)
+      server.tracking.add(
+        client.connection, isBroadcast: client.session.tracking?.isBroadcast == true)
     }
   }
 
   /// Takes what has happened to keys.
-  package mutating func invalidate(_ events: [KeyEvent]) {
+  /// - Parameter writer: the client whose commands are all that the entry has.
+  package mutating func invalidate(_ events: [KeyEvent], writtenBy writer: ConnectionID?) {
     if events.contains(where: { $0.kind == .flushed }) { return invalidateAll() }
-    invalidate(events.map(\.key))
+    guard let writer else { return invalidate(events.map(\.key)) }
+    invalidate(events.filter(\.isExpiry).map(\.key))
+    invalidate(events.filter { !$0.isExpiry }.map(\.key), writtenBy: writer)
   }
 
   /// Takes the keys that have changed in another group; `nil`: any may have.
@@ -58,36 +79,41 @@ extension RedisPort {
     if let keys { invalidate(keys) } else { invalidateAll() }
   }
 
-  private mutating func invalidate(_ keys: [[UInt8]]) {
+  private mutating func invalidate(_ keys: [[UInt8]], writtenBy writer: ConnectionID? = nil) {
     if keys.isEmpty { return }
-    let changed = keys.map { ($0, server.tracking.takeReaders(of: $0)) }
-    let read = changed.filter { !$1.isEmpty }
-    for connection in server.tracking.clients {
-      guard let client = clients.take(connection) else { continue }
-      var known: Set<[UInt8]>?
-      for (key, readers) in client.session.tracking?.isBroadcast == true ? changed : read
-      where concerns(key, client, wasRead: readers.contains(connection)) {
-        let name = DatabaseNames.split(key).name
-        if known == nil { known = Set(client.invalid) }
-        if known?.insert(name).inserted == true { client.invalid.append(name) }
+    var changed: [ConnectionID: [[UInt8]]] = [:]
+    for key in keys {
+      for reader in server.tracking.takeReaders(of: key) {
+        changed[reader, default: []].append(key)
       }
-      sendInvalidations(to: client)
+    }
+    for connection in server.tracking.broadcasters { changed[connection] = keys }
+    for (connection, keys) in changed.sorted(by: { $0.key < $1.key }) {
+      guard let client = clients.take(connection) else { continue }
+      if connection == writer, client.session.tracking?.ignoresOwn == true {
+        // The client may be about to read what it has written, and to keep that.
+        for key in keys
+        where client.session.tracking?.isBroadcast == false && client.pipeline.reads(key) {
+          server.tracking.note(key, readBy: connection)
+        }
+      } else {
+        addInvalid(keys, to: client)
+        sendInvalidations(to: client)
+      }
       clients.putBack(client)
     }
   }
 
-  private mutating func concerns(_ key: [UInt8], _ client: RedisClient, wasRead: Bool) -> Bool {
-    guard let options = client.session.tracking else { return false }
-    if options.ignoresOwn, client.pipeline.isWrite, client.pipeline.keys.contains(key) {
-      // The client may be about to read what it has written, and to keep that.
-      if wasRead, client.pipeline.reads(key) {
-        server.tracking.note(key, readBy: client.connection)
+  private func addInvalid(_ keys: [[UInt8]], to client: RedisClient) {
+    let prefixes = client.session.tracking?.prefixes ?? []
+    var known = Set(client.invalid)
+    for key in keys {
+      let name = DatabaseNames.split(key).name
+      guard prefixes.isEmpty || prefixes.contains(where: { name.starts(with: $0) }) else {
+        continue
       }
-      return false
+      if known.insert(name).inserted { client.invalid.append(name) }
     }
-    guard options.isBroadcast else { return wasRead }
-    let name = DatabaseNames.split(key).name
-    return options.prefixes.isEmpty || options.prefixes.contains { name.starts(with: $0) }
   }
 
   /// Tells all these clients to forget everything.
@@ -157,4 +183,9 @@ extension RedisPort {
     }
     return writer.bytes
   }
+}
+
+extension KeyEvent {
+  /// Whether time has caused it, and no command.
+  fileprivate var isExpiry: Bool { kind == .expired || name == "hexpired" }
 }

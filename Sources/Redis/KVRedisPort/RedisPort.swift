@@ -238,6 +238,7 @@ package struct RedisPort: Sendable {
     }
     for (client, reason) in clients.takeOverdue(now: now.monotonic) { close(client, reason) }
     if !clients.large.isEmpty { refuseStarved() }
+    if tracksKeys { noteFreshness() }
     if let pause, pause.until <= now.monotonic { self.pause = nil }
     if !blocked.isEmpty { endWaits() }
     if !stalled.isEmpty, now.monotonic >= nextRetry {
@@ -246,6 +247,7 @@ package struct RedisPort: Sendable {
       nextRetry = now.monotonic + settings.retryMilliseconds * nanosecondsPerMillisecond
     }
     if replica.isDraining { continueStop() }
+    if replica.isRemoved { sendClientsAway() }
     while beginsMore, let client = clients.nextReady() {
       let action = advance(client)
       settle(consume client)
@@ -331,6 +333,7 @@ package struct RedisPort: Sendable {
   private mutating func accept(_ connection: ConnectionID, _ from: String) {
     counters.connections += 1
     let state = ClientState(connection, from: from, openedAt: now.monotonic)
+    if server.replica.isRemoved { return refuse(connection, Self.removed) }
     if let line = settings.refusal(of: state.host, excess: clients.excess(from: state.host)) {
       return refuse(connection, line)
     }

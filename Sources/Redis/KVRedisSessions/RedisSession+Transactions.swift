@@ -12,6 +12,14 @@ extension RedisSession {
     }
   }
 
+  /// Whether MULTI has begun a transaction that has not ended.
+  package var isInTransaction: Bool { open != nil }
+
+  /// Whether a command that arrives now waits for EXEC.
+  package func isQueued(_ description: CommandDescription) -> Bool {
+    isInTransaction && !Self.isNeverQueued(description)
+  }
+
   /// Adds a command to the transaction.
   mutating func enqueue(
     _ description: CommandDescription, _ arguments: RESPRequest, _ settings: RedisServerSettings

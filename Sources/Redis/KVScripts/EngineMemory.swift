@@ -2,22 +2,21 @@ import KVPorts
 
 /// When the next batch of scripts has enough memory. Nobody knows in advance what a script needs,
 /// so a batch gets what is free. If that is too little, it is discarded, and runs again when the
-/// most that a script may have is free. Sizes are bytes, and times monotonic nanoseconds.
+/// most that a script may have is free.  Sizes are bytes.
 struct EngineMemory: Sendable {
-  /// See ``MemoryAllowance/scriptRoom``.
-  private var room: Int = 0
+
   /// The room for which the next batch waits.
   private var wanted: Int?
-  /// When it began to wait, or memory was last freed for it; `nil`: at the next measurement.
-  private var progressAt: UInt64?
+
   /// How often it may still be discarded.
   private var retries: Int = LargeScripts.retriesMax
   /// Whether it has had to wait. Until it begins, large commands must not take its memory.
   private(set) var hasPriority: Bool = false
 
   var isWaiting: Bool { wanted != nil }
-  /// Negative room comes back by itself.
-  var lackingBytes: Int { wanted.map { max(0, $0 - max(0, room)) } ?? 0 }
+  /// Each attempt has a number of its own, so that no verdict counts twice.
+  private var key: Reservation.Key { Reservation.Key(.scriptBatch, UInt64(retries)) }
+  var reservation: Reservation? { wanted.map { Reservation(key, .bytes(lasting: 0, peak: $0)) } }
 
   /// Decides whether a batch begins now.
   /// - Returns: how much the engine may grow; `nil`: the batch waits.
@@ -40,17 +39,12 @@ struct EngineMemory: Sendable {
   }
 
   private mutating func wait(for bytes: Int) {
-    (wanted, room, progressAt, hasPriority) = (bytes, 0, nil, true)
+    (wanted, hasPriority) = (bytes, true)
   }
 
-  mutating func measured(_ memory: MemoryAllowance, now: UInt64) {
-    guard let bytes = wanted else { return }
-    let since: UInt64 = memory.requests.isFreeing ? now : progressAt ?? now
-    (room, progressAt) = (memory.scriptRoom, since)
-    if room >= bytes {
-      wanted = nil
-    } else if now >= since + LargeRequests.timeout {
-      (wanted, retries) = (nil, 0)
-    }
+  mutating func take(_ verdicts: MemoryVerdicts) {
+    guard isWaiting, let verdict = verdicts[key] else { return }
+    wanted = nil
+    if verdict != .granted { retries = 0 }
   }
 }

@@ -12,6 +12,9 @@ package enum ScriptOrder: Sendable {
   case run(ScriptBatch)
   /// End the script that runs now, if it belongs to the batch with this number.
   case stop(UInt64)
+  /// End the batch with this number as soon as possible: after the script that runs now, or at once
+  /// if that has not written. What is left runs again.
+  case yield(UInt64)
 }
 
 /// Requests with scripts, which run one after the other in a thread beside the loop, on a copy of
@@ -44,6 +47,11 @@ package struct ScriptBatch: Sendable {
   /// The bytes of memory for what the scripts write. If they need more, they fail; or, if they were
   /// granted less than is assured, they run again once that is free.
   package var writeBytes: (granted: Int, assured: Int) = (.max / 2, 0)
+
+  /// Whether it runs in the lane for slow scripts. It then has one request, which must not write.
+  package var isSlow: Bool = false
+  /// Whether its first script may be interrupted by ``ScriptOrder/yield(_:)``.
+  package var firstMayYield: Bool = true
 
   /// The bytes of memory that a script may have in a process with this limit.
   package static func scriptBytesMax(memoryMax: Int) -> Int { min(256 << 20, memoryMax / 16) }
@@ -82,7 +90,9 @@ package struct ScriptBatch: Sendable {
     // The stage may still exist when its entry is applied.
     stage.growthMax = spareBytes / 2
     stage.budget = ScriptWriteBudget(limit: writeBytes.granted)
+    stage.onlyReads = isSlow
     var run = ScriptRun(consume stage)
+    var hasFirstYielded: Bool = false
     var results = [StoreResult?](repeating: nil, count: tasks.count)
     var handedOn: [Int] = []
     var continued: [(Requester, ScriptContinuation)] = []
@@ -91,8 +101,15 @@ package struct ScriptBatch: Sendable {
       case .request(let request):
         guard !run.isOver else { continue }
         run.stage.isTouching = request.keyedCommands?.isTouching ?? true
+        run.stage.mayYield = place > 0 || firstMayYield
         let result = Self.result(of: request, &run, &engine)
-        if run.needsOtherGroups { handedOn.append(place) } else { results[place] = result }
+        if run.needsOtherGroups {
+          handedOn.append(place)
+        } else if run.hasYielded {
+          hasFirstYielded = place == 0
+        } else {
+          results[place] = result
+        }
       case .continued(let requester, let script):
         handedOn.append(place)
         guard var script else { continue }
@@ -100,10 +117,13 @@ package struct ScriptBatch: Sendable {
         continued.append((requester, script))
       }
     }
-    let ran: ScriptResults = ScriptResults(
-      number: number, results: results, handedOn: handedOn, continued: continued,
-      entry: run.stage.entry, messages: run.stage.published, lines: run.stage.lines,
+    var ran: ScriptResults = ScriptResults(
+      number: number, isOfSlowLane: isSlow, results: results, handedOn: handedOn,
+      continued: continued,
+      entry: isSlow ? nil : run.stage.entry, messages: run.stage.published, lines: run.stage.lines,
       counts: run.counts, keyCounts: run.stage.keyCounts, readKeys: run.stage.readKeys)
+    ran.hasFirstYielded = hasFirstYielded
+    if isSlow, run.stage.hasEffects { return ran.discarded(wanting: 0) }
     let runsAgain: Bool = run.stage.budget.isExceeded && writeBytes.granted < writeBytes.assured
     return runsAgain ? ran.discarded(wanting: writeBytes.assured) : ran
   }
@@ -132,6 +152,7 @@ package struct ScriptBatch: Sendable {
 /// What came of a ``ScriptBatch``. Nothing of it counts before ``entry`` is applied.
 package struct ScriptResults: Sendable {
   package let number: UInt64
+  let isOfSlowLane: Bool
   /// One for each request; `nil`: it must run again, in another batch, or was handed on.
   let results: [StoreResult?]
   /// The positions of the requests that go on in a transaction over several groups.
@@ -151,11 +172,14 @@ package struct ScriptResults: Sendable {
   package var readKeys: [[UInt8]] = []
   /// How many bytes must be free for the engine before the batch runs again; `nil`: it counts.
   var wantedBytes: Int?
+  /// Whether the first request was interrupted, because it is slow.
+  var hasFirstYielded: Bool = false
 
   /// The results of the same batch if all of it must run again, once so many bytes are free.
   package func discarded(wanting bytes: Int) -> ScriptResults {
     ScriptResults(
-      number: number, results: results.map { _ in nil }, handedOn: [], continued: [], entry: nil,
+      number: number, isOfSlowLane: isOfSlowLane, results: results.map { _ in nil }, handedOn: [],
+      continued: [], entry: nil,
       messages: [], lines: lines, counts: (0, 0), keyCounts: KeyCounts(), wantedBytes: bytes)
   }
 }

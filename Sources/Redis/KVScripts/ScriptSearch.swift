@@ -9,7 +9,7 @@ import ShardKV
 /// Asks other groups for scripts and functions that this one lacks: clients have loaded them there,
 /// and a shard may have moved here since.
 struct ScriptSearch: Sendable {
-  typealias Job = ScriptScheduler.Job
+  typealias Job = ScriptJob
 
   enum Found {
     /// To be loaded like the text of a client.

@@ -79,7 +79,7 @@ package struct InfoReply {
         (
           "db\(database.number)",
           "keys=\(database.keys),expires=\(database.withDeadline),"
-            + "avg_ttl=\(database.meanLifeMilliseconds)"
+            + "avg_ttl=\(database.meanLifeMilliseconds),subexpiry=\(database.withFieldDeadlines)"
         )
       }
     }
@@ -103,6 +103,7 @@ package struct InfoReply {
       ("maxclients", "\(settings.clientsMax)"), ("blocked_clients", "\(facts.blockedClients)"),
       ("tracking_clients", "\(facts.trackingClients)"), ("pubsub_clients", "\(facts.subscribers)"),
       ("watching_clients", "\(facts.watchingClients)"),
+      ("total_blocking_keys", "\(facts.blockingKeys)"),
       ("clients_in_multi", "\(facts.transactionClients)"),
       ("paused_reason", facts.pausedReason),
     ]
@@ -162,6 +163,7 @@ package struct InfoReply {
       ("instantaneous_input_kbps", Self.decimal(facts.kilobytesInPerSecond, places: 2)),
       ("instantaneous_output_kbps", Self.decimal(facts.kilobytesOutPerSecond, places: 2)),
       ("rejected_connections", "\(facts.connectionsRejected)"),
+      ("expired_subkeys", "\(facts.expiredFields)"),
       ("expired_keys", "\(facts.expiredKeys)"), ("evicted_keys", "\(facts.evictedKeys)"),
       ("evicted_clients", "0"),
       ("keyspace_hits", "\(facts.keyHits)"), ("keyspace_misses", "\(facts.keyMisses)"),

@@ -19,13 +19,24 @@ extension ShardGroupMachine {
 
   /// See ``Keyspace/removeExpiredFields(of:now:max:)``.
   mutating func expireFields(of key: [UInt8], in shard: Int, now: UInt64, max: Int) -> Int {
-    let count: Int = shards[shard].keys.removeExpiredFields(of: key, now: now, max: max)
+    let (count, fields) = shards[shard].keys.removeExpiredFields(of: key, now: now, max: max)
+    keyCounts.expiredFields += Int64(fields)
     guard listsEvents else { return count }
     events.append(KeyEvent(.hash, "hexpired", key))
     if shards[shard].keys.marks(of: key, now: 0) == nil {
       events.append(KeyEvent(.general, "del", key))
     }
     return count
+  }
+
+  /// For INFO: how many hashes of a database have fields with deadlines.
+  package func countOfHashesWithDeadlines(in database: Int) -> Int {
+    let names: NameRange = database == 0 ? DatabaseNames.others : DatabaseNames.names(of: database)
+    return served(in: nil).reduce(0) { sum, shard in
+      let fields: FieldDeadlines = shards[shard].keys.fields
+      let inRange: Int = fields.count(from: names.start, below: names.end)
+      return sum + (database == 0 ? fields.count() - inRange : inRange)
+    }
   }
 
   /// Whether a live copy has suspended the expiry in a shard that this group serves.

@@ -10,6 +10,9 @@ extension ShardGroupMachine {
   /// operations, and without.
   private static let removals: (beside: Int, alone: Int) = (32, 1_024)
 
+  /// How many bytes the deletions of an entry may add to a history, however short that is kept.
+  private static let historyRoomMin: Int = 8 << 20
+
   /// The present state of a namespace; `nil`: this group does not serve its shard.
   package func namespace(_ name: NamespaceName) -> Namespace? {
     canServe(layout.shard(of: name.key)) ? stored(name) : nil
@@ -36,8 +39,9 @@ extension ShardGroupMachine {
       }
     }
     var (results, previousChange): ([NamespaceResult], UInt64) = ([], 0)
+    let historyRoom: Int = rules.skipsLargeHistory ? max(historyMax, Self.historyRoomMin) : .max
     shards[shard.index].keys.change(namespace: request.name, bugs: bugs) { namespace in
-      previousChange = namespace.lastChange
+      (previousChange, namespace.historyRoom) = (namespace.lastChange, historyRoom)
       let (changes, compacted): (UInt64, Int64) = (namespace.rows.changes, namespace.head.compacted)
       // Unlike the rounded number, this one cannot repeat if the shard is lost again.
       if namespace.head.hasSkipped { namespace.head.revision = Int64(clamping: changes) }

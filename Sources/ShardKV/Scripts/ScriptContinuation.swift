@@ -59,6 +59,7 @@ extension ScriptRun {
   ) -> Bool {
     let command = script.commands[place]
     var own = ScriptRun(stage.withoutKeys(time: script.time, seed: script.seed(at: place)))
+    own.stage.wantKeys(for: script.commands)
     script.planner.beginScript(command)
     // With a second reference to the planner, each script would copy all steps.
     own.stage.planner = script.planner
@@ -72,16 +73,17 @@ extension ScriptRun {
       return !own.isOver && !script.planner.pass.isExhausted
     }
     counts = (counts.finished + own.counts.finished, counts.ended + own.counts.ended)
-    for text in own.stage.texts { stage.add(text) }
+    for text in own.stage.texts + own.stage.evaluated { stage.addEvaluated(text) }
     for line in own.stage.lines { stage.log(Array(line.text.utf8), isWarning: line.isWarning) }
     if own.isOver, case .error(let text, _) = reply {
       script.failure = (CommandError(text: text), place)
       return false
     }
     if ReturnedMessages.areWanted(of: place, in: script.commands) {
-      script.planner.finish(with: ReturnedMessages.add(own.stage.published, to: reply))
+      script.planner.finish(
+        with: own.stage.addKeys(to: ReturnedMessages.add(own.stage.published, to: reply)))
     } else {
-      script.planner.finish(with: reply)
+      script.planner.finish(with: own.stage.addKeys(to: reply))
       script.messages += own.stage.published
     }
     return true
@@ -97,10 +99,17 @@ extension ScriptStage {
 
   /// The same as ``isInterrupted``, for the engine to ask now and then. After a wrong guess, a
   /// script might never end.
-  package mutating func mustEnd() -> Bool {
+  package mutating func mustEnd(isAskedToYield: Bool = false) -> Bool {
+    if !isInterrupted, case .none = planner, mustYield(isAsked: isAskedToYield) {
+      _ = interrupt(.yielded)
+    }
     idleLooks += 1
     if idleLooks > Self.idleLooksMax, !isInterrupted, isGuessing { _ = interrupt(.otherGroups) }
     return isInterrupted
+  }
+
+  private func mustYield(isAsked: Bool) -> Bool {
+    onlyReads ? isAsked || hasWritten : isAsked && mayYield && !hasWritten
   }
 
   mutating func rehearse(_ command: KeyedCommand) -> RESPReply {

@@ -46,6 +46,14 @@ package protocol ScriptEngine {
   mutating func run(_ call: ScriptCall, on stage: inout ScriptStage) -> ScriptEnd
   /// The error if the text is no valid script.
   mutating func check(_ text: [UInt8]) -> CommandError?
+
+  /// Whether others wait, so that the present batch should end. While a script runs, the engine
+  /// passes this to ``ScriptStage/mustEnd(isAskedToYield:)``.
+  var isAskedToYield: Bool { get }
+}
+
+extension ScriptEngine {
+  package var isAskedToYield: Bool { false }
 }
 
 extension CommandError {

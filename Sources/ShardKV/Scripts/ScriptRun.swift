@@ -15,6 +15,8 @@ package struct ScriptRun: Sendable {
   /// another group.
   package private(set) var needsOtherGroups = false
 
+  /// Whether nothing of the last request was carried out, because its script has yielded.
+  package private(set) var hasYielded = false
   /// Whether a script was ended from outside.
   private(set) var wasStopped = false
 
@@ -32,15 +34,18 @@ package struct ScriptRun: Sendable {
     _ commands: KeyedCommands, _ engine: inout some ScriptEngine
   ) -> [CommandOutcome] {
     var room = stage.machine.replyBytesMax
-    needsOtherGroups = false
+    (needsOtherGroups, hasYielded) = (false, false)
+    stage.wantKeys(for: commands)
     return commands.indices.map { place in
       guard !isOver else { return .later }
       let outcome = run(commands[place], &engine, room: &room)
       // A later command is the first when it is sent again.
       needsOtherGroups = place == 0 && stage.obstacle == .otherGroups
+      hasYielded = place == 0 && stage.obstacle == .yielded
       // Later commands must not overtake one that is sent again.
-      isOver = isOver || isFull || !outcome.isReply
-      return outcome
+      isOver = isOver || isFull || !outcome.isReply || stage.onlyReads || engine.isAskedToYield
+      guard case .reply(let reply) = outcome, commands.runsScript else { return outcome }
+      return .reply(stage.addKeys(to: reply))
     }
   }
 
@@ -48,10 +53,11 @@ package struct ScriptRun: Sendable {
   package mutating func run(
     _ transaction: Transaction, _ engine: inout some ScriptEngine
   ) -> TransactionOutcome {
-    needsOtherGroups = false
+    (needsOtherGroups, hasYielded) = (false, false)
     let place = stage.place(of: transaction.keys)
     guard case .served = place else { return place.transactionOutcome }
     guard stage.holds(transaction.conditions) else { return .result(.changed) }
+    stage.wantKeys(for: transaction.commands)
     let mark = stage.mark
     var room = stage.machine.replyBytesMax
     var replies: [RESPReply] = []
@@ -61,13 +67,13 @@ package struct ScriptRun: Sendable {
       if case .reply(let reply) = outcome, !isOver {
         let returnsMessages = ReturnedMessages.areWanted(of: place, in: transaction.commands)
         let messages = returnsMessages ? stage.takeMessages(since: start) : []
-        replies.append(ReturnedMessages.add(messages, to: reply))
+        replies.append(stage.addKeys(to: ReturnedMessages.add(messages, to: reply)))
         continue
       }
       stage.cut(to: mark)
       isOver = true
-      needsOtherGroups = stage.obstacle == .otherGroups
-      if needsOtherGroups { return .notReady }
+      (needsOtherGroups, hasYielded) = (stage.obstacle == .otherGroups, stage.obstacle == .yielded)
+      if needsOtherGroups || hasYielded { return .notReady }
       switch outcome {
       case .reply(.error(let text, _)): return .result(.failed(CommandError(text: text)))
       case .reply, .later: return .result(.failed(Self.tooLong))
@@ -75,7 +81,7 @@ package struct ScriptRun: Sendable {
       case .notReady: return .notReady
       }
     }
-    isOver = isFull
+    isOver = isFull || engine.isAskedToYield
     return .result(.applied(replies))
   }
 
@@ -136,7 +142,9 @@ package struct ScriptRun: Sendable {
     _ command: KeyedCommand, _ engine: inout some ScriptEngine
   ) -> CommandOutcome {
     if command.description.name.hasPrefix("fcall") { return runFunction(command, &engine) }
-    if ReturnedMessages.isRequest(command) { return .reply(.null) }
+    if ReturnedMessages.isRequest(command) || ReturnedKeys.isRequest(command) {
+      return .reply(.null)
+    }
     let arguments = command.arguments
     let name = command.description.name
     let isKnown = name.hasPrefix("evalsha")
@@ -186,6 +194,8 @@ package struct ScriptRun: Sendable {
     if let obstacle = stage.obstacle {
       isOver = true
       stage.cut(to: mark)
+      // The lane for slow scripts stores nothing.
+      if obstacle == .yielded, !isKnown { stage.addEvaluated(text) }
       return obstacle == .notReady ? .notReady : .later
     }
     switch result {
@@ -193,7 +203,7 @@ package struct ScriptRun: Sendable {
     // A call whose reply is too long ends the script with an error that says nothing was changed.
     case .finished(let reply) where stage.refusal == nil && !stage.isExcess(reply):
       counts.finished += 1
-      if !isKnown { stage.add(text) }
+      if !isKnown { stage.addEvaluated(text) }
       return .reply(reply)
     case .finished(let reply):
       isOver = true
@@ -206,5 +216,19 @@ package struct ScriptRun: Sendable {
       stage.cut(to: mark)
       return .reply(.error(error.text))
     }
+  }
+}
+
+extension ScriptStage {
+  /// Lets the scripts among these commands note the keys that they read, if their client asks.
+  mutating func wantKeys(for commands: KeyedCommands) {
+    returnedKeys = ReturnedKeys.areWanted(in: commands) ? ReturnedKeys() : nil
+  }
+
+  /// The reply of the latest command, with the keys that were noted for it.
+  mutating func addKeys(to reply: RESPReply) -> RESPReply {
+    guard let keys = returnedKeys else { return reply }
+    returnedKeys = ReturnedKeys()
+    return keys.added(to: reply)
   }
 }

@@ -12,7 +12,7 @@ import KVShardMap
 ///
 /// Time stands still: all scripts of a stage run in the same millisecond.
 package struct ScriptStage: Sendable {
-  private(set) var machine: ShardGroupMachine
+  var machine: ShardGroupMachine
   /// In milliseconds of the replicated clock.
   package private(set) var time: UInt64
   /// Whether commands are refused that may make the data grow.
@@ -26,6 +26,8 @@ package struct ScriptStage: Sendable {
   /// Whether the present script's reads count as uses of their keys.
   package var isTouching = true
   private static let readKeysMax = 4_096
+  /// The keys that the present script has read, if its client wants to know them.
+  var returnedKeys: ReturnedKeys?
   /// Whether scripts can use DEBUG.
   private let allowsDebug: Bool
   var random: SeededGenerator
@@ -33,8 +35,10 @@ package struct ScriptStage: Sendable {
   /// The shards that scripts have used, as they were before.
   private var used: [Int: ScriptWrites.Used] = [:]
   private var written: KeyedCommands = []
-  private(set) var writtenBytes = 0
-  private(set) var texts: [[UInt8]] = []
+  var writtenBytes = 0
+  /// The scripts that were loaded, and those that EVAL has run.
+  var texts: [[UInt8]] = []
+  var evaluated: [[UInt8]] = []
   private var messages: [ChannelMessage] = []
 
   /// Whether the present script may only read.
@@ -42,7 +46,11 @@ package struct ScriptStage: Sendable {
   /// The database that the present script has selected.
   private(set) var database = 0
   /// Whether the present script has called a command that writes.
-  private var hasWritten = false
+  private(set) var hasWritten = false
+  /// Whether a script that writes must run again on another stage.
+  package var onlyReads = false
+  /// Whether the present script may be interrupted because others wait for it.
+  package var mayYield = true
   /// Why the present script must end, although the engine would continue.
   private(set) var refusal: CommandError?
   /// The latest error of the present script about a reply that would be too long.
@@ -59,6 +67,8 @@ package struct ScriptStage: Sendable {
     case notReady
     /// It needs other groups.
     case otherGroups
+    /// It is in the wrong lane: others wait for it, or it writes where it must not.
+    case yielded
   }
 
   /// - Parameters:
@@ -84,24 +94,6 @@ package struct ScriptStage: Sendable {
       allowsDebug: allowsDebug, random: SeededGenerator(seed: seed))
     stage.time = time
     return stage
-  }
-
-  // Texts.
-
-  var libraries: [FunctionLibrary] { machine.scripts.libraries }
-
-  func function(_ name: [UInt8]) -> (FunctionLibrary, FunctionLibrary.Function)? {
-    machine.scripts.function(name)
-  }
-
-  func text(of digest: SHA1) -> [UInt8]? { machine.scripts.text(of: digest) }
-
-  /// Lets the group know a script from now on.
-  package mutating func add(_ text: [UInt8]) {
-    guard !machine.scripts.contains(SHA1(of: text)) else { return }
-    machine.scripts.add(text)
-    texts.append(text)
-    writtenBytes += text.count
   }
 
   // What was written.
@@ -133,6 +125,7 @@ package struct ScriptStage: Sendable {
   mutating func begin(isReadOnly: Bool, database: Int) {
     self.isReadOnly = isReadOnly
     self.database = database
+    if returnedKeys != nil { returnedKeys = ReturnedKeys() }
     hasWritten = false
     refusal = nil
     excess = nil
@@ -160,10 +153,14 @@ package struct ScriptStage: Sendable {
 
   /// Everything that the scripts have changed; `nil`: nothing.
   var writes: ScriptWrites? {
-    guard !written.isEmpty || !texts.isEmpty else { return nil }
+    guard !written.isEmpty || !texts.isEmpty || !evaluated.isEmpty else { return nil }
     return ScriptWrites(
-      time: time, used: used.keys.sorted().compactMap { used[$0] }, commands: written, texts: texts)
+      time: time, used: used.keys.sorted().compactMap { used[$0] }, commands: written, texts: texts,
+      evaluated: evaluated)
   }
+
+  /// Whether scripts have changed keys or published messages.
+  package var hasEffects: Bool { !written.isEmpty || !messages.isEmpty }
 
   /// What the scripts have found.
   package var keyCounts: KeyCounts { machine.keyCounts }
@@ -224,6 +221,7 @@ package struct ScriptStage: Sendable {
       let (stored, arguments) = try description.stored(arguments, in: database)
       if let command = KeyedCommand(stored, stored.keys(in: arguments)) {
         if command.isWrite, command.keys.hasCopyRecord { throw .reservedKey }
+        if !command.isWrite { returnedKeys?.add(command.keys) }
         if case .some = planner { return rehearse(command) }
         let count: Int = written.count
         let reply = execute(command, placeOf: place(of: Array(command.keys)))

@@ -10,6 +10,7 @@ extension ShardGroupMachine {
     guard writes.used.allSatisfy({ isUnchanged($0, since: writes.time) }) else { return false }
     if locksOut(writes.commands.lazy.flatMap(\.keys)) { return false }
     for text in writes.texts { store(text) }
+    for text in writes.evaluated { store(text, isEvaluated: true) }
     // They were counted when the scripts ran.
     let counts = keyCounts
     for command in writes.commands { _ = perform(command, at: writes.time) }

@@ -42,10 +42,12 @@ extension ShardGroupMachine {
   }
 
   /// Stores a script or a library that a client has loaded.
-  mutating func store(_ text: [UInt8]) {
+  /// - Parameter isEvaluated: whether EVAL has left it instead.
+  mutating func store(_ text: [UInt8], isEvaluated: Bool = false) {
     guard let library = FunctionLibrary(stored: text) else {
       if hasVersions { shared.advance(to: clock) }
-      return scripts.add(text, time: shared.latest)
+      scripts.add(text, time: shared.latest, isEvaluated: isEvaluated)
+      return
     }
     scripts.add(library)
     guard let version = nextVersion() else { return }
@@ -83,7 +85,8 @@ extension ShardGroupMachine {
     news.tombstones = update.tombstones.filter { key, version in
       own.lacks(key, version) && (version > horizon || own.libraries[key] != nil)
     }
-    news.scripts = own.lacking(update.scripts.map { ScriptTexts.Item($0.text, time: $0.time) })
+    news.scripts = own.lacking(
+      update.scripts.map { ScriptTexts.Item($0.text, time: $0.time, isEvaluated: $0.isEvaluated) })
     if update.notifications?.version ?? .none > versionedNotifications?.version ?? .none {
       news.notifications = update.notifications
     }
@@ -138,7 +141,9 @@ extension ShardGroupMachine {
       shared.flushes.scripts = news.flushes.scripts
       scripts.removeAll(before: news.flushes.scripts)
     }
-    for script in news.scripts { scripts.add(script.text, time: script.time) }
+    for script in news.scripts {
+      scripts.add(script.text, time: script.time, isEvaluated: script.isEvaluated)
+    }
     if let new = news.notifications {
       (notifications, shared.notifications) = (new.letters, new.version)
     }
@@ -158,7 +163,10 @@ extension ShardGroupMachine {
     writer.libraryVersions(shared.tombstones)
     writer.sharedVersion(shared.notifications)
     writer.digests(shared.awaitingRepeat.map(\.digest))
-    for script in scripts.items { writer.varint(script.time) }
+    for script in scripts.items {
+      writer.varint(script.time)
+      writer.u8(script.isEvaluated ? 1 : 0)
+    }
     return writer.bytes
   }
 

@@ -115,7 +115,7 @@ extension SharedSummary {
       else { return nil }
       count += 1
       room -= item.text.count
-      return SharedUpdate.Script(text: item.text, time: item.time)
+      return SharedUpdate.Script(text: item.text, time: item.time, isEvaluated: item.isEvaluated)
     }
   }
 }

@@ -21,9 +21,11 @@ extension ClusterView {
   package var isHealthy: Bool {
     isAvailable
       && groups.filter(\.isMember).allSatisfy { view in
-        view.silent.isEmpty && view.doubtful.isEmpty && view.leader != nil
+        view.silent.isEmpty && view.doubtful.isEmpty && view.leader != nil && view.cutLinks.isEmpty
+          && (view.sharedHost == nil || view.survives > 0)
           && !view.replicas.contains {
             $0.status?.agreement?.isSplit == true || $0.status?.disk?.isFolderLost == true
+              || $0.status?.detours.isEmpty == false
           }
       }
   }
@@ -37,7 +39,7 @@ extension ClusterView {
     let members = groups.filter(\.isMember)
     problems += members.map(fullness) + gaps.map(sentence)
     var lines = problems.compactMap(bad)
-    let whole = members.filter { $0.silent.isEmpty && $0.leader != nil }
+    let whole = members.filter { $0.silent.isEmpty && $0.leader != nil && $0.cutLinks.isEmpty }
     let counts = Set(whole.map(\.survives))
     if lines.isEmpty, whole.count == members.count, counts.count == 1, let count = counts.first {
       lines.append(("Every group survives \(failures(count)).", count > 0))
@@ -45,6 +47,7 @@ extension ClusterView {
       lines += members.map(sentence)
     }
     lines += groups.flatMap(replacements).compactMap(bad)
+    lines += members.flatMap(\.networkSentences).compactMap(bad)
     lines += groups.flatMap(details).compactMap(bad)
     lines += openPorts()
     lines += notices()
@@ -153,6 +156,12 @@ extension ClusterView {
           + " the folder of one of them as it was before the damage.", false
       )
     }
+    if view.isPartitioned {
+      return (
+        "\(name) cannot elect a leader, because links between the replicas are cut: \(unavailable(view)).",
+        false
+      )
+    }
     if view.survives < 0 {
       let lost = view.subject("have lost their", "has lost its")
       return ("\(lost) majority\(silent): \(consequence(view))", false)
@@ -161,7 +170,10 @@ extension ClusterView {
       return ("\(name): no leader right now; an election should end soon\(silent).", false)
     }
     let survives = view.subject("survive", "survives")
-    return ("\(survives) \(failures(view.survives))\(silent).", view.silent.isEmpty)
+    return (
+      "\(survives) \(failures(view.survives))\(silent).",
+      view.silent.isEmpty && view.cutLinks.isEmpty
+    )
   }
 
   private func disk(_ status: NodeStatus, _ name: String) -> String? {

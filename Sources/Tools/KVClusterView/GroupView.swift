@@ -90,14 +90,53 @@ package struct GroupView: Sendable {
   }
 
   /// Enough replicas run for a quorum, but too many of them may not vote.
-  var isStoppedByDoubt: Bool { survives < 0 && alive.count >= quorum }
+  var isStoppedByDoubt: Bool { margin < 0 && alive.count >= quorum }
 
   /// Whether the running replicas together have all acknowledged writes. Any quorum has them,
   /// except for damaged replicas.
   var knowsEverything: Bool { alive.count { $0.doubt != .damage } >= quorum }
 
-  /// How many more replicas may fail before the group stops; negative: it has stopped.
+  /// How many more hosts may fail before the group stops; negative: it has stopped.
   package var survives: Int {
+    guard margin >= 0, let tolerance else { return margin }
+    return isPartitioned ? -1 : max(0, min(margin, tolerance.hostFailures))
+  }
+
+  /// Whether enough replicas run, but cut links keep them from electing a leader.
+  var isPartitioned: Bool {
+    guard leader == nil, margin >= 0, var tolerance, !tolerance.cuts.isEmpty else { return false }
+    tolerance.working = Set(alive.map(\.replica))
+    return tolerance.replicaFailures < 0
+  }
+
+  var tolerance: FaultTolerance? {
+    guard var tolerance = freshest.map(FaultTolerance.init) else { return nil }
+    tolerance.working.formIntersection(
+      answered.filter { $0.doubt == nil && $0.disk?.room != .out }.map(\.replica))
+    tolerance.cuts = cutLinks.map { Set([$0.one.id, $0.other.id].compactMap { $0 }) }
+    return tolerance
+  }
+
+  /// The pairs of replicas that both answer, but of which one does not hear the other.
+  package var cutLinks: [(one: Replica, other: Replica)] {
+    func misses(_ one: Replica, _ other: Replica) -> Bool {
+      other.status.map { one.status?.unheard.contains($0.replica) ?? false } ?? false
+    }
+    return replicas.indices.flatMap { place in
+      replicas[(place + 1)...].filter { misses(replicas[place], $0) || misses($0, replicas[place]) }
+        .map { (replicas[place], $0) }
+    }
+  }
+
+  /// The host with the most voters, if sharing hosts lets the group survive fewer failures.
+  var sharedHost: (name: String, voters: Int)? {
+    guard let whole = freshest.map(FaultTolerance.init), whole.hostFailures < whole.replicaFailures
+    else { return nil }
+    return whole.hosts.first.map { ($0.name, $0.replicas.count) }
+  }
+
+  /// ``survives`` if each replica had a host of its own, and all links worked.
+  private var margin: Int {
     let margin = alive.count { $0.doubt == nil } - quorum
     if margin >= 0 || alive.count < quorum { return min(margin, alive.count - quorum) }
     return leader != nil || alive.count == voterCount && knowsEverything ? 0 : margin

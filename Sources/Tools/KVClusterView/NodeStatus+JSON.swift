@@ -116,6 +116,14 @@ extension NodeStatus {
             "silentMilliseconds": .count($0.silentMilliseconds),
           ])
         }),
+      "peers": .array(
+        peers.map {
+          JSON.fields([
+            "id": .string("\($0.replica)"), "silentMilliseconds": .count($0.silentMilliseconds),
+          ])
+        }),
+      "detours": .array(
+        detours.map { JSON.fields(["address": .string($0.address), "relay": .string($0.relay)]) }),
     ])
   }
 

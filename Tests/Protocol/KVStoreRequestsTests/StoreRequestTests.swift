@@ -56,7 +56,8 @@ struct RemoteWorkTests {
           KeyspaceQuestion(
             topic: .supply(for: try command("BLPOP l 0").arguments), shards: 3..<4)),
         .restore(try RestoredKeys(entry: restored)),
-        .keyspace(KeyspaceQuestion(topic: .census, shards: 3..<3)),
+        .keyspace(KeyspaceQuestion(topic: .census(withFields: false), shards: 3..<3)),
+        .keyspace(KeyspaceQuestion(topic: .census(withFields: true), shards: 3..<3)),
         .keyspace(KeyspaceQuestion(topic: .shared(.changes(after: .max)), shards: 0..<1)),
         .keyspace(KeyspaceQuestion(topic: .shared(.library(function: [102])), shards: 0..<1)),
         .keyspace(KeyspaceQuestion(topic: .shared(.merge(.init(latest: 7))), shards: 0..<1)),
@@ -102,6 +103,7 @@ struct RemoteWorkTests {
     .observed(.seen(.init(serial: 0, holds: true, replies: [.null], shown: []), witness)),
     .changes(KeyChanges(keys: [[1]], next: ChangeCursor(leadership: 7, position: 300))),
     .census([.init(number: 3, keys: 5, withDeadline: 2, meanLifeMilliseconds: 900)]),
+    .census([.init(number: 3, keys: 5, withDeadline: 2, withFieldDeadlines: 1)]),
   ]
 
   private static let piece = {

@@ -29,9 +29,11 @@ struct FollowerShortage: Sendable {
     reported = (bytes, data, now + Self.lifetime)
   }
 
+  func isReported(now: UInt64) -> Bool { now < reported.until }
+
   /// How many bytes a follower will still lack when it has applied the evictions that have left the
-  /// leader with `data` bytes of keys and values. Every turn asks, and that sum is expensive.
-  func lackingBytes(data: @autoclosure () -> Int, now: UInt64) -> Int {
-    now < reported.until ? max(0, reported.bytes - max(0, reported.data - data())) : 0
+  /// leader with `data` bytes of keys and values.
+  func lackingBytes(data: Int, now: UInt64) -> Int {
+    now < reported.until ? max(0, reported.bytes - max(0, reported.data - data)) : 0
   }
 }

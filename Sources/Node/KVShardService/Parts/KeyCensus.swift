@@ -20,6 +20,7 @@ struct KeyCensus: Sendable {
   /// - Returns: whether the client must wait for ``answered(_:_:)``.
   mutating func ask(
     for client: Requester, _ configuration: Configuration, besides own: GroupIdentity,
+    withFields: Bool,
     _ clerk: inout Clerk, _ now: Moment
   ) -> Bool {
     let before = latest
@@ -29,7 +30,8 @@ struct KeyCensus: Sendable {
         let shard = configuration.shards.firstIndex(where: { $0.owner == group })
       else { continue }
       latest[group] = before[group] ?? []
-      let request = StoreRequest.keyspace(KeyspaceQuestion(topic: .census, shards: shard..<shard))
+      let request = StoreRequest.keyspace(
+        KeyspaceQuestion(topic: .census(withFields: withFields), shards: shard..<shard))
       let operation = clerk.submit(
         .toGroup(group, record, .redis(ShardID(shard), work: request.encoded())), for: .census,
         deadline: now.monotonic + Self.timeout, now: now)
@@ -63,7 +65,8 @@ struct KeyCensus: Sendable {
       }
       return InfoFacts.Database(
         number: number, keys: parts.reduce(0) { $0.addingClamped($1.keys) }, withDeadline: expiring,
-        meanLifeMilliseconds: UInt64(min(life / Double(max(1, expiring)), 0x1p62)))
+        meanLifeMilliseconds: UInt64(min(life / Double(max(1, expiring)), 0x1p62)),
+        withFieldDeadlines: parts.reduce(0) { $0.addingClamped($1.withFieldDeadlines) })
     }
   }
 }

@@ -70,7 +70,7 @@ struct KeyspaceReader: Sendable {
       guard shards.count == 1 else { return .elsewhere }
       return machine.unchangedKeys(request, in: ShardID(shards.lowerBound), now: now)
         .map { .unchanged($0) } ?? .elsewhere
-    case .census: return .census(machine.census)
+    case .census(let withFields): return .census(machine.census(withFields: withFields))
     case .shared(.changes(let time)): return .shared(machine.sharedChanges(after: time))
     case .shared(.library(let name)): return .shared(machine.sharedLibrary(withFunction: name))
     // These are no reads.

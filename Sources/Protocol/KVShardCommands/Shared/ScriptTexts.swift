@@ -2,8 +2,8 @@ import KVBasics
 import KVRedisCommands
 
 /// The scripts that clients may run by their SHA-1. They are part of a group's state, so that a
-/// client need not send them again after a change of leader. If there are too many, the ones that
-/// were added first are forgotten.
+/// client need not send them again after a change of leader. If there are too many, the oldest ones
+/// are forgotten. From feature level 7 on, those that EVAL has left go first, and displace no other.
 package struct ScriptTexts: Sendable {
   package static let countMax = 1_024
   package static let bytesMax = 8 << 20
@@ -14,16 +14,17 @@ package struct ScriptTexts: Sendable {
     /// When it was loaded, as the time of a ``SharedVersion``; 0 below feature level 7.
     package var time: UInt64
 
-    package init(_ text: [UInt8], time: UInt64) {
-      (digest, self.text, self.time) = (SHA1(of: text), text, time)
+    /// Whether EVAL has left it, and nobody has loaded it; `false` below feature level 7.
+    package var isEvaluated: Bool
+
+    package init(_ text: [UInt8], time: UInt64, isEvaluated: Bool = false) {
+      (digest, self.text, self.time, self.isEvaluated) = (SHA1(of: text), text, time, isEvaluated)
     }
   }
 
   /// In the order in which they were added.
   package private(set) var items: [Item] = []
-  /// The number of each script: its position in `items` plus `removed`.
-  private var numbers: [SHA1: Int] = [:]
-  private var removed = 0
+  private var byDigest: [SHA1: [UInt8]] = [:]
   package private(set) var bytes = 0
 
   /// Libraries of functions, by their names. They are never forgotten.
@@ -52,15 +53,20 @@ package struct ScriptTexts: Sendable {
   }
 
   package func text(of digest: SHA1) -> [UInt8]? {
-    numbers[digest].map { items[$0 - removed].text }
+    byDigest[digest]
   }
 
-  package func contains(_ digest: SHA1) -> Bool { numbers[digest] != nil }
+  package func contains(_ digest: SHA1) -> Bool { byDigest[digest] != nil }
 
-  /// Adds a script, unless it is known or longer than all of them may be together.
-  package mutating func add(_ text: [UInt8], time: UInt64 = 0) {
-    if let library = FunctionLibrary(stored: text) { return add(library) }
-    add(Item(text, time: time))
+  /// Adds a script, unless it is known or there is no room for it.
+  /// - Returns: whether anything has changed.
+  @discardableResult
+  package mutating func add(_ text: [UInt8], time: UInt64 = 0, isEvaluated: Bool = false) -> Bool {
+    guard let library = FunctionLibrary(stored: text) else {
+      return add(Item(text, time: time, isEvaluated: isEvaluated))
+    }
+    add(library)
+    return true
   }
 
   /// Adds a library, in the place of one with the same name.
@@ -70,20 +76,27 @@ package struct ScriptTexts: Sendable {
     libraries.sort { $0.name.lexicographicallyPrecedes($1.name) }
   }
 
-  private mutating func add(_ item: Item) {
-    let (digest, text) = (item.digest, item.text)
-    guard numbers[digest] == nil, text.count <= Self.bytesMax else { return }
-    while items.count >= Self.countMax || bytes + text.count > Self.bytesMax { removeFirst() }
-    numbers[digest] = removed + items.count
+  @discardableResult
+  private mutating func add(_ item: Item) -> Bool {
+    guard !contains(item.digest) else {
+      guard !item.isEvaluated,
+        let place = items.firstIndex(where: { $0.isEvaluated && $0.digest == item.digest })
+      else { return false }
+      items[place].isEvaluated = false
+      return true
+    }
+    guard item.text.count <= Self.bytesMax else { return false }
+    while items.count >= Self.countMax || bytes + item.text.count > Self.bytesMax {
+      guard let place = items.firstIndex(where: \.isEvaluated) ?? (item.isEvaluated ? nil : 0)
+      else { return false }
+      let old = items.remove(at: place)
+      byDigest[old.digest] = nil
+      bytes -= old.text.count
+    }
+    byDigest[item.digest] = item.text
     items.append(item)
-    bytes += text.count
-  }
-
-  private mutating func removeFirst() {
-    let first = items.removeFirst()
-    numbers[first.digest] = nil
-    removed += 1
-    bytes -= first.text.count
+    bytes += item.text.count
+    return true
   }
 
   /// Removes all scripts, but not the libraries.
@@ -100,9 +113,12 @@ package struct ScriptTexts: Sendable {
     for item in kept { add(item) }
   }
 
-  /// Reads the time of each script, which ``encoded()`` does not contain.
+  /// Reads the time and origin of each script, which ``encoded()`` does not contain.
   package mutating func readTimes(from reader: inout ByteReader) throws(ByteError) {
-    for place in items.indices { items[place].time = try reader.varint("time of a script") }
+    for place in items.indices {
+      items[place].time = try reader.varint("time of a script")
+      items[place].isEvaluated = try reader.count("origin of a script", limit: 1) == 1
+    }
   }
 
   /// The form in snapshots.

@@ -19,6 +19,7 @@ extension SharedUpdate {
     for script in scripts {
       writer.blob(script.text)
       writer.varint(script.time)
+      writer.u8(script.isEvaluated ? 1 : 0)
     }
     writer.sharedVersion(notifications?.version ?? .none)
     writer.text(notifications?.letters ?? "")
@@ -41,7 +42,10 @@ extension SharedUpdate {
     }
     tombstones = try reader.libraryVersions()
     for _ in 0..<(try reader.count("scripts", limit: ScriptTexts.countMax)) {
-      scripts.append(Script(text: try reader.blob("script"), time: try reader.varint("time")))
+      scripts.append(
+        Script(
+          text: try reader.blob("script"), time: try reader.varint("time"),
+          isEvaluated: try reader.count("origin", limit: 1) == 1))
     }
     let (version, letters) = (try reader.sharedVersion(), try reader.text("notifications"))
     if version != .none { notifications = Notifications(letters: letters, version: version) }

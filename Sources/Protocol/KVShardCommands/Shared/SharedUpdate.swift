@@ -17,10 +17,13 @@ package struct SharedUpdate: Hashable, Sendable {
   package struct Script: Hashable, Sendable {
     package let text: [UInt8]
     package let time: UInt64
+    /// See ``ScriptTexts/Item/isEvaluated``.
+    package let isEvaluated: Bool
 
-    package init(text: [UInt8], time: UInt64) {
+    package init(text: [UInt8], time: UInt64, isEvaluated: Bool = false) {
       self.text = text
       self.time = time
+      self.isEvaluated = isEvaluated
     }
   }
 

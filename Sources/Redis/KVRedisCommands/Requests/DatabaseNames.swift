@@ -126,3 +126,27 @@ extension CommandDescription {
   /// An option of COPY that removes the first key.
   package static let moveOption: [UInt8] = Array("MOVE".utf8) + [0]
 }
+
+extension KeyedCommand {
+  /// The request with the names that its client has used: the reverse of
+  /// ``CommandDescription/stored(_:in:)``.
+  package var asSent: RESPRequest {
+    let databases = keys.map { DatabaseNames.split($0).database }
+    let isInOtherDatabase =
+      runsScript ? ScriptCommand.database(of: arguments) != 0 : databases.contains { $0 != 0 }
+    guard isInOtherDatabase else { return arguments }
+    var words = Array(arguments)
+    let isSort = description.name.hasPrefix("sort")
+    for place in isSort ? Array(words.indices) : Array(description.keyPlaces(in: arguments)) {
+      words[place] = DatabaseNames.split(words[place]).name
+    }
+    if runsScript { words[2] = Array(String(keys.count).utf8) }
+    guard description.name == "copy", databases[0] != databases[1] else {
+      return RESPRequest(words)
+    }
+    let target = Array(String(databases[1]).utf8)
+    let isMove = words.last == CommandDescription.moveOption
+    return RESPRequest(
+      isMove ? [Array("MOVE".utf8), words[1], target] : words + [Array("DB".utf8), target])
+  }
+}

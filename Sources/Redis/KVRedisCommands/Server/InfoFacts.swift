@@ -11,6 +11,8 @@ package struct InfoFacts: Hashable, Sendable {
   package var pausedReason = "none"
   /// Clients that wait in a blocking command.
   package var blockedClients = 0
+  /// The keys for which they wait.
+  package var blockingKeys = 0
   /// Clients with CLIENT TRACKING ON.
   package var trackingClients = 0
   /// Clients with a subscription, and different names with subscribers.
@@ -43,6 +45,7 @@ package struct InfoFacts: Hashable, Sendable {
   package var kilobytesInPerSecond = 0.0
   package var kilobytesOutPerSecond = 0.0
   package var expiredKeys: Int64 = 0
+  package var expiredFields: Int64 = 0
   package var evictedKeys: Int64 = 0
   package var keyHits: Int64 = 0
   package var keyMisses: Int64 = 0
@@ -72,10 +75,14 @@ package struct InfoFacts: Hashable, Sendable {
     package let withDeadline: Int
     /// The mean remaining time to live of these; 0: not measured.
     package let meanLifeMilliseconds: UInt64
+    /// How many hashes have fields with deadlines.
+    package let withFieldDeadlines: Int
 
     package init(
-      number: Int, keys: Int, withDeadline: Int, meanLifeMilliseconds: UInt64 = 0
+      number: Int, keys: Int, withDeadline: Int, meanLifeMilliseconds: UInt64 = 0,
+      withFieldDeadlines: Int = 0
     ) {
+      self.withFieldDeadlines = withFieldDeadlines
       self.number = number
       self.keys = keys
       self.withDeadline = withDeadline

@@ -63,6 +63,8 @@ package final class SimulatedHost {
   package internal(set) var dismissal: String?
 
   @exclusivity(unchecked) var inbox: [NodeInput] = []
+  /// The batches of scripts that its threads have, by their numbers.
+  var scripts: [UInt64: SimulatedBatch] = [:]
   @exclusivity(unchecked) var isTurnScheduled = false
   /// Whether the next turn receives only a part of the waiting inputs.
   @exclusivity(unchecked) var isMailSplit = false

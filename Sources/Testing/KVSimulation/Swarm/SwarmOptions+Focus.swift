@@ -4,7 +4,7 @@ import KVRedisPort
 extension SwarmOptions {
   /// What only some seeds use, unless it is asked for.
   package enum Focus: String, CaseIterable, Sendable {
-    case parts, transactions, pipelines, memory, fields, namespaces
+    case parts, transactions, pipelines, memory, fields, namespaces, links
     case storedLog = "stored-log"
     /// Backups, restores, exports and imports, which have a run of their own.
     case transfers
@@ -13,6 +13,7 @@ extension SwarmOptions {
     package init?(toFind bug: PlantedBug) {
       switch bug {
       case PlantedBug.backupTicketsRepeat...: self = .transfers
+      case PlantedBug.oldEntriesSetClock...: self = .links
       case PlantedBug.slowWatchersSkip...: self = .namespaces
       case PlantedBug.readsReplacedEntries...: self = .storedLog
       case PlantedBug.pipelineReadsUnchecked...: self = .pipelines

@@ -1,0 +1,49 @@
+import KVAccess
+import KVBasics
+import KVLinks
+import KVPorts
+import KVRaftMessages
+import KVWire
+import Raft
+
+/// Notices links between nodes that are cut, and helps other nodes around them.
+extension Node {
+  mutating func sendAlive() {
+    linkWatch.sent(now: now.monotonic)
+    if raft.isRemoved { return }
+    for connection in peers.connectionsTakingAlive { outbox.send(.alive, on: connection) }
+  }
+
+  /// A replica that was removed while it was cut off learns that now.
+  mutating func takeAlive(from caller: ReplicaHello) {
+    linkWatch.heard(caller.from, now: now.monotonic)
+    guard raft.role == .leader, !roster.membership.includes(caller.from) else { return }
+    peers.meetStranger(caller, now: now.monotonic)
+    raft.tellIfRemoved(caller.from)
+  }
+
+  /// Passes a connection on to the member that its hello names.
+  mutating func relay(_ hello: Hello, of login: Login, on connection: ConnectionID) {
+    let isOtherMember = roster.members.contains {
+      $0.address.peer == hello.target && $0.address.id != identity.replica
+    }
+    guard login.right == .administer, hello.replica == nil, isOtherMember, relays.hasRoom else {
+      return close(
+        connection, "this node only relays a limited number of nodes to the members of its group")
+    }
+    var direct = hello
+    direct.target = ""
+    callers.remove(connection)
+    effects.links += relays.open(
+      connection, to: hello.target, sending: FrameCodec.encode(.hello(direct)))
+  }
+
+  /// Adds what this node knows about its links.
+  func reportLinks(to status: inout NodeStatus) {
+    status.peers = linkWatch.report(now: now.monotonic)
+    status.detours = clerk.detours
+    guard settings.bugs.contains(.silenceUnreported) else { return }
+    status.peers = []
+    for place in status.followers.indices { status.followers[place].silentMilliseconds = 0 }
+  }
+}

@@ -1,0 +1,63 @@
+import KVBasics
+import KVLinks
+import KVWire
+
+/// A node that cannot be reached may be well, and only the link to it cut. If another replica of
+/// its group says so, the connection goes through that replica until the direct way works again.
+extension Clerk {
+  /// A single failure is usually a restart.
+  private static var failuresMin: Int { 2 }
+  /// The time between two attempts of the direct way, in nanoseconds.
+  private static var directPause: UInt64 { 2_000 * nanosecondsPerMillisecond }
+
+  /// The nodes that are reached through others, in the order of their addresses.
+  package var detours: [NodeStatus.Detour] {
+    endpoints.compactMap { link in
+      link.welcome == nil
+        ? nil : link.relay.map { NodeStatus.Detour(address: link.address, relay: $0) }
+    }.sorted { $0.address < $1.address }
+  }
+
+  /// The node at `witness` has lately heard from the one at `address`, which is in its group.
+  mutating func noteAlive(_ address: String, witness: Int) {
+    guard let index = endpoint(at: address, isHint: true) else { return }
+    let mayRelay =
+      settings.takesDetours && endpoints[witness].relay == nil
+      && endpoints[witness].welcome?.level.watchesLinks == true
+    probe(
+      index,
+      through: mayRelay && endpoints[index].failures >= Self.failuresMin
+        ? endpoints[witness].address : nil)
+  }
+
+  /// The same for all members that a status names as alive.
+  mutating func noteAlive(in status: NodeStatus, witness: Int) {
+    guard settings.takesDetours else { return }
+    for member in status.replicas
+    where status.peers.contains(where: { $0.replica == member.id && !$0.isSilent }) {
+      noteAlive(member.peer, witness: witness)
+    }
+  }
+
+  mutating func scheduleDirectAttempt(besides connection: ConnectionID) {
+    timers.push(.directAttempt(connection), at: now.monotonic + Self.directPause)
+  }
+
+  /// Finds out whether the node behind a relayed connection accepts a direct one.
+  mutating func attemptDirectly(besides relayed: ConnectionID) {
+    guard let index = connections[relayed] else { return }
+    let connection = numbering.take()
+    directAttempts[connection] = relayed
+    effects.links.append(.connect(connection, endpoints[index].address))
+  }
+
+  /// Takes the result of such an attempt; other connections are ignored.
+  mutating func directAttemptEnded(_ connection: ConnectionID, isOpen: Bool) {
+    guard let relayed = directAttempts.removeValue(forKey: connection) else { return }
+    if isOpen { effects.links.append(.close(connection)) }
+    guard let index = connections[relayed] else { return }
+    guard isOpen else { return scheduleDirectAttempt(besides: relayed) }
+    endpoints[index].failures = 0
+    retire(index, "can be reached directly again")
+  }
+}
