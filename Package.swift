@@ -139,8 +139,8 @@ let package = Package(
         "ScenarioTests",
         [
           "KVBalancing", "KVBasics", "KVChecksums", "KVClerk", "KVNode", "KVPorts", "KVRESP",
-          "KVRaftMessages", "KVRedisPort", "KVSessions", "KVShardMap", "KVSimulation", "KVWire",
-          "Raft",
+          "KVRaftMessages", "KVRedisCommands", "KVRedisPort", "KVSessions", "KVShardCommands",
+          "KVShardMap", "KVSimulation", "KVWire", "Raft",
         ]),
       tests("ShardCtrlerTests", ["KVBasics", "KVSessions", "KVShardMap", "ShardCtrler"]),
       tests(

@@ -7,6 +7,7 @@ clients, 2 s after the largest crowd has left, as a multiple of their rate befor
 
 import argparse
 import base64
+import concurrent.futures
 import dataclasses
 import json
 import pathlib
@@ -24,6 +25,7 @@ from trial import Trial, names_of, positive
 KEY, VALUE = "key:#####", "x" * 64
 TIMEOUT_SECONDS, RECOVERY_SECONDS = 2, 2
 SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])"
+NATIVE_CLIENTS_MAX = 1_000
 LOADS = ("SET", "pipelines", "MULTI", "scripts", "pops", "native", "etcd")
 
 
@@ -70,17 +72,28 @@ def measure(store: Store, load: Load | None, clients: int, timeout: int, warmup:
   """The rate of successful requests, and the number of the others. Without a load, native
   clients."""
   if load is None:
-    words = [store.client, "bench", "--json", "--timeout", f"{timeout or 60}s", "-c", clients,
-             "-d", len(VALUE), "-r", 100_000, "--warmup", warmup, "-z", seconds, "--mix", "put=100"]
+    # A native client has a connection to each node that it uses, and a process only so many files.
+    sizes = [min(NATIVE_CLIENTS_MAX, left) for left in range(clients, 0, -NATIVE_CLIENTS_MAX)]
+    commands = [
+      [store.client, "bench", "--json", "--timeout", f"{timeout or 60}s", "-c", size,
+       "-d", len(VALUE), "-r", 100_000, "--warmup", warmup, "-z", seconds, "--mix", "put=100"]
+      for size in sizes]
   else:
-    words = [built("crowd/crowd.c"), clients, timeout, warmup, seconds, load.replies, *load.ports]
-  done = subprocess.run(
-    list(map(str, words)), input=load.request if load else b"", capture_output=True,
-    env=store.environment, check=False)
-  if not done.stdout:
-    raise Wrong(done.stderr.decode()[:300])
-  found = json.loads(done.stdout)
-  return found["operationsPerSecond"], found["errors"] + found["unknown"]
+    commands = [
+      [built("crowd/crowd.c"), clients, timeout, warmup, seconds, load.replies, *load.ports]]
+
+  def run(words: list[object]) -> dict[str, float]:
+    done = subprocess.run(
+      list(map(str, words)), input=load.request if load else b"", capture_output=True,
+      env=store.environment, check=False)
+    if not done.stdout:
+      raise Wrong(done.stderr.decode()[:300])
+    return dict(json.loads(done.stdout))
+
+  with concurrent.futures.ThreadPoolExecutor(len(commands)) as pool:
+    results = list(pool.map(run, commands))
+  return (sum(found["operationsPerSecond"] for found in results),
+          int(sum(found["errors"] + found["unknown"] for found in results)))
 
 
 def peak_mebibytes(process: int) -> int:

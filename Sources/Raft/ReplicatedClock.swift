@@ -69,9 +69,9 @@ extension RaftNode {
   /// the time since, adjusted towards the median of the voters' clocks.
   ///
   /// Only a replica that has learned the time neither from a leader nor from a voter, as after a
-  /// restart of all, adopts the median directly, once it knows a majority of the clocks. Until then the clock
-  /// stands still, so that a leader with a wrong clock cannot change the time alone. The first
-  /// stamp of a group uses the clocks that are known.
+  /// restart of all, adopts the median directly, once it knows a majority of the clocks. Until then
+  /// the clock stands still, so that a leader with a wrong clock cannot change the time alone. The
+  /// first stamp of a group uses the clocks that are known.
   package var clock: UInt64 {
     max(log.lastStamp, pace.least, time.nanoseconds / nanosecondsPerMillisecond)
   }
@@ -147,8 +147,8 @@ extension RaftNode {
     followClock(last.stamp)
   }
 
-  /// The group's clock has shown this time when another replica sent a message. That may be long ago,
-  /// so within a term the clock is set back no further than it can have drifted.
+  /// The group's clock has shown this time when another replica sent a message. That may be long
+  /// ago, so within a term the clock is set back no further than it can have drifted.
   mutating func followClock(_ milliseconds: UInt64) {
     let shown = milliseconds.multipliedClamped(by: nanosecondsPerMillisecond)
     let isSameTerm = pace.term == term && !settings.bugs.contains(.oldEntriesSetClock)

@@ -46,6 +46,7 @@ enum Worker {
     tracer: ((String) -> Void)? = nil, describe: (SwarmOptions) -> Void = { _ in }
   ) -> SwarmResult {
     if focus == .transfers { return TransferRun(seed: seed, bugs: bugs, tracer: tracer).run() }
+    if focus == .links { return LinkRun(seed: seed, bugs: bugs, tracer: tracer).run() }
     let options = SwarmOptions(seed: seed, seconds: seconds, bugs: bugs, focus: focus)
     describe(options)
     return SwarmRun(options, tracer: tracer).run()

@@ -16,14 +16,14 @@ struct AvailabilityTests {
     statuses["localhost:7101"] = statuses["h:7101"]
     let view = ClusterView(
       cluster.configuration, nil, controllers: ["localhost:7101", "gone:7109"], statuses)
-    #expect(view.groups.first?.replicas.map(\.address) == ["h:7101", "h:7102", "h:7103"])
+    #expect(view.groups.first?.replicas.map(\.address) == ["h:7101", "i:7102", "j:7103"])
     #expect(view.sentences().map(\.text) == ["Every group survives 1 failure."])
     #expect(view.isHealthy && view.verdict == .done)
   }
 
   @Test func shardsThatWaitForADeadGroupAreUnavailable() {
     var statuses = cluster.statuses(without: 1)
-    for address in ["h:7121", "h:7122", "h:7123"] {
+    for address in ["h:7121", "i:7122", "j:7123"] {
       statuses[address]?.configuration = ConfigNumber(3)
       statuses[address]?.shards += [0, 1].map {
         ShardSummary(
@@ -34,7 +34,7 @@ struct AvailabilityTests {
     #expect(
       view.sentences().map(\.text) == [
         "Shards 0-1 are unavailable: group 2 waits for their data from group 1, which has lost its "
-          + "majority (h:7111, h:7112, h:7113 do not answer). Start the nodes of group 1 again. "
+          + "majority (h:7111, i:7112, j:7113 do not answer). Start the nodes of group 1 again. "
           + "If all folders are lost for good, 'shardkv-cli leave 1 --give-up-data' lets its shards "
           + "start empty: see docs/guides/disaster-recovery.md.",
         "The controllers survive 1 failure.", "Group 2 survives 1 failure.",
@@ -48,7 +48,7 @@ struct AvailabilityTests {
     let before = ClusterView(cluster.afterLeave, nil, controllers: ["h:7101"], cluster.statuses)
     #expect(before.gaps.isEmpty)
     var statuses = cluster.statuses
-    for index in 1...3 { statuses["h:711\(index)"]?.shards[0].status = .bePulling }
+    for index in 1...3 { statuses[TestCluster.address(1, index)]?.shards[0].status = .bePulling }
     let moving = ClusterView(cluster.afterLeave, nil, controllers: ["h:7101"], statuses)
     #expect(moving.gaps.map { "\($0.shards) \($0.source)-\($0.owner)" } == ["[0] 1-2"])
     #expect(
@@ -57,7 +57,7 @@ struct AvailabilityTests {
 
   @Test func aMissingReplicaIsNotHealthyThoughAllIsAvailable() {
     var statuses = cluster.statuses
-    statuses["h:7112"] = nil
+    statuses["i:7112"] = nil
     let view = cluster.view(statuses)
     #expect(view.isAvailable && !view.isHealthy && view.verdict == .no)
     // The configuration cannot be changed without the controllers.

@@ -26,8 +26,8 @@ struct ClusterSurveyTests {
     #expect(
       rounds(of: &survey, in: cluster) == [
         [.query(nil)],
-        status("h:7101", "h:7111", "h:7112", "h:7113", "h:7121", "h:7122", "h:7123"),
-        status("h:7102", "h:7103"),
+        status("h:7101", "h:7111", "h:7121", "i:7112", "i:7122", "j:7113", "j:7123"),
+        status("i:7102", "j:7103"),
       ])
     #expect(survey.view.isHealthy)
     #expect(survey.nextQuestions() == [])
@@ -41,7 +41,7 @@ struct ClusterSurveyTests {
       #expect(survey.nextQuestions() == [] && !survey.isComplete)
       survey.hear(cluster.outcome(of: question), to: question)
     }
-    #expect(survey.nextQuestions() == status("h:7102", "h:7103"))
+    #expect(survey.nextQuestions() == status("i:7102", "j:7103"))
     // What was not asked changes nothing.
     survey.hear(cluster.outcome(of: questions[0]), to: questions[0])
     #expect(survey.nextQuestions() == [])
@@ -51,16 +51,16 @@ struct ClusterSurveyTests {
   @Test func whatOthersKnowStandsForTheControllers() throws {
     var cluster = TestCluster()
     cluster.statuses["h:7101"] = nil
-    cluster.statuses["h:7102"] = nil
-    cluster.statuses["h:7103"]?.role = .follower
-    cluster.statuses["h:7103"]?.leader = nil
+    cluster.statuses["i:7102"] = nil
+    cluster.statuses["j:7103"]?.role = .follower
+    cluster.statuses["j:7103"]?.leader = nil
     var older = cluster.configuration
     older.number = ConfigNumber(1)
-    cluster.statuses["h:7112"]?.controllers.addresses = ["h:7101", "h:7102", "h:7103"]
-    cluster.statuses["h:7112"]?.controllers.configuration = older
+    cluster.statuses["i:7112"]?.controllers.addresses = ["h:7101", "i:7102", "j:7103"]
+    cluster.statuses["i:7112"]?.controllers.configuration = older
     cluster.statuses["h:7111"]?.controllers.configuration = cluster.configuration
     cluster.statuses["h:7111"]?.controllers.silentMilliseconds = 42_000
-    var survey = ClusterSurvey(controllers: ["h:7112"])
+    var survey = ClusterSurvey(controllers: ["i:7112"])
     let query = survey.nextQuestions()
     survey.hear(cluster.outcome(of: .status(address: "nobody")), to: query[0])
     _ = rounds(of: &survey, in: cluster)
@@ -73,7 +73,7 @@ struct ClusterSurveyTests {
       "The controllers do not answer. Configuration 2 is the last one known to other nodes; it was the newest 42.0 s ago."
     #expect(texts.first == last)
     let lost =
-      "The controllers have lost their majority (h:7101, h:7102 do not answer): data is served, but no group can join or leave, and no shard can move."
+      "The controllers have lost their majority (h:7101, i:7102 do not answer): data is served, but no group can join or leave, and no shard can move."
     #expect(texts.dropFirst().first?.hasPrefix(lost) == true)
     #expect(view.json.text.contains(#""configurationIsCurrent":false,"configurationAgeMs":42000"#))
   }
@@ -81,7 +81,7 @@ struct ClusterSurveyTests {
   /// They are unavailable, too: nothing says that data is served.
   @Test func withoutControllersDeadGroupsAreSeen() throws {
     var cluster = TestCluster()
-    for address in cluster.statuses.keys where address != "h:7111" && address != "h:7112" {
+    for address in cluster.statuses.keys where address != "h:7111" && address != "i:7112" {
       cluster.statuses[address] = nil
     }
     cluster.statuses["h:7111"]?.controllers.configuration = cluster.configuration

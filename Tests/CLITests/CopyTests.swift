@@ -15,7 +15,7 @@ struct CopyTests {
     var cluster = before
     cluster.configuration.goal.targets = [ShardID(0): GroupID(2), ShardID(1): GroupID(2)]
     for index in 1...3 {
-      cluster.statuses["h:712\(index)"]?.shards.insert(
+      cluster.statuses[TestCluster.address(2, index)]?.shards.insert(
         ShardSummary(
           shard: ShardID(0), status: .copying, isOwned: false, keys: 9, bytes: bytes), at: 0)
     }
@@ -61,7 +61,10 @@ struct CopyTests {
     let owner = "group 1, which has the shard, has no leader"
     #expect(obstacles { $0["h:7111"]?.role = .follower } == [owner, owner])
     let taker = "group 2, which is to get it, has lost its majority"
-    #expect(obstacles { for index in 2...3 { $0["h:712\(index)"] = nil } } == [taker, taker])
+    #expect(
+      obstacles { for index in 2...3 { $0[TestCluster.address(2, index)] = nil } } == [
+        taker, taker,
+      ])
     #expect(obstacles { $0["h:7121"]?.copies[0].obstacle = "no room" }.first == "no room")
     #expect(
       obstacles { $0["h:7121"]?.copies = [] }
@@ -166,7 +169,7 @@ struct CopyTests {
     let taker = stranded(without: 2)
     #expect(
       taker.sentences == [
-        "group 2, which is to get shards 0-1 (2 keys), has lost its majority (h:7121, h:7122, h:7123 "
+        "group 2, which is to get shards 0-1 (2 keys), has lost its majority (h:7121, i:7122, j:7123 "
           + "do not answer)"
       ])
     #expect(taker.refusal.contains("these shards would stay where they are until the group's"))

@@ -15,7 +15,7 @@ struct GiveUpTests {
     _ number: UInt64, _ change: (inout NodeStatus) -> Void = { _ in }
   ) throws -> GivenUpData {
     var statuses = cluster.statuses(without: 1)
-    for address in ["h:7121", "h:7122", "h:7123"] {
+    for address in ["h:7121", "i:7122", "j:7123"] {
       if let status = statuses[address] {
         var status = status
         change(&status)

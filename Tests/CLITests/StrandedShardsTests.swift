@@ -22,10 +22,10 @@ struct StrandedShardsTests {
     #expect(
       try stranded(next, cluster.statuses(without: 1)).sentences == [
         "group 1, which has the data of shards 0-1 (unknown number of keys), has lost its "
-          + "majority (h:7111, h:7112, h:7113 do not answer)"
+          + "majority (h:7111, i:7112, j:7113 do not answer)"
       ])
     // One that is left cannot serve, but knows what there is.
-    let found = try stranded(next, cluster.statuses(without: 1, except: "h:7113"))
+    let found = try stranded(next, cluster.statuses(without: 1, except: "j:7113"))
     #expect(found.parts.map(\.keys) == [2])
     #expect(found.refusal.contains("Nothing was changed") && found.refusal.contains("--force"))
   }
@@ -36,7 +36,7 @@ struct StrandedShardsTests {
     next.shards[1] = next.shards[1].handedOver(to: GroupID(2), in: next.number)
     #expect(
       try stranded(next, cluster.statuses(without: 2)).sentences == [
-        "group 2, which is to get shard 1 (1 key), has lost its majority (h:7121, h:7122, h:7123 do "
+        "group 2, which is to get shard 1 (1 key), has lost its majority (h:7121, i:7122, j:7123 do "
           + "not answer)"
       ])
     // A dead group that has nothing to do with the change does not hold it up.

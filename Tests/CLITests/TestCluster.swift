@@ -9,6 +9,11 @@ import Raft
 /// Controllers and two groups, of three replicas each, whose first leads; group 1 owns shards 0 and
 /// 1, group 2 the others.
 struct TestCluster {
+  /// Each replica of a group has a host of its own.
+  static func address(_ group: Int, _ number: Int) -> String {
+    "\(["h", "i", "j"][number - 1]):71\(group)\(number)"
+  }
+
   var configuration: Configuration
   /// What the nodes that run answer, by address.
   var statuses: [String: NodeStatus] = [:]
@@ -20,7 +25,9 @@ struct TestCluster {
     for shard in 0..<4 { configuration.shards[shard].owner = GroupID(shard < 2 ? 1 : 2) }
     for group in [UInt32(0), 1, 2] {
       let replicas = (1...3).map {
-        ReplicaAddress(id: ReplicaID(rawValue: UInt64(group * 10 + $0)), peer: "h:71\(group)\($0)")
+        ReplicaAddress(
+          id: ReplicaID(rawValue: UInt64(group * 10 + $0)),
+          peer: Self.address(Int(group), Int($0)))
       }
       if group > 0 {
         configuration.groups[GroupID(group)] = GroupRecord(
@@ -41,7 +48,7 @@ struct TestCluster {
 
   /// The answers of the nodes outside of a group, and of one node in it.
   func statuses(without group: Int, except survivor: String? = nil) -> [String: NodeStatus] {
-    statuses.filter { !$0.key.hasPrefix("h:71\(group)") || $0.key == survivor }
+    statuses.filter { !$0.key.contains(":71\(group)") || $0.key == survivor }
   }
 
   /// The configuration after group 1 has left and group 2 is to get its shards.

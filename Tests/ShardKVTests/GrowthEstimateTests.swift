@@ -5,6 +5,17 @@ import Testing
 
 /// What commands may allocate, by a state with strings of 1,000 and 3,000 bytes.
 struct GrowthEstimateTests {
+  /// It keeps only their beginnings in memory.
+  @Test func sortComparesLongValuesToTheirEnds() {
+    var group = TestMachine.alone()
+    group.level = .newest
+    let start = String(repeating: "x", count: 300)
+    _ = group.run("RPUSH l a b c", "MSET a \(start)2 b \(start)3 c \(start)1")
+    #expect(
+      group.run("SORT l BY * ALPHA")
+        == group.run("RPUSH sorted c a b", "LRANGE sorted 0 -1").suffix(1))
+  }
+
   private func growth(_ lines: [String], isRetaining: Bool = false) -> Int {
     var group = TestMachine.alone()
     _ = group.run("SETRANGE a 999 x")

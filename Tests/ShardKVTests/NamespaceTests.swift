@@ -49,6 +49,23 @@ struct NamespaceTests {
     if case .compacted = group.events(from: 26) { Issue.record("the keys alone are short") }
   }
 
+  @Test(arguments: [FeatureLevel.newest, FeatureLevel(rawValue: 6)])
+  func aDeletionThatIsTooLargeForTheHistoryCompactsIt(level: FeatureLevel) {
+    var group = Self.group()
+    group.level = level
+    for number in 0..<1_100 { group.perform(put("k\(number)", bytes: 8_000)) }
+    var deletion = RequestOp()
+    deletion.deleteRange = DeleteRangeRequest()
+    deletion.deleteRange?.key = [0x6B]
+    deletion.deleteRange?.rangeEnd = [0x6C]
+    #expect(group.perform(.keys(deletion), historyMax: 1 << 20).revision == 1_102)
+    let head = group.machine.namespace(.standard)?.head
+    #expect(head?.keyBytes == 0 && (head?.historyBytes ?? 0 < 1 << 20) == (level == .newest))
+    guard level == .newest else { return }
+    #expect(group.events(from: 1_102) == .compacted(1_103))
+    #expect(group.events(from: 1_103) == .events([], next: 1_104))
+  }
+
   @Test func theHistoryIsBoundedWithoutAnyCompaction() {
     var group = Self.group()
     for _ in 0..<2_000 { group.perform(.keys(put("a", bytes: 100)), historyMax: 10_000) }

@@ -5,9 +5,9 @@ import KVEventLoop
 
 /// Measures the memory of this process and its limit.
 ///
-/// The limit is the given one, or else a little less than the machine's memory and the cgroups (v1 or v2) around
-/// the process. Processes in the same cgroup do not know of each other, so each needs a given
-/// limit. Use this in the thread that frees keys.
+/// The limit is the given one, or else a little less than the machine's memory and the cgroups (v1
+/// or v2) around the process. Processes in the same cgroup do not know of each other, so each needs
+/// a given limit. Use this in the thread that frees keys.
 package struct ProcessMemory: Sendable {
   /// Bytes of the process.
   package struct Measurement: Sendable {
@@ -50,8 +50,8 @@ package struct ProcessMemory: Sendable {
     return found == 0 ? nil : found
   }
 
-  /// A given limit is expected to leave a margin below the system's, above which the process would be
-  /// killed. Otherwise the margin is a fifth, and at most 1 GiB.
+  /// A given limit is expected to leave a margin below the system's, above which the process would
+  /// be killed. Otherwise the margin is a fifth, and at most 1 GiB.
   static func limit(given: UInt64?, system: UInt64?) -> UInt64? {
     guard let system, given ?? .max >= system else { return given }
     return system - min(system / 5, 1 << 30)

@@ -163,25 +163,11 @@ private struct SortOptions {
   private func sorted(
     _ elements: [[UInt8]], _ call: CommandCall
   ) throws(CommandError) -> [[UInt8]] {
-    var weights: [[UInt8]?] = []
-    weights.reserveCapacity(elements.count)
-    for element in elements {
-      if let by { weights.append(try call.value(by, element)) } else { weights.append(element) }
-    }
-    if isAlphabetic {
-      // An element without a value is the lowest.
-      return order(elements) { one, other in
-        guard let left = weights[one], let right = weights[other] else {
-          return weights[one] == nil && weights[other] != nil
-            ? -1 : weights[one] != nil && weights[other] == nil ? 1 : 0
-        }
-        return Self.compare(left, right)
-      }
-    }
+    if isAlphabetic { return try sortedAlphabetically(elements, call) }
     var scores: [Double] = []
     scores.reserveCapacity(elements.count)
-    for weight in weights {
-      guard let weight, !weight.isEmpty else {
+    for element in elements {
+      guard let weight = try weight(of: element, call), !weight.isEmpty else {
         scores.append(0)
         continue
       }
@@ -194,6 +180,35 @@ private struct SortOptions {
     return order(elements) { one, other in
       scores[one] == scores[other]
         ? Self.compare(elements[one], elements[other]) : scores[one] < scores[other] ? -1 : 1
+    }
+  }
+
+  private func weight(of element: [UInt8], _ call: CommandCall) throws(CommandError) -> [UInt8]? {
+    if let by { try call.value(by, element) } else { element }
+  }
+
+  /// Keeps only the beginnings of the values that a pattern finds, since they may be all the data.
+  private func sortedAlphabetically(_ elements: [[UInt8]], _ call: CommandCall) throws(CommandError)
+    -> [[UInt8]]
+  {
+    let keptBytes = by == nil ? Int.max : 256
+    var weights: [[UInt8]?] = []
+    weights.reserveCapacity(elements.count)
+    for element in elements {
+      weights.append(
+        try weight(of: element, call).map {
+          $0.count > keptBytes ? Array($0.prefix(keptBytes)) : $0
+        })
+    }
+    func whole(_ place: Int) -> [UInt8] { (try? weight(of: elements[place], call)) ?? [] }
+    // An element without a value is the lowest.
+    return order(elements) { one, other in
+      guard let left = weights[one], let right = weights[other] else {
+        return weights[one] == nil && weights[other] != nil
+          ? -1 : weights[one] != nil && weights[other] == nil ? 1 : 0
+      }
+      return left.count == keptBytes && left == right
+        ? Self.compare(whole(one), whole(other)) : Self.compare(left, right)
     }
   }
 

@@ -70,7 +70,7 @@ struct MemoryAccount: Sendable {
   private var writeCeiling = Int.max / 2
   /// The least data since large requests began to wait, and whether that is the latest measurement.
   private var lowestData = 0
-  private var isFreeingForRequests = false
+  private(set) var isFreeingForRequests = false
 
   /// How much writes can take until the next measurement, and what they have reserved of it.
   private var budget = Int.max / 2

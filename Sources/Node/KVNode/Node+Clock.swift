@@ -27,8 +27,9 @@ extension Node {
   mutating func proposeClock() {
     lookForComparison()
     guard isClockWanted, raft.isReadyToServe, !isTransferring else { return }
-    // An entry removes few expired keys, and the longer that takes the more requests must skip them.
-    // So if some are left, one is proposed for each millisecond that the last round has taken.
+    // An entry removes few expired keys, and the longer that takes the more requests must skip
+    // them. So if some are left, one is proposed for each millisecond that the last round has
+    // taken.
     let isBehind = service.clockDemand.nextExpiry.map { $0 < service.clock } ?? false
     let count = isBehind ? (now.monotonic - clockWatch.proposedAt) / nanosecondsPerMillisecond : 1
     for _ in 0..<min(max(count, 1), ClockWatch.entriesMax) {

@@ -116,7 +116,8 @@ extension Node {
     if raft.leader == replica, !callers.hasPeer(replica) { raft.suspectLeader() }
   }
 
-  /// Only for a replica that has reached no other since its start. Otherwise the addresses are right.
+  /// Only for a replica that has reached no other since its start. Otherwise the addresses are
+  /// right.
   private static var adviceToMove: String {
     ". If its replicas have new addresses, write them into the folders with 'shardkv-server move'"
   }

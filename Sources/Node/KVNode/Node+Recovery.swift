@@ -122,7 +122,7 @@ extension Node {
     clerkSettings.programVersion = settings.redis.program.version
     clerkSettings.credentials = settings.access.credentials
     (clerkSettings.level, clerkSettings.takesParts) = (settings.level, true)
-    clerkSettings.takesDetours = settings.level.watchesLinks
+    clerkSettings.detourReplica = settings.level.watchesLinks ? identity.replica : nil
     clerk = Clerk(
       settings: clerkSettings, controllers: settings.controllers,
       cluster: recovery.identity.cluster, portKind: .clerk, seed: random.next())

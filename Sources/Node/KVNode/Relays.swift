@@ -1,7 +1,7 @@
 import KVLinks
 
-/// Connections that this node passes on to other replicas of its group, for nodes whose own links to
-/// them are cut. It does not read what they carry.
+/// Connections that this node passes on to other replicas of its group, for nodes whose own links
+/// to them are cut. It does not read what they carry.
 struct Relays: Sendable {
   /// Each other node needs one at most for each replica.
   private static let countMax = 256

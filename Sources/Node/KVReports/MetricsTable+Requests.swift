@@ -88,7 +88,7 @@ extension MetricsTable {
     },
     NodeMetric(
       "shardkv_redis_script_seconds", .gauge,
-      "How long the present scripts have run. Meanwhile, writes to the group wait."
+      "How long the present scripts have run. Writes wait for those that write."
     ) { $0.redis.map { $0.scriptSeconds } },
     NodeMetric(
       "shardkv_transactions_committed_total", .counter,

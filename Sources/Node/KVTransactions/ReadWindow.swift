@@ -24,7 +24,7 @@ struct ReadWindow: Sendable {
 
   /// Reserves memory for answers of these groups, or with negative bytes releases it.
   mutating func reserve(_ bytes: Int, in groups: some Sequence<GroupID>) {
-    for group in groups {
+    for group in groups.sorted() {
       let sum = reserved[group, default: 0] + bytes
       reserved[group] = sum > 0 ? sum : nil
     }

@@ -62,7 +62,11 @@ struct TransactionJob: BacklogJob {
       (transaction, shown) = (Transaction(commands: commands), [])
     case .commands(let commands):
       let count = max(1, commands.prefix { $0.repliesBriefly && !$0.runsScript }.count)
-      (transaction, shown) = (Transaction(commands: commands.prefix(count)), [])
+      var first = KeyedCommands(commands.prefix(count))
+      if first.runsScript, ReturnedKeys.areWanted(in: commands) {
+        first.append(commands[commands.count - 1])
+      }
+      (transaction, shown) = (Transaction(commands: first), [])
     case .multiExec(let whole): (transaction, shown) = (whole, [])
     case .nativeTransaction(let native):
       (transaction, shown) = (native.transaction, native.transaction.conditions.map(\.key))
@@ -151,7 +155,10 @@ struct TransactionJob: BacklogJob {
 
   /// The result of a request that is not ``numbered``.
   func result(_ replies: ArraySlice<RESPReply>, _ found: [FoundKey]) -> StoreResult {
-    switch request {
+    let replies =
+      isOfCommands && ReturnedKeys.areWanted(in: transaction.commands)
+      ? replies.dropLast() : replies
+    return switch request {
     case .commands(let commands):
       .commands(
         replies.map { .reply($0) } + repeatElement(.later, count: commands.count - replies.count))

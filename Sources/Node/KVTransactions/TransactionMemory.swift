@@ -50,6 +50,7 @@ struct TransactionMemory: Sendable {
 
   /// Releases the memory of transactions that have ended.
   mutating func keep(_ locks: borrowing LockTable) {
-    for id in promised.keys where locks.locks[id] == nil { promised[id] = nil }
+    if promised.isEmpty { return }
+    for id in promised.keys.sorted() where locks.locks[id] == nil { promised[id] = nil }
   }
 }

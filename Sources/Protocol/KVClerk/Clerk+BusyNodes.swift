@@ -8,8 +8,8 @@ extension Clerk {
   /// Enough for a leader to carry out or send back a write that is no script, in nanoseconds.
   private static let answerTimeMax: UInt64 = 5_000 * nanosecondsPerMillisecond
 
-  /// Lets an operation outlast its deadline, by ten minutes at most: as long as the node that has its
-  /// request says that it works or sends a large answer, and see ``wasBusy(since:for:)``.
+  /// Lets an operation outlast its deadline, by ten minutes at most: as long as the node that has
+  /// its request says that it works or sends a large answer, and see ``wasBusy(since:for:)``.
   package mutating func waitForBusyNodes(_ id: OperationID) {
     guard let deadline = operations[id]?.deadline else { return }
     operations[id]?.patience = Pending.Patience(

@@ -7,6 +7,8 @@ import KVWire
 extension Clerk {
   /// A single failure is usually a restart.
   private static var failuresMin: Int { 2 }
+  /// For how long a witness counts, in nanoseconds.
+  private static var witnessTime: UInt64 { 3_000 * nanosecondsPerMillisecond }
   /// The time between two attempts of the direct way, in nanoseconds.
   private static var directPause: UInt64 { 2_000 * nanosecondsPerMillisecond }
 
@@ -21,18 +23,25 @@ extension Clerk {
   /// The node at `witness` has lately heard from the one at `address`, which is in its group.
   mutating func noteAlive(_ address: String, witness: Int) {
     guard let index = endpoint(at: address, isHint: true) else { return }
-    let mayRelay =
-      settings.takesDetours && endpoints[witness].relay == nil
-      && endpoints[witness].welcome?.level.watchesLinks == true
-    probe(
-      index,
-      through: mayRelay && endpoints[index].failures >= Self.failuresMin
-        ? endpoints[witness].address : nil)
+    if let own = settings.detourReplica, let welcome = endpoints[witness].welcome,
+      welcome.replica != own, welcome.level.watchesLinks, endpoints[witness].relay == nil
+    {
+      endpoints[index].witness = (endpoints[witness].address, now.monotonic + Self.witnessTime)
+    }
+    probe(index)
+  }
+
+  /// The node through which the next connection to an endpoint goes; `nil`: it is direct.
+  func chooseRelay(for index: Int) -> String? {
+    guard endpoints[index].failures >= Self.failuresMin, !endpoints[index].hasRelayFailed,
+      let (address, until) = endpoints[index].witness, now.monotonic < until
+    else { return nil }
+    return address
   }
 
   /// The same for all members that a status names as alive.
   mutating func noteAlive(in status: NodeStatus, witness: Int) {
-    guard settings.takesDetours else { return }
+    guard settings.detourReplica != nil else { return }
     for member in status.replicas
     where status.peers.contains(where: { $0.replica == member.id && !$0.isSilent }) {
       noteAlive(member.peer, witness: witness)

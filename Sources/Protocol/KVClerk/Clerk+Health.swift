@@ -74,11 +74,10 @@ extension Clerk {
   }
 
   /// Checks whether a failed address is healthy again. A completed greeting is sufficient.
-  mutating func probe(_ index: Int, through relay: String? = nil) {
-    guard endpoints[index].isSuspect, endpoints[index].retryAt <= now.monotonic,
-      endpoints[index].connection == nil
-    else { return }
-    connect(index, through: relay)
+  mutating func probe(_ index: Int) {
+    guard endpoints[index].isSuspect, endpoints[index].connection == nil else { return }
+    let relay = chooseRelay(for: index)
+    if relay != nil || endpoints[index].retryAt <= now.monotonic { connect(index, through: relay) }
   }
 
   /// The greeting succeeded, so operations may use the endpoint again.

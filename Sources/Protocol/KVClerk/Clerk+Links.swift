@@ -315,6 +315,8 @@ extension Clerk {
     var fresh = ServerLink(address: address, backend: endpoints[index].backend)
     fresh.party = endpoints[index].party
     fresh.failures = endpoints[index].failures
+    fresh.hasRelayFailed = endpoints[index].relay != nil
+    fresh.witness = endpoints[index].witness
     if !wasAtRest { suspect(&fresh, isSilent) }
     fresh.isTouched = endpoints[index].isTouched
     endpoints[index] = fresh

@@ -45,9 +45,10 @@ package struct ClerkSettings: Sendable {
   /// Whether the caller fetches long answers to Redis commands in parts.
   package var takesParts = false
 
-  /// Whether a node that cannot be reached is tried through another replica of its group. That needs
-  /// the right to administer.
-  package var takesDetours = false
+  /// The replica whose clerk this is, if it tries nodes that it cannot reach through other replicas
+  /// of
+  /// their groups.
+  package var detourReplica: ReplicaID?
   package var bugs: PlantedBugs = []
 
   package init() {}

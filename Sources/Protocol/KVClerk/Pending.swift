@@ -162,6 +162,10 @@ struct ServerLink {
   var connection: ConnectionID?
   /// The address of the node that passes the connection on; `nil`: it is direct.
   var relay: String?
+  /// A replica that has lately heard from it, and until when that counts.
+  var witness: (address: String, until: UInt64)?
+  /// Whether the last connection was relayed, so that the next one is direct.
+  var hasRelayFailed = false
   /// The node's greeting; `nil`: not complete.
   var welcome: Welcome?
   /// Why the connection takes no more requests, and is about to be closed; `nil`: it stays.

@@ -23,8 +23,8 @@ package struct FaultTolerance: Sendable {
     working = Set(status.voters + status.outgoing)
   }
 
-  /// How many hosts may fail; -1: there is no majority now. The replicas of a group that is wholly on
-  /// loopback addresses each count as a host, since it is only for trying things.
+  /// How many hosts may fail; -1: there is no majority now. The replicas of a group that is wholly
+  /// on loopback addresses each count as a host, since it is only for trying things.
   package var hostFailures: Int { failures(of: hosts.map(\.replicas)) }
   /// How many replicas may fail, wherever they are; -1: there is no majority now.
   package var replicaFailures: Int { failures(of: working.map { [$0] }) }

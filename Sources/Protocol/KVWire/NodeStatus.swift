@@ -33,7 +33,8 @@ package struct NodeStatus: Hashable, Sendable {
   package var isMembershipSettled: Bool
   /// On a leader: what it knows about the other replicas, in ascending order; empty elsewhere.
   package var followers: [Follower]
-  /// When it has last heard from each other member, in ascending order; empty below feature level 7.
+  /// When it has last heard from each other member, in ascending order; empty below feature level
+  /// 7.
   package var peers: [Peer] = []
   /// The nodes that it can only reach through others.
   package var detours: [Detour] = []

@@ -4,8 +4,9 @@ import KVPorts
 import KVRedisCommands
 
 /// A node that stops, or was removed from its group. With routing `proxy` one that stops could
-/// forward requests until it ends, and the answers to the last ones would be lost, with the elements
-/// that they have popped. So it finishes the requests that it has received, and ignores later ones.
+/// forward requests until it ends, and the answers to the last ones would be lost, with the
+/// elements that they have popped. So it finishes the requests that it has received, and ignores
+/// later ones.
 extension RedisPort {
   /// Closes the clients whose commands could otherwise be under way when the node ends.
   @inline(never)
@@ -31,8 +32,8 @@ extension RedisPort {
     }
   }
 
-  /// A replica that was removed from its group sees no more changes, so it could neither wake blocked
-  /// clients nor invalidate caches. Each client is closed once it has its answers.
+  /// A replica that was removed from its group sees no more changes, so it could neither wake
+  /// blocked clients nor invalidate caches. Each client is closed once it has its answers.
   @inline(never)
   mutating func sendClientsAway() {
     var remaining: [ConnectionID] = []

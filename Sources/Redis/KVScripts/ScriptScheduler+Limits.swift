@@ -36,8 +36,8 @@ extension ScriptScheduler {
     return main.enforceLimit(now: now, &effects) ?? slow.enforceLimit(now: now, &effects)
   }
 
-  /// SCRIPT KILL: ends the script that keeps clients waiting, or else the slow one. There is no step
-  /// if its thread was told before.
+  /// SCRIPT KILL: ends the script that keeps clients waiting, or else the slow one. There is no
+  /// step if its thread was told before.
   package mutating func kill(now: UInt64) -> (wasRunning: Bool, step: Step?) {
     let wasRunning = main.hasBatch || slow.isBusy
     if slow.isReady, !refusesWrites(now) {

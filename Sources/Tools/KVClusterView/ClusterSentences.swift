@@ -158,7 +158,8 @@ extension ClusterView {
     }
     if view.isPartitioned {
       return (
-        "\(name) cannot elect a leader, because links between the replicas are cut: \(unavailable(view)).",
+        "\(name) cannot elect a leader, because links between the replicas are cut: "
+          + "\(unavailable(view)).",
         false
       )
     }

@@ -6,8 +6,8 @@ extension GroupView {
   var networkSentences: [String] {
     let place = group == .none ? "controllers" : "group \(group)"
     let cuts = cutLinks.map {
-      "The link between \($0.one.address) and \($0.other.address) (\(place)) is cut: both run, but one "
-        + "does not hear the other. Check the network between them."
+      "The link between \($0.one.address) and \($0.other.address) (\(place)) is cut: both "
+        + "run, but one does not hear the other. Check the network between them."
     }
     let detours = replicas.flatMap { replica in
       (replica.status?.detours ?? []).map {
@@ -16,8 +16,9 @@ extension GroupView {
       }
     }
     let shared = sharedHost.map {
-      "\(subject("have", "has")) \($0.voters) of \(voterCount) voters on the host \($0.name), and they would "
-        + "fail together. Move one to another host with 'shardkv-cli group replace'."
+      "\(subject("have", "has")) \($0.voters) of \(voterCount) voters on the host \($0.name), "
+        + "and they would fail together. Move one to another host with 'shardkv-cli group "
+        + "replace'."
     }
     return cuts + detours + (shared.map { [$0] } ?? [])
   }

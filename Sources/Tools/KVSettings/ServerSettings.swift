@@ -117,8 +117,9 @@ package enum ServerSettings {
         + "set, 256 MiB, or 5 % of the file system if that is less."),
     Setting(
       "memory-max", in: "limits", .bytes(0...1 << 50), example: "4GiB",
-      help: "Memory that the process may use; the limit of its control group and the memory of the "
-        + "machine apply, too. If the data leaves less than an eighth of it (at least 32 MiB, or a "
+      help: "Memory that the process may use. Without it, or if it is not below the limit of the "
+        + "control group and the memory of the machine: the lower of those, less a margin. "
+        + "If the data leaves less than an eighth of it (at least 32 MiB, or a "
         + "quarter if that is less), the node refuses writes that make the data grow; reads and "
         + "deletes continue. 0: no limit at all."),
     Setting(

@@ -5,6 +5,14 @@ import Testing
 
 /// What a process may have of memory, by files as Linux has them.
 struct ProcessMemoryTests {
+  @Test func theLimitOfAContainerGetsAMargin() {
+    #expect(ProcessMemory.limit(given: nil, system: 500 << 20) == 400 << 20)
+    #expect(ProcessMemory.limit(given: 500 << 20, system: 500 << 20) == 400 << 20)
+    #expect(ProcessMemory.limit(given: nil, system: 64 << 30) == 63 << 30)
+    #expect(ProcessMemory.limit(given: 450 << 20, system: 500 << 20) == 450 << 20)
+    #expect(ProcessMemory.limit(given: 0, system: 500 << 20) == 0)
+  }
+
   private static func limit(_ cgroups: String, _ files: [String: String]) -> UInt64? {
     let files = files.merging(["/proc/meminfo": "MemTotal:    1024 kB\nMemFree: 1 kB\n"]) { $1 }
     return ProcessMemory.limit(cgroups: cgroups) { files[$0] }

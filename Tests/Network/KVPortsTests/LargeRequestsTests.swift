@@ -41,7 +41,7 @@ struct LargeRequestsTests {
     large.measured(spare: 0)
     large.note(12 << 20, of: Self.client(1), isComplete: true)
     #expect(changes() == [-1] && large.lackingBytes == 0)
-    #expect(large.starved(now: 10_000_000_000).isEmpty)
+    #expect(large.reservations.isEmpty)
   }
 
   @Test mutating func theOthersAskForMemoryIfTheOldestClientIsSlow() {
@@ -53,16 +53,17 @@ struct LargeRequestsTests {
     #expect(changes(second: 2) == [2, 3] && large.lackingBytes == 0)
   }
 
-  @Test mutating func clientsStarveOnlyWhileNoRequestEnds() {
+  @Test mutating func aRequestThatEndsIsProgressForTheOthers() {
     large.measured(spare: 8 << 20)
     for number: UInt64 in 1...3 { large.note(3 << 20, of: Self.client(number)) }
-    #expect(changes() == [-2, -3])
+    #expect(changes() == [-2, -3] && large.reservations.map(\.progress) == [0, 0])
     large.note(0, of: Self.client(1))
-    #expect(changes(second: 3) == [2])
-    #expect(large.starved(now: 6_000_000_000).isEmpty && large.lackingBytes == 0)
+    #expect(changes(second: 3) == [2] && large.reservations.map(\.progress) == [1])
     large.note(5 << 20, of: Self.client(2))
-    #expect(changes(second: 6) == [-2] && large.lackingBytes == 5 << 20)
-    #expect(large.starved(now: 7_000_000_000) == [Self.client(3)])
-    #expect(large.starved(now: 10_000_000_000).count == 2)
+    #expect(
+      changes(second: 6) == [-2]
+        && large.reservations.map(\.need) == [.more(5 << 20), .more(5 << 20)])
+    large.take([large.reservations[1].key: .refused])
+    #expect(large.starved == [Self.client(3)])
   }
 }

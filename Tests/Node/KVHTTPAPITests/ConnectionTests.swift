@@ -122,6 +122,7 @@ struct ConnectionTests {
     let first = port.connect()
     _ = port.connect()
     let third = port.connect()
+    port.send(get, on: third)
     let answer = port.responses(on: third).first
     #expect(answer?.code == "tooManyConnections" && answer?["Retry-After"] == "1")
     #expect(port.closed == [third])
@@ -129,6 +130,16 @@ struct ConnectionTests {
     let fourth = port.connect()
     #expect(port.responses(on: fourth).isEmpty)
     #expect(String(decoding: HTTPClientLimits.fullHouse, as: UTF8.self).hasPrefix("HTTP/1.1 503 "))
+  }
+
+  @Test func livenessIsAnsweredAtTheLimitOfConnections() {
+    var port = Port { $0.clients.table.clientsMax = 2 }
+    let idle = (0..<40).map { _ in port.connect() }
+    let probe = port.connect()
+    port.send("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n", on: probe)
+    #expect(port.responses(on: probe).first?.status == 200 && port.closed.contains(probe))
+    #expect(port.responses(on: idle[2]).first?.code == "tooManyConnections")
+    #expect(!port.closed.contains(idle[1]))
   }
 
   @Test func oneQuestionTooManyIsTold() {

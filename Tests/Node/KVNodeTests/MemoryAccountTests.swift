@@ -212,7 +212,7 @@ struct MemoryAccountTests {
     cache.facts.lacking = 40 << 20
     for (data, isProgress) in [(209, true), (209, false), (210, false), (209, false), (205, true)] {
       cache.measure(data: data, free: 210 - data, after: 0.1)
-      #expect(cache.account.requestAllowance.isFreeing == isProgress)
+      #expect(cache.account.isFreeingForRequests == isProgress)
       #expect(cache.dataMax < 200 && !cache.account.holdsWrites)
     }
   }

@@ -132,8 +132,8 @@ struct ClientPartsTests {
   @Test mutating func aForwardedRequestThatNoLeaderHasTakenChangedNothing() throws {
     var forwarding = Forwarding()
     forwarding.send(
-      .redis(ShardID(1), work: try request("SET a 1").encoded(), isWrite: true), for: client(1),
-      &group.clerk, now: group.now, timeout: second, answerTimeout: nil)
+      try request("SET a 1").encoded(), to: ShardID(1), isWrite: true, for: client(1),
+      &group.clerk, now: group.now, timeout: second, longTimeout: 0)
     let operations = group.operations()
     let (id, outcome, _) = try #require(operations.first)
     let answers = (0..<2).map { _ in forwarding.answered(id, outcome) }

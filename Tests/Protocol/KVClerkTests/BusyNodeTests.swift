@@ -65,7 +65,7 @@ struct BusyNodeTests {
     #expect(cluster.error(other)?.code == .unavailable)
   }
 
-  @Test(arguments: [(3, 4_000), (70, 61_500)])
+  @Test(arguments: [(3, 4_000), (610, 601_500)])
   func patienceEnds(noticeSeconds: Int, endMilliseconds: UInt64) throws {
     leader.script = { _ in .silence }
     let (id, begin) = (ask(), cluster.now)

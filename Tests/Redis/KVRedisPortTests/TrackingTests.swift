@@ -1,6 +1,8 @@
+import KVLinks
 import Testing
 
 @testable import KVNodeFixtures
+@testable import KVRedisPort
 
 /// CLIENT TRACKING, CLIENT UNBLOCK, and what clients ask about users.
 struct TrackingTests {
@@ -60,6 +62,17 @@ struct TrackingTests {
     _ = try leader.ask("GET b", one)
     _ = try leader.ask("MSET a 1 b 1", two)
     #expect(leader.text(one) == ">2;$10;invalidate;*1;$1;b;")
+  }
+
+  @Test func clientsThatLeaveAreRemovedFromTheTable() {
+    var tracking = KeyTracking()
+    let (stays, leaves) = (ConnectionID(.node, 1), ConnectionID(.node, 2))
+    for client in [stays, leaves] {
+      tracking.add(client, isBroadcast: false)
+      tracking.note([1], readBy: client)
+    }
+    tracking.remove(leaves)
+    #expect(tracking.takeReaders(of: [1]) == [stays])
   }
 
   @Test func aWaitCanBeEnded() throws {

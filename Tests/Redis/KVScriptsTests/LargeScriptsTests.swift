@@ -4,37 +4,29 @@ import Testing
 @testable import KVNodeFixtures
 @testable import KVScripts
 
-/// Scripts with an argument of 2 MB at a node with 128 MiB.
+/// Scripts with an argument of 2 MB.
 struct LargeScriptsTests {
   private var large = LargeScripts()
-  private let job: ScriptScheduler.Job
 
   init() throws {
     let line = "EVAL set,k1,a1 1 b " + String(repeating: "x", count: 2_000_000)
-    job = ScriptScheduler.Job(requester: client(1), request: try request(line))
+    for number: UInt64 in 1...2 {
+      large.append(ScriptJob(requester: client(number), request: try request(line)))
+    }
   }
 
-  /// Whether a job runs after this measurement.
-  private mutating func runs(
-    spare: Int, isFreeing: Bool = false, isBehindOther: Bool = false, at seconds: UInt64 = 0
-  ) -> Bool {
-    var memory = MemoryAllowance()
-    (memory.limit, memory.requests.spare) = (128 << 20, spare << 20)
-    memory.requests.isFreeing = isFreeing
-    return large.measured(memory, isBehindOther: isBehindOther, now: seconds * second) != nil
+  @Test(arguments: [(128, 13), (16, 8)])
+  func theyReserveSevenTimesTheirSizeButAtMostHalfTheLimit(limit: Int, mebibytes: Int) {
+    guard case .bytes(_, let peak)? = large.reservation(memoryMax: limit << 20)?.need else {
+      return #expect(Bool(false))
+    }
+    #expect(peak >> 20 == mebibytes)
   }
 
-  private mutating func holds() -> Bool { large.holds(job, isBehindOther: false, now: 0) }
-
-  @Test mutating func theyWaitForMemoryAndForEachOther() {
-    #expect(job.isLarge && !runs(spare: 14) && !holds())
-    #expect(!runs(spare: 10) && holds() && holds() && large.lackingBytes > 3 << 20)
-    #expect(runs(spare: 14) && !runs(spare: 0, isBehindOther: true) && large.lackingBytes == 0)
-    #expect(runs(spare: 14) && large.isEmpty)
-  }
-
-  @Test mutating func theyRunAnywayWhenNothingIsFreed() {
-    #expect(!runs(spare: 0) && holds() && !runs(spare: 1, isFreeing: true, at: 3))
-    #expect(!runs(spare: 1, at: 6) && runs(spare: 1, at: 7))
+  @Test(arguments: [MemoryVerdict.granted, .forced])
+  mutating func aVerdictReleasesOneOfThem(verdict: MemoryVerdict) throws {
+    let key = try #require(large.reservation(memoryMax: 128 << 20)).key
+    let released = [large.take([:]), large.take([key: verdict]), large.take([key: verdict])]
+    #expect(released.map { $0?.requester } == [nil, client(1), nil] && !large.isEmpty)
   }
 }

@@ -24,10 +24,11 @@ struct ScriptSchedulerTests {
   }
 
   private mutating func resultsOfBatch(writeBytes: (Int, Int) = (.max / 2, 0)) -> ScriptResults {
-    let (number, jobs) = scripts.begin(seeing: .zero, now: 0)
+    let begun = scripts.begin(seeing: .zero, now: 0)
     var engine = PlainEngine()
     var batch = ScriptBatch(
-      number: number, jobs.map { .request($0.request) }, on: group.machine, after: [],
+      number: begun?.number ?? 0, begun?.jobs.map { .request($0.request) } ?? [], on: group.machine,
+      after: [],
       level: .newest, time: group.now.wall, refusesGrowth: false, allowsDebug: false,
       random: SeededGenerator(seed: 1))
     batch.writeBytes = writeBytes
@@ -89,9 +90,7 @@ struct ScriptSchedulerTests {
     try add("EVAL set,k1,a1 1 b \(value)", of: 1)
     var runs = 0
     while effects().isEmpty, runs < 10 {
-      var memory = MemoryAllowance()
-      (memory.limit, memory.requests.spare) = (128 << 20, 64 << 20)
-      scripts.measured(memory, now: 0)
+      decide(.granted)
       scripts.complete(try runBatch().requester, .refused(.noRoom), now: 0)
       runs += 1
     }
@@ -104,22 +103,21 @@ struct ScriptSchedulerTests {
     #expect(step == nil && effects == [] && !scripts.isRunning && !scripts.isReady)
   }
 
-  private mutating func measure(room: Int, isFreeing: Bool = false, at seconds: UInt64 = 0) {
-    var memory = MemoryAllowance()
-    (memory.scriptRoom, memory.requests.isFreeing) = (room, isFreeing)
-    scripts.measured(memory, now: seconds * second)
+  private mutating func decide(_ verdict: MemoryVerdict) {
+    scripts.take(Dictionary(uniqueKeysWithValues: scripts.reservations.map { ($0.key, verdict) }))
   }
+
+  private var wanted: [Reservation.Need] { scripts.reservations.map(\.need) }
 
   private mutating func admit(room: Int) -> Int? { scripts.admit(room: room) }
 
   @Test mutating func aBatchThatOutgrowsTheFreeMemoryRunsAgainWhenThereIsMore() throws {
     try add("EVAL set,k1,a1 1 b x", of: 1)
-    #expect(admit(room: 2_000) == 2_000 && scripts.lackingBytes == 0 && !scripts.holdsLargeWrites)
+    #expect(admit(room: 2_000) == 2_000 && wanted == [] && !scripts.holdsLargeWrites)
     discardBatch()
-    measure(room: 3_000)
-    #expect(!scripts.isReady && scripts.lackingBytes == 5_000)
-    measure(room: 9_000)
-    #expect(scripts.isReady && scripts.holdsLargeWrites && scripts.lackingBytes == 0)
+    #expect(wanted == [.bytes(lasting: 0, peak: 8_000)])
+    decide(.granted)
+    #expect(scripts.isReady && scripts.holdsLargeWrites && wanted == [])
     #expect(admit(room: 8_500) == 8_500)
     scripts.complete(try runBatch().requester, .result(.ok), now: 0)
     let effects = effects()
@@ -129,11 +127,11 @@ struct ScriptSchedulerTests {
   @Test mutating func writesThatOutgrowTheFreeMemoryWaitForTheirShareAndThenFail() throws {
     try add("EVAL set,k1,a1 1 b x", of: 1)
     _ = scripts.finished(resultsOfBatch(writeBytes: (10, 20)))
-    #expect(!scripts.isReady && scripts.lackingBytes == 20)
-    measure(room: 20)
+    #expect(!scripts.isReady && wanted == [.bytes(lasting: 0, peak: 20)])
+    decide(.granted)
     let results = resultsOfBatch(writeBytes: (20, 20))
     _ = scripts.finished(results)
-    #expect(results.entry == nil && scripts.counts.ended == 1 && scripts.lackingBytes == 0)
+    #expect(results.entry == nil && scripts.counts.ended == 1 && wanted == [])
   }
 
   @Test mutating func aScriptHasMemoryToStoreItsArguments() throws {
@@ -144,11 +142,7 @@ struct ScriptSchedulerTests {
   @Test mutating func itRunsAnywayWhenNothingIsFreed() throws {
     try add("EVAL set,k1,a1 1 b x", of: 1)
     discardBatch()
-    measure(room: 2_000, at: 10)
-    measure(room: 2_000, isFreeing: true, at: 13)
-    measure(room: 2_000, at: 16)
-    #expect(!scripts.isReady)
-    measure(room: 2_000, at: 17)
+    decide(.forced)
     #expect(scripts.isReady && admit(room: -1) == .max / 2)
     _ = try runBatch()
     #expect(admit(room: 2_000) == 2_000)
@@ -159,7 +153,7 @@ struct ScriptSchedulerTests {
     var runs = 0
     while admit(room: 2_000) == 2_000, runs < 10 {
       discardBatch()
-      measure(room: 9_000)
+      decide(.granted)
       runs += 1
     }
     #expect(runs == 5 && scripts.isReady)
@@ -168,9 +162,8 @@ struct ScriptSchedulerTests {
   @Test mutating func aBatchWaitsForLargeCommandsThatItsCopyHasNoRoomFor() throws {
     try add("EVAL set,k1,a1 1 b x", of: 1)
     #expect(admit(room: -1) == nil)
-    measure(room: -1)
-    #expect(!scripts.isReady && scripts.holdsLargeWrites && scripts.lackingBytes == 0)
-    measure(room: 2_000)
+    #expect(!scripts.isReady && scripts.holdsLargeWrites)
+    decide(.granted)
     #expect(scripts.isReady && admit(room: 2_000) == 2_000 && !scripts.holdsLargeWrites)
   }
 
@@ -180,12 +173,15 @@ struct ScriptSchedulerTests {
     scripts.hold(ProposedWrite([], for: client(2)), now: 0)
     var seen: [String] = []
     for seconds in [4, 5, 60, 65] as [UInt64] {
-      if case .stop? = scripts.next(isLeader: true, applied: .zero, now: seconds * second) {
-        seen.append("stop")
+      if case .order(let order)? = scripts.next(
+        isLeader: true, applied: .zero, now: seconds * second)
+      {
+        seen.append("\(order)")
       }
       seen += effects().map { "\(seconds): \($0)" }
     }
-    #expect(seen == ["5: 2 busy", "stop", "60: warning", "65: warning", "65: 1 error"])
+    #expect(
+      seen == ["yield(1)", "5: 2 busy", "stop(1)", "60: warning", "65: warning", "65: 1 error"])
   }
 
   @Test mutating func aFormerLeaderRefusesWhatItHasNotProposed() throws {
@@ -204,7 +200,7 @@ struct ScriptSchedulerTests {
     #expect(!scripts.isReady && operations.map(\.tag) == [OperationOwner.scriptSearch.rawValue])
     let found = StoreResult.scripts(.bulk("get,k1")).encoded()
     scripts.answered(try #require(operations.first).id, .reply(.redis(found)))
-    let origins = scripts.begin(seeing: .zero, now: 0).1.map(\.requester.origin)
+    let origins = scripts.begin(seeing: .zero, now: 0)?.jobs.map(\.requester.origin)
     #expect(origins == [.scripts, .redis])
   }
 }

@@ -3,7 +3,8 @@ import KVRedisCommands
 
 /// The scripts that clients may run by their SHA-1. They are part of a group's state, so that a
 /// client need not send them again after a change of leader. If there are too many, the oldest ones
-/// are forgotten. From feature level 7 on, those that EVAL has left go first, and displace no other.
+/// are forgotten. From feature level 7 on, those that EVAL has left go first, and displace no
+/// other.
 package struct ScriptTexts: Sendable {
   package static let countMax = 1_024
   package static let bytesMax = 8 << 20

@@ -60,7 +60,9 @@ final class RedisProcess: SimulatedProcess {
   private func receive(_ bytes: [UInt8], on connection: ConnectionID) {
     links[connection]?.parser.append(bytes)
     while let reply = try? links[connection]?.parser.next() {
-      if links[connection]?.waiting.isEmpty ?? true {
+      let isInvalidation =
+        if case .push(let parts) = reply { parts.first == .bulk("invalidate") } else { false }
+      if isInvalidation || links[connection]?.waiting.isEmpty ?? true {
         messages.append(reply)
       } else {
         links[connection]?.waiting.removeFirst()(.reply(reply))

@@ -4,10 +4,12 @@ import KVRedisPort
 extension SwarmOptions {
   /// What only some seeds use, unless it is asked for.
   package enum Focus: String, CaseIterable, Sendable {
-    case parts, transactions, pipelines, memory, fields, namespaces, links
+    case parts, transactions, pipelines, memory, fields, namespaces
     case storedLog = "stored-log"
     /// Backups, restores, exports and imports, which have a run of their own.
     case transfers
+    /// Cut links and restarts, which have one, too.
+    case links
 
     /// The focus with which to search for a planted bug; `nil`: it needs none.
     package init?(toFind bug: PlantedBug) {
