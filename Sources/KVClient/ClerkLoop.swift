@@ -18,7 +18,6 @@ package final class ClerkLoop {
     var clerk: Clerk
     var inputs: [LinkInput] = []
     var completions: [OperationID: Completion] = [:]
-    var deadline: UInt64?
     /// It has work before its deadline.
     var isDue = false
   }
@@ -26,6 +25,9 @@ package final class ClerkLoop {
   private let loop: Loop
   private var certificates: ClientCertificates?
   private var clients: [Client]
+  /// That of each client; `UInt64.max`: none. Each turn searches them, which must not copy the
+  /// clerks.
+  private var deadlines: [UInt64]
   private var due: [Int] = []
   private var links: [LinkInput] = []
   /// The result of the first connection attempts of all clerks.
@@ -41,6 +43,7 @@ package final class ClerkLoop {
     loop = Loop(limits: limits)
     self.certificates = certificates
     contact = FirstContact(to: endpoints)
+    deadlines = Array(repeating: .max, count: count)
     var settings = settings
     settings.programVersion = programVersion
     clients = (0..<count).map { number in
@@ -100,14 +103,14 @@ package final class ClerkLoop {
 
   /// Waits for an event, at most until `deadline`.
   package func wait(until deadline: UInt64? = nil) {
-    var earliest: UInt64? = 0
-    if due.isEmpty {
-      earliest = deadline
-      for client in clients {
-        if let next = client.deadline { earliest = min(earliest ?? next, next) }
-      }
+    let earliest = due.isEmpty ? min(deadline ?? .max, deadlines.min() ?? .max) : 0
+    loop.poll(until: earliest == .max ? nil : earliest, into: &links)
+    // One poll reports only some hundred events, and no clerk must time out with its answer unread.
+    for _ in 0..<clients.count / 128 {
+      let count = links.count
+      loop.poll(until: 0, into: &links)
+      if links.count == count { break }
     }
-    loop.poll(until: earliest, into: &links)
   }
 
   /// Processes events, calls completions, and sends the resulting requests.
@@ -120,9 +123,7 @@ package final class ClerkLoop {
       markDue(client)
     }
     links.removeAll(keepingCapacity: true)
-    for client in clients.indices {
-      if let deadline = clients[client].deadline, deadline <= now.monotonic { markDue(client) }
-    }
+    for client in deadlines.indices where deadlines[client] <= now.monotonic { markDue(client) }
     // The second round sends requests that completions submitted. A third could continue forever if
     // these fail at once and submit more.
     for _ in 0..<2 where !due.isEmpty {
@@ -144,7 +145,7 @@ package final class ClerkLoop {
     var inputs: [LinkInput] = []
     swap(&inputs, &clients[client].inputs)
     let effects = clients[client].clerk.turn(now, inputs)
-    clients[client].deadline = clients[client].clerk.nextDeadline
+    deadlines[client] = clients[client].clerk.nextDeadline ?? .max
     inputs.removeAll(keepingCapacity: true)
     swap(&inputs, &clients[client].inputs)
     contact.note(effects.links)

@@ -20,16 +20,29 @@ struct TransactionQueue: Sendable {
     var jobs: [TransactionJob]
     let groups: Set<GroupID>
     var bytes: Int
+    /// Whether its first job has a script.
+    let runsScripts: Bool
+    /// It is stored, because all the jobs that wait for the same keys ask.
+    var isFull: Bool
+
+    init(_ job: TransactionJob, groups: Set<GroupID>, bytes: Int) {
+      (jobs, self.groups, self.bytes) = ([job], groups, bytes)
+      (runsScripts, isFull) = (job.transaction.commands.runsScript, job.isAlone)
+    }
 
     func accepts(_ job: TransactionJob, _ groups: Set<GroupID>, _ size: Int) -> Bool {
-      let first = jobs[0]
-      guard !job.isAlone, !first.isAlone, groups == self.groups, bytes + size <= batchBytesMax
+      guard !isFull, !job.isAlone, groups == self.groups, bytes + size <= batchBytesMax,
+        job.mayWait == jobs[0].mayWait
       else { return false }
-      guard job.mayWait == first.mayWait else { return false }
-      guard job.transaction.commands.runsScript || first.transaction.commands.runsScript else {
-        return jobs.count < batchMax
-      }
-      return jobs.count < scriptsMax && Set(job.claims) == Set(first.claims)
+      guard runsScripts || job.transaction.commands.runsScript else { return true }
+      return jobs.count < scriptsMax
+        && (job.claims == jobs[0].claims || Set(job.claims) == Set(jobs[0].claims))
+    }
+
+    mutating func add(_ job: TransactionJob, bytes size: Int) {
+      jobs.append(job)
+      bytes += size
+      isFull = jobs.count >= (runsScripts ? scriptsMax : batchMax)
     }
   }
 
@@ -119,18 +132,18 @@ struct TransactionQueue: Sendable {
     _ job: TransactionJob, to batches: inout [Batch], _ counts: inout [Set<GroupID>: Int],
     _ places: [KeyHash: Int], _ configuration: Configuration
   ) -> Int? {
+    if let place = job.claims.first.flatMap({ places[$0] }), batches[place].isFull { return nil }
     let rivals = job.claims.compactMap { places[$0] }
     let groups = job.groups(in: configuration)
     let size = job.transaction.commands.argumentBytes
     for place in batches.indices
     where rivals.allSatisfy({ $0 == place }) && batches[place].accepts(job, groups, size) {
-      batches[place].jobs.append(job)
-      batches[place].bytes += size
+      batches[place].add(job, bytes: size)
       return place
     }
     guard rivals.isEmpty, counts[groups, default: 0] < attemptsMax else { return nil }
     counts[groups, default: 0] += 1
-    batches.append(Batch(jobs: [job], groups: groups, bytes: size))
+    batches.append(Batch(job, groups: groups, bytes: size))
     return batches.count - 1
   }
 

@@ -67,7 +67,7 @@ extension Clerk {
   /// - Parameter relay: the address of the node that passes the connection on; `nil`: it is direct.
   mutating func connect(_ index: Int, through relay: String? = nil) {
     let connection = numbering.take()
-    endpoints[index].relay = relay
+    (endpoints[index].relay, endpoints[index].openedAt) = (relay, now.monotonic)
     if relay != nil { scheduleDirectAttempt(besides: connection) }
     connections[connection] = index
     endpoints[index].connection = connection
@@ -82,7 +82,8 @@ extension Clerk {
     if relay != nil { hello.target = endpoints[index].address }
     effects.links.append(.send(connection, FrameCodec.encode(.hello(hello))))
     // TLS handshakes that share a busy processor would otherwise all time out, again and again.
-    let timeout = settings.attemptTimeout << UInt64(min(endpoints[index].failures, 2))
+    let timeout = max(
+      attemptTimeout, settings.attemptTimeout << UInt64(min(endpoints[index].failures, 2)))
     timers.push(.greeting(connection), at: now.monotonic + timeout)
   }
 
@@ -278,6 +279,7 @@ extension Clerk {
       }
       cluster = welcome.cluster
       endpoints[index].welcome = welcome
+      slowness.note(now.monotonic - endpoints[index].openedAt, now: now.monotonic)
       turnedAway = nil
       endpoints[index].rejectsLogin = false
       proved(index)

@@ -16,6 +16,7 @@ extension Clerk {
     if !attempt.isLate {
       let took = now.monotonic - min(attempt.sentAt, now.monotonic)
       requestEnded(attempt, .success, took: took)
+      if work.isMutation { slowness.note(took, now: now.monotonic) }
     }
     if parties[attempt.party]?.failures ?? 0 > 0 { parties[attempt.party]?.failures = 0 }
     if case .refused(let refusal) = reply.body {
@@ -193,7 +194,7 @@ extension Clerk {
     guard let attempt = attempts[request], !attempt.isLate else { return }
     let index = attempt.endpoint
     if isSlowedDown(index)
-      || now.monotonic < max(attempt.sentAt, attempt.confirmedAt) + settings.attemptTimeout
+      || now.monotonic < max(attempt.sentAt, attempt.confirmedAt) + attemptTimeout
     {
       return timeouts.append((request, now.monotonic + settings.attemptTimeout))
     }

@@ -52,6 +52,7 @@ package struct Clerk: Sendable {
   var touched: [Int] = []
   var parties: [Party: PartyState] = [:]
   var sessions = ClerkSessions()
+  var slowness = Slowness()
 
   /// The latest time for the next ``turn(_:_:)``, in monotonic nanoseconds.
   package private(set) var nextDeadline: UInt64?
@@ -111,6 +112,15 @@ package struct Clerk: Sendable {
     self.cluster = cluster
     numbering = Numbering(portKind: portKind)
     random = SeededGenerator(seed: seed)
+  }
+
+  /// After this time without a reply, another replica is asked. Nodes keep to the usual one: they
+  /// are
+  /// few, and leaders tell them when they are busy.
+  var attemptTimeout: UInt64 {
+    settings.takesParts
+      ? settings.attemptTimeout
+      : slowness.timeout(usual: settings.attemptTimeout, now: now.monotonic)
   }
 
   /// Unfinished operations.

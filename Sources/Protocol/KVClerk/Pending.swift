@@ -160,6 +160,8 @@ struct ServerLink {
   var party: Party?
   /// `nil`: not connected.
   var connection: ConnectionID?
+  /// When it was opened, in monotonic nanoseconds.
+  var openedAt: UInt64 = 0
   /// The address of the node that passes the connection on; `nil`: it is direct.
   var relay: String?
   /// A replica that has lately heard from it, and until when that counts.

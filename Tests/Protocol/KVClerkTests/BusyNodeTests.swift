@@ -57,6 +57,15 @@ struct BusyNodeTests {
     #expect(cluster.reply(id) == .redis([8]))
   }
 
+  @Test func aClientOfASlowLeaderDoesNotLookForAnother() {
+    var delays: [UInt64] = [1_800, 700]
+    leader.script = { _ in .late(.redis([8]), by: (delays.popLast() ?? 0) * millisecond) }
+    for operation in [.redis(ShardID(0), work: [7], isWrite: true), Self.read] {
+      #expect(cluster.answer(to: operation) == .redis([8]))
+    }
+    #expect(leader.works.count == 2)
+  }
+
   @Test func onlyPatientOperationsOutlastTheirDeadlines() {
     leader.script = { _ in .late(.redis([8]), by: 4_500 * millisecond) }
     let (patient, other) = (ask(), cluster.submit(Self.read, for: 1_500 * millisecond))
