@@ -51,6 +51,14 @@ struct PacedClock: Sendable {
     if let present = reading(at: now, walls: nil), present < shown { set(shown, at: now) }
   }
 
+  /// The least that another replica's clock can show now, if it agreed with this one when that was
+  /// last set. The allowance of up to 250 ms is for machines whose own clocks run at different
+  /// speeds.
+  func slowestReading(at now: UInt64) -> UInt64? {
+    guard let last, let slowest = reading(at: now, walls: 0) else { return nil }
+    return slowest - min((now - min(now, last.at)) / 2, 250 * nanosecondsPerMillisecond)
+  }
+
   /// The clock's time in nanoseconds since 1970; `nil`: it does not run. `walls` is the time of the
   /// wall clocks in milliseconds, if known.
   func reading(at now: UInt64, walls: UInt64?) -> UInt64? {
@@ -152,7 +160,7 @@ extension RaftNode {
   mutating func followClock(_ milliseconds: UInt64) {
     let shown = milliseconds.multipliedClamped(by: nanosecondsPerMillisecond)
     let isSameTerm = pace.term == term && !settings.bugs.contains(.oldEntriesSetClock)
-    let slowest = isSameTerm ? pace.reading(at: now.monotonic, walls: 0) : nil
+    let slowest = isSameTerm ? pace.slowestReading(at: now.monotonic) : nil
     pace.set(max(shown, slowest ?? 0), at: now.monotonic)
     pace.term = term
   }

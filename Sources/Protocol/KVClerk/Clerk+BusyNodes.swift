@@ -5,6 +5,8 @@ import KVBasics
 extension Clerk {
   /// The most time by which an operation outlasts its deadline, in nanoseconds.
   private static let extensionMax: UInt64 = 600_000 * nanosecondsPerMillisecond
+  /// A leader that is busy for longer is replaced, in nanoseconds.
+  private static let ungreetedTimeMax: UInt64 = 120_000 * nanosecondsPerMillisecond
   /// Enough for a leader to carry out or send back a write that is no script, in nanoseconds.
   private static let answerTimeMax: UInt64 = 5_000 * nanosecondsPerMillisecond
 
@@ -37,10 +39,20 @@ extension Clerk {
     }
   }
 
+  /// A replica has named this endpoint as its leader. If that accepts connections but does not
+  /// greet,
+  /// it is busy with a long command: a leader that hangs would no longer be named.
+  mutating func excuse(_ id: OperationID, forLeaderAt index: Int) {
+    guard let since = endpoints[index].ungreetedSince, now.monotonic < since + Self.ungreetedTimeMax
+    else { return }
+    operations[id]?.excusedUntil = now.monotonic + 2 * settings.attemptTimeout
+  }
+
   /// Ends an operation whose deadline has come, or gives it a later one.
   mutating func expireOrExtend(_ id: OperationID) {
     guard let pending = operations[id], let patience = pending.patience else { return expire(id) }
-    let excusedUntil: UInt64 = openAttempt(of: pending).map { excuse(for: $0, pending) } ?? 0
+    let excusedUntil: UInt64 = max(
+      pending.excusedUntil, openAttempt(of: pending).map { excuse(for: $0, pending) } ?? 0)
     let answerDeadline: UInt64 = answerDeadline(of: pending, patience)
     if answerDeadline > now.monotonic { operations[id]?.sendBy = 0 }
     let deadline: UInt64 = min(max(pending.deadline, excusedUntil, answerDeadline), patience.until)

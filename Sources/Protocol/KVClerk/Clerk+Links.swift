@@ -278,7 +278,7 @@ extension Clerk {
           index, "belongs to cluster \(welcome.cluster), not to \(cluster)", isClosed: false)
       }
       cluster = welcome.cluster
-      endpoints[index].welcome = welcome
+      (endpoints[index].welcome, endpoints[index].ungreetedSince) = (welcome, nil)
       slowness.note(now.monotonic - endpoints[index].openedAt, now: now.monotonic)
       turnedAway = nil
       endpoints[index].rejectsLogin = false
@@ -319,6 +319,12 @@ extension Clerk {
     fresh.failures = endpoints[index].failures
     fresh.hasRelayFailed = endpoints[index].relay != nil
     fresh.witness = endpoints[index].witness
+    if endpoints[index].welcome == nil,
+      isSilent && endpoints[index].isAccepted || fresh.hasRelayFailed
+    {
+      fresh.ungreetedSince =
+        endpoints[index].ungreetedSince ?? (fresh.hasRelayFailed ? nil : endpoints[index].openedAt)
+    }
     if !wasAtRest { suspect(&fresh, isSilent) }
     fresh.isTouched = endpoints[index].isTouched
     endpoints[index] = fresh

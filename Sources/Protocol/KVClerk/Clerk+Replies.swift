@@ -159,6 +159,7 @@ extension Clerk {
       // The leader may be healthy before its rest is over.
       if let hint, hint != address, let witness = endpointIndex[address] {
         noteAlive(hint, witness: witness)
+        if let index = endpointIndex[hint] { excuse(id, forLeaderAt: index) }
       }
       passOver(address, of: party)
       missLeader(of: party)

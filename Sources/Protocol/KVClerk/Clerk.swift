@@ -183,7 +183,9 @@ package struct Clerk: Sendable {
     for input in inputs {
       switch input {
       case .accepted, .finished, .congested, .name, .certified: break
-      case .connected(let connection): directAttemptEnded(connection, isOpen: true)
+      case .connected(let connection):
+        if let endpoint = connections[connection] { endpoints[endpoint].isAccepted = true }
+        directAttemptEnded(connection, isOpen: true)
       case .received(let connection, let bytes): receive(bytes, on: connection)
       case .closed(let connection, let reason, _):
         directAttemptEnded(connection, isOpen: false)

@@ -55,6 +55,8 @@ struct Pending {
   var isExempt = false
   /// See ``Clerk/allowOlderNodes(_:until:)``.
   var olderNodesDeadline: UInt64 = 0
+  /// Until when it may wait for a leader that is too busy to take a connection.
+  var excusedUntil: UInt64 = 0
   /// Incremented with each change of `state`.
   var token: UInt32 = 0
   var write: WriteID?
@@ -164,6 +166,10 @@ struct ServerLink {
   var openedAt: UInt64 = 0
   /// The address of the node that passes the connection on; `nil`: it is direct.
   var relay: String?
+  /// Since when it has accepted each direct connection without a greeting; `nil`: it has not.
+  var ungreetedSince: UInt64?
+  /// Whether the present connection was accepted.
+  var isAccepted = false
   /// A replica that has lately heard from it, and until when that counts.
   var witness: (address: String, until: UInt64)?
   /// Whether the last connection was relayed, so that the next one is direct.

@@ -41,7 +41,7 @@ package struct ScriptWrites: Equatable, Sendable {
 }
 
 extension ByteWriter {
-  mutating func scriptWrites(_ writes: ScriptWrites, _ level: FeatureLevel) {
+  mutating func scriptWrites(_ writes: ScriptWrites) {
     varint(writes.time)
     varint(writes.used.count)
     for used in writes.used {
@@ -51,11 +51,10 @@ extension ByteWriter {
     }
     varint(writes.texts.count)
     for text in writes.texts { blob(text) }
-    if level.keepsLoadedScripts {
-      varint(writes.evaluated.count)
-      for text in writes.evaluated { blob(text) }
-    }
     keyedCommands(writes.commands)
+    if writes.evaluated.isEmpty { return }
+    varint(writes.evaluated.count)
+    for text in writes.evaluated { blob(text) }
   }
 }
 
@@ -68,10 +67,10 @@ extension ByteReader {
         ScriptWrites.Used(
           shard: try shardID("shard"), changes: try varint("changes"), keys: try count("keys")))
     }
-    let (texts, evaluated) = (try scriptTexts(), level.keepsLoadedScripts ? try scriptTexts() : [])
+    let (texts, commands) = (try scriptTexts(), try keyedCommands(level))
+    let evaluated = level.keepsLoadedScripts && !isAtEnd ? try scriptTexts() : []
     return ScriptWrites(
-      time: time, used: used, commands: try keyedCommands(level), texts: texts, evaluated: evaluated
-    )
+      time: time, used: used, commands: commands, texts: texts, evaluated: evaluated)
   }
 
   private mutating func scriptTexts() throws(ByteError) -> [[UInt8]] {

@@ -158,15 +158,13 @@ extension ShardCommand {
     case .locks(let step): writer.lockStep(step)
     case .raiseRevisions, .scripted, .forgetScripts, .flushDatabase, .deleteLibrary, .swapDatabases,
       .notify, .suspendExpiry, .namespace, .share:
-      encodeLeveled(command, rules, into: &writer)
+      encodeLeveled(command, into: &writer)
     }
     return writer.bytes
   }
 
   /// Commands that exist from level 4 on.
-  private static func encodeLeveled(
-    _ command: ShardCommand, _ rules: FeatureLevel, into writer: inout ByteWriter
-  ) {
+  private static func encodeLeveled(_ command: ShardCommand, into writer: inout ByteWriter) {
     switch command {
     case .raiseRevisions(let shards, let least):
       writer.shards(Tag.raiseRevisions.rawValue, shards)
@@ -177,7 +175,7 @@ extension ShardCommand {
     case .scripted(let writes):
       writer.u8(Tag.scripted.rawValue)
       writer.dialect(true)
-      writer.scriptWrites(writes, rules)
+      writer.scriptWrites(writes)
     case .forgetScripts: writer.u8(Tag.forgetScripts.rawValue)
     case .flushDatabase(let database, let shards):
       writer.shards(Tag.flushDatabase.rawValue, shards)

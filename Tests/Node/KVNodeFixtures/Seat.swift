@@ -128,7 +128,9 @@ struct Seat {
     let entries = [
       Self.entry(1, 1, try Self.adopt(1)), Self.entry(2, 1, Self.put(1, sequence: 1)),
     ]
-    table.take([try mail(4, term: 1, Self.append(entries, commit: 2))])
+    let request = AppendRequest(
+      previous: .zero, entries: entries, commit: LogIndex(2), round: 0, clock: Self.stamp)
+    table.take([try mail(4, term: 1, .append(request))])
     _ = try sent(to: 4)
   }
 

@@ -199,7 +199,7 @@ struct ServerReplyTests {
       let bytes = InfoReply(facts, RedisServerSettings()).bytes(sections.map { Array($0.utf8) })
       return String(decoding: bytes, as: UTF8.self)
     }
-    #expect(info("keyspace") == "# Keyspace\r\ndb0:keys=3,expires=1,avg_ttl=0\r\n")
+    #expect(info("keyspace") == "# Keyspace\r\ndb0:keys=3,expires=1,avg_ttl=0,subexpiry=0\r\n")
     #expect(
       info("KEYSPACE", "cluster").hasPrefix("# Cluster\r\ncluster_enabled:0\r\n\r\n# Keyspace"))
     #expect(info("none") == "")
