@@ -7,6 +7,7 @@ extension Clerk {
   /// Assigns the next number in the shard's session to a write. `false`: it waits for the session
   /// or its window.
   mutating func takeNumber(_ id: OperationID, in key: ShardID?) -> Bool {
+    if sessions[key].id == nil, let shard = key { deriveSession(for: shard) }
     if let session = sessions[key].id {
       if let number = sessions[key].take(window: settings.sessionWindow) {
         operations[id]?.write = WriteID(session: session, sequence: number, firstUnanswered: 1)
@@ -23,15 +24,33 @@ extension Clerk {
     return false
   }
 
+  /// How long a session serves as a model, in nanoseconds. The older an id is, the more likely a
+  /// shard refuses it.
+  private static var modelTime: UInt64 { 10_000 * nanosecondsPerMillisecond }
+
+  /// An id is only a time of the group's clock and a random number. So the first one for a shard
+  /// can be made from a recent one of the same group, and a new client need not ask for each shard.
+  private mutating func deriveSession(for shard: ShardID) {
+    guard sessions[shard].isUnused, let group = configuration?.owner(of: shard),
+      let (model, time) = sessions.latest[group], now.monotonic < time + Self.modelTime
+    else { return }
+    let nonce = model.nonce &+ 0x9E37_79B9_7F4A_7C15 &* UInt64(shard.index + 1)
+    sessions[shard].reset(to: SessionID(issued: model.issued, nonce: nonce))
+    sessions[shard].isUnused = false
+  }
+
   private mutating func openSession(_ key: ShardID?) {
     guard sessions[key].opening == nil else { return }
     let id = start(Pending(.openSession(key), deadline: .max))
-    sessions[key].opening = id
+    (sessions[key].opening, sessions[key].isUnused) = (id, false)
   }
 
   mutating func sessionOpened(_ key: ShardID?, _ session: SessionID) {
     sessions[key].reset(to: session)
     sessions.freed.append(key)
+    if let group = key.flatMap({ configuration?.owner(of: $0) }) {
+      sessions.latest[group] = (session, now.monotonic)
+    }
   }
 
   mutating func sessionRefused(_ key: ShardID?, _ problem: Reason) {

@@ -168,6 +168,8 @@ struct ServerLink {
   var relay: String?
   /// Since when it has accepted each direct connection without a greeting; `nil`: it has not.
   var ungreetedSince: UInt64?
+  /// When the first and the latest of its connections have failed, since one has last worked.
+  var failing: ClosedRange<UInt64>?
   /// Whether the present connection was accepted.
   var isAccepted = false
   /// A replica that has lately heard from it, and until when that counts.
@@ -215,6 +217,8 @@ struct ClerkSession {
   /// `nil`: not open.
   var id: SessionID?
   var opening: OperationID?
+  /// Whether it has neither had an id nor asked for one.
+  var isUnused = true
   private(set) var next: UInt64 = 1
   /// The lowest unanswered number.
   private(set) var first: UInt64 = 1

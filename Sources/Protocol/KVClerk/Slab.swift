@@ -1,4 +1,5 @@
 import KVBasics
+import KVSessions
 import KVShardMap
 
 /// An array whose places are reused and that generates its own keys. Elements are changed in place,
@@ -76,6 +77,8 @@ struct ClerkSessions: Sendable {
   private var sessions = [ClerkSession()]
   /// Sessions with room for waiting operations.
   var freed: [ShardID?] = []
+  /// The latest session that each group has issued, and when it arrived, in monotonic nanoseconds.
+  var latest: [GroupID: (session: SessionID, at: UInt64)] = [:]
 
   subscript(key: ShardID?) -> ClerkSession {
     _read {

@@ -129,6 +129,13 @@ struct ClerkRoutingTests {
     #expect(cluster.clerk.configuration?.number == ConfigNumber(1))
   }
 
+  @Test func aClientAsksAGroupForOneSession() throws {
+    let cluster = try FakeCluster(shards: 8)
+    for key in ["a", "c", "e", "g"] { #expect(cluster.answer(to: .put(key, "1")) != nil) }
+    #expect(Set(try cluster.node("g2:1").writes.map(\.session)).count == 4)
+    #expect(cluster.groups[GroupID(2)]?.sessionCount == 1)
+  }
+
   @Test("control commands have a session of the controller; register and query need none")
   func controller() throws {
     let cluster = try FakeCluster()
