@@ -58,7 +58,18 @@ struct NamespaceTests {
     deletion.deleteRange = DeleteRangeRequest()
     deletion.deleteRange?.key = [0x6B]
     deletion.deleteRange?.rangeEnd = [0x6C]
-    #expect(group.perform(.keys(deletion), historyMax: 1 << 20).revision == 1_102)
+    var (read, both) = (RequestOp(), RequestOp())
+    read.range = RangeRequest()
+    read.range?.key = Array("k7".utf8)
+    read.range?.revision = 1_101
+    both.txn = TxnRequest()
+    both.txn?.success = [deletion, read]
+    let result = group.perform(.keys(both), historyMax: 1 << 20)
+    guard case .response(let bytes) = result.outcome else {
+      Issue.record("\(result)")
+      return
+    }
+    #expect(result.revision == 1_102 && bytes.count > 8_000)
     let head = group.machine.namespace(.standard)?.head
     #expect(head?.keyBytes == 0 && (head?.historyBytes ?? 0 < 1 << 20) == (level == .newest))
     guard level == .newest else { return }

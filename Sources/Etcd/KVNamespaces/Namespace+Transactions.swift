@@ -8,6 +8,8 @@ extension Namespace {
     var verdicts: ArraySlice<Bool> = []
     /// The operations that these lead to, without transactions.
     var steps: [RequestOp] = []
+    /// The answers to the ranges that name a revision, in their order.
+    var earlierRanges: ArraySlice<RangeResponse> = []
     var changeCount: Int = 0
     /// The bytes that its answer may still have.
     var room: Int = EtcdLimits.answerBytesMax
@@ -26,6 +28,13 @@ extension Namespace {
     plan(operation, &progress)
     for put in progress.steps.compactMap(\.put) { try check(put) }
     for request in progress.steps.compactMap(\.range) { try check(request) }
+    // These come first, because a large deletion leaves no history.
+    for request in progress.steps.compactMap(\.range) where request.revision > 0 {
+      let found: RangeResponse = try range(
+        request, at: revision, isPaged: false, room: &progress.room
+      ).response
+      progress.earlierRanges.append(found)
+    }
     // After that only a long answer can fail. A copy makes each change slower, so it is only kept
     // if that is possible.
     let mayOutgrow: Bool =
@@ -68,9 +77,12 @@ extension Namespace {
     var response: ResponseOp = ResponseOp()
     if let request = operation.range {
       let header: ResponseHeader = header(progress)
-      response.range = try range(
-        request, at: header.revision, isPaged: false, room: &progress.room
-      ).response
+      response.range =
+        request.revision > 0
+        ? progress.earlierRanges.removeFirst()
+        : try range(
+          request, at: header.revision, isPaged: false, room: &progress.room
+        ).response
       response.range?.header = header
     } else if let request = operation.put {
       response.put = try put(request, &progress)
@@ -123,15 +135,17 @@ extension Namespace {
     var historyBytes: Int = 0
     forEachKey(in: span) { record in
       historyBytes += record.historyBytes
-      guard request.wantsPrevious else { return true }
-      response.previous.append(record.message())
-      progress.room -= record.bytes()
+      if request.wantsPrevious { progress.room -= record.bytes() }
       return progress.room >= 0
     }
     guard progress.room >= 0 else { throw .answerTooLarge(limit: EtcdLimits.answerBytesMax) }
-    // A range at an earlier revision needs the history, also that of this transaction.
-    let isRecorded: Bool =
-      takeHistoryRoom(historyBytes) || progress.steps.contains { $0.range?.revision ?? 0 > 0 }
+    if request.wantsPrevious {
+      forEachKey(in: span) { record in
+        response.previous.append(record.message())
+        return true
+      }
+    }
+    let isRecorded: Bool = takeHistoryRoom(historyBytes)
     let count: Int = deleteKeys(number: isRecorded ? progress.changeCount : nil) {
       namespace, most in
       var keys: [[UInt8]] = []
