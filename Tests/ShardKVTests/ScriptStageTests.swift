@@ -175,6 +175,17 @@ struct ScriptStageTests {
     #expect(texts.count == 1)
   }
 
+  @Test func scriptsOfEVALHaveRoomBesideLoadedOnes() throws {
+    var texts = ScriptTexts()
+    for number in 0..<2 * ScriptTexts.countMax {
+      texts.add(Array("\(number)".utf8), isEvaluated: number >= ScriptTexts.countMax)
+      #expect(texts.contains(SHA1(of: Array("\(number)".utf8))))
+    }
+    #expect(texts.count == ScriptTexts.countMax + ScriptTexts.evaluatedExcess.count)
+    #expect(texts.contains(SHA1(of: Array("0".utf8))))
+    #expect(try ScriptTexts(encoded: texts.encoded()).texts == texts.texts)
+  }
+
   @Test func digestsAreThoseOfTheStandard() {
     // FIPS 180-4's examples, and lengths around the end of a block.
     for (text, digits) in [

@@ -45,7 +45,7 @@ extension ShardGroupMachine {
     for library in versionedLibraries { summary.libraries[library.content.key] = library.version }
     if withScripts {
       summary.scripts = Set(scripts.items.map(\.digest))
-      summary.scriptRoom = ScriptTexts.bytesMax - scripts.bytes
+      summary.scriptRoom = max(0, ScriptTexts.bytesMax - scripts.bytes)
     }
     return summary
   }

@@ -3,11 +3,14 @@ import KVRedisCommands
 
 /// The scripts that clients may run by their SHA-1. They are part of a group's state, so that a
 /// client need not send them again after a change of leader. If there are too many, the oldest ones
-/// are forgotten. From feature level 7 on, those that EVAL has left go first, and displace no
-/// other.
+/// are forgotten. From feature level 7 on, those that EVAL has left displace only each other.
 package struct ScriptTexts: Sendable {
+  /// The limits for loaded scripts.
   package static let countMax = 1_024
   package static let bytesMax = 8 << 20
+  /// How many scripts of EVAL, and how many bytes, may exceed those limits. The latest one always
+  /// may.
+  package static let evaluatedExcess = (count: 128, bytes: 1 << 20)
 
   package struct Item: Sendable {
     package let digest: SHA1
@@ -59,7 +62,7 @@ package struct ScriptTexts: Sendable {
 
   package func contains(_ digest: SHA1) -> Bool { byDigest[digest] != nil }
 
-  /// Adds a script, unless it is known or there is no room for it.
+  /// Adds a script, unless it is known or longer than all of them may be together.
   /// - Returns: whether anything has changed.
   @discardableResult
   package mutating func add(_ text: [UInt8], time: UInt64 = 0, isEvaluated: Bool = false) -> Bool {
@@ -84,20 +87,44 @@ package struct ScriptTexts: Sendable {
         let place = items.firstIndex(where: { $0.isEvaluated && $0.digest == item.digest })
       else { return false }
       items[place].isEvaluated = false
+      forgetOldest()
       return true
     }
     guard item.text.count <= Self.bytesMax else { return false }
-    while items.count >= Self.countMax || bytes + item.text.count > Self.bytesMax {
-      guard let place = items.firstIndex(where: \.isEvaluated) ?? (item.isEvaluated ? nil : 0)
-      else { return false }
-      let old = items.remove(at: place)
-      byDigest[old.digest] = nil
-      bytes -= old.text.count
-    }
+    append(item)
+    forgetOldest()
+    return true
+  }
+
+  private mutating func append(_ item: Item) {
     byDigest[item.digest] = item.text
     items.append(item)
     bytes += item.text.count
-    return true
+  }
+
+  private mutating func forgetOldest() {
+    guard count > Self.countMax || bytes > Self.bytesMax else { return }
+    var loaded = items.filter { !$0.isEvaluated }[...]
+    var loadedBytes = loaded.reduce(0) { $0 + $1.text.count }
+    while loaded.count > Self.countMax || loadedBytes > Self.bytesMax,
+      let oldest = loaded.popFirst()
+    {
+      loadedBytes -= oldest.text.count
+      remove(oldest)
+    }
+    for oldest in items.filter(\.isEvaluated).dropLast() {
+      guard
+        count > Self.countMax + Self.evaluatedExcess.count
+          || bytes > Self.bytesMax + Self.evaluatedExcess.bytes
+      else { return }
+      remove(oldest)
+    }
+  }
+
+  private mutating func remove(_ item: Item) {
+    items.removeAll { $0.digest == item.digest }
+    byDigest[item.digest] = nil
+    bytes -= item.text.count
   }
 
   /// Removes all scripts, but not the libraries.
@@ -111,7 +138,7 @@ package struct ScriptTexts: Sendable {
   package mutating func removeAll(before time: UInt64) {
     let kept = items.filter { $0.time >= time }
     removeAll()
-    for item in kept { add(item) }
+    for item in kept { append(item) }
   }
 
   /// Reads the time and origin of each script, which ``encoded()`` does not contain.
@@ -136,7 +163,13 @@ package struct ScriptTexts: Sendable {
   package init(encoded bytes: [UInt8]) throws(ByteError) {
     var reader = ByteReader(bytes)
     for _ in 0..<(try reader.count("scripts", limit: reader.remaining)) {
-      add(try reader.blob("script"))
+      let text = try reader.blob("script")
+      // Nothing is forgotten here, because the origins of the scripts are read later.
+      if let library = FunctionLibrary(stored: text) {
+        add(library)
+      } else if case let item = Item(text, time: 0), !contains(item.digest) {
+        append(item)
+      }
     }
     try reader.finish("scripts")
   }
