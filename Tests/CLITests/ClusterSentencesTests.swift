@@ -70,6 +70,17 @@ struct ClusterSentencesTests {
     #expect(view.json.text.contains(#""cutLinks":[["i:7112","j:7113"]]"#))
   }
 
+  @Test(arguments: [5, 60] as [UInt64])
+  func aRunningNodeThatAnotherGroupCannotReachIsNamed(uptime: UInt64) {
+    var cluster = TestCluster()
+    cluster.statuses["i:7112"]?.unreachable = ["h:7101", "gone:1"]
+    cluster.statuses["h:7101"]?.uptimeSeconds = uptime
+    let isNamed = cluster.view.sentences().contains {
+      $0.text.hasPrefix("i:7112 (group 1) cannot reach h:7101, which runs.")
+    }
+    #expect(isNamed == (uptime == 60) && cluster.view.isHealthy != isNamed)
+  }
+
   @Test func fullDisksAreNamed() throws {
     var cluster = TestCluster()
     cluster.statuses["h:7101"]?.disk = NodeStatus.Disk(

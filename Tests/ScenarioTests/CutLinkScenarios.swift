@@ -46,6 +46,66 @@ struct CutLinkScenarios {
     #expect(one.node?.status().detours == [])
   }
 
+  @Test func aLeaderHandsOverToAReplicaThatReachesItsFollower() throws {
+    let lab = try TransactionLab(groups: 1, replicas: 3)
+    let (leader, servers) = (try lab.leader(1), lab.lab.servers(of: GroupID(1)))
+    let follower = try #require(servers.first { $0.host !== leader.host })
+    let (worker, subscriber, client) = (
+      lab.lab.makeRedisClient(), lab.lab.makeRedisClient(), try lab.client(at: 1)
+    )
+    (worker.address, subscriber.address) = (follower.member.redis, follower.member.redis)
+    var job: RESPReply?
+    worker.begin("BLPOP jobs 0") { if case .reply(let reply) = $0 { job = reply } }
+    _ = try subscriber.ask("SUBSCRIBE news")
+    cut(lab, leader, [follower])
+    for _ in 0..<16 {
+      _ = try client.ask("PUBLISH news early")
+      try lab.lab.run(milliseconds: 500)
+    }
+    #expect(try client.ask("PUBLISH news late") == .integer(1))
+    _ = try client.ask("RPUSH jobs 1")
+    try lab.lab.require("the job", within: 1) { job == .array([.bulk("jobs"), .bulk("1")]) }
+  }
+
+  @Test func aLeaderKeepsItsOfficeWhileAFollowerRestarts() throws {
+    let lab = try TransactionLab(groups: 1, replicas: 3)
+    let (leader, servers) = (try lab.leader(1), lab.lab.servers(of: GroupID(1)))
+    let follower = try #require(servers.first { $0.host !== leader.host })
+    lab.lab.simulator.crash(follower.host, losesUnsynced: false, silently: true)
+    try lab.lab.run(milliseconds: 10_000)
+    lab.lab.start(follower)
+    try lab.lab.run(milliseconds: 10_000)
+    #expect(try lab.leader(1).host === leader.host)
+  }
+
+  @Test func aLeaderReportsThatItReachesNoController() throws {
+    let lab = try TransactionLab(groups: 1)
+    let leader = try lab.leader(1)
+    let controllers = lab.lab.cluster.replicas.filter { $0.host !== leader.host }
+    cut(lab, leader, controllers)
+    try lab.lab.run(milliseconds: 7_000)
+    for _ in 0..<30 {
+      try lab.lab.run(milliseconds: 1_000)
+      #expect(leader.node?.status().unreachable == controllers.map(\.member.peer))
+    }
+    heal(lab)
+    try lab.lab.require("the end of the report", within: 7) {
+      leader.node?.status().unreachable == []
+    }
+  }
+
+  @Test func afterOrdinaryCrashesTheLogDoesNotAdviseAMove() throws {
+    let lab = try TransactionLab(groups: 1, replicas: 3)
+    var lines: [String] = []
+    lab.lab.simulator.tracer = { if $0.contains("this group has no leader") { lines.append($0) } }
+    try lab.lab.run(milliseconds: 10_000)
+    for replica in lab.lab.servers(of: GroupID(1)).prefix(2) {
+      lab.lab.simulator.crash(replica.host, losesUnsynced: false, silently: false)
+    }
+    try lab.lab.run(milliseconds: 10_000)
+    #expect(!lines.isEmpty && !lines.contains { $0.contains("move") })
+  }
+
   @Test func aReplicaThatWasRemovedWhileCutOffSendsItsClientsAway() throws {
     let lab = try TransactionLab(groups: 1, replicas: 3)
     let (leader, servers) = (try lab.leader(1), lab.lab.servers(of: GroupID(1)))

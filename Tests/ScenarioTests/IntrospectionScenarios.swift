@@ -37,6 +37,21 @@ struct IntrospectionScenarios {
       shown.joined(separator: " ") == "MULTI DISCARD WATCH DEL INCR MULTI EXEC MULTI ECHO GET EXEC")
   }
 
+  @Test func monitorsSeeTheDatabaseThatATransactionSelects() throws {
+    let monitor = try lab.client(at: 1)
+    _ = try monitor.ask("MONITOR")
+    _ = try client.execute("SELECT 3", "GET a")
+    try lab.lab.run(milliseconds: 10)
+    let databases = monitor.messages.compactMap { message in
+      if case .simple(let line) = message {
+        String(decoding: line.split(separator: 0x20)[1], as: UTF8.self)
+      } else {
+        nil
+      }
+    }
+    #expect(databases == ["[0", "[3", "[3", "[3"])
+  }
+
   @Test(arguments: [
     "SET orders 1", "MOVE orders 4", "COPY a b DB 5", "EVAL get,k1 1 orders x",
     "SORT_RO {a} BY {a}*",
@@ -69,7 +84,7 @@ struct IntrospectionScenarios {
     _ = try client.ask("EVAL echo,loaded 1 \(key)")
     let digest = try text("SCRIPT LOAD echo,loaded")
     _ = try lab.pipeline(
-      (0..<ScriptTexts.countMax + 10).map { "EVAL echo,\($0) 1 \(key)" }, by: client)
+      (0..<ScriptTexts.countMax + 200).map { "EVAL echo,\($0) 1 \(key)" }, by: client)
     lab.stop(2)
     #expect(try client.ask("EVALSHA \(digest) 1 \(key)") == .bulk("loaded"))
   }

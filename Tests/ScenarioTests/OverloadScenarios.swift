@@ -26,6 +26,21 @@ struct OverloadScenarios {
     #expect(count < 20)
   }
 
+  @Test(arguments: [["SKIP"], ["OFF", "ON"]])
+  func aWriteWhoseAnswerIsNotWantedIsNotDropped(modes: [String]) throws {
+    let lab = try TransactionLab(groups: 2)
+    let (keys, holder, client) = (try lab.keys(of: 2), try lab.client(at: 2), try lab.client(at: 1))
+    _ = try client.ask("PING")
+    holder.begin("EVAL incr,k1;work,2000 1 \(keys[0])") { _ in }
+    try lab.lab.run(milliseconds: 50)
+    let switches = modes.map { "CLIENT REPLY \($0)" }
+    client.begin([switches[0], "SET \(keys[1]) 1"] + switches.dropFirst()) { _ in }
+    try lab.lab.run(milliseconds: 200)
+    client.leave()
+    try lab.lab.run(milliseconds: 3_000)
+    #expect(try holder.ask("GET \(keys[1])") == .bulk("1"))
+  }
+
   @Test func aScriptThatOnlyReadsDelaysNobodyForLong() throws {
     let lab = try TransactionLab(groups: 1, replicas: 3)
     let (slow, other) = (try lab.client(at: 1), try lab.client(at: 1))

@@ -55,6 +55,22 @@ struct TrackingScenarios {
     }
   }
 
+  @Test func scriptsOfClientsWithAndWithoutCachesDoNotMix() throws {
+    let clients = try (0..<6).map { $0 % 2 == 0 ? try cache() : try lab.client(at: 1) }
+    _ = try clients[1].ask("SET \(far[1]) 2")
+    try lab.lab.run(milliseconds: 100)
+    for order in [clients, clients.reversed()] {
+      var replies: [RESPReply] = []
+      for client in order {
+        client.begin("EVAL set,k1,x;get,a1 2 \(near[0]) \(far[0]) \(far[1])") {
+          if case .reply(let reply) = $0 { replies.append(reply) }
+        }
+      }
+      try lab.lab.require("the replies") { replies.count == clients.count }
+      #expect(replies.allSatisfy { $0 == .bulk("2") })
+    }
+  }
+
   @Test func aKeyThatChangesWhileAScriptRunsIsInvalidated() throws {
     let (cache, writer) = (try cache(), try lab.client(at: 1))
     cache.begin("EVAL get,a1;work,2000 1 \(near[0]) \(near[1])") { _ in }

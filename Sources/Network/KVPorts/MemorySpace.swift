@@ -1,3 +1,5 @@
+import KVBasics
+
 /// How much memory a process uses, and how much it may use, in bytes.
 package struct MemorySpace: Hashable, Sendable {
   /// Memory of the process itself, without cached files that the system can drop.
@@ -60,6 +62,11 @@ package struct MemoryAllowance: Hashable, Sendable {
   package var isRetaining = false
 
   package init() {}
+
+  /// An answer of at most this many bytes never waits for memory.
+  package static let shortAnswerBytes = 64 << 10
+  /// How long a longer one waits for clients that do not read theirs, in nanoseconds.
+  package static let answerTimeout: UInt64 = 10_000 * nanosecondsPerMillisecond
 
   /// Whether long answers must wait until clients have read earlier ones.
   package var lacksAnswerRoom: Bool { answerRoom <= 0 && output >= 1 << 20 }

@@ -6,21 +6,65 @@ import KVWire
 /// else, so a cut between them would otherwise only show when their leader has failed. Times are
 /// monotonic nanoseconds.
 struct LinkWatch: Sendable {
-  /// The time between two ``WireMessage/alive``.
+  /// The time between two ``WireMessage/alive(hears:)``.
   private static let pause = 1_000 * nanosecondsPerMillisecond
 
+  /// For how long a message shows that a link works.
+  private static let recentTime = 2_000 * nanosecondsPerMillisecond
+  /// How long another replica must have had better links before it gets the leadership. A restart
+  /// or a long command gives that impression for a shorter time.
+  private static let handoverDelay = 3_000 * nanosecondsPerMillisecond
+  /// Requests wait during each attempt, and the other replica may be unable to lead.
+  private static let handoverPause = 30_000 * nanosecondsPerMillisecond
+
   private var heardAt: [ReplicaID: UInt64] = [:]
+  /// Whom each member has said that it hears, and when.
+  private var reports: [ReplicaID: (hears: [ReplicaID], at: UInt64)] = [:]
+  private var better: (replica: ReplicaID, since: UInt64)?
+  private var nextHandover: UInt64 = 0
   /// When to send the next ones.
   private(set) var deadline = UInt64.max
 
   /// Watches these replicas from now on, and no others.
   mutating func follow(_ replicas: [ReplicaID], now: UInt64) {
     heardAt = Dictionary(uniqueKeysWithValues: replicas.map { ($0, heardAt[$0] ?? now) })
+    reports = reports.filter { replicas.contains($0.key) }
     deadline = replicas.isEmpty ? .max : min(deadline, now)
   }
 
   mutating func heard(_ replica: ReplicaID, now: UInt64) {
     if heardAt[replica] != nil { heardAt[replica] = now }
+  }
+
+  /// Takes a member's ``WireMessage/alive(hears:)``.
+  mutating func take(_ hears: [ReplicaID], from replica: ReplicaID, now: UInt64) {
+    guard heardAt[replica] != nil else { return }
+    (heardAt[replica], reports[replica]) = (now, (hears, now))
+  }
+
+  /// In ascending order.
+  func heardLately(now: UInt64) -> [ReplicaID] {
+    heardAt.filter { now < $0.value + Self.recentTime }.keys.sorted()
+  }
+
+  /// A follower that is cut off from its leader can neither wake blocked clients nor catch up. So
+  /// the leader asks this once a second.
+  /// - Returns: a candidate that reaches all the members that the leader does, and more.
+  mutating func betterLeader(than own: ReplicaID, among candidates: [ReplicaID], now: UInt64)
+    -> ReplicaID?
+  {
+    let recent = reports.filter { now < $0.value.at + Self.recentTime }.mapValues(\.hears)
+    let reached = Set(heardLately(now: now).filter { recent[$0]?.contains(own) ?? true } + [own])
+    let found = candidates.first { candidate in
+      let links = (recent[candidate] ?? []).filter { recent[$0]?.contains(candidate) ?? true }
+      return reached.contains(candidate) && reached.isStrictSubset(of: links + [candidate])
+    }
+    better = found.map { ($0, better?.replica == $0 ? better?.since ?? now : now) }
+    guard let since = better?.since, now >= max(since + Self.handoverDelay, nextHandover) else {
+      return nil
+    }
+    nextHandover = now + Self.handoverPause
+    return found
   }
 
   mutating func sent(now: UInt64) { deadline = now + Self.pause }

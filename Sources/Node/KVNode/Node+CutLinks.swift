@@ -11,12 +11,30 @@ extension Node {
   mutating func sendAlive() {
     linkWatch.sent(now: now.monotonic)
     if raft.isRemoved { return }
-    for connection in peers.connectionsTakingAlive { outbox.send(.alive, on: connection) }
+    let alive = WireMessage.alive(hears: linkWatch.heardLately(now: now.monotonic))
+    for connection in peers.connectionsTakingAlive { outbox.send(alive, on: connection) }
+    let candidates = raft.role == .leader && !isTransferring ? raft.membership.voters : []
+    guard
+      let next = linkWatch.betterLeader(
+        than: identity.replica, among: candidates.sorted(), now: now.monotonic)
+    else { return }
+    let address = roster.member(next)?.address.peer ?? "\(next)"
+    effects.events.append(
+      LogEvent(
+        .warning,
+        "a link to another replica is cut; handing leadership over to \(address), which reaches it")
+    )
+    beginTransfer(to: next, for: nil)
   }
 
   /// A replica that was removed while it was cut off learns that now.
-  mutating func takeAlive(from caller: ReplicaHello) {
-    linkWatch.heard(caller.from, now: now.monotonic)
+  mutating func takeAlive(from caller: ReplicaHello, hearing heard: [ReplicaID]) {
+    linkWatch.take(heard, from: caller.from, now: now.monotonic)
+    if let witness = roster.member(caller.from)?.address.peer {
+      for member in roster.members where heard.contains(member.address.id) {
+        clerk.noteAlive(member.address.peer, witness: witness, now: now.monotonic)
+      }
+    }
     guard raft.role == .leader, !roster.membership.includes(caller.from) else { return }
     peers.meetStranger(caller, now: now.monotonic)
     raft.tellIfRemoved(caller.from)
@@ -41,7 +59,7 @@ extension Node {
   /// Adds what this node knows about its links.
   func reportLinks(to status: inout NodeStatus) {
     status.peers = linkWatch.report(now: now.monotonic)
-    status.detours = clerk.detours
+    (status.detours, status.unreachable) = (clerk.detours, clerk.unreachable(now: now.monotonic))
     guard settings.bugs.contains(.silenceUnreported) else { return }
     status.peers = []
     for place in status.followers.indices { status.followers[place].silentMilliseconds = 0 }

@@ -42,7 +42,7 @@ extension Node {
   var wantsTurn: Bool {
     waiters.reads.hasNew || demand.nextWork == 0 || http.wantsTurn
       || service.clockDemand.isAwaited && isClockWanted
-      || raft.hasReady(applying: !holdsEntries) || canServeBacklog
+      || raft.hasReady(applying: !holdsEntries) || canServeBacklog || !waiters.slow.isEmpty
   }
 
   /// The result of work in the background.

@@ -52,9 +52,32 @@ extension Node {
   /// Answers the confirmed reads whose index is applied.
   mutating func serveReads() {
     while let readers = waiters.reads.takeServable(at: applied) {
-      for reader in readers { serve(reader) }
+      for reader in readers { if waiters.slow.admits() { serve(reader) } else { postpone(reader) } }
       waiters.reads.reuse(consume readers)
     }
+  }
+
+  @inline(never)
+  private mutating func postpone(_ reader: Reader) {
+    switch reader.requester.origin {
+    case .native: callers.noteQueued(reader.requester, now: now.monotonic)
+    case .redis: break
+    default: return serve(reader)
+    }
+    waiters.slow.append(reader)
+  }
+
+  /// Answers some of the reads that earlier turns had no time for.
+  @inline(never)
+  mutating func serveSlowReads() {
+    var slow = SlowReads()
+    swap(&slow, &waiters.slow)
+    let (next, left) = slow.take(now: now.monotonic) {
+      $0.origin == .native ? !callers.contains($0.connection) : service.hasGivenUp($0.connection)
+    }
+    waiters.slow = slow
+    for reader in left { reply(reader.requester, .refused(.notReady)) }
+    for reader in next { serve(reader) }
   }
 
   /// Answers the reads that have waited for their connections, as far as these take more.

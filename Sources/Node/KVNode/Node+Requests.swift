@@ -31,6 +31,8 @@ struct Waiters: Sendable {
   var reads = ReadQueue()
   /// Confirmed reads of callers that have not taken their earlier answers yet.
   var backlog: [Reader] = []
+  /// Confirmed reads that wait for a later turn.
+  var slow = SlowReads()
   /// Confirmed reads of locked keys, the oldest first.
   var locked: [BlockedRequest] = []
   /// Requests that are not admitted yet, the oldest first.
@@ -40,7 +42,9 @@ struct Waiters: Sendable {
   var appliedAtNotice = LogIndex.zero
 
   /// The number of requests that are being carried out.
-  var count: Int { proposals.count + long.count + reads.count + backlog.count + locked.count }
+  var count: Int {
+    proposals.count + long.count + reads.count + backlog.count + slow.count + locked.count
+  }
 }
 
 extension Node {
@@ -61,6 +65,7 @@ extension Node {
     case .native(.membership(let command)): return handle(command, requester)
     case .native(.reach(let group, let record)): return reach(group, record, requester)
     case .peer(.withdrawal(let withdrawal), _, _):
+      waiters.slow.withdraw(withdrawal.request, on: connection)
       tell(.withdrawn(request: withdrawal.request, on: connection))
       return reply(requester, .redis(StoreResult.ok.encoded()))
     case .native(.query(nil)): counters.configurationFetches += 1

@@ -130,7 +130,7 @@ extension Node {
 
   private var isIdle: Bool {
     waiters.proposals.isEmpty && waiters.long.count == 0 && !waiters.reads.hasRounds
-      && waiters.backlog.isEmpty && succession.held.isEmpty
+      && waiters.backlog.isEmpty && waiters.slow.isEmpty && succession.held.isEmpty
       && !service.usage.isBusy && !http.isBusy
       && disk.flight == nil && effects.sync == nil
   }

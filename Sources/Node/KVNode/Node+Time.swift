@@ -100,6 +100,7 @@ extension Node {
     raft.wasBusy(ticks: duration / Self.tickNanoseconds)
     clerk.wasBusy(since: begin, for: duration)
     linkWatch.wasBusy(for: duration)
+    waiters.slow.wasBusy(for: duration)
     tell(.wasBusy(since: begin, duration: duration))
     guard raft.role == .leader, roster.members.count > 1, duration >= Self.longCommand else {
       return

@@ -84,6 +84,7 @@ package struct Node: Sendable {
     let lastTurn: UInt64 = self.now.monotonic
     self.now = now
     (applying.bytes, applying.commands, applying.newCommands) = (0, 0, 0)
+    waiters.slow.beginTurn()
     service.beginTurn(now)
     http.beginTurn(now)
     raft.setTime(now)
@@ -122,6 +123,7 @@ package struct Node: Sendable {
     settle()
     if proposeParts() { settle() }
     serveBacklog()
+    if !waiters.slow.isEmpty { serveSlowReads() }
     if !waiters.locked.isEmpty { serveLockedReads() }
     if !waiters.blocked.isEmpty { resumeBlocked() }
     if serveOwnClients() {

@@ -13,7 +13,7 @@ struct PeerLink: Sendable {
   var isWelcome = false
   /// Whether it has ever done so.
   var wasWelcome = false
-  /// Whether its program knows ``WireMessage/alive``.
+  /// Whether its program knows ``WireMessage/alive(hears:)``.
   var takesAlive = false
   /// Why it refused the last connection, as the log says.
   var refusal: String?
@@ -71,7 +71,7 @@ struct PeerLinks: Sendable {
     peers.compactMap { $0.isOpen && members.includes($0.address.id) ? $0.connection : nil }
   }
 
-  /// The connections to members that know ``WireMessage/alive``.
+  /// The connections to members that know ``WireMessage/alive(hears:)``.
   var connectionsTakingAlive: [ConnectionID] {
     peers.compactMap { $0.isWelcome && $0.takesAlive && $0.leavesAt == nil ? $0.connection : nil }
   }

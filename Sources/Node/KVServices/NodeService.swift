@@ -114,6 +114,9 @@ package protocol NodeService: Sendable {
   var usage: ServiceUsage { get }
   /// The address of a Redis client; `nil`: it has left.
   func address(of connection: ConnectionID) -> String?
+  /// Whether a Redis client has left, or no longer waits for its answer.
+  func hasGivenUp(_ client: ConnectionID) -> Bool
+
   /// Adds the metrics that only the service knows.
   mutating func report(to reading: inout NodeReading)
 }
@@ -130,6 +133,7 @@ extension NodeService {
   package var clockDemand: ClockDemand { ClockDemand() }
   package var usage: ServiceUsage { ServiceUsage() }
   package func address(of connection: ConnectionID) -> String? { nil }
+  package func hasGivenUp(_ client: ConnectionID) -> Bool { false }
   package mutating func report(to reading: inout NodeReading) {}
 }
 

@@ -84,7 +84,7 @@ extension ShardGroupService {
     redis.lacksMemoryForAnswers = allowance.answerRoom <= 0
     redis.learn(memoryMax: allowance.limit)
     transactions.measured(allowance)
-    scripts.memoryMax = Int(clamping: allowance.limit)
+    scripts.measured(allowance, now: now.monotonic)
     backups.measured(allowance, now: now.monotonic)
     if isLeading { evictor.check(machine, memory) }
   }

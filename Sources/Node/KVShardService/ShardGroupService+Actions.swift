@@ -316,9 +316,7 @@ extension ShardGroupService {
       refusesGrowth: refusesGrowth, allowsDebug: settings.redis.allowsDebug,
       random: SeededGenerator(seed: random.next()))
     (batch.spareBytes, batch.engineGrowthMax) = (memory.requests.spare, growthMax)
-    (batch.isSlow, batch.firstMayYield) = (begun.isSlow, begun.mayYield)
-    let assured: Int = ScriptBatch.scriptBytesMax(memoryMax: Int(clamping: memory.limit))
-    batch.writeBytes = (granted: min(growthMax, max(room, assured)), assured: assured)
+    scripts.prepare(&batch, as: begun, room: room)
     return .scripts(.run(batch))
   }
 

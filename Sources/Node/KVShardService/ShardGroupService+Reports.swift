@@ -26,6 +26,7 @@ extension ShardGroupService {
   }
 
   package func address(of connection: ConnectionID) -> String? { redis.address(of: connection) }
+  package func hasGivenUp(_ client: ConnectionID) -> Bool { redis.hasGivenUp(client) }
 
   package func report(to status: inout NodeStatus) {
     migration.report(to: &status, machine)

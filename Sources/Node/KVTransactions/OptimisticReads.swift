@@ -53,8 +53,6 @@ struct OptimisticReads: Sendable {
   /// After this time a read whose keys are busy locks them.
   private static let patience = 500 * nanosecondsPerMillisecond
 
-  /// How long a large read waits for clients that do not read their answers.
-  private static let roomTimeout = 10_000 * nanosecondsPerMillisecond
   /// The time between two looks at jobs that wait for room.
   private static let lookPause = 20 * nanosecondsPerMillisecond
   /// The rounds before the check. An intersection needs three.
@@ -120,7 +118,8 @@ struct OptimisticReads: Sendable {
         return .abandoned
       }
       let lacksRoom =
-        job.isLargeRead && batches.window.room == 0 && now < job.arrivedAt + Self.roomTimeout
+        job.isLargeRead && batches.window.room == 0
+        && now < job.arrivedAt + MemoryAllowance.answerTimeout
       if now >= job.notBefore, !lacksRoom, batches.add(job) { return .taken }
       if now >= job.arrivedAt + TransactionJob.patience,
         !silent.isDisjoint(with: job.groups(in: configuration))

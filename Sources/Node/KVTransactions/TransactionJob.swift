@@ -74,6 +74,8 @@ struct TransactionJob: BacklogJob {
     }
     isAlone = !shown.isEmpty || !transaction.conditions.isEmpty
     if case .nativeTransaction = request { isAlone = true }
+    // The request for keys concerns all scripts of a transaction.
+    if ReturnedKeys.areWanted(in: transaction.commands) { isAlone = true }
     if request.flushesEverywhere || transaction.commands.isBlocking && !mayWait { isAlone = true }
     claimKeys(layout)
   }

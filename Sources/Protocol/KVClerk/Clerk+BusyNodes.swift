@@ -26,22 +26,25 @@ extension Clerk {
 
   /// The caller's turn at `begin` has taken `duration` nanoseconds, and nothing was sent until its
   /// end. That time does not count for the requests of that turn, nor for operations that
-  /// ``waitForBusyNodes(_:)`` and were begun or sent in it. It counts for the others, so that a
-  /// caller that is always busy still notices a silent node.
+  /// ``waitForBusyNodes(_:)`` and were begun or sent in it, or were waiting for a busy leader. It
+  /// counts for the others, so that a caller that is always busy still notices a silent node.
   package mutating func wasBusy(since begin: UInt64, for duration: UInt64) {
     let delayed: [UInt64] = operations.keys { pending in
       guard let patience = pending.patience else { return false }
-      return (openAttempt(of: pending)?.sentAt ?? patience.submittedAt) >= begin
+      return pending.excusedUntil > begin
+        || (openAttempt(of: pending)?.sentAt ?? patience.submittedAt) >= begin
     }
-    for key in delayed { operations[key]?.deadline += duration }
+    for key in delayed {
+      operations[key]?.deadline += duration
+      if operations[key]?.excusedUntil ?? 0 > begin { operations[key]?.excusedUntil += duration }
+    }
     for request in attempts.keys(where: { $0.sentAt >= begin }) {
       attempts[request]?.sentAt += duration
     }
   }
 
   /// A replica has named this endpoint as its leader. If that accepts connections but does not
-  /// greet,
-  /// it is busy with a long command: a leader that hangs would no longer be named.
+  /// greet, it is busy with a long command: a leader that hangs would no longer be named.
   mutating func excuse(_ id: OperationID, forLeaderAt index: Int) {
     guard let since = endpoints[index].ungreetedSince, now.monotonic < since + Self.ungreetedTimeMax
     else { return }

@@ -20,6 +20,24 @@ extension Clerk {
     }.sorted { $0.address < $1.address }
   }
 
+  /// The addresses to which no connection has succeeded for some seconds, although the clerk keeps
+  /// trying, in ascending order.
+  package func unreachable(now: UInt64) -> [String] {
+    let silence = NodeStatus.silenceMilliseconds * nanosecondsPerMillisecond
+    return endpoints.filter { link in
+      guard link.welcome == nil, let failing = link.failing else { return false }
+      return failing.upperBound >= failing.lowerBound + silence
+        && now < failing.upperBound + 2 * silence
+    }.map(\.address).sorted()
+  }
+
+  /// Another member of the caller's own group, which can relay, has lately heard from the one at
+  /// `address`.
+  package mutating func noteAlive(_ address: String, witness: String, now: UInt64) {
+    guard let index = endpointIndex[address] else { return }
+    endpoints[index].witness = (witness, now + Self.witnessTime)
+  }
+
   /// The node at `witness` has lately heard from the one at `address`, which is in its group.
   mutating func noteAlive(_ address: String, witness: Int) {
     guard let index = endpoint(at: address, isHint: true) else { return }

@@ -76,8 +76,9 @@ extension Clerk {
   /// Checks whether a failed address is healthy again. A completed greeting is sufficient.
   mutating func probe(_ index: Int) {
     guard endpoints[index].isSuspect, endpoints[index].connection == nil else { return }
-    let relay = chooseRelay(for: index)
-    if relay != nil || endpoints[index].retryAt <= now.monotonic { connect(index, through: relay) }
+    if chooseRelay(for: index) != nil || endpoints[index].retryAt <= now.monotonic {
+      connect(index)
+    }
   }
 
   /// The greeting succeeded, so operations may use the endpoint again.

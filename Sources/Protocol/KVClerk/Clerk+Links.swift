@@ -64,8 +64,8 @@ extension Clerk {
     endpoints[index].inFlight - endpoints[index].exempt < settings.requestsPerLinkMax
   }
 
-  /// - Parameter relay: the address of the node that passes the connection on; `nil`: it is direct.
-  mutating func connect(_ index: Int, through relay: String? = nil) {
+  mutating func connect(_ index: Int) {
+    let relay = chooseRelay(for: index)
     let connection = numbering.take()
     (endpoints[index].relay, endpoints[index].openedAt) = (relay, now.monotonic)
     if relay != nil { scheduleDirectAttempt(besides: connection) }
@@ -319,6 +319,8 @@ extension Clerk {
     fresh.failures = endpoints[index].failures
     fresh.hasRelayFailed = endpoints[index].relay != nil
     fresh.witness = endpoints[index].witness
+    let since = endpoints[index].welcome == nil ? endpoints[index].failing?.lowerBound : nil
+    fresh.failing = wasAtRest ? nil : (since ?? now.monotonic)...now.monotonic
     if endpoints[index].welcome == nil,
       isSilent && endpoints[index].isAccepted || fresh.hasRelayFailed
     {

@@ -115,8 +115,7 @@ package struct Clerk: Sendable {
   }
 
   /// After this time without a reply, another replica is asked. Nodes keep to the usual one: they
-  /// are
-  /// few, and leaders tell them when they are busy.
+  /// are few, and leaders tell them when they are busy.
   var attemptTimeout: UInt64 {
     settings.takesParts
       ? settings.attemptTimeout

@@ -46,8 +46,7 @@ package struct ClerkSettings: Sendable {
   package var takesParts = false
 
   /// The replica whose clerk this is, if it tries nodes that it cannot reach through other replicas
-  /// of
-  /// their groups.
+  /// of their groups.
   package var detourReplica: ReplicaID?
   package var bugs: PlantedBugs = []
 

@@ -23,7 +23,11 @@ package enum FrameCodec {
     case .dismissal(let reason): part("dismissal", Reason(reason), &bytes)
     case .stopping: part("stopping", "this node is stopping", &bytes)
     case .queued: part("queued", "this node will answer later", &bytes)
-    case .alive: part("alive", "this replica runs", &bytes)
+    case .alive(let heard):
+      var writer = FrameWriter(.goodbye, takingOver: &bytes, reserving: 64 + 24 * heard.count)
+      writer.open("alive")
+      writer.array("hears", heard) { $0.identity($1) }
+      writer.finish(into: &bytes)
     case .pending(let requests):
       var writer = FrameWriter(.goodbye, takingOver: &bytes, reserving: 64 + 8 * requests.count)
       writer.open("pending")
@@ -66,13 +70,16 @@ package enum FrameCodec {
       if "pending" ~= (try object.word("type")) {
         return .pending(requests: try requests(in: object))
       }
+      if "alive" ~= (try object.word("type")) {
+        return .alive(hears: try object.identities("hears"))
+      }
       let reason = try Reason(object)
       switch try object.word("type") {
       case "goodbye": return .goodbye(reason: reason)
       case "dismissal": return .dismissal(reason: reason.text)
       case "stopping": return .stopping
       case "queued": return .queued
-      case "alive": return .alive
+
       case let word: throw .unknownType(word.description)
       }
     case .raft:

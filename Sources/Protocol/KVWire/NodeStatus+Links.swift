@@ -45,6 +45,7 @@ extension NodeStatus {
             silentMilliseconds: try peer.wide("silentMilliseconds")))
       }
     }
+    if object.has("unreachable") { unreachable = try object.texts("unreachable") }
     guard object.has("detours") else { return }
     var list = try object.list("detours")
     while let detour = try list.object() {
@@ -63,6 +64,7 @@ extension FrameWriter {
         }
       }
     }
+    if !status.unreachable.isEmpty { array("unreachable", status.unreachable) { $0.text($1) } }
     guard !status.detours.isEmpty else { return }
     array("detours", status.detours) { writer, detour in
       writer.object { writer in

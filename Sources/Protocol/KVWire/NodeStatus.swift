@@ -38,6 +38,8 @@ package struct NodeStatus: Hashable, Sendable {
   package var peers: [Peer] = []
   /// The nodes that it can only reach through others.
   package var detours: [Detour] = []
+  /// The addresses of the nodes that it has been trying to reach in vain.
+  package var unreachable: [String] = []
   /// Shards that this group owns or still has data of, in ascending order.
   package var shards: [ShardSummary]
   /// On a leader: copies of shards that its group will own, in ascending order.

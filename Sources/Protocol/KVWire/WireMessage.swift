@@ -26,7 +26,8 @@ package enum WireMessage: Hashable, Sendable {
   /// up or send them again.
   case pending(requests: [UInt64])
   /// From a replica to each other one of its group, once a second, so that they notice a cut link.
-  case alive
+  /// It names the members that the sender has lately heard.
+  case alive(hears: [ReplicaID])
   /// A message between two replicas of a group.
   case raft(Message)
   /// A replica's report to the other replicas about its state at an index.

@@ -25,7 +25,7 @@ extension RedisPort {
     _ request: RESPRequest, _ command: CommandDescription, _ step: Step, of client: RedisClient
   ) {
     let shown = MonitoredCommand(
-      request: request.alone, command: command, database: client.session.database)
+      request: request.alone, command: command, database: client.session.selectedDatabase)
     switch step.action {
     case .commit where !client.unshown.isEmpty: return client.unshown.append(shown)
     case _ where client.session.isQueued(command):
@@ -50,7 +50,7 @@ extension RedisPort {
     let (request, command) = (shown.request, shown.command)
     guard !command.flags.contains(.admin) else { return }
     let time: String = "\(now.wall / 1_000).\(String(now.wall % 1_000 + 1_000).dropFirst())000"
-    let head: String = "+\(time) [\(shown.database)  \(client.from)]"
+    let head: String = "+\(time) [\(shown.database) \(client.from)]"
     let line: [UInt8] = head.utf8 + Self.quoted(request, command) + [0x0D, 0x0A]
     for monitor in monitors where monitor != client.connection {
       // The user may have lost the right since.

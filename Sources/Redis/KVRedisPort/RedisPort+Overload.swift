@@ -1,5 +1,6 @@
 import KVBasics
 import KVDataCommands
+import KVLinks
 import KVPorts
 import KVRESP
 import KVRedisCommands
@@ -10,19 +11,22 @@ import KVStoreRequests
 extension RedisPort {
   /// A client that closes its side sooner may only have finished sending. In nanoseconds.
   private static var giveUpTime: UInt64 { 100 * nanosecondsPerMillisecond }
-  /// How long a read waits for clients that do not read their answers, in nanoseconds.
-  private static var answerRoomTimeout: UInt64 { 10_000 * nanosecondsPerMillisecond }
-  private static var shortAnswerBytes: Int { 64 << 10 }
 
   /// A client has closed its connection or its side of it. If it had sent everything long before,
-  /// and has waited since, its request is withdrawn from the queue in which it may be.
+  /// and has waited since, its request is withdrawn from the queue in which it may be. One that
+  /// uses CLIENT REPLY may not be waiting at all.
   mutating func noteDeparture(of client: RedisClient) {
     guard !client.hasGivenUp, !client.pipeline.isIdle, !client.state.wasPaused,
-      client.parser.bufferedBytes == 0, !client.session.style.isMuted,
+      client.parser.bufferedBytes == 0, !client.session.hasMuted,
       now.monotonic >= client.pipeline.begunAt + Self.giveUpTime
     else { return }
     client.hasGivenUp = true
     if case .underWay = client.pipeline.phase { blocked.withdrawn.append(client.connection) }
+  }
+
+  /// Whether a client is gone, or has closed its side after waiting in vain.
+  package func hasGivenUp(_ connection: ConnectionID) -> Bool {
+    clients.client(of: connection)?.hasGivenUp ?? true
   }
 
   /// Refuses the commands of a client that has given up, unless a part of them was carried out.
@@ -49,7 +53,8 @@ extension RedisPort {
   package mutating func postpones(_ result: StoreResult, for requester: Requester) -> Bool {
     guard let client = takeWaiting(requester) else { return false }
     guard client.pipeline.request?.isWrite == false, lacksAnswerRoom(for: client),
-      result.replies.reduce(0, { $0 + ReplyBudget.bytes(of: $1) }) > Self.shortAnswerBytes
+      result.replies.reduce(0, { $0 + ReplyBudget.bytes(of: $1) })
+        > MemoryAllowance.shortAnswerBytes
     else {
       clients.putBack(client)
       return false
@@ -61,6 +66,6 @@ extension RedisPort {
   }
 
   func lacksAnswerRoom(for client: RedisClient) -> Bool {
-    lacksMemoryForAnswers && now.monotonic < client.pipeline.begunAt + Self.answerRoomTimeout
+    lacksMemoryForAnswers && now.monotonic < client.pipeline.begunAt + MemoryAllowance.answerTimeout
   }
 }

@@ -15,6 +15,9 @@ extension RedisSession {
   /// Whether MULTI has begun a transaction that has not ended.
   package var isInTransaction: Bool { open != nil }
 
+  /// The database of the next command. In a transaction, queued SELECTs count.
+  package var selectedDatabase: Int { open?.database ?? database }
+
   /// Whether a command that arrives now waits for EXEC.
   package func isQueued(_ description: CommandDescription) -> Bool {
     isInTransaction && !Self.isNeverQueued(description)

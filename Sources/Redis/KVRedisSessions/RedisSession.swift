@@ -44,7 +44,11 @@ package struct RedisSession: Sendable {
   var transferOptions: TransferOptions = TransferOptions()
   /// Whether ASKING applies to the next request.
   var isAsking = false
-  var replies = Replies.on
+  var replies = Replies.on {
+    didSet { if replies != .on { hasMuted = true } }
+  }
+  /// Whether it has ever turned replies off.
+  package private(set) var hasMuted = false
   /// Whether the present request is CLIENT REPLY SKIP.
   var skipsNext = false
   var open: OpenTransaction?

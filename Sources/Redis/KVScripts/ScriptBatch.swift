@@ -53,6 +53,10 @@ package struct ScriptBatch: Sendable {
   /// Whether its first script may be interrupted by ``ScriptOrder/yield(_:)``.
   package var firstMayYield: Bool = true
 
+  /// The positions of the requests that must run again later if they only read, and their answers
+  /// are long.
+  package var withoutAnswerRoom: Set<Int> = []
+
   /// The bytes of memory that a script may have in a process with this limit.
   package static func scriptBytesMax(memoryMax: Int) -> Int { min(256 << 20, memoryMax / 16) }
 
@@ -94,16 +98,22 @@ package struct ScriptBatch: Sendable {
     var run = ScriptRun(consume stage)
     var hasFirstYielded: Bool = false
     var results = [StoreResult?](repeating: nil, count: tasks.count)
-    var handedOn: [Int] = []
+    var (handedOn, postponed): ([Int], [Int]) = ([], [])
     var continued: [(Requester, ScriptContinuation)] = []
     for (place, task) in tasks.enumerated() {
       switch task {
       case .request(let request):
-        guard !run.isOver else { continue }
+        guard run.takesMore else { continue }
         run.stage.isTouching = request.keyedCommands?.isTouching ?? true
         run.stage.mayYield = place > 0 || firstMayYield
-        let result = Self.result(of: request, &run, &engine)
-        if run.needsOtherGroups {
+        let bytesMax: Int =
+          withoutAnswerRoom.contains(place) ? MemoryAllowance.shortAnswerBytes : .max
+        let result = run.withShortReplies(bytesMax: bytesMax) {
+          Self.result(of: request, &$0, &engine)
+        }
+        if result == nil {
+          postponed.append(place)
+        } else if run.needsOtherGroups {
           handedOn.append(place)
         } else if run.hasYielded {
           hasFirstYielded = place == 0
@@ -122,7 +132,9 @@ package struct ScriptBatch: Sendable {
       continued: continued,
       entry: isSlow ? nil : run.stage.entry, messages: run.stage.published, lines: run.stage.lines,
       counts: run.counts, keyCounts: run.stage.keyCounts, readKeys: run.stage.readKeys)
-    ran.hasFirstYielded = hasFirstYielded
+    (ran.hasFirstYielded, ran.postponed, ran.replyBytes) = (
+      hasFirstYielded, postponed, run.replyBytes
+    )
     if isSlow, run.stage.hasEffects { return ran.discarded(wanting: 0) }
     let runsAgain: Bool = run.stage.budget.isExceeded && writeBytes.granted < writeBytes.assured
     return runsAgain ? ran.discarded(wanting: writeBytes.assured) : ran
@@ -174,6 +186,10 @@ package struct ScriptResults: Sendable {
   var wantedBytes: Int?
   /// Whether the first request was interrupted, because it is slow.
   var hasFirstYielded: Bool = false
+  /// The positions of the requests whose answers have found no memory.
+  var postponed: [Int] = []
+  /// The size of the other answers, in bytes.
+  var replyBytes: Int = 0
 
   /// The results of the same batch if all of it must run again, once so many bytes are free.
   package func discarded(wanting bytes: Int) -> ScriptResults {

@@ -41,6 +41,9 @@ package struct ScriptScheduler: Sendable {
   /// The number of requests that run together.
   private static let batchMax = 256
 
+  /// No batch begins while the answers of earlier ones, which wait for their commits, have more
+  /// bytes.
+  private static let replyBytesMax = 4 << 20
   /// For this time a script runs again whose writes are refused.
   private static let repeatFor = 2_000 * nanosecondsPerMillisecond
 
@@ -63,8 +66,11 @@ package struct ScriptScheduler: Sendable {
   var held = Queue<ProposedWrite>()
   /// Whether other work than ``held`` waits for the batch in the main lane.
   var isAwaited = false
+  /// Requests that only read, and whose long answers wait until clients have read earlier ones.
+  private var postponed: [Job] = []
+  private var lacksAnswerRoom = false
   /// The limit of the process, in bytes.
-  package var memoryMax = 0
+  private var memoryMax = 0
   /// Whether the node lacks memory, so that no slow script may keep old values.
   package var isMemoryShort = false
   /// Whether the entry of a batch is being proposed in parts. Writes and batches wait for it.
@@ -84,11 +90,14 @@ package struct ScriptScheduler: Sendable {
   /// Whether a thread has a copy of the state.
   package var retainsState: Bool { main.hasBatch || slow.hasBatch || isInParts }
   /// Whether a batch can begin.
-  package var isReady: Bool { !isInParts && (slow.isReady || main.isReady && !engine.isWaiting) }
+  package var isReady: Bool {
+    !isInParts && (slow.isReady || main.isReady && !engine.isWaiting)
+      && unconfirmed.values.reduce(0) { $0 + $1.results.replyBytes } <= Self.replyBytesMax
+  }
   /// Whether a request waits for an answer.
   package var isBusy: Bool {
     main.isBusy || slow.isBusy || !held.isEmpty || !ran.isEmpty || !unconfirmed.isEmpty
-      || !search.isEmpty || !large.isEmpty
+      || !search.isEmpty || !large.isEmpty || !postponed.isEmpty
   }
 
   /// How long the present scripts have run.
@@ -105,6 +114,30 @@ package struct ScriptScheduler: Sendable {
   package func refusesWrites(_ now: UInt64) -> Bool { main.running?.isOverdue(now) ?? false }
 
   // Memory.
+
+  /// Takes a measurement of the memory.
+  package mutating func measured(_ memory: MemoryAllowance, now: UInt64) {
+    (memoryMax, lacksAnswerRoom) = (Int(clamping: memory.limit), memory.lacksAnswerRoom)
+    guard !postponed.isEmpty else { return }
+    let all = postponed
+    postponed = all.filter { hasNoAnswerRoom(for: $0, now: now) }
+    main.waiting.putBack(all.filter { !hasNoAnswerRoom(for: $0, now: now) })
+  }
+
+  private func hasNoAnswerRoom(for job: Job, now: UInt64) -> Bool {
+    lacksAnswerRoom && now < job.arrivedAt + MemoryAllowance.answerTimeout
+  }
+
+  /// Tells a batch its lane and its memory.
+  /// - Parameter room: how much the engine can grow, in bytes.
+  package func prepare(_ batch: inout ScriptBatch, as begun: RunningBatch, room: Int) {
+    (batch.isSlow, batch.firstMayYield) = (begun.isSlow, begun.mayYield)
+    let assured = ScriptBatch.scriptBytesMax(memoryMax: memoryMax)
+    batch.writeBytes = (granted: min(batch.engineGrowthMax, max(room, assured)), assured: assured)
+    guard lacksAnswerRoom, !begun.isSlow else { return }
+    batch.withoutAnswerRoom = Set(
+      begun.jobs.indices.filter { hasNoAnswerRoom(for: begun.jobs[$0], now: begun.since) })
+  }
 
   /// Whether there may be ``reservations``.
   package var awaitsMemory: Bool { engine.isWaiting || !large.isEmpty }
@@ -242,7 +275,10 @@ package struct ScriptScheduler: Sendable {
     counts.ended += UInt64(results.counts.ended)
     guard let batch = main.finish(results.number) ?? slow.finish(results.number) else { return nil }
     if !batch.isSlow { engine.finished(wanting: results.wantedBytes) }
-    let places = results.results.indices.filter { !results.handedOn.contains($0) }
+    postponed += results.postponed.map { batch.jobs[$0] }
+    let places = results.results.indices.filter {
+      !results.handedOn.contains($0) && !results.postponed.contains($0)
+    }
     runAgain(
       places.filter { results.results[$0] == nil }.map { batch.jobs[$0] }, after: batch, results)
     if results.wantedBytes == nil, !places.isEmpty || results.entry != nil {
@@ -329,7 +365,8 @@ package struct ScriptScheduler: Sendable {
   private mutating func abandon() {
     let jobs =
       main.abandon() + slow.abandon() + ran.flatMap(\.answered) + search.abandon() + large.abandon()
-    ran = []
+      + postponed
+    (ran, postponed) = ([], [])
     engine.finished(wanting: nil)
     for requester in jobs.map(\.requester) + held.removeAll().flatMap(\.requesters) {
       effects.append(.complete(requester, .refused(.notReady)))

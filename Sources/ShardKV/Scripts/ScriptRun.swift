@@ -23,9 +23,31 @@ package struct ScriptRun: Sendable {
   /// How many scripts have run to their end, and how many were ended.
   package internal(set) var counts = (finished: 0, ended: 0)
 
+  /// The size of the replies so far, in bytes.
+  package private(set) var replyBytes = 0
+
+  /// Enough for one batch, whose replies nobody has reserved memory for.
+  private static let replyBytesMax = 1 << 20
   /// Enough for one entry.
   private static let entryBytes = 512 << 10
   private var isFull: Bool { stage.writtenBytes > Self.entryBytes || stage.budget.isShort }
+
+  /// Whether another request may begin.
+  package var takesMore: Bool { !isOver && replyBytes < Self.replyBytesMax }
+
+  /// Carries out a request.
+  /// - Returns: `nil` if it has changed nothing, and its replies have more than `bytesMax` bytes.
+  package mutating func withShortReplies<Result>(bytesMax: Int, _ body: (inout ScriptRun) -> Result)
+    -> Result?
+  {
+    let (mark, before) = (stage.mark, replyBytes)
+    let result = body(&self)
+    guard replyBytes - before > bytesMax, !stage.hasEffects(since: mark), !isOver else {
+      return result
+    }
+    replyBytes = before
+    return nil
+  }
 
   package init(_ stage: ScriptStage) { self.stage = stage }
 
@@ -127,6 +149,7 @@ package struct ScriptRun: Sendable {
     let bytes = ReplyBudget.bytes(of: reply)
     if bytes <= room {
       room -= bytes
+      replyBytes += bytes
       return outcome
     }
     // The stage has the command's effects, so that nothing more may run on it.

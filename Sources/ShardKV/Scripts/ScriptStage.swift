@@ -162,6 +162,10 @@ package struct ScriptStage: Sendable {
   /// Whether scripts have changed keys or published messages.
   package var hasEffects: Bool { !written.isEmpty || !messages.isEmpty }
 
+  func hasEffects(since mark: Mark) -> Bool {
+    written.count > mark.written || messages.count > mark.messages
+  }
+
   /// What the scripts have found.
   package var keyCounts: KeyCounts { machine.keyCounts }
 

@@ -56,7 +56,7 @@ extension ClusterView {
       "replicas": .array(view.replicas.map { json(of: $0, in: view, withHistory) }),
       "shards": .array((view.freshest?.shards ?? []).map(\.json)),
       "beganFromCopies": view.copied?.json ?? .null,
-      "cutLinks": view.cutLinksJSON,
+      "cutLinks": cutLinksJSON(of: view),
     ])
   }
 

@@ -22,7 +22,7 @@ extension ClusterView {
     isAvailable
       && groups.filter(\.isMember).allSatisfy { view in
         view.silent.isEmpty && view.doubtful.isEmpty && view.leader != nil && view.cutLinks.isEmpty
-          && (view.sharedHost == nil || view.survives > 0)
+          && (view.sharedHost == nil || view.survives > 0) && unreachable(from: view).isEmpty
           && !view.replicas.contains {
             $0.status?.agreement?.isSplit == true || $0.status?.disk?.isFolderLost == true
               || $0.status?.detours.isEmpty == false
@@ -47,7 +47,7 @@ extension ClusterView {
       lines += members.map(sentence)
     }
     lines += groups.flatMap(replacements).compactMap(bad)
-    lines += members.flatMap(\.networkSentences).compactMap(bad)
+    lines += members.flatMap(networkSentences).compactMap(bad)
     lines += groups.flatMap(details).compactMap(bad)
     lines += openPorts()
     lines += notices()

@@ -24,13 +24,39 @@ extension GroupView {
   }
 
   /// Pairs of addresses.
-  var cutLinksJSON: JSON {
-    let detours = replicas.flatMap { replica in
-      (replica.status?.detours ?? []).map { [replica.address, $0.address] }
+  var cutAddresses: [[String]] {
+    cutLinks.map { [$0.one.address, $0.other.address] }
+      + replicas.flatMap { replica in
+        (replica.status?.detours ?? []).map { [replica.address, $0.address] }
+      }
+  }
+}
+
+extension ClusterView {
+  /// Others may have failed to reach a node that has run for a shorter time, in seconds.
+  private static var restartSeconds: UInt64 { 10 }
+
+  /// The running nodes of other groups that members of this one cannot reach, not even through
+  /// others.
+  func unreachable(from view: GroupView) -> [(from: String, to: String)] {
+    let running = groups.filter { $0.group != view.group }.flatMap(\.replicas).filter {
+      $0.status?.uptimeSeconds ?? 0 >= Self.restartSeconds
+    }.map(\.address)
+    return view.replicas.flatMap { replica in
+      (replica.status?.unreachable ?? []).filter(running.contains).map { (replica.address, $0) }
     }
-    return .array(
-      (cutLinks.map { [$0.one.address, $0.other.address] } + detours).map {
-        .array($0.map { .string($0) })
-      })
+  }
+
+  func networkSentences(of view: GroupView) -> [String] {
+    view.networkSentences
+      + unreachable(from: view).map {
+        "\($0.from) (group \(view.group)) cannot reach \($0.to), which runs. "
+          + "Check the network between them."
+      }
+  }
+
+  func cutLinksJSON(of view: GroupView) -> JSON {
+    let pairs = view.cutAddresses + unreachable(from: view).map { [$0.from, $0.to] }
+    return .array(pairs.map { .array($0.map { .string($0) }) })
   }
 }

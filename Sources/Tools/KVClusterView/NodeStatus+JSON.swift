@@ -122,6 +122,7 @@ extension NodeStatus {
             "id": .string("\($0.replica)"), "silentMilliseconds": .count($0.silentMilliseconds),
           ])
         }),
+      "unreachable": .array(unreachable.map { .string($0) }),
       "detours": .array(
         detours.map { JSON.fields(["address": .string($0.address), "relay": .string($0.relay)]) }),
     ])

@@ -66,6 +66,18 @@ struct BusyNodeTests {
     #expect(leader.works.count == 2)
   }
 
+  @Test(arguments: [0, 12_000] as [UInt64])
+  func aLeaderThatOthersStillNameMayBeTooBusyToGreet(ownTurn: UInt64) {
+    leader.mode = .blackHole
+    let id = cluster.submit(Self.read, for: 5_000 * millisecond)
+    cluster.clerk.waitForBusyNodes(id)
+    cluster.run(for: 12_000 * millisecond)
+    if ownTurn > 0 { beBusy(milliseconds: ownTurn) }
+    leader.mode = .up
+    cluster.runUntilFinished()
+    #expect(cluster.reply(id) == .redis([7]))
+  }
+
   @Test func onlyPatientOperationsOutlastTheirDeadlines() {
     leader.script = { _ in .late(.redis([8]), by: 4_500 * millisecond) }
     let (patient, other) = (ask(), cluster.submit(Self.read, for: 1_500 * millisecond))

@@ -31,6 +31,7 @@ struct ScriptSchedulerTests {
       after: [],
       level: .newest, time: group.now.wall, refusesGrowth: false, allowsDebug: false,
       random: SeededGenerator(seed: 1))
+    if let begun { scripts.prepare(&batch, as: begun, room: .max / 2) }
     batch.writeBytes = writeBytes
     return batch.run(&engine)
   }
@@ -61,6 +62,30 @@ struct ScriptSchedulerTests {
     _ = scripts.begin(seeing: .zero, now: 0)
     scripts.wasBusy(since: longTurn, for: 8_000_000_000)
     #expect(scripts.seconds(9_000_000_000) == seconds)
+  }
+
+  @Test mutating func longAnswersOfScriptsThatOnlyReadWaitForMemory() throws {
+    var memory = MemoryAllowance()
+    (memory.answerRoom, memory.output) = (0, 8 << 20)
+    scripts.measured(memory, now: 0)
+    let long = String(repeating: "x", count: 600_000)
+    for number in 1...3 as ClosedRange<UInt64> {
+      try add("EVAL_RO echo,a1 1 b \(long)", of: number)
+    }
+    try add("EVAL_RO echo,a1 1 b short", of: 4)
+    func answered() throws -> [String] {
+      let step =
+        scripts.finished(resultsOfBatch()) ?? scripts.next(isLeader: true, applied: .zero, now: 0)
+      switch try #require(step) {
+      case .propose(let write): scripts.complete(write.requester, .result(.ok), now: 0)
+      case .confirm(let requester): scripts.complete(requester, .result(.ok), now: 0)
+      case .order: break
+      }
+      return effects().filter { $0 != "committed" }
+    }
+    #expect(try answered() == ["4 result"] && !scripts.isReady)
+    scripts.measured(MemoryAllowance(), now: 0)
+    #expect(try answered() == ["1 result", "2 result"] && answered() == ["3 result"])
   }
 
   @Test mutating func resultsCountOnlyWhenTheirEntryIsApplied() throws {

@@ -135,7 +135,7 @@ def test_busy_keys_give_no_errors(store):
 
 def beside_a_slow_script(store, keys, work):
   """The script has the keys for longer than a request waits for a group that has failed."""
-  client, script = connect(store), "if redis.call('GET', KEYS[1]) == 'on' then while 1 do end end"
+  client, script = connect(store), "redis.call('SET', KEYS[1], 'never') while 1 do end"
   client.mset(dict.fromkeys(keys, "on"))
   with concurrent.futures.ThreadPoolExecutor(2) as threads:
     running = threads.submit(client.eval, script, len(keys), *keys)

@@ -189,14 +189,16 @@ package final class LinkRun {
     let (group, key, lifetime) = (groups[place], "{\(keys[place])}lock", 600_000)
     let step = Int64([0, 0, -60_000, 60_000][draw(0...3)])
     for replica in lab.servers(of: group) { replica.host.clock.wallOffset += step }
-    var begin: Double?
+    // The key gets its deadline at some time between the request and the answer.
+    var set: ClosedRange<Double>?
     for _ in 0..<draw(1...3) {
       let replica = pick(lab.servers(of: group))
       lab.simulator.crash(replica.host, losesUnsynced: false, silently: false)
-      while begin == nil {
+      while set == nil {
+        let begin = lab.seconds
         let reply = try client(at: pick(nodes.filter(\.host.isUp))).ask(
           "SET \(key) 1 PX \(lifetime)")
-        if reply == .ok { begin = lab.seconds }
+        if reply == .ok { set = begin...lab.seconds }
       }
       try lab.run(milliseconds: draw(0...8_000))
       lab.start(replica)
@@ -205,11 +207,15 @@ package final class LinkRun {
       _ = try writer.outcome(
         of: .membership(group, try lab.query().groups[group], .transfer(to: replica.member.id)))
     }
-    let reply = try client(at: try leader(of: group)).ask("PTTL \(key)")
-    let elapsed = Int((lab.seconds - (begin ?? 0)) * 1_000)
-    guard case .integer(let left) = reply, abs(lifetime - Int(left) - elapsed) <= elapsed / 16 + 50
+    let (reader, asked) = (client(at: try leader(of: group)), lab.seconds)
+    let reply = try reader.ask("PTTL \(key)")
+    let least = Int((asked - (set?.upperBound ?? 0)) * 1_000)
+    let most = Int((lab.seconds - (set?.lowerBound ?? 0)) * 1_000)
+    guard case .integer(let left) = reply,
+      least - least / 16 - 50...most + most / 16 + 50 ~= lifetime - Int(left)
     else {
-      throw LabFailure("\(elapsed) ms after a key got \(lifetime) ms to live, it has \(reply)")
+      throw LabFailure(
+        "\(least) to \(most) ms after a key got \(lifetime) ms to live, it has \(reply)")
     }
   }
 }
