@@ -60,7 +60,12 @@ struct IntrospectionScenarios {
     let words = line.split(separator: " ").map { Array($0.utf8) }
     let description = try #require(CommandTable.standard.lookUp(RESPRequest(words)))
     let stored = try description.stored(RESPRequest(words), in: 3)
-    #expect(KeyedCommand(Array(stored.arguments)).map { Array($0.asSent) } == words)
+    let shown = SlowRequest(
+      number: 0, time: 0, microseconds: 0, try #require(KeyedCommand(Array(stored.arguments))),
+      address: "", client: [])
+    let (zero, empty) = (RESPReply.integer(0), RESPReply.bulk([]))
+    #expect(
+      shown.reply == .array([zero, zero, zero, .array(words.map { .bulk($0) }), empty, empty]))
   }
 
   @Test func infoCountsHashesWithDeadlinesAndAwaitedKeys() throws {

@@ -233,9 +233,9 @@ struct Pipeline: Sendable {
   }
 
   /// What SLOWLOG shows of the requests: the first that is on keys.
-  var firstRequest: RESPRequest? {
-    if let first = commands.first { return first.asSent }
-    if case .commit(let transaction)? = tail { return transaction.commands.first?.asSent }
+  var firstCommand: KeyedCommand? {
+    if let first = commands.first { return first }
+    if case .commit(let transaction)? = tail { return transaction.commands.first }
     return nil
   }
 

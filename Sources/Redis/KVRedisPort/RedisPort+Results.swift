@@ -322,9 +322,9 @@ extension RedisPort {
     let took: UInt64 = client.pipeline.hasWaited ? 0 : now.monotonic - client.pipeline.begunAt
     counters.byCommand.add(client.pipeline.commands.facts, nanoseconds: took)
     let microseconds = Int64(clamping: took) / 1_000
-    if microseconds >= SlowLog.microsecondsMin, let request = client.pipeline.firstRequest {
+    if microseconds >= SlowLog.microsecondsMin, let command = client.pipeline.firstCommand {
       server.slowLog.add(
-        time: Int64(clamping: now.wall / 1_000), microseconds: microseconds, request,
+        time: Int64(clamping: now.wall / 1_000), microseconds: microseconds, command,
         address: client.from, client: client.session.clientName)
     }
     client.pipeline.clear()

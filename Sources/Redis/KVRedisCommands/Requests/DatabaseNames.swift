@@ -128,25 +128,29 @@ extension CommandDescription {
 }
 
 extension KeyedCommand {
-  /// The request with the names that its client has used: the reverse of
-  /// ``CommandDescription/stored(_:in:)``.
-  package var asSent: RESPRequest {
-    let databases = keys.map { DatabaseNames.split($0).database }
-    let isInOtherDatabase =
-      runsScript ? ScriptCommand.database(of: arguments) != 0 : databases.contains { $0 != 0 }
-    guard isInOtherDatabase else { return arguments }
-    var words = Array(arguments)
-    let isSort = description.name.hasPrefix("sort")
-    for place in isSort ? Array(words.indices) : Array(description.keyPlaces(in: arguments)) {
-      words[place] = DatabaseNames.split(words[place]).name
+  /// The first arguments with the names that the client has used: the reverse of
+  /// ``CommandDescription/stored(_:in:)``. It copies no value, for which no memory is reserved.
+  /// - Parameter limit: how many are wanted; at least 8.
+  /// - Returns: these, and the number of all.
+  func argumentsAsSent(limit: Int) -> (first: [ArraySlice<UInt8>], count: Int) {
+    var words = arguments.indices.prefix(limit).map { arguments.bytes[arguments.range($0)] }
+    let omitted = arguments.count - words.count
+    let databases = words.map { DatabaseNames.split(Array($0.prefix(8))).database }
+    let places =
+      description.name.hasPrefix("sort")
+      ? Array(words.indices) : Array(description.keyPlaces(in: arguments).prefix(limit))
+    for place in places where place < words.count {
+      words[place].removeFirst(DatabaseNames.prefix(databases[place]).count)
     }
-    if runsScript { words[2] = Array(String(keys.count).utf8) }
-    guard description.name == "copy", databases[0] != databases[1] else {
-      return RESPRequest(words)
+    if runsScript, ScriptCommand.database(of: arguments) != 0 {
+      words[2] = ArraySlice(String(keys.count).utf8)
     }
-    let target = Array(String(databases[1]).utf8)
-    let isMove = words.last == CommandDescription.moveOption
-    return RESPRequest(
-      isMove ? [Array("MOVE".utf8), words[1], target] : words + [Array("DB".utf8), target])
+    if description.name == "copy", databases[1] != databases[2] {
+      let target = ArraySlice(String(databases[2]).utf8)
+      words =
+        words.last == CommandDescription.moveOption[...]
+        ? [ArraySlice("MOVE".utf8), words[1], target] : words + [ArraySlice("DB".utf8), target]
+    }
+    return (words, words.count + omitted)
   }
 }

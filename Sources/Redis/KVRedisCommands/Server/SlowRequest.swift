@@ -15,7 +15,7 @@ package struct SlowRequest: Hashable, Sendable {
   private static let (argumentsMax, bytesMax) = (32, 128)
 
   package init(
-    number: Int64, time: Int64, microseconds: Int64, _ request: RESPRequest, address: String,
+    number: Int64, time: Int64, microseconds: Int64, _ command: KeyedCommand, address: String,
     client: [UInt8]
   ) {
     self.number = number
@@ -23,13 +23,13 @@ package struct SlowRequest: Hashable, Sendable {
     self.microseconds = microseconds
     self.address = Array(address.utf8)
     self.client = client
-    var shown = request.indices.prefix(Self.argumentsMax).map { place -> [UInt8] in
-      let argument = request.bytes[request.range(place)]
+    let (first, count) = command.argumentsAsSent(limit: Self.argumentsMax)
+    var shown = first.prefix(Self.argumentsMax).map { argument -> [UInt8] in
       let rest = argument.count - Self.bytesMax
       let head = Array(argument.prefix(Self.bytesMax))
       return rest > 0 ? head + "... (\(rest) more bytes)".utf8 : head
     }
-    let rest = request.count - Self.argumentsMax
+    let rest = count - Self.argumentsMax
     if rest > 0 { shown[shown.count - 1] = Array("... (\(rest + 1) more arguments)".utf8) }
     arguments = shown
   }
@@ -53,11 +53,11 @@ package struct SlowLog: Sendable {
   package init() {}
 
   package mutating func add(
-    time: Int64, microseconds: Int64, _ request: RESPRequest, address: String, client: [UInt8]
+    time: Int64, microseconds: Int64, _ command: KeyedCommand, address: String, client: [UInt8]
   ) {
     requests.insert(
       SlowRequest(
-        number: nextNumber, time: time, microseconds: microseconds, request, address: address,
+        number: nextNumber, time: time, microseconds: microseconds, command, address: address,
         client: client), at: 0)
     nextNumber += 1
     if requests.count > Self.countMax { requests.removeLast() }
