@@ -13,8 +13,9 @@ struct PeerLink: Sendable {
   var isWelcome = false
   /// Whether it has ever done so.
   var wasWelcome = false
-  /// Whether its program knows ``WireMessage/alive(hears:)``.
-  var takesAlive = false
+  /// Whether its program knows ``WireMessage/alive(hears:)``. The group's level implies that, so
+  /// the message does not wait for the welcome, as those of Raft do not.
+  var takesAlive = true
   /// Why it refused the last connection, as the log says.
   var refusal: String?
   /// When to try to connect again, in monotonic nanoseconds.
@@ -73,7 +74,7 @@ struct PeerLinks: Sendable {
 
   /// The connections to members that know ``WireMessage/alive(hears:)``.
   var connectionsTakingAlive: [ConnectionID] {
-    peers.compactMap { $0.isWelcome && $0.takesAlive && $0.leavesAt == nil ? $0.connection : nil }
+    peers.compactMap { $0.isOpen && $0.takesAlive && $0.leavesAt == nil ? $0.connection : nil }
   }
 
   var hasReachedAny: Bool { peers.contains(where: \.wasWelcome) }

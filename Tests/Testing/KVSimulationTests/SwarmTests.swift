@@ -1,6 +1,7 @@
 import KVBasics
-import KVSimulation
 import Testing
+
+@testable import KVSimulation
 
 /// Whole clusters, each for some virtual seconds: that the simulator repeats itself, and that it
 /// sees what it must see.
@@ -138,8 +139,19 @@ struct SwarmTests {
 
   /// The leader's last write is torn, and the only follower that has those entries is damaged.
   @Test func aGroupWaitsForAnOperatorIfOnlyADamagedLogIsLongEnough() {
-    let result = SwarmRun(SwarmOptions(seed: 981_677, seconds: 60)).run()
+    // The first seed chooses frequent power cuts and damage. About one in 1,000 of the second has
+    // this outcome; search for it again when the store's messages change.
+    var options = SwarmOptions(seed: 981_677, seconds: 20)
+    options.seed = 1_195
+    let run = SwarmRun(options)
+    let result = run.run()
     #expect(result.failure == nil && result.totals[.groupsLeftInDoubt] == 1)
+    #expect(run.cluster.plan.groups.indices.contains(where: run.cluster.hasOnlyDamagedCandidate))
+  }
+
+  /// In these seeds a replica's welcome is lost, and its connection stays open.
+  @Test(arguments: [7, 69] as [UInt64]) func aWorkingLinkIsNotTakenForACutOne(seed: UInt64) {
+    #expect(SwarmRun(SwarmOptions(seed: seed, seconds: 8)).run().failure == nil)
   }
 
   @Test func backupsAndFlushesAreChecked() {
