@@ -54,6 +54,8 @@ def test_the_bug_is_found(bug):
     return
   seed = search(bug, 1, 2000, seconds)
   assert seed, "no seed finds it"
+  # A seed that fails anyway proves nothing.
+  SIM("run", "--first", seed, "--seeds", 1, "--seconds", seconds)
   if os.environ.get("REWRITE_TRANSCRIPTS") == "1":
     store(bug, seed, seconds)
   else:

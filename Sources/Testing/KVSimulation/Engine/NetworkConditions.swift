@@ -20,8 +20,8 @@ package struct NetworkConditions: Sendable {
   package var loss = 0.0
   /// A frame of the Raft protocol arrives twice.
   package var duplication = 0.0
-  /// A request about a transaction over several groups arrives again later, as if its sender had
-  /// repeated it.
+  /// A request about a transaction over several groups, or a native transaction of a
+  /// ``SwarmTransactor``, arrives again later, as if its sender had repeated it.
   package var repetition = 0.0
   /// A frame is delayed, so that all later frames overtake it.
   package var holding = 0.0

@@ -232,9 +232,14 @@ package struct SimulatedNetwork {
     var decoder = FrameDecoder(limits: .conversation)
     decoder.append(frame)
     guard case .request(let request)? = try? decoder.next(),
-      case .redis(_, let work) = request.body,
-      case .transaction? = try? PeerRequest(encoded: work)
+      case .redis(_, let work) = request.body
     else { return nil }
+    switch try? PeerRequest(encoded: work) {
+    case .transaction?: break
+    case .store(.nativeTransaction(let native))?
+    where SwarmTransactor.expectsCopies(of: native.transaction.keys): break
+    default: return nil
+    }
     return FrameCodec.encode(.request(Request(id: request.id | 1 << 40, body: request.body)))
   }
 

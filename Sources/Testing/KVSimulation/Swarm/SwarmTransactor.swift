@@ -52,6 +52,17 @@ final class SwarmTransactor: SwarmUser {
   /// The first bytes differ, because they may choose the shards.
   static func key(_ number: Int) -> String { "\(Unicode.Scalar(UInt8(65 + number)))t" }
 
+  /// Whether the network may repeat a native transaction with these keys. Nodes drop the requests
+  /// of closed connections, so a late copy from the client itself is rare.
+  static func expectsCopies(of keys: [[UInt8]]) -> Bool {
+    keys.allSatisfy { $0.count == 2 && $0[1] == UInt8(ascii: "t") }
+  }
+
+  /// Whether a copy that the clerk does not know of may succeed after this operation has failed.
+  private func hasCopies(_ operation: ClerkOperation) -> Bool {
+    if case .transact = operation { options.conditions.repetition > 0 } else { false }
+  }
+
   func begin() { pause(options.transactionPause) { [unowned self] in next() } }
 
   private func next() {
@@ -90,19 +101,21 @@ final class SwarmTransactor: SwarmUser {
     let isHasty = options.freezesCoordinators && !onlyReads
     ask(operation, timeout: isHasty ? 300 * nanosecondsPerMillisecond : Self.patience) {
       [unowned self, record] outcome in
-      notes.history.transactions[place] = completed(record, outcome, read)
+      notes.history.transactions[place] = completed(record, outcome, read, hasCopies(operation))
       begin()
     }
   }
 
-  private func completed(_ record: Record, _ outcome: ClerkOutcome, _ read: Reader) -> Record {
+  private func completed(
+    _ record: Record, _ outcome: ClerkOutcome, _ read: Reader, _ hasCopies: Bool
+  ) -> Record {
     var record = record
     switch outcome {
     case .reply(let body):
       (record.fate, record.end) = (.committed, cluster.simulator.now)
       if !read(body, &record) { cluster.simulator.fail(.wrongResult, "\(record) received \(body)") }
     case .failed(let error):
-      if !error.mayHaveBeenApplied { record.fate = .aborted }
+      if !error.mayHaveBeenApplied, !hasCopies { record.fate = .aborted }
       if error.code == .invalid, options.upgradePause == 0 {
         cluster.simulator.fail(.wrongResult, "\(record) received \(error)")
       }
