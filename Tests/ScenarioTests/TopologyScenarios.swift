@@ -5,7 +5,8 @@ import Testing
 
 /// Who leads when some ways between the servers of a group are closed for good, each direction by
 /// itself: where somebody reaches a majority both ways there is one leader, soon and for good, and
-/// elsewhere nobody believes that he leads.
+/// elsewhere nobody believes that he leads. A leader hands over once if another server has better
+/// links.
 struct TopologyScenarios {
   static let group = KeyValueLab.group
 
@@ -17,9 +18,11 @@ struct TopologyScenarios {
     func isOpen(_ from: Int, _ to: Int) -> Bool { ways.contains([from, to]) }
 
     /// Whether a server and those that it reaches both ways are a majority.
-    func hasCentre(_ server: Int) -> Bool {
-      let peers = (0..<servers).filter { isOpen(server, $0) && isOpen($0, server) }
-      return 2 * (peers.count + 1) > servers
+    func hasCentre(_ server: Int) -> Bool { 2 * reach(of: server).count > servers }
+
+    /// A server and those that it reaches both ways.
+    func reach(of server: Int) -> Set<Int> {
+      Set((0..<servers).filter { $0 == server || isOpen(server, $0) && isOpen($0, server) })
     }
 
     var canLead: Bool { (0..<servers).contains(where: hasCentre) }
@@ -78,9 +81,10 @@ struct TopologyScenarios {
     }
     let seen = views.map(\.description).joined(separator: "; ")
     if topology.canLead {
-      guard views.count == 1, early.leaders.count == 1, topology.hasCentre(early.leaders[0]) else {
-        return "no stable leader: \(seen)"
-      }
+      let reaches = views.flatMap(\.leaders).map(topology.reach)
+      guard views.allSatisfy({ $0.leaders.count == 1 }), topology.hasCentre(early.leaders[0]),
+        reaches.count == 1 || reaches.count == 2 && reaches[0].isStrictSubset(of: reaches[1])
+      else { return "no stable leader: \(seen)" }
       return written == .written ? nil : "a write \(written)"
     }
     guard views.allSatisfy({ $0.leaders.isEmpty }) else { return "somebody leads: \(seen)" }
