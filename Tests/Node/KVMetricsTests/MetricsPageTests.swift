@@ -80,7 +80,6 @@ struct MetricsPageTests {
     let ids = (0..<voters).map { ReplicaID(rawValue: UInt64($0) + 1) }
     reading.status.voters = ids
     reading.status.outgoing = Array(ids.suffix(outgoing))
-    reading.status.peers = [.init(replica: ids[1], silentMilliseconds: 400)]
     reading.status.followers = ids.dropFirst().enumerated().map { offset, id in
       let isSilent = offset >= voters - 1 - silent
       return NodeStatus.Follower(

@@ -64,6 +64,7 @@ enum SampleNode {
       agreement: NodeStatus.Agreement(
         index: LogIndex(990), agreeing: 1, differed: 1, isSplit: false),
       level: .one, knownLevel: .two)
+    status.peers = [.init(replica: ids[1], silentMilliseconds: 400)]
     status.copies = [
       NodeStatus.CopyReport(
         shard: ShardID(9), from: GroupID(1), bytes: 3 << 20, total: 8 << 20, rate: 1 << 20),
