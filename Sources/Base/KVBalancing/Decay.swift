@@ -35,8 +35,11 @@ struct Decay: Sendable {
 
   /// Advances the time, which never goes back. If there is a result, multiply all sums by it; this
   /// happens once in hundreds of half-lives.
-  mutating func advance(to now: UInt64) -> Double? {
-    guard now >= next else { return nil }
+  @inline(__always)
+  mutating func advance(to now: UInt64) -> Double? { now >= next ? takeSteps(to: now) : nil }
+
+  @inline(never)
+  private mutating func takeSteps(to now: UInt64) -> Double? {
     let steps = (now - origin) / step
     next = origin + (steps + 1) * step
     var (halfLives, rest) = steps.quotientAndRemainder(dividingBy: Self.stepsPerHalfLife)

@@ -7,7 +7,9 @@ extension CommandFunction {
   static let bits = [
     CommandFunction("setbit") { call in
       let offset = try call.bitOffset(2)
-      guard let bit = strictInteger(call[3]), bit == 0 || bit == 1 else { throw CommandError.bit }
+      guard call[3].count == 1, case let bit = call[3][0] &- UInt8(ascii: "0"), bit <= 1 else {
+        throw CommandError.bit
+      }
       let index = Int(offset >> 3)
       let mask: UInt8 = 0x80 >> UInt8(offset & 7)
       // `nil`: the value must be extended, even for a zero.
@@ -54,6 +56,7 @@ extension CommandCall {
   static let readBytesMax = 512 << 20
 
   /// - Parameter bytesMax: `nil`: the offset must be within the longest value.
+  @inline(__always)
   func bitOffset(_ place: Int, bytesMax: Int? = nil) throws(CommandError) -> Int64 {
     guard let offset = strictInteger(self[place]), offset >= 0,
       offset >> 3 < bytesMax ?? valueBytesMax

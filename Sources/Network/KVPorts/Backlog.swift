@@ -39,7 +39,8 @@ package struct Backlog<Job: BacklogJob>: Sendable {
 
   package init() {}
 
-  package var count: Int { front.count + back.count + deferred.count }
+  /// It is stored, because each turn asks.
+  package private(set) var count = 0
   package var isEmpty: Bool { count == 0 }
 
   package func contains(where isMeant: (Job) -> Bool) -> Bool {
@@ -47,14 +48,20 @@ package struct Backlog<Job: BacklogJob>: Sendable {
       || deferred.contains(where: isMeant)
   }
 
-  package mutating func append(_ job: Job) { back.append(job) }
+  package mutating func append(_ job: Job) {
+    back.append(job)
+    count += 1
+  }
 
   /// Lets jobs wait again, before all others.
-  package mutating func putBack(_ jobs: [Job]) { front.insert(contentsOf: jobs, at: 0) }
+  package mutating func putBack(_ jobs: [Job]) {
+    front.insert(contentsOf: jobs, at: 0)
+    count += jobs.count
+  }
 
   /// Returns all jobs, and keeps none.
   package mutating func removeAll() -> [Job] {
-    defer { front = [] }
+    defer { (front, count) = ([], 0) }
     return front + deferred.removeAll() + back.removeAll()
   }
 
@@ -100,6 +107,7 @@ package struct Backlog<Job: BacklogJob>: Sendable {
       }
     }
 
+    count = front.count + back.count + deferred.count
     if afterSweep { nextSweep = now + UInt64(count) * Self.sweepPausePerJob }
   }
 }

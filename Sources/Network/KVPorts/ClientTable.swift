@@ -69,7 +69,6 @@ package struct ClientTable<Client: PortClient>: Sendable {
     to allowance: RequestAllowance, copies: Int = 1, readsOldest: Bool = false
   ) {
     large.measured(spare: allowance.spare, copies: copies, readsOldest: readsOldest)
-
     (inputMax, admission.allowance) = (allowance.inputMax, allowance)
   }
 

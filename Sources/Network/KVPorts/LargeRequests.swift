@@ -128,7 +128,6 @@ package struct LargeRequests: Sendable {
 
   /// The clients that must no longer be read, or be read again.
   package mutating func takeChanges(now: UInt64) -> [(connection: ConnectionID, isHeld: Bool)] {
-
     var changes: [(ConnectionID, Bool)] = []
     for place in requests.indices where mayRead(place) == requests[place].isHeld {
       requests[place].isHeld.toggle()

@@ -4,7 +4,6 @@ package struct RequestAllowance: Hashable, Sendable {
   package var spare: Int = .max / 2
   /// What unparsed requests may take before clients that wait for an answer are not read.
   package var inputMax: Int = .max / 2
-
   /// Whether the process must not grow.
   package var isFull: Bool = false
 

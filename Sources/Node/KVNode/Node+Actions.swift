@@ -113,6 +113,7 @@ extension Node {
     return state
   }
 
+  @inline(__always)
   private var isOverloaded: Bool { waiters.count >= settings.requestsMax }
 
   private var serverReport: ServerReport {

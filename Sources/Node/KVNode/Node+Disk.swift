@@ -41,7 +41,7 @@ extension Node {
   /// Whether there is more to do without waiting for anything.
   var wantsTurn: Bool {
     waiters.reads.hasNew || demand.nextWork == 0 || http.wantsTurn
-      || service.clockDemand.isAwaited && isClockWanted
+      || demand.awaitsClock && isClockWanted
       || raft.hasReady(applying: !holdsEntries) || canServeBacklog || !waiters.slow.isEmpty
   }
 

@@ -22,7 +22,6 @@ extension Node {
       applied == raft.lastIndex && !isRetaining && !usage.retainsState && disk.flight == nil
       && space.output == 0 && usage.partBytes == 0
     capacity.memory.measured(space, facts, now: now.monotonic)
-
     raft.bufferBytesMax = max(2 << 20, Int(clamping: space.reserve / 8))
     let allowance = capacity.memory.requestAllowance
     callers.limitRequests(to: allowance, readsOldest: usage.awaitsCommittedWrites)

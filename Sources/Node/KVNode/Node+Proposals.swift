@@ -117,7 +117,6 @@ extension Node {
     let count = command.count
     let isChecked =
       count > LargeRequests.certainBytes && !LockStep.isResolution(Array(command.rest.prefix(3)))
-
     let (size, growth) = (isChecked ? count : 0, command.growth)
     let (lasting, atOnce) = command.isKeptAsValue ? (size, size) : (2 * size, 3 * size)
     guard size + growth > 0 else { return .granted }

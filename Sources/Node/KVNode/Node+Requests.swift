@@ -42,6 +42,7 @@ struct Waiters: Sendable {
   var appliedAtNotice = LogIndex.zero
 
   /// The number of requests that are being carried out.
+  @inline(__always)
   var count: Int {
     proposals.count + long.count + reads.count + backlog.count + slow.count + locked.count
   }

@@ -48,6 +48,7 @@ extension Node {
   /// The greatest possible age of the applied state, in milliseconds; `nil`: unknown. A leader
   /// counts as up to date while it believes that it leads. It stops believing this when no quorum
   /// answers.
+  @inline(__always)
   var age: UInt64? {
     // The log may lack acknowledged entries.
     if raft.isInDoubt { return nil }

@@ -114,7 +114,7 @@ package struct Node: Sendable {
     if case .rebuild? = effects.stop { return endForRebuild() }
     isUpkeepDue = isUpkeepDue || !clerkInputs.isEmpty || needsUpkeep
     noteJournalCapacity()
-    if usesMemoryQueue { serveMemoryQueue() }
+    if !demand.reservations.isEmpty || isUpkeepDue && usesMemoryQueue { serveMemoryQueue() }
     if isUpkeepDue { upkeepBeforeRequests() }
     runBackgroundRequests(clerkInputs)
     if isUpkeepDue { noteFindings() }

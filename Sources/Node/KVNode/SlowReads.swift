@@ -28,7 +28,9 @@ struct SlowReads: Sendable {
   /// Whether each waiting read of another node was withdrawn.
   private var withdrawn: [Key: Bool] = [:]
 
+  @inline(__always)
   var count: Int { waiting.count }
+  @inline(__always)
   var isEmpty: Bool { waiting.isEmpty }
 
   @inline(__always)

@@ -96,6 +96,8 @@ package struct ServiceDemand: Sendable {
   package var nextWork = UInt64.max
   /// The work that waits for memory.
   package var reservations: [Reservation] = []
+  /// See ``ClockDemand/isAwaited``.
+  package var awaitsClock = false
   /// Whether the leader must commit nothing from the end of this turn on.
   package var pausesCommits = false
 

@@ -216,7 +216,7 @@ package struct ShardGroupService: NodeService {
   package var demand: ServiceDemand {
     var demand = ServiceDemand()
     if awaitsMemory { demand.reservations = reservations }
-    demand.nextWork = nextWork
+    (demand.nextWork, demand.awaitsClock) = (nextWork, !clockReads.isEmpty)
     demand.pausesCommits = backups.isActive && backups.pausesCommits
     return demand
   }

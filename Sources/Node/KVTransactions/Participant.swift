@@ -13,7 +13,6 @@ struct Participant: Sendable {
   /// What the leader can take on now.
   struct Capacity {
     let room: ReplicaState.Room
-
     /// Whether scripts have run for so long that waiting for their end does not help.
     let areScriptsOverdue: Bool
   }
@@ -44,7 +43,6 @@ struct Participant: Sendable {
   /// The same for a transaction that began ``starvingMilliseconds`` ago. It reserves its keys.
   private static let starvingTimeout = 700 * nanosecondsPerMillisecond
   private static let starvingMilliseconds: UInt64 = 500
-
   /// The time of a coordinator is taken over if it differs by no more milliseconds from this
   /// group's. Otherwise its wrong clock would let keys expire here.
   private static let clockToleranceMilliseconds: UInt64 = 5_000
@@ -65,7 +63,6 @@ struct Participant: Sendable {
   private(set) var memory = TransactionMemory()
   /// Large or overdue transactions whose writes have arrived, and are being carried out.
   private var resolving: Set<TransactionID> = []
-
   /// The shards with overdue locks.
   private(set) var overdueShards: Set<ShardID> = []
   private var nextLook: UInt64 = 0

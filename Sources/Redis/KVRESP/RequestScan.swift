@@ -54,6 +54,7 @@ struct RequestScan: Sendable {
           places.removeLast(places.count - first)
           return
         }
+        if found.isEmpty, end < bytes.count { reserve(for: (bytes.count - start) / (end - start)) }
         found.append(
           Found(
             whole: RESPRequest.Place(start..<end),
@@ -62,6 +63,13 @@ struct RequestScan: Sendable {
       }
     }
     return !found.isEmpty
+  }
+
+  /// Makes room for about so many requests like the first, so that the arrays grow only once.
+  private mutating func reserve(for count: Int) {
+    let count = min(count + 1, Self.requestsMax)
+    found.reserveCapacity(count)
+    places.reserveCapacity(count * min(places.count, Self.placesKept))
   }
 
   /// Notes the arguments of one request, and returns where it ends.

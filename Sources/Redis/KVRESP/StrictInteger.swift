@@ -14,7 +14,19 @@ package func strictInteger(_ bytes: [UInt8], in range: Range<Int>) -> Int64? {
 /// Reads an integer from memory that somebody else owns.
 package func strictInteger(_ bytes: UnsafeRawBufferPointer) -> Int64? {
   guard 1...20 ~= bytes.count else { return nil }
-  if bytes.count == 1, bytes[0] == UInt8(ascii: "0") { return 0 }
+  if bytes[0] == UInt8(ascii: "0") { return bytes.count == 1 ? 0 : nil }
+  // So few digits cannot overflow.
+  guard bytes.count <= 18, bytes[0] != UInt8(ascii: "-") else { return longOrNegative(bytes) }
+  var value: Int64 = 0
+  for byte in bytes {
+    let digit = byte &- UInt8(ascii: "0")
+    guard digit <= 9 else { return nil }
+    value = value &* 10 &+ Int64(digit)
+  }
+  return value
+}
+
+private func longOrNegative(_ bytes: UnsafeRawBufferPointer) -> Int64? {
   let isNegative = bytes[0] == UInt8(ascii: "-")
   var index = isNegative ? 1 : 0
   guard index < bytes.count, bytes[index] != UInt8(ascii: "0") else { return nil }

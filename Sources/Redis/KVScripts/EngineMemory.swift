@@ -2,12 +2,10 @@ import KVPorts
 
 /// When the next batch of scripts has enough memory. Nobody knows in advance what a script needs,
 /// so a batch gets what is free. If that is too little, it is discarded, and runs again when the
-/// most that a script may have is free.  Sizes are bytes.
+/// most that a script may have is free. Sizes are bytes.
 struct EngineMemory: Sendable {
-
   /// The room for which the next batch waits.
   private var wanted: Int?
-
   /// How often it may still be discarded.
   private var retries: Int = LargeScripts.retriesMax
   /// Whether it has had to wait. Until it begins, large commands must not take its memory.

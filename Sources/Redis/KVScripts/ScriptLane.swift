@@ -17,6 +17,7 @@ struct ScriptLane: Sendable {
 
   var hasBatch: Bool { if case .some = running { true } else { false } }
   var isReady: Bool { !hasBatch && !waiting.isEmpty }
+  @inline(__always)
   var isBusy: Bool { hasBatch || !waiting.isEmpty }
 
   /// When the batch must be ended, or the waiting requests refused.

@@ -4,7 +4,10 @@ import ShardKV
 /// What happens to scripts that take long.
 extension ScriptScheduler {
   /// When to look at the running scripts again.
-  package var deadline: UInt64 {
+  @inline(__always)
+  package var deadline: UInt64 { main.hasBatch || slow.hasBatch ? nextLimit : .max }
+
+  private var nextLimit: UInt64 {
     guard let running = main.running else { return slow.deadline }
     let refusal = held.isEmpty ? .max : running.since + RunningBatch.busyAfter
     let yield = mustYield(running) ? running.since + RunningBatch.yieldAfter : .max

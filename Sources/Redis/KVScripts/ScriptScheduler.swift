@@ -46,7 +46,6 @@ package struct ScriptScheduler: Sendable {
   private static let replyBytesMax = 4 << 20
   /// For this time a script runs again whose writes are refused.
   private static let repeatFor = 2_000 * nanosecondsPerMillisecond
-
   /// The longest time until the answer to a script.
   package static let longestNanoseconds = RunningBatch.stopAfter + 2 * RunningBatch.lostAfter
 
@@ -90,7 +89,9 @@ package struct ScriptScheduler: Sendable {
   /// Whether a thread has a copy of the state.
   package var retainsState: Bool { main.hasBatch || slow.hasBatch || isInParts }
   /// Whether a batch can begin.
-  package var isReady: Bool {
+  @inline(__always)
+  package var isReady: Bool { (!main.waiting.isEmpty || !slow.waiting.isEmpty) && canBegin }
+  private var canBegin: Bool {
     !isInParts && (slow.isReady || main.isReady && !engine.isWaiting)
       && unconfirmed.values.reduce(0) { $0 + $1.results.replyBytes } <= Self.replyBytesMax
   }

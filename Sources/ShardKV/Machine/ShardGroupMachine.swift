@@ -195,6 +195,7 @@ package struct ShardGroupMachine: Sendable {
   }
 
   /// Must be called after each change of a shard's keys.
+  @inline(__always)
   mutating func noteDeadline(_ shard: Int) {
     let old = deadlines.first[shard]
     let new = firstDuty(shard)

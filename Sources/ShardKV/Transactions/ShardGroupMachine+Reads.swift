@@ -50,7 +50,6 @@ extension ShardGroupMachine {
     _ counts: inout KeyCounts
   ) -> GroupReadAnswer? {
     let commands = question.commands
-
     if commands.isWrite, commands.contains(where: { $0.isWrite && !findsNothing($0) }) {
       return .needsLocks
     }

@@ -144,6 +144,7 @@ extension ByteMap {
     }
 
     /// The marks of the new entry that replaces `old`; `nil`: there was none.
+    @inline(__always)
     mutating func settle(after old: EntryMarks?) -> EntryMarks {
       let marks = EntryMarks(
         version: update.version ?? (old?.version ?? 0) + 1, modified: update.modified,
@@ -154,6 +155,7 @@ extension ByteMap {
     }
   }
 
+  @inline(__always)
   private mutating func change(_ change: Change) -> Change {
     let root = uniqueRoot()
     var done = change
@@ -204,6 +206,7 @@ extension ByteMap {
     }
   }
 
+  @inline(__always)
   private static func applyToLeaf(_ change: inout Change, _ view: NodeView) {
     let place = view.locate(change.key)
     guard place.isFound else {

@@ -184,6 +184,7 @@ package struct KeyEntry {
   @inline(never)
   private func releaseBuffer() { storedValue.buffer.release() }
 
+  @inline(__always)
   package var marks: EntryMarks {
     let (version, modified) = (header.pointee.version, header.pointee.modified)
     let wide = base + MemoryLayout<Header>.size
@@ -196,6 +197,7 @@ package struct KeyEntry {
   }
 
   /// Whether the entry has space for these marks, and none that they do not need.
+  @inline(__always)
   private func fits(_ marks: EntryMarks) -> Bool {
     header.pointee.hasDeadline == (marks.deadline != 0) && header.pointee.kind == marks.kind
       && header.pointee.isWide == (UInt16(exactly: marks.version) ?? 0 == 0)
@@ -254,8 +256,9 @@ package struct KeyEntry {
   func extendValue(by suffix: UnsafeRawBufferPointer, zeros: Int, marks: EntryMarks) -> Bool {
     let end = header.pointee.valueOffset + Int(header.pointee.valueCount)
     let added = suffix.count + zeros
-    guard end + added <= shardkv_block_size(base), fits(marks) else { return false }
+    guard added == 0 || end + added <= shardkv_block_size(base), fits(marks) else { return false }
     storeMarks(marks)
+    if added == 0 { return true }
     copyBytes(suffix, to: base + end)
     clear(base + end + suffix.count, zeros)
     header.pointee.valueCount += UInt32(added)

@@ -88,7 +88,8 @@ struct Forwarding: Sendable {
   }
 
   mutating func readLocally(_ client: Requester) { localReads.append(client) }
-  mutating func takeLocalRead() -> Requester? { localReads.popLast() }
+  @inline(__always)
+  mutating func takeLocalRead() -> Requester? { localReads.isEmpty ? nil : localReads.popLast() }
 }
 
 extension ActionRefusal {

@@ -62,7 +62,12 @@ package enum CostRun {
     for first in stride(from: 0, to: keys, by: 100) {
       try ask(filler, (first..<first + 100).map { "SET key:\($0) \(value)" }, in: lab)
     }
-    return { try run($0, $1, lab, leader, filler) }
+    return {
+      try run($0, $1, lab, leader, filler)
+      // Followers apply the last entries after the next heartbeat, which would otherwise count in
+      // some runs only.
+      try lab.run(milliseconds: 200)
+    }
   }
 
   private static func run(
