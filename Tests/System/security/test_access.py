@@ -82,7 +82,7 @@ def test_a_live_copy_needs_the_right_to_administer_and_leaves_nothing_without_it
 def test_each_native_command_needs_its_right(cluster):
   cli, group = cluster.patient, cluster.members(1)
   cli.expect(64, "asks for a log-in", "get", "a")
-  cli.expect(64, "asks for a log-in", "eviction")
+  cli.expect(64, "asks for a log-in", "eviction", "allkeys-lru")
   assert cli("get", "a", check=False) == "", "a refusal belongs on standard error"
   cluster.cli.wait_for("needs the right to administer", "join", f"1={group}", succeeds=False, **BOB)
   assert cli("get", "a", *ADA) == "1"
