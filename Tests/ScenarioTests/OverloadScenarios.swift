@@ -96,6 +96,38 @@ struct OverloadScenarios {
     #expect(isHung ? error.contains("unknown") && lab.lab.seconds < begin + 8 : error == "")
   }
 
+  @Test(arguments: [1, 2])
+  func aTransactionOverGroupsReservesWhatItCreates(fullGroup: Int) throws {
+    let lab = try TransactionLab(groups: 2)
+    let (keys, client) = (try [1, 2].map { try lab.keys(of: $0)[0] }, try lab.client(at: 1))
+    let (one, other) = ("SETRANGE \(keys[0]) 7999999 x", "SETRANGE \(keys[1]) 7999999 x")
+    // Data may take 72 MiB, so small writes still fit.
+    try lab.measure(fullGroup, used: 68, of: 96)
+    #expect(try client.execute(one, other).isError)
+    #expect(try client.ask("DBSIZE") == .integer(0))
+    #expect(try client.ask("MSET \(keys[0]) 1 \(keys[1]) 1") == .ok)
+    try lab.measure(fullGroup, used: 10, of: 96)
+    #expect(try client.execute(one, other) == .array([.integer(8_000_000), .integer(8_000_000)]))
+  }
+
+  @Test func aLongAnswerOfAnotherNodeWaitsUntilClientsHaveReadTheirs() throws {
+    let lab = try TransactionLab(groups: 2)
+    let (keys, client) = (try lab.keys(of: 2), try lab.client(at: 1))
+    for key in keys[..<2] { _ = try client.ask("SETRANGE \(key) 99999 x") }
+    try lab.measure(1, used: 95, of: 96, output: 80)
+    var length: Int?
+    try lab.client(at: 1).begin("GET \(keys[0])") {
+      if case .reply(let reply) = $0 { length = reply.bulkBytes?.count }
+    }
+    // Short answers do not wait, nor do those of writes, which cannot be repeated.
+    #expect(try client.ask("GETRANGE \(keys[0]) 99999 99999") == .bulk("x"))
+    #expect(try client.ask("GETDEL \(keys[1])").bulkBytes?.count == 100_000)
+    try lab.lab.run(milliseconds: 2_000)
+    #expect(length == nil)
+    try lab.measure(1, used: 20, of: 96)
+    #expect(length == 100_000)
+  }
+
   @Test func expiredKeysAreRemovedInFewRounds() throws {
     let lab = try TransactionLab(groups: 1, replicas: 3)
     let client = try lab.client(at: 1)

@@ -85,10 +85,16 @@ struct TransactionLab {
     try #require(isDone())
   }
 
-  /// Gives a group's leader a measurement of its memory, in MiB. `free`: the allocator's share.
-  func measure(_ group: Int, used: UInt64, of limit: UInt64, free: UInt64 = 0) throws {
+  /// Gives a group's leader a measurement of its memory, in MiB.
+  /// - Parameters:
+  ///   - free: the allocator's share.
+  ///   - output: the share of unsent answers.
+  func measure(_ group: Int, used: UInt64, of limit: UInt64, free: UInt64 = 0, output: Int = 0)
+    throws
+  {
     let host = try leader(group).host
-    let space = MemorySpace(used: used << 20, limit: limit << 20, allocated: (used - free) << 20)
+    var space = MemorySpace(used: used << 20, limit: limit << 20, allocated: (used - free) << 20)
+    space.output = output << 20
     host.inbox.append(.memorySpace(space))
     lab.simulator.wake(host)
     try lab.run(milliseconds: 500)

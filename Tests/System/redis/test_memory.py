@@ -78,6 +78,19 @@ def test_long_elements_need_no_more_memory_than_is_reserved(start_store):
     assert max(measure(command, answer)) < 0.9
 
 
+def test_sorting_does_not_copy_the_values_of_its_pattern(start_store):
+  cache, names = Cache(start_store, 1024 * MIB), [b"%03d" % number for number in range(200)]
+  client, leader = cache.client(0), cache.store.wait_leader(1)
+  for name, first in zip(names, reversed(names), strict=True):
+    client.set(b"weight:" + name, first + b"x" * 200_000)
+  client.rpush("names", *names)
+
+  def sort():
+    assert client.execute_command("SORT_RO", "names", "BY", "weight:*", "ALPHA") == names[::-1]
+
+  assert growth(cache.store, [leader], sort)[0] < 10 * MIB
+
+
 def test_large_offsets_fill_a_database_that_keeps_its_keys(cache):
   pipeline = cache.client(0).pipeline(transaction=False)
   for number in range(3 * cache.limit // (8 * MIB)):
