@@ -84,19 +84,20 @@ let package = Package(
       program(
         "shardkv-server",
         [
-          "KVAccess", "KVAdmin", "KVArguments", "KVBasics", "KVClerk", "KVClient", "KVClusterView",
-          "KVControllerService", "KVDaemon", "KVEtcdMessages", "KVEventLoop", "KVHTTPAPI", "KVJSON",
-          "KVJournal", "KVLinks", "KVLocalCluster", "KVLua", "KVNode", "KVPorts", "KVRaftMessages",
-          "KVRedisCommands", "KVRedisPort", "KVReplicaRecovery", "KVScripts", "KVServices",
-          "KVSettings", "KVShardMap", "KVShardService", "KVStorage", "KVTLS", "KVWire", "Raft",
+          "CKVLinux", "KVAccess", "KVAdmin", "KVArguments", "KVBasics", "KVClerk", "KVClient",
+          "KVClusterView", "KVControllerService", "KVDaemon", "KVEtcdMessages", "KVEventLoop",
+          "KVHTTPAPI", "KVJSON", "KVJournal", "KVLinks", "KVLocalCluster", "KVLua", "KVMachines",
+          "KVNode", "KVPorts", "KVRaftMessages", "KVRedisCommands", "KVRedisPort",
+          "KVReplicaRecovery", "KVScripts", "KVServices", "KVSettings", "KVShardMap",
+          "KVShardService", "KVStorage", "KVSupervisor", "KVTLS", "KVWire", "Raft",
         ]),
       program(
         "shardkv-cli",
         [
           "CKVLinux", "KVAccess", "KVArguments", "KVBackup", "KVBasics", "KVClerk", "KVClient",
           "KVClusterView", "KVDaemon", "KVEtcdMessages", "KVEventLoop", "KVJSON", "KVKeyFiles",
-          "KVLiveCopy", "KVLoadGenerator", "KVRDB", "KVRESP", "KVRedisCommands", "KVRedisSource",
-          "KVShardMap", "KVStoreRequests", "KVTLS", "KVTransfers", "KVWire",
+          "KVLiveCopy", "KVLoadGenerator", "KVMachines", "KVRDB", "KVRESP", "KVRedisCommands",
+          "KVRedisSource", "KVShardMap", "KVStoreRequests", "KVTLS", "KVTransfers", "KVWire",
         ], .none),
       program(
         "shardkv-proxy",
@@ -107,7 +108,10 @@ let package = Package(
         ]),
       program(
         "shardkv-sim",
-        ["CKVLinux", "KVArguments", "KVBasics", "KVJSON", "KVSimulation", "KVTransferSimulation"]),
+        [
+          "CKVLinux", "KVArguments", "KVBasics", "KVJSON", "KVMachineSimulation", "KVMachines",
+          "KVSimulation", "KVTransferSimulation",
+        ]),
       .plugin(name: "KVMakeConstants", capability: .buildTool(), path: "Plugins"),
       tests(
         "CLITests",
@@ -139,7 +143,8 @@ let package = Package(
         "ScenarioTests",
         [
           "KVBalancing", "KVBasics", "KVChecksums", "KVClerk", "KVNode", "KVPorts", "KVRESP",
-          "KVRaftMessages", "KVRedisCommands", "KVRedisPort", "KVSessions", "KVShardCommands",
+          "KVRaftMessages", "KVRedisCommands", "KVRedisPort", "KVReports", "KVSessions",
+          "KVShardCommands",
           "KVShardMap", "KVSimulation", "KVWire", "Raft",
         ]),
       tests("ShardCtrlerTests", ["KVBasics", "KVSessions", "KVShardMap", "ShardCtrler"]),
@@ -437,10 +442,10 @@ let package = Package(
         target(
           "KVControllerService",
           [
-            "KVBasics", "KVClerk", "KVJournal", "KVMetrics", "KVMigration", "KVPorts",
-            "KVRaftMessages", "KVServices", "KVSessions", "KVShardMap", "KVStoreRequests", "KVWire",
-            "ShardCtrler",
-          ], .none),
+            "KVBasics", "KVClerk", "KVJournal", "KVMachines", "KVMetrics", "KVMigration",
+            "KVPlanner", "KVPorts", "KVRaftMessages", "KVServices", "KVSessions", "KVShardMap",
+            "KVStoreRequests", "KVWire", "ShardCtrler",
+          ]),
         target(
           "KVDiscovery",
           [
@@ -460,7 +465,7 @@ let package = Package(
           [
             "KVBasics", "KVClerk", "KVJournal", "KVKeyspace", "KVRaftMessages", "KVShardCommands",
             "KVShardMap", "KVWire", "ShardKV",
-          ], .none),
+          ]),
         target(
           "KVNode",
           [
@@ -479,8 +484,8 @@ let package = Package(
         target(
           "KVReports",
           [
-            "KVAdmin", "KVBasics", "KVDiscovery", "KVMetrics", "KVPorts", "KVRaftMessages",
-            "KVRedisCommands", "KVShardMap", "KVWire", "ShardKV",
+            "KVAdmin", "KVBasics", "KVDiscovery", "KVMachines", "KVMetrics", "KVPorts",
+            "KVRaftMessages", "KVRedisCommands", "KVShardMap", "KVWire", "ShardKV",
           ], .none),
         target(
           "KVServices",
@@ -517,7 +522,8 @@ let package = Package(
         tests(
           "KVMetricsTests",
           [
-            "KVAdmin", "KVBalancing", "KVBasics", "KVMetrics", "KVProxy", "KVProxyAdmin",
+            "KVAdmin", "KVBalancing", "KVBasics", "KVMachines", "KVMetrics", "KVProxy",
+            "KVProxyAdmin",
             "KVRaftMessages", "KVReports", "KVSessions", "KVShardMap", "KVWire", "Raft",
           ]),
         tests(
@@ -545,6 +551,22 @@ let package = Package(
             "KVRedisPort", "KVServices", "KVSessions", "KVShardCommands", "KVShardMap",
             "KVShardService", "KVStoreRequests", "KVTransactions", "KVWire", "Raft", "ShardKV",
           ]),
+      ]),
+    // Machines that form, grow and heal a cluster by themselves.
+    folder(
+      "Machines",
+      [
+        target("KVMachines", ["KVBasics", "KVJSON", "KVShardMap"]),
+        target("KVPlanner", ["KVBasics", "KVMachines", "KVShardMap", "KVWire"]),
+        target(
+          "KVSupervisor",
+          [
+            "KVAccess", "KVBasics", "KVClerk", "KVLinks", "KVMachines", "KVPorts", "KVServices",
+            "KVShardMap", "KVWire",
+          ]),
+        tests(
+          "KVMachinesTests",
+          ["KVBasics", "KVMachineSimulation", "KVMachines", "KVPlanner", "KVShardMap"]),
       ]),
     // The load balancer and database proxy.
     folder(
@@ -611,7 +633,9 @@ let package = Package(
         target("KVArguments", [], .none),
         target(
           "KVClusterView",
-          ["KVBasics", "KVClerk", "KVJSON", "KVRaftMessages", "KVShardMap", "KVWire"], .none),
+          [
+            "KVBasics", "KVClerk", "KVJSON", "KVMachines", "KVRaftMessages", "KVShardMap", "KVWire",
+          ], .none),
         target(
           "KVDaemon", ["KVArguments", "KVBasics", "KVPorts", "KVSettings", "KVTLS"], embedded: [],
           .none),
@@ -630,6 +654,9 @@ let package = Package(
       "Testing",
       [
         target("KVFuzzing", ["KVArguments", "KVBasics"]),
+        target(
+          "KVMachineSimulation",
+          ["KVBasics", "KVMachines", "KVPlanner", "KVShardMap", "KVSupervisor", "KVWire"]),
         target(
           "KVSimulation",
           [

@@ -8,7 +8,7 @@ LONG=(random shell python system)
 PARTS=(lint unit scenarios)
 # The Swift tests of the pass `random`.
 LONGEST='\.(KeyValue|KeyValueSnapshot|Topology|Fuzz|Reconfiguration|Administrator|Job|Balancing|StateAgreement)Scenarios'
-LONGEST+='|\.(MachineSimulation|PlacementSequence|BruteForce|HostileFolder)Tests|ShardCtrlerTests\.LoadTests'
+LONGEST+='|\.(MachineRun|MachineSimulation|PlacementSequence|BruteForce|HostileFolder)Tests|ShardCtrlerTests\.LoadTests'
 LONGEST+='|noCountIsLostAndNoLockHeldTwice'
 
 usage() {

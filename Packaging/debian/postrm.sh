@@ -7,7 +7,7 @@ fi
 
 # Data, logs, settings and the user who owns them belong to the operator.
 if [ "$1" = purge ]; then
-  rm -f /etc/systemd/system/*.wants/shardkv@*.service \
+  rm -f /etc/systemd/system/*.wants/shardkv.service /etc/systemd/system/*.wants/shardkv@*.service \
     /etc/systemd/system/*.wants/shardkv-proxy.service
   for folder in /var/lib/shardkv /var/log/shardkv /etc/shardkv; do
     if [ -d "$folder" ] && ! rmdir "$folder" 2>/dev/null; then

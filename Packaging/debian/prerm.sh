@@ -2,5 +2,5 @@
 set -e
 
 if [ "$1" = remove ] && [ -d /run/systemd/system ]; then
-  systemctl stop 'shardkv@*.service' shardkv-proxy.service || true
+  systemctl stop shardkv.service 'shardkv@*.service' shardkv-proxy.service || true
 fi

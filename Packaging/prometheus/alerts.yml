@@ -536,3 +536,26 @@ groups:
           action: >-
             The dashboard shows which hosts send the most. --redis-idle-timeout closes idle
             connections, and --redis-clients-per-address-max limits each host.
+
+      - alert: ShardkvRepairBlocked
+        expr: shardkv_machine_changes{blocked="true"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The controllers cannot make {{ $value }} changes that the cluster needs."
+          description: >-
+            Usually a machine is lost, and the others have no room for its replicas. The next failure
+            may stop a group.
+          action: "'shardkv-cli machines' says what each change waits for."
+
+      - alert: ShardkvRepairsOff
+        expr: shardkv_machines_repairing == 0
+        for: 12h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The controllers have replaced no lost replicas for 12 hours."
+          description: >-
+            Changes are paused, or the machines were adopted and are not managed yet.
+          action: "Use 'shardkv-cli machines resume' or 'machines manage'."

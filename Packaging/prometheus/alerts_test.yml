@@ -515,3 +515,18 @@ tests:
         exp_samples:
           - labels: '{alertname="ShardkvDiskFillsUp"}'
             value: 1
+
+  - name: a lost machine cannot be replaced, and a pause is forgotten
+    interval: 5m
+    input_series:
+      - {series: 'shardkv_machine_changes{blocked="true", instance="a"}', values: '2x150'}
+      - {series: 'shardkv_machine_changes{blocked="false", instance="a"}', values: '1x150'}
+      - {series: 'shardkv_machines_repairing{instance="a"}', values: '0x150'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 745m
+        exp_samples:
+          - labels: '{alertname="ShardkvRepairBlocked"}'
+            value: 1
+          - labels: '{alertname="ShardkvRepairsOff"}'
+            value: 1

@@ -8,7 +8,7 @@ struct Progress: Sendable {
     case probe
     /// The follower is up to date, so AppendEntries are sent without waiting for replies.
     case replicate
-    /// The follower needs compacted entries, so it gets a snapshot, one section at a time.
+    /// The follower needs compacted entries, so it gets a snapshot.
     case snapshot
   }
 
@@ -119,29 +119,63 @@ struct Progress: Sendable {
   }
 }
 
-/// A snapshot on its way to a follower.
+/// A snapshot on its way to a follower. The shell reads one section at a time, so they leave in
+/// their order.
 struct SnapshotSending: Sendable {
+  /// The most sections on their way, which fill a link with a long round trip.
+  private static let windowMax = 4
+
   var metadata: SnapshotMetadata
   /// The next section that the follower needs.
-  var section = 0
-  /// Whether the section must still be requested from the shell.
-  var isDue = true
-  /// Whether the shell has provided the section since it was last requested.
-  var wasGiven = false
+  private(set) var section = 0
+  /// The next section to send.
+  private(set) var next = 0
+  /// How many sections may be on their way. It grows while answers come in time, so a slow link
+  /// gets one section at a time.
+  private var window = 1
+  /// Whether the shell was asked for ``next``.
+  private var isRequested = false
   /// Known once the last section was provided.
-  var sectionCount: Int?
+  private(set) var sectionCount: Int?
   /// Whether the follower has all sections, and is restoring its state machine.
-  var isComplete = false
-  var askedTick: UInt64
+  private(set) var isComplete = false
+  private(set) var askedTick: UInt64
   /// After this many ticks without an answer the section is requested again; doubles each time.
-  var retryTicks: UInt64
+  private(set) var retryTicks: UInt64
 
-  mutating func want(section: Int, tick: UInt64, retryTicks: UInt64) {
-    self.section = section
-    self.retryTicks = retryTicks
-    isDue = true
-    wasGiven = false
-    isComplete = false
-    askedTick = tick
+  init(metadata: SnapshotMetadata, askedTick: UInt64, retryTicks: UInt64) {
+    (self.metadata, self.askedTick, self.retryTicks) = (metadata, askedTick, retryTicks)
+  }
+
+  /// Whether ``next`` must be requested from the shell.
+  var isDue: Bool {
+    !isRequested && !isComplete && next < min(section + window, sectionCount ?? .max)
+  }
+
+  /// Whether the shell has provided the section that the follower needs.
+  var wasGiven: Bool { next > section }
+
+  mutating func noteRequest(tick: UInt64) { (isRequested, askedTick) = (true, tick) }
+
+  mutating func noteSent(isLast: Bool) {
+    (next, isRequested) = (next + 1, false)
+    if isLast { sectionCount = next }
+  }
+
+  /// The follower has all sections before this one.
+  mutating func advance(to section: Int, tick: UInt64, retryTicks: UInt64) {
+    if self.retryTicks == retryTicks { window = min(window + 1, Self.windowMax) }
+    if section > next { (next, isRequested) = (section, false) }
+    (self.section, askedTick, self.retryTicks) = (section, tick, retryTicks)
+  }
+
+  mutating func complete(sectionCount: Int) {
+    (section, next, isComplete) = (sectionCount - 1, sectionCount, true)
+  }
+
+  /// Sends everything from this section on again.
+  mutating func goBack(to section: Int, tick: UInt64, retryTicks: UInt64) {
+    (self.section, next, window, isRequested, isComplete) = (section, section, 1, false, false)
+    (askedTick, self.retryTicks) = (tick, retryTicks)
   }
 }

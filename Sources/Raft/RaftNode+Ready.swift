@@ -164,7 +164,8 @@ extension RaftNode {
     return leadership.peers.map {
       FollowerProgress(
         id: $0.id, phase: $0.phase.rawValue, match: $0.match, next: $0.next,
-        ticksSinceHeard: ticks - $0.heardTick, isInDoubt: $0.trust.isInDoubt, hasRoom: $0.hasRoom)
+        ticksSinceHeard: ticks - $0.heardTick, isInDoubt: $0.trust.isInDoubt, hasRoom: $0.hasRoom,
+        sections: $0.sending?.section)
     }
   }
 
@@ -212,4 +213,6 @@ package struct FollowerProgress: Hashable, Sendable {
   /// settled.
   package var isInDoubt: Bool
   package var hasRoom: Bool
+  /// How many sections of a snapshot it has; `nil`: it gets none.
+  package var sections: Int?
 }

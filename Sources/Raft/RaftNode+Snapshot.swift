@@ -40,8 +40,8 @@ extension RaftNode {
     if sending.wasGiven || sending.isComplete || mayBeSlow {
       // The message was lost, or the shell is still reading the section; or, if the follower has
       // all sections, its answer shows whether it is still restoring or has lost data.
-      sending.want(
-        section: sending.section, tick: ticks,
+      sending.goBack(
+        to: sending.section, tick: ticks,
         retryTicks: min(sending.retryTicks * 2, retryTicksMax))
     } else {
       // The shell does not have that section any more: start again with the newest snapshot.
@@ -56,12 +56,11 @@ extension RaftNode {
   mutating func requestSections() {
     for position in leadership.peers.indices where leadership.peers[position].phase == .snapshot {
       guard let sending = leadership.peers[position].sending, sending.isDue else { continue }
-      leadership.peers[position].sending?.isDue = false
-      leadership.peers[position].sending?.askedTick = ticks
+      leadership.peers[position].sending?.noteRequest(tick: ticks)
       upcoming.wantedSections.append(
         WantedSection(
           to: leadership.peers[position].id, snapshot: sending.metadata.last,
-          section: sending.section))
+          section: sending.next))
     }
   }
 
@@ -71,10 +70,10 @@ extension RaftNode {
     guard standing == .leader,
       let position = leadership.position(of: follower),
       let sending = leadership.peers[position].sending,
-      sending.metadata.last == chunk.metadata.last, sending.section == chunk.section
+      sending.metadata.last == chunk.metadata.last, sending.next == chunk.section
     else { return }
-    leadership.peers[position].sending?.wasGiven = true
-    if chunk.isLast { leadership.peers[position].sending?.sectionCount = chunk.section + 1 }
+    leadership.peers[position].sending?.noteSent(isLast: chunk.isLast)
+    if leadership.peers[position].sending?.isDue == true { leadership.isDue = true }
     var chunk = chunk
     chunk.metadata = sending.metadata
     chunk.round = leadership.round
@@ -90,16 +89,17 @@ extension RaftNode {
     guard note(reply.trust, at: position) else { return }
     hear(position, round: reply.round, wall: reply.wall, trust: reply.trust)
     guard var sending = leadership.peers[position].sending,
-      sending.metadata.last == reply.snapshot, reply.nextSection >= 0
+      sending.metadata.last == reply.snapshot, (0..<Int(Int32.max)).contains(reply.nextSection)
     else { return }
     if let count = sending.sectionCount, reply.nextSection >= count {
-      sending.isComplete = true
-      sending.isDue = false
+      sending.complete(sectionCount: count)
       // Restoring shows no progress, however long it takes.
       extendCatchUp(of: position)
-    } else if reply.nextSection != sending.section {
-      if reply.nextSection > sending.section { extendCatchUp(of: position) }
-      sending.want(section: reply.nextSection, tick: ticks, retryTicks: retryTicksMin)
+    } else if reply.nextSection > sending.section {
+      extendCatchUp(of: position)
+      sending.advance(to: reply.nextSection, tick: ticks, retryTicks: retryTicksMin)
+    } else if reply.nextSection < sending.section {
+      sending.goBack(to: reply.nextSection, tick: ticks, retryTicks: retryTicksMin)
     }
     leadership.peers[position].sending = sending
     leadership.isDue = true

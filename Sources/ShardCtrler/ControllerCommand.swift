@@ -44,6 +44,11 @@ extension ControllerMachine {
 
     /// Removes the policies that a group does not have, if its policies are newer.
     case limitEviction(DatedPolicies)
+
+    // Only controllers at level 7 write the following command.
+
+    /// Stores the next version of the document about machines.
+    case machines(MachineDocument)
   }
 
   /// The result of applying a command.
@@ -76,6 +81,7 @@ extension ControllerMachine {
     case eviction = 12
     case datedEviction = 13
     case limitEviction = 14
+    case machines = 15
   }
 
   private static let version: UInt8 = 2
@@ -99,7 +105,7 @@ extension ControllerMachine {
       writer.groupID(group)
       writer.groupRecord(record)
     case .settings, .rebalance, .arrival, .level, .finished, .giveUp, .served, .restore, .eviction,
-      .limitEviction:
+      .limitEviction, .machines:
       write(command, into: &writer)
     }
     return writer.bytes
@@ -152,6 +158,9 @@ extension ControllerMachine {
       writer.u8(Tag.limitEviction.rawValue)
       writer.evictionPolicies(dated.policies)
       writer.varint(dated.changedAt)
+    case .machines(let document):
+      writer.u8(Tag.machines.rawValue)
+      writer.machineDocument(document)
     case .change, .unchanged, .register: break
     }
   }
@@ -202,6 +211,7 @@ extension ControllerMachine {
         try reader.groupID("group"), GroupIdentity(rawValue: try reader.u64("group identity")))
     case .restore:
       command = .restore(try reader.writeID(), try reader.configurationWithGoal())
+    case .machines: command = .machines(try reader.machineDocument())
     case .limitEviction:
       command = .limitEviction(
         DatedPolicies(try reader.evictionPolicies(), changedAt: try reader.varint("time")))

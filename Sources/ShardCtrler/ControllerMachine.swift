@@ -17,6 +17,7 @@ package struct ControllerMachine: Sendable {
   private(set) var directory = GroupDirectory()
   private(set) var history: ConfigurationHistory
   private(set) var finished = FinishedMoves()
+  package private(set) var machines = MachineDocument()
 
   /// Creates a machine with configuration 0.
   package init(layout: ShardLayout) {
@@ -27,13 +28,14 @@ package struct ControllerMachine: Sendable {
   /// Takes the content of a snapshot, which ``Restorer`` has checked.
   init(
     clock: UInt64, sessions: SessionTable, directory: GroupDirectory,
-    history: ConfigurationHistory, newest: Configuration, finished: FinishedMoves
+    history: ConfigurationHistory, newest: Configuration, finished: FinishedMoves,
+    machines: MachineDocument
   ) {
     self.clock = clock
     self.sessions = sessions
     self.directory = directory
     self.history = history
-    self.finished = finished
+    (self.finished, self.machines) = (finished, machines)
     current = newest
     current = withAddresses(newest)
   }
@@ -70,6 +72,9 @@ package struct ControllerMachine: Sendable {
         if isDated { machine.current.goal.evictionChangedAt = max(machine.clock, last &+ 1) }
         return number
       }
+    case .machines(let document):
+      guard document.version == machines.version + 1 else { return .stale }
+      machines = document
     case .limitEviction(let known):
       current.goal.datedEviction = current.goal.datedEviction.limited(by: known)
     case .rebalance(let next):
@@ -147,6 +152,7 @@ package struct ControllerMachine: Sendable {
     for known in directory.known { writer.known(known) }
     if current.goal != PlacementGoal() { writer.goal(current.goal) }
     for move in finished.all { writer.finishedMove(move) }
+    if machines.version > 0 { writer.machineDocument(machines) }
     hash.add(writer.bytes)
     return hash.value
   }

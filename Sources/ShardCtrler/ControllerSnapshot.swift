@@ -11,6 +11,7 @@ private enum SectionKind: UInt8 {
   // Omitted if empty, so that snapshots of controllers below level 2 do not contain any.
   case goal = 4
   case finishedMoves = 5
+  case machines = 6
 }
 
 private let snapshotVersion: UInt8 = 2
@@ -103,7 +104,8 @@ extension ControllerMachine {
       for kind in [SectionKind.directory, .history, .sessions] {
         writer.varint(itemCount(of: kind))
       }
-      let later = [SectionKind.goal, .finishedMoves].map { itemCount(of: $0) }
+      var later = [SectionKind.goal, .finishedMoves].map { itemCount(of: $0) }
+      if itemCount(of: .machines) > 0 { later.append(1) }
       if later != [0, 0] { for count in later { writer.varint(count) } }
       return writer.bytes
     }
@@ -116,6 +118,7 @@ extension ControllerMachine {
       case .sessions: machine.sessions.count
       case .goal: machine.current.goal == PlacementGoal() ? 0 : 1
       case .finishedMoves: machine.finished.all.count
+      case .machines: machine.machines.version > 0 ? 1 : 0
       }
     }
 
@@ -127,6 +130,7 @@ extension ControllerMachine {
       case .sessions: machine.sessions.encodeSession(at: item, into: &writer)
       case .goal: writer.goal(machine.current.goal)
       case .finishedMoves: writer.finishedMove(machine.finished.all[item])
+      case .machines: writer.machineDocument(machine.machines)
       }
     }
   }
@@ -141,6 +145,7 @@ extension ControllerMachine {
       var sessionCount: Int
       var goalCount = 0
       var moveCount = 0
+      var documentCount = 0
     }
 
     private let layout: ShardLayout
@@ -151,6 +156,7 @@ extension ControllerMachine {
     private var sessions = SessionTable()
     private var goals: [PlacementGoal] = []
     private var finished = FinishedMoves()
+    private var documents: [MachineDocument] = []
 
     /// Accepts only snapshots of a machine with this layout.
     package init(layout: ShardLayout) { self.layout = layout }
@@ -182,7 +188,8 @@ extension ControllerMachine {
     package func finish() throws(ByteError) -> ControllerMachine {
       guard let header, directory.known.count == header.directoryCount,
         blocks.count == header.blockCount, sessions.count == header.sessionCount,
-        goals.count == header.goalCount, finished.all.count == header.moveCount
+        goals.count == header.goalCount, finished.all.count == header.moveCount,
+        documents.count == header.documentCount
       else { throw .truncated(field: "sections of the controller's snapshot", offset: 0) }
       let history = ConfigurationHistory(layout: layout, blocks: blocks, digest: header.digest)
       var newest = try history.replayed()
@@ -195,7 +202,7 @@ extension ControllerMachine {
       }
       return ControllerMachine(
         clock: header.clock, sessions: sessions, directory: directory, history: history,
-        newest: newest, finished: finished)
+        newest: newest, finished: finished, machines: documents.last ?? MachineDocument())
     }
 
     private mutating func readHeader(_ reader: inout ByteReader) throws(ByteError) -> Header {
@@ -217,6 +224,9 @@ extension ControllerMachine {
         header.goalCount = try reader.count("number of goals", limit: 1)
         header.moveCount = try reader.count("number of moves", limit: FinishedMoves.kept)
       }
+      if !reader.isAtEnd {
+        header.documentCount = try reader.count("number of documents", limit: 1)
+      }
       return header
     }
 
@@ -233,6 +243,7 @@ extension ControllerMachine {
       case .sessions: try sessions.decodeSession(from: &reader)
       case .goal: goals.append(try reader.goal())
       case .finishedMoves: finished.add(try reader.finishedMove())
+      case .machines: documents.append(try reader.machineDocument())
       }
     }
   }

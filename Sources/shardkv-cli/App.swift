@@ -83,7 +83,7 @@ struct App {
       "rebalance": rebalance, "hot": hot, "balance": balance, "move-rate": moveRate,
       "eviction": eviction,
       "group": groupCommand, "upgrade": upgrade, "query": query, "history": history,
-      "bench": bench, "lock": lock,
+      "bench": bench, "lock": lock, "machines": machines,
     ]
     guard let action = actions[parsed.command] else {
       throw Failure(.internalError, "'\(parsed.command)' has no implementation")
@@ -133,6 +133,10 @@ struct App {
       // For example, the node requires TLS or a certificate.
       if case .failed(let error) = outcome, error.message.hasPrefix("\(endpoint): ") {
         return error.message
+      }
+      // A supervisor has no status, and sends other requests on to the controllers.
+      if case .failed(let error) = outcome, error.message.hasPrefix("\(endpoint) refused") {
+        return nil
       }
       guard case .reply(.status(let status)) = outcome else {
         return

@@ -27,7 +27,8 @@ let commandTable = CommandLineTable(
     Flag("timeout", value: "DURATION", default: "5s", help: "How long one request may take."),
   ] + encryptionFlags,
   commands: dataCommands + [transactCommand, lockCommand] + lifetimeCommands + bulkCommands
-    + watchingCommands + liveCommands + [benchCommand] + growingCommands + loadCommands
+    + watchingCommands + liveCommands + [benchCommand, machinesCommand] + growingCommands
+    + loadCommands
     + [evictionCommand, upgradeCommand]
     + [
       .completion(of: "shardkv-cli"),

@@ -263,14 +263,26 @@ struct GroupParty {
     }
   }
 
+  private func search(among first: [String], timeout: UInt64) -> LeaderSearch {
+    var search = LeaderSearch(of: group, among: first)
+    while case let addresses = search.next(), !addresses.isEmpty {
+      for (_, status) in app.clients.statuses(of: addresses, timeout: timeout) {
+        search.hear(status)
+      }
+    }
+    return search
+  }
+
   /// Searches the leader among all known replicas and those that they name.
   func look() throws(Failure) -> MembershipReport {
-    var search = LeaderSearch(of: group, among: record?.replicas.map(\.peer) ?? app.endpoints)
-    while true {
-      let addresses = search.next()
-      if addresses.isEmpty { break }
-      let replicas = app.clients.statuses(of: addresses, timeout: min(app.timeout, 1_500_000_000))
-      for (_, status) in replicas { search.hear(status) }
+    let timeout = min(app.timeout, 1_500_000_000)
+    var search = self.search(among: record?.replicas.map(\.peer) ?? app.endpoints, timeout: timeout)
+    // A supervisor has no status, but sends a query on to the controllers, which name each other.
+    if search.roster == nil, group == .none,
+      case .reply(.configuration(_, let named)) = app.clients.run(.query(nil), timeout: timeout),
+      !named.isEmpty
+    {
+      search = self.search(among: named, timeout: timeout)
     }
     guard let roster = search.roster else {
       if let reason = app.clients.turnedAway, reason.code?.isDenial == true {

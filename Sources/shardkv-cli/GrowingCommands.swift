@@ -127,5 +127,5 @@ private let expectFlag = Flag(
   "expect", value: "N",
   help: "Change nothing unless configuration N is still the newest, as it was for --dry-run.")
 
-private let dryRunFlag = Flag(
+let dryRunFlag = Flag(
   "dry-run", help: "Only show which shards would move, from where, to where and why.")

@@ -4,15 +4,15 @@ import KVSettings
 
 let options = CommandLineTable(
   program: "shardkv-server",
-  summary: "runs a replica of a shardkv cluster",
+  summary: "runs a machine or a replica of a shardkv cluster",
   examples: [
+    "shardkv-server start                         # a store on this machine, at Redis' port",
+    "shardkv-server start --join 10.0.0.1,10.0.0.2,10.0.0.3 --node-password-file password",
     "shardkv-server local                         # a whole cluster on this machine",
-    "shardkv-server init --data n1 --cluster shop --group 1 \\",
-    "                    --members 10.0.0.1:7111,10.0.0.2:7111,10.0.0.3:7111",
-    "shardkv-server run --data n1 --controllers 10.0.0.1:7101,10.0.0.2:7101,10.0.0.3:7101",
   ],
   flags: ServerSettings.generalFlags,
   commands: [
+    StartOptions.command,
     Command(
       "local", operands: "[COMMAND] …", count: 0...Int.max,
       summary: "Run a whole cluster on this machine, to try shardkv or to test with it.",
@@ -28,7 +28,8 @@ let options = CommandLineTable(
     Command("id", operands: "[COUNT]", count: 0...1, summary: "Print random ids, one per line."),
     Command(
       "run", summary: "Run the replica until SIGTERM or SIGINT.",
-      flags: ServerSettings.runFlags + [testFlag, acceptCopyFlag] + createFlags,
+      flags: ServerSettings.runFlags + [testFlag, acceptCopyFlag] + createFlags
+        + StartOptions.replicaFlags,
       details: """
           Prints a line that begins with 'ready' on stdout when the replica serves. The log goes to
           stderr.
@@ -170,7 +171,7 @@ private let acceptCopyFlag = Flag(
     "Serve from a folder that was restored from a copy, even if no controller confirms that the "
     + "group still has the same replicas. Only if no other replica of the group has newer data.")
 
-private let testFlag = Flag(
+let testFlag = Flag(
   "test", short: "t",
   help: "Only check the settings and the files that they name. Exits with 0 if they are fine, and "
     + "lists all mistakes otherwise.")

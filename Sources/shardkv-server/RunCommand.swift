@@ -34,7 +34,7 @@ func serve(_ command: ParsedCommand) throws {
     EventLog.put("The settings are valid.\n", on: STDOUT_FILENO)
     return
   }
-  let log = try EventLog(given)
+  var log = try EventLog(given)
   if command.isOn("create") {
     guard let places = try createIfMissing(command, given, settings, log) else { return }
     settings.places = places
@@ -43,6 +43,10 @@ func serve(_ command: ParsedCommand) throws {
     try given["data"] ?? command.required("data"), settings.journal,
     advertising: given["advertise"])
   let identity = recovery.identity
+  let supervised = SupervisedReplica(command, given, recovery)
+  if supervised != nil {
+    log.source = identity.group == .none ? "controller" : "group \(identity.group)"
+  }
   if identity.group != .none, settings.controllers.isEmpty {
     throw Failure(
       .configuration,
@@ -76,7 +80,8 @@ func serve(_ command: ParsedCommand) throws {
     // A copy of the node would keep the state of this moment in memory for good.
     let server = Server(
       node: consume node, loop: loop, storage: storage, log: log, memory: memory, source: source,
-      given: given, encryption: encryption, upkeep: Upkeep(latePort: latePort))
+      given: given, encryption: encryption, upkeep: Upkeep(latePort: latePort),
+      supervised: supervised)
     try run(server, address, log)
   } catch {
     log.write(.error, error.message)
@@ -108,7 +113,7 @@ private func run(
 ) throws(Failure) {
   // The allocator still holds the memory that recovery has used.
   giveFreeMemoryBack()
-  EventLog.put("ready \(address)\n", on: STDOUT_FILENO)
+  if server.supervised == nil { EventLog.put("ready \(address)\n", on: STDOUT_FILENO) }
   if let problem = ServiceManager.tell(.serving("serving at \(address)")) {
     log.write(.warning, problem)
   }

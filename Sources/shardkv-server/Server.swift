@@ -27,6 +27,7 @@ struct Server: ~Copyable {
   private var given: EffectiveSettings
   private var encryption: NodeEncryption
   private var upkeep: Upkeep
+  private(set) var supervised: SupervisedReplica?
   private var inputs: [NodeInput] = []
   private var links: [LinkInput] = []
   private var stopAt: UInt64?
@@ -57,7 +58,7 @@ struct Server: ~Copyable {
   init(
     node: consuming Node, loop: Loop, storage: ServerStorage, log: EventLog,
     memory: ProcessMemory, source: SettingsSource, given: EffectiveSettings,
-    encryption: NodeEncryption, upkeep: Upkeep
+    encryption: NodeEncryption, upkeep: Upkeep, supervised: SupervisedReplica?
   ) {
     self.node = node
     self.loop = loop
@@ -68,7 +69,7 @@ struct Server: ~Copyable {
     self.source = source
     self.given = given
     self.encryption = encryption
-    self.upkeep = upkeep
+    (self.upkeep, self.supervised) = (upkeep, supervised)
     let limit = self.memory.limit(Loop.monotonic())
     scripts = ScriptThread(
       memoryMax: limit.map { Int(clamping: $0) }, version: RedisServerSettings.newestRedisVersion)
@@ -146,6 +147,9 @@ struct Server: ~Copyable {
       if !effects.scripts.isEmpty { scripts.order(effects.scripts) }
       keysWait = freeKeys()
       turns.note(since: loop.wokeAt)
+      if supervised?.awaitsReadiness == true, node.canServeClients {
+        supervised?.openPorts(loop, log)
+      }
       if let stop = effects.stop { return finish(stop) }
       if let stopAt, Loop.monotonic() >= stopAt {
         log.write(.warning, "stopping with unfinished work")
@@ -247,6 +251,7 @@ struct Server: ~Copyable {
       log.write(.info, "stopping: \(number == SIGTERM ? "SIGTERM" : "SIGINT")")
       ServiceManager.tell(.stopping)
       stopAt = Loop.now().monotonic + Self.stopNanoseconds
+      supervised?.closePorts(loop)
       inputs.append(.stop)
     }
     // Threads' results precede the messages of this wait.
@@ -259,6 +264,7 @@ struct Server: ~Copyable {
       if let change = source.takeChange() { readSettingsAgain(change) }
       restrictPorts()
       openLatePort()
+      followMachine()
       tellOfThisProcess()
     }
     links.removeEach()
@@ -300,6 +306,15 @@ struct Server: ~Copyable {
       loop.poll(until: 0, into: &links)
     }
     return use
+  }
+
+  private mutating func followMachine() {
+    guard supervised != nil else { return }
+    if let limit = supervised?.takeMemoryLimit(), memory.change(limit: limit) {
+      log.write(.info, "the cluster's replica-memory is \(sized(limit))", audit: .settings)
+    }
+    if node.hasLeft { supervised?.closePorts(loop) }
+    if node.canServeClients { supervised?.openPorts(loop, log) }
   }
 
   private mutating func openLatePort() {

@@ -13,6 +13,7 @@ let version = "shardkv-server \(programVersion)"
 private func run(_ command: ParsedCommand) throws -> ExitCode {
   switch command.command {
   case "id": try printIDs(command)
+  case "start": try start(command)
   case "init": try initialize(command)
   case "settings": EventLog.put(ServerSettings.table.exampleFile, on: STDOUT_FILENO)
   case "completion": EventLog.put(try options.completion(command), on: STDOUT_FILENO)

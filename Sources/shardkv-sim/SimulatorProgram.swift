@@ -67,6 +67,7 @@ enum SimulatorProgram {
           Flag("json", help: "Print the verdict as JSON"),
         ],
         details: "Exit codes: 0 linearizable, 3 not linearizable, 4 undecided."),
+      MachinesCommand.command,
       Command("bugs", summary: "List the bugs that can be planted, one per line"),
       Command(
         "cost", operands: "LOAD OPERATIONS", count: 2...2,
@@ -90,6 +91,8 @@ enum SimulatorProgram {
       return try CheckCommand(command).run()
     case "replay":
       return try replay(command)
+    case "machines":
+      return try MachinesCommand(command).run()
     case "cost":
       return try CostCommand(command).run()
     default:

@@ -29,6 +29,21 @@ struct CatchUpTests {
     bench.hear(2, term: bench.node.term.rawValue, .snapshotReply(reply))
   }
 
+  @Test func moreSectionsAreOnTheirWayWhileAnswersComeInTime() {
+    var bench = sending()
+    for section in 0..<4 { deliver(section, &bench) }
+    var sent = 0
+    repeat {
+      let chunk = SnapshotChunk(
+        metadata: Bench.metadata(4, 1), section: 4 + sent, bytes: [7], isLast: false, round: 0)
+      bench.node.sendSection(chunk, to: Bench.ids[1])
+      bench.drain()
+      sent += 1
+    } while sent < 10 && bench.wanted.last?.section == 4 + sent
+    #expect(sent == 4)
+    #expect(Set(wait(ticks: 30, &bench)) == [4])
+  }
+
   /// - Returns: the sections that were requested from the shell in this time.
   @discardableResult
   private func wait(ticks: Int, _ bench: inout Bench) -> [Int] {

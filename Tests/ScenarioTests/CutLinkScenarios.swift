@@ -1,6 +1,7 @@
 import KVBasics
 import KVClerk
 import KVRESP
+import KVReports
 import KVShardMap
 import KVWire
 import Testing
@@ -65,6 +66,64 @@ struct CutLinkScenarios {
     #expect(try client.ask("PUBLISH news late") == .integer(1))
     _ = try client.ask("RPUSH jobs 1")
     try lab.lab.require("the job", within: 1) { job == .array([.bulk("jobs"), .bulk("1")]) }
+  }
+
+  @Test func aLeaderHandsOverAgainIfTheSameLinkIsCutAgain() throws {
+    let lab = try TransactionLab(groups: 1, replicas: 3)
+    let (leader, servers) = (try lab.leader(1), lab.lab.servers(of: GroupID(1)))
+    let follower = try #require(servers.first { $0.host !== leader.host })
+    let record = try lab.lab.query().groups[GroupID(1)]
+    for _ in 0..<2 {
+      cut(lab, leader, [follower])
+      try lab.lab.run(milliseconds: 8_000)
+      #expect(try lab.leader(1).host !== leader.host)
+      heal(lab)
+      try lab.lab.run(milliseconds: 3_000)
+      _ = try lab.lab.makeClient().outcome(
+        of: .membership(GroupID(1), record, .transfer(to: leader.member.id)))
+      try lab.lab.run(milliseconds: 1_000)
+      #expect(try lab.leader(1).host === leader.host)
+    }
+  }
+
+  @Test func aFollowerDoesNotWriteOnAConnectionThatWasCutLongAgo() throws {
+    let lab = try TransactionLab(groups: 1, replicas: 3)
+    let (leader, client) = (try lab.leader(1), lab.lab.makeRedisClient())
+    let follower = try #require(lab.lab.servers(of: GroupID(1)).first { $0.host !== leader.host })
+    client.address = follower.member.redis
+    _ = try client.ask("SET k 1")
+    cut(lab, leader, [follower])
+    try lab.lab.run(milliseconds: 15_000)
+    #expect(try client.error(of: "INCR k") == "")
+  }
+
+  @Test func aLinkForMessagesIsWatchedWhileNoneIsPublished() throws {
+    let lab = try TransactionLab(groups: 2, replicas: 3)
+    let ends = try [1, 2].map { group in
+      let leader = try lab.leader(group)
+      return try #require(
+        lab.lab.servers(of: lab.groups[group - 1]).first { $0.host !== leader.host })
+    }
+    let (publisher, subscriber) = (lab.lab.makeRedisClient(), lab.lab.makeRedisClient())
+    (publisher.address, subscriber.address) = (ends[0].member.redis, ends[1].member.redis)
+    _ = try subscriber.ask("SUBSCRIBE news")
+    _ = try publisher.ask("PUBLISH news early")
+    // The kernel gives up a connection only when something is sent on it.
+    lab.lab.simulator.changeNetwork { $0.conditions.cutStyle = .reset }
+    cut(lab, ends[0], [ends[1]])
+    try lab.lab.run(milliseconds: 15_000)
+    let status = try #require(ends[0].node).status()
+    #expect(status.detours.map(\.address) + status.unreachable == [ends[1].member.peer])
+    #expect(try publisher.ask("PUBLISH news late") == .integer(1))
+  }
+
+  @Test func aLeaderKnowsOfACutBetweenItsFollowers() throws {
+    let lab = try TransactionLab(groups: 1, replicas: 3)
+    let leader = try lab.leader(1)
+    let followers = lab.lab.servers(of: GroupID(1)).filter { $0.host !== leader.host }
+    cut(lab, followers[0], [followers[1]])
+    try lab.lab.run(milliseconds: 5_000)
+    #expect(leader.node?.status().toleratedFailures == 0)
   }
 
   @Test func aLeaderKeepsItsOfficeWhileAFollowerRestarts() throws {

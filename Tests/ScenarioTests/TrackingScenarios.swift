@@ -80,6 +80,17 @@ struct TrackingScenarios {
     #expect(try writer.ask("SET \(near[1]) 1") == .ok && hears(cache, of: near[1]))
   }
 
+  @Test func aClientHearsOfChangesBeforeASlowAnswerAndAgainAfterIt() throws {
+    let (cache, writer) = (try cache(), try lab.client(at: 1))
+    _ = try cache.ask("GET \(near[1])")
+    var isAnswered = false
+    cache.begin("EVAL_RO work,6000 1 \(near[0])") { _ in isAnswered = true }
+    try lab.lab.run(milliseconds: 1_000)
+    #expect(try writer.ask("SET \(near[1]) 1") == .ok && hears(cache, of: near[1]) && !isAnswered)
+    try lab.lab.run(milliseconds: 7_000)
+    #expect(cache.messages.count == 2 && isAnswered)
+  }
+
   @Test func aPipelineWithScriptsGetsItsOwnReplies() throws {
     let lines = [
       "SET \(near[0]) 1", "EVAL get,a1 1 \(near[1]) \(near[0])", "INCR \(far[0])",

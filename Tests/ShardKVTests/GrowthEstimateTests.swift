@@ -48,8 +48,8 @@ struct GrowthEstimateTests {
   }
 
   @Test(arguments: [
-    ("SORT l BY nosort GET *", 14_000), ("SORT l ALPHA BY *", 7_000),
-    ("SORT l ALPHA GET * LIMIT 0 1", 6_000), ("SORT l ALPHA", 0),
+    ("SORT l BY nosort GET *", 14_014), ("SORT l ALPHA BY *", 7_014),
+    ("SORT l ALPHA GET * LIMIT 0 1", 6_014), ("SORT l ALPHA", 14),
   ])
   func patternsOfSortFindValues(line: String, bytes: Int) {
     var group = TestMachine.alone()

@@ -28,6 +28,23 @@ struct NamespaceTests {
     #expect(page.keys.map(\.key) == [[0x61], [0x62]] && page.count == 3 && next == [0x63])
   }
 
+  @Test(arguments: [FeatureLevel.newest, FeatureLevel(rawValue: 6)])
+  func sortedRangesOverManyKeysDoNotShareAnEntry(level: FeatureLevel) throws {
+    var group = Self.group()
+    group.level = level
+    for number in 0..<2_048 { group.perform(put("k\(number)")) }
+    var sorted = everything()
+    sorted.range?.sortTarget = .created
+    sorted.range?.limit = 1
+    let operations = Array(repeating: sorted, count: 20) + [put("a")]
+    let request = NamespaceRequest(.standard, operations.map { .keys($0) })
+    guard case .namespace(let done) = group.apply(.namespace(request, historyMax: 1 << 30)) else {
+      throw EtcdError.keyNotFound
+    }
+    let postponed = done.results.indices.filter { done.results[$0].outcome == .later }
+    #expect(postponed == (level == .newest ? [16, 17, 18, 19] : []))
+  }
+
   @Test func aTransactionWhoseAnswerIsTooLongChangesNothing() {
     var group = Self.group()
     for number in 0..<24 { group.perform(put("k\(number)", bytes: 1_500_000)) }

@@ -25,7 +25,8 @@ struct SourceFile: Sendable {
 
   /// What stands in `Sources` and is not a target itself, but holds several.
   static let folders: Set = [
-    "Base", "Disk", "Engine", "Etcd", "HTTP", "Network", "Node", "Protocol", "Proxy", "Redis",
+    "Base", "Disk", "Engine", "Etcd", "HTTP", "Machines", "Network", "Node", "Protocol", "Proxy",
+    "Redis",
     "Testing", "Tools", "Transfer",
   ]
 

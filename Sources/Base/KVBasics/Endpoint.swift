@@ -76,3 +76,11 @@ extension Endpoint {
     return String(address)
   }
 }
+
+extension Endpoint {
+  /// Whether only this machine can reach it.
+  package var isLoopback: Bool {
+    ["localhost", "::1", "[::1]"].contains(host.lowercased())
+      || host.hasPrefix("127.") && host.allSatisfy { $0 == "." || $0.isNumber }
+  }
+}

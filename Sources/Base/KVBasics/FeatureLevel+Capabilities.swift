@@ -66,6 +66,10 @@ extension FeatureLevel {
   package var confirmsPendingRequests: Bool { self >= .seven }
   /// Replicas tell each other that they run, and relay connections to each other.
   package var watchesLinks: Bool { self >= .seven }
+  /// Leaders report their members to the controllers, which spread leaders and manage machines.
+  package var managesMachines: Bool { self >= .seven }
+  /// The locks of scripts that only read say so.
+  package var marksReadingLocks: Bool { self >= .seven }
   /// Scripts can tell the node of a client with a cache which keys they have read.
   package var reportsScriptReads: Bool { self >= .seven }
   /// Groups tell each other for INFO how many hashes have fields with deadlines.
@@ -74,6 +78,8 @@ extension FeatureLevel {
   package var keepsLoadedScripts: Bool { self >= .seven }
   /// A deletion in a namespace that is too large for its history is not recorded there.
   package var skipsLargeHistory: Bool { self >= .seven }
+  /// Operations on a namespace that go through many keys do not share an entry.
+  package var limitsRangeScans: Bool { self >= .seven }
 
   /// Revisions that never repeat.
   package static let uniqueRevisions = four

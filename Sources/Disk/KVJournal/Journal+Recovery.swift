@@ -230,7 +230,7 @@ extension Journal {
 
   /// Returns the identity, from its copy if the file is damaged, and the repairs that restore a
   /// damaged file.
-  private static func readIdentity(
+  static func readIdentity(
     _ folder: FolderFiles
   ) throws(RecoveryError) -> (identity: ReplicaIdentity, repairs: [FileEffect], note: String?) {
     guard folder.size(FileNames.identity) != nil else { throw try withoutIdentity(folder) }

@@ -22,7 +22,7 @@ package struct ProcessMemory: Sendable {
   }
 
   /// Bytes; 0: no limit.
-  private let given: UInt64?
+  private var given: UInt64?
   private var found: UInt64?
   /// The next reading of the limit, which can change at any time, in monotonic nanoseconds.
   private var lookAgainAt: UInt64 = 0
@@ -40,12 +40,23 @@ package struct ProcessMemory: Sendable {
   /// - Parameter limit: a limit besides those of the system; 0: none at all.
   package init(limit: UInt64?) { given = limit }
 
+  /// The lowest limit of the machine and the cgroups around this process, in bytes.
+  package static var systemLimit: UInt64? {
+    limit(cgroups: kernelText("/proc/self/cgroup") ?? "", kernelText)
+  }
+
+  /// Replaces the given limit.
+  /// - Returns: whether that is a change.
+  package mutating func change(limit: UInt64) -> Bool {
+    defer { (given, lookAgainAt) = (limit, 0) }
+    return limit != given
+  }
+
   /// The limit in bytes; `nil`: there is none.
   package mutating func limit(_ now: UInt64) -> UInt64? {
     if now >= lookAgainAt {
       lookAgainAt = now + Self.lookNanoseconds
-      let system = Self.limit(cgroups: kernelText("/proc/self/cgroup") ?? "", kernelText)
-      found = Self.limit(given: given, system: system)
+      found = Self.limit(given: given, system: Self.systemLimit)
     }
     return found == 0 ? nil : found
   }

@@ -12,7 +12,7 @@ package struct NamespaceResult: Hashable, Sendable {
     /// The requested events cannot be had; those from this revision on can.
     case compacted(Int64)
     case failure(EtcdError)
-    /// It was not carried out, because the results before it are long. Send it again.
+    /// It was not carried out, because those before it were long or slow. Send it again.
     case later
   }
 
@@ -27,13 +27,21 @@ package struct NamespaceResult: Hashable, Sendable {
   /// No further operation of a request is carried out after results of so many bytes.
   private static let sharedBytesMax: Int = 4 << 20
 
+  /// No further operation of a request goes through keys after so many.
+  private static let scannedKeysMax: Int = 32_768
+
   /// The results of a request's operations, in their order.
+  /// - Parameter scans: for each operation, how many keys it goes through; empty: none.
   package static func all(
-    of request: NamespaceRequest, _ perform: (NamespaceOperation) -> NamespaceResult
+    of request: NamespaceRequest, scans: [Int], _ perform: (NamespaceOperation) -> NamespaceResult
   ) -> [NamespaceResult] {
-    var room: Int = sharedBytesMax
-    return request.operations.map { operation in
-      guard room > 0 else { return NamespaceResult(.later, at: 0) }
+    var (room, scanned): (Int, Int) = (sharedBytesMax, 0)
+    return request.operations.enumerated().map { place, operation in
+      let keys: Int = scans.isEmpty ? 0 : scans[place]
+      guard room > 0, keys == 0 || scanned < scannedKeysMax else {
+        return NamespaceResult(.later, at: 0)
+      }
+      scanned += keys
       let result: NamespaceResult = perform(operation)
       room -= result.messageBytes
       return result

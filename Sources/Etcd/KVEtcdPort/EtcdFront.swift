@@ -189,7 +189,12 @@ package struct EtcdFront: Sendable {
 
   /// Takes the outcome of an operation of the clerk.
   package mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) {
-    for (item, result) in batches.answered(operation, outcome) {
+    let ended: [(OperationBatches<Purpose>.Item, NamespaceResult)] = batches.answered(
+      operation, outcome
+    ) { [calls] in
+      if case .call(let id) = $0 { calls[id] != nil } else { true }
+    }
+    for (item, result) in ended {
       switch item.purpose {
       case .watch(let question): watches[place(of: item.name)].take(result, for: question)
       case .call(let id):

@@ -75,7 +75,10 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
   }
 
   /// Takes an outcome of the clerk, and returns the operations that have ended.
-  mutating func answered(_ id: OperationID, _ outcome: ClerkOutcome) -> [(Item, NamespaceResult)] {
+  /// - Parameter isWanted: whether an operation that was not carried out should be sent again.
+  mutating func answered(_ id: OperationID, _ outcome: ClerkOutcome, isWanted: (Purpose) -> Bool)
+    -> [(Item, NamespaceResult)]
+  {
     guard let batch = sent.removeValue(forKey: id) else { return [] }
     (count, bytes) = (count - batch.items.count, bytes - batch.bytes)
     guard case .reply(.redis(let encoded)) = outcome,
@@ -86,7 +89,11 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
     }
     var ended: [(Item, NamespaceResult)] = []
     for (item, result) in zip(batch.items, results) {
-      if case .later = result.outcome { add(item) } else { ended.append((item, result)) }
+      if result.outcome != .later {
+        ended.append((item, result))
+      } else if isWanted(item.purpose) {
+        add(item)
+      }
     }
     return ended
   }

@@ -93,7 +93,7 @@ package struct NamespaceKeeper: Sendable {
     of request: NamespaceRequest, in namespace: Namespace, at own: ReplicaID, applied: UInt64,
     now: UInt64, ownURL: (String) -> String?
   ) -> [NamespaceResult] {
-    NamespaceResult.all(of: request) { operation in
+    NamespaceResult.all(of: request, scans: namespace.scans(of: request)) { operation in
       namespace.read(operation) { () throws(EtcdError) in
         switch operation {
         case .timeToLive(let id, let withKeys):

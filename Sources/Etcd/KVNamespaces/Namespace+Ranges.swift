@@ -49,6 +49,26 @@ extension Namespace {
     return (response, next)
   }
 
+  /// For each operation, how many keys it may go through without returning them.
+  package func scans(of request: NamespaceRequest) -> [Int] {
+    request.operations.map { if case .keys(let operation) = $0 { scan(of: operation) } else { 0 } }
+  }
+
+  private func scan(of operation: RequestOp) -> Int {
+    func count(_ key: [UInt8], _ end: [UInt8]) -> Int {
+      end.isEmpty ? 0 : keyCount(in: KeySpan(key, end), earlier: [])
+    }
+    if let range = operation.range {
+      let isFiltered: Bool =
+        range.modifiedMin | range.modifiedMax | range.createdMin | range.createdMax != 0
+      return range.isInKeyOrder && !isFiltered ? 0 : count(range.key, range.rangeEnd)
+    }
+    guard let txn = operation.txn else { return 0 }
+    return txn.comparisons.reduce(0) { $0 + count($1.key, $1.rangeEnd) }
+      + max(
+        txn.success.reduce(0) { $0 + scan(of: $1) }, txn.failure.reduce(0) { $0 + scan(of: $1) })
+  }
+
   func holds(_ comparison: Compare) -> Bool {
     var verdict: Bool?
     forEachKey(in: KeySpan(comparison.key, comparison.rangeEnd)) { record in

@@ -16,7 +16,8 @@ extern int linux_statx(int folder, const char *name, int flags, unsigned int mas
 // Glibc marks fork as unavailable. It is safe in a process with one thread.
 extern int linux_fork(void) __asm__("fork");
 
-// The rest is for `shardkv-cli lock`: Swift can call neither fork nor prctl.
+// The rest is for `shardkv-cli lock` and `shardkv-server start`: Swift can call neither fork nor
+// prctl.
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -28,8 +29,8 @@ extern int linux_execvpe(const char *file, char *const *arguments, char *const *
 
 // Starts a program with this mask of signals. It is killed when the calling thread ends, and the
 // orphans among its descendants become children of this process. Returns its id, or -errno.
-static inline pid_t linux_start_child(char *const *arguments, char *const *environment,
-                                      const sigset_t *mask) {
+static inline pid_t linux_start_child(const char *file, char *const *arguments,
+                                      char *const *environment, const sigset_t *mask) {
   int ends[2], error = 0;
   if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0 || pipe(ends) != 0) return -errno;
   fcntl(ends[1], F_SETFD, FD_CLOEXEC);
@@ -39,7 +40,7 @@ static inline pid_t linux_start_child(char *const *arguments, char *const *envir
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     signal(SIGPIPE, SIG_DFL);
     sigprocmask(SIG_SETMASK, mask, 0);
-    if (getppid() == parent) linux_execvpe(arguments[0], arguments, environment);
+    if (getppid() == parent) linux_execvpe(file, arguments, environment);
     error = errno;
     _exit(write(ends[1], &error, sizeof error) < 0 ? 126 : 127);
   }

@@ -119,6 +119,8 @@ final class Listener {
   let descriptor: Int32
   let portKind: PortKind
   let limits: PortLimits
+  /// The first socket of the same port, which counts the connections of all; `nil`: this one.
+  var first: Listener?
   var slot = 0
   /// How many connections were accepted here and are not closed yet.
   @exclusivity(unchecked) var accepted = 0
@@ -162,6 +164,11 @@ struct Timeouts {
       head = 0
     }
     return connection
+  }
+
+  /// The connection whose timeout expires first, among those that are such.
+  func oldest(where isSuch: (Connection) -> Bool) -> Connection? {
+    waiting[head...].first { isSuch($0.connection) }?.connection
   }
 
   /// Removes the first timeouts while they are no longer needed.

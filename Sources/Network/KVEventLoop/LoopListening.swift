@@ -106,8 +106,23 @@ extension Loop {
     return ListeningSocket(descriptor: descriptor, address: bound.description)
   }
 
-  /// Accepts from a socket, which belongs to the loop from now on. The port must not have another
-  /// socket.
+  /// Keeps other programs from listening at an address for as long as this process runs, except
+  /// with ``PortLimits/sharesPort``. A second reservation fails, so two stores cannot share a port.
+  ///
+  /// - Throws: like ``openSocket(on:sharesPort:)``.
+  package func reserve(_ endpoint: String) throws(LoopError) {
+    let (host, port) = try SocketAddress.split(try freeAddress(endpoint))
+    guard let address = SocketAddress(host, port: port) else { return }
+    let descriptor = makeSocket(address.family)
+    guard descriptor >= 0 else { throw LoopError("\(endpoint): socket: \(systemError())") }
+    // Without SO_REUSEADDR it counts as in use although it does not listen. Then only connections
+    // that another program has just closed can be in the way, and the port is free all the same.
+    set(descriptor, SOL_SOCKET, SO_REUSEPORT)
+    if address.withPointer({ bind(descriptor, $0, $1) }) != 0 { close(descriptor) }
+  }
+
+  /// Accepts from a socket, which belongs to the loop from now on. The sockets of one port share
+  /// the limits of the first.
   package func listen(
     at socket: ListeningSocket, for portKind: PortKind, _ portLimits: PortLimits = PortLimits()
   ) throws(LoopError) {
@@ -118,6 +133,7 @@ extension Loop {
       close(socket.descriptor)
       throw LoopError("cannot watch \(socket.address)")
     }
+    listener.first = listeners.first { $0.portKind == portKind }
     listeners.append(listener)
   }
 
@@ -134,15 +150,17 @@ extension Loop {
 
   /// Closes the listening sockets; existing connections stay. Connections that wait to be accepted
   /// are accepted first, because they would be broken otherwise.
-  package func stopListening() {
-    for listener in listeners {
+  /// - Parameter socket: the only one to close, which is not the first of its port; `nil`: all.
+  package func stopListening(at socket: ListeningSocket? = nil) {
+    for listener in listeners where socket?.descriptor ?? listener.descriptor == listener.descriptor
+    {
       var rounds = Int(LoopLimits.backlog) / limits.acceptsPerTurnMax + 1
       while rounds > 0, accept(from: listener) { rounds -= 1 }
       unwatch(listener.slot, listener.descriptor)
       close(listener.descriptor)
+      listeners.removeAll { $0 === listener }
     }
-    listeners.removeAll()
-    acceptAgainAt = nil
+    if listeners.isEmpty { acceptAgainAt = nil }
   }
 
   /// Accepts waiting connections, up to a limit.
@@ -153,7 +171,7 @@ extension Loop {
       let flags = Int32(SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
       let descriptor = retrying { linux_accept4(listener.descriptor, nil, nil, flags) }
       if descriptor >= 0 {
-        admit(descriptor, at: listener)
+        admit(descriptor, at: listener.first ?? listener)
         continue
       }
       // Without descriptors or memory the queue would not change, and would be reported without
@@ -170,6 +188,12 @@ extension Loop {
   }
 
   private func admit(_ descriptor: Int32, at listener: Listener) {
+    // Clients that were refused, and keep their end open, must not take the place of others.
+    if listener.accepted >= listener.limits.acceptedMax {
+      closing.skip { $0.phase == .closed }
+      let oldest = closing.oldest { $0.phase == .lingering && $0.listener === listener }
+      if let oldest { release(oldest) }
+    }
     guard listener.accepted < listener.limits.acceptedMax else {
       return dismiss(descriptor, listener.limits.refusal)
     }

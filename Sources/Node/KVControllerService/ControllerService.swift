@@ -1,6 +1,7 @@
 import KVBasics
 import KVClerk
 import KVJournal
+import KVMachines
 import KVMetrics
 import KVMigration
 import KVPorts
@@ -23,11 +24,13 @@ package struct ControllerService: NodeService {
   /// The newest configuration at the last check, with its fingerprint.
   private var newest: (configuration: Configuration, fingerprint: UInt64)?
   private var lost = LostConfigurations()
+  private var machines: MachineKeeper
 
   package init(identity: ReplicaIdentity, settings: NodeSettings) {
     layout = identity.layout
     bugs = settings.bugs
     machine = ControllerMachine(layout: identity.layout)
+    machines = MachineKeeper(controllers: identity.groupIdentity)
     if settings.places != nil { lost.origin = .automatic }
   }
 
@@ -38,18 +41,24 @@ package struct ControllerService: NodeService {
 
   package mutating func handle(_ event: ServiceEvent) -> ServiceAction? {
     switch event {
-    case .levelChanged(let new): level = new
+    case .levelChanged(let new): (level, machines.level) = (new, new)
     case .replacesLostControllers: lost.origin = .rebuilt
-    case .endedLeading: lost.endLeading()
+    case .endedLeading:
+      lost.endLeading()
+      machines.endLeading()
     default: break
     }
     return nil
   }
 
+  package mutating func beginTurn(_ now: Moment) { machines.now = now }
+
   package mutating func apply(_ entry: Entry, for _: Requester?, _: [CommandShare]) -> Applied {
     let old = machine.current
     switch machine.apply(stamp: entry.stamp, payload: entry.payload) {
-    case .done(let number): return .reply(.done(number), change: describeChange(since: old))
+    case .done(let number):
+      let change = describeChange(since: old).map { AppliedChange([$0]) }
+      return .reply(.done(number), change: machines.follow(machine) ?? change)
     case .expired: return .reply(.refused(.sessionExpired))
     case .stale: return .again
     case .refused(let reason): return .reply(.refused(.invalid(Reason(reason))))
@@ -88,6 +97,7 @@ package struct ControllerService: NodeService {
     case .query, .plan: return .read
     case .report(let wanted, let report):
       reports.note(report)
+      machines.hear(report, machine)
       lost.hear(wanted, from: report.group, machine)
       let current = machine.configuration(nil)
       if newest?.configuration != current { newest = (current, current.fingerprint) }
@@ -95,6 +105,7 @@ package struct ControllerService: NodeService {
     // A leader that was replaced without knowing it must not refuse a request because of its old
     // state, so confirm leadership first.
     case .control where lost.obstacle(machine) != nil: return .read
+    case .machines(let document): return isUnsure ? .read : machines.admit(document, machine)
     case .control(let id, let command, let expected):
       return admit(
         machine.plan(
@@ -105,6 +116,9 @@ package struct ControllerService: NodeService {
     default: return Self.noKeys
     }
   }
+
+  /// Whether these controllers may not know all groups yet.
+  private var isUnsure: Bool { lost.obstacle(machine) != nil || lost.isLearning(machine) }
 
   private static let noKeys = Admission.reply(
     .refused(
@@ -167,6 +181,7 @@ package struct ControllerService: NodeService {
       case .unchanged: return .done(machine.current.number)
       case .refused(let reason): return .refused(.invalid(Reason(reason)))
       }
+    case .machines(let document) where !isUnsure: return machines.answer(document, machine)
     case .register(let group, let record):
       if case .refused(let reason) = machine.planRegistration(group, record) {
         return .refused(.invalid(Reason(reason)))
@@ -177,10 +192,12 @@ package struct ControllerService: NodeService {
     return .refused(.notReady)
   }
 
-  package var nextBackgroundRequests: UInt64 { isBehind ? 1 : min(reports.nextTurn, lost.nextLook) }
+  package var nextBackgroundRequests: UInt64 {
+    isBehind ? 1 : min(min(reports.nextTurn, lost.nextLook), machines.nextTurn)
+  }
 
   package mutating func backgroundRequests(_ leader: LeaderContext) -> [BackgroundRequest] {
-    lost.backgroundRequests(machine, leader)
+    lost.backgroundRequests(machine, leader) + machines.takeRequests(machine, leader)
   }
 
   package mutating func finished(
@@ -196,9 +213,10 @@ package struct ControllerService: NodeService {
       return command.map { [ControllerMachine.encode($0)] } ?? []
     }
     guard lost.obstacle(machine) == nil else { return [] }
-    return reports.turn(
-      machine, level: level, now: leader.now.monotonic, term: leader.term.rawValue
-    ).map { ControllerMachine.encode($0) }
+    var commands = reports.turn(
+      machine, level: level, now: leader.now.monotonic, term: leader.term.rawValue)
+    if !isUnsure, let command = machines.turn(machine, leader) { commands.append(command) }
+    return commands.map { ControllerMachine.encode($0) }
   }
 
   package mutating func takeFindings() -> [GroupFinding] {
@@ -211,7 +229,8 @@ package struct ControllerService: NodeService {
   package func makeRestorer() -> any SnapshotRestorer { ControllerMachine.Restorer(layout: layout) }
 
   package mutating func install(_ restored: any Sendable) -> any Sendable {
-    exchange(&machine, for: restored)
+    defer { machines.follow(machine) }
+    return exchange(&machine, for: restored)
   }
 
   package func pieces() -> (format: Int, any DigestCapture) {
@@ -232,6 +251,7 @@ package struct ControllerService: NodeService {
   package var configurationNumber: ConfigNumber { machine.current.number }
 
   package func report(to status: inout NodeStatus) {
+    if let overview = machines.overview(machine) { status.machines = overview.encoded() }
     if case .refused(.invalid(let reason))? = lost.obstacle(machine) {
       status.notices.append(NodeStatus.Notice("controllers", "\(reason)."))
     } else if lost.isLearning(machine), lost.origin == .rebuilt || lost.obstacle(machine) != nil {

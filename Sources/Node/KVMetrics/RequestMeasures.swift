@@ -33,7 +33,7 @@ package enum RequestOperation: Int, CaseIterable, Sendable {
     case .staleGet: self = .staleGet
     case .openSession: self = .openSession
     case .query, .report: self = .query
-    case .control, .plan, .register, .membership: self = .control
+    case .control, .plan, .register, .membership, .machines: self = .control
     case .shardData, .deleteShard, .copyShard: self = .migration
     case .status, .reach: self = .status
     case .redis: self = .redisForward

@@ -16,6 +16,8 @@ package struct LeaderContext: Sendable {
   package var shardRoom: Int?
   /// The lanes in which this leader is proposing a command in parts.
   package var busyLanes: [CommandParts.Lane] = []
+  /// The state of the group's members, about once a second; otherwise `nil`.
+  package var health: GroupHealth?
 
   package init(
     now: Moment, term: Term, record: GroupRecord?, nonce: UInt64 = 0, shardRoom: Int? = nil
@@ -47,16 +49,33 @@ package struct BackgroundRequest: Sendable {
     case sharedState(from: GroupID, left: ConfigNumber)
     /// Asks another group for changes of the shared state that this one has missed.
     case sharedComparison
+    /// An order of the controllers about a group's members.
+    case order(GroupID)
+    /// A change of the configuration that the controllers ask of themselves.
+    case control
   }
 
   package var key: Key
   package var operation: ClerkOperation
   /// The leader's term in which the request was started.
   package var term: Term
+  /// When it was started, in monotonic nanoseconds.
+  package var begunAt: UInt64 = 0
 
   package init(key: Key, operation: ClerkOperation, term: Term) {
     self.key = key
     self.operation = operation
     self.term = term
+  }
+}
+
+extension BackgroundRequest {
+  /// Whether this answer is the newest configuration. That is certain only if the request was for
+  /// one that does not exist yet.
+  func getsNewest(_ answer: Configuration) -> Bool {
+    switch operation {
+    case .query(let asked), .report(let asked, _): asked.map { answer.number < $0 } ?? true
+    default: false
+    }
   }
 }

@@ -14,6 +14,8 @@ struct ConfigurationPoll: Sendable {
   private(set) var next: UInt64 = 0
   /// The loads to report next.
   var loads: [ShardLoad]?
+  /// The health of the group, until the controllers have it.
+  var health: GroupHealth?
   /// Finished moves, and how often each will still be reported.
   private var moves: [(move: FinishedMove, reportsLeft: Int)] = []
   /// The newest configuration in which another group waits for a shard of this one.

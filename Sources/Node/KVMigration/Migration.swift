@@ -45,7 +45,7 @@ package struct Migration: Sendable {
   /// What the operator or the node must learn. The owner takes it.
   package var findings: [GroupFinding] = []
 
-  // Stored, because each turn reads them, and this target is not optimized.
+  // Stored, because each turn reads them.
 
   /// When time alone may cause new requests.
   package private(set) var nextRequests: UInt64 = 0
@@ -157,6 +157,7 @@ package struct Migration: Sendable {
     let now = leader.now.monotonic
     isUrgent = false
     recovery.expire(machine, now: now)
+    if leader.health != nil || term != leader.term { poll.health = leader.health }
     if term != leader.term {
       term = leader.term
       copies.begin()
@@ -174,7 +175,7 @@ package struct Migration: Sendable {
       operations.append((.configuration, configurationRequest(machine)))
     }
     if level.allowsShardCopies {
-      operations += copies.questions(machine, leader).map { (.copy($0), $1) }
+      operations += copies.questions(machine, leader, pace: pace).map { (.copy($0), $1) }
     }
     if level.versionsSharedState {
       operations += shared.requests(machine, givenUp: givenUp, now: now)
@@ -197,6 +198,7 @@ package struct Migration: Sendable {
       group: identity.group, identity: identity.groupIdentity, level: level,
       ready: copies.ready(machine), finished: moves, loads: loads, known: copies.fingerprint,
       follows: present)
+    report.health = poll.health
     if machine.datedEviction.changedAt > copies.newest?.goal.evictionChangedAt ?? 0 {
       report.eviction = machine.datedEviction
     }
@@ -232,7 +234,8 @@ package struct Migration: Sendable {
     now: UInt64, clock: UInt64
   ) -> [Command] {
     switch (request.key, outcome) {
-    case (.copy(let shard), _): return copy(shard, outcome, machine, now: now, clock: clock)
+    case (.copy(let shard), _):
+      return copy(shard, outcome, machine, askedAt: request.begunAt, now: now, clock: clock)
     case (.orphan(let shard, let left), _):
       guard let command = orphans.answered(shard, left: left, outcome, machine) else { return [] }
       if case .startEmpty = command {
@@ -243,7 +246,11 @@ package struct Migration: Sendable {
     case (.sharedState, _), (.sharedComparison, _):
       guard let news = shared.finished(request, outcome, machine) else { return [] }
       return [.share(.merge(news, expectsRepeats: settings.expectsRepeats))]
-    case (.configuration, .reply(let reply)): return follow(reply, request, machine, now: now)
+    case (.configuration, .reply(let reply)):
+      if case .report(_, let sent) = request.operation, sent.health == poll.health {
+        poll.health = nil
+      }
+      return follow(reply, request, machine, now: now)
     case (.registration, .reply(.done)):
       if case .register(_, let record) = request.operation {
         registration.confirm(record, term: request.term)
@@ -271,16 +278,19 @@ package struct Migration: Sendable {
     }
   }
 
+  private var pace: CopyPace {
+    let ordered = copies.newest?.goal.moveRate ?? 0
+    return CopyPace(rate: ordered > 0 ? ordered : settings.moveRate, isBusy: activity.isBusy)
+  }
+
   /// The entries for a part of a shard that its owner still serves.
   private mutating func copy(
-    _ shard: ShardID, _ outcome: ClerkOutcome, _ machine: ShardGroupMachine, now: UInt64,
-    clock: UInt64
+    _ shard: ShardID, _ outcome: ClerkOutcome, _ machine: ShardGroupMachine, askedAt: UInt64,
+    now: UInt64, clock: UInt64
   ) -> [Command] {
     let readyCount = copies.ready(machine).count
-    let ordered = copies.newest?.goal.moveRate ?? 0
-    let pace = CopyPace(rate: ordered > 0 ? ordered : settings.moveRate, isBusy: activity.isBusy)
     let chunks = copies.answered(
-      shard, outcome, machine, pace: pace, now: now, clock: clock, level: level)
+      shard, outcome, machine, pace: pace, askedAt: askedAt, now: now, clock: clock, level: level)
     if copies.ready(machine).count > readyCount { poll.askNow() }
     return chunks.map { .installChunk(shard, left: .zero, bytes: $0) }
   }
@@ -384,16 +394,5 @@ package struct Migration: Sendable {
   /// The controllers are about to give this group the shards that it has reported as ready.
   private mutating func expectReadyShards(_ machine: ShardGroupMachine, now: UInt64) {
     if !copies.ready(machine).isEmpty { poll.askSoon(now: now) }
-  }
-}
-
-extension BackgroundRequest {
-  /// Whether this answer is the newest configuration. That is certain only if the request was for
-  /// one that does not exist yet.
-  fileprivate func getsNewest(_ answer: Configuration) -> Bool {
-    switch operation {
-    case .query(let asked), .report(let asked, _): asked.map { answer.number < $0 } ?? true
-    default: false
-    }
   }
 }

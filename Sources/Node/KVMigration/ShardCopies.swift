@@ -48,6 +48,8 @@ struct ShardCopies: Sendable {
     var isLost = false
     var obstacle: String?
     var rate = CopyRate()
+    /// The shortest time that the owner has taken to answer, in nanoseconds.
+    var roundTrip: UInt64?
   }
 
   private let group: GroupID
@@ -126,7 +128,7 @@ struct ShardCopies: Sendable {
   }
 
   /// The requests to send, by shard.
-  mutating func questions(_ machine: ShardGroupMachine, _ leader: LeaderContext)
+  mutating func questions(_ machine: ShardGroupMachine, _ leader: LeaderContext, pace: CopyPace)
     -> [(ShardID, ClerkOperation)]
   {
     guard let newest else { return [] }
@@ -154,8 +156,9 @@ struct ShardCopies: Sendable {
         progress[copy.shard]?.nextAsk = now + 25 * Self.restNanoseconds
         continue
       }
-      questions.append(
-        (copy.shard, .toGroup(copy.source, record, .copyShard(copy.shard, cursor: known.cursor))))
+      let request = Request.Body.copyShard(
+        copy.shard, cursor: known.cursor, wantedBytes: pace.bytes(toFill: known.roundTrip ?? 0))
+      questions.append((copy.shard, .toGroup(copy.source, record, request)))
     }
     return questions
   }
@@ -180,7 +183,7 @@ struct ShardCopies: Sendable {
   /// Takes the owner's answer, and returns the chunks to propose.
   mutating func answered(
     _ shard: ShardID, _ outcome: ClerkOutcome, _ machine: ShardGroupMachine, pace: CopyPace,
-    now: UInt64, clock: UInt64, level: FeatureLevel
+    askedAt: UInt64, now: UInt64, clock: UInt64, level: FeatureLevel
   ) -> [[UInt8]] {
     guard var known = progress[shard] else { return [] }
     defer { progress[shard] = known }
@@ -204,7 +207,10 @@ struct ShardCopies: Sendable {
       if known.awaited.isEmpty { known.steppedAt = now }
       known.total = part.bytes
       known.rate.add(bytes.count, now: now)
-      paidUntil = max(paidUntil, now) + pace.time(of: bytes.count, isOwnerBusy: part.isBusy)
+      known.roundTrip = min(known.roundTrip ?? .max, now - min(now, askedAt))
+      // The round trip counts as a part of the pause, and so does the wait for a tick before it.
+      paidUntil = max(paidUntil, askedAt - min(askedAt, Self.followNanoseconds))
+      paidUntil += pace.time(of: bytes.count, isOwnerBusy: part.isBusy)
       if part.isWhole {
         let isLittle = part.chunks.count <= Self.lastChunksMax
         known.fullRounds += isLittle ? 0 : 1
@@ -271,6 +277,12 @@ struct CopyPace: Sendable {
   var rate: UInt64
   /// Whether clients are active here.
   var isBusy: Bool
+
+  /// How many bytes an answer needs to keep the speed on a link with this round trip, in
+  /// nanoseconds. Half as much again is for the time in which they are made and sent.
+  func bytes(toFill roundTrip: UInt64) -> Int {
+    Int(min(1.5 * Double(rate > 0 ? rate : Self.busyRate) * Double(roundTrip) / 1e9, 1e9))
+  }
 
   /// The time that so many bytes should take, in nanoseconds.
   func time(of bytes: Int, isOwnerBusy: Bool) -> UInt64 {

@@ -23,6 +23,8 @@ struct BackgroundRequests: Sendable {
   private var seenAt: UInt64 = 0
   /// When to check again if anything has changed.
   private var nextLook: UInt64 = 0
+  /// When the health of the members is reported next.
+  private var nextHealth: UInt64 = 0
 
   /// The least time between two checks. It is short enough for requests that depend on time, and
   /// avoids a check in each turn.
@@ -69,6 +71,10 @@ struct BackgroundRequests: Sendable {
     nextLook = now + pause
   }
 
+  func isHealthDue(now: UInt64) -> Bool { now >= nextHealth }
+
+  mutating func noteHealth(now: UInt64) { nextHealth = now + 900 * nanosecondsPerMillisecond }
+
   // Commands that the leader proposes by itself, one after the other.
 
   func mayPropose(applied: LogIndex) -> Bool { lastProposal.map { $0 <= applied } ?? true }
@@ -88,9 +94,10 @@ struct BackgroundRequests: Sendable {
     return known.open == 0 && now >= end
   }
 
-  mutating func begin(_ request: BackgroundRequest, as operation: OperationID) {
+  mutating func begin(_ request: BackgroundRequest, as operation: OperationID, now: UInt64) {
     busy[request.key] = .some(nil)
     asked[operation] = request
+    asked[operation]?.begunAt = now
     if let group = request.askedGroup { groups[group, default: AskedGroup()].open += 1 }
   }
 
@@ -118,7 +125,7 @@ struct BackgroundRequests: Sendable {
   /// Leadership has ended, so the next leader makes the background requests.
   /// - Returns: the open requests, in their order.
   mutating func abandon() -> [OperationID] {
-    defer { (asked, busy, groups, lastProposal) = ([:], [:], [:], nil) }
+    defer { (asked, busy, groups, lastProposal, nextHealth) = ([:], [:], [:], nil, 0) }
     return asked.keys.sorted()
   }
 }

@@ -6,7 +6,7 @@ import KVWire
 /// else, so a cut between them would otherwise only show when their leader has failed. Times are
 /// monotonic nanoseconds.
 struct LinkWatch: Sendable {
-  /// The time between two ``WireMessage/alive(hears:)``.
+  /// The time between two ``WireMessage/alive(hears:_:)``.
   private static let pause = 1_000 * nanosecondsPerMillisecond
 
   /// For how long a message shows that a link works.
@@ -19,7 +19,7 @@ struct LinkWatch: Sendable {
 
   private var heardAt: [ReplicaID: UInt64] = [:]
   /// Whom each member has said that it hears, and when.
-  private var reports: [ReplicaID: (hears: [ReplicaID], at: UInt64)] = [:]
+  private var reports: [ReplicaID: (hears: [ReplicaID], wish: LeaderWish, at: UInt64)] = [:]
   private var better: (replica: ReplicaID, since: UInt64)?
   private var nextHandover: UInt64 = 0
   /// When to send the next ones.
@@ -36,10 +36,21 @@ struct LinkWatch: Sendable {
     if heardAt[replica] != nil { heardAt[replica] = now }
   }
 
-  /// Takes a member's ``WireMessage/alive(hears:)``.
-  mutating func take(_ hears: [ReplicaID], from replica: ReplicaID, now: UInt64) {
+  /// Takes a member's ``WireMessage/alive(hears:_:)``.
+  mutating func take(_ hears: [ReplicaID], _ wish: LeaderWish, from replica: ReplicaID, now: UInt64)
+  {
     guard heardAt[replica] != nil else { return }
-    (heardAt[replica], reports[replica]) = (now, (hears, now))
+    (heardAt[replica], reports[replica]) = (now, (hears, wish, now))
+  }
+
+  /// Whether a member has said that the leader should stay.
+  var isLeaderKept: Bool { reports.values.contains { $0.wish == .keepLeader } }
+
+  /// Whether a member is willing to lead, and hears all that the leader does.
+  func mayLead(_ replica: ReplicaID, insteadOf own: ReplicaID, now: UInt64) -> Bool {
+    guard let report = reports[replica], report.wish == .mayLead, now < report.at + Self.recentTime
+    else { return false }
+    return Set(heardLately(now: now) + [own]).isSubset(of: report.hears + [replica])
   }
 
   /// In ascending order.
@@ -53,6 +64,14 @@ struct LinkWatch: Sendable {
   mutating func betterLeader(than own: ReplicaID, among candidates: [ReplicaID], now: UInt64)
     -> ReplicaID?
   {
+    // Nobody reaches more than a leader whom all hear.
+    let isHeardByAll =
+      reports.count == heardAt.count
+      && reports.values.allSatisfy { now < $0.at + Self.recentTime && $0.hears.contains(own) }
+    if candidates.isEmpty || isHeardByAll {
+      better = nil
+      return nil
+    }
     let recent = reports.filter { now < $0.value.at + Self.recentTime }.mapValues(\.hears)
     let reached = Set(heardLately(now: now).filter { recent[$0]?.contains(own) ?? true } + [own])
     let found = candidates.first { candidate in
@@ -67,6 +86,9 @@ struct LinkWatch: Sendable {
     return found
   }
 
+  /// Another replica leads, so the last handover, if any, has not failed.
+  mutating func noteOtherLeader() { nextHandover = 0 }
+
   mutating func sent(now: UInt64) { deadline = now + Self.pause }
 
   /// This replica could hear nothing for so long.
@@ -74,9 +96,14 @@ struct LinkWatch: Sendable {
 
   /// In ascending order of the replicas.
   func report(now: UInt64) -> [NodeStatus.Peer] {
-    heardAt.sorted { $0.key < $1.key }.map {
-      NodeStatus.Peer(
-        replica: $0.key, silentMilliseconds: (now - min(now, $0.value)) / nanosecondsPerMillisecond)
+    let heard = heardLately(now: now)
+    return heardAt.sorted { $0.key < $1.key }.map { replica, time in
+      var peer = NodeStatus.Peer(
+        replica: replica, silentMilliseconds: (now - min(now, time)) / nanosecondsPerMillisecond)
+      if let report = reports[replica], now < report.at + Self.recentTime {
+        peer.misses = heard.filter { $0 != replica && !report.hears.contains($0) }
+      }
+      return peer
     }
   }
 }

@@ -17,6 +17,11 @@ struct LongProposals: Sendable {
     var proposal: Proposal
     /// How many bytes it may allocate besides its arguments.
     let growth: Int
+    /// The bytes of the long answers to reads in it.
+    var answerBytes = 0
+
+    /// About how many bytes it goes through when it is applied.
+    var work: Int { growth + answerBytes }
 
     init(_ entry: LongEntry, _ proposal: Proposal, growth: Int = 0) {
       (count, rest, isKeptAsValue) = (entry.bytes.count, entry.bytes, entry.isKeptAsValue)
@@ -34,9 +39,10 @@ struct LongProposals: Sendable {
   /// For each lane its entries that may not be applied yet.
   private var entries: [[LogIndex]] = Lane.allCases.map { _ in [] }
   /// The entries that carry out commands and may not be applied yet, with what they allocate.
-  private var growths: [(index: LogIndex, bytes: Int)] = []
+  private var growths: [(index: LogIndex, bytes: Int, work: Int)] = []
   /// When an entry was last proposed, in monotonic nanoseconds.
   private var progressAt: UInt64 = 0
+  var slow = SlowWrites()
   private(set) var count = 0
   /// The memory that the next command of a client waits for.
   private(set) var reservation: Reservation?
@@ -60,6 +66,28 @@ struct LongProposals: Sendable {
   mutating func add(_ command: Command, to lane: Lane) {
     queues[Int(lane.rawValue)].append(command)
     count += 1
+  }
+
+  /// Adds a command that must wait for its turn before it waits for memory.
+  mutating func addSlow(_ command: Command) {
+    slow.append(command)
+    count += 1
+  }
+
+  /// Moves the slow commands whose turn has come to the lane of clients.
+  /// - Returns: those whose clients have left.
+  mutating func admitSlow(
+    applied: LogIndex, lacksAnswerRoom: Bool, now: UInt64, hasLeft: (Requester) -> Bool
+  ) -> [Proposal] {
+    let lane = Int(Lane.clients.rawValue)
+    let work =
+      queues[lane].reduce(0) { $0 + $1.work }
+      + growths.reduce(0) { $1.index > applied ? $0 + $1.work : $0 }
+    let (next, left) = slow.take(
+      besides: work, lacksAnswerRoom: lacksAnswerRoom, now: now, hasLeft: hasLeft)
+    queues[lane] += next
+    count -= left.count
+    return left.map(\.proposal)
   }
 
   func first(of lane: Lane) -> Command? { queues[Int(lane.rawValue)].first }
@@ -95,7 +123,10 @@ struct LongProposals: Sendable {
   ) {
     let place = Int(lane.rawValue)
     if bytes == 0, case let command = queues[place][0] {
-      growths = growths.filter { $0.index > applied } + [(index, command.count + command.growth)]
+      growths =
+        growths.filter { $0.index > applied } + [
+          (index, command.count + command.growth, command.work)
+        ]
     }
     if lane == .clients { reservation = nil }
     queues[place][0].rest.removeFirst(bytes)
@@ -112,6 +143,6 @@ struct LongProposals: Sendable {
   /// Returns all clients, none of whose commands was carried out, and starts again.
   mutating func abandon() -> [Proposal] {
     defer { self = LongProposals() }
-    return queues.joined().map(\.proposal)
+    return (queues.joined() + slow.removeAll()).map(\.proposal)
   }
 }

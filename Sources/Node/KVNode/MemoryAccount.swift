@@ -161,6 +161,8 @@ struct MemoryAccount: Sendable {
     space.map { min($0.outputMax - $0.output, processRoom - reserve / 8) } ?? .max / 2
   }
 
+  var lacksAnswerRoom: Bool { answerRoom <= 0 && space?.output ?? 0 >= 1 << 20 }
+
   /// How much a batch of scripts can take; negative if its copy of the state has no room for the
   /// proposed commands. It has a part of the margin, so that usual ones never wait.
   var scriptRoom: Int { max(0, processRoom - reserved) + reserve / 16 - proposedGrowth }

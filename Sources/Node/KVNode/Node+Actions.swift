@@ -29,7 +29,7 @@ extension Node {
     // Actions change nothing else in it.
     var state = replicaState
     while let action = service.next(state, &clerk) {
-      execute(action, state)
+      execute(consume action, state)
       state.isOverloaded = isOverloaded
       if capacity.memory.holdsWrites, awaitsMemory { state.room = .awaited }
       hasBegun = true
@@ -80,7 +80,7 @@ extension Node {
     begin(&write.requester)
     for index in write.others.indices { begin(&write.others[index].requester) }
     let isTaken =
-      write.long == nil && write.growth < GrowthEstimate.bytesMin
+      write.long == nil && write.growth + write.answerBytes < GrowthEstimate.bytesMin
       ? propose(write.payload, for: write.requester, others: write.others) : enqueue(write)
     if isTaken { return }
     for requester in write.requesters { reply(requester, .refused(.notReady)) }

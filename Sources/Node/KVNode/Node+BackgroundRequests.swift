@@ -65,7 +65,13 @@ extension Node {
     backgroundRequests.beginLook(
       applied: applied, isDone: isDone,
       pause: settings.backgroundLookMilliseconds * nanosecondsPerMillisecond, now: now.monotonic)
-    let context: LeaderContext = makeLeaderContext()
+    var context: LeaderContext = makeLeaderContext()
+    if level.managesMachines, backgroundRequests.isHealthDue(now: now.monotonic),
+      let health
+    {
+      context.health = health
+      backgroundRequests.noteHealth(now: now.monotonic)
+    }
     proposeOwnCommands(context)
     let deadline =
       now.monotonic + settings.backgroundTimeoutMilliseconds * nanosecondsPerMillisecond
@@ -76,7 +82,7 @@ extension Node {
       }
       let operation = clerk.submit(
         request.operation, for: .backgroundRequests, deadline: deadline, now: now)
-      backgroundRequests.begin(request, as: operation)
+      backgroundRequests.begin(request, as: operation, now: now.monotonic)
     }
   }
 
@@ -101,7 +107,7 @@ extension Node {
   /// The record of this group for the controllers; `nil` while its membership may still be
   /// reverted. The controllers would keep such a record, because they accept the one with the
   /// higher index.
-  private var record: GroupRecord? {
+  var record: GroupRecord? {
     guard raft.isMembershipSettled else { return nil }
     return GroupRecord(
       identity: identity.groupIdentity,

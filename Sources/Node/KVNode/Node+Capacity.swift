@@ -107,7 +107,8 @@ extension Node {
       guard refusesGrowth || capacity.memory.isTight else { return true }
       effects.rarePaths.insert(.errandPutOffForRoom)
       return false
-    case .configuration, .registration, .deletion, .leftover, .orphan, .newest: return true
+    case .configuration, .registration, .deletion, .leftover, .orphan, .newest, .order, .control:
+      return true
     }
   }
 

@@ -11,8 +11,18 @@ extension Node {
   mutating func sendAlive() {
     linkWatch.sent(now: now.monotonic)
     if raft.isRemoved { return }
-    let alive = WireMessage.alive(hears: linkWatch.heardLately(now: now.monotonic))
+    let heard = linkWatch.heardLately(now: now.monotonic)
+    if !heard.isEmpty { candidacy.noteContact(now: now.monotonic) }
+    let wish = candidacy.wish(
+      in: raft.term, isFit: hasRoom && !succession.isDraining, now: now.monotonic)
+    let alive = WireMessage.alive(hears: heard, wish)
     for connection in peers.connectionsTakingAlive { outbox.send(alive, on: connection) }
+    if heard.count + 1 < roster.members.count {
+      for peer in linkWatch.report(now: now.monotonic) where peer.isSilent {
+        if let address = roster.member(peer.replica)?.address.peer { clerk.noteSilent(address) }
+      }
+    }
+    if let leader = raft.leader, leader != identity.replica { linkWatch.noteOtherLeader() }
     let candidates = raft.role == .leader && !isTransferring ? raft.membership.voters : []
     guard
       let next = linkWatch.betterLeader(
@@ -28,8 +38,9 @@ extension Node {
   }
 
   /// A replica that was removed while it was cut off learns that now.
-  mutating func takeAlive(from caller: ReplicaHello, hearing heard: [ReplicaID]) {
-    linkWatch.take(heard, from: caller.from, now: now.monotonic)
+  mutating func takeAlive(from caller: ReplicaHello, hearing heard: [ReplicaID], _ wish: LeaderWish)
+  {
+    linkWatch.take(heard, wish, from: caller.from, now: now.monotonic)
     if let witness = roster.member(caller.from)?.address.peer {
       for member in roster.members where heard.contains(member.address.id) {
         clerk.noteAlive(member.address.peer, witness: witness, now: now.monotonic)

@@ -138,7 +138,8 @@ extension Node {
       counters.messagesReceived += 1
       heard(report, from: caller.from)
     case (.peer, .dismissal(let reason)): leave(because: reason)
-    case (.peer(let caller), .alive(let heard)): takeAlive(from: caller, hearing: heard)
+    case (.peer(let caller), .alive(let heard, let wish)):
+      takeAlive(from: caller, hearing: heard, wish)
     case (.claimant, .raft), (.claimant, .state), (.claimant, .alive): break
     case (_, .goodbye(let reason)):
       effects.rarePaths.insert(.goodbyeReceived)

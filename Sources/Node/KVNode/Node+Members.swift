@@ -108,8 +108,28 @@ extension Node {
       return reply(requester, .refused(.wrongLeader(hint: leaderAddress)))
     }
     guard !isTransferring, !isBehind else { return reply(requester, .refused(.notReady)) }
+    guard case .fenced(let order, let number) = command else {
+      return carryOut(command, asked: command, requester)
+    }
+    guard let present = record?.membershipIndex else {
+      return reply(requester, .refused(.notReady))
+    }
+    guard number == present else {
+      return reply(requester, .refused(.invalid("the order was made for another membership")))
+    }
+    carryOut(order, asked: command, requester)
+  }
+
+  /// - Parameter asked: the command, with its fence if it has one.
+  private mutating func carryOut(
+    _ command: MembershipCommand, asked: MembershipCommand, _ requester: Requester
+  ) {
+    let isFenced = command != asked
     let change: MembershipChange
     switch command {
+    case .fenced: return reply(requester, ServiceRequest.unreadable)
+    case .remove(let replica) where isFenced && !raft.membership.includes(replica):
+      change = MembershipChange(contexts: raft.membership.contexts)
     case .add(let address) where roster.survivor?.gaveUp(address.id) == true:
       return reply(
         requester,
@@ -137,7 +157,8 @@ extension Node {
     case .remove(let replica): change = .remove(replica)
     case .replace(let old, let new): change = .replace(old, with: new)
     case .transfer(let target):
-      noteOrder(command, of: requester)
+      noteOrder(asked, of: requester)
+      candidacy.noteTransfer(in: raft.term, isByOperator: !isFenced, now: now.monotonic)
       return beginTransfer(to: target, for: requester)
     case .raise(let next):
       if next <= level { return reply(requester, .done(.zero)) }
@@ -148,7 +169,7 @@ extension Node {
     }
     switch raft.propose(change) {
     case .accepted:
-      noteOrder(command, of: requester)
+      noteOrder(asked, of: requester)
       reply(requester, .done(.zero))
     case .refused(.notLeader): reply(requester, .refused(.wrongLeader(hint: leaderAddress)))
     case .refused(.notReady), .refused(.changePending), .refused(.transferring):

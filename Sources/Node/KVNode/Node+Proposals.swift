@@ -4,6 +4,7 @@ import KVServices
 import KVShardCommands
 import KVStoreRequests
 import KVWire
+import ShardKV
 
 /// How the commands of clients get into the log: as one entry, or in parts with other entries in
 /// between.
@@ -29,7 +30,18 @@ extension Node {
   mutating func enqueue(_ write: ProposedWrite) -> Bool {
     let proposal = Proposal(
       term: raft.term, since: now.monotonic, requester: write.requester, others: write.others)
-    return enqueue(.init(write.long ?? LongEntry(write.payload), proposal, growth: write.growth))
+    var command = LongProposals.Command(
+      write.long ?? LongEntry(write.payload), proposal, growth: write.growth)
+    command.answerBytes = write.answerBytes
+    // Long commands count against the limits of the lanes.
+    guard command.work >= GrowthEstimate.bytesMin, command.count <= GrowthEstimate.bytesMin,
+      write.others.isEmpty,
+      [.redis, .native].contains(write.requester.origin), raft.role == .leader
+    else { return enqueue(command) }
+    if write.requester.origin == .native { callers.noteQueued(write.requester, now: now.monotonic) }
+    waiters.long.addSlow(command)
+    proposeParts()
+    return true
   }
 
   private func needsParts(_ bytes: Int) -> Bool {
@@ -53,8 +65,25 @@ extension Node {
     guard waiters.long.count > 0 else { return false }
     while proposeNext(of: .scripts) {}
     tell(.scriptWrites(areInParts: waiters.long.first(of: .scripts) != nil))
+    if waiters.long.slow.count > 0 { admitSlowWrites() }
     while proposeNext(of: .clients) {}
     return true
+  }
+
+  private mutating func admitSlowWrites() {
+    var long = LongProposals()
+    swap(&long, &waiters.long)
+    let left = long.admitSlow(
+      applied: applied, lacksAnswerRoom: capacity.memory.lacksAnswerRoom, now: now.monotonic,
+      hasLeft: hasGivenUp)
+    waiters.long = long
+    for proposal in left { reply(proposal, .refused(.notReady)) }
+  }
+
+  /// Whether the Redis client or the other node that has made a request is gone.
+  func hasGivenUp(_ requester: Requester) -> Bool {
+    requester.origin == .native
+      ? !callers.contains(requester.connection) : service.hasGivenUp(requester.connection)
   }
 
   /// - Returns: whether the lane has made progress.

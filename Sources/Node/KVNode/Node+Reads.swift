@@ -72,12 +72,13 @@ extension Node {
   mutating func serveSlowReads() {
     var slow = SlowReads()
     swap(&slow, &waiters.slow)
-    let (next, left) = slow.take(now: now.monotonic) {
-      $0.origin == .native ? !callers.contains($0.connection) : service.hasGivenUp($0.connection)
-    }
+    let (next, left) = slow.take(now: now.monotonic, hasLeft: hasGivenUp)
     waiters.slow = slow
     for reader in left { reply(reader.requester, .refused(.notReady)) }
-    for reader in next { serve(reader) }
+    for (place, reader) in next.enumerated() {
+      if waiters.slow.isSpent { return waiters.slow.putBack(next[place...]) }
+      serve(reader)
+    }
   }
 
   /// Answers the reads that have waited for their connections, as far as these take more.
@@ -142,6 +143,9 @@ extension Node {
       reply(requester, .configuration(configuration, controllers: controllers))
     case .reply(let body): reply(requester, body)
     case .taken: measure(requester, .ok)
+    case .scanned(let bytes, let body):
+      waiters.slow.noteScan(bytes: bytes)
+      if let body { reply(requester, body) } else { measure(requester, .ok) }
     case .wait(let wait): waiters.locked.append(BlockedRequest(reader, wait, now: now.monotonic))
     }
   }

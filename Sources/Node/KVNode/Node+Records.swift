@@ -81,11 +81,14 @@ extension Node {
         audit: .administration))
   }
 
-  /// An entry was applied: the leader logs the configuration that it created, and who requested it.
-  mutating func noteConfiguration(_ change: String, for requester: Requester?) {
+  /// An entry was applied: the leader logs what it has changed, and who requested it.
+  mutating func noteChange(_ change: AppliedChange, for requester: Requester?) {
     guard raft.role == .leader else { return }
     let origin = requester.map { "asked by \(address(of: $0))" } ?? "automatically"
-    effects.events.append(
-      LogEvent(.info, "\(change), \(origin)", audit: requester == nil ? nil : .administration))
+    let isAudited = requester != nil || change.isAudited
+    for sentence in change.sentences {
+      effects.events.append(
+        LogEvent(.info, "\(sentence), \(origin)", audit: isAudited ? .administration : nil))
+    }
   }
 }

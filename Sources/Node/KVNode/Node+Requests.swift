@@ -67,6 +67,7 @@ extension Node {
     case .native(.reach(let group, let record)): return reach(group, record, requester)
     case .peer(.withdrawal(let withdrawal), _, _):
       waiters.slow.withdraw(withdrawal.request, on: connection)
+      waiters.long.slow.withdraw(withdrawal.request, on: connection)
       tell(.withdrawn(request: withdrawal.request, on: connection))
       return reply(requester, .redis(StoreResult.ok.encoded()))
     case .native(.query(nil)): counters.configurationFetches += 1
@@ -144,7 +145,11 @@ extension Node {
       }
       var begun = requester
       begun.begunAt = now.monotonic
-      let isPlanned = if case .native(.control) = request { true } else { false }
+      let isPlanned =
+        switch request {
+        case .native(.control), .native(.machines): true
+        default: false
+        }
       if propose(payload, for: begun, request: isPlanned ? request : nil) { return }
       effects.rarePaths.insert(.overloaded)
       reply(requester, .refused(.overloaded))

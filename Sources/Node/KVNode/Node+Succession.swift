@@ -71,6 +71,7 @@ extension Node {
 
   private mutating func fail(_ current: Succession.Transfer, _ reason: String) {
     if let requester = current.requester { reply(requester, .refused(.invalid(Reason(reason)))) }
+    candidacy.noteFailedTransfer()
     succession.end()
   }
 

@@ -12,7 +12,8 @@ extension Node {
     guard isBehind else { return false }
     guard case .native(let body) = request else { return true }
     switch body {
-    case .get, .getAnywhere, .staleGet, .write, .openSession, .copyShard, .control, .plan:
+    case .get, .getAnywhere, .staleGet, .write, .openSession, .copyShard, .control, .plan,
+      .machines:
       return true
     // A group that knows more must learn how little is known here, so that it registers again.
     case .report(let wanted, _):

@@ -67,6 +67,7 @@ package struct Node: Sendable {
   var freshness = Freshness()
   var backgroundRequests = BackgroundRequests()
   var succession = Succession()
+  var candidacy = Candidacy()
 
   var comparison = StateComparison()
   var clockWatch = ClockWatch()
@@ -236,7 +237,7 @@ package struct Node: Sendable {
   private mutating func applyCommand(_ entry: Entry, for proposal: Proposal?) {
     let outcome = service.apply(entry, for: proposal?.requester, proposal?.others ?? [])
     if case .unreadable(let reason) = outcome { return stop(at: entry, reason) }
-    if case .reply(_, let change?) = outcome { noteConfiguration(change, for: proposal?.requester) }
+    if case .reply(_, let change?) = outcome { noteChange(change, for: proposal?.requester) }
     applied = entry.index
     applying.commands += outcome.commandCount
     if entry.index > applying.lastAtStart { applying.newCommands += outcome.commandCount }
@@ -301,6 +302,7 @@ package struct Node: Sendable {
     } else if led {
       effects.events.append(LogEvent(.info, "stopped leading in term \(raft.term)"))
     }
+    if led { candidacy.endLeading(in: told.term, now: now.monotonic) }
     told = (raft.role, raft.term)
     if led {
       effects.rarePaths.insert(.steppedDown)

@@ -37,7 +37,9 @@ struct ReadQueue: Sendable {
   private var nextContext: UInt64 = 1
 
   /// The number of all waiting reads.
-  var count: Int { rounds.reduce(new.count) { $0 + $1.readers.count } }
+  @inline(__always)
+  var count: Int { rounds.isEmpty ? new.count : new.count + askedCount }
+  private var askedCount: Int { rounds.reduce(0) { $0 + $1.readers.count } }
   var hasNew: Bool { !new.isEmpty }
   var hasRounds: Bool { !rounds.isEmpty }
 

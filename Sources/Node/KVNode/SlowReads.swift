@@ -4,7 +4,8 @@ import KVPorts
 
 /// Limits the reads of a turn while they are slow. In one long turn, a node would not notice that
 /// their clients have given up. A node has no clock within a turn, so the limit follows from how
-/// long earlier turns have taken. Times are monotonic nanoseconds.
+/// long earlier turns have taken, and from the size of the values that reads go through. Times are
+/// monotonic nanoseconds.
 struct SlowReads: Sendable {
   private struct Job: BacklogJob {
     let reader: Reader
@@ -21,7 +22,11 @@ struct SlowReads: Sendable {
   /// From this number on there is no limit.
   private static let limitMax = 4_096
 
+  /// The bytes that the reads of a turn may go through, which takes some milliseconds.
+  private static let scannedBytesMax = 256 << 10
+
   private var limit = Int.max
+  private var scannedBytes = 0
   /// The reads of the present turn, and of the one before.
   private var served = (now: 0, before: 0)
   private var waiting = Backlog<Job>()
@@ -35,7 +40,7 @@ struct SlowReads: Sendable {
 
   @inline(__always)
   mutating func beginTurn() {
-    served = (0, served.now)
+    (served, scannedBytes) = ((0, served.now), 0)
     if limit < .max, served.before >= limit { limit = limit < Self.limitMax ? 2 * limit : .max }
   }
 
@@ -46,10 +51,28 @@ struct SlowReads: Sendable {
     }
   }
 
+  /// Whether the reads of this turn have gone through all that they may.
+  var isSpent: Bool { scannedBytes >= Self.scannedBytesMax }
+
+  mutating func noteScan(bytes: Int) {
+    scannedBytes += bytes
+    if isSpent { limit = max(1, served.now) }
+  }
+
+  /// Takes back reads that ``take(now:hasLeft:)`` has returned, and that were not served.
+  mutating func putBack(_ readers: ArraySlice<Reader>) {
+    waiting.putBack(readers.map(Job.init))
+    served.now -= readers.count
+    limit = max(1, served.now)
+    for reader in readers where reader.requester.origin == .native {
+      withdrawn[Self.key(reader.requester)] = false
+    }
+  }
+
   /// Counts a read; `false`: it must wait.
   @inline(__always)
   mutating func admits() -> Bool {
-    guard limit == .max || served.now < limit && waiting.isEmpty else { return false }
+    guard limit == .max || served.now < limit && waiting.isEmpty && !isSpent else { return false }
     served.now += 1
     return true
   }

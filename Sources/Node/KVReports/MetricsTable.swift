@@ -12,6 +12,7 @@ package enum MetricsTable {
     MetricsSection(title: "Raft", metrics: raft),
     MetricsSection(title: "Requests", metrics: requests),
     MetricsSection(title: "Shards", metrics: shards),
+    MetricsSection(title: "Machines", metrics: machines),
     MetricsSection(title: "Disk and memory", metrics: storage),
     MetricsSection(title: "Redis' clients", metrics: redis),
     MetricsSection(title: "Clients of etcd's API", metrics: etcd),

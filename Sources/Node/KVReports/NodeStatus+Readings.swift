@@ -26,9 +26,10 @@ extension NodeStatus {
 
   /// How many more hosts may fail before the group stops, as its leader sees it. Never below 0,
   /// because a leader has a quorum, or stops soon.
-  var toleratedFailures: Int {
+  package var toleratedFailures: Int {
     var tolerance = FaultTolerance(self)
     tolerance.working.subtract(unheard)
+    tolerance.cuts = peers.flatMap { peer in peer.misses.map { [peer.replica, $0] } }
     return max(0, tolerance.hostFailures)
   }
 }

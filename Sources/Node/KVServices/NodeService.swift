@@ -137,10 +137,21 @@ extension NodeService {
   package mutating func report(to reading: inout NodeReading) {}
 }
 
+/// What an entry has changed that is worth a line in the leader's log.
+package struct AppliedChange: Sendable {
+  package let sentences: [String]
+  /// Whether it belongs in the audit log even if no client has asked for it.
+  package let isAudited: Bool
+
+  package init(_ sentences: [String], isAudited: Bool = false) {
+    (self.sentences, self.isAudited) = (sentences, isAudited)
+  }
+}
+
 /// The result of applying a command.
 package enum Applied: Sendable {
-  /// The answer for whoever waits. `change` is worth a line in the leader's log.
-  case reply(Reply.Body, change: String? = nil)
+  /// The answer for whoever waits.
+  case reply(Reply.Body, change: AppliedChange? = nil)
   /// The answers for native requesters that share the entry, in their order.
   case replies([Reply.Body])
   /// The service has completed its own clients. `reply` is for a native requester.

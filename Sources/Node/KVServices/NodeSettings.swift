@@ -88,7 +88,7 @@ package struct NodeSettings: Sendable {
   package var copyChunkBytes = 48 << 10
   package var copyChunksMax = 42
   /// The number of chunks in one answer while clients are active, so that no client waits long for
-  /// it.
+  /// it. A link with a long round trip gets more.
   package var busyCopyChunksMax = 2
   /// Bytes of keys and values in one piece of a backup, unless one key alone has more. This is
   /// large enough for a good speed, and small enough that no other client waits long for it.

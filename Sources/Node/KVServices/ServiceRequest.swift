@@ -35,7 +35,7 @@ package enum ServiceRequest: Sendable {
       case .get, .getAnywhere, .staleGet, .query, .plan, .status: .read
       case .write, .openSession: .write
       case .control, .register, .shardData, .deleteShard, .report, .copyShard, .membership, .reach,
-        .redis:
+        .redis, .machines:
         .administer
       }
     }
@@ -83,6 +83,8 @@ package enum ReadResult: Sendable {
   case reply(Reply.Body)
   /// The service has answered its own client, or answers later.
   case taken
+  /// Like `reply`, or `taken` for `nil`, for a read that has gone through so many bytes.
+  indirect case scanned(bytes: Int, Reply.Body?)
   /// Read again when the read is no longer blocked.
   case wait(Wait)
 }

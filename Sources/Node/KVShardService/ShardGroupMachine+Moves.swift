@@ -8,9 +8,10 @@ import ShardKV
 /// Requests of groups to which shards move.
 extension ShardGroupMachine {
   /// Answers a group that will own the shard.
-  /// - Parameter isBusy: whether clients are active, so that less is sent at a time.
+  /// - Parameter isBusy: whether clients are active, so that only as much is sent at a
+  ///   time as the link needs.
   func admitCopy(
-    of shard: ShardID, _ cursor: [UInt8], hasOverdueLock: Bool, isBusy: Bool,
+    of shard: ShardID, _ cursor: [UInt8], wantedBytes: Int, hasOverdueLock: Bool, isBusy: Bool,
     _ settings: NodeSettings, _ level: FeatureLevel
   ) -> Admission {
     guard level.allowsShardCopies else {
@@ -18,9 +19,10 @@ extension ShardGroupMachine {
     }
     // The whole shard would be frozen until the lock is gone.
     if hasOverdueLock { return .reply(.refused(.notReady)) }
+    let busyChunks = max(settings.busyCopyChunksMax, wantedBytes / settings.copyChunkBytes)
     let answer = copy(
       of: shard, cursor: cursor, bytesMax: settings.copyChunkBytes,
-      chunksMax: isBusy ? settings.busyCopyChunksMax : settings.copyChunksMax, level: level)
+      chunksMax: min(isBusy ? busyChunks : .max, settings.copyChunksMax), level: level)
     switch answer {
     case .part(var part):
       part.isBusy = isBusy

@@ -33,7 +33,10 @@ extension ShardGroupService {
       return action
     }
     let hasClients = redis.clientCount > 0 || sentinel.isActive
-    if hasClients || isWatchDue, directory.note(replica) { return .report(nil) }
+    if hasClients || isWatchDue, directory.note(replica) {
+      if redis.hasSubscribers { messages.noteUse(now: now.monotonic) }
+      return .report(nil)
+    }
     directory.ask(&clerk, machine.configuration, now, onlyOthers: !hasClients)
     if hasClients {
       redis.learn(awaitedShards: machine.awaitedCount)
@@ -48,9 +51,7 @@ extension ShardGroupService {
     if transfer.isActive { continueTransfer(&clerk) }
     if redis.awaitsRemoteChanges { continueTracking(&clerk) }
     if redis.hasWithdrawn || !forwarding.expired.isEmpty { withdrawAttempts(&clerk) }
-    if messages.isWaiting {
-      answer(messages.send(to: directory.otherNodes(machine.configuration), &clerk, now))
-    }
+    if messages.isWaiting || now.monotonic >= messages.nextProbe { relayMessages(&clerk) }
     if !writes.isEmpty {
       if let action = propose(writes.takeBrief(level)) { return action }
       let others = writes.takeReturningValues(level, now: now.monotonic)
@@ -133,7 +134,9 @@ extension ShardGroupService {
         longTimeout: isLong ? ScriptScheduler.longestNanoseconds : 0)
     case .batch(let requester, let commands):
       batches.add(commands, of: requester, machine.configuration)
-    case .tellNodes(let requester, let request, let own): messages.add(request, own, for: requester)
+    case .tellNodes(let requester, let request, let own):
+      messages.noteUse(now: now.monotonic)
+      messages.add(request, own, for: requester)
     case .transfer(let requester, let options):
       let seed = random.next() ^ now.monotonic
       redis.take(transfer.begin(options, for: requester, seed: seed, now: now.monotonic))
@@ -151,6 +154,14 @@ extension ShardGroupService {
       redis.counted(requester, replicas: count ?? 0, isFinal: count != nil)
     }
     return nil
+  }
+
+  @inline(never)
+  private mutating func relayMessages(_ clerk: inout Clerk) {
+    if now.monotonic >= messages.nextProbe {
+      messages.probe(now: now.monotonic)
+    }
+    answer(messages.send(to: directory.otherNodes(machine.configuration), &clerk, now))
   }
 
   @inline(never)
@@ -205,7 +216,7 @@ extension ShardGroupService {
 
   @inline(__always)
   mutating func growingWrite(_ request: StoreRequest, of requester: Requester) -> ProposedWrite? {
-    if case .commands(let commands) = request, !commands.createsData { return nil }
+    if case .commands(let commands) = request, !commands.mayAllocateMuch { return nil }
     return estimateGrowth(of: request, for: requester)
   }
 

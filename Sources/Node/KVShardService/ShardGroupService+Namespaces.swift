@@ -24,7 +24,9 @@ extension ShardGroupService {
     }
     let reply: Reply.Body = answer(request, applied: applied)
     leadership?.traffic.countRead(request.name.key, bytes: reply.contentBytes)
-    return .reply(reply)
+    let keys: Int = machine.namespace(request.name)?.scans(of: request).reduce(0, +) ?? 0
+    // Going through a key takes about as long as going through 16 bytes of a list.
+    return keys > 0 ? .scanned(bytes: 16 * keys, reply) : .reply(reply)
   }
 
   private func answer(_ request: NamespaceRequest, applied: UInt64 = 0) -> Reply.Body {

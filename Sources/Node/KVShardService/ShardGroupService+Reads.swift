@@ -22,6 +22,10 @@ extension ShardGroupService {
       {
         clockReads.add(nil, of: requester, context)
         redis.putBack(reader)
+      } else if reader.question.scansKeys {
+        let bytes = reader.question.commands.map(machine.scannedBytes) ?? 0
+        answer(reader, now: time)
+        return .scanned(bytes: bytes, nil)
       } else {
         answer(reader, now: time)
       }
@@ -44,7 +48,9 @@ extension ShardGroupService {
       return read(request, of: requester, applied: context.applied.rawValue)
     case .peer(.store(let request), _, _)?:
       guard machine.hasDeadline(of: request.keys, before: context.time) else {
-        return .reply(answer(request, context.form, now: time))
+        let reply = answer(request, context.form, now: time)
+        guard let commands = request.keyedCommands, commands.scansKeys else { return .reply(reply) }
+        return .scanned(bytes: machine.scannedBytes(of: commands), reply)
       }
       clockReads.add(request, of: requester, context)
     case .some: return .reply(.refused(.invalid("this request is not a read")))

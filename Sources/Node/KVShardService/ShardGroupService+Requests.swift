@@ -123,9 +123,10 @@ extension ShardGroupService {
   /// Changes nothing that matters, so that it also serves ``redirection(of:)``.
   private mutating func decide(_ request: ServiceRequest, nonce: UInt64) -> Admission {
     switch request {
-    case .native(.copyShard(let shard, let cursor)):
+    case .native(.copyShard(let shard, let cursor, let wantedBytes)):
       machine.admitCopy(
-        of: shard, cursor, hasOverdueLock: transactions.hasOverdueLock(in: shard),
+        of: shard, cursor, wantedBytes: wantedBytes,
+        hasOverdueLock: transactions.hasOverdueLock(in: shard),
         isBusy: migration.areClientsActive, settings, level)
     case .native(.query(nil)):
       .reply(.configuration(migration.newestConfiguration(machine), controllers: []))
@@ -144,7 +145,7 @@ extension ShardGroupService {
     case .scripts: scripts.holdsLargeWrites
     case .memory: false
     case .pipelines: transactions.hasPipelines(machine.locks)
-    case .keys(let keys): machine.isLocked(keys)
+    case .keys(let keys): machine.mayChange(keys)
     case .shards(let shards, let serial): machine.hasLocks(in: shards, upTo: serial)
     }
   }

@@ -238,7 +238,7 @@ package struct ShardGroupService: NodeService {
     // With the next tick.
     if transfer.isActive { return transfer.hasAnswers ? 0 : 1 }
     if redis.hasStalled || !remoteStreams.isEmpty { return 1 }
-    time = min(min(time, redis.deadline), remoteWaits.deadline)
+    time = min(min(time, redis.deadline), min(remoteWaits.deadline, messages.nextProbe))
     if tracking.isActive { time = min(time, tracking.deadline) }
     if backups.isActive { time = min(time, backups.deadline) }
     return max(1, min(time, min(scripts.deadline, pipelines.deadline)))

@@ -110,7 +110,10 @@ struct Coordinator: Sendable {
         continue
       }
       let id = TransactionID(coordinator: machine.group, number: random.next())
-      let owner = LockOwner(id: id, record: record.forPeers, began: jobs[0].arrival.wall)
+      var owner = LockOwner(id: id, record: record.forPeers, began: jobs[0].arrival.wall)
+      owner.onlyReads =
+        context.level.marksReadingLocks
+        && jobs.allSatisfy(\.transaction.commands.areReadOnlyScripts)
       let time = jobs.reduce(max(context.clock, machine.clock)) { max($0, $1.earliestTime) }
       let withoutTerms =
         context.level.hasTransactionTime ? health.groupsWithoutTerms(now: now) : nil

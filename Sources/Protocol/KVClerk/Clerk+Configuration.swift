@@ -20,14 +20,18 @@ extension Clerk {
     if isOverdue { search() } else { scheduleSearch() }
   }
 
+  /// Takes the present addresses of the controllers, which are asked before the given ones.
+  package mutating func learn(controllers replicas: [String]) {
+    guard !replicas.isEmpty else { return }
+    refreshing.named = replicas
+    controllers = replicas + seeds.filter { !replicas.contains($0) }
+  }
+
   /// Takes over a configuration from a controller, or only its addresses if it is older. The clerk
   /// keeps asking the given controllers in addition to those that the configuration names, because
   /// none of the latter may be reachable.
   mutating func adopt(_ newer: Configuration, from replicas: [String]) {
-    if !replicas.isEmpty {
-      refreshing.named = replicas
-      controllers = replicas + seeds.filter { !replicas.contains($0) }
-    }
+    learn(controllers: replicas)
     if let configuration {
       guard newer.layout == configuration.layout else { return }
       guard newer.number >= configuration.number else {

@@ -38,6 +38,16 @@ extension Clerk {
     endpoints[index].witness = (witness, now + Self.witnessTime)
   }
 
+  /// The caller has not heard from the node at `address` for some seconds. An idle connection to it
+  /// still looks open, and the next write on it would have an unknown outcome.
+  package mutating func noteSilent(_ address: String) {
+    guard let index = endpointIndex[address], endpoints[index].welcome != nil,
+      endpoints[index].relay == nil, endpoints[index].isIdle
+    else { return }
+    if let party = endpoints[index].party { passOver(address, of: party) }
+    failLink(index, "does not answer", isClosed: false, isSilent: true)
+  }
+
   /// The node at `witness` has lately heard from the one at `address`, which is in its group.
   mutating func noteAlive(_ address: String, witness: Int) {
     guard let index = endpoint(at: address, isHint: true) else { return }

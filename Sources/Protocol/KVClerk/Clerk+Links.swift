@@ -98,8 +98,10 @@ extension Clerk {
       if isStray(index, for: party) { retire(index, Reason("leads to another node")) }
       return waitAfterMismatch(id, problem, index)
     }
-    if endpoints[index].welcome?.level.allowsLargeValues != true, work.needsLargeValues {
-      return refuseBeforeUpgrade(id, Limits.beforeUpgrade)
+    if let level = endpoints[index].welcome?.level, level < .newest,
+      let reason = work.obstacle(at: level)
+    {
+      return refuseBeforeUpgrade(id, reason)
     }
     if awaitsAnswer(to: id, on: index) {
       operations[id]?.lastProblem = "\(endpoints[index].address): no reply yet"

@@ -79,6 +79,13 @@ extension Clerk {
     }
   }
 
+  /// Several requests learn the same leader; only the first redirects the others, unless that
+  /// leader has failed since.
+  private func isNews(from address: String, _ party: Party) -> Bool {
+    guard let preferred = parties[party]?.preferred, preferred != address else { return true }
+    return endpointIndex[preferred].map { endpoints[$0].isSuspect } == true
+  }
+
   private mutating func handle(
     _ refusal: Refusal, of pending: Pending, _ id: OperationID, _ attempt: Attempt
   ) {
@@ -99,9 +106,9 @@ extension Clerk {
       if pending.work.isForAnyReplica { return askAnother(id, attempt) }
       // A node never names itself, so the host name had the old IP address of another replica.
       if hint == address { retire(attempt.endpoint, "leads to another replica") }
-      // Several requests learn the same leader; only the first redirects the others.
-      let isNews = (parties[attempt.party]?.preferred ?? address) == address
-      if isNews { passOver(address, of: attempt.party, hint: hint == address ? nil : hint) }
+      if isNews(from: address, attempt.party) {
+        passOver(address, of: attempt.party, hint: hint == address ? nil : hint)
+      }
       followHint(id, pending, hint, attempt.party, address)
     case .wrongGroup(let number, let owner): wrongGroup(id, pending, attempt, number, owner)
     case .noLeader:

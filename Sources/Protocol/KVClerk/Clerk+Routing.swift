@@ -31,7 +31,7 @@ extension Clerk {
   private mutating func destination(of work: Pending.Work, _ id: OperationID) -> Destination? {
     switch work {
     case .refresh, .user(.query), .user(.report), .user(.control), .user(.plan), .user(.register),
-      .openSession(nil):
+      .user(.machines), .openSession(nil):
       return Destination(party: .controllers, plain: controllers)
     case .user(.status(let address)), .user(.redisAt(let address, _, _)), .look(let address),
       .user(.reach(let address, _, _)):

@@ -50,7 +50,7 @@ package enum ClerkOperation: Hashable, Sendable {
   case register(GroupID, GroupRecord)
   /// Reports a group's state to the controllers, and requests a configuration by number, or the
   /// newest. Sent by its leader.
-  case report(ConfigNumber?, GroupReport)
+  indirect case report(ConfigNumber?, GroupReport)
   /// A request to the leader of a group at the given addresses. Refusals are returned as replies,
   /// except for redirects and requests to wait.
   case toGroup(GroupID, GroupRecord, Request.Body)
@@ -64,6 +64,9 @@ package enum ClerkOperation: Hashable, Sendable {
   /// ``GroupID/none``. `done` means that the change has started. A refusal fails as `invalid` with
   /// the reason and advice.
   case membership(GroupID, GroupRecord?, MembershipCommand)
+  /// A JSON document about machines for the controllers' leader. It may be carried out several
+  /// times. The reply is `machines`, or `done` for a command.
+  case machines([UInt8])
   /// Requests the status of one node, once.
   case status(address: String)
   /// Asks one node, once, which replicas of another group it can reach. Requires feature level 5.

@@ -35,6 +35,7 @@ extension Pending.Work {
     case .user(.redis(let shard, let work, _)), .user(.redisAt(_, let shard, let work)):
       .redis(shard, work: work)
     case .user(.membership(_, _, let command)): .membership(command)
+    case .user(.machines(let document)): .machines(document)
     case .user(.status), .look: .status
     case .user(.reach(_, let group, let record)): .reach(group, record)
     }
@@ -58,6 +59,13 @@ extension Pending.Work {
     return writer.bytes
   }
 
+  /// Why a program of this level cannot take the request; `nil`: it can.
+  func obstacle(at level: FeatureLevel) -> String? {
+    if !level.allowsLargeValues, needsLargeValues { return Limits.beforeUpgrade }
+    guard case .user(.machines) = self, !level.managesMachines else { return nil }
+    return "the controllers run a version that knows no machines: upgrade all nodes first"
+  }
+
   /// Whether a reply that is not a refusal matches this operation.
   func isAnswered(by reply: Reply.Body) -> Bool {
     switch (self, reply) {
@@ -72,7 +80,8 @@ extension Pending.Work {
       (.user(.toGroup(_, _, .copyShard)), .shardChunk), (.user(.toGroup(_, _, .copyShard)), .done),
       (.user(.toGroup(_, _, .shardData)), .shardChunk),
       (.user(.toGroup(_, _, .deleteShard)), .done), (.user(.status), .status),
-      (.look, .status), (.user(.reach), .reached),
+      (.look, .status), (.user(.machines), .machines), (.user(.machines), .done),
+      (.user(.reach), .reached),
       (.user(.toGroup(_, _, .openSession)), .session), (.user(.toGroup(_, _, .redis)), .redis),
       (.user(.toGroup(_, _, .query)), .configuration),
       (.user(.redis), .redis), (.user(.redisAt), .redis), (.user(.transact), .redis),
@@ -128,7 +137,7 @@ extension Clerk {
       return isReachable ? nil : "the group has no addresses"
     case .status(let address), .redisAt(let address, _, _), .reach(let address, _, _):
       return address.isEmpty ? "an empty address" : nil
-    case .query, .report, .register, .redis, .namespace: return nil
+    case .query, .report, .register, .redis, .namespace, .machines: return nil
     }
   }
 

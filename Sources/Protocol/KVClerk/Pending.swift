@@ -125,6 +125,7 @@ extension Pending.Work {
   var isMutation: Bool {
     switch self {
     case .user(.write), .user(.transact), .user(.control), .user(.register), .user(.membership),
+      .user(.machines),
       .user(.toGroup(_, _, .deleteShard)), .user(.redis(_, _, isWrite: true)),
       .user(.namespace(_, _, isNumbered: true)):
       true

@@ -85,6 +85,8 @@ package struct GroupReport: Hashable, Sendable {
   package var follows: ConfigNumber?
   /// The group's eviction policies, if the controllers may have older ones.
   package var eviction: DatedPolicies?
+  /// Included about once a second, from feature level 7 on.
+  package var health: GroupHealth?
 
   package init(
     group: GroupID, identity: GroupIdentity, level: FeatureLevel, ready: [ReadyShard] = [],

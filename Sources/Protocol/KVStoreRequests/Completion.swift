@@ -39,6 +39,8 @@ package struct ProposedWrite: Sendable {
   package var others: [CommandShare]
   /// How many bytes its commands may allocate besides their arguments.
   package var growth = 0
+  /// The bytes of the long answers to reads among its commands.
+  package var answerBytes = 0
   /// In place of ``payload``, which is then empty.
   package var long: LongEntry?
 

@@ -73,9 +73,3 @@ package struct FaultTolerance: Sendable {
     }
   }
 }
-
-extension Endpoint {
-  fileprivate var isLoopback: Bool {
-    ["localhost", "::1", "[::1]"].contains(host.lowercased()) || host.hasPrefix("127.")
-  }
-}

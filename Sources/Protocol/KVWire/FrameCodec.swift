@@ -23,10 +23,11 @@ package enum FrameCodec {
     case .dismissal(let reason): part("dismissal", Reason(reason), &bytes)
     case .stopping: part("stopping", "this node is stopping", &bytes)
     case .queued: part("queued", "this node will answer later", &bytes)
-    case .alive(let heard):
+    case .alive(let heard, let wish):
       var writer = FrameWriter(.goodbye, takingOver: &bytes, reserving: 64 + 24 * heard.count)
       writer.open("alive")
       writer.array("hears", heard) { $0.identity($1) }
+      if wish != .none { writer.text("wish", wish.rawValue) }
       writer.finish(into: &bytes)
     case .pending(let requests):
       var writer = FrameWriter(.goodbye, takingOver: &bytes, reserving: 64 + 8 * requests.count)
@@ -71,7 +72,8 @@ package enum FrameCodec {
         return .pending(requests: try requests(in: object))
       }
       if "alive" ~= (try object.word("type")) {
-        return .alive(hears: try object.identities("hears"))
+        let wish = try object.optionalText("wish").flatMap { LeaderWish(rawValue: $0) }
+        return .alive(hears: try object.identities("hears"), wish ?? .none)
       }
       let reason = try Reason(object)
       switch try object.word("type") {

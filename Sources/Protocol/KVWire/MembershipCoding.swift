@@ -16,6 +16,10 @@ package enum MembershipCommand: Hashable, Sendable {
   /// Confirms an upgrade: from now on the group uses this level, which all its members support.
   /// Older programs cannot be used any more.
   case raise(to: FeatureLevel)
+  /// An order of the controllers, which is refused unless the committed membership has this number
+  /// (``GroupRecord/membershipIndex``). Removing a replica that is no member then commits the same
+  /// members again, which makes earlier orders void. Requires feature level 7.
+  indirect case fenced(MembershipCommand, membership: UInt64)
 }
 
 extension MembershipCommand: CustomStringConvertible {
@@ -29,6 +33,7 @@ extension MembershipCommand: CustomStringConvertible {
     case .transfer(let target?): "transfer of leadership to replica \(target)"
     case .transfer(nil): "transfer of leadership"
     case .raise(let level): "upgrade to level \(level)"
+    case .fenced(let command, _): "automatic \(command)"
     }
   }
 }
@@ -42,6 +47,7 @@ extension MembershipCommand {
     case .replace: "replaceReplica"
     case .transfer: "transfer"
     case .raise: "raiseLevel"
+    case .fenced(let command, _): command.type
     }
   }
 
@@ -62,6 +68,9 @@ extension MembershipCommand {
     case "raiseLevel": self = .raise(to: try object.level("level"))
     case let word: throw .unknownType(word.description)
     }
+    if object.has("membership") {
+      self = .fenced(self, membership: try object.counter("membership"))
+    }
   }
 }
 
@@ -80,6 +89,9 @@ extension FrameWriter {
       identity("new", new)
     case .transfer(let target): if let target { identity("to", target) }
     case .raise(let level): number("level", level.rawValue)
+    case .fenced(let inner, let number):
+      membership(inner)
+      wide("membership", number)
     }
   }
 }

@@ -21,11 +21,12 @@ extension FrameWriter {
       number("shard", shard.rawValue)
       wide("left", left.rawValue)
       content("cursor", cursor)
-    case .copyShard(let shard, let cursor):
+    case .copyShard(let shard, let cursor, let wantedBytes):
       open("copyShard")
       wide("id", id)
       number("shard", shard.rawValue)
       content("cursor", cursor)
+      if wantedBytes > 0 { number("wantedBytes", wantedBytes) }
     case .deleteShard(let shard, let left):
       open("deleteShard")
       wide("id", id)
@@ -78,6 +79,7 @@ extension FrameWriter {
     if let known = report.known { wide("known", known) }
     if let follows = report.follows { wide("follows", follows.rawValue) }
     if let dated = report.eviction { eviction(dated) }
+    if let health = report.health { object("health") { $0.health(health) } }
   }
 
   mutating func finishedMove(_ move: FinishedMove) {
@@ -195,6 +197,7 @@ extension GroupReport {
     known = object.has("known") ? try object.wide("known") : nil
     follows = object.has("follows") ? try object.configNumber("follows") : nil
     eviction = object.has("evictionChangedAt") ? try DatedPolicies(object) : nil
+    health = object.has("health") ? try GroupHealth(object.object("health")) : nil
   }
 }
 

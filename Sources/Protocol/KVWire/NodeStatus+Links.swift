@@ -12,6 +12,9 @@ extension NodeStatus {
   package struct Peer: Hashable, Sendable {
     package var replica: ReplicaID
     package var silentMilliseconds: UInt64
+    /// The members that this node hears, and that one says it does not. It is not sent to others,
+    /// who can ask that member.
+    package var misses: [ReplicaID] = []
 
     package init(replica: ReplicaID, silentMilliseconds: UInt64) {
       (self.replica, self.silentMilliseconds) = (replica, silentMilliseconds)
@@ -46,6 +49,7 @@ extension NodeStatus {
       }
     }
     if object.has("unreachable") { unreachable = try object.texts("unreachable") }
+    if object.has("machines") { machines = try object.content("machines") }
     guard object.has("detours") else { return }
     var list = try object.list("detours")
     while let detour = try list.object() {
@@ -65,6 +69,7 @@ extension FrameWriter {
       }
     }
     if !status.unreachable.isEmpty { array("unreachable", status.unreachable) { $0.text($1) } }
+    if !status.machines.isEmpty { content("machines", status.machines) }
     guard !status.detours.isEmpty else { return }
     array("detours", status.detours) { writer, detour in
       writer.object { writer in

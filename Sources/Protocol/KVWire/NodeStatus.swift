@@ -40,6 +40,8 @@ package struct NodeStatus: Hashable, Sendable {
   package var detours: [Detour] = []
   /// The addresses of the nodes that it has been trying to reach in vain.
   package var unreachable: [String] = []
+  /// From the controllers' leader: a JSON document about the machines; empty: there are none.
+  package var machines: [UInt8] = []
   /// Shards that this group owns or still has data of, in ascending order.
   package var shards: [ShardSummary]
   /// On a leader: copies of shards that its group will own, in ascending order.

@@ -43,6 +43,9 @@ extension Reply {
     case .redis(let result):
       writer.plain("redis", id)
       writer.tail("result", result)
+    case .machines(let document):
+      writer.plain("machines", id)
+      writer.tail("document", document)
     case .status(let status):
       writer.plain("status", id)
       writer.status(status)
@@ -79,6 +82,7 @@ extension Reply {
     case "done": body = .done(try object.configNumber("number"))
     case "shardChunk": body = .shardChunk(try object.content("chunk"))
     case "redis": body = .redis(try object.content("result"))
+    case "machines": body = .machines(try object.content("document"))
     case "status": body = .status(try NodeStatus(object))
     case "reached": body = .reached(try object.texts("addresses"))
     default: body = .refused(try Refusal(object))

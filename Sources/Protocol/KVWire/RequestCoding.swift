@@ -53,6 +53,10 @@ extension Request {
       writer.open(command.type)
       writer.wide("id", id)
       writer.membership(command)
+    case .machines(let document):
+      writer.open("machines")
+      writer.wide("id", id)
+      writer.tail("document", document)
     case .status:
       writer.open("status")
       writer.wide("id", id)
@@ -92,7 +96,9 @@ extension Request {
         try object.shard("shard"), left: try object.configNumber("left"),
         cursor: try object.content("cursor"))
     case "copyShard":
-      body = .copyShard(try object.shard("shard"), cursor: try object.content("cursor"))
+      body = .copyShard(
+        try object.shard("shard"), cursor: try object.content("cursor"),
+        wantedBytes: object.has("wantedBytes") ? try object.int("wantedBytes") : 0)
     case "deleteShard":
       body = .deleteShard(try object.shard("shard"), left: try object.configNumber("left"))
     case "redis":
@@ -100,6 +106,7 @@ extension Request {
     case "addReplica", "promoteReplica", "removeReplica", "replaceReplica", "transfer",
       "raiseLevel":
       body = .membership(try MembershipCommand(object))
+    case "machines": body = .machines(try object.content("document"))
     case "status": body = .status
     case "reach": body = .reach(try object.group("group"), try GroupRecord(object))
     default:

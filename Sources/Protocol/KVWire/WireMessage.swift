@@ -5,11 +5,13 @@ import KVSessions
 import KVShardMap
 
 /// All messages between nodes and clients; each is one frame.
+///
+/// Rare cases with large contents are indirect, because every message is copied at the full size.
 package enum WireMessage: Hashable, Sendable {
   /// The first frame of the side that opened the connection.
-  case hello(Hello)
+  indirect case hello(Hello)
   /// The first frame of the side that accepted the connection.
-  case welcome(Welcome)
+  indirect case welcome(Welcome)
   /// The reason why the connection is about to close.
   case goodbye(reason: Reason)
   /// The reason for closing the connection to a replica whose folder is not the one that its group
@@ -27,13 +29,22 @@ package enum WireMessage: Hashable, Sendable {
   case pending(requests: [UInt64])
   /// From a replica to each other one of its group, once a second, so that they notice a cut link.
   /// It names the members that the sender has lately heard.
-  case alive(hears: [ReplicaID])
+  case alive(hears: [ReplicaID], LeaderWish = .none)
   /// A message between two replicas of a group.
   case raft(Message)
   /// A replica's report to the other replicas about its state at an index.
-  case state(StateReport)
+  indirect case state(StateReport)
   case request(Request)
   case reply(Reply)
+}
+
+/// What a replica tells the other members about who should lead.
+package enum LeaderWish: String, Sendable {
+  case none
+  /// It has run without trouble for long enough to get the leadership.
+  case mayLead
+  /// An operator has made it hand over to the present leader, which should stay.
+  case keepLeader
 }
 
 package struct Hello: Hashable, Sendable {
@@ -166,11 +177,11 @@ package struct Request: Hashable, Sendable {
     case query(ConfigNumber?)
     /// For a controller: a command, which is applied only once; with `expected` only if this is the
     /// number of the newest configuration.
-    case control(WriteID, ControlCommand, expected: ConfigNumber? = nil)
+    indirect case control(WriteID, ControlCommand, expected: ConfigNumber? = nil)
     /// For a controller: a linearizable read of what a command would do. Nothing is changed.
-    case plan(ControlCommand)
+    indirect case plan(ControlCommand)
     /// For a controller, from a group's leader: the group's replicas and their addresses.
-    case register(GroupID, GroupRecord)
+    indirect case register(GroupID, GroupRecord)
     /// From the new owner of a shard to its source: the next chunk after `cursor` (empty: the
     /// first).
     case shardData(ShardID, left: ConfigNumber, cursor: [UInt8])
@@ -178,20 +189,23 @@ package struct Request: Hashable, Sendable {
     case deleteShard(ShardID, left: ConfigNumber)
     /// For a controller, from a group's leader: the configuration with this number, or the newest
     /// one, together with a report about the group. Older controllers treat it as `query`.
-    case report(ConfigNumber?, GroupReport)
+    indirect case report(ConfigNumber?, GroupReport)
     /// From the group that will own a shard to its present owner, which continues to serve it: the
     /// content at `cursor`. The answer `done` means that the shard is lent from now on; ask again.
-    case copyShard(ShardID, cursor: [UInt8])
+    /// A busy owner sends little at a time, unless a slow link needs `wantedBytes`.
+    case copyShard(ShardID, cursor: [UInt8], wantedBytes: Int = 0)
     /// For the leader of the group that owns the shard, from a node with a Redis client: the
     /// client's request. Only nodes can read it. It is carried out once, or refused.
     case redis(ShardID, work: [UInt8])
     /// For a group's leader: a change of its replicas or of the leadership. `done` means that the
     /// change has begun; the status shows its end.
-    case membership(MembershipCommand)
+    indirect case membership(MembershipCommand)
+    /// For a controller or a supervisor: a JSON document about machines. Requires feature level 7.
+    case machines([UInt8])
     /// For any node: its status.
     case status
     /// For any node: which replicas of another group answer it.
-    case reach(GroupID, GroupRecord)
+    indirect case reach(GroupID, GroupRecord)
   }
 }
 
@@ -228,6 +242,8 @@ package struct Reply: Hashable, Sendable {
     case shardChunk([UInt8])
     /// The answer to `redis`: the result, which only nodes can read.
     case redis([UInt8])
+    /// The answer to `machines`: a JSON document.
+    case machines([UInt8])
     indirect case status(NodeStatus)
     /// The answer to `reach`: the addresses of the replicas that answered.
     case reached([String])

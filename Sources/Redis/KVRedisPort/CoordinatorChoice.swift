@@ -12,7 +12,7 @@ struct CoordinatorChoice: Sendable {
 
   /// - Returns: a shard of the coordinator's group; `nil`: none of the groups answers.
   mutating func choose(
-    for commands: KeyedCommands, _ configuration: Configuration, _ health: GroupHealth
+    for commands: KeyedCommands, _ configuration: Configuration, _ health: LeaderAvailability
   ) -> ShardID? {
     for (candidate, shard) in health.answering {
       let hasKeys = commands.indices.contains {

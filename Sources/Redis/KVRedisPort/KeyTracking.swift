@@ -8,6 +8,8 @@ struct KeyTracking: Sendable {
   /// While a node may be missing changes, clients are told to forget all keys at this interval, in
   /// nanoseconds.
   private static let blindTime = 1_000 * nanosecondsPerMillisecond
+  /// How long invalidations wait for the answer that their client expects, in nanoseconds.
+  static let holdTime = 1_000 * nanosecondsPerMillisecond
   private static let slotCount = 4_096
 
   private var readers: [[UInt8]: Set<ConnectionID>] = [:]
@@ -21,9 +23,23 @@ struct KeyTracking: Sendable {
   /// Since when the node may be missing changes that clients have not been warned of.
   private var blindSince: UInt64?
 
+  /// The clients whose invalidations wait for their answers, and when to look at them.
+  private var held: Set<ConnectionID> = []
+  private(set) var nextLookAtHeld = UInt64.max
+
   var isEmpty: Bool { keys.isEmpty }
   var isFull: Bool { readers.count >= Self.keysMax }
   var clients: [ConnectionID] { keys.keys.sorted() }
+
+  mutating func hold(_ client: ConnectionID, now: UInt64) {
+    held.insert(client)
+    nextLookAtHeld = min(nextLookAtHeld, now + Self.holdTime / 4)
+  }
+
+  mutating func takeHeld() -> [ConnectionID] {
+    defer { (held, nextLookAtHeld) = ([], .max) }
+    return held.sorted()
+  }
 
   mutating func add(_ client: ConnectionID, isBroadcast: Bool) {
     if isEmpty { lastChanges = Array(repeating: 0, count: Self.slotCount) }

@@ -20,6 +20,8 @@ final class RedisClient: PortClient, @unchecked Sendable {
   @exclusivity(unchecked) var invalid: [[UInt8]] = []
   /// Whether it must be told to forget all of them.
   @exclusivity(unchecked) var forgetsAll = false
+  /// What it has heard before the answer that it waits for, and must hear again after that.
+  @exclusivity(unchecked) var repeats: (keys: Set<[UInt8]>, forgetsAll: Bool)?
   /// Since when all its commands on keys were redirected, in monotonic nanoseconds; 0: the last one
   /// was not.
   @exclusivity(unchecked) var redirectedSince: UInt64 = 0

@@ -111,6 +111,8 @@ extension RedisPort {
   /// Adds a line to the log.
   package mutating func log(_ event: LogEvent) { events.append(event) }
 
+  package var hasSubscribers: Bool { server.topics.hasSubscribers }
+
   /// How many clients have a subscription.
   package var subscriberCount: Int {
     var count = 0

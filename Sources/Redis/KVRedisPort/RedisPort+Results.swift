@@ -344,3 +344,28 @@ extension RedisPort {
     }
   }
 }
+
+extension RedisPort.Question {
+  /// `nil`: it consists of something else.
+  package var commands: KeyedCommands? {
+    switch self {
+    case .store(let request): request.keyedCommands
+    case .commands(let commands, _): commands
+    case .slots: nil
+    }
+  }
+
+  @inline(__always)
+  package var scansKeys: Bool {
+    if case .commands(let commands, _) = self { return commands.scansKeys }
+    return commands?.scansKeys == true
+  }
+
+  package var keys: [[UInt8]] {
+    switch self {
+    case .store(let request): request.keys
+    case .commands(let commands, _): commands.flatMap(\.keys)
+    case .slots: []
+    }
+  }
+}

@@ -7,7 +7,8 @@ import KVRedisSessions
 /// CLIENT TRACKING: clients hear when keys change that they have read, so that they can cache them.
 ///
 /// A key is noted before it is read. While a client waits for answers, what it must hear is held
-/// back until they are sent: the answer may have the older value.
+/// back until they are sent: the answer may have the older value. If they take long, the
+/// client hears it before them too.
 extension RedisPort {
   /// Whether the node must say which keys change.
   package var tracksKeys: Bool { !server.tracking.isEmpty }
@@ -47,6 +48,7 @@ extension RedisPort {
 
   /// A node that is cut off from its leader, or far behind, cannot tell which keys change.
   mutating func noteFreshness() {
+    if now.monotonic >= server.tracking.nextLookAtHeld { sendHeldInvalidations() }
     if server.tracking.note(seesChanges: server.replica.isCurrent, now: now.monotonic) {
       invalidateAll()
     }
@@ -129,11 +131,42 @@ extension RedisPort {
 
   /// Sends what the client must hear, unless answers come first.
   mutating func sendInvalidations(to client: RedisClient) {
-    guard !client.invalid.isEmpty || client.forgetsAll else { return }
+    guard !client.invalid.isEmpty || client.forgetsAll || client.repeats != nil else { return }
     switch client.pipeline.phase {
     case .blocked: break
-    case .new, .stalled, .underWay: if !client.pipeline.isIdle { return }
+    case .new, .stalled, .underWay:
+      guard client.pipeline.isIdle else {
+        return server.tracking.hold(client.connection, now: now.monotonic)
+      }
     }
+    if let (keys, forgetsAll) = client.repeats.take() {
+      client.invalid =
+        keys.subtracting(client.invalid).sorted { $0.lexicographicallyPrecedes($1) }
+        + client.invalid
+      client.forgetsAll = client.forgetsAll || forgetsAll
+    }
+    tellInvalid(to: client)
+  }
+
+  /// Tells the clients whose answers take long, such as those of slow scripts.
+  private mutating func sendHeldInvalidations() {
+    for connection in server.tracking.takeHeld() {
+      guard let client = clients.take(connection) else { continue }
+      defer { clients.putBack(client) }
+      guard !client.invalid.isEmpty || client.forgetsAll else { continue }
+      guard now.monotonic >= client.pipeline.begunAt + KeyTracking.holdTime else {
+        server.tracking.hold(connection, now: now.monotonic)
+        continue
+      }
+      var (keys, forgetsAll) = client.repeats.take() ?? ([], false)
+      keys.formUnion(client.invalid)
+      forgetsAll = forgetsAll || client.forgetsAll
+      client.repeats = (forgetsAll ? [] : keys, forgetsAll)
+      tellInvalid(to: client)
+    }
+  }
+
+  private mutating func tellInvalid(to client: RedisClient) {
     let lists: [[[UInt8]]?] = client.forgetsAll ? [nil] : Self.lists(client)
     client.invalid = []
     client.forgetsAll = false

@@ -63,14 +63,6 @@ package struct RedisPort: Sendable {
     case commands(KeyedCommands, RESPVersion)
     /// A command on the slots of this node itself.
     indirect case slots(KeyspaceCommand)
-
-    package var keys: [[UInt8]] {
-      switch self {
-      case .store(let request): request.keys
-      case .commands(let commands, _): commands.flatMap(\.keys)
-      case .slots: []
-      }
-    }
   }
 
   /// The end of CLIENT PAUSE, in monotonic nanoseconds.
@@ -99,7 +91,7 @@ package struct RedisPort: Sendable {
     set { server.knowsOlderGroup = newValue }
   }
 
-  private(set) var health = GroupHealth()
+  private(set) var health = LeaderAvailability()
   var clients: ClientTable<RedisClient>
   private var clientIDs: ClientIDs
   var blocked = BlockedClients()
@@ -190,7 +182,7 @@ package struct RedisPort: Sendable {
   /// Takes the map of slots and nodes for clients.
   package mutating func learn(_ map: ClusterMap, address: String) {
     server.map = map
-    health = GroupHealth(map, configuration)
+    health = LeaderAvailability(map, configuration)
     self.address = address
     tellSentinelClients()
   }

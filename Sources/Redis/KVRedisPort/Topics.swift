@@ -51,6 +51,8 @@ struct Topics: Sendable {
     return found
   }
 
+  var hasSubscribers: Bool { !subscribers.isEmpty }
+
   func subscriberCount(of message: ChannelMessage) -> Int {
     receivers(of: message).reduce(0) { $0 + $1.1.count }
   }

@@ -121,9 +121,18 @@ package struct ScriptBatch: Sendable {
           results[place] = result
         }
       case .continued(let requester, let script):
-        handedOn.append(place)
-        guard var script else { continue }
+        if run.hasYielded { continue }
+        run.stage.mayYield = place > 0 || firstMayYield
+        guard var script else {
+          handedOn.append(place)
+          continue
+        }
         run.resume(&script, &engine)
+        guard !run.hasYielded else {
+          hasFirstYielded = place == 0
+          continue
+        }
+        handedOn.append(place)
         continued.append((requester, script))
       }
     }

@@ -56,6 +56,8 @@ package struct ScriptScheduler: Sendable {
   var ran: [FinishedBatch] = []
   /// Batches whose entry or read is under way, by number.
   var unconfirmed: [UInt64: FinishedBatch] = [:]
+  /// Batches of a former term whose threads must be told to stop.
+  private var abandoned: [UInt64] = []
   /// No batch has the number 0.
   private var nextNumber: UInt64 = 1
   var search = ScriptSearch()
@@ -98,7 +100,7 @@ package struct ScriptScheduler: Sendable {
   /// Whether a request waits for an answer.
   package var isBusy: Bool {
     main.isBusy || slow.isBusy || !held.isEmpty || !ran.isEmpty || !unconfirmed.isEmpty
-      || !search.isEmpty || !large.isEmpty || !postponed.isEmpty
+      || !search.isEmpty || !large.isEmpty || !postponed.isEmpty || !abandoned.isEmpty
   }
 
   /// How long the present scripts have run.
@@ -307,8 +309,9 @@ package struct ScriptScheduler: Sendable {
   package mutating func next(isLeader: Bool, applied: LogIndex, now: UInt64) -> Step? {
     guard isLeader else {
       abandon()
-      return nil
+      return abandoned.popLast().map { .order(.stop($0)) }
     }
+    if let number = abandoned.popLast() { return .order(.stop(number)) }
     if let step = commitStep(applied: applied) { return step }
     if !isRunning, let write = held.popFirst() { return .propose(write) }
     return watch(now: now).map { .order($0) }
@@ -364,6 +367,7 @@ package struct ScriptScheduler: Sendable {
 
   /// This replica no longer leads: refuses everything that was certainly not carried out.
   private mutating func abandon() {
+    abandoned += [main.running, slow.running].compactMap { $0?.number }
     let jobs =
       main.abandon() + slow.abandon() + ran.flatMap(\.answered) + search.abandon() + large.abandon()
       + postponed

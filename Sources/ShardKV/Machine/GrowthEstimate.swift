@@ -90,7 +90,10 @@ package struct GrowthEstimate: Sendable {
   private mutating func store(
     _ keys: [[UInt8]], _ creation: CommandDescription.Creation, _ machine: ShardGroupMachine
   ) {
-    guard keys.count > 1 else { return }
+    guard keys.count > 1 else {
+      // SORT without STORE copies the elements.
+      return bytes += keys.reduce(0) { $0 + (sizes[$1] ?? machine.memoryBytes(of: $1)) }
+    }
     let sources = (creation == .first ? keys.prefix(1) : keys.dropFirst()).lazy.map {
       [sizes] in sizes[$0] ?? machine.memoryBytes(of: $0)
     }
@@ -136,10 +139,41 @@ extension ShardGroupMachine {
   /// About how many bytes of memory all keys take, with their values.
   package var memoryBytes: Int { shards.reduce(0) { $0 + $1.keys.memoryBytes } }
 
+  /// The size of the values that reads go through, in bytes. Their time follows from it.
+  package func scannedBytes(of commands: KeyedCommands) -> Int {
+    commands.lazy.filter { $0.facts.flags.contains(.scansKeys) }.reduce(0) { sum, command in
+      let sizes = command.keys.map(memoryBytes(of:))
+      // An intersection only goes through the smallest.
+      let isIntersection = command.description.name.dropFirst().hasPrefix("inter")
+      return sum + (isIntersection ? sizes.count * (sizes.min() ?? 0) : sizes.reduce(0, +))
+    }
+  }
+
+  /// About how many bytes the answer has that a read would get now, or else how many it would go
+  /// through; 0: few, or it is no read. GETEX counts as one: it frees nothing, so a crowd can ask
+  /// for the same value again and again.
+  package func longReadBytes(of command: KeyedCommand) -> Int {
+    let flags = command.facts.flags
+    if command.runsScript || flags.isDisjoint(with: [.readOnly, .scansKeys]) { return 0 }
+    let size = command.withArguments { facts, arguments in
+      facts.keyPlaces.reduce(0) { $0 + memoryBytes(ofKey: arguments[$1]) }
+    }
+    guard size >= GrowthEstimate.bytesMin else { return 0 }
+    if flags.contains(.scansKeys) { return size }
+    // Most reads of a large collection are short.
+    var call = makeReadingCall(now: clock)
+    let reply = call.execute(command, in: nil, replyBytesMax: GrowthEstimate.bytesMin)
+    return call.isExcessive || ReplyBudget.bytes(of: reply) >= GrowthEstimate.bytesMin ? size : 0
+  }
+
   /// The size of a key's value in bytes; 0 if it is not here.
   fileprivate func memoryBytes(of key: [UInt8]) -> Int {
-    let keys = shards[layout.shard(of: key).index].keys
-    return key.withUnsafeBytes { keys.map.find($0).map { keys.valueBytes(of: $0) } } ?? 0
+    key.withUnsafeBytes { memoryBytes(ofKey: $0) }
+  }
+
+  private func memoryBytes(ofKey key: UnsafeRawBufferPointer) -> Int {
+    let shard = layout.shard(of: key).index
+    return shards[shard].keys.map.find(key).map { shards[shard].keys.valueBytes(of: $0) } ?? 0
   }
 }
 

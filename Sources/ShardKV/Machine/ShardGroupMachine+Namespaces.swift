@@ -45,7 +45,8 @@ extension ShardGroupMachine {
       let (changes, compacted): (UInt64, Int64) = (namespace.rows.changes, namespace.head.compacted)
       // Unlike the rounded number, this one cannot repeat if the shard is lost again.
       if namespace.head.hasSkipped { namespace.head.revision = Int64(clamping: changes) }
-      results = NamespaceResult.all(of: request) { namespace.result(of: $0) }
+      let scans: [Int] = rules.limitsRangeScans ? namespace.scans(of: request) : []
+      results = NamespaceResult.all(of: request, scans: scans) { namespace.result(of: $0) }
       // A change sets three rows or more.
       let count: Int =
         request.operations.isEmpty

@@ -60,6 +60,7 @@ extension ScriptRun {
     let command = script.commands[place]
     var own = ScriptRun(stage.withoutKeys(time: script.time, seed: script.seed(at: place)))
     own.stage.wantKeys(for: script.commands)
+    own.stage.mayYield = stage.mayYield || stage.onlyReads
     script.planner.beginScript(command)
     // With a second reference to the planner, each script would copy all steps.
     own.stage.planner = script.planner
@@ -67,6 +68,10 @@ extension ScriptRun {
     let outcome = own.runScript(command, &engine)
     if let planner = own.stage.planner.take() { script.planner = planner }
     script.planner.endScript()
+    if own.stage.obstacle == .yielded {
+      for text in own.stage.evaluated { stage.addEvaluated(text) }
+      noteYield()
+    }
     guard case .reply(let reply) = outcome else { return false }
     if stage.machine.bugs.contains(.guessesTrusted) { script.planner.trustGuesses() }
     guard script.planner.isCertain || own.wasStopped else {
@@ -100,7 +105,7 @@ extension ScriptStage {
   /// The same as ``isInterrupted``, for the engine to ask now and then. After a wrong guess, a
   /// script might never end.
   package mutating func mustEnd(isAskedToYield: Bool = false) -> Bool {
-    if !isInterrupted, case .none = planner, mustYield(isAsked: isAskedToYield) {
+    if !isInterrupted, mustYield(isAsked: isAskedToYield) {
       _ = interrupt(.yielded)
     }
     idleLooks += 1
@@ -109,7 +114,9 @@ extension ScriptStage {
   }
 
   private func mustYield(isAsked: Bool) -> Bool {
-    onlyReads ? isAsked || hasWritten : isAsked && mayYield && !hasWritten
+    // A pass of a transaction changes nothing, so it can always run again.
+    guard case .none = planner else { return isAsked && mayYield }
+    return onlyReads ? isAsked || hasWritten : isAsked && mayYield && !hasWritten
   }
 
   mutating func rehearse(_ command: KeyedCommand) -> RESPReply {

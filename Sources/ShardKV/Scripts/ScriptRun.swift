@@ -178,6 +178,9 @@ package struct ScriptRun: Sendable {
     return run(command, text, digest, isKnown: isKnown, .whole, isReadOnly: false, &engine)
   }
 
+  /// The pass of a transaction was interrupted, and must run again.
+  mutating func noteYield() { (isOver, hasYielded) = (true, true) }
+
   /// FCALL.
   private mutating func runFunction(
     _ command: KeyedCommand, _ engine: inout some ScriptEngine

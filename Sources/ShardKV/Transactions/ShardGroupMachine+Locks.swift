@@ -17,7 +17,15 @@ extension ShardGroupMachine {
       && !(bugs.contains(.flushesUnlocked) && locks.keyCount == 0)
   }
 
-  /// The same for a write that is being applied.
+  /// The same for transactions that may write, for which reads must wait.
+  package func mayChange(_ keys: [[UInt8]]) -> Bool {
+    isLocked(keys)
+      && keys.contains { key in
+        locks.holderID(of: key).map { locks.locks[$0]?.owner.onlyReads != true } ?? false
+      }
+  }
+
+  /// Whether a write that is being applied is locked out.
   @inline(__always)
   func locksOut(_ keys: @autoclosure () -> some Sequence<[UInt8]>) -> Bool {
     isLocked(keys()) && !bugs.contains(.writesIgnoreLocks)

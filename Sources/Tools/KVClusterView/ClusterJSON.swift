@@ -1,4 +1,5 @@
 import KVJSON
+import KVMachines
 import KVShardMap
 import KVWire
 
@@ -36,7 +37,7 @@ extension ClusterView {
       "load": ClusterLoad(self).json, "configurationIsCurrent": .bool(problem == nil),
       "configurationAgeMs": configurationAge.map { .count($0) } ?? .null,
       "configurationMadeAtMs": configuration.map { .count($0.madeAt) } ?? .null,
-    ])
+    ]).adding("machines", machines?.json)
   }
 
   private func json(of view: GroupView, _ withHistory: Bool) -> JSON {
@@ -80,5 +81,13 @@ extension ClusterView {
   package func lag(of status: NodeStatus, in view: GroupView) -> UInt64 {
     let committed = view.freshest?.commitIndex.rawValue ?? 0
     return committed > status.appliedIndex.rawValue ? committed - status.appliedIndex.rawValue : 0
+  }
+}
+
+extension JSON {
+  /// This object with another field, unless there is no value for that.
+  fileprivate func adding(_ name: String, _ value: JSON?) -> JSON {
+    guard case .object(let fields) = self, let value else { return self }
+    return .object(fields + [Field(name: name, value: value)])
   }
 }

@@ -50,9 +50,9 @@ extension ClusterView {
     lines += members.flatMap(networkSentences).compactMap(bad)
     lines += groups.flatMap(details).compactMap(bad)
     lines += openPorts()
-    lines += notices()
+    lines += notices() + machineSentences()
     if let copySentence { lines.append((copySentence, true)) }
-    if members.count == 1, configuration != nil {
+    if members.count == 1, configuration != nil, machines?.isManaged != true {
       lines.append(("No group has joined yet: 'shardkv-cli join GID=HOST:PORT,…' adds one.", false))
     }
     return lines

@@ -6,6 +6,8 @@ import KVSettings
 /// The log of a program, one line per event.
 package struct EventLog: Sendable {
   package var least: LogEvent.Level
+  /// Who writes, if several processes share the log. It begins each message.
+  package var source: String?
   private var format = LogFormat.text
   private var descriptor = STDERR_FILENO
   private var path: String?
@@ -27,7 +29,8 @@ package struct EventLog: Sendable {
   }
 
   package func write(_ events: [LogEvent]) {
-    for event in events {
+    for var event in events {
+      if let source { event.message = "\(source): \(event.message)" }
       if event.audit != nil, let audit {
         // Only systemd's journal adds the time itself.
         let format = format == .journal ? .text : format

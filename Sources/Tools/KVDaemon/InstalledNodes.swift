@@ -6,11 +6,38 @@ package enum InstalledNodes {
   /// The unit `shardkv@` reads one file per node here.
   package static let folder = "/etc/shardkv"
 
-  /// The controllers' addresses from the settings of all nodes.
+  /// The unit `shardkv` reads the variables for `start` from this file there.
+  private static let machineFile = "machine.env"
+
+  /// The path of a node's settings file; `nil`: it has none.
+  package static func file(of node: String) -> String? {
+    Files.names(in: folder)?.contains("\(node).toml") == true ? "\(folder)/\(node).toml" : nil
+  }
+
+  private static func settings(of node: String) -> SettingsFile? {
+    guard let path = file(of: node), let bytes = try? SettingsSource.contents(of: path) else {
+      return nil
+    }
+    return SettingsFile(name: path, bytes: bytes)
+  }
+
+  /// The controllers' addresses in a node's settings file.
+  package static func controllers(of node: String) -> [String] {
+    settings(of: node).map { ServerSettings.controllers(in: $0) } ?? []
+  }
+
+  /// The addresses for Redis and HTTP clients in a node's settings file.
+  package static func listenAddresses(of node: String) -> [String] {
+    settings(of: node).map { ServerSettings.clientAddresses(in: $0) } ?? []
+  }
+
+  /// The controllers' addresses from the settings of all nodes, or that of the machine's
+  /// supervisor, which knows them.
   ///
   /// Skips files that cannot be read, because only their node needs access. Throws if the nodes
   /// belong to different clusters: choosing one would be arbitrary.
   package static func controllers(in folder: String = folder) throws(UsageError) -> [String] {
+    if Files.names(in: folder)?.contains(machineFile) == true { return ["127.0.0.1:7100"] }
     var controllers: [String] = []
     var first = ""
     for name in Files.names(in: folder) ?? [] where name.hasSuffix(".toml") {

@@ -68,6 +68,14 @@ package enum ServerSettings {
     return addresses
   }
 
+  /// The valid addresses for Redis and HTTP clients in a node's settings file.
+  package static func clientAddresses(in file: SettingsFile) -> [String] {
+    let lines = SettingsOfFile(file, redis + http).lines
+    return ["redis-listen", "http-listen"].compactMap {
+      if case .text(let address) = lines[$0]?.value { address } else { nil }
+    }
+  }
+
   private static let raft = [
     Setting(
       "heartbeat", in: "raft", .duration(10...60_000), default: "100ms",

@@ -83,7 +83,7 @@ struct ChildProcess {
       if variables[name] == nil { environment.append(entry) }
       next += 1
     }
-    id = linux_start_child(arguments, environment + [nil], &mask)
+    id = linux_start_child(arguments[0], arguments, environment + [nil], &mask)
     if id < 0 { throw StartError(code: -id) }
   }
 

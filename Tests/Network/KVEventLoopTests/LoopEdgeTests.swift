@@ -77,6 +77,18 @@ struct LoopEdgeTests {
     for raw in raws.dropFirst() + [late] { raw.close() }
   }
 
+  @Test func aClientThatWasSentAwayAndStaysMakesRoom() throws {
+    var pair = try LoopPair(portKind: PortLimits(acceptedMax: 1))
+    let first = RawSocket(port: pair.port)
+    pair.run { $0.serverInputs.accepted.count == 1 }
+    pair.server.perform(pair.serverInputs.accepted.map { .close($0) })
+    pair.server.flush()
+    let second = RawSocket(port: pair.port)
+    pair.run { $0.serverInputs.accepted.count == 2 }
+    #expect(pair.server.acceptedCount == 1)
+    for raw in [first, second] { raw.close() }
+  }
+
   @Test func aDescriptorThatIsUsedAgainGetsNoOldEvents() throws {
     var pair = try LoopPair()
     // Every round closes a connection whose events are still coming in, and takes its descriptor

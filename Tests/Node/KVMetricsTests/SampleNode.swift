@@ -1,5 +1,6 @@
 import KVAdmin
 import KVBasics
+import KVMachines
 import KVMetrics
 import KVRaftMessages
 import KVShardMap
@@ -13,6 +14,11 @@ enum SampleNode {
   static func leader() -> NodeReading {
     var reading = NodeReading(status: status(), measures: measures(), version: "1.4.0")
     reading.shards = shards()
+    var overview = MachineOverview(settings: PlannerSettings(), isManaged: true)
+    overview.machines = [
+      .init(id: MachineID(rawValue: 1), name: "10.0.0.1", zone: "a", state: .steady, capacity: 2)
+    ]
+    reading.status.machines = overview.encoded()
     reading.waiting.commit = 3
     reading.diskReserve = 256 << 20
     reading.redis = redis()

@@ -328,7 +328,7 @@ final class FakeCluster {
     case .register: return .done(.zero)
     case .shardData: return .shardChunk([1, 2, 3])
     case .deleteShard, .copyShard, .membership: return .done(.zero)
-    case .status, .staleGet, .reach: return .refused(.invalid("not made here"))
+    case .status, .staleGet, .reach, .machines: return .refused(.invalid("not made here"))
     }
   }
 

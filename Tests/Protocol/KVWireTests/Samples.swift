@@ -95,6 +95,8 @@ enum Samples {
       .shardData(ShardID(1), left: ConfigNumber(3), cursor: binary),
       .deleteShard(ShardID(1), left: ConfigNumber(3)), .status,
       .copyShard(ShardID(1), cursor: []), .copyShard(ShardID(4_095), cursor: binary),
+      .copyShard(ShardID(2), cursor: [], wantedBytes: 1 << 20), .machines(binary),
+      .membership(.fenced(.transfer(to: nil), membership: 7)),
       .report(nil, GroupReport(group: GroupID(3), identity: record.identity, level: .zero)),
       .report(ConfigNumber(3), report),
       .redis(ShardID(1), work: []), .redis(ShardID(4_095), work: binary),

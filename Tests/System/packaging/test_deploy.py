@@ -1,5 +1,5 @@
-"""Runs the commands of docs/guides/deploying.md as they are written, on hosts with root folders
-above this machine's. A machine is replaced, too."""
+"""Runs the commands of the pages on deploying as they are written, on hosts with root folders above
+this machine's. A machine is replaced, too."""
 
 import os
 import pathlib
@@ -14,10 +14,12 @@ from processes import Command
 
 SYSTEMCTL = pathlib.Path(__file__).with_name("systemctl.sh")
 HEALTHY = "Every group survives 1 failure."
+GUIDE = "docs/guides/deploying.md"
+LOGIN = "SHARDKV_PASSWORD_FILE=/etc/shardkv/node-password"
 
 
-def commands(heading):
-  return blocks("docs/guides/deploying.md", heading=heading)
+def commands(heading, page="docs/reference/manual-clusters.md"):
+  return blocks(page, heading=heading)
 
 
 def make_machine(host, package):
@@ -66,10 +68,41 @@ def deploy(package):
       shells[number].wait_for("", "shardkv-cli status --check")
     shells[4].expect(0, HEALTHY, "shardkv-cli status")
     shells[4].expect(0, "hello", "shardkv-cli get greeting")
+    adopt([shells[number] for number in (1, 2, 4)])
+
+
+def adopt(shells):
+  install = commands("Install and start", GUIDE)[0].partition("\n")[2].rpartition("systemctl")[0]
+  for shell in shells:
+    shell(install.replace("a password for clients", "a password of your own"))
+    shell(commands("Adopt a cluster that was made by hand", "docs/guides/machines.md")[0])
+    shell.wait_for("", f"{LOGIN} shardkv-cli status --check")
+  shells[0].wait_for("Done", f"{LOGIN} shardkv-cli machines manage")
+  shells[1].expect(0, "hello", f"{LOGIN} shardkv-cli get greeting")
+  assert "not repaired" not in shells[2](f"{LOGIN} shardkv-cli machines")
+
+
+def start(package):
+  os.makedirs("/run/netns", exist_ok=True)
+  Command("mount")("-t", "tmpfs", "tmpfs", "/run/netns")
+  with Hosts() as hosts:
+    shells = {number: make_machine(hosts[number], package) for number in (1, 2, 3, 4)}
+    install, use = commands("Install and start", GUIDE)
+    for number, shell in shells.items():
+      shell(install.replace("ZONE=a", f"ZONE=z{number % 3}"))
+    shells[2].wait_for("group 1 (leader)", use)
+    shells[3].expect(0, "<html", 'curl -sSu any:"a password for clients" http://10.0.0.1:7200/')
+    shells[3].expect(64, "log-in", "shardkv-cli get greeting")
+    # The fourth has found out its own address.
+    shells[4].wait_for("10.0.0.4", f"{LOGIN} shardkv-cli machines")
+    shells[1](commands("Upgrade", GUIDE)[0])
+    shells[1].wait_for("", f"{LOGIN} shardkv-cli status --check")
+    shells[4].expect(0, "hello", f"{LOGIN} shardkv-cli get greeting")
 
 
 @pytest.mark.root
 @pytest.mark.slow
 @pytest.mark.needs("ip", "nft", "curl", "unshare", "apt-get", "runuser")
-def test_the_guide_for_deploying(package):
-  isolated(deploy, package)
+@pytest.mark.parametrize("way", [start, deploy])
+def test_the_guides_for_deploying(package, way):
+  isolated(way, package)

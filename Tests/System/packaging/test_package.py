@@ -117,7 +117,7 @@ def test_systemd_is_told_all_that_sd_notify_asks_for(ports, program, kind):
 
 
 @pytest.mark.needs("systemd-analyze")
-@pytest.mark.parametrize("unit", ["shardkv@.service", "shardkv-proxy.service"])
+@pytest.mark.parametrize("unit", ["shardkv.service", "shardkv@.service", "shardkv-proxy.service"])
 def test_systemd_accepts_the_unit(folder, unit):
   text = pathlib.Path("usr/lib/systemd/system", unit).read_text()
   path = folder / unit.replace("@", "@n1")

@@ -142,7 +142,7 @@ struct SwarmTests {
     // The first seed chooses frequent power cuts and damage. About one in 1,000 of the second has
     // this outcome; search for it again when the store's messages change.
     var options = SwarmOptions(seed: 981_677, seconds: 20)
-    options.seed = 1_195
+    options.seed = 1_563
     let run = SwarmRun(options)
     let result = run.run()
     #expect(result.failure == nil && result.totals[.groupsLeftInDoubt] == 1)

@@ -92,8 +92,10 @@ struct ForwardedBatches: Sendable {
       runs[run].awaited += 1
       isWaiting = true
     }
-    // Only here, because one request may overtake another.
-    for batch in open.indices.reversed() where open[batch].commands.byteCount >= Self.batchBytes {
+    // Only here, because one request may overtake another. A leader serves a request in one turn,
+    // so slow reads of several clients must not share it. It divides slow writes itself.
+    let bytesMax = commands.scansKeys && !commands.isWrite ? 0 : Self.batchBytes
+    for batch in open.indices.reversed() where open[batch].commands.byteCount >= bytesMax {
       full.append(open.remove(at: batch))
     }
   }

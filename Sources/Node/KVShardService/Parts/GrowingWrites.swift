@@ -15,22 +15,27 @@ extension ProposedWrite {
     growing request: StoreRequest, of requester: Requester, _ machine: ShardGroupMachine,
     _ level: FeatureLevel, isRetaining: Bool
   ) {
-    guard let commands = request.keyedCommands, commands.createsData else { return nil }
+    guard let commands = request.keyedCommands, commands.mayAllocateMuch else { return nil }
     var estimate = GrowthEstimate(isRetaining: isRetaining)
     var (request, requester) = (request, requester)
-    var growth = 0
+    var (growth, answerBytes) = (0, 0)
     for (place, command) in commands.enumerated() {
-      estimate.add(command, machine)
-      if case .commands = request, place > 0, estimate.bytes > max(growth, Self.sharedGrowthMax) {
+      if commands.createsData { estimate.add(command, machine) }
+      let answers = answerBytes + machine.longReadBytes(of: command)
+      if case .commands = request, place > 0,
+        estimate.bytes + answers > max(growth + answerBytes, Self.sharedGrowthMax)
+      {
         request = .commands(KeyedCommands(commands.prefix(place)))
         if !commands.isTouching { request = request.untouched }
         requester.omitted = UInt32(clamping: commands.count - place)
         break
       }
-      growth = estimate.bytes
+      (growth, answerBytes) = (estimate.bytes, answers)
     }
-    guard growth >= GrowthEstimate.bytesMin || requester.omitted > 0 else { return nil }
+    guard growth >= GrowthEstimate.bytesMin || answerBytes > 0 || requester.omitted > 0 else {
+      return nil
+    }
     self.init(request, for: requester, level)
-    self.growth = growth
+    (self.growth, self.answerBytes) = (growth, answerBytes)
   }
 }

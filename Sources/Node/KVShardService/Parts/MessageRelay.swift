@@ -51,6 +51,10 @@ struct MessageRelay: Sendable {
   /// The most bytes of requests without an answer. A node that is that far behind misses messages.
   private static let peerBytesMax = 64 << 20
 
+  /// The time between two probes, and for how long they go on after a client's request.
+  private static let probePause = 2_000 * nanosecondsPerMillisecond
+  private static let probeTime = 3_600_000 * nanosecondsPerMillisecond
+
   private let owner: OperationOwner
   private var batch = Batch()
   private var waiting: [Round] = []
@@ -61,6 +65,9 @@ struct MessageRelay: Sendable {
   /// What the operator must know.
   private var warnings: [String] = []
   private var slowNodes = RareLine()
+  /// When the links are probed next, in monotonic nanoseconds; `UInt64.max`: they are not in use.
+  private(set) var nextProbe = UInt64.max
+  private var probesUntil: UInt64 = 0
 
   init(for owner: OperationOwner) { self.owner = owner }
 
@@ -78,6 +85,18 @@ struct MessageRelay: Sendable {
     batch.messages += messages
     batch.counts += counts
     batch.bytes += bytes
+  }
+
+  /// A client here publishes or subscribes, so the links to all nodes matter from now on.
+  mutating func noteUse(now: UInt64) {
+    (nextProbe, probesUntil) = (min(nextProbe, now + Self.probePause), now + Self.probeTime)
+  }
+
+  /// Adds a request without messages. A link that is cut while nothing is sent would otherwise be
+  /// noticed only by the messages that it loses.
+  mutating func probe(now: UInt64) {
+    nextProbe = now < probesUntil ? now + Self.probePause : .max
+    waiting.append(Round(requesters: [], request: .publish([]), answer: .counts([])))
   }
 
   private mutating func closeBatch() {

@@ -138,7 +138,7 @@ extension ByteWriter {
   package mutating func lockOwner(_ owner: LockOwner) {
     transactionID(owner.id)
     groupRecord(owner.record)
-    varint(owner.began | (owner.isPipeline ? pipelineBit : 0))
+    varint(owner.began | (owner.isPipeline ? pipelineBit : 0) | (owner.onlyReads ? readingBit : 0))
   }
 
   /// Writes commands with the version of the parser for their arguments.
@@ -192,8 +192,11 @@ extension ByteReader {
 
   package mutating func lockOwner() throws(ByteError) -> LockOwner {
     let (id, record, began) = (try transactionID(), try groupRecord(), try varint("beginning"))
-    return LockOwner(
-      id: id, record: record, began: began & ~pipelineBit, isPipeline: began >= pipelineBit)
+    var owner = LockOwner(
+      id: id, record: record, began: began & ~(pipelineBit | readingBit),
+      isPipeline: began >= pipelineBit)
+    owner.onlyReads = began & readingBit != 0
+    return owner
   }
 
   /// Refuses arguments that are not commands on keys.
@@ -220,3 +223,5 @@ extension ByteReader {
 
 /// Marks the lock of a pipeline in the time of its owner.
 private let pipelineBit: UInt64 = 1 << 63
+/// The same for ``LockOwner/onlyReads``.
+private let readingBit = pipelineBit >> 1

@@ -28,6 +28,9 @@ package struct LockOwner: Equatable, Sendable {
   /// Whether the lock only keeps the order of pipelines. They have no decision, so a group may
   /// unlock by itself.
   package let isPipeline: Bool
+  /// Whether it is a script that cannot write, so that reads need not wait for its locks. Set from
+  /// feature level 7 on.
+  package var onlyReads: Bool = false
 
   package init(id: TransactionID, record: GroupRecord, began: UInt64, isPipeline: Bool = false) {
     self.id = id

@@ -84,6 +84,17 @@ package struct KeyedCommands: Sendable {
   package var growsData: Bool { flags.contains(.denyOOM) }
   /// Whether one of the commands may allocate much more than its arguments.
   package var createsData: Bool { flags.contains(.createsData) }
+  /// Whether there is a script, and no command can write.
+  package var areReadOnlyScripts: Bool {
+    runsScript && allSatisfy { $0.description.flags.contains(.readOnly) }
+  }
+  /// Whether a command is marked with ``CommandDescription/Flags/scansKeys``.
+  package var scansKeys: Bool { flags.contains(.scansKeys) }
+  /// For a write: whether its commands, or the answers to reads among them, may need much more
+  /// memory than its arguments.
+  package var mayAllocateMuch: Bool {
+    !flags.isDisjoint(with: [.createsData, .readOnly, .scansKeys])
+  }
   /// Whether one of the commands may read keys that it finds by a pattern.
   package var readsPatterns: Bool { flags.contains(.readsPatterns) }
   /// The size of all arguments in bytes.

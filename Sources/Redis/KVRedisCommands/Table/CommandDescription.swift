@@ -196,8 +196,10 @@ package final class CommandDescription: Sendable {
     package static let noMulti = Flags(rawValue: 1 << 16)
     /// The command works while a script keeps the server busy.
     package static let allowBusy = Flags(rawValue: 1 << 18)
-    /// The command may read keys that it finds by a pattern. COMMAND lists neither this flag nor
-    /// the next ones.
+    /// The command may take time in proportion to its keys, however short its answer is. COMMAND
+    /// lists neither this flag nor the next ones.
+    package static let scansKeys = Flags(rawValue: 1 << 28)
+    /// The command may read keys that it finds by a pattern.
     package static let readsPatterns = Flags(rawValue: 1 << 29)
     /// The command has a ``Creation``.
     package static let createsData = Flags(rawValue: 1 << 30)

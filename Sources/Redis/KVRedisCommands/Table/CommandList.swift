@@ -73,6 +73,8 @@ struct CommandEntry {
       level = FeatureLevel(rawValue: UInt8(word.dropFirst(6)) ?? .max)
     } else if word == "returns_values" {
       returnsValues = true
+    } else if word == "scans_keys" {
+      flags.insert(.scansKeys)
     } else if word == "reads_patterns" {
       flags.insert(.readsPatterns)
     } else if word.hasPrefix("creates:") {

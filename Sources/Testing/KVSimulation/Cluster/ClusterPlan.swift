@@ -24,17 +24,21 @@ package struct ClusterPlan: Sendable {
   package var spareControllers = 0
 
   /// Plans the controllers and the shard groups with the given numbers of replicas. With
-  /// `servesRedis` the replicas of shard groups also have a port for Redis clients.
+  /// `servesRedis` the replicas of shard groups also have a port for Redis clients. With
+  /// `sharesHosts` those with the same number have the same host in their addresses.
   package init(
     layout: ShardLayout, controllers: Int, groups: [(id: GroupID, replicas: Int)],
-    servesRedis: Bool = false
+    servesRedis: Bool = false, sharesHosts: Bool = false
   ) {
     self.layout = layout
     self.servesRedis = servesRedis
     let all = [(id: GroupID.none, replicas: controllers)] + groups
     self.groups = all.map { group in
       let identity = GroupIdentity(rawValue: 0xA000 + UInt64(group.id.rawValue))
-      let members = (1...group.replicas).map { Self.member(group.id, $0, servesRedis: servesRedis) }
+      var members = (1...group.replicas).map { Self.member(group.id, $0, servesRedis: servesRedis) }
+      for place in members.indices where sharesHosts && group.id != .none {
+        members[place].peer = "h\(place + 1):\(group.id)"
+      }
       return Group(id: group.id, identity: identity, members: members)
     }
   }

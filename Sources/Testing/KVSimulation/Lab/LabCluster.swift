@@ -26,6 +26,8 @@ package final class LabCluster {
     /// meantime.
     package var retainedEntries = 8
     package var isUnreliable = false
+    /// Whether the replicas of different groups have the same hosts in their addresses.
+    package var sharesHosts = false
     /// See ``NodeSettings/diskReserveBytes``.
     package var diskReserveBytes: UInt64?
     /// See ``NodeSettings/backupPieceBytes``.
@@ -78,7 +80,7 @@ package final class LabCluster {
     cluster = SimulatedCluster(
       plan: ClusterPlan(
         layout: settings.layout, controllers: settings.controllers, groups: settings.groups,
-        servesRedis: settings.redis != nil),
+        servesRedis: settings.redis != nil, sharesHosts: settings.sharesHosts),
       settings: node, seed: generator.next())
     for replica in cluster.replicas {
       cluster.programLevels[replica.host.index] = settings.programLevel

@@ -2,7 +2,7 @@ import KVRedisCommands
 import KVShardMap
 
 /// What routing needs to know about the groups whose leaders do not answer.
-struct GroupHealth: Sendable {
+struct LeaderAvailability: Sendable {
   /// The groups whose leaders have been silent for seconds.
   private(set) var failed: Set<GroupID> = []
   /// Those, and the groups whose leaders may have failed.

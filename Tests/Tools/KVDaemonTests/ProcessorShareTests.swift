@@ -1,4 +1,4 @@
-import KVProxyOptions
+import KVDaemon
 import Testing
 
 /// How many threads serve where nobody says it.

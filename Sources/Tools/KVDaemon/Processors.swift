@@ -1,8 +1,7 @@
 import Glibc
-import KVProxyOptions
 
 /// The number of processors that this process may use.
-func usableProcessors() -> Int {
+package func usableProcessors() -> Int {
   ProcessorShare.count(
     online: Int(sysconf(Int32(_SC_NPROCESSORS_ONLN))), status: text(of: "/proc/self/status"),
     quotas: ProcessorShare.quotaFiles(groups: text(of: "/proc/self/cgroup")).map(text(of:)))

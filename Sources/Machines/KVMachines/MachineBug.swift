@@ -1,0 +1,48 @@
+import KVBasics
+
+package typealias MachineBugs = CaseSet<MachineBug>
+
+/// A fault of the supervisor or the planner that only the simulator switches on, to prove that it
+/// finds it. See ``PlantedBug``.
+package enum MachineBug: UInt8, CaseIterable, Sendable {
+  /// A replica may go to a machine that has one of its group.
+  case targetHasGroup
+  /// Groups carry out orders that were made for another membership.
+  case ordersUnfenced
+  /// Replicas on their way to a machine do not count against its capacity.
+  case changesNotCounted
+  /// Replicas move although that gains nothing.
+  case equalCostMoves
+  /// Leaders go to replicas that have only just returned.
+  case leaderToUnsteady
+  /// No replica moves to make room for another.
+  case noSecondMove
+  /// A replica is not replaced if the new one would share a zone.
+  case zonesBlockRepair
+  /// Any report of a machine restarts the delay after which it is lost.
+  case reportRestartsDelay
+  case zonesIgnored
+  /// `auto` leaves no room for the loss of a machine.
+  case noSpareRoom
+  /// The delay stays the same when many machines are absent.
+  case noLongerDelay
+  /// `auto` lets groups leave because machines are lost.
+  case lossesLowerGroups
+  /// A folder is retired because of a membership from before it was created.
+  case retiresByOldMembership
+  /// A majority of the listed machines founds a cluster.
+  case majorityFounds
+  /// The id of a cluster follows from the addresses of its founders.
+  case idFromAddresses
+  /// A folder that is missing is created again.
+  case createsTwice
+  /// A supervisor starts its replicas only when the controllers have answered.
+  case waitsForControllers
+  /// Groups are created while an upgrade is not confirmed.
+  case growsDuringUpgrade
+
+  /// For example, `no-second-move`.
+  package var name: String {
+    "\(self)".map { $0.isUppercase ? "-" + $0.lowercased() : String($0) }.joined()
+  }
+}

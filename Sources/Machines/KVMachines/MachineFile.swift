@@ -1,0 +1,107 @@
+import KVBasics
+import KVJSON
+import KVShardMap
+
+/// The file `machine` in the folder of `shardkv-server start`. It has all that the supervisor needs
+/// to start its replicas without asking anyone.
+package struct MachineFile: Hashable, Sendable {
+  package static let name = "machine"
+  private static let format = 1
+
+  package var id: MachineID
+  /// The `host:port` at which others reach the supervisor; empty: not known yet.
+  package var address: String = ""
+  /// `nil`: the machine is empty.
+  package var cluster: KnownCluster?
+  package var settings: PlannerSettings?
+  /// The addresses of the cluster's supervisors.
+  package var machines: [String] = []
+  /// The oldest first.
+  package var replicas: [LocalReplica] = []
+  /// The replicas that have left their groups, the oldest first. They are listed even after their
+  /// folders are deleted, so that none is created twice.
+  package var retired: [RetiredReplica] = []
+
+  package init(id: MachineID) { self.id = id }
+}
+
+/// A replica whose folder this machine has.
+package struct LocalReplica: Hashable, Sendable {
+  package var replica: PlacedReplica
+  /// The name of its folder.
+  package var folder: String
+  /// The number of a committed membership that has the replica; `nil`: none was seen yet.
+  package var membership: UInt64?
+  /// Whether an operator has created it, so that it keeps its own ports and settings.
+  package var isAdopted: Bool
+
+  package init(_ replica: PlacedReplica, folder: String, membership: UInt64?, isAdopted: Bool) {
+    (self.replica, self.folder) = (replica, folder)
+    (self.membership, self.isAdopted) = (membership, isAdopted)
+  }
+}
+
+package struct RetiredReplica: Hashable, Sendable {
+  package var id: ReplicaID
+  /// The name that its folder had while it was in use; `nil`: the folder is deleted.
+  package var folder: String?
+  /// When it was retired, in milliseconds since 1970.
+  package var time: UInt64
+
+  package init(id: ReplicaID, folder: String?, time: UInt64) {
+    (self.id, self.folder, self.time) = (id, folder, time)
+  }
+
+  /// The name of its folder until that is deleted.
+  package var keptFolder: String { Self.prefix + id.description }
+  package static let prefix = "retired-"
+}
+
+extension MachineFile: JSONCoded {
+  package var json: JSON {
+    .fields([
+      "format": Self.format.json, "id": id.json, "address": address.json, "cluster": cluster.json,
+      "settings": settings.json, "machines": machines.json, "replicas": replicas.json,
+      "retired": retired.json,
+    ])
+  }
+
+  package init(json: JSON) throws(DocumentError) {
+    let format: Int = try json.read("format")
+    guard format == Self.format else {
+      throw DocumentError("it has format \(format), which only a newer version can read")
+    }
+    try self.init(id: json.read("id"))
+    (address, cluster) = try (json.read("address"), json.read("cluster"))
+    (settings, machines) = try (json.read("settings"), json.read("machines"))
+    (replicas, retired) = try (json.read("replicas"), json.read("retired"))
+    // The supervisor renames and deletes these folders.
+    for name in replicas.map(\.folder) + retired.compactMap(\.folder)
+    where ["", ".", ".."].contains(name) || name.contains("/") {
+      throw DocumentError("'\(name)' cannot be the name of a folder")
+    }
+  }
+}
+
+extension LocalReplica: JSONCoded {
+  package var json: JSON {
+    .fields([
+      "replica": replica.json, "folder": folder.json, "membership": membership.json,
+      "adopted": isAdopted.json,
+    ])
+  }
+
+  package init(json: JSON) throws(DocumentError) {
+    try self.init(
+      json.read("replica"), folder: json.read("folder"), membership: json.read("membership"),
+      isAdopted: json.read("adopted"))
+  }
+}
+
+extension RetiredReplica: JSONCoded {
+  package var json: JSON { .fields(["id": id.json, "folder": folder.json, "time": time.json]) }
+
+  package init(json: JSON) throws(DocumentError) {
+    try self.init(id: json.read("id"), folder: json.read("folder"), time: json.read("time"))
+  }
+}

@@ -1,0 +1,111 @@
+import KVBasics
+import KVMachines
+import KVPorts
+
+/// The processes of a machine's replicas. Times are monotonic nanoseconds.
+struct Children: Sendable {
+  private enum State: Sendable {
+    case running(since: UInt64)
+    case stopping(killAt: UInt64)
+    case waiting(until: UInt64)
+    /// Starting it again would not help before an operator has done something.
+    case failed
+  }
+
+  private struct Child: Sendable {
+    var replica: PlacedReplica
+    var state: State
+    /// Why it has last ended.
+    var problem: String?
+  }
+
+  private static let restartPause = second
+  /// A replica stops within 7 s. Docker and systemd wait for 10 s.
+  private static let stopTime = 8 * second
+  /// A process that has run for so long no longer counts as failing.
+  private static let provenTime = 3 * second
+
+  private var children: [ReplicaID: Child] = [:]
+
+  /// The replicas that have a process.
+  var alive: [PlacedReplica] {
+    children.values.filter { child in
+      switch child.state {
+      case .running, .stopping: true
+      case .waiting, .failed: false
+      }
+    }.map(\.replica).sorted { $0.id < $1.id }
+  }
+
+  func failures(now: UInt64) -> [MachineReport.Failure] {
+    children.sorted { $0.key < $1.key }.compactMap { id, child in
+      if case .running(let since) = child.state, now >= since + Self.provenTime { return nil }
+      return child.problem.map { MachineReport.Failure(replica: id, reason: $0) }
+    }
+  }
+
+  /// Starts and stops processes so that exactly the wanted ones run.
+  mutating func reconcile(with wanted: [LocalReplica], now: UInt64) -> [SupervisorAction] {
+    var actions: [SupervisorAction] = []
+    for (id, child) in children.sorted(by: { $0.key < $1.key }) {
+      switch (child.state, wanted.contains { $0.replica.id == id }) {
+      case (.running, false):
+        children[id]?.state = .stopping(killAt: now + Self.stopTime)
+        actions.append(.signal(id, .stop))
+      case (.stopping(let killAt), _) where now >= killAt:
+        children[id]?.state = .stopping(killAt: .max)
+        actions.append(.signal(id, .kill))
+      case (.waiting, false), (.failed, false): children[id] = nil
+      default: break
+      }
+    }
+    for local in wanted {
+      let known = children[local.replica.id]
+      guard case .waiting(let until) = known?.state ?? .waiting(until: 0), now >= until else {
+        continue
+      }
+      children[local.replica.id] = Child(
+        replica: local.replica, state: .running(since: now), problem: known?.problem)
+      actions.append(.start(local))
+    }
+    return actions
+  }
+
+  /// - Returns: the line for the log, unless the end was ordered or has been logged before.
+  mutating func ended(_ id: ReplicaID, code: Int32?, now: UInt64) -> LogEvent? {
+    guard let child = children[id] else { return nil }
+    guard case .running(let since) = child.state else {
+      children[id] = nil
+      return nil
+    }
+    let (problem, staysDown) = Self.problem(code: code)
+    children[id]?.state = staysDown ? .failed : .waiting(until: now + Self.restartPause)
+    children[id]?.problem = problem
+    guard staysDown || problem != child.problem || now >= since + Self.provenTime else {
+      return nil
+    }
+    return LogEvent(
+      staysDown ? .error : .warning,
+      "the replica of \(child.replica.group.inWords) does not run: \(problem). "
+        + (staysDown ? "SIGHUP starts it again" : "It is started again"))
+  }
+
+  private static func problem(code: Int32?) -> (String, staysDown: Bool) {
+    guard let code else { return ("a signal has ended it", false) }
+    return switch ExitCode(rawValue: code) {
+    case .damagedData: ("its data is damaged (exit code \(code))", true)
+    case .usage, .configuration: ("its folder or its settings are wrong (exit code \(code))", true)
+    case .temporary: ("a port is in use, or an address is missing (exit code \(code))", false)
+    case .inputOutput: ("its disk has failed (exit code \(code))", false)
+    default: ("it has ended with exit code \(code)", false)
+    }
+  }
+
+  /// Passes SIGHUP on, and gives failed replicas another chance with the new settings.
+  mutating func reload() -> [SupervisorAction] {
+    children.keys.sorted().compactMap { id in
+      if case .failed = children[id]?.state { children[id]?.state = .waiting(until: 0) }
+      return if case .running = children[id]?.state { .signal(id, .reload) } else { nil }
+    }
+  }
+}

@@ -1,0 +1,353 @@
+import KVBasics
+import KVMachines
+import KVPorts
+import KVShardMap
+
+/// `shardkv-server start` as a value: it finds or founds a cluster, reports to the controllers, and
+/// keeps the machine's replicas running. No request of a client passes through it.
+///
+/// It starts the folders that it has without asking anyone, so a cluster comes back from a power
+/// failure. What others can see follows only from the ``MachineFile`` as it was last saved.
+package struct MachineSupervisor: Sendable {
+  private static let pause = second
+  /// While the first write waits for the next step.
+  private static let shortPause = second / 10
+  /// How long replicas wait for the check that the folder is no copy of a machine that runs.
+  private static let copyCheckTime = 3 * second / 2
+  /// After so long without an answer, the controllers may have moved.
+  private static let silenceMax = 5 * second
+
+  private let options: SupervisorOptions
+  /// See ``MachineReport/run``.
+  private let run: UInt64
+  private var random: SeededGenerator
+  private var now: Moment
+  private var file: MachineFile
+  private var saved: MachineFile?
+  private var search: ClusterSearch
+  /// The cluster that an empty machine has asked to join. It is not saved before that is granted.
+  private var candidate: KnownCluster?
+  private var folders: Folders
+  private var children = Children()
+  private var actions: [SupervisorAction] = []
+
+  // Monotonic nanoseconds.
+  private let startedAt: UInt64
+  private var nextGreeting: UInt64 = 0
+  private var nextReport: UInt64 = 0
+  private var nextSave: UInt64 = 0
+  /// When the controllers have last answered; `nil`: never.
+  private var answeredAt: UInt64?
+  private var isFounding = true
+
+  /// Where the machine was before this start, until it is clear that no original runs there.
+  private var formerAddress: String?
+  /// What other members have named while the known controllers were silent.
+  private var otherControllers: [String] = []
+  /// Set when the supervisor is to end, with the reason unless it was told to.
+  private var ending: String??
+  /// What the machine waits for, and when that was logged.
+  private var wait = (text: "its first step", loggedAt: UInt64(0))
+  /// The addresses of other clusters that were logged.
+  private var strangers: Set<String> = []
+
+  /// - Parameters:
+  ///   - saved: the machine's file as it is on the disk; `nil`: there is none.
+  ///   - file: the same with the folders as they were found.
+  package init(
+    _ options: SupervisorOptions, saved: MachineFile?, file: MachineFile, seed: UInt64, now: Moment
+  ) {
+    (self.options, self.saved, self.file, self.now) = (options, saved, file, now)
+    random = SeededGenerator(seed: seed)
+    run = now.wall << 16 | random.next() >> 48
+    (search, folders) = (ClusterSearch(options, now: now.monotonic), Folders(bugs: options.bugs))
+    startedAt = now.monotonic
+    if file.cluster != nil, file.address.isEmpty { self.file.address = options.machine.address }
+    if file.cluster != nil, saved?.address.isEmpty == false { formerAddress = saved?.address }
+  }
+
+  /// The cluster that the machine belongs to or wants to join, with all controllers to try.
+  package var cluster: KnownCluster? {
+    var cluster = file.cluster ?? candidate
+    let known = cluster?.controllers ?? []
+    let own = file.replicas.map(\.replica).filter { $0.group == .none }.map(\.address.peer)
+    cluster?.controllers += Set(own + otherControllers).subtracting(known).sorted()
+    return cluster
+  }
+
+  /// The addresses of other supervisors that this one knows.
+  package var machines: [String] { Set(options.founding.join + file.machines).sorted() }
+
+  /// What an empty machine waits for; `nil`: it is a member.
+  package var obstacle: String? { saved?.cluster == nil ? wait.text : nil }
+
+  /// The settings of the cluster as they were last saved.
+  package var settings: PlannerSettings? { saved?.settings }
+
+  /// The latest time for the next turn, in monotonic nanoseconds.
+  package var nextDeadline: UInt64 {
+    min(nextGreeting, mayReport ? nextReport : now.monotonic + Self.shortPause)
+  }
+
+  private var mayReport: Bool { cluster != nil && formerAddress == nil && !machine.address.isEmpty }
+
+  private var machine: Machine {
+    var machine = options.machine
+    (machine.id, machine.address) = (file.id, saved?.address ?? "")
+    return machine
+  }
+
+  /// What the machine tells other supervisors.
+  package var introduction: Introduction {
+    var introduction = Introduction(machine: machine, run: run, options: options.founding)
+    introduction.cluster = saved?.cluster
+    if saved?.cluster != nil, let known = cluster?.controllers {
+      introduction.cluster?.controllers = known.filter { !otherControllers.contains($0) }
+    }
+    introduction.mayFound =
+      cluster == nil && !machine.address.isEmpty && search.mayFound(now.monotonic) && ending == nil
+    return introduction
+  }
+
+  // Inputs.
+
+  package mutating func take(_ input: SupervisorInput, now: Moment) {
+    self.now = now
+    switch input {
+    case .greeted(let other):
+      hear(other, at: other.machine.address)
+      search.take(greeting: other)
+      // Its news would otherwise wait for the next round.
+      if cluster == nil, other.run != run, other.cluster != nil {
+        nextGreeting = min(nextGreeting, now.monotonic + Self.shortPause)
+      }
+    case .answered(let address, let other):
+      hear(other, at: address)
+      search.take(other, from: address, now: now.monotonic)
+      if address == formerAddress { endCopyCheck(finding: other) }
+    case .unreachable(let address, let reason, let isDenied):
+      search.take(problem: reason, of: address, isDenied: isDenied)
+      if address == formerAddress { endCopyCheck(finding: nil) }
+    case .reported(.assignment(let assignment)): follow(assignment)
+    case .reported(.dismissal(let reason)): ending = ending ?? .some(reason)
+    case .reported(.plan): break
+    case .notReported(let reason): if isCutOff { note(wait: "the controllers: \(reason)\(advice)") }
+    case .saved(let version):
+      if version.cluster?.id != saved?.cluster?.id { nextGreeting = 0 }
+      (saved, nextSave) = (version, 0)
+    case .created(let new, let folder):
+      file.replicas.append(
+        LocalReplica(new.replica, folder: folder, membership: new.membership, isAdopted: false))
+      log(.info, "created \(folder) for a replica of \(new.replica.group.inWords)", .administration)
+    case .notCreated(let replica, let reason): log(folders.noteFailure(of: replica, reason))
+    case .ended(let replica, let code):
+      log(children.ended(replica, code: code, now: now.monotonic))
+      if options.bugs.contains(.createsTwice), code == ExitCode.configuration.rawValue {
+        file.replicas.removeAll { $0.replica.id == replica }
+      }
+    case .deleted(let replica):
+      if let place = file.retired.firstIndex(where: { $0.id == replica }) {
+        file.retired[place].folder = nil
+      }
+    case .diskIsShort(let isShort): folders.isDiskShort = isShort
+    case .reload: actions += children.reload()
+    case .stop: ending = ending ?? .some(nil)
+    }
+  }
+
+  private mutating func hear(_ other: Introduction, at address: String) {
+    if other.machine.id == file.id, other.run < run, address != file.address || file.cluster == nil
+    {
+      refuse(copyOf: address)
+    }
+    guard let own = cluster, let theirs = other.cluster else { return }
+    if theirs.id == own.id {
+      if isCutOff {
+        let new = theirs.controllers.filter { !otherControllers.contains($0) }
+        otherControllers = (otherControllers + new).suffix(16)
+      }
+    } else if strangers.count < Machine.countMax, strangers.insert(address).inserted {
+      log(.warning, "\(address) belongs to cluster \(theirs.id), but this machine to \(own.id)")
+    }
+  }
+
+  /// - Parameter other: who has answered at the former address.
+  private mutating func endCopyCheck(finding other: Introduction?) {
+    guard let address = formerAddress.take() else { return }
+    if let other, other.machine.id == file.id, other.run != run { return refuse(copyOf: address) }
+    let given = options.machine.address
+    if !given.isEmpty, given != file.address {
+      file.move(to: given)
+      log(.info, "this machine has moved from \(address) to \(given)", .administration)
+    } else if other?.run != run {
+      log(
+        .warning,
+        "this machine does not reach itself at \(address). If its address has changed, give the "
+          + "new "
+          + "one with --advertise")
+    }
+  }
+
+  private mutating func refuse(copyOf address: String) {
+    ending =
+      ending
+      ?? .some(
+        "this data folder is a copy of that of the machine at \(address), which still runs. To add "
+          + "a machine, start it with an empty folder")
+  }
+
+  private mutating func follow(_ assignment: Assignment) {
+    guard var cluster = file.cluster ?? candidate else { return }
+    if file.cluster == nil {
+      log(.info, "has joined cluster \(cluster.id) as machine \(file.id)", .administration)
+    } else if isCutOff {
+      log(.info, "the controllers answer")
+    }
+    (answeredAt, isFounding, otherControllers) = (now.monotonic, assignment.isFounding, [])
+    cluster.founding = nil
+    if !assignment.controllers.isEmpty { cluster.controllers = assignment.controllers }
+    (file.cluster, file.settings, file.machines) = (
+      cluster, assignment.settings, assignment.machines
+    )
+    actions += folders.follow(assignment, in: &file, wall: now.wall).map { .log($0) }
+  }
+
+  // Turns.
+
+  /// Call this after inputs, and at ``nextDeadline``.
+  package mutating func turn(_ now: Moment) -> [SupervisorAction] {
+    self.now = now
+    if formerAddress != nil, now.monotonic >= startedAt + Self.copyCheckTime {
+      endCopyCheck(finding: nil)
+    }
+    if ending == nil, cluster == nil { findCluster() }
+    actions += children.reconcile(with: wantedReplicas, now: now.monotonic)
+    if let refusal = ending {
+      (nextGreeting, nextReport) = (now.monotonic + Self.shortPause, .max)
+      if children.alive.isEmpty { actions.append(.exit(refusal: refusal)) }
+    } else {
+      if formerAddress == nil { keepFolders() }
+      if now.monotonic >= nextGreeting { greet() }
+      if now.monotonic >= nextReport, mayReport { report() }
+    }
+    defer { actions = [] }
+    return actions
+  }
+
+  private mutating func findCluster() {
+    if let address = search.ownAddress(run: run, now: now.monotonic) { file.address = address }
+    switch search.decide(introduction, now: now.monotonic, &random) {
+    case .wait(let text): note(wait: text)
+    case .refuse(let reason): ending = .some(reason)
+    case .join(let cluster):
+      guard let founding = cluster.founding, founding.controller(on: file.id) != nil else {
+        candidate = cluster
+        return
+      }
+      (file.cluster, file.settings) = (cluster, founding.settings)
+      log(.info, "founds cluster \(cluster.id) as machine \(file.id)", .administration)
+    }
+  }
+
+  private mutating func keepFolders() {
+    if file.cluster != nil, file == saved, now.monotonic >= nextReport,
+      let controller = file.cluster?.founding?.controller(on: file.id)
+    {
+      folders.want(controller)
+    }
+    actions += folders.nextActions(
+      file, saved: saved, alive: children.alive.map(\.id), wall: now.wall)
+    guard file != saved, now.monotonic >= nextSave else { return }
+    nextSave = now.monotonic + Self.pause
+    actions.append(.save(file))
+  }
+
+  /// Of a replica that has failed and the one that replaces it in place, only the new one runs.
+  private var wantedReplicas: [LocalReplica] {
+    guard ending == nil, formerAddress == nil, let saved,
+      answeredAt != nil || saved.cluster?.founding != nil
+        || !options.bugs.contains(.waitsForControllers)
+    else { return [] }
+    let known = file.replicas.filter { local in
+      saved.replicas.contains { $0.replica == local.replica }
+    }
+    return known.filter { local in
+      local.isAdopted
+        && known.allSatisfy { $0.isAdopted || $0.replica.group != local.replica.group }
+        || known.last { $0.replica.group == local.replica.group } == local
+    }
+  }
+
+  private var isCutOff: Bool {
+    now.monotonic >= (answeredAt ?? startedAt + Self.silenceMax) + Self.silenceMax
+  }
+
+  /// The first steps of a new cluster follow each other quickly.
+  private var pause: UInt64 {
+    let isNew = cluster == nil || cluster?.founding != nil || answeredAt != nil && isFounding
+    return isNew && now.monotonic < max(startedAt, wait.loggedAt) + 15 * second
+      ? Self.shortPause : Self.pause
+  }
+
+  private mutating func greet() {
+    nextGreeting = now.monotonic + (cluster == nil ? 2 * pause : Self.pause)
+    let addresses =
+      (isCutOff ? machines : options.founding.join) + (formerAddress.map { [$0] } ?? [])
+    actions += Set(addresses).sorted().map { .greet($0) }
+  }
+
+  private mutating func report() {
+    nextReport = now.monotonic + pause
+    var report = MachineReport(machine: machine, run: run)
+    let replicas = file.replicas.map(\.replica)
+    // One that is stopping still has its port and its memory.
+    report.machine.replicas =
+      replicas + children.alive.filter { !replicas.map(\.id).contains($0.id) }
+    report.failures = children.failures(now: now.monotonic) + folders.failures
+    (report.settings, report.founders) = (
+      file.settings, file.cluster?.founding?.founders.count ?? 0
+    )
+    actions.append(.report(report))
+  }
+
+  // The log.
+
+  private var advice: String {
+    cluster?.founding == nil
+      ? ""
+      : ". Their first election needs all of them; if a founder has lost its folder, stop all "
+        + "machines and empty their folders"
+  }
+
+  /// Logs what the machine waits for when that changes, but not for passing states.
+  private mutating func note(wait text: String) {
+    let isDue = now.monotonic >= max(wait.loggedAt, startedAt) + (cluster == nil ? 1 : 30) * second
+    guard
+      text != wait.text && isDue || now.monotonic >= max(wait.loggedAt, startedAt) + 300 * second
+    else { return }
+    wait = (text, now.monotonic)
+    log(cluster == nil ? .info : .warning, "waits for \(text)")
+  }
+
+  private mutating func log(_ level: LogEvent.Level, _ text: String, _ audit: LogEvent.Audit? = nil)
+  {
+    actions.append(.log(LogEvent(level, text, audit: audit)))
+  }
+
+  private mutating func log(_ event: LogEvent?) { if let event { actions.append(.log(event)) } }
+}
+
+extension MachineFile {
+  /// Gives the machine, and the replicas that it has created, another host.
+  fileprivate mutating func move(to new: String) {
+    func moved(_ old: String) -> String {
+      old.isEmpty ? "" : new.hostPart + old.dropFirst(old.hostPart.count)
+    }
+    address = new
+    for place in replicas.indices where !replicas[place].isAdopted {
+      let old = replicas[place].replica.address
+      replicas[place].replica.address = ReplicaAddress(
+        id: old.id, peer: moved(old.peer), redis: moved(old.redis))
+    }
+  }
+}

@@ -1,0 +1,205 @@
+import KVBasics
+import KVMachines
+import KVShardMap
+
+/// The life of one cluster, from one seed: machines found it, fail, flap, return, join and are
+/// removed; then it must come to rest in a good layout. In the end its founders lose their disks.
+package final class MachineRun {
+  /// Without a change for so many seconds, a cluster in which machines are absent is at rest: the
+  /// longest delay, and then the rest of a target.
+  private static let restSeconds = 7 * MachineWorld.replaceAfter
+
+  private let seed: UInt64
+  private let world: MachineWorld
+  private let zoneCount: Int
+  /// `nil`: the machines differ.
+  private let capacity: Int?
+  private let firstCount: Int
+
+  /// - Parameter trace: gets a line for each event.
+  package init(seed: UInt64, bugs: MachineBugs = [], trace: ((String) -> Void)? = nil) {
+    var random = SeededGenerator(seed: seed)
+    zoneCount = [1, 1, 2, 3, 3, 4][random.next(in: 0..<6)]
+    capacity = [1, 2, 4, 4, nil][random.next(in: 0..<5)]
+    firstCount = seed % 50 == 0 ? 30 : random.next(in: 3...9)
+    guard let layout = ShardLayout(mapping: .slots, shardCount: 32) else { fatalError("no layout") }
+    let founding = FoundingOptions(
+      join: (0..<3).map { "m\($0):7100" }, replicas: 3, groups: seed % 5 == 3 ? 1 : nil,
+      layout: layout)
+    (self.seed, world) = (seed, MachineWorld(founding, seed: random.next(), bugs: bugs))
+    world.trace = trace
+  }
+
+  /// Throws the rule that was broken.
+  package func run() throws {
+    try found(replaceAfter: MachineWorld.replaceAfter)
+    if seed % 4 == 0, capacity != nil, firstCount > 3, world.founding.groups == nil {
+      pick().backAt = .max
+      try rest()
+      guard try world.checkAtRest() else {
+        throw BrokenRule("there is no room for one lost machine")
+      }
+    }
+    for _ in 0..<400 {
+      if world.random.chance(0.04) { try disturb() }
+      try world.tick()
+    }
+    try rest()
+    try world.checkAtRest()
+    try emptyFounders()
+  }
+
+  /// With the default delays, nothing may move in a quiet day, or for a reboot of each machine.
+  package func runQuietDay() throws {
+    try found(replaceAfter: PlannerSettings().replaceAfter)
+    let voters = world.liveGroups.map(\.members)
+    let since = world.now
+    try run(seconds: 86_400)
+    guard world.actedAt <= since else { throw BrokenRule("something has changed in a quiet day") }
+    for machine in world.machines {
+      machine.backAt = world.now + 180
+      try run(seconds: 300)
+    }
+    guard world.liveGroups.map(\.members) == voters else {
+      throw BrokenRule("a reboot has moved a replica")
+    }
+  }
+
+  private func run(seconds: Int) throws { for _ in 0..<seconds { try world.tick() } }
+
+  private func pick() -> ModelMachine {
+    world.machines[world.random.next(in: 0..<world.machines.count)]
+  }
+
+  private func addMachine() {
+    let number = world.machines.count
+    let machine = ModelMachine(
+      number: number, zone: number % zoneCount, capacity: capacity ?? world.random.next(in: 1...6))
+    (machine.backAt, machine.steadyAt) = (world.now + world.random.next(in: 0...10), world.now)
+    machine.level = world.machines.map(\.level).max() ?? .newest
+    world.machines.append(machine)
+  }
+
+  private func found(replaceAfter: Int) throws {
+    for _ in 0..<firstCount { addMachine() }
+    if world.random.chance(0.3) { pick().cutUntil = 30 }
+    while try !order(.setReplaceAfter(seconds: replaceAfter)) || world.liveGroups.count < 2 {
+      guard world.now < 120 else { throw BrokenRule("no cluster is founded") }
+      try world.tick()
+    }
+    try rest(quiet: replaceAfter + 30)
+    try world.checkAtRest()
+  }
+
+  /// - Returns: whether the controllers have accepted the command.
+  private func order(_ command: MachineCommand) throws -> Bool {
+    guard let controllers = world.clusters.first?.controllers, controllers.table?.founders == 0,
+      case .accepted(let table, _)? = controllers.manager?.decide(
+        command, controllers.facts(world.moment))
+    else { return false }
+    try world.commit(table, controllers)
+    return true
+  }
+
+  private func rest(quiet: Int = restSeconds) throws {
+    let begin = world.now
+    func lastFault() -> Int {
+      world.machines.map { max($0.cutUntil, $0.isGone ? 0 : $0.backAt) }.max() ?? 0
+    }
+    while world.now < max(begin, world.actedAt, lastFault()) + quiet {
+      guard world.now < begin + 3_000 + 20 * world.machines.count + quiet else {
+        throw BrokenRule("the cluster does not come to rest")
+      }
+      try world.tick()
+    }
+  }
+
+  // Faults.
+
+  /// Whether the machine's replicas can be lost for good without costing a group its majority.
+  private func isExpendable(_ machine: ModelMachine) -> Bool {
+    guard
+      world.clusters.first?.controllers.table?.groups.allSatisfy({
+        $0.change == nil && $0.stage == .member
+      }) == true
+    else { return false }
+    return world.liveGroups.allSatisfy { group in
+      !group.members.contains { world.machine(of: $0) === machine }
+        || group.voters.allSatisfy { !world.isBroken($0) && world.machine(of: $0)?.isGone == false }
+    }
+  }
+
+  private func disturb() throws {
+    let (machine, now) = (pick(), world.now)
+    let time = now + [2, 20, 70, 150][world.random.next(in: 0..<4)]
+    switch world.random.next(in: 0..<100) {
+    case 0..<20: machine.backAt = max(machine.backAt, time)
+    case 20..<26: machine.cutUntil = time
+    case 26..<33:
+      for other in world.machines where other.zone == machine.zone {
+        other.backAt = max(other.backAt, time)
+      }
+    case 33..<36:
+      for other in world.machines {
+        other.backAt = max(other.backAt, now + world.random.next(in: 1...9))
+      }
+    case 36..<56 where isExpendable(machine) && !machine.isGone: try lose(machine)
+    case 56..<73 where world.machines.count < 30: addMachine()
+    case 73..<83 where !machine.isRemoved:
+      let allowed = world.mayGroupsLeave
+      world.mayGroupsLeave = true
+      machine.isRemoved = try order(.remove([machine.host]))
+      world.mayGroupsLeave = allowed || machine.isRemoved
+    case 83..<87: upgrade()
+    case 87..<100: world.liveGroups.first?.endTerm()
+    default: break
+    }
+  }
+
+  private func lose(_ machine: ModelMachine) throws {
+    let names = machine.folders.keys.sorted()
+    world.note("\(machine.host) loses something for good")
+    switch world.random.next(in: 0..<6) {
+    case 0: machine.flaps = true
+    case 1 where !machine.isRemoved: machine.loseDisk()
+    case 2...3 where !names.isEmpty:
+      let name = names[world.random.next(in: 0..<names.count)]
+      if world.random.chance(0.5) {
+        machine.folders[name]?.isDamaged = true
+      } else {
+        machine.folders[name] = nil
+      }
+      machine.cutPower()
+    default: machine.backAt = .max
+    }
+  }
+
+  /// All machines restart with the next version, which is never confirmed.
+  private func upgrade() {
+    for machine in world.machines {
+      machine.level = FeatureLevel(rawValue: FeatureLevel.newest.rawValue + 1)
+      machine.cutPower()
+    }
+  }
+
+  /// They must join the survivors. They may found another cluster only if all are empty and hear of
+  /// no member.
+  private func emptyFounders() throws {
+    let (founders, others) = (world.machines.prefix(3), world.machines.dropFirst(3))
+    let emptied = founders.prefix(world.random.next(in: 2...3))
+    let isIsolated = world.random.chance(0.5)
+    for machine in world.machines.dropFirst(emptied.count) where isIsolated {
+      machine.backAt = .max
+    }
+    let hasSurvivor = !isIsolated && others.contains { !$0.isGone && $0.file?.cluster != nil }
+    for machine in emptied {
+      machine.loseDisk()
+      (machine.backAt, machine.flaps, machine.isRemoved) = (0, false, false)
+    }
+    try run(seconds: 20)
+    let count = Set(world.machines.compactMap(\.file?.cluster?.id) + world.clusters.map(\.id)).count
+    guard count == 1 || emptied.count == 3 && !hasSurvivor else {
+      throw BrokenRule("emptied founders have founded a second cluster")
+    }
+  }
+}

@@ -1,0 +1,140 @@
+import KVBasics
+import KVMachines
+import KVShardMap
+
+/// The rules that must always hold, and those for a cluster at rest. They are judged by what is
+/// true in the world, not by what the planner believes.
+extension MachineWorld {
+  /// The groups of the first cluster that have not been given up or left.
+  var liveGroups: [ModelGroup] {
+    guard let (id, controllers) = clusters.first else { return [] }
+    return groups.filter {
+      $0.cluster == id && controllers.table?.retired.contains($0.identity) != true
+    }
+  }
+
+  /// Whether the replica's folder was there, and is lost or damaged.
+  func isBroken(_ member: ReplicaAddress) -> Bool {
+    guard let machine = machine(of: member) else { return true }
+    if let folder = machine.folders.values.first(where: { $0.replica.id == member.id }) {
+      return folder.isDamaged
+    }
+    let owner = clusters.first?.controllers.table?.machines.first {
+      $0.replicas.contains { $0.id == member.id }
+    }
+    return machine.file?.replicas.contains { $0.replica.id == member.id } == true
+      || owner.map { $0.id != machine.file?.id } ?? false
+  }
+
+  func machine(of member: ReplicaAddress) -> ModelMachine? {
+    machines.first { $0.host == member.peer.hostPart }
+  }
+
+  func checkMembers() throws(BrokenRule) {
+    var used: [String: Int] = [:]
+    for group in liveGroups {
+      let hosts = group.members.filter { !isBroken($0) }.map(\.peer.hostPart)
+      guard Set(hosts).count == hosts.count else {
+        throw BrokenRule("group \(group.id) has two replicas on one machine")
+      }
+      guard group.voters.count == group.size else {
+        throw BrokenRule("group \(group.id) has \(group.voters.count) voters")
+      }
+      for host in hosts where group.id != .none { used[host, default: 0] += 1 }
+    }
+    if let full = machines.first(where: { used[$0.host] ?? 0 > $0.capacity }) {
+      throw BrokenRule("\(full.host) has more replicas than its capacity")
+    }
+  }
+
+  func checkIsNoMember(_ replica: ReplicaID) throws(BrokenRule) {
+    let configuration = clusters.first?.controllers.configuration
+    guard let group = groups.first(where: { $0.includes(replica) }),
+      liveGroups.contains(where: { $0 === group })
+        || configuration?.groups[group.id]?.identity == group.identity
+    else { return }
+    throw BrokenRule("the folder of a member of group \(group.id) is retired")
+  }
+
+  /// Checks the decisions that a table adds to the one before.
+  func check(_ next: MachineTable, of controllers: ModelControllers) throws(BrokenRule) {
+    for group in next.groups {
+      guard let known = controllers.table?.groups.first(where: { $0.identity == group.identity })
+      else {
+
+        let hosts = next.machines.filter { $0.replicas.contains { $0.identity == group.identity } }
+        if hosts.allSatisfy({ $0.level > controllers.level }), !hosts.isEmpty {
+          throw BrokenRule("a new group has a level that is not confirmed, so there is no way back")
+        }
+        continue
+      }
+      if group.stage == .surplus, known.stage != .surplus, !mayGroupsLeave {
+        throw BrokenRule("group \(group.id) leaves although no operator has asked for that")
+      }
+      guard known.change == nil, let old = group.change?.replaces,
+        let member = groups.flatMap(\.voters).first(where: { $0.id == old }), !isBroken(member),
+        let source = machine(of: member)
+      else { continue }
+      try checkDelay(of: source)
+    }
+  }
+
+  private func checkDelay(of source: ModelMachine) throws(BrokenRule) {
+    func isDown(_ machine: ModelMachine) -> Bool {
+      machine.upSince == nil && now > machine.downSince + 8
+    }
+    guard isDown(source), !source.isRemoved else { return }
+    let hosts = Set(liveGroups.flatMap(\.voters).map(\.peer.hostPart))
+    let down = machines.count { isDown($0) && hosts.contains($0.host) }
+    let areMany = down > 1 && 3 * down >= down + machines.count { !isDown($0) }
+    guard now + 2 >= source.steadyAt + Self.replaceAfter * (areMany ? 6 : 1) else {
+      throw BrokenRule("a replica on \(source.host) is replaced after \(now - source.steadyAt) s")
+    }
+  }
+
+  /// Judges a cluster at rest.
+  /// - Returns: whether the machines that are left have room for all groups.
+  @discardableResult
+  func checkAtRest() throws(BrokenRule) -> Bool {
+    guard let table = clusters.first?.controllers.table else {
+      throw BrokenRule("there is no cluster")
+    }
+    guard table.groups.allSatisfy({ $0.change == nil && $0.stage == .member }),
+      table.groups.count > 1
+    else { throw BrokenRule("a change never ends") }
+    let good = machines.filter { !$0.isGone && !$0.isRemoved }
+    let (count, settings) = (table.groups.count - 1, table.settings)
+    func capacity(_ machine: ModelMachine) -> Int { machine.capacity }
+    guard settings.groupsThatFit(good.map(capacity)) >= count else { return false }
+    let placed = liveGroups.map { group in group.voters.map { isBroken($0) ? nil : machine(of: $0) }
+    }
+    guard placed.joined().allSatisfy({ machine in good.contains { $0 === machine } }) else {
+      throw BrokenRule("a group is not repaired although there is room")
+    }
+    let zones = Dictionary(grouping: good, by: \.zone).values.map {
+      $0.reduce(0) { $0 + capacity($1) }
+    }
+    if settings.groupsThatFit(zones) >= count,
+      count <= settings.automaticGroups(good.map(capacity)),
+      Set(good.map(capacity)).count == 1,
+      placed.contains(where: { Set($0.map(\.?.zone)).count < $0.count })
+    {
+      throw BrokenRule("replicas share a zone without need")
+    }
+    if Set(good.map(capacity)).count == 1, zones.count == 1 { try checkEvenness(on: good) }
+    return true
+  }
+
+  private func checkEvenness(on good: [ModelMachine]) throws(BrokenRule) {
+    let shardGroups = liveGroups.filter { $0.id != .none }
+    func spread(_ replicas: [ReplicaAddress]) -> Int {
+      let counts = good.map { machine in replicas.count { $0.peer.hostPart == machine.host } }
+      return (counts.max() ?? 0) - (counts.min() ?? 0)
+    }
+    guard spread(shardGroups.flatMap(\.voters)) <= 1 else {
+      throw BrokenRule("replicas are uneven")
+    }
+    let leaders = shardGroups.compactMap { group in group.voters.first { $0.id == group.leader } }
+    guard spread(leaders) <= 1 else { throw BrokenRule("leaders differ by more than one") }
+  }
+}

@@ -1,0 +1,294 @@
+import KVBasics
+import KVMachines
+import KVPlanner
+import KVShardMap
+import KVSupervisor
+import KVWire
+
+/// The reason why a run has failed.
+package struct BrokenRule: Error, CustomStringConvertible {
+  package let description: String
+
+  init(_ description: String) { self.description = description }
+}
+
+/// Machines with real supervisors, and controllers with the real planner, in steps of a second.
+/// Groups are models, so that hours of many machines take a moment. Messages are lost, late and
+/// repeated.
+final class MachineWorld {
+  /// The `replace-after` of most runs, and the time after which a machine is then steady.
+  static let replaceAfter = 60
+  static let steadySeconds = 6
+
+  let bugs: MachineBugs
+  let founding: FoundingOptions
+  var random: SeededGenerator
+  var trace: ((String) -> Void)?
+  private(set) var now = 0
+  var machines: [ModelMachine] = []
+  private(set) var groups: [ModelGroup] = []
+  /// In the order in which they have elected their first leaders.
+  private(set) var clusters: [(id: ClusterID, controllers: ModelControllers)] = []
+  private var orders: [(at: Int, cluster: ClusterID, order: Order)] = []
+  /// The replicas that run and can be reached.
+  private(set) var running: [ReplicaID: ModelFolder] = [:]
+  private var folderCount = 0
+  /// When a table, a membership or a leader was last changed on purpose.
+  private(set) var actedAt = 0
+  /// Whether an operator has asked for something that makes groups leave.
+  var mayGroupsLeave = false
+
+  init(_ founding: FoundingOptions, seed: UInt64, bugs: MachineBugs) {
+    (self.founding, random, self.bugs) = (founding, SeededGenerator(seed: seed), bugs)
+  }
+
+  var moment: Moment {
+    Moment(
+      monotonic: UInt64(now + 1) * 1_000_000_000, wall: 1_700_000_000_000 + UInt64(now) * 1_000)
+  }
+
+  func controllers(of cluster: ClusterID?) -> ModelControllers? {
+    clusters.first { $0.id == cluster }?.controllers
+  }
+
+  func note(_ text: @autoclosure () -> String) { trace?("\(now) s: \(text())") }
+
+  func tick() throws {
+    now += 1
+    for machine in machines { power(machine) }
+    try advanceGroups()
+    for (id, controllers) in clusters { try lead(controllers, of: id) }
+    for machine in machines where machine.supervisor != nil { try supervise(machine) }
+    try deliverOrders()
+  }
+
+  private func power(_ machine: ModelMachine) {
+    let isUp = now >= machine.backAt && !(machine.flaps && now % 20 > 2)
+    if isUp, machine.supervisor == nil {
+      machine.start(founding, bugs: bugs, seed: random.next(), now: moment)
+      machine.upSince = nil
+    } else if !isUp, machine.supervisor != nil {
+      machine.cutPower()
+    }
+    guard machine.isReachable(now) else {
+      if machine.upSince.take() != nil {
+        machine.downSince = now
+        note("\(machine.host) is down or cut off")
+      }
+      for folder in machine.folders.values where folder.runsSince != nil { folder.runsSince = now }
+      return
+    }
+    if machine.upSince == nil {
+      machine.upSince = now
+      note("\(machine.host) is up: zone \(machine.zone), capacity \(machine.capacity)")
+    }
+    // Its reports count only some seconds after its start, or after that of the controllers'
+    // leader.
+    let heardSince = max(machine.upSince ?? 0, clusters.first?.controllers.electedAt ?? 0)
+    if now >= heardSince + Self.steadySeconds + 15 { machine.steadyAt = now }
+  }
+
+  // Groups.
+
+  private func advanceGroups() throws(BrokenRule) {
+    running = [:]
+    for machine in machines where machine.isReachable(now) {
+      for folder in machine.folders.values where folder.runsSince != nil {
+        running[folder.replica.id] = folder
+      }
+    }
+    for group in groups {
+      group.advance(running, &random)
+      guard group.leader != nil else { continue }
+      for folder in group.members.compactMap({ running[$0.id] }) {
+        guard group.incarnations[folder.replica.id] ?? folder.incarnation == folder.incarnation
+        else {
+          throw BrokenRule("a replica of group \(group.id) is refused, because its folder is new")
+        }
+        group.incarnations[folder.replica.id] = folder.incarnation
+      }
+      if group.id == .none, group.term == 1, !clusters.contains(where: { $0.id == group.cluster }) {
+        clusters.append(
+          (group.cluster, ModelControllers(layout: founding.layout, level: group.level)))
+        note("cluster \(group.cluster) has elected its first controller")
+      }
+    }
+  }
+
+  private func lead(_ controllers: ModelControllers, of cluster: ClusterID) throws {
+    let own = groups.filter { $0.cluster == cluster }
+    guard let leading = own.first(where: { $0.id == .none }), leading.leader != nil else {
+      return controllers.manager = nil
+    }
+    if controllers.manager == nil || controllers.term != leading.term {
+      controllers.manager = MachineManager(now: moment.monotonic, bugs: bugs)
+      (controllers.term, controllers.electedAt) = (leading.term, now)
+      if random.chance(0.5) { controllers.proposal = nil }
+    }
+    if let next = controllers.proposal { try commit(next, controllers) }
+    let members = own.filter { controllers.configuration.groups[$0.id]?.identity == $0.identity }
+    if members.allSatisfy({ $0.leader != nil }) { controllers.moveShards() }
+    let facts = controllers.facts(moment)
+    for group in own {
+      guard var health = group.health(running, now: now) else { continue }
+      (health.configuration, health.isMigrating) = (
+        facts.configuration.number, controllers.isMigrating
+      )
+      if group.reports.last?.membership != health.membership { group.reports.append(health) }
+      // A new leader may first hear from a former leader of the group.
+      if now < controllers.electedAt + 2, group.id != .none, random.chance(0.3) {
+        health = group.reports[random.next(in: 0..<group.reports.count)]
+      }
+      controllers.manager?.hear(health, of: group.id, group.identity, level: group.level, facts)
+    }
+    guard let decisions = controllers.manager?.turn(facts, &random) else { return }
+    for line in decisions.table?.news ?? [] { note("controllers: \(line)") }
+    // It may be committed much later, when the machines have changed.
+    if let next = decisions.table { try check(next, of: controllers) }
+    controllers.proposal = decisions.table
+    for order in decisions.orders where !random.chance(0.05) {
+      orders.append((now + (random.chance(0.1) ? random.next(in: 1...40) : 0), cluster, order))
+      if random.chance(0.1) { orders.append((now + random.next(in: 1...40), cluster, order)) }
+    }
+  }
+
+  func commit(_ next: MachineTable, _ controllers: ModelControllers) throws {
+
+    if !next.news.isEmpty { actedAt = now }
+    try controllers.commit(next)
+  }
+
+  private func deliverOrders() throws(BrokenRule) {
+    let due = orders.filter { $0.at <= now }
+    orders.removeAll { $0.at <= now }
+    for (_, cluster, order) in due {
+      switch order {
+      case .members(_, let record, let command):
+        guard let group = groups.first(where: { $0.identity == record.identity }) else { continue }
+        let wasSteady = group.voters.filter { running[$0.id]?.isSteady(now) == true }.map(\.id)
+        guard group.carryOut(command, running, isFenced: !bugs.contains(.ordersUnfenced)) else {
+          continue
+        }
+        note("group \(group.id): \(command)")
+        actedAt = now
+        if case .fenced(.transfer(let target?), _) = command, !wasSteady.contains(target),
+          machines.contains(where: {
+            $0.flaps && $0.folders.values.contains { $0.replica.id == target }
+          })
+        {
+          throw BrokenRule("a machine that keeps failing has got a leader")
+        }
+        try checkMembers()
+      case .control(let command, let expected):
+        guard let controllers = controllers(of: cluster), controllers.manager != nil else {
+          continue
+        }
+        controllers.carryOut(
+          command, expected: expected, groups.filter { $0.cluster == cluster && $0.term > 0 })
+      }
+    }
+  }
+
+  // Supervisors.
+
+  private func supervise(_ machine: ModelMachine) throws {
+    var inputs = machine.inbox.filter { $0.at <= now }.map(\.input)
+    machine.inbox.removeAll { $0.at <= now }
+    repeat {
+      for input in inputs { machine.supervisor?.take(input, now: moment) }
+      inputs = []
+      for action in machine.supervisor?.turn(moment) ?? [] {
+        // The power can fail between any two steps.
+        if case .save = action, random.chance(0.005) { return machine.cutPower() }
+        inputs += try carryOut(action, on: machine)
+      }
+    } while !inputs.isEmpty && machine.supervisor != nil
+  }
+
+  private func carryOut(_ action: SupervisorAction, on machine: ModelMachine) throws
+    -> [SupervisorInput]
+  {
+    switch action {
+    case .greet(let address): return greet(address, from: machine)
+    case .report(let report): return send(report, from: machine)
+    case .save(let file):
+      machine.file = try MachineFile(encoded: file.encoded())
+      return [.saved(file)]
+    case .create(let new, let name, let cluster):
+      try create(new, as: name, in: cluster.id, on: machine)
+      return [.created(new, folder: name)]
+    case .start(let local):
+      guard let folder = machine.folders[local.folder], !folder.isDamaged else {
+        let code: ExitCode = machine.folders[local.folder] == nil ? .configuration : .damagedData
+        return [.ended(local.replica.id, code: code.rawValue)]
+      }
+      folder.runsSince = now
+    case .signal(let replica, let signal) where signal != .reload:
+      machine.folders.values.first { $0.replica.id == replica }?.runsSince = nil
+      machine.inbox.append((now + random.next(in: 1...2), .ended(replica, code: 0)))
+    case .setAside(let retired):
+      try checkIsNoMember(retired.id)
+      machine.folders[retired.folder ?? ""] = nil
+    case .delete(let retired): return [.deleted(retired.id)]
+    case .log(let event): note("\(machine.host): \(event.message)")
+    case .exit(let refusal):
+      guard machine.isRemoved || refusal?.hasPrefix("--join names two clusters") == true else {
+        throw BrokenRule("\(machine.host) has ended: \(refusal ?? "")")
+      }
+      machine.backAt = .max
+      machine.cutPower()
+    case .signal: break
+    }
+    return []
+  }
+
+  private func create(
+    _ new: NewReplica, as name: String, in cluster: ClusterID, on machine: ModelMachine
+  )
+    throws(BrokenRule)
+  {
+    folderCount += 1
+    machine.folders[name] = ModelFolder(
+      new, incarnation: folderCount, speed: random.next(in: 10...100))
+    guard !new.firstMembers.isEmpty,
+      !groups.contains(where: { $0.identity == new.replica.identity })
+    else { return }
+    guard new.replica.group != .none || !groups.contains(where: { $0.cluster == cluster }) else {
+      throw BrokenRule("two clusters have the id \(cluster)")
+    }
+    // A new group takes the highest level that all its replicas know.
+    let levels = machines.filter { other in
+      new.firstMembers.contains { $0.peer.hostPart == other.host }
+    }
+    let group = ModelGroup(new, cluster: cluster, level: levels.map(\.level).min() ?? .newest)
+    groups.append(group)
+    if new.replica.group != .none { try checkMembers() }
+  }
+
+  private func greet(_ address: String, from machine: ModelMachine) -> [SupervisorInput] {
+    guard let other = machines.first(where: { $0.address == address }),
+      other === machine || machine.isReachable(now) && other.isReachable(now),
+      let own = machine.supervisor?.introduction, var answer = other.supervisor?.introduction
+    else { return [.unreachable(address: address, reason: "no answer", isDenied: false)] }
+    other.supervisor?.take(.greeted(by: own), now: moment)
+    answer.callerHost = machine.host
+    return [.answered(address: address, answer)]
+  }
+
+  private func send(_ report: MachineReport, from machine: ModelMachine) -> [SupervisorInput] {
+    guard let known = machine.supervisor?.cluster, let controllers = controllers(of: known.id),
+      machine.isReachable(now), !random.chance(0.01),
+      let group = groups.first(where: { $0.cluster == known.id && $0.id == .none }),
+      group.members.contains(where: { running[$0.id] != nil && known.controllers.contains($0.peer) }
+      )
+    else { return [.notReported(reason: "no answer")] }
+    let facts = controllers.facts(moment)
+    controllers.manager?.hear(report, facts)
+    guard let reply = controllers.manager?.answer(report, facts) else {
+      return [.notReported(reason: "not ready")]
+    }
+    guard random.chance(0.02) else { return [.reported(reply)] }
+    machine.inbox.append((now + 2, .reported(reply)))
+    return []
+  }
+}

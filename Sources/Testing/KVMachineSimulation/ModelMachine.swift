@@ -1,0 +1,62 @@
+import KVBasics
+import KVMachines
+import KVShardMap
+import KVSupervisor
+
+/// A machine with a real ``MachineSupervisor``, its disk and its faults. Times are seconds.
+final class ModelMachine {
+  let address: String
+  let zone: String
+  let capacity: Int
+  var level = FeatureLevel.newest
+
+  var file: MachineFile?
+  var folders: [String: ModelFolder] = [:]
+  /// `nil` while the machine is down.
+  var supervisor: MachineSupervisor?
+  var inbox: [(at: Int, input: SupervisorInput)] = []
+
+  /// It is down until then; `Int.max`: for good.
+  var backAt = 0
+  /// It runs, but reaches no other machine until then.
+  var cutUntil = 0
+  /// Whether it runs only for a few seconds at a time.
+  var flaps = false
+  /// Whether an operator has removed it.
+  var isRemoved = false
+  /// Since when it has been up and reachable, and when it was last certain to count as steady.
+  var upSince: Int?
+  var steadyAt = 0
+  var downSince = 0
+
+  init(number: Int, zone: Int, capacity: Int) {
+    (address, self.zone, self.capacity) = ("m\(number):7100", "z\(zone)", capacity)
+  }
+
+  var host: String { address.hostPart }
+  /// Whether it will never again be steady.
+  var isGone: Bool { backAt == .max || flaps }
+
+  func isReachable(_ now: Int) -> Bool { supervisor != nil && now >= cutUntil }
+
+  func start(_ founding: FoundingOptions, bugs: MachineBugs, seed: UInt64, now: Moment) {
+    let first = file ?? MachineFile(id: MachineID(rawValue: seed | 1))
+    // Memory is plentiful, so the cores decide.
+    let machine = Machine(
+      id: first.id, address: "", zone: zone, memory: capacity << 30, cores: 2 * capacity,
+      level: level)
+    var options = SupervisorOptions(founding: founding, machine: machine, listen: "0.0.0.0:7100")
+    options.bugs = bugs
+    supervisor = MachineSupervisor(options, saved: file, file: first, seed: seed, now: now)
+  }
+
+  func cutPower() {
+    (supervisor, inbox) = (nil, [])
+    for folder in folders.values { folder.runsSince = nil }
+  }
+
+  func loseDisk() {
+    cutPower()
+    (file, folders) = (nil, [:])
+  }
+}

@@ -1,0 +1,79 @@
+import KVBasics
+import KVMachines
+import KVShardMap
+
+extension ClusterView {
+  /// `nil`: the controllers have no leader, or know no machines.
+  package var machines: MachineOverview? {
+    view(of: .none)?.leader.flatMap { try? MachineOverview(encoded: $0.machines) }
+  }
+
+  /// What an operator should know about the machines.
+  func machineSentences() -> [(text: String, isGood: Bool)] {
+    guard let machines else { return [] }
+    let blocked = machines.changes.filter(\.isBlocked)
+    var lines = blocked.map {
+      ("The controllers cannot \($0.text). That waits for \($0.waitsFor).", false)
+    }
+    if let first = machines.changes.first(where: { !$0.isBlocked }) {
+      lines.append(
+        ("Next on the machines: \(first.sentence). 'shardkv-cli machines' shows more.", true))
+    }
+    return lines
+      + (machines.warnings + (machines.pauseSentence.map { [$0] } ?? [])).map { ($0, false) }
+  }
+}
+
+extension MachineOverview.Change {
+  package var sentence: String {
+    "\(text) (\(percent.map { "\($0) %, " } ?? "")waits for \(waitsFor))"
+  }
+}
+
+extension MachineOverview {
+  var pauseSentence: String? {
+    guard pauseSeconds > 0 else { return nil }
+    return "Changes and repairs are paused for another \(lasting(seconds: pauseSeconds)): "
+      + "'shardkv-cli machines resume' ends that."
+  }
+
+  /// The output of `shardkv-cli machines`.
+  package var lines: [String] {
+    let rows = machines.map { machine in
+      let voters = machine.replicas.count { $0.group != .none && $0.role != .standby }
+      let replicas = machine.replicas.map { replica in
+        (replica.group == .none ? "controller" : "group \(replica.group)")
+          + (replica.role == .voter ? "" : " (\(replica.role.rawValue))")
+      }
+      return [
+        machine.zone.isEmpty ? "-" : machine.zone, machine.name, machine.state.rawValue,
+        "\(voters) of \(machine.capacity)", replicas.joined(separator: ", "),
+      ]
+    }
+    let problems = machines.filter { [.steady, .starting].contains($0.state) }.flatMap { machine in
+      machine.replicas.compactMap { replica in
+        replica.problem.map {
+          "The replica of \(replica.group.inWords) at \(replica.address): \($0)."
+        }
+      }
+    }
+    let steps = changes.map { [$0.text, $0.percent.map { "\($0) %" } ?? "", $0.waitsFor] }
+    let blocks = [
+      rows.isEmpty ? [] : table(["ZONE", "MACHINE", "STATE", "USED", "REPLICAS"], rows),
+      steps.isEmpty ? [] : table(["CHANGE", "DONE", "WAITS FOR"], steps, right: [1]),
+      problems + warnings + (pauseSentence.map { [$0] } ?? []) + [settingsSentence],
+    ]
+    return Array(blocks.filter { !$0.isEmpty }.joined(separator: [""]))
+  }
+
+  private var settingsSentence: String {
+    let groups = settings.scalesGroups ? "auto (\(settings.groups))" : "\(settings.groups)"
+    let managed = [
+      "groups \(groups)", "replica-memory \(sized(settings.replicaMemory))",
+      "replace-after \(lasting(seconds: settings.replaceAfter))",
+    ]
+    let all =
+      (isManaged ? managed : []) + ["spread-leaders \(settings.spreadsLeaders ? "on" : "off")"]
+    return "Settings: \(all.joined(separator: ", "))."
+  }
+}

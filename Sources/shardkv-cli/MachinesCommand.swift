@@ -1,0 +1,169 @@
+import Glibc
+import KVArguments
+import KVBasics
+import KVClerk
+import KVClusterView
+import KVJSON
+import KVMachines
+import KVShardMap
+
+let machinesCommand = Command(
+  "machines",
+  operands: "[remove HOST … | keep HOST … | pause DURATION | resume | set NAME VALUE | manage]",
+  count: 0...Machine.countMax + 1,
+  summary: "Show the machines that run 'shardkv-server start', or change what happens to them.",
+  flags: [
+    Flag("wait", help: "Wait until no change is left. Fails if one needs an operator."), dryRunFlag,
+  ],
+  details: """
+    Without operands: the machines by zone with their replicas, the changes that are under way or
+    needed, and what each waits for.
+      remove   move all replicas off these machines, which then stop for good. Refused if the others
+               have no room. The replicas of a machine that is down are replaced at once.
+      keep     take back a removal that is not finished.
+      pause    begin no change, not even a repair, for up to 7 days. resume ends that.
+      manage   take over the groups as they are: after 'start --adopt', or after changes by hand.
+      set      groups N|auto; replica-memory SIZE; replace-after DURATION, for which a machine must
+               be absent to be replaced; spread-leaders on|off.
+    Examples: shardkv-cli machines remove 10.0.0.3 --wait
+              shardkv-cli machines set groups auto --dry-run
+    """)
+
+extension MachineCommand {
+  /// Reads the operands of `machines`.
+  init(typed words: [String]) throws(UsageError) {
+    let (verb, rest) = (words.first?.lowercased() ?? "", Array(words.dropFirst()))
+    switch (verb, rest.count) {
+    case ("remove", 1...): self = .remove(rest.flatMap { Endpoint.items(typed: $0) })
+    case ("keep", 1...): self = .keep(rest.flatMap { Endpoint.items(typed: $0) })
+    case ("pause", 1...): self = .pause(seconds: max(1, try Self.seconds(rest, "pause")))
+    case ("resume", 0): self = .pause(seconds: 0)
+    case ("manage", 0): self = .manage
+    case ("set", 2...): try self.init(setting: rest[0].lowercased(), Array(rest.dropFirst()))
+    case ("remove", _), ("keep", _): throw UsageError("'machines \(verb)' needs a host")
+    case ("pause", _): throw UsageError("'machines pause' needs a duration, such as 2h")
+    case ("set", _): throw UsageError("'machines set' needs a name and a value: \(Self.settings)")
+    case ("resume", _), ("manage", _): throw UsageError("'machines \(verb)' takes nothing more")
+    default:
+      throw UsageError(
+        "'machines' has no '\(verb)': use remove, keep, pause, resume, set or manage")
+    }
+  }
+
+  private static let settings = "groups, replica-memory, replace-after or spread-leaders"
+
+  /// - Parameter words: the value, perhaps with its unit as a word of its own.
+  private init(setting name: String, _ words: [String]) throws(UsageError) {
+    let value = trimmed(words.joined(separator: " ")).lowercased()
+    switch String(name.map { $0 == "_" ? "-" : $0 }) {
+    case "groups":
+      guard value == "auto" || Int(value).map({ (1...1 << 20).contains($0) }) == true else {
+        throw UsageError("'\(value)' is neither a number of groups nor auto")
+      }
+      self = .setGroups(Int(value))
+    case "replica-memory": self = .setReplicaMemory(bytes: try Self.bytes(words, name))
+    case "replace-after": self = .setReplaceAfter(seconds: try Self.seconds(words, name))
+    case "spread-leaders":
+      guard let isOn = try? Quantity.isOn(value) else {
+        throw UsageError("spread-leaders is on or off, not '\(value)'")
+      }
+      self = .setSpreadsLeaders(isOn)
+    default: throw UsageError("there is no setting '\(name)': use \(Self.settings)")
+    }
+  }
+
+  private static func seconds(_ words: [String], _ name: String) throws(UsageError) -> Int {
+    do {
+      return Int(min(try Quantity.milliseconds(words.joined(separator: " ")) / 1_000, 1 << 40))
+    } catch {
+      throw UsageError("\(name): \(error)")
+    }
+  }
+
+  private static func bytes(_ words: [String], _ name: String) throws(UsageError) -> Int {
+    do {
+      return min(try Quantity.bytes(words.joined(separator: " ")), 1 << 50)
+    } catch {
+      throw UsageError("\(name): \(error)")
+    }
+  }
+}
+
+extension App {
+  func machines() throws -> ExitCode {
+    guard !parsed.operands.isEmpty else {
+      guard !parsed.isOn("dry-run") else { throw UsageError("--dry-run needs a change to try") }
+      let overview = parsed.isOn("wait") ? try awaitMachines() : try machineOverview()
+      show(overview.json, overview.lines)
+      return .done
+    }
+    let command = try MachineCommand(typed: parsed.operands)
+    let preview = try reply(.machines(MachineRequest.preview(command).encoded()), refusedCode: .no)
+    guard case .machines(let document) = preview,
+      case .plan(let steps)? = try? MachineReply(encoded: document)
+    else { throw unexpected(preview) }
+    let isDry = parsed.isOn("dry-run")
+    if !isDry {
+      _ = try reply(.machines(MachineRequest.command(command).encoded()), refusedCode: .no)
+    }
+    let head =
+      steps.isEmpty
+      ? isDry ? "This is possible, and would move no replica." : "Done."
+      : isDry ? "The controllers would:" : "Done. The controllers will:"
+    show(.fields(["applied": .bool(!isDry), "plan": steps.json]), [head] + steps.map { "  \($0)" })
+    if parsed.isOn("wait"), !isDry { _ = try awaitMachines() }
+    return .done
+  }
+
+  /// Asks until the controllers have a leader.
+  private func machineOverview() throws(Failure) -> MachineOverview {
+    let deadline = clients.now.monotonic + timeout
+    while true {
+      let view = try clusterView(needsConfiguration: true)
+      if let overview = view.machines { return overview }
+      guard view.view(of: .none)?.leader == nil else {
+        throw Failure(
+          .no,
+          "no machine of this cluster runs 'shardkv-server start'; 'shardkv-cli status' shows its "
+            + "replicas"
+        )
+      }
+      guard clients.pause(milliseconds: 200, before: deadline) else {
+        throw Failure(
+          .unavailable, "the controllers have no leader, which alone knows the machines")
+      }
+    }
+  }
+
+  /// The planner's own delays are minutes, so only a given `--timeout` limits the time without
+  /// progress.
+  private func awaitMachines() throws(Failure) -> MachineOverview {
+    var line = ProgressLine(isReported: true)
+    defer { line.clear() }
+    clients.catchSignals([SIGINT, SIGTERM])
+    var last = (changes: [String](), at: clients.now.monotonic)
+    let rest =
+      "The controllers go on without this command; 'shardkv-cli machines' shows their progress."
+    while true {
+      let overview = try machineOverview()
+      guard let change = overview.changes.first(where: { !$0.isBlocked }) else {
+        guard let blocked = overview.changes.first else { return overview }
+        throw Failure(.no, "cannot \(blocked.text): it waits for \(blocked.waitsFor)")
+      }
+      let (now, changes) = (
+        clients.now.monotonic, overview.changes.map { "\($0.text) \($0.percent ?? 0)" }
+      )
+      if changes != last.changes { last = (changes, now) }
+      line.show(now) { "Waiting: \(change.sentence)" }
+      guard clients.takeSignals().isEmpty else {
+        throw Failure(.interrupted, "stopped waiting. \(rest)")
+      }
+      guard
+        clients.pause(
+          milliseconds: 500, before: parsed.isGiven("timeout") ? last.at + timeout : .max)
+      else {
+        throw Failure(.unavailable, "no progress: \(change.sentence)\n\(rest)")
+      }
+    }
+  }
+}

@@ -1,0 +1,197 @@
+import Glibc
+import KVBasics
+import KVDaemon
+import KVJournal
+import KVMachines
+import KVShardMap
+import KVStorage
+
+/// The data folder of `start`, locked: the file `machine`, and a folder for each replica.
+struct MachineFolder {
+  /// The default, in the working directory.
+  static let usualName = "shardkv-data"
+
+  /// What a folder contains before anything is changed.
+  struct Contents {
+    /// The file on the disk; `nil`: there is none.
+    var saved: MachineFile?
+    /// The same with the replicas as they are now.
+    var file: MachineFile
+    /// Sentences for the log.
+    var notes: [String] = []
+  }
+
+  private let folder: Folder
+
+  init(_ path: String) throws(Failure) {
+    folder = try inputOutput(.configuration) { () throws(StorageError) in
+      try Folder(path, create: true)
+    }
+  }
+
+  // Reading.
+
+  /// `nil`: the folder has no such file.
+  static func read(at path: String) throws(Failure) -> MachineFile? {
+    let name = "\(path)/\(MachineFile.name)"
+    guard let bytes = Files.bytes(in: name, max: 4 << 20) else {
+      if errno == ENOENT { return nil }
+      throw Failure(.configuration, "cannot read \(name): \(String(cString: strerror(errno)))")
+    }
+    do {
+      return try MachineFile(encoded: bytes)
+    } catch {
+      throw Failure(
+        .damagedData,
+        "\(name) cannot be used: \(error). If it is damaged, delete it and start once with --adopt")
+    }
+  }
+
+  /// - Parameter adopts: whether to take over replicas that the file does not list.
+  static func look(at path: String, adopts: Bool) throws(Failure) -> Contents {
+    let saved = try read(at: path)
+    var contents = Contents(
+      saved: saved, file: saved ?? MachineFile(id: MachineID(rawValue: .random(in: 1 ... .max))))
+    let names = Files.names(in: path) ?? []
+    guard !names.contains("identity") else {
+      throw Failure(
+        .configuration,
+        "\(path) is the folder of one replica: run it with 'shardkv-server run', or give the "
+          + "folder "
+          + "above it to 'start --adopt'")
+    }
+    for name in names.sorted()
+    where !name.hasPrefix(RetiredReplica.prefix) && access("\(path)/\(name)/identity", F_OK) == 0
+      && !contents.file.retired.contains(where: {
+        $0.folder == name && !names.contains($0.keptFolder)
+      })
+    {
+      try add(name, in: path, adopts: adopts, to: &contents)
+    }
+    guard !adopts || contents.file.cluster != nil else {
+      throw Failure(
+        .configuration, "\(path) contains no folder of a replica that --adopt could take over")
+    }
+    return contents
+  }
+
+  private static func add(
+    _ name: String, in path: String, adopts: Bool, to contents: inout Contents
+  )
+    throws(Failure)
+  {
+    let identity = (try? FolderView("\(path)/\(name)")).flatMap {
+      try? Journal.owner(of: $0.reader)
+    }
+    if let listed = contents.file.replicas.firstIndex(where: { $0.folder == name }) {
+      // `recover` gives a replica a new id. One that is damaged reports that itself.
+      guard let identity, contents.file.replicas[listed].replica.id != identity.replica else {
+        return
+      }
+      contents.file.replicas[listed].replica.address.id = identity.replica
+      contents.file.replicas[listed].replica.identity = identity.groupIdentity
+      return contents.file.replicas[listed].membership = nil
+    }
+    let isOwn =
+      ["controller-", "group-"].contains { name.hasPrefix($0) }
+      && ReplicaID(hexadecimal: String(name.suffix(16))) != nil
+    // A crash has come between its creation and the next version of the file, so it has never run.
+    if isOwn, contents.saved?.cluster != nil, !adopts { return }
+    guard adopts else {
+      throw Failure(
+        .configuration,
+        "\(path)/\(name) is a replica that this machine does not know. To take it over, stop it "
+          + "and "
+          + "add --adopt")
+    }
+    try adopt(name, in: path, isOwn: isOwn, to: &contents)
+  }
+
+  private static func adopt(
+    _ name: String, in path: String, isOwn: Bool, to contents: inout Contents
+  )
+    throws(Failure)
+  {
+    try requireStopped(name, in: path)
+    let (_, recovery) = try openFolder("\(path)/\(name)", JournalSettings())
+    let identity = recovery.identity
+    guard let address = recovery.ownAddress else {
+      throw Failure(.configuration, "\(path)/\(name) contains no address for its replica")
+    }
+    let replica = PlacedReplica(
+      group: identity.group, identity: identity.groupIdentity, address: address)
+    var cluster =
+      contents.file.cluster
+      ?? KnownCluster(id: identity.cluster, layout: identity.layout, controllers: [])
+    guard cluster.id == identity.cluster else {
+      throw Failure(
+        .configuration,
+        "\(path)/\(name) belongs to cluster \(identity.cluster), not to \(cluster.id)")
+    }
+    let named =
+      identity.group == .none
+      ? recovery.boundAddresses.map(\.peer) + [address.peer] : InstalledNodes.controllers(of: name)
+    cluster.controllers = Set(cluster.controllers + named).sorted()
+    contents.file.cluster = cluster
+    contents.file.replicas.append(
+      LocalReplica(replica, folder: name, membership: nil, isAdopted: !isOwn))
+    contents.notes.append("adopts \(name), \(describe(identity))")
+  }
+
+  /// Throws if another process runs the replica in this folder.
+  static func requireStopped(_ name: String, in path: String) throws(Failure) {
+    // The kernel's list of locks would not do: it may name the same inode of another file system.
+    let lock = open("\(path)/\(name)/lock", O_RDONLY | O_CLOEXEC | O_NOFOLLOW)
+    if lock < 0 { return }
+    defer { close(lock) }
+    guard flock(lock, LOCK_SH | LOCK_NB) != 0, errno == EWOULDBLOCK else { return }
+    throw Failure(
+      .temporary,
+      "another process still runs \(path)/\(name): stop it first, as with 'systemctl disable "
+        + "--now shardkv@\(name)'")
+  }
+
+  // Changes.
+
+  func save(_ file: MachineFile) throws(StorageError) {
+    let draft = MachineFile.name + ".new"
+    unlink("\(folder.path)/\(draft)")
+    defer { folder.closeFiles() }
+    try folder.perform([
+      .create(draft), .write(draft, offset: 0, bytes: file.encoded() + [0x0A]), .sync(draft),
+      .rename(draft, to: MachineFile.name), .syncFolder,
+    ])
+  }
+
+  func create(_ new: NewReplica, as name: String, in cluster: KnownCluster) throws(StorageError) {
+    let identity = ReplicaIdentity(
+      cluster: cluster.id, group: new.replica.group, groupIdentity: new.replica.identity,
+      replica: new.replica.id,
+      members: new.firstMembers.isEmpty ? [new.replica.address] : new.firstMembers,
+      layout: cluster.layout, incarnation: Incarnation(rawValue: .random(in: 1 ... .max)),
+      isJoiner: new.firstMembers.isEmpty)
+    try delete(name)
+    try Folder.openEmpty("\(folder.path)/\(name)").perform(
+      Journal.format(identity, settings: JournalSettings(), isRebuilt: false))
+    try folder.perform(.syncFolder)
+  }
+
+  func setAside(_ retired: RetiredReplica) throws(StorageError) {
+    guard let name = retired.folder, exists(name), !exists(retired.keptFolder) else { return }
+    try folder.perform([.rename(name, to: retired.keptFolder), .syncFolder])
+  }
+
+  /// Deletes a replica's folder if it exists. If it is a link, that stays, without files.
+  func delete(_ name: String) throws(StorageError) {
+    guard exists(name) else { return }
+    let own = try Folder("\(folder.path)/\(name)")
+    try own.perform(
+      (Files.names(in: own.path) ?? []).filter { $0 != "." && $0 != ".." }.map { .remove($0) })
+    rmdir(own.path)
+  }
+
+  private func exists(_ name: String) -> Bool { access("\(folder.path)/\(name)", F_OK) == 0 }
+
+  /// Whether less than a quarter of the disk is free.
+  var isDiskShort: Bool { folder.space().map { $0.free < $0.total / 4 } ?? false }
+}

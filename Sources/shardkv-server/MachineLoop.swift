@@ -1,0 +1,137 @@
+import Glibc
+import KVAccess
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVLinks
+import KVMachines
+import KVNode
+import KVPorts
+import KVSettings
+import KVStorage
+import KVSupervisor
+
+/// Runs a ``MachineSupervisor``: waits for events, passes them on, and carries out its actions.
+struct MachineLoop {
+  var supervisor: MachineSupervisor
+  var links: SupervisorLinks
+  let loop: Loop
+  let folder: MachineFolder
+  var processes: ReplicaProcesses
+  var log: EventLog
+  let setup: MachineSetup
+  var source: SettingsSource
+  var given: EffectiveSettings
+  var encryption: NodeEncryption
+  /// The results of actions, for the next turn.
+  var inputs: [SupervisorInput] = []
+  var diskErrors = RareLine()
+
+  /// - Returns: why the machine cannot run; `nil`: it was told to stop.
+  mutating func run() -> String? {
+    encryption.secure(loop)
+    var (events, upkeepAt) = ([LinkInput](), UInt64(0))
+    while true {
+      if Loop.monotonic() >= upkeepAt {
+        upkeepAt = Loop.monotonic() + 1_000 * nanosecondsPerMillisecond
+        upkeep()
+      }
+      let now = Loop.now()
+      exchange(events, now: now)
+      for input in inputs + processes.takeEnded() { supervisor.take(input, now: now) }
+      (inputs, events) = ([], [])
+      for action in supervisor.turn(now) {
+        if case .exit(let refusal) = action { return refusal }
+        carryOut(action, now: now)
+      }
+      exchange([], now: now)
+      let deadline = min(supervisor.nextDeadline, links.nextDeadline, upkeepAt)
+      loop.poll(until: inputs.isEmpty ? deadline : 0, into: &events)
+      for number in loop.takeSignals() { take(signal: number) }
+    }
+  }
+
+  private mutating func exchange(_ events: [LinkInput], now: Moment) {
+    let results = links.turn(events, supervisor, now: now)
+    inputs += results.inputs
+    log.write(results.events)
+    loop.perform(results.links)
+    loop.flush()
+  }
+
+  private mutating func take(signal number: Int32) {
+    switch number {
+    case SIGHUP:
+      log.reopen()
+      ServiceManager.tell(.reloading)
+      readSettingsAgain()
+      ServiceManager.tell(.reloaded)
+      inputs.append(.reload)
+    case SIGTERM, SIGINT:
+      log.write(.info, "stopping: \(number == SIGTERM ? "SIGTERM" : "SIGINT")")
+      ServiceManager.tell(.stopping)
+      inputs.append(.stop)
+    default: break
+    }
+  }
+
+  private mutating func upkeep() {
+    if source.takeChange() != nil { readSettingsAgain() }
+    encryption.tellFailures(of: loop, log)
+    var rules = AddressRules(
+      allowed: given.ranges("allow"), perAddressMax: given.integer("connections-per-address"))
+    rules.exempt = supervisor.machines.compactMap { Endpoint($0).flatMap { AddressRange($0.host) } }
+    loop.restrict(.node, to: rules)
+    _ = loop.takeRefusals()
+    inputs.append(.diskIsShort(folder.isDiskShort))
+  }
+
+  /// Only logins and certificates concern the supervisor. Each replica reads its own settings.
+  private mutating func readSettingsAgain() {
+    do {
+      let new = try source.read()
+      let (settings, files) = (try setup.nodeSettings(new), try NodeEncryption(new))
+      try files.check(insteadOf: encryption)
+      try source.accept(new, insteadOf: given)
+      (given, encryption, log.least) = (given.taking(new), files, new.logLevel)
+      encryption.secure(loop)
+      links.change(to: settings, now: Loop.now())
+    } catch {
+      log.write(.error, "all settings stay as they are: \(error)", audit: .settings)
+    }
+  }
+
+  private mutating func carryOut(_ action: SupervisorAction, now: Moment) {
+    do throws(StorageError) {
+      switch action {
+      case .greet(let address): links.greet(address, supervisor, now: now)
+      case .report(let report): links.send(report, supervisor, now: now)
+      case .save(let file):
+        try folder.save(file)
+        inputs.append(.saved(file))
+      case .create(let new, let name, let cluster):
+        try folder.create(new, as: name, in: cluster)
+        inputs.append(.created(new, folder: name))
+      case .start(let local):
+        guard let problem = processes.start(local, supervisor) else { return }
+        log.write(.error, "cannot start the process of \(local.folder): \(problem)")
+        inputs.append(.ended(local.replica.id, code: ExitCode.internalError.rawValue))
+      case .signal(let replica, let signal): processes.send(signal, to: replica)
+      case .setAside(let retired): try folder.setAside(retired)
+      case .delete(let retired):
+        try folder.delete(retired.keptFolder)
+        log.write(.info, "deleted \(retired.keptFolder)", audit: .administration)
+        inputs.append(.deleted(retired.id))
+      case .log(let event): log.write([event])
+      case .exit: break
+      }
+    } catch {
+      // The replicas go on: they decide themselves whether the disk still serves them.
+      if case .create(let new, _, _) = action {
+        inputs.append(.notCreated(new.replica.id, reason: error.description))
+      } else if let omitted = diskErrors.admit(at: now.monotonic) {
+        log.write(.error, "\(error)\(omitted)")
+      }
+    }
+  }
+}

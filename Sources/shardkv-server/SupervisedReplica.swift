@@ -1,0 +1,84 @@
+import Glibc
+import KVArguments
+import KVBasics
+import KVDaemon
+import KVEventLoop
+import KVJournal
+import KVLinks
+import KVMachines
+import KVSettings
+import KVShardMap
+
+/// What a replica does besides if `shardkv-server start` runs it: it follows the cluster's memory
+/// limit, and accepts clients at the machine's ports while it can serve them.
+struct SupervisedReplica {
+  private let path: String
+  private let identity: ReplicaIdentity
+  /// Whether its own settings have a memory limit.
+  private let hasOwnLimit: Bool
+  private let ports: [(kind: PortKind, address: String)]
+  private var sockets: [PortKind: ListeningSocket] = [:]
+  private var failures: Set<String> = []
+  private var bytes: [UInt8] = []
+
+  /// `nil`: no supervisor runs the replica.
+  init?(_ command: ParsedCommand, _ given: EffectiveSettings, _ recovery: borrowing Recovery) {
+    guard let path = command["machine-file"] else { return nil }
+    (self.path, identity, hasOwnLimit) = (path, recovery.identity, given.isGiven("memory-max"))
+    // The machine's ports are further sockets of the replica's own.
+    let hasRedis = recovery.ownAddress?.redis.isEmpty == false
+    let addresses = [
+      (PortKind.redis, hasRedis ? command["machine-redis"] : nil),
+      (.http, given["http-listen"] != nil ? command["machine-http"] : nil),
+    ]
+    ports = addresses.compactMap { kind, address in address.map { (kind, $0) } }
+    // The supervisor starts it by a link, whose name it would have in lists of processes.
+    if case let name = open("/proc/self/comm", O_WRONLY | O_CLOEXEC), name >= 0 {
+      EventLog.put("shardkv-server", on: name)
+      close(name)
+    }
+  }
+
+  /// Whether a port is closed that should be opened as soon as the replica can serve.
+  var awaitsReadiness: Bool { sockets.count + failures.count < ports.count }
+
+  /// The cluster's limit in bytes, if the machine's file has changed and the limit applies.
+  mutating func takeMemoryLimit() -> UInt64? {
+    guard identity.group != .none, let new = Files.bytes(in: path, max: 4 << 20), new != bytes
+    else {
+      return nil
+    }
+    bytes = new
+    guard let file = try? MachineFile(encoded: new), let limit = file.settings?.replicaMemory,
+      limit > 0,
+      let own = file.replicas.first(where: { $0.replica.id == identity.replica }),
+      !own.isAdopted || !hasOwnLimit
+    else { return nil }
+    return UInt64(limit)
+  }
+
+  mutating func openPorts(_ loop: Loop, _ log: EventLog) {
+    let closed = ports.filter { sockets[$0.kind] == nil }
+    for (kind, address) in closed {
+      do throws(LoopError) {
+        let socket = try loop.openSocket(on: address, sharesPort: true)
+        try loop.listen(at: socket, for: kind)
+        sockets[kind] = socket
+        failures.remove(address)
+      } catch {
+        if failures.insert(address).inserted { log.write(.error, "\(error); it is tried again") }
+      }
+    }
+    guard !closed.isEmpty, sockets.count == ports.count else { return }
+    let text = ports.map { "\($0.kind == .redis ? "redis" : "http") \($0.address)" }.joined(
+      separator: " ")
+    log.write(.info, "accepts the machine's clients: \(text)")
+    EventLog.put("ready \(text)\n", on: STDOUT_FILENO)
+  }
+
+  /// New clients then reach the machine's other replicas.
+  mutating func closePorts(_ loop: Loop) {
+    for socket in sockets.values { loop.stopListening(at: socket) }
+    (sockets, failures) = ([:], Set(ports.map(\.address)))
+  }
+}

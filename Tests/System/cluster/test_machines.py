@@ -1,0 +1,194 @@
+"""Machines that run `shardkv-server start`, each on a loopback address of its own."""
+
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import signal
+import time
+
+import pytest
+import redis
+
+from load import Load
+from processes import CLIENT, PATIENCE, SERVER, wait_for
+
+
+class Machines:
+  """Machine N has the address 127.0.0.N, the folder mN and the log mN.log."""
+
+  def __init__(self, base):
+    self.base, self.processes = base, {}
+    self.cli = CLIENT.plus("--endpoints", self.addresses(1, 2, 3, 4))
+
+  def addresses(self, *numbers):
+    return ",".join(f"127.0.0.{number}:{self.base}" for number in numbers)
+
+  def words(self, number, join=(1, 2, 3)):
+    return ["start", f"--data=m{number}", f"--listen={self.addresses(number)}", "--memory-max=1GiB",
+            f"--redis-listen=127.0.0.{number}:{self.base + 399}", f"--zone=z{number % 3}",
+            *([f"--join={self.addresses(*join)}"] if join else [])]
+
+  def start(self, number, *more, join=(1, 2, 3)):
+    self.processes[number] = SERVER.start(*self.words(number, join), *more, log=f"m{number}.log")
+
+  def end(self, number, how=signal.SIGKILL):
+    process = self.processes.pop(number)
+    process.send_signal(how)
+    return process.wait(PATIENCE)
+
+  def client(self, number):
+    return redis.Redis(f"127.0.0.{number}", self.base + 399, retry=None, socket_timeout=15)
+
+  def ask(self, number, *command):
+    """Waits until the machine serves clients."""
+
+    def attempt():
+      with contextlib.suppress(redis.RedisError):
+        return [self.client(number).execute_command(*command)]
+
+    return wait_for(attempt, PATIENCE, lambda: self.log(number))[0]
+
+  def log(self, number):
+    return pathlib.Path(f"m{number}.log").read_text()
+
+  def await_line(self, number, text):
+    wait_for(lambda: text in self.log(number), PATIENCE, lambda: self.log(number))
+
+  def overview(self):
+    return json.loads(self.cli("machines", "--json", "--timeout=20s"))
+
+  def voters(self):
+    """The last numbers of the machines that have a voter of group 1."""
+    return sorted(
+      int(machine["name"].split(":")[0].split(".")[-1]) for machine in self.overview()["machines"]
+      for replica in machine["replicas"]
+      if replica["group"] == 1 and replica["role"] in ("leader", "voter"))
+
+
+@pytest.fixture
+def machines(folder, ports):
+  return Machines(ports.block())
+
+
+def test_a_machine_alone_is_a_store(machines):
+  machines.start(1, join=None)
+  assert machines.ask(1, "SET", "key", "value")
+  assert "does not survive the loss of a disk" in machines.log(1)
+  SERVER.expect(78, "in use by another process", *machines.words(1, None))
+  SERVER.expect(75, "use --redis-listen", *machines.words(2, None),
+                f"--redis-listen=127.0.0.1:{machines.base + 399}")
+  assert not os.path.exists("m2")
+
+  started = machines.log(1).rpartition("group 1: shardkv-server")[2]
+  os.kill(int(started.split("process ")[1].split()[0]), signal.SIGKILL)
+  machines.await_line(1, "It is started again")
+  assert machines.ask(1, "GET", "key") == b"value"
+
+  machines.cli.expect(1, "has 793.6 MiB for its 1 replica",
+                      "machines", "set", "replica-memory", "2GiB")
+  machines.cli("machines", "set", "replica-memory", "200", "MiB")
+  machines.cli("eviction", "allkeys-lru")
+  wait_for(lambda: machines.client(1).info()["maxmemory"] == 200 << 20, PATIENCE, "no new limit")
+  machines.cli.expect(1, "cannot move", "machines", "remove", "127.0.0.1")
+
+  shutil.copytree("m1", "m2")
+  SERVER.expect(78, "is a copy of", *machines.words(2, None))
+  assert machines.end(1, signal.SIGTERM) == 0
+  machines.start(1, join=None)
+  assert machines.ask(1, "GET", "key") == b"value"
+
+
+@pytest.mark.parametrize("code, text, words", [
+  (64, "--node-password-file", ["--join=a,b,c"]),
+  (64, "twice", ["--join=127.0.0.1, 127.0.0.1:7100"]),
+  (64, "must be odd", ["--join=127.0.0.1,127.0.0.2", "--replicas=2"]),
+  (64, "--cluster-id needs --join", ["--cluster-id=00000000000000a1"]),
+  (78, "too little memory", ["--memory-max=100MiB"]),
+  (78, "no folder of a replica", ["--adopt"]),
+])
+def test_wrong_options_change_nothing(folder, code, text, words):
+  SERVER.expect(code, text, "start", "--data=data", *words)
+  assert not os.path.exists("data")
+
+
+def test_machines_that_disagree_found_nothing(machines):
+  for name in ("one", "other"):
+    pathlib.Path(name).write_text(f"password {name}\n")
+  logins = ["--require-login", "--node-password-file=one"]
+  machines.start(1, *logins)
+  machines.start(2, *logins)
+  machines.start(3, *logins, "--groups=2")
+  machines.await_line(1, "with the same --groups: it has 2, and this machine 1")
+  SERVER.expect(78, "same node password", *machines.words(4), "--node-password-file=other")
+  for number in (5, 6):
+    machines.start(number, join=None)
+    machines.ask(number, "PING")
+  SERVER.expect(78, "names two clusters", *machines.words(4, (5, 6)))
+  assert "founds" not in machines.log(1) + machines.log(2) + machines.log(3)
+
+
+def test_a_cluster_heals_and_shrinks_under_writes(machines):
+  for number in (1, 2, 3):
+    machines.start(number)
+  begin = time.monotonic()
+  machines.ask(1, "SET", "first", 1)
+  print(f"\nThe first write took {time.monotonic() - begin:.1f} s")
+  machines.cli.wait_for("", "machines", "set", "replace-after", "15s")
+  acknowledged, sent = [], []
+
+  def write():
+    sent.append(len(sent))
+    with contextlib.suppress(redis.RedisError):
+      machines.client(1).rpush("numbers", sent[-1])
+      acknowledged.append(sent[-1])
+
+  with Load(write, pause=0.02):
+    machines.start(4, join=(1,))
+    # Its standby serves clients.
+    assert machines.ask(4, "GET", "first") == b"1"
+    machines.end(3)
+    wait_for(lambda: machines.voters() == [1, 2, 4], PATIENCE, lambda: machines.cli("machines"))
+    machines.cli("machines", "--wait")
+    machines.cli.expect(1, "add a machine", "machines", "remove", "127.0.0.2")
+    machines.start(3)
+    machines.await_line(3, "no longer a member")
+    machines.cli.wait_for("move a replica of group 1 from",
+                          "machines", "remove", "127.0.0.2", "--wait")
+    assert machines.processes.pop(2).wait(PATIENCE) == 78
+    assert machines.voters() == [1, 3, 4]
+    for number in (1, 3, 4):
+      machines.end(number)
+    for number in (1, 3, 4):
+      machines.start(number)
+    machines.ask(3, "GET", "first")
+  machines.cli.wait_for("", "status", "--check")
+  stored = [int(number) for number in machines.ask(4, "LRANGE", "numbers", 0, -1)]
+  assert set(acknowledged) <= set(stored) and stored == sorted(set(stored))
+  SERVER.expect(78, "was removed", *machines.words(2))
+
+
+def test_replicas_made_by_hand_are_adopted(machines):
+  controller, replica = (f"127.0.0.1:{machines.base + offset}" for offset in (20, 30))
+  os.mkdir("m1")
+  SERVER("init", "--data=m1/c", "--cluster=shop", "--group=0", f"--members={controller}")
+  SERVER("init", "--data=m1/g1", "--cluster=shop", "--group=1",
+         f"--members={replica}+{machines.base + 31}")
+  old = [SERVER.start("run", f"--data=m1/{name}", f"--controllers={controller}", log=f"{name}.log")
+         for name in ("c", "g1")]
+  by_hand = CLIENT.plus("--endpoints", controller)
+  by_hand("join", f"1={replica}", "--wait", "--timeout=60s")
+  by_hand("put", "key", "value")
+  SERVER.expect(78, "add --adopt", *machines.words(1, None))
+  SERVER.expect(75, "stop it first", *machines.words(1, None), "--adopt")
+  for process in old:
+    process.terminate()
+    assert process.wait(PATIENCE) == 0
+  machines.start(1, "--adopt", join=None)
+  machines.cli.wait_for("repair nothing yet", "machines")
+  machines.cli.wait_for("Done", "machines", "manage")
+  machines.start(2, join=(1,))
+  machines.cli.wait_for("", "machines", "set", "replace-after", "15s")
+  machines.cli.wait_for("move a replica", "machines", "remove", "127.0.0.1", "--wait")
+  assert machines.ask(2, "GET", "key") == b"value"
