@@ -117,11 +117,11 @@ def test_clients_that_do_not_read_do_not_stop_writers(start_store):
   cache = Cache(start_store, 128 * MIB)
   cache.fill()
   client, silent = cache.client(0), []
-  client.set("large", b"x" * (2 * MIB))
+  client.hset("large", "field", b"x" * (2 * MIB))
   while "wait for their memory" not in cache.store.logs():
     assert len(silent) < 10
     silent.append(client.connection_pool.make_connection())
-    silent[-1].send_packed_command([b"GETEX large PERSIST\r\n" * 5])
+    silent[-1].send_packed_command([b"HGETEX large PERSIST FIELDS 1 field\r\n" * 5])
     time.sleep(0.3)
     assert cache.client().set("small", 1)
   assert "are refused" not in cache.store.logs()
