@@ -75,7 +75,7 @@ final class MachineWorld {
         machine.downSince = now
         note("\(machine.host) is down or cut off")
       }
-      for folder in machine.folders.values where folder.runsSince != nil { folder.runsSince = now }
+      for folder in machine.sortedFolders where folder.runsSince != nil { folder.runsSince = now }
       return
     }
     if machine.upSince == nil {
@@ -93,7 +93,7 @@ final class MachineWorld {
   private func advanceGroups() throws(BrokenRule) {
     running = [:]
     for machine in machines where machine.isReachable(now) {
-      for folder in machine.folders.values where folder.runsSince != nil {
+      for folder in machine.sortedFolders where folder.runsSince != nil {
         running[folder.replica.id] = folder
       }
     }

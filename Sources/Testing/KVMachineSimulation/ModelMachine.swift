@@ -34,6 +34,7 @@ final class ModelMachine {
   }
 
   var host: String { address.hostPart }
+  var sortedFolders: [ModelFolder] { folders.values.sorted { $0.incarnation < $1.incarnation } }
   /// Whether it will never again be steady.
   var isGone: Bool { backAt == .max || flaps }
 
@@ -52,7 +53,7 @@ final class ModelMachine {
 
   func cutPower() {
     (supervisor, inbox) = (nil, [])
-    for folder in folders.values { folder.runsSince = nil }
+    for folder in sortedFolders { folder.runsSince = nil }
   }
 
   func loseDisk() {

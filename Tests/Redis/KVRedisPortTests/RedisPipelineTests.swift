@@ -66,7 +66,7 @@ struct RedisPipelineTests {
     let last = seat.table.node.raft.lastIndex.rawValue
     try seat.acknowledge(last, term: term)
     for client in clients { #expect(seat.table.text(on: client) == "+OK\r\n") }
-    let requests = [String(repeating: "GETEX a\r\n", count: 20), "GETEX b\r\n"]
+    let requests = [String(repeating: "SET a x NX GET\r\n", count: 20), "GETEX b\r\n"]
     seat.table.take(zip(clients, requests).map { .link(.received($0, Array($1.utf8))) })
     #expect(seat.table.node.raft.lastIndex.rawValue == last + 1)
     try seat.acknowledge(last + 1, term: term)
