@@ -75,17 +75,34 @@ struct SlowWorkScenarios {
     #expect(try #require(try lab.leader(1).node).status().lastIndex.rawValue >= before + 5)
   }
 
-  @Test func theSameHoldsForGETEX() throws {
+  @Test(arguments: [
+    ("GETEX text EX 100", true), ("SET text x NX GET", true), ("GETDEL text", false),
+    ("HGETEX hash PERSIST FIELDS 1 long", true), ("HGETEX hash PERSIST FIELDS 1 short", false),
+    ("LMOVE list list LEFT RIGHT", true), ("BLMOVE list list LEFT RIGHT 0", true),
+    ("RPOPLPUSH list list", false), ("LPOP list", false),
+    ("XREADGROUP GROUP g c STREAMS stream 0", true),
+    ("XREADGROUP GROUP g c STREAMS stream >", false),
+    ("XAUTOCLAIM stream g d 0 0", true), ("XCLAIM stream g d 0 1-1", true),
+    ("XCLAIM stream g d 0 1-1 JUSTID", false), ("EVAL incr,k2;get,k1 2 text count", true),
+  ])
+  func writesThatLeaveTheirLongAnswersStoredWaitToo(command: String, waits: Bool) throws {
     let lab = try TransactionLab(groups: 1)
-    let client = try lab.client(at: 1)
-    _ = try client.ask("SETRANGE long 100000 x")
-    try lab.measure(1, used: 95, of: 96, free: 10, output: 128)
+    let (client, long) = (try lab.client(at: 1), String(repeating: "x", count: 70_000))
+    for line in [
+      "SETRANGE text 100000 x", "HSET hash short x long \(long)", "RPUSH list \(long) x",
+      "XADD stream 1-1 f \(long)", "XGROUP CREATE stream g 0",
+      "XREADGROUP GROUP g c STREAMS stream >",
+    ] {
+      #expect(try client.error(of: line) == "")
+    }
+    try lab.measure(1, used: 60, of: 96, free: 10, output: 128)
     var isAnswered = false
-    client.begin("GETEX long EX 100") { _ in isAnswered = true }
+    client.begin(command) { _ in isAnswered = true }
     try lab.lab.run(milliseconds: 2_000)
-    #expect(!isAnswered)
+    #expect(isAnswered != waits)
     try lab.measure(1, used: 20, of: 96)
     #expect(isAnswered)
+    #expect(try client.ask("INCR count") == .integer(command.hasPrefix("EVAL") ? 2 : 1))
   }
 
   @Test func aSlowScriptOverGroupsThatOnlyReadsLetsOthersPass() throws {

@@ -53,8 +53,7 @@ package struct ScriptBatch: Sendable {
   /// Whether its first script may be interrupted by ``ScriptOrder/yield(_:)``.
   package var firstMayYield: Bool = true
 
-  /// The positions of the requests that must run again later if they only read, and their answers
-  /// are long.
+  /// The positions of the requests that must run again later if their answers are long.
   package var withoutAnswerRoom: Set<Int> = []
 
   /// The bytes of memory that a script may have in a process with this limit.

@@ -149,12 +149,14 @@ extension ShardGroupMachine {
     }
   }
 
-  /// About how many bytes the answer has that a read would get now, or else how many it would go
-  /// through; 0: few, or it is no read. GETEX counts as one: it frees nothing, so a crowd can ask
-  /// for the same value again and again.
-  package func longReadBytes(of command: KeyedCommand) -> Int {
+  /// About how many bytes the answer has that a command would get now, or else how many it would go
+  /// through; 0: few, or it frees what it answers with.
+  package func longAnswerBytes(of command: KeyedCommand) -> Int {
+    if command.isWrite {
+      return command.readsOfKeptValues.reduce(0) { $0 + longAnswerBytes(of: $1) }
+    }
     let flags = command.facts.flags
-    if command.runsScript || flags.isDisjoint(with: [.readOnly, .scansKeys]) { return 0 }
+    if command.runsScript || !flags.contains(.readOnly) { return 0 }
     let size = command.withArguments { facts, arguments in
       facts.keyPlaces.reduce(0) { $0 + memoryBytes(ofKey: arguments[$1]) }
     }

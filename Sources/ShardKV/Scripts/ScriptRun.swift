@@ -36,14 +36,20 @@ package struct ScriptRun: Sendable {
   package var takesMore: Bool { !isOver && replyBytes < Self.replyBytesMax }
 
   /// Carries out a request.
-  /// - Returns: `nil` if it has changed nothing, and its replies have more than `bytesMax` bytes.
+  /// - Returns: `nil` if its replies have more than `bytesMax` bytes, and it has not freed about as
+  ///   much. Nothing of it counts then.
   package mutating func withShortReplies<Result>(bytesMax: Int, _ body: (inout ScriptRun) -> Result)
     -> Result?
   {
     let (mark, before) = (stage.mark, replyBytes)
+    let stored = bytesMax == .max ? 0 : stage.machine.memoryBytes
     let result = body(&self)
-    guard replyBytes - before > bytesMax, !stage.hasEffects(since: mark), !isOver else {
-      return result
+    guard replyBytes - before > bytesMax, !isOver,
+      2 * (stored - stage.machine.memoryBytes) < replyBytes - before
+    else { return result }
+    if stage.hasEffects(since: mark) {
+      stage.cut(to: mark)
+      isOver = true
     }
     replyBytes = before
     return nil

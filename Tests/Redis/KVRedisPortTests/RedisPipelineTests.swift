@@ -58,14 +58,14 @@ struct RedisPipelineTests {
   @Test func longAnswersDelayTheValuesOfOthersOnlyOnce() throws {
     var seat = try Seat()
     let term = try seat.lead()
-    let clients = (1...2).map { seat.table.redis($0) }
+    let (clients, writer) = ((1...2).map { seat.table.redis($0) }, seat.table.redis(3))
     let value = String(repeating: "v", count: 1 << 20)
-    seat.table.receive(Array("SET b x\r\n".utf8), on: clients[1])
+    seat.table.receive(Array("SET b x\r\n".utf8), on: writer)
+    try seat.acknowledge(seat.table.node.raft.lastIndex.rawValue, term: term)
     seat.table.receive(
-      Array("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$\(value.count)\r\n\(value)\r\n".utf8), on: clients[0])
+      Array("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$\(value.count)\r\n\(value)\r\n".utf8), on: writer)
     let last = seat.table.node.raft.lastIndex.rawValue
-    try seat.acknowledge(last, term: term)
-    for client in clients { #expect(seat.table.text(on: client) == "+OK\r\n") }
+    // The long value is not applied yet, so nothing tells that the answers will be long.
     let requests = [String(repeating: "SET a x NX GET\r\n", count: 20), "GETEX b\r\n"]
     seat.table.take(zip(clients, requests).map { .link(.received($0, Array($1.utf8))) })
     #expect(seat.table.node.raft.lastIndex.rawValue == last + 1)

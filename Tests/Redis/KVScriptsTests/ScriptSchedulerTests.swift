@@ -46,7 +46,8 @@ struct ScriptSchedulerTests {
     scripts.effects.removeAll().map { effect in
       switch effect {
       case .complete(let requester, .result(let result)):
-        "\(requester.connection.number) \(result.replies.first?.isError == true ? "error" : "result")"
+        "\(requester.connection.number) "
+          + "\(result.replies.first?.isError == true ? "error" : "result")"
       case .complete(let requester, .reply(let body)): "\(requester.connection.number) \(body)"
       case .busy(let requester): "\(requester.connection.number) busy"
       case .coordinate(let requester, _): "\(requester.connection.number) coordinate"
@@ -64,7 +65,7 @@ struct ScriptSchedulerTests {
     #expect(scripts.seconds(9_000_000_000) == seconds)
   }
 
-  @Test mutating func longAnswersOfScriptsThatOnlyReadWaitForMemory() throws {
+  @Test mutating func longAnswersOfScriptsWaitForMemory() throws {
     var memory = MemoryAllowance()
     (memory.answerRoom, memory.output) = (0, 8 << 20)
     scripts.measured(memory, now: 0)

@@ -113,15 +113,19 @@ def test_slow_clients_do_not_stop_other_writers(cache):
 
 
 def test_clients_that_do_not_read_do_not_stop_writers(start_store):
-  """Answers to writes cannot wait for memory, so these fill the process."""
+  """New entries of a stream do not wait for memory, so these fill the process."""
   cache = Cache(start_store, 128 * MIB)
   cache.fill()
   client, silent = cache.client(0), []
-  client.hset("large", "field", b"x" * (2 * MIB))
+  client.xadd("large", {"field": b"x" * (2 * MIB)})
+  groups = [f"group-{number}" for number in range(50)]
+  for group in groups:
+    client.xgroup_create("large", group, 0)
   while "wait for their memory" not in cache.store.logs():
     assert len(silent) < 10
+    reads = [f"XREADGROUP GROUP {groups.pop()} c STREAMS large >\r\n" for _ in range(5)]
     silent.append(client.connection_pool.make_connection())
-    silent[-1].send_packed_command([b"HGETEX large PERSIST FIELDS 1 field\r\n" * 5])
+    silent[-1].send_packed_command(["".join(reads).encode()])
     time.sleep(0.3)
     assert cache.client().set("small", 1)
   assert "are refused" not in cache.store.logs()

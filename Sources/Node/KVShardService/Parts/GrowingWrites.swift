@@ -21,7 +21,7 @@ extension ProposedWrite {
     var (growth, answerBytes) = (0, 0)
     for (place, command) in commands.enumerated() {
       if commands.createsData { estimate.add(command, machine) }
-      let answers = answerBytes + machine.longReadBytes(of: command)
+      let answers = answerBytes + machine.longAnswerBytes(of: command)
       if case .commands = request, place > 0,
         estimate.bytes + answers > max(growth + answerBytes, Self.sharedGrowthMax)
       {

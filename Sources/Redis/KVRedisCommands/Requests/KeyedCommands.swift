@@ -90,11 +90,9 @@ package struct KeyedCommands: Sendable {
   }
   /// Whether a command is marked with ``CommandDescription/Flags/scansKeys``.
   package var scansKeys: Bool { flags.contains(.scansKeys) }
-  /// For a write: whether its commands, or the answers to reads among them, may need much more
-  /// memory than its arguments.
-  package var mayAllocateMuch: Bool {
-    !flags.isDisjoint(with: [.createsData, .readOnly, .scansKeys])
-  }
+  /// For a write: whether its commands or their answers may need much more memory than its
+  /// arguments.
+  package var mayAllocateMuch: Bool { createsData || !repliesBriefly }
   /// Whether one of the commands may read keys that it finds by a pattern.
   package var readsPatterns: Bool { flags.contains(.readsPatterns) }
   /// The size of all arguments in bytes.
