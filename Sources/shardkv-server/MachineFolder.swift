@@ -57,8 +57,7 @@ struct MachineFolder {
       throw Failure(
         .configuration,
         "\(path) is the folder of one replica: run it with 'shardkv-server run', or give the "
-          + "folder "
-          + "above it to 'start --adopt'")
+          + "folder above it to 'start --adopt'")
     }
     for name in names.sorted()
     where !name.hasPrefix(RetiredReplica.prefix) && access("\(path)/\(name)/identity", F_OK) == 0
@@ -101,8 +100,7 @@ struct MachineFolder {
       throw Failure(
         .configuration,
         "\(path)/\(name) is a replica that this machine does not know. To take it over, stop it "
-          + "and "
-          + "add --adopt")
+          + "and add --adopt")
     }
     try adopt(name, in: path, isOwn: isOwn, to: &contents)
   }

@@ -20,7 +20,7 @@ extension Situation {
     guard table.isManaged else { return overview }
     let (steps, end) = layout.forecast()
     overview.changes =
-      underWay(layout) + absences(layout) + upcoming(steps, layout) + blocked(layout, end)
+      underWay(layout) + absences(layout) + upcoming(steps, layout, end) + blocked(layout, end)
     overview.warnings += sharedZones(end)
     return overview
   }
@@ -123,11 +123,14 @@ extension Situation {
     return changes
   }
 
-  private func upcoming(_ steps: [Layout.Step], _ layout: Layout) -> [Change] {
+  private func upcoming(_ steps: [Layout.Step], _ layout: Layout, _ end: Layout) -> [Change] {
     guard let first = steps.first else {
-      // The last step of a removal is not the planner's.
-      return table.machines.filter { table.leaving.contains($0.id) }.map {
-        Change("remove machine \($0.name)", waitsFor: "its replicas to leave and stop")
+      // The last step of a removal is not the planner's. One that cannot get so far is blocked.
+      let needed = Set(end.groups.flatMap(\.voters).map(\.place))
+      return table.machines.indices.filter { end.places[$0].isLeaving && !needed.contains($0) }.map
+      {
+        Change(
+          "remove machine \(table.machines[$0].name)", waitsFor: "its replicas to leave and stop")
       }
     }
     let listed = Array(steps.prefix(Self.listedStepsMax))

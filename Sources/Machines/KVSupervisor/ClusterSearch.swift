@@ -126,7 +126,9 @@ struct ClusterSearch: Sendable {
     if let wanted = options.cluster {
       return "a member of cluster \(wanted): all of --join are empty"
     }
-    if hasSeenCluster { return "the member of a cluster that has answered before" }
+    if hasSeenCluster {
+      return "the cluster that it has met before. If that is gone for good, restart this machine"
+    }
     guard heard.contains(where: { $0.from.run == own.run }) else {
       return "the machines of --join to found a cluster; this one is not among them"
     }
@@ -142,8 +144,10 @@ struct ClusterSearch: Sendable {
     if list.count < options.founding.replicas {
       return "a cluster to join: founding one takes \(options.founding.replicas) machines in --join"
     }
-    let isAgreed = own.mayFound && heard.allSatisfy(\.from.mayFound)
-    return isAgreed ? nil : "members of an existing cluster to greet it, for 5 seconds"
+    guard own.mayFound else { return "members of an existing cluster to greet it, for 5 seconds" }
+    return heard.first { !$0.from.mayFound }.map {
+      "\($0.address) to agree; its log says why it waits"
+    }
   }
 
   private func found(with founders: [Machine], _ random: inout SeededGenerator) -> Decision {

@@ -34,14 +34,14 @@ struct Folders: Sendable {
     for local in file.replicas {
       let replica = local.replica
       let known = assignment.memberships.first { $0.identity == replica.identity }
-      if let known, known.replicas.contains(replica.id) {
+      // The replicas of a group that has left still run, and report their membership.
+      let hasEnded = assignment.retired.contains(replica.identity)
+      if let known, !hasEnded, known.replicas.contains(replica.id) {
         guard local.membership == nil, let place = file.replicas.firstIndex(of: local) else {
           continue
         }
         file.replicas[place].membership = known.number
-      } else if assignment.retired.contains(replica.identity)
-        || known.map({ isLater($0, local) }) == true
-      {
+      } else if hasEnded || known.map({ isLater($0, local) }) == true {
         let retired = RetiredReplica(id: replica.id, folder: local.folder, time: wall)
         file.replicas.removeAll { $0 == local }
         file.retired.append(retired)
@@ -49,8 +49,7 @@ struct Folders: Sendable {
           LogEvent(
             .info,
             "the replica of \(replica.group.inWords) is no longer a member; its folder is kept "
-              + "for a "
-              + "day as \(retired.keptFolder)", audit: .administration))
+              + "for a day as \(retired.keptFolder)", audit: .administration))
       }
     }
     if file.retired.count > Self.retiredMax,

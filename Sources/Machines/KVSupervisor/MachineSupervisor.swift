@@ -183,8 +183,7 @@ package struct MachineSupervisor: Sendable {
       log(
         .warning,
         "this machine does not reach itself at \(address). If its address has changed, give the "
-          + "new "
-          + "one with --advertise")
+          + "new one with --advertise")
     }
   }
 

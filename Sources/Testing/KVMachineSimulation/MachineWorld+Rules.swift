@@ -103,6 +103,12 @@ extension MachineWorld {
       table.groups.count > 1
     else { throw BrokenRule("a change never ends") }
     let good = machines.filter { !$0.isGone && !$0.isRemoved }
+    let members = Set(liveGroups.flatMap(\.members).map(\.id))
+    if let machine = good.first(where: { machine in
+      machine.sortedFolders.contains { $0.runsSince != nil && !members.contains($0.replica.id) }
+    }) {
+      throw BrokenRule("\(machine.host) runs a replica that no group has")
+    }
     let (count, settings) = (table.groups.count - 1, table.settings)
     func capacity(_ machine: ModelMachine) -> Int { machine.capacity }
     guard settings.groupsThatFit(good.map(capacity)) >= count else { return false }
@@ -119,7 +125,8 @@ extension MachineWorld {
       Set(good.map(capacity)).count == 1,
       placed.contains(where: { Set($0.map(\.?.zone)).count < $0.count })
     {
-      throw BrokenRule("replicas share a zone without need")
+      let hosts = placed.map { $0.compactMap { $0.map { "\($0.host)/\($0.zone)" } }.sorted() }
+      throw BrokenRule("replicas share a zone without need: \(hosts)")
     }
     if Set(good.map(capacity)).count == 1, zones.count == 1 { try checkEvenness(on: good) }
     return true

@@ -148,7 +148,7 @@ final class MachineWorld {
     controllers.proposal = decisions.table
     for order in decisions.orders where !random.chance(0.05) {
       orders.append((now + (random.chance(0.1) ? random.next(in: 1...40) : 0), cluster, order))
-      if random.chance(0.1) { orders.append((now + random.next(in: 1...40), cluster, order)) }
+      if random.chance(0.2) { orders.append((now + random.next(in: 1...200), cluster, order)) }
     }
   }
 
@@ -232,7 +232,11 @@ final class MachineWorld {
     case .delete(let retired): return [.deleted(retired.id)]
     case .log(let event): note("\(machine.host): \(event.message)")
     case .exit(let refusal):
-      guard machine.isRemoved || refusal?.hasPrefix("--join names two clusters") == true else {
+      let needed = clusters.map { $0.controllers.table?.settings.replicaMemory ?? 0 }.max() ?? 0
+      guard
+        machine.isRemoved || machine.memory < needed && machine.folders.isEmpty
+          || refusal?.hasPrefix("--join names two clusters") == true
+      else {
         throw BrokenRule("\(machine.host) has ended: \(refusal ?? "")")
       }
       machine.backAt = .max

@@ -108,7 +108,7 @@ final class ModelFolder {
   let incarnation: Int
   /// How much of the group's data it has, and how much it gets in a second.
   var percent: Int
-  let speed: Int
+  var speed: Int
   var isDamaged = false
   /// Since when its process has run without being cut off; `nil`: it does not run.
   var runsSince: Int?

@@ -10,6 +10,9 @@ final class ModelMachine {
   let capacity: Int
   var level = FeatureLevel.newest
 
+  /// Its `--cluster-id`.
+  var cluster: ClusterID?
+
   var file: MachineFile?
   var folders: [String: ModelFolder] = [:]
   /// `nil` while the machine is down.
@@ -33,6 +36,8 @@ final class ModelMachine {
     (address, self.zone, self.capacity) = ("m\(number):7100", "z\(zone)", capacity)
   }
 
+  /// The cores decide its capacity, unless a single group gets all memory of larger machines.
+  var memory: Int { capacity << 30 }
   var host: String { address.hostPart }
   var sortedFolders: [ModelFolder] { folders.values.sorted { $0.incarnation < $1.incarnation } }
   /// Whether it will never again be steady.
@@ -42,12 +47,12 @@ final class ModelMachine {
 
   func start(_ founding: FoundingOptions, bugs: MachineBugs, seed: UInt64, now: Moment) {
     let first = file ?? MachineFile(id: MachineID(rawValue: seed | 1))
-    // Memory is plentiful, so the cores decide.
+
     let machine = Machine(
-      id: first.id, address: "", zone: zone, memory: capacity << 30, cores: 2 * capacity,
+      id: first.id, address: "", zone: zone, memory: memory, cores: 2 * capacity,
       level: level)
     var options = SupervisorOptions(founding: founding, machine: machine, listen: "0.0.0.0:7100")
-    options.bugs = bugs
+    (options.bugs, options.cluster) = (bugs, cluster)
     supervisor = MachineSupervisor(options, saved: file, file: first, seed: seed, now: now)
   }
 

@@ -4,17 +4,18 @@ import Testing
 
 /// `shardkv-sim machines` runs many more seeds.
 struct MachineRunTests {
-  /// Bugs, each with a seed that finds it. No such seed is known for `ordersUnfenced` and
-  /// `noSecondMove`.
+  /// Each bug with a seed that finds it.
   static let finders: [(MachineBug, UInt64)] = [
-    (.targetHasGroup, 1), (.changesNotCounted, 1), (.equalCostMoves, 1), (.leaderToUnsteady, 2),
-    (.zonesBlockRepair, 26), (.reportRestartsDelay, 2), (.zonesIgnored, 1), (.noSpareRoom, 29),
-    (.noLongerDelay, 2), (.lossesLowerGroups, 1), (.retiresByOldMembership, 2),
-    (.majorityFounds, 2), (.idFromAddresses, 1), (.createsTwice, 37), (.waitsForControllers, 2),
-    (.growsDuringUpgrade, 5),
+    (.targetHasGroup, 4), (.ordersUnfenced, 7), (.changesNotCounted, 1), (.equalCostMoves, 1),
+    (.leaderToUnsteady, 2), (.noSecondMove, 59), (.zonesBlockRepair, 24), (.reportRestartsDelay, 2),
+    (.zonesIgnored, 1), (.noSpareRoom, 32), (.noLongerDelay, 11), (.lossesLowerGroups, 1),
+    (.retiresByOldMembership, 2), (.majorityFounds, 1), (.idFromAddresses, 2), (.createsTwice, 13),
+    (.waitsForControllers, 1), (.growsDuringUpgrade, 5),
   ]
 
-  @Test(arguments: Set(finders.map(\.1) + [3, 4]).sorted())
+  @Test func eachBugHasASeed() { #expect(Self.finders.map(\.0) == MachineBug.allCases) }
+
+  @Test(arguments: Set(finders.map(\.1) + [3]).sorted())
   func machinesKeepTheRulesAndComeToRest(seed: UInt64) throws { try MachineRun(seed: seed).run() }
 
   @Test(arguments: finders)
