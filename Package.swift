@@ -142,10 +142,9 @@ let package = Package(
       tests(
         "ScenarioTests",
         [
-          "KVBalancing", "KVBasics", "KVChecksums", "KVClerk", "KVNode", "KVPorts", "KVRESP",
-          "KVRaftMessages", "KVRedisCommands", "KVRedisPort", "KVReports", "KVSessions",
-          "KVShardCommands",
-          "KVShardMap", "KVSimulation", "KVWire", "Raft",
+          "KVBalancing", "KVBasics", "KVChecksums", "KVClerk", "KVHTTPAPI", "KVNode", "KVPorts",
+          "KVRESP", "KVRaftMessages", "KVRedisCommands", "KVRedisPort", "KVReports", "KVSessions",
+          "KVShardCommands", "KVShardMap", "KVSimulation", "KVWire", "Raft",
         ]),
       tests("ShardCtrlerTests", ["KVBasics", "KVSessions", "KVShardMap", "ShardCtrler"]),
       tests(

@@ -81,6 +81,8 @@ extension NodeAccess {
   fileprivate init(_ settings: EffectiveSettings) throws(UsageError) {
     self.init()
     nodePassword = try settings.secret("node-password-file", or: "SHARDKV_NODE_PASSWORD")
+    otherNodePassword = try settings.secret(
+      "other-node-password-file", or: "SHARDKV_OTHER_NODE_PASSWORD")
     requiresLogin = settings.isOn("require-login")
     if settings["tls-cert"] != nil, settings["tls-mode"] == "require",
       settings["tls-client-ca"] != nil

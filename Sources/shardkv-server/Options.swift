@@ -40,7 +40,7 @@ let options = CommandLineTable(
           names changes that need a restart. If anything is wrong, all settings stay as they are.
           Other signals have no effect.
           With --create and the options of 'init', the same command is right for the first start and
-          all later ones, as in containers. If the folder is missing but the group exists, a new
+          all later ones. If the folder is missing but the group exists, a new
           replica takes the place of the lost one: as soon as that has been silent for a minute, and
           all others are healthy.
         """),

@@ -28,6 +28,8 @@ struct Server: ~Copyable {
   private var encryption: NodeEncryption
   private var upkeep: Upkeep
   private(set) var supervised: SupervisedReplica?
+  /// How many data replicas share the disk.
+  private var diskParts: UInt64 = 1
   private var inputs: [NodeInput] = []
   private var links: [LinkInput] = []
   private var stopAt: UInt64?
@@ -258,7 +260,12 @@ struct Server: ~Copyable {
     inputs += storage.takeResults()
     inputs += scripts.takeResults()
     if !room.isEmpty { inputs += room }
-    for link in links { inputs.append(.link(link)) }
+    var hasAccepted = false
+    for link in links {
+      if case .accepted = link { hasAccepted = true }
+      inputs.append(.link(link))
+    }
+    if hasAccepted { inputs += supervised?.machineClients(among: links, loop) ?? [] }
     if now >= measureAt {
       measureAt = now + Self.measureNanoseconds
       if let change = source.takeChange() { readSettingsAgain(change) }
@@ -275,7 +282,7 @@ struct Server: ~Copyable {
   private mutating func measureRoom(_ now: UInt64) -> [NodeInput] {
     lookedAtRoomAt = now
     (writtenBytes, measuredBuffers) = (0, loop.pendingBytes + loop.readAheadBytes)
-    let disk: [NodeInput] = storage.space().map { [.diskSpace($0)] } ?? []
+    let disk: [NodeInput] = storage.space().map { [.diskSpace($0.part(of: diskParts))] } ?? []
     guard let use = measureMemory(now) else { return disk }
     var space = MemorySpace(used: use.used, limit: use.limit, allocated: use.allocated)
     (space.isExact, space.isTrimmed, space.output) = (use.isExact, use.isTrimmed, loop.pendingBytes)
@@ -310,8 +317,12 @@ struct Server: ~Copyable {
 
   private mutating func followMachine() {
     guard supervised != nil else { return }
-    if let limit = supervised?.takeMemoryLimit(), memory.change(limit: limit) {
-      log.write(.info, "the cluster's replica-memory is \(sized(limit))", audit: .settings)
+    if let file = supervised?.takeChangedFile() {
+      inputs.append(.siblings(supervised?.siblings(in: file) ?? []))
+      diskParts = UInt64(max(1, file.replicas.count { $0.replica.group != .none && !$0.isAdopted }))
+      if let limit = supervised?.memoryLimit(in: file), memory.change(limit: limit) {
+        log.write(.info, "the cluster's replica-memory is \(sized(limit))", audit: .settings)
+      }
     }
     if node.hasLeft { supervised?.closePorts(loop) }
     if node.canServeClients { supervised?.openPorts(loop, log) }

@@ -3,11 +3,19 @@ import KVArguments
 import KVBasics
 import KVDaemon
 import KVEventLoop
+import KVHTTPAPI
 import KVJournal
 import KVLinks
 import KVMachines
+import KVNode
 import KVSettings
 import KVShardMap
+
+extension DiskSpace {
+  /// The equal part of one of so many replicas. Each plans its snapshots by the space that is free,
+  /// and all may write one at the same time.
+  func part(of count: UInt64) -> DiskSpace { DiskSpace(free: free / count, total: total / count) }
+}
 
 /// What a replica does besides if `shardkv-server start` runs it: it follows the cluster's memory
 /// limit, and accepts clients at the machine's ports while it can serve them.
@@ -42,19 +50,39 @@ struct SupervisedReplica {
   /// Whether a port is closed that should be opened as soon as the replica can serve.
   var awaitsReadiness: Bool { sockets.count + failures.count < ports.count }
 
-  /// The cluster's limit in bytes, if the machine's file has changed and the limit applies.
-  mutating func takeMemoryLimit() -> UInt64? {
+  /// The machine's file if it has changed.
+  mutating func takeChangedFile() -> MachineFile? {
     guard identity.group != .none, let new = Files.bytes(in: path, max: 4 << 20), new != bytes
-    else {
-      return nil
-    }
+    else { return nil }
     bytes = new
-    guard let file = try? MachineFile(encoded: new), let limit = file.settings?.replicaMemory,
-      limit > 0,
+    return try? MachineFile(encoded: new)
+  }
+
+  /// The cluster's limit in bytes, if it applies.
+  func memoryLimit(in file: MachineFile) -> UInt64? {
+    guard let limit = file.settings?.replicaMemory, limit > 0,
       let own = file.replicas.first(where: { $0.replica.id == identity.replica }),
       !own.isAdopted || !hasOwnLimit
     else { return nil }
     return UInt64(limit)
+  }
+
+  /// Without the machine's ports, the replica stands for itself.
+  func siblings(in file: MachineFile) -> [Sibling] {
+    file.replicas.map(\.replica).filter { !ports.isEmpty && $0.id != identity.replica }.map {
+      Sibling(group: $0.group, address: $0.address.peer)
+    }
+  }
+
+  /// Tells which of the new connections have come to the machine's HTTP port.
+  @inline(never)
+  func machineClients(among links: [LinkInput], _ loop: Loop) -> [NodeInput] {
+    links.compactMap { link in
+      guard case .accepted(let connection, _) = link, connection.portKind == .http,
+        loop.localPort(of: connection) == sockets[.http]?.port
+      else { return nil }
+      return .machineClient(connection)
+    }
   }
 
   mutating func openPorts(_ loop: Loop, _ log: EventLog) {

@@ -13,6 +13,7 @@ final class HTTPClient<Resource: HTTPResource>: PortClient, @unchecked Sendable 
   var isWaiting = false
   /// Whether it is above the limit of connections.
   var isSpare = false
+  var isAtSharedPort = false
   /// The size of the last body, which the owner of the port has while the client waits.
   var bodyBytes = 0
   /// The first bytes of the connection, as long as they may be those of HTTP/2.

@@ -82,7 +82,8 @@ extension HTTPPort {
       client.request?.body = []
       return Request(
         requester: Requester(.http, client.connection, request: request.number),
-        from: client.from, resource: resource, body: request.body)
+        from: client.from, resource: resource, body: request.body,
+        isAtSharedPort: client.isAtSharedPort)
     }
   }
 }

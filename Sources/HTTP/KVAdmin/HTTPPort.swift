@@ -38,6 +38,8 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
     package let resource: Resource
     /// Empty if the resource takes none.
     package let body: [UInt8]
+    /// See ``HTTPPort/markAsShared(_:)``.
+    package let isAtSharedPort: Bool
   }
 
   /// Decides by its head whether a request is carried out. Throws the client's answer otherwise.
@@ -92,6 +94,11 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
       spares.append(state.connection)
     }
     clients.add(client)
+  }
+
+  /// Notes that a connection has come to a socket which other processes listen at too.
+  package mutating func markAsShared(_ connection: ConnectionID) {
+    clients.client(of: connection)?.isAtSharedPort = true
   }
 
   private mutating func refuseOldestSpare() {

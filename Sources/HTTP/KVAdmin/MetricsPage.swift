@@ -34,14 +34,18 @@ package struct MetricsPage: Sendable {
   package private(set) var bytes: [UInt8] = []
   private let format: Format
   private let common: (name: String, value: String)?
+  private let labelsProcess: Bool
 
   /// All metrics of a table that there is a value for.
   ///
-  /// - Parameter common: a label that all of them have first, but for those of the process.
+  /// - Parameters:
+  ///   - common: a label that all of them have first.
+  ///   - labelsProcess: whether the metrics of the process have it too.
   package init<Reading: Sendable>(
     _ reading: Reading, _ metrics: [Metric<Reading>], common: (name: String, value: String)? = nil,
-    _ format: Format
+    labelsProcess: Bool = false, _ format: Format
   ) {
+    self.labelsProcess = labelsProcess
     self.format = format
     self.common = common
     for metric in metrics {
@@ -51,6 +55,28 @@ package struct MetricsPage: Sendable {
       for sample in samples { write(sample, of: metric) }
     }
     if format == .openMetrics { write("# EOF\n") }
+  }
+
+  /// One page with the samples of several. Both formats want the samples of a metric together,
+  /// below a single description.
+  package static func merge(_ pages: [[UInt8]], _ format: Format) -> [UInt8] {
+    var families: [[UInt8]] = []
+    var places: [ArraySlice<UInt8>: Int] = [:]
+    for page in pages {
+      var (place, isNew) = (Int?.none, false)
+      for line in page.split(separator: 0x0A) where !line.elementsEqual("# EOF".utf8) {
+        if line.starts(with: "# HELP ".utf8) {
+          isNew = places[line] == nil
+          if isNew {
+            places[line] = families.count
+            families.append([])
+          }
+          place = places[line]
+        }
+        if let place, isNew || line.first != UInt8(ascii: "#") { families[place] += line + [0x0A] }
+      }
+    }
+    return families.joined() + Array((format == .openMetrics ? "# EOF\n" : "").utf8)
   }
 
   /// OpenMetrics names a family without the ending of its samples.
@@ -98,7 +124,7 @@ package struct MetricsPage: Sendable {
       write("\"")
       opening = ","
     }
-    if !metric.isOfProcess, let common { add(common.name, common.value) }
+    if labelsProcess || !metric.isOfProcess, let common { add(common.name, common.value) }
     for (name, value) in zip(metric.labels, labels) { add(name, Self.escaped(value)) }
     if let bound { add("le", bound) }
     write(opening == "," ? "} " : " ")

@@ -84,6 +84,11 @@ extension Loop {
     }
   }
 
+  /// The port of this end of a connection; `nil`: it is closed.
+  package func localPort(of id: ConnectionID) -> Int? {
+    connections[id].flatMap { SocketAddress(of: $0.descriptor, local: true) }.map { Int($0.port) }
+  }
+
   private func hold(_ id: ConnectionID, _ isHeld: Bool) {
     guard let connection = connections[id], connection.phase == .open else { return }
     connection.isHeld = isHeld

@@ -24,7 +24,7 @@ package struct HTTPAPI: Sendable {
     /// Report the state of this node with ``informed(_:_:)``.
     case report(Requester)
     /// Write this node's metrics, and pass them to ``measured(_:_:)``.
-    case measure(Requester, MetricsPage.Format)
+    case measure(Requester, MetricsPage.Format, ofMachine: Bool)
     /// Carry out a linearizable read of the group, then call ``confirmed(_:_:leader:_:)`` or
     /// ``refused(_:_:)``.
     case read(Requester)
@@ -48,6 +48,7 @@ package struct HTTPAPI: Sendable {
   /// The state at the last ``next(_:_:)``.
   private var replica = ReplicaState(now: Moment(monotonic: 0, wall: 0))
 
+  package var machine = MachinePages()
   var port: HTTPPort<Resource>
   private var etcd: EtcdServer<Resource>
   private(set) var questions: [OperationID: Question] = [:]
@@ -89,12 +90,18 @@ package struct HTTPAPI: Sendable {
   /// Takes an event of a client's connection.
   package mutating func handle(_ link: LinkInput) { etcd.handle(link, &port) }
 
+  /// The connection has come to the port of the whole machine.
+  package mutating func noteMachineClient(_ connection: ConnectionID) {
+    port.markAsShared(connection)
+  }
+
   /// The next action for the node; `nil`: no more in this turn.
   package mutating func next(_ replica: ReplicaState, _ clerk: inout Clerk) -> Action? {
     self.replica = replica
     port.isDraining = replica.isDraining
     if replica.isDraining { etcd.drain() }
     continueSurvey(&clerk)
+    if machine.hasComplete, let action = machine.nextAction() { return action }
     let (access, sizes, wall) = (access, settings.sizes, now.wall)
     while let request = port.next({ head, isRemote throws(HTTPError) in
       let resource = try access.admit(head, isRemote: isRemote, now: wall)
@@ -123,11 +130,15 @@ package struct HTTPAPI: Sendable {
   package mutating func take(_ verdicts: MemoryVerdicts) { port.take(verdicts) }
 
   /// Whether ``next(_:_:)`` may have something to do.
-  package var hasWork: Bool { !port.isEmpty || wantsTurn || etcd.servesGRPC }
+  package var hasWork: Bool {
+    !port.isEmpty || surveyGoesOn || machine.hasComplete || etcd.hasWork || etcd.servesGRPC
+  }
   /// Whether a client waits for an answer.
   package var isBusy: Bool { port.isBusy || etcd.isBusy }
   /// Whether another turn must follow at once.
-  package var wantsTurn: Bool { port.wantsTurn || surveyGoesOn || etcd.hasWork }
+  package var wantsTurn: Bool {
+    port.wantsTurn || surveyGoesOn || machine.hasComplete || etcd.hasWork
+  }
   /// When a turn is needed even without an event, in monotonic nanoseconds.
   package var deadline: UInt64 { min(port.deadline, etcd.deadline) }
 
@@ -150,8 +161,14 @@ package struct HTTPAPI: Sendable {
     case .settings(let isPretty):
       port.respond(.success(.json(pages.settings, isPretty: isPretty)), to: requester)
     case .dashboard: port.respond(.success(.dashboard(pages.dashboard)), to: requester)
+    case .readiness where request.isAtSharedPort:
+      machine.ask(.readiness, for: requester, then: .report(requester), &clerk, now)
+    case .metrics(let format) where request.isAtSharedPort:
+      machine.ask(
+        .metrics(isOpenMetrics: format == .openMetrics), for: requester,
+        then: .measure(requester, format, ofMachine: true), &clerk, now)
     case .readiness, .status: return .report(requester)
-    case .metrics(let format): return .measure(requester, format)
+    case .metrics(let format): return .measure(requester, format, ofMachine: false)
     case .cluster: awaitSurvey(requester, knowing: clerk.lastKnownConfiguration)
     case .health: return .read(requester)
     case .key(let key): execute(key, request.body, for: requester, &clerk)
@@ -218,22 +235,39 @@ package struct HTTPAPI: Sendable {
 extension HTTPAPI {
   /// Takes the state of this node, the result of ``Action/report(_:)``.
   package mutating func informed(_ requester: Requester, _ status: NodeStatus) {
-    let (replica, lagMax) = (replica, settings.lagMax)
+    var checks = Readiness(status, replica, lagMax: settings.lagMax).checks
+    if let answers = machine.takeAnswers(for: requester) {
+      let own = (
+        Sibling(group: status.group, address: ""), Array(problemForMachine(status, replica).utf8)
+      )
+      checks = Readiness(ofMachine: [own] + answers).checks
+    }
     port.answer(requester) { resource in
       switch resource {
       case .readiness(let isVerbose):
-        .readiness(Readiness(status, replica, lagMax: lagMax).checks, isVerbose: isVerbose)
+        .readiness(checks, isVerbose: isVerbose)
       case .status(let isPretty): .json(Array(status.json.text.utf8), isPretty: isPretty)
       default: nil
       }
     }
   }
 
-  /// Takes this node's metrics in the format of the action ``Action/measure(_:_:)``.
+  /// Why this replica makes its machine not ready; empty: it does not. Replicas that are moving in
+  /// or out get no new clients, and their group does not count on them.
+  package func problemForMachine(_ status: NodeStatus, _ replica: ReplicaState) -> String {
+    let isJoining = !replica.isCaughtUp && !status.voters.contains(status.replica)
+    if isJoining || replica.isRemoved { return "" }
+    return Readiness(status, replica, lagMax: settings.lagMax).checks.compactMap(\.problem).first
+      ?? ""
+  }
+
+  /// Takes this node's metrics in the format of the action ``Action/measure(_:_:ofMachine:)``.
   package mutating func measured(_ requester: Requester, _ text: [UInt8]) {
+    let others = machine.takeAnswers(for: requester)?.compactMap(\.document)
     port.answer(requester) { resource in
       guard case .metrics(let format) = resource else { return nil }
-      return Response(type: format.contentType, text)
+      return Response(
+        type: format.contentType, others.map { MetricsPage.merge([text] + $0, format) } ?? text)
     }
   }
 
@@ -287,6 +321,7 @@ extension HTTPAPI {
   package mutating func answered(
     _ operation: OperationID, _ outcome: ClerkOutcome, _ clerk: inout Clerk
   ) {
+    if machine.answered(operation, outcome) { return }
     guard let question = takeQuestion(operation) else { return heard(operation, outcome) }
     if question.write != nil { return continueWrite(question, outcome, &clerk) }
     port.answer(question.requester) { resource throws(HTTPError) in

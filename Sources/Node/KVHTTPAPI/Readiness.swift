@@ -21,6 +21,15 @@ struct Readiness: Sendable {
   /// The checks by name, with their problems; `nil`: the check has passed.
   let checks: [(name: String, problem: String?)]
 
+  /// A machine is ready if all its data replicas are.
+  init(ofMachine answers: [MachinePages.Answer]) {
+    checks = answers.sorted { $0.sibling.group < $1.sibling.group }.map { sibling, document in
+      let problem = document.map { String(decoding: $0, as: UTF8.self) } ?? "it does not answer"
+      let name = "group \(sibling.group)"
+      return (name, problem.isEmpty ? nil : "the replica of \(name): \(problem)")
+    }
+  }
+
   init(_ status: NodeStatus, _ replica: ReplicaState, lagMax: UInt64) {
     let committed = status.commitIndex.rawValue
     let lag = committed - min(status.appliedIndex.rawValue, committed)

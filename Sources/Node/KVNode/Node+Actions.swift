@@ -37,8 +37,8 @@ extension Node {
     while http.hasWork, let action = http.next(replicaState, &clerk) {
       switch action {
       case .report(let requester): http.informed(requester, status())
-      case .measure(let requester, let format):
-        http.measured(requester, MetricsPage(reading(), format).bytes)
+      case .measure(let requester, let format, let ofMachine):
+        http.measured(requester, MetricsPage(reading(), format, ofMachine: ofMachine).bytes)
       case .read(let requester):
         waiters.reads.add(Reader(requester: requester, request: nil))
         hasBegun = true
@@ -116,7 +116,7 @@ extension Node {
   @inline(__always)
   private var isOverloaded: Bool { waiters.count >= settings.requestsMax }
 
-  private var serverReport: ServerReport {
+  var serverReport: ServerReport {
     var report = ServerReport(status: status())
     report.followers = raft.progress.map {
       NodeStatus.Follower(

@@ -13,7 +13,10 @@ extension Node {
     tell(.membersChanged(roster.members.map(\.address), learners: roster.membership.learners))
     for member in roster.members where member.address.id != identity.replica {
       if let place = peers.meet(member.address) {
-        dropPeer(place, "its address is now \(member.address.peer)")
+        let hasMoved = peers[place].address.peer != member.address.peer
+        dropPeer(
+          place, hasMoved ? "its address is now \(member.address.peer)" : "the members have changed"
+        )
         peers[place].address = member.address
       }
     }

@@ -124,7 +124,8 @@ extension Node {
 
   /// Tells the operator why a group cannot begin, or has no leader.
   private mutating func tellWhoIsMissing(_ place: Int, _ reason: String) {
-    guard raft.leader == nil, roster.membership.isVoter(identity.replica), !peers[place].isMissed,
+    guard raft.leader == nil, roster.membership.isVoter(identity.replica),
+      roster.membership.isVoter(peers[place].address.id), !peers[place].isMissed,
       now.monotonic >= schedule.startedAt + settings.helloMilliseconds * nanosecondsPerMillisecond
     else { return }
     peers[place].isMissed = true

@@ -109,6 +109,7 @@ extension Node {
       membership: Membership(
         first: recovery.identity.members, isJoiner: recovery.identity.isJoiner),
       restored: recovery.state, seed: random.next())
+    lastIndexAtStart = raft.lastIndex
     disk = NodeDisk(journal: recovery.journal)
     roster = Roster(
       recovery.identity, relocation: recovery.relocation, survivor: recovery.survivor)

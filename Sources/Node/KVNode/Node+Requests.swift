@@ -70,6 +70,8 @@ extension Node {
       waiters.long.slow.withdraw(withdrawal.request, on: connection)
       tell(.withdrawn(request: withdrawal.request, on: connection))
       return reply(requester, .redis(StoreResult.ok.encoded()))
+    case .peer(.message(.sibling(let question)), _, _):
+      if answers(sibling: requester, question) { return }
     case .native(.query(nil)): counters.configurationFetches += 1
     default: break
     }

@@ -75,6 +75,8 @@ package struct Node: Sendable {
   /// The role and term in the last log line about a change.
   private var told = (role: Role.follower, term: Term.zero)
   package internal(set) var counters = NodeCounters()
+  /// The end of the log when the node started.
+  let lastIndexAtStart: LogIndex
   var measures = NodeMeasures()
   var slowRequests = SlowRequests()
   /// The results of the last hour, and what else happened in it.
@@ -108,6 +110,8 @@ package struct Node: Sendable {
         // The callers of relays must log in again.
         effects.links += relays.closeAll()
         take(new)
+      case .siblings(let siblings): take(siblings)
+      case .machineClient(let connection): http.noteMachineClient(connection)
       case .stop: beginDraining()
       case .link(let link): handle(link, &clerkInputs)
       }
@@ -237,7 +241,12 @@ package struct Node: Sendable {
   private mutating func applyCommand(_ entry: Entry, for proposal: Proposal?) {
     let outcome = service.apply(entry, for: proposal?.requester, proposal?.others ?? [])
     if case .unreadable(let reason) = outcome { return stop(at: entry, reason) }
-    if case .reply(_, let change?) = outcome { noteChange(change, for: proposal?.requester) }
+    // A replica that wins right after its start applies old changes again, as the leader.
+    if case .reply(_, let change?) = outcome,
+      entry.id.term == raft.term || entry.id.index > lastIndexAtStart
+    {
+      noteChange(change, for: proposal?.requester)
+    }
     applied = entry.index
     applying.commands += outcome.commandCount
     if entry.index > applying.lastAtStart { applying.newCommands += outcome.commandCount }

@@ -1,4 +1,5 @@
 import KVBasics
+import KVHTTPAPI
 import KVJournal
 import KVLinks
 import KVPorts
@@ -34,6 +35,10 @@ package enum NodeInput: Sendable {
   case noticed([NodeStatus.Notice])
   /// New settings. Those that only apply from the start are ignored.
   indirect case settings(NodeSettings)
+  /// The other replicas of the machine, if `shardkv-server start` runs this one.
+  case siblings([Sibling])
+  /// This connection, which was just accepted, has come to the HTTP port of the whole machine.
+  case machineClient(ConnectionID)
   /// Finish active requests, refuse new ones, transfer leadership, then ask to stop.
   case stop
 

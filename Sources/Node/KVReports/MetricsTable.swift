@@ -28,9 +28,11 @@ package enum MetricsTable {
 
 extension MetricsPage {
   /// All metrics for which the node has a value.
-  package init(_ reading: NodeReading, _ format: Format) {
+  /// - Parameter ofMachine: whether the page will be merged with those of other processes.
+  package init(_ reading: NodeReading, _ format: Format, ofMachine: Bool = false) {
     self.init(
       reading, MetricsTable.metrics,
-      common: (MetricsTable.groupLabel, "\(reading.status.group)"), format)
+      common: (MetricsTable.groupLabel, "\(reading.status.group)"), labelsProcess: ofMachine, format
+    )
   }
 }

@@ -8,7 +8,8 @@ package struct CallerIdentity: Sendable {
   /// The common name in its verified certificate; `nil`: there is none.
   package var certifiedName: String?
   private var claimsToBeReplica = false
-  private var hasNodePassword = false
+  /// The node password that it has sent, which a reload may withdraw.
+  private var nodePassword: [UInt8]?
   /// The account whose password it has sent.
   private var account: Login?
 
@@ -19,9 +20,10 @@ package struct CallerIdentity: Sendable {
   package mutating func take(_ hello: Hello, _ settings: NodeSettings, now: UInt64) {
     claimsToBeReplica = hello.replica != nil
     guard let given = hello.credentials else { return }
-    hasNodePassword =
-      given.user == nil
-      && settings.access.nodePassword?.equalsInConstantTime(given.password) == true
+    nodePassword = [settings.access.nodePassword, settings.access.otherNodePassword].compactMap {
+      $0
+    }
+    .first { given.user == nil && $0.equalsInConstantTime(given.password) }
     if !claimsToBeReplica, settings.redis.accounts.asksForLogin {
       account = settings.redis.accounts.logIn(given.user, given.password, at: now)
     }
@@ -29,7 +31,12 @@ package struct CallerIdentity: Sendable {
 
   /// The caller's login under these settings; `nil`: it is refused.
   package func login(under settings: NodeSettings) -> Login? {
-    if hasNodePassword { return .everybody }
+    if let nodePassword,
+      nodePassword == settings.access.nodePassword
+        || nodePassword == settings.access.otherNodePassword
+    {
+      return .everybody
+    }
     let (access, accounts) = (settings.access, settings.redis.accounts)
     let user = accounts.asksForLogin ? account.flatMap(accounts.renewed) : nil
     if access.requiresLogin { return user }

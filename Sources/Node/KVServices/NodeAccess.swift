@@ -8,6 +8,8 @@ package struct NodeAccess: Hashable, Sendable {
   /// The password with which nodes log in to each other; `nil`: they do not log in. It only applies
   /// from the start.
   package var nodePassword: [UInt8]?
+  /// A second password that is accepted from nodes, while ``nodePassword`` is being changed.
+  package var otherNodePassword: [UInt8]?
   /// Whether nodes and native clients must log in.
   package var requiresLogin = false
   /// Ports that require a client certificate.
@@ -34,6 +36,7 @@ package struct NodeAccess: Hashable, Sendable {
   /// that requires logins would lock the other nodes out, so then it does not require them.
   mutating func change(as new: Self) {
     requiresLogin = new.requiresLogin && nodePassword != nil
+    otherNodePassword = new.otherNodePassword
     certifiedPorts = new.certifiedPorts
     withdrawnCertificates = withdrawnCertificates.union(limitedCertificates.keys)
       .subtracting(new.limitedCertificates.keys).subtracting(new.unlimitedCertificates)

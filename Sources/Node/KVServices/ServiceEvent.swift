@@ -32,6 +32,8 @@ package enum ServiceEvent: Sendable {
   case replacesLostControllers
   /// All replicas in the membership in force, committed or not, and those of them that do not vote.
   indirect case membersChanged([ReplicaAddress], learners: [ReplicaID])
+  /// The addresses of the other data replicas that share the machine's ports.
+  case siblingsChanged([String])
   /// Another replica of this group has connected. `url` is that of its HTTP port; empty: none.
   indirect case greeted(by: ReplicaID, url: String)
   indirect case memoryMeasured(MemoryAllowance)

@@ -135,7 +135,7 @@ extension ShardGroupService {
     case .batch(let requester, let commands):
       batches.add(commands, of: requester, machine.configuration)
     case .tellNodes(let requester, let request, let own):
-      messages.noteUse(now: now.monotonic)
+      if case .sibling = request {} else { messages.noteUse(now: now.monotonic) }
       messages.add(request, own, for: requester)
     case .transfer(let requester, let options):
       let seed = random.next() ^ now.monotonic
@@ -158,10 +158,9 @@ extension ShardGroupService {
 
   @inline(never)
   private mutating func relayMessages(_ clerk: inout Clerk) {
-    if now.monotonic >= messages.nextProbe {
-      messages.probe(now: now.monotonic)
-    }
-    answer(messages.send(to: directory.otherNodes(machine.configuration), &clerk, now))
+    if now.monotonic >= messages.nextProbe { messages.probe(now: now.monotonic) }
+    let nodes = directory.otherNodes(machine.configuration)
+    answer(messages.send(to: nodes, siblings: redis.siblingAddresses, &clerk, now))
   }
 
   @inline(never)

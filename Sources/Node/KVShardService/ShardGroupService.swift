@@ -140,6 +140,10 @@ package struct ShardGroupService: NodeService {
     case .withdrawn(let request, let connection): withdraw(request, on: connection)
     case .refused(let requester, let refusal): complete(requester, .reply(refusal))
     case .answered(let owner, let operation, let outcome): answered(owner, operation, outcome)
+    case .siblingsChanged(let addresses): redis.siblingAddresses = addresses
+    case .reported(let sibling?, let report, let replica) where sibling.origin == .native:
+      let counters = redis.counters(besides: information(report, replica))
+      return .reply(sibling, .redis(MessageAnswer.documents([counters]).encoded()))
     case .reported(let requester?, let report, let replica):
       redis.informed(requester, information(report, replica))
     case .reported(nil, let report, let replica): directory.learn(report, replica)

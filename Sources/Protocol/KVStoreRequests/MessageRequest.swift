@@ -15,6 +15,8 @@ package enum MessageRequest: Hashable, Sendable {
   /// A follower lacks so many bytes of memory while its keys and values take `data` bytes: for the
   /// leader of the same group. The answer is empty. Programs below feature level 6 refuse this.
   case lacksMemory(Int, data: Int)
+  /// The answer is ``MessageAnswer/documents(_:)``.
+  case sibling(SiblingRequest)
 }
 
 /// The answer of one node, or of several together.
@@ -23,6 +25,8 @@ package enum MessageAnswer: Hashable, Sendable {
   case counts([Int])
   /// Sorted; `nil`: they have too many bytes.
   case names([[UInt8]]?)
+  /// One from each node that has answered.
+  case documents([[UInt8]])
 
   /// Adds the answer of another node to the same request. One that does not fit to it is ignored.
   /// - Parameter bytesMax: the most bytes of all names.
@@ -35,6 +39,7 @@ package enum MessageAnswer: Hashable, Sendable {
       let isTooLong = all.reduce(0) { $0 + $1.count } > bytesMax
       self = .names(isTooLong ? nil : all.sorted { $0.lexicographicallyPrecedes($1) })
     case (.names, .names): self = .names(nil)
+    case (.documents(let ours), .documents(let theirs)): self = .documents(ours + theirs)
     default: break
     }
   }
@@ -70,6 +75,9 @@ extension MessageRequest {
       writer.u8(5)
       writer.varint(bytes)
       writer.varint(data)
+    case .sibling(let request):
+      writer.u8(6)
+      request.write(to: &writer)
     }
     return writer.bytes
   }
@@ -93,6 +101,7 @@ extension MessageRequest {
     case 5:
       let bytes = try reader.count("bytes", limit: 1 << 30)
       self = .lacksMemory(bytes, data: try reader.count("bytes of data", limit: 1 << 60))
+    case 6: self = .sibling(try SiblingRequest(from: &reader))
     default: throw .malformed(field: "kind of request", offset: reader.offset)
     }
     try reader.finish("request")
@@ -118,6 +127,9 @@ extension MessageAnswer {
       writer.u8(2)
       writer.blobs(names)
     case .names(nil): writer.u8(3)
+    case .documents(let documents):
+      writer.u8(4)
+      writer.blobs(documents)
     }
     return writer.bytes
   }
@@ -133,6 +145,7 @@ extension MessageAnswer {
       self = .counts(counts)
     case 2: self = .names(try reader.blobs("names"))
     case 3: self = .names(nil)
+    case 4: self = .documents(try reader.blobs("documents"))
     default: throw .malformed(field: "kind of answer", offset: reader.offset)
     }
     try reader.finish("answer")

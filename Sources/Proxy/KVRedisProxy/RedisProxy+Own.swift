@@ -16,7 +16,6 @@ struct RedisProxyFacts: ServerFacts {
 
   var takesWrites: Bool { true }
   var seesAllKeys: Bool { false }
-  var slowRequests: [SlowRequest] { [] }
 
   /// One node with all slots. It has no host, which means the address that the client connected to:
   /// real addresses would make clients bypass the proxy.

@@ -42,6 +42,11 @@ final class RedisClient: PortClient, @unchecked Sendable {
   @exclusivity(unchecked) var unshown: [MonitoredCommand] = []
   /// Whether it has closed the connection after waiting in vain for an answer.
   @exclusivity(unchecked) var hasGivenUp = false
+  /// For how many changes of its requests the other replicas of the machine have yet to answer.
+  @exclusivity(unchecked) var awaitedSiblings = 0
+  /// The answer to a request with details, until they have.
+  @exclusivity(unchecked) var heldAnswer: [UInt8]?
+  @exclusivity(unchecked) var siblingDetails: SiblingDetails?
   @exclusivity(unchecked) var setbacks = Setbacks()
   @exclusivity(unchecked) var pops = PopShortcut()
   /// Set while it tries again for keys of other groups, so that other waiting clients leave it an

@@ -1,9 +1,19 @@
 import KVPorts
 import KVRedisCommands
 import KVRedisSessions
+import KVStoreRequests
 
 /// What INFO, CLIENT LIST and similar commands show of the server.
 extension RedisPort {
+  /// The next step of a request that needs details.
+  func nextForDetails(of client: RedisClient, _ requester: Requester) -> Action {
+    if let question = questionForSiblings(of: client) {
+      return .tellNodes(requester, .sibling(question), .documents([]))
+    }
+    let countsKeys = servesOtherGroups && client.pipeline.showsKeyCounts
+    return countsKeys ? .reportWithKeys(requester) : .report(requester)
+  }
+
   /// Takes the server's details for a client that needs them.
   package mutating func informed(_ requester: Requester, _ information: InfoFacts) {
     guard let client = takeWaiting(requester) else { return }
@@ -17,12 +27,38 @@ extension RedisPort {
       case .result(let result): client.session.finishTransaction(result, server)
       }
     server.details = nil
-    if case .answer(let bytes) = step.action { finishTail(bytes, of: client) }
     follow(step, of: client)
+    if case .answer(let bytes) = step.action {
+      // The answer says that the change is made, also at the siblings.
+      if client.awaitedSiblings > 0 {
+        client.heldAnswer = bytes
+      } else {
+        finishTail(bytes, of: client)
+      }
+    }
     leave(consume client)
   }
 
   private func details(_ information: InfoFacts, for client: RedisClient) -> ServerDetails {
+    var others: [ClientDescription] = []
+    clients.forEach { others.append($0.session.description($0.link(at: now.monotonic))) }
+    var details = ServerDetails(
+      information: adding(to: information, taken: client), link: client.link(at: now.monotonic),
+      otherClients: others)
+    var slowLog = server.slowLog
+    client.siblingDetails.take()?.add(to: &details, &slowLog)
+    details.slowRequests = slowLog.requests
+    return details
+  }
+
+  /// The answer to a sibling's request for the counters.
+  package func counters(besides information: InfoFacts) -> [UInt8] {
+    adding(to: information, taken: nil).counters
+  }
+
+  /// Adds the counters of this port.
+  /// - Parameter taken: the client that is taken out.
+  private func adding(to information: InfoFacts, taken: RedisClient?) -> InfoFacts {
     var information = information
     information.connectedClients = clients.count
     (information.blockedClients, information.blockingKeys) = (blocked.count, blocked.keyCount)
@@ -44,15 +80,12 @@ extension RedisPort {
     information.commands = counters.byCommand.sorted
     information.channels = server.topics.count(.channel)
     information.patterns = server.topics.count(.pattern)
-    var others: [ClientDescription] = []
-    information.trackingClients = client.session.tracking == nil ? 0 : 1
-    clients.forEach {
-      others.append($0.session.description($0.link(at: now.monotonic)))
-      if $0.session.tracking != nil { information.trackingClients += 1 }
+    func count(_ client: RedisClient) {
+      if client.session.tracking != nil { information.trackingClients += 1 }
+      if client.subscriptions != nil { information.subscribers += 1 }
     }
-    information.subscribers =
-      others.count { $0.kind == .pubsub } + (client.subscriptions == nil ? 0 : 1)
-    return ServerDetails(
-      information: information, link: client.link(at: now.monotonic), otherClients: others)
+    clients.forEach { count($0) }
+    if let taken { count(taken) }
+    return information
   }
 }

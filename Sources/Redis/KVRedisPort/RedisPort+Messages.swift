@@ -52,12 +52,14 @@ extension RedisPort {
     case .counts(let kind, let names):
       return .counts(
         names.map { server.topics.subscriberCount(of: Subscription(kind: kind, name: $0)) })
+    case .sibling(let request): return .documents([execute(request)])
     case .used, .lacksMemory: return .counts([])
     }
   }
 
   /// Takes the answers of all nodes to ``Action/tellNodes(_:_:_:)``.
   package mutating func answered(_ requester: Requester, _ answer: MessageAnswer) {
+    if case .documents(let documents) = answer { return siblingsAnswered(requester, documents) }
     guard let client = takeWaiting(requester) else { return }
     guard case .messages(let command, let style)? = client.pipeline.tail else {
       return clients.putBack(client)
@@ -77,6 +79,7 @@ extension RedisPort {
     case (_, .counts(let counts)): .integer(Int64(counts.first ?? 0))
     case (.patternCount, .names(let names?)): .integer(Int64(names.count))
     case (_, .names(let names?)): .array(names.map { .bulk($0) })
+    case (_, .documents): .null
     case (_, .names(nil)): .error("ERR the names are too long together: use a narrower pattern")
     }
   }

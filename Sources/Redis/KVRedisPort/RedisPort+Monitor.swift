@@ -1,4 +1,5 @@
 import KVAccess
+import KVLinks
 import KVRESP
 import KVRedisCommands
 import KVRedisSessions
@@ -10,15 +11,21 @@ struct MonitoredCommand: Sendable {
   let database: Int
 }
 
-/// MONITOR: clients that see the commands of all clients of this node, as these arrive. Those of a
-/// transaction are shown when it has been carried out.
+/// MONITOR: clients that see the commands of all clients of this node and its siblings, as these
+/// arrive. Those of a transaction are shown when it has been carried out.
 extension RedisPort {
   /// Longer arguments, and more of them, are left out, so that one request cannot fill the memory.
   private static let shownBytesMax: Int = 64 << 10
 
+  @inline(__always)
+  var isMonitored: Bool { !monitors.isEmpty || siblings.haveMonitor }
+
   mutating func followMonitoring(of client: RedisClient) {
     monitors.removeAll { $0 == client.connection }
-    if client.session.isMonitor { monitors.append(client.connection) }
+    guard client.session.isMonitor else { return }
+    monitors.append(client.connection)
+    repeatAtSiblings(.monitor, for: client)
+    siblings.announceMonitor(now: now.monotonic)
   }
 
   mutating func show(
@@ -52,10 +59,15 @@ extension RedisPort {
     let time: String = "\(now.wall / 1_000).\(String(now.wall % 1_000 + 1_000).dropFirst())000"
     let head: String = "+\(time) [\(shown.database) \(client.from)]"
     let line: [UInt8] = head.utf8 + Self.quoted(request, command) + [0x0D, 0x0A]
-    for monitor in monitors where monitor != client.connection {
+    if siblings.haveMonitor { siblings.show(line) }
+    tellMonitors(line, besides: client.connection)
+  }
+
+  mutating func tellMonitors(_ lines: [UInt8], besides sender: ConnectionID?) {
+    for monitor in monitors where monitor != sender {
       // The user may have lost the right since.
       guard clients.client(of: monitor)?.session.login?.right == .administer else { continue }
-      push(line, to: monitor)
+      push(lines, to: monitor)
     }
   }
 

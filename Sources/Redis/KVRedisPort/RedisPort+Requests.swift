@@ -7,6 +7,7 @@ import KVRESP
 import KVRedisCommands
 import KVRedisSessions
 import KVShardMap
+import KVStoreRequests
 
 /// Reading requests: the bytes of a client become a pipeline, which continues as far as possible.
 extension RedisPort {
@@ -25,7 +26,7 @@ extension RedisPort {
         if client.pipeline.isEmpty { return nil }
         client.pipeline.stage = .commands
       }
-      if awaitsRemoteChanges, holdForTracking(client) { return nil }
+      if client.awaitedSiblings > 0 || awaitsRemoteChanges && holdForTracking(client) { return nil }
       writeAnswers(of: client)
       if client.pipeline.isIdle { continue }
       switch client.pipeline.phase {
@@ -62,7 +63,7 @@ extension RedisPort {
           last = nil
           client.pipeline.add(client.session.refuse(request, excess))
           right = Self.directRight(&client.session)
-        } else if let right, monitors.isEmpty, let command = KeyedCommand(request, right: right),
+        } else if let right, !isMonitored, let command = KeyedCommand(request, right: right),
           add(command, of: client)
         {
           last = command.facts
@@ -169,7 +170,7 @@ extension RedisPort {
       if !isRejected { counters.byCommand.addFailure(of: command) }
     }
     if case .run = step.action {} else { counters.byCommand.add(command, isRejected: isRejected) }
-    if !monitors.isEmpty || !client.unshown.isEmpty { show(request, command, step, of: client) }
+    if isMonitored || !client.unshown.isEmpty { show(request, command, step, of: client) }
   }
 
   /// Carries out the effects of a step besides its answer.
@@ -272,24 +273,19 @@ extension RedisPort {
 
   /// Carries out what a request changes at the server.
   private mutating func execute(_ effects: [SessionEffect], of client: RedisClient) {
+    func everywhere(_ request: SiblingRequest) {
+      execute(request)
+      repeatAtSiblings(request, for: client)
+    }
     for effect in effects {
       switch effect {
-      case .closeClients(let ids):
-        var found: [ConnectionID] = []
-        clients.forEach { if ids.contains($0.session.id) { found.append($0.connection) } }
-        for connection in found {
-          if let other = clients.take(connection) { close(other, "CLIENT KILL") }
-        }
+      case .closeClients(let ids): everywhere(.close(ids))
       case .pause(let milliseconds, let writesOnly):
-        let (span, isTooLong) = UInt64(max(0, milliseconds)).multipliedReportingOverflow(
-          by: nanosecondsPerMillisecond)
-        let (end, overflows) = now.monotonic.addingReportingOverflow(span)
-        let until = max(pause?.until ?? 0, isTooLong || overflows ? .max : end)
-        pause = Pause(until: until, writesOnly: writesOnly && pause?.writesOnly ?? true)
-      case .unpause: pause = nil
-      case .resetStatistics: counters = RedisCounters()
-      case .forgetSlowRequests: server.slowLog.removeAll()
-      case .unblock(let id, let withError): unblock(id, withError: withError)
+        everywhere(.pause(milliseconds: milliseconds, writesOnly: writesOnly))
+      case .unpause: everywhere(.unpause)
+      case .resetStatistics: everywhere(.resetStatistics)
+      case .forgetSlowRequests: everywhere(.forgetSlowRequests)
+      case .unblock(let id, let withError): everywhere(.unblock(id, withError: withError))
       case .track: followTracking(of: client)
       case .monitor: followMonitoring(of: client)
       case .publish(let message):

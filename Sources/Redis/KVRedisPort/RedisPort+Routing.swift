@@ -18,8 +18,7 @@ extension RedisPort {
     if client.hasGivenUp, dropsRequests(of: client) { return .answered }
     let requester = Requester(.redis, client.connection, request: client.pipeline.number)
     if client.pipeline.stage == .tail, case .describe? = client.pipeline.tail {
-      let countsKeys = servesOtherGroups && client.pipeline.showsKeyCounts
-      return .action(countsKeys ? .reportWithKeys(requester) : .report(requester))
+      return .action(nextForDetails(of: client, requester))
     }
     if !health.failed.isEmpty, refuseForFailedGroups(client) { return .answered }
     (client.pipeline.isSplitRun, client.pipeline.isShortcut) = (false, false)

@@ -170,7 +170,13 @@ extension RedisPort {
     let lists: [[[UInt8]]?] = client.forgetsAll ? [nil] : Self.lists(client)
     client.invalid = []
     client.forgetsAll = false
-    for names in lists { tell(client, names) }
+    let target = client.session.tracking?.redirection ?? 0
+    if target == 0 || target == client.session.id {
+      for names in lists { push(Self.message(names, client), to: client) }
+    } else if !lists.isEmpty, !tellOther(target, lists) {
+      guard !siblings.addresses.isEmpty else { return tellRedirectionIsBroken(client) }
+      redirect(lists, of: client, to: target)
+    }
   }
 
   /// The keys of each message. As in Redis, a broadcast has all keys of a prefix, and others have
@@ -184,25 +190,29 @@ extension RedisPort {
       .filter { !$0.isEmpty }
   }
 
-  /// - Parameter names: the keys that have changed; `nil`: all.
-  private mutating func tell(_ client: RedisClient, _ names: [[UInt8]]?) {
-    let target = client.session.tracking?.redirection ?? 0
-    if target == 0 || target == client.session.id {
-      return push(Self.message(names, client), to: client)
-    }
+  /// Sends invalidations to the client with this ID.
+  /// - Parameter lists: the keys of each message; `nil`: all.
+  /// - Returns: whether there is such a client.
+  mutating func tellOther(_ id: Int64, _ lists: [[[UInt8]]?]) -> Bool {
     var message: (ConnectionID, [UInt8])?
     clients.forEach { other in
-      guard other.session.id == target else { return }
+      guard other.session.id == id else { return }
       // Libraries take any message on their connection to a sentinel for one of its events, so the
       // name of a key could announce a master.
       let isOfSentinel = other.subscriptions?.names.hasSentinelChannel ?? false
-      message = (other.connection, isOfSentinel ? [] : Self.message(names, other))
+      message = (other.connection, isOfSentinel ? [] : lists.flatMap { Self.message($0, other) })
     }
-    if let message { return push(message.1, to: message.0) }
+    if let message { push(message.1, to: message.0) }
+    return message != nil
+  }
+
+  mutating func tellRedirectionIsBroken(_ client: RedisClient) {
     var writer = ReplyWriter(version: client.session.version)
-    guard writer.version == .three else { return }
+    guard writer.version == .three, let target = client.session.tracking?.redirection else {
+      return
+    }
     writer.write(.push([.bulk("tracking-redir-broken"), .integer(target)]))
-    send(writer.bytes, client.connection)
+    push(writer.bytes, to: client)
   }
 
   /// Clients of the second version of the protocol only get messages of channels.

@@ -50,8 +50,9 @@ package struct RedisPort: Sendable {
     case countReplicas(Requester, upTo: UInt64)
     /// Send all keys as an RDB file, with ``answer(_:part:isLast:)``.
     case transfer(Requester, TransferOptions)
-    /// Pass the request to all other nodes, and call ``answered(_:_:)`` with the answers of all
-    /// nodes together. The last value is the answer of this node. `nil`: nobody waits.
+    /// Pass the request to all other nodes, or one for siblings to those, and call
+    /// ``answered(_:_:)`` with the answers of all nodes together. The last value is the answer of
+    /// this node. `nil`: nobody waits.
     indirect case tellNodes(Requester?, MessageRequest, MessageAnswer)
   }
 
@@ -132,6 +133,7 @@ package struct RedisPort: Sendable {
   var outgoing: [ChannelMessage] = []
   /// The clients that have sent MONITOR.
   var monitors: [ConnectionID] = []
+  var siblings = Siblings()
 
   /// - Parameter address: the `host:port` at which clients reach this node; empty: none.
   package init(
@@ -223,6 +225,7 @@ package struct RedisPort: Sendable {
     server.replica = replica
     leaderOutage.note(hasLeader: replica.leader != nil, now: now.monotonic)
     if !outgoing.isEmpty { return takeOutgoing() }
+    if now.monotonic >= siblings.deadline, let action = nextForSiblings() { return action }
     if now.monotonic >= abandonedScripts.deadline { withdrawScripts() }
     if clients.count == 0 {
       stalled = []
@@ -291,7 +294,8 @@ package struct RedisPort: Sendable {
   package var hasStalled: Bool { !stalled.isEmpty }
   /// When the clients must be checked again, in monotonic nanoseconds.
   package var deadline: UInt64 {
-    min(min(clients.deadline, abandonedScripts.deadline), min(blocked.deadline, keyChecks.deadline))
+    let waits = min(min(blocked.deadline, keyChecks.deadline), siblings.deadline)
+    return min(min(clients.deadline, abandonedScripts.deadline), waits)
   }
 
   mutating func makePipelineNumber() -> UInt64 {

@@ -37,7 +37,7 @@ struct SessionServer: ServerFacts, Sendable {
   }
 
   var wallMicroseconds: Int64 { Int64(clamping: replica.now.wall).multipliedClamped(by: 1_000) }
-  var slowRequests: [SlowRequest] { slowLog.requests }
+
   var seesAllKeys: Bool { ownsAll || routing == .redirect || replica.level.allowsRemoteTracking }
   /// As a proxy the server forwards writes to the right group.
   var takesWrites: Bool { routing == .proxy || replica.isLeader }

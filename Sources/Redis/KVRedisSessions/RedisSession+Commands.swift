@@ -262,8 +262,8 @@ extension RedisSession {
     case .access(let command):
       return .answer(command.reply(login, facts.settings.accounts))
     case .slowRequests(let most):
-      return .answer(.array(facts.slowRequests.prefix(most).map(\.reply)))
-    case .slowRequestCount: return .answer(.integer(Int64(facts.slowRequests.count)))
+      return .answer(.array(details(facts).slowRequests.prefix(most).map(\.reply)))
+    case .slowRequestCount: return .answer(.integer(Int64(details(facts).slowRequests.count)))
     case .forgetSlowRequests:
       var decided = Decided.answer(.ok)
       decided.effects = [.forgetSlowRequests]
@@ -295,7 +295,7 @@ extension RedisRequest {
   func tellsDetails(inTransaction: Bool) -> Bool {
     switch self {
     case .server(.info), .server(.role), .server(.lastSave), .server(.memoryReport),
-      .server(.groupID):
+      .server(.groupID), .server(.slowRequests), .server(.slowRequestCount):
       true
     // Otherwise the answer requires waiting.
     case .server(.wait): inTransaction

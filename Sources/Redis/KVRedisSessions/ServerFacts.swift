@@ -18,8 +18,7 @@ package protocol ServerFacts {
   func refusal(of keys: KeySlots, mayBeStale: Bool, isAsking: Bool) -> CommandError?
   /// Whether this server hears of all changes of the keys that its clients read.
   var seesAllKeys: Bool { get }
-  /// The latest slow requests, the newest first.
-  var slowRequests: [SlowRequest] { get }
+
   /// How many clients of this server get a message. It is only asked for messages that are
   /// published in a transaction.
   func subscriberCount(of message: ChannelMessage) -> Int
@@ -32,6 +31,8 @@ package struct ServerDetails: Sendable {
   package var link: ClientDescription.Link
   /// All other connections, in any order.
   package var otherClients: [ClientDescription]
+  /// The latest slow requests, the newest first.
+  package var slowRequests: [SlowRequest] = []
 
   package init(
     information: InfoFacts, link: ClientDescription.Link, otherClients: [ClientDescription]

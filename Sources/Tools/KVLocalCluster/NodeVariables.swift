@@ -65,6 +65,6 @@ struct NodeVariables: Equatable, Sendable {
     ServerSettings.table.settings.map {
       ($0.flag.environmentName, $0.kind == .path || $0.kind == .secretFile)
     } + [(ServerSettings.fileFlag.environmentName, true)]
-      + [("SHARDKV_REDIS_PASSWORD", false), ("SHARDKV_NODE_PASSWORD", false)]
+      + ["REDIS", "NODE", "OTHER_NODE"].map { ("SHARDKV_\($0)_PASSWORD", false) }
   ) { first, _ in first }
 }

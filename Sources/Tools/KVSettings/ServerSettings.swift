@@ -166,6 +166,12 @@ package enum ServerSettings {
         + "all nodes. Only its owner may be able to read it, unless it belongs to root. If not "
         + "set, the variable SHARDKV_NODE_PASSWORD can hold the password."),
     Setting(
+      "other-node-password-file", in: "access", .secretFile,
+      example: "/etc/shardkv/other-node-password", isReloadable: true,
+      help:
+        "File with a second password that is accepted from nodes, while the node password is being "
+        + "changed. If not set, the variable SHARDKV_OTHER_NODE_PASSWORD can hold it."),
+    Setting(
       "require-login", in: "access", .toggle, isReloadable: true,
       help:
         "Require a login at the port for nodes and native clients, too. Nodes log in with "

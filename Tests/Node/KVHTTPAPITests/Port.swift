@@ -78,7 +78,8 @@ struct Port {
     while let order = front.next(replica, &clerk) {
       switch order {
       case .report(let requester): front.informed(requester, status)
-      case .measure(let requester, let format): front.measured(requester, Array("\(format)".utf8))
+      case .measure(let requester, let format, _):
+        front.measured(requester, Array("\(format)".utf8))
       case .read(let requester): reads.append(requester)
       }
     }

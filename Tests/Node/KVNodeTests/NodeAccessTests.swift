@@ -48,6 +48,19 @@ struct NodeAccessTests {
     if case .welcome? = message { true } else { false }
   }
 
+  @Test func aSecondNodePasswordCountsUntilItIsWithdrawn() throws {
+    var (settings, caller) = (Self.guarded, CallerIdentity())
+    settings.access.otherNodePassword = Self.bytes("next")
+    var node = try Lone(group: 4, settings: settings)
+    #expect(try isWelcome(greet(&node, 1, nil, "next").1))
+    #expect(try isWelcome(greet(&node, 2, nil, "among nodes").1))
+    let credentials = Credentials(password: Self.bytes("next"))
+    caller.take(
+      Hello(versions: 1...1, cluster: nil, replica: nil, credentials: credentials), settings, now: 0
+    )
+    #expect(caller.login(under: settings) != nil && caller.login(under: Self.guarded) == nil)
+  }
+
   @Test func whoDoesNotLogInIsToldSo() throws {
     var node = try Lone(group: 4, settings: Self.guarded)
     let wrong = Reason("wrong user or password", .loginWrong)

@@ -15,7 +15,7 @@ struct ModelServer: ServerFacts {
 
   var takesWrites = true
   var seesAllKeys: Bool { true }
-  var slowRequests: [SlowRequest] { [] }
+
   var wallMicroseconds: Int64 { store.now * 1000 }
   var details: ServerDetails?
   func clusterMap() -> ClusterMap { map }

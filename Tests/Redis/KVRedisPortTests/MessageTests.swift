@@ -130,7 +130,10 @@ struct MessageTests {
       ChannelMessage(channel: Subscription(kind: .shardChannel, name: [1]), text: []),
     ]),
     .names(.pattern, matching: nil), .names(.channel, matching: [42]),
-    .counts(.shardChannel, [[], [7]]),
+    .counts(.shardChannel, [[], [7]]), .sibling(.counters), .sibling(.metrics(isOpenMetrics: true)),
+    .sibling(.close([1, -1])),
+    .sibling(.unblock(7, withError: true)), .sibling(.pause(milliseconds: .max, writesOnly: false)),
+    .sibling(.monitored([1, 2])), .sibling(.invalidate(3, [nil, [[1], []]])),
   ]
 
   @Test(arguments: requests) func requestsAreReadAsWritten(request: MessageRequest) throws {

@@ -109,8 +109,11 @@ struct MessageRelay: Sendable {
   }
 
   /// Sends what was added to the nodes at these addresses.
+  /// - Parameter siblings: the addresses for requests to siblings.
   /// - Returns: the answers that are complete without them.
-  mutating func send(to addresses: [String], _ clerk: inout Clerk, _ now: Moment)
+  mutating func send(
+    to addresses: [String], siblings: [String] = [], _ clerk: inout Clerk, _ now: Moment
+  )
     -> [(Requester, MessageAnswer)]
   {
     closeBatch()
@@ -119,7 +122,8 @@ struct MessageRelay: Sendable {
       let work = round.request.encoded()
       let number = nextRound
       nextRound += 1
-      for address in addresses {
+      let isForSiblings = if case .sibling = round.request { true } else { false }
+      for address in isForSiblings ? siblings : addresses {
         let peer = peers[address] ?? Peer()
         guard peer.bytes + work.count <= Self.peerBytesMax else {
           if let omitted = slowNodes.admit(at: now.monotonic) {

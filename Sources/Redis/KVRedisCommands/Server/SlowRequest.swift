@@ -1,8 +1,9 @@
+import KVBasics
 import KVRESP
 
 /// A request that took long, for SLOWLOG.
 package struct SlowRequest: Hashable, Sendable {
-  package let number: Int64
+  package fileprivate(set) var number: Int64
   /// Seconds since 1970.
   package let time: Int64
   package let microseconds: Int64
@@ -64,4 +65,42 @@ package struct SlowLog: Sendable {
   }
 
   package mutating func removeAll() { requests = [] }
+
+  /// Adds the log of another replica of the machine. The numbers still rise with each request.
+  package mutating func add(_ other: SlowLog) {
+    nextNumber = nextNumber.addingClamped(other.nextNumber)
+    let all = (requests + other.requests).sorted {
+      ($0.time, $0.number, $0.microseconds) > ($1.time, $1.number, $1.microseconds)
+    }
+    requests = Array(all.prefix(Self.countMax))
+    for place in requests.indices { requests[place].number = nextNumber - 1 - Int64(place) }
+  }
+
+  package func write(to writer: inout ByteWriter) {
+    writer.varint(Int(nextNumber))
+    writer.varint(requests.count)
+    for request in requests { request.write(to: &writer) }
+  }
+
+  package init(from reader: inout ByteReader) throws(ByteError) {
+    nextNumber = Int64(try reader.count("next number"))
+    for _ in 0..<(try reader.count("requests", limit: Self.countMax)) {
+      requests.append(try SlowRequest(from: &reader))
+    }
+  }
+}
+
+extension SlowRequest {
+  fileprivate func write(to writer: inout ByteWriter) {
+    for value in [number, time, microseconds, Int64(arguments.count)] { writer.varint(Int(value)) }
+    for text in [address, client] + arguments { writer.blob(text) }
+  }
+
+  fileprivate init(from reader: inout ByteReader) throws(ByteError) {
+    (number, time) = try (Int64(reader.count("number")), Int64(reader.count("time")))
+    microseconds = Int64(try reader.count("duration"))
+    let count = try reader.count("arguments", limit: Self.argumentsMax)
+    (address, client) = try (reader.blob("address"), reader.blob("name"))
+    arguments = try (0..<count).map { _ throws(ByteError) in try reader.blob("argument") }
+  }
 }

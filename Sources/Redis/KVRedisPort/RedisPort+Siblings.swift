@@ -1,0 +1,155 @@
+import KVBasics
+import KVLinks
+import KVPorts
+import KVRESP
+import KVRedisCommands
+import KVRedisSessions
+import KVStoreRequests
+
+/// What the other replicas of the machine have answered for a request that needs details.
+struct SiblingDetails: Sendable {
+  /// The first one is being asked.
+  fileprivate var questions: [SiblingRequest]
+  fileprivate var counters: [[UInt8]] = []
+  fileprivate var clients: [[UInt8]] = []
+
+  /// An answer that cannot be read counts as missing.
+  func add(to details: inout ServerDetails, _ slowLog: inout SlowLog) {
+    for bytes in counters { try? details.information.add(counters: bytes) }
+    for bytes in clients {
+      var reader = ByteReader(bytes)
+      guard let log = try? SlowLog(from: &reader) else { continue }
+      slowLog.add(log)
+      while let client = try? ClientDescription(from: &reader) {
+        details.otherClients.append(client)
+      }
+    }
+  }
+}
+
+/// Commands that concern other clients cover all replicas of a machine, because a client cannot
+/// choose which of them its next connection reaches.
+extension RedisPort {
+  /// Instead of the number of a pipeline, in requests that none waits for.
+  private static let (changeRequest, invalidationRequest): (UInt64, UInt64) = (0, .max)
+
+  /// The addresses of the machine's other data replicas. Clients with routing `redirect` choose
+  /// their node, so there each one stands for itself.
+  package var siblingAddresses: [String] {
+    get { siblings.addresses }
+    set { siblings.addresses = settings.routing == .proxy ? newValue : [] }
+  }
+
+  @inline(never)
+  mutating func nextForSiblings() -> Action? {
+    for connection in siblings.takeRetries(now: now.monotonic) {
+      guard let client = clients.take(connection) else { continue }
+      client.forgetsAll = client.session.tracking != nil
+      sendInvalidations(to: client)
+      clients.putBack(client)
+    }
+    return siblings.next(hasMonitor: !monitors.isEmpty, now: now.monotonic).map {
+      .tellNodes($0, .sibling($1), .documents([]))
+    }
+  }
+
+  /// What to ask before the details for a client are complete; `nil`: nothing more.
+  func questionForSiblings(of client: RedisClient) -> SiblingRequest? {
+    guard !siblings.addresses.isEmpty, case .describe(let undescribed)? = client.pipeline.tail
+    else { return nil }
+    if client.siblingDetails == nil {
+      client.siblingDetails = SiblingDetails(questions: Self.questions(for: undescribed))
+    }
+    return client.siblingDetails?.questions.first
+  }
+
+  private static func questions(for undescribed: Pipeline.Undescribed) -> [SiblingRequest] {
+    guard case .request(let request) = undescribed, !request.isWord("EXEC", at: 0) else {
+      return [.counters, .clients]
+    }
+    if request.isWord("INFO", at: 0) { return [.counters] }
+    let concernsOthers =
+      request.isWord("CLIENT", at: 0)
+      ? !request.isWord("INFO", at: 1) : request.isWord("SLOWLOG", at: 0)
+    return concernsOthers ? [.clients] : []
+  }
+
+  /// Repeats a change at the siblings. The client's answer waits for them.
+  mutating func repeatAtSiblings(_ request: SiblingRequest, for client: RedisClient) {
+    guard !siblings.addresses.isEmpty else { return }
+    client.awaitedSiblings += 1
+    siblings.send(request, for: Requester(.redis, client.connection, request: Self.changeRequest))
+  }
+
+  /// Sends invalidations to the sibling that has the client with this ID.
+  mutating func redirect(_ lists: [[[UInt8]]?], of client: RedisClient, to target: Int64) {
+    let requester = Requester(.redis, client.connection, request: Self.invalidationRequest)
+    siblings.send(.invalidate(target, lists), for: requester)
+  }
+
+  /// Takes the answers of the siblings, as far as there are any.
+  mutating func siblingsAnswered(_ requester: Requester, _ documents: [[UInt8]]) {
+    guard let client = clients.take(requester.connection) else { return }
+    defer { clients.putBack(client) }
+    switch requester.request {
+    case Self.invalidationRequest:
+      guard documents.allSatisfy(\.isEmpty) else { return }
+      guard documents.count < siblings.addresses.count else {
+        return tellRedirectionIsBroken(client)
+      }
+      return siblings.retryInvalidations(of: client.connection, now: now.monotonic)
+    case Self.changeRequest:
+      client.awaitedSiblings -= 1
+      if client.awaitedSiblings == 0, let answer = client.heldAnswer.take() {
+        finishTail(answer, of: client)
+        sendInvalidations(to: client)
+      }
+    case client.pipeline.number where client.siblingDetails?.questions.isEmpty == false:
+      if client.siblingDetails?.questions.removeFirst() == .counters {
+        client.siblingDetails?.counters = documents
+      } else {
+        client.siblingDetails?.clients = documents
+      }
+      client.pipeline.phase = .new
+    default: return
+    }
+    clients.enqueue(client)
+  }
+
+  /// Carries out the request of a sibling, or this port's own part of it.
+  /// - Returns: the answer.
+  @discardableResult
+  mutating func execute(_ request: SiblingRequest) -> [UInt8] {
+    switch request {
+    case .clients:
+      var writer = ByteWriter()
+      server.slowLog.write(to: &writer)
+      clients.forEach { $0.session.description($0.link(at: now.monotonic)).write(to: &writer) }
+      return writer.bytes
+    case .close(let ids): closeClients(Set(ids))
+    case .unblock(let id, let withError): unblock(id, withError: withError)
+    case .pause(let milliseconds, let writesOnly):
+      let span = UInt64(max(0, milliseconds)).multipliedClamped(by: nanosecondsPerMillisecond)
+      pause = Pause(
+        until: max(pause?.until ?? 0, now.monotonic.addingClamped(span)),
+        writesOnly: writesOnly && pause?.writesOnly ?? true)
+    case .unpause: pause = nil
+    case .resetStatistics: counters = RedisCounters()
+    case .forgetSlowRequests: server.slowLog.removeAll()
+    case .monitor: siblings.noteMonitor(now: now.monotonic)
+    case .monitored(let lines): tellMonitors(lines, besides: nil)
+    case .invalidate(let id, let lists): return tellOther(id, lists) ? [1] : []
+    // The node answers these.
+    case .counters, .metrics, .readiness: break
+    }
+    return []
+  }
+
+  private mutating func closeClients(_ ids: Set<Int64>) {
+    var found: [ConnectionID] = []
+    clients.forEach { if ids.contains($0.session.id) { found.append($0.connection) } }
+    for connection in found {
+      if let other = clients.take(connection) { close(other, "CLIENT KILL") }
+    }
+  }
+}

@@ -1,0 +1,82 @@
+import KVBasics
+import KVLinks
+import KVPorts
+import KVStoreRequests
+
+/// What a Redis port has to do with the other data replicas of its machine. Times are monotonic
+/// nanoseconds.
+struct Siblings: Sendable {
+  /// How often they hear that this port has a monitor. They believe it three times as long.
+  private static let monitorPause = 2_000 * nanosecondsPerMillisecond
+  private static let retryPause = 1_000 * nanosecondsPerMillisecond
+  private static let linesBytesMax = 1 << 20
+
+  /// Their addresses for nodes; empty: this port is alone.
+  var addresses: [String] = []
+  /// When the port must look at this again.
+  private(set) var deadline = UInt64.max
+  /// Whether one of them has a monitor.
+  private(set) var haveMonitor = false
+
+  private var outbox = Queue<(Requester?, SiblingRequest)>()
+  private var lines: [UInt8] = []
+  private var monitoredUntil = UInt64.max
+  private var nextMonitorNotice = UInt64.max
+  /// The tracking clients whose invalidations may not have arrived.
+  private var unsure: Set<ConnectionID> = []
+  private var nextRetry = UInt64.max
+
+  /// - Parameter requester: who gets the answers; `nil`: nobody.
+  mutating func send(_ request: SiblingRequest, for requester: Requester?) {
+    outbox.append((requester, request))
+    deadline = 0
+  }
+
+  /// Passes a line on to their monitors, together with others of this turn.
+  mutating func show(_ line: [UInt8]) {
+    if lines.count >= Self.linesBytesMax { sendLines() }
+    lines += line
+    deadline = 0
+  }
+
+  private mutating func sendLines() {
+    if !lines.isEmpty { send(.monitored(lines), for: nil) }
+    lines = []
+  }
+
+  /// One of them has a monitor.
+  mutating func noteMonitor(now: UInt64) {
+    (haveMonitor, monitoredUntil, deadline) = (true, now + 3 * Self.monitorPause, 0)
+  }
+
+  /// This port has a monitor.
+  mutating func announceMonitor(now: UInt64) {
+    (nextMonitorNotice, deadline) = (min(nextMonitorNotice, now + Self.monitorPause), 0)
+  }
+
+  mutating func retryInvalidations(of client: ConnectionID, now: UInt64) {
+    unsure.insert(client)
+    (nextRetry, deadline) = (min(nextRetry, now + Self.retryPause), 0)
+  }
+
+  /// The clients that must now be told to forget all keys.
+  mutating func takeRetries(now: UInt64) -> [ConnectionID] {
+    guard now >= nextRetry else { return [] }
+    defer { (unsure, nextRetry) = ([], .max) }
+    return unsure.sorted()
+  }
+
+  /// The next request to send.
+  /// - Parameter hasMonitor: whether this port has one.
+  mutating func next(hasMonitor: Bool, now: UInt64) -> (Requester?, SiblingRequest)? {
+    sendLines()
+    if now >= monitoredUntil { (haveMonitor, monitoredUntil) = (false, .max) }
+    if now >= nextMonitorNotice {
+      nextMonitorNotice = hasMonitor ? now + Self.monitorPause : .max
+      if hasMonitor, !addresses.isEmpty { send(.monitor, for: nil) }
+    }
+    if let request = outbox.popFirst() { return request }
+    deadline = min(monitoredUntil, nextMonitorNotice, nextRetry)
+    return nil
+  }
+}

@@ -1,0 +1,72 @@
+"""The replicas of a machine share its ports, and look like one server there."""
+
+import os
+import re
+import signal
+import urllib.error
+import urllib.request
+
+import pytest
+import redis
+
+from processes import PATIENCE, SERVER, wait_for
+
+GROUPS = 4
+
+
+class Machine:
+  def __init__(self, base):
+    self.base = base
+    SERVER.start("start", "--data=data", f"--listen=127.0.0.1:{base}", f"--groups={GROUPS}",
+                 f"--cores={2 * GROUPS}", "--memory-max=2GiB",
+                 f"--redis-listen=127.0.0.1:{base + 399}", log="machine.log")
+    wait_for(lambda: self.log().count("accepts the machine's clients") == GROUPS, PATIENCE, self.log)
+    wait_for(lambda: self.get("/readyz")[0] == 200, PATIENCE, self.log)
+
+  def log(self):
+    with open("machine.log") as file:
+      return file.read()
+
+  def client(self):
+    return redis.Redis(port=self.base + 399, single_connection_client=True, retry=None,
+                       socket_timeout=PATIENCE)
+
+  def get(self, path, offset=100, **fields):
+    request = urllib.request.Request(f"http://127.0.0.1:{self.base + offset}{path}", headers=fields)
+    try:
+      with urllib.request.urlopen(request, timeout=PATIENCE) as response:
+        return response.status, response.read().decode()
+    except urllib.error.HTTPError as error:
+      return error.code, error.read().decode()
+
+
+@pytest.fixture
+def machine(folder, ports):
+  return Machine(ports.block())
+
+
+def test_the_replicas_look_like_one_server(machine):
+  clients = [machine.client() for _ in range(40)]
+  assert len({client.info("server")["process_id"] for client in clients}) > 1
+  ids = {client.client_id() for client in clients}
+  for client in clients:
+    assert {int(row["id"]) for row in client.client_list()} == ids
+    assert client.info("clients")["connected_clients"] == len(clients)
+
+  for accepted in ("text/plain", "application/openmetrics-text"):
+    lines = machine.get("/metrics", Accept=accepted)[1].splitlines()
+    names = [line.rpartition(" ")[0] for line in lines]
+    assert len(set(names)) == len(names) and ("# EOF" in lines) == (lines[-1] == "# EOF")
+    processes = [line for line in lines if line.startswith("process_cpu_seconds_total")]
+    assert sorted(re.findall(r'group="(\d+)"', str(processes))) == list("01234")
+  assert set(re.findall(r'\{group="(\d+)"', machine.get("/metrics", 111)[1])) == {"1"}
+
+  assert machine.get("/readyz?verbose")[1].count("[+]group") == GROUPS
+  started = machine.log().rpartition("group 2: shardkv-server")[2]
+  os.rename(next(f"data/{name}" for name in os.listdir("data") if "group-2" in name), "gone")
+  os.kill(int(started.split("process ")[1].split()[0]), signal.SIGKILL)
+  machine_line = "the replica of group 2: it does not answer\n"
+  wait_for(lambda: "SIGHUP starts it again" in machine.log(), PATIENCE, machine.log)
+  for _ in range(8):
+    assert machine.get("/readyz") == (503, machine_line)
+  assert machine.get("/livez")[0] == machine.get("/readyz", 111)[0] == 200
