@@ -99,7 +99,8 @@ def pytest_sessionfinish(session):
 
 
 def ends_of_logs(folder):
-  for log in sorted(log for way in ("*.log", "*/log", "*/*/log") for log in folder.glob(way)):
+  ways = ("*.log", "*/log", "*/*/log", "*.logs/*.log")
+  for log in sorted(log for way in ways for log in folder.glob(way)):
     lines = [line[:240] for line in log.read_text(errors="replace").splitlines()
              if not re.search(" (settings|by default): ", line)]
     yield f"end of {log}", "\n".join(lines[-LOG_LINES:])

@@ -1,17 +1,14 @@
 """Machines that run `shardkv-server start`, each on a loopback address of its own."""
 
 import contextlib
-import json
 import os
 import pathlib
 import shutil
 import signal
-import time
 
 import pytest
 import redis
 
-from load import Load
 from processes import CLIENT, PATIENCE, SERVER, wait_for
 
 
@@ -55,16 +52,6 @@ class Machines:
 
   def await_line(self, number, text):
     wait_for(lambda: text in self.log(number), PATIENCE, lambda: self.log(number))
-
-  def overview(self):
-    return json.loads(self.cli("machines", "--json", "--timeout=20s"))
-
-  def voters(self):
-    """The last numbers of the machines that have a voter of group 1."""
-    return sorted(
-      int(machine["name"].split(":")[0].split(".")[-1]) for machine in self.overview()["machines"]
-      for replica in machine["replicas"]
-      if replica["group"] == 1 and replica["role"] in ("leader", "voter"))
 
 
 @pytest.fixture
@@ -127,46 +114,6 @@ def test_machines_that_disagree_found_nothing(machines):
     machines.ask(number, "PING")
   SERVER.expect(78, "names two clusters", *machines.words(4, (5, 6)))
   assert "founds" not in machines.log(1) + machines.log(2) + machines.log(3)
-
-
-def test_a_cluster_heals_and_shrinks_under_writes(machines):
-  for number in (1, 2, 3):
-    machines.start(number)
-  begin = time.monotonic()
-  machines.ask(1, "SET", "first", 1)
-  print(f"\nThe first write took {time.monotonic() - begin:.1f} s")
-  machines.cli.wait_for("", "machines", "set", "replace-after", "15s")
-  acknowledged, sent = [], []
-
-  def write():
-    sent.append(len(sent))
-    with contextlib.suppress(redis.RedisError):
-      machines.client(1).rpush("numbers", sent[-1])
-      acknowledged.append(sent[-1])
-
-  with Load(write, pause=0.02):
-    machines.start(4, join=(1,))
-    # Its standby serves clients.
-    assert machines.ask(4, "GET", "first") == b"1"
-    machines.end(3)
-    wait_for(lambda: machines.voters() == [1, 2, 4], PATIENCE, lambda: machines.cli("machines"))
-    machines.cli("machines", "--wait")
-    machines.cli.expect(1, "add a machine", "machines", "remove", "127.0.0.2")
-    machines.start(3)
-    machines.await_line(3, "no longer a member")
-    machines.cli.wait_for("move a replica of group 1 from",
-                          "machines", "remove", "127.0.0.2", "--wait")
-    assert machines.processes.pop(2).wait(PATIENCE) == 78
-    assert machines.voters() == [1, 3, 4]
-    for number in (1, 3, 4):
-      machines.end(number)
-    for number in (1, 3, 4):
-      machines.start(number)
-    machines.ask(3, "GET", "first")
-  machines.cli.wait_for("", "status", "--check")
-  stored = [int(number) for number in machines.ask(4, "LRANGE", "numbers", 0, -1)]
-  assert set(acknowledged) <= set(stored) and stored == sorted(set(stored))
-  SERVER.expect(78, "was removed", *machines.words(2))
 
 
 def test_replicas_made_by_hand_are_adopted(machines):

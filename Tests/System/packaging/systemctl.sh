@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What systemctl does with the units of the package, for test_deploy.py, whose hosts have no systemd.
+# What systemctl does with the units of the package, on the machines of installed.py, which have no systemd.
 set -euo pipefail
 stop() {
   if [[ -e /run/$1.pid ]]; then
@@ -9,18 +9,22 @@ stop() {
   fi
 }
 start() {
-  local command variables unit=/usr/lib/systemd/system/shardkv@.service
+  local command variables lines log=/var/log/units/$1.log unit=/usr/lib/systemd/system/shardkv@.service
   if [[ $1 == shardkv ]]; then unit=${unit/@/}; fi
   command=$(sed -n "s/%i/$1/g; s/^ExecStart=//p" "$unit")
   variables=$(sed -n 's/^EnvironmentFile=//p' "$unit" | xargs -r cat)
-  : >"/run/$1.out"
-  : >"/run/$1.log"
-  # shellcheck disable=SC2086
-  setsid env $variables setpriv --reuid shardkv --regid shardkv --init-groups $command \
-    >"/run/$1.out" 2>"/run/$1.log" &
-  echo $! >"/run/$1.pid"
-  until grep -q '^ready \| supervises ' "/run/$1.out" "/run/$1.log"; do
-    kill -0 $! 2>/dev/null || { cat "/run/$1.log"; exit 1; }
+  echo "systemctl: $1 starts" >>"$log"
+  lines=$(wc -l <"$log")
+  rm -f "/run/$1.pid"
+  (
+    # shellcheck disable=SC2086
+    setsid env $variables setpriv --reuid shardkv --regid shardkv --init-groups $command &
+    echo $! >"/run/$1.pid"
+    wait $! || status=$?
+    echo "systemctl: $1 has ended with ${status:-0}"
+  ) >>"$log" 2>&1 &
+  until [[ -s /run/$1.pid ]] && grep -q '^ready \| supervises ' < <(tail -n "+$lines" "$log"); do
+    kill -0 $! 2>/dev/null || { tail -n "+$lines" "$log"; exit 1; }
     sleep 0.05
   done
 }

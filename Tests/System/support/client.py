@@ -4,7 +4,7 @@ import collections.abc
 import time
 import typing
 
-from resp import Address, Connection, address
+from resp import OK, Address, Connection, address
 
 # What the server answers when it has certainly not carried a request out.
 REFUSALS = (b"MOVED ", b"CLUSTERDOWN ", b"TRYAGAIN ", b"READONLY ", b"OOM ", b"NOSPACE ",
@@ -26,9 +26,12 @@ class Answered(Exception):
 class Client:
   """Asks whoever leads the group, and goes on to the next address when that one does not."""
 
-  def __init__(self, addresses: collections.abc.Iterable[Address], timeout: float = 3.0) -> None:
+  def __init__(
+    self, addresses: collections.abc.Iterable[Address], timeout: float = 3.0,
+    password: str | None = None,
+  ) -> None:
     self.addresses = list(addresses)
-    self.timeout = timeout
+    self.timeout, self.password = timeout, password
     self.target = 0
     self.moved: Address | None = None
     self.connection: Connection | None = None
@@ -50,6 +53,8 @@ class Client:
     if self.connection is None:
       try:
         self.connection = Connection(self.moved or self.addresses[self.target], self.timeout)
+        if self.password and (reply := self.connection.ask("AUTH", self.password)) != OK:
+          raise ConnectionRefusedError(reply.content)
       except OSError as error:
         self.next()
         raise Refused(f"nobody there: {error}") from None

@@ -20,7 +20,7 @@ SKIPPED = 77
 class Host:
   """`shell` runs a script in its folder, with the store's programs in the path."""
 
-  def __init__(self, network, number):
+  def __init__(self, network, number, bridge="hosts"):
     self.name, self.address = f"{network}-{number}", f"10.0.0.{number}"
     self.folder = pathlib.Path(f"host{number}").absolute()
     self.folder.mkdir()
@@ -31,7 +31,7 @@ class Host:
     IP("netns", "add", self.name)
     IP("link", "add", f"host{number}", "netns", network, "type", "veth", "peer", "name", "eth0",
        "netns", self.name)
-    IP("-n", network, "link", "set", f"host{number}", "master", "hosts", "up")
+    IP("-n", network, "link", "set", f"host{number}", "master", bridge, "up")
     self.ip("address", "add", f"{self.address}/24", "dev", "eth0")
     for link in ("eth0", "lo"):
       self.ip("link", "set", link, "up")
@@ -61,6 +61,12 @@ class Hosts(dict):
     IP("netns", "add", self.network)
     IP("-n", self.network, "link", "add", "hosts", "up", "type", "bridge")
     return self
+
+  def admit(self):
+    """Lets this process reach them, from 10.0.0.100. Only for use inside `isolated`."""
+    IP("link", "add", "own", "up", "type", "veth", "peer", "name", "own", "netns", self.network)
+    IP("-n", self.network, "link", "set", "own", "master", "hosts", "up")
+    IP("address", "add", "10.0.0.100/24", "dev", "own")
 
   def __missing__(self, number):
     return self.setdefault(number, Host(self.network, number))
