@@ -116,8 +116,12 @@ class Cluster:
              lambda: self.cli.attempt("machines")[1] + self.cli.attempt("status")[1], 1)
 
   def await_line(self, number, text):
-    host = self.zones[number]
-    wait_for(lambda: text in log_of(host), PATIENCE, lambda: log_of(host)[-4000:], 0.2)
+    """In what the machine has logged since its last start."""
+
+    def log():
+      return log_of(self.zones[number]).rpartition("systemctl: shardkv starts")[2]
+
+    wait_for(lambda: text in log(), PATIENCE, lambda: log()[-4000:], 0.2)
 
   def owners(self):
     return json.loads(self.cli.wait_for("", "status", "--json"))["owners"]
@@ -217,7 +221,7 @@ def life(package, milliseconds, groups, form):
         cluster.start(number)
         writers.add(redis_at(number))
     if not is_long:
-      assert cluster.placed("standby")[1] == list(added)
+      wait_for(lambda: cluster.placed("standby")[1] == list(added), PATIENCE, "no standby", 0.5)
       standby = Client([redis_at(added[0])], password=PASSWORD)
       assert standby.read("GET", "first", seconds=PATIENCE) == b"1"
 
@@ -263,8 +267,10 @@ def life(package, milliseconds, groups, form):
   writers.verify(map(redis_at, kept))
   assert not has_all or has_all(Client([redis_at(lost)], PATIENCE, PASSWORD))
   cluster.cli.expect(0, "hello", "get", "greeting")
-  said = cluster.shells[removed[0]].expect(1, "was removed", "systemctl enable --now shardkv")
-  assert "has ended with 78" in said
+  # It may run for a moment, until the controllers answer.
+  cluster.shells[removed[0]].attempt("systemctl enable --now shardkv")
+  for text in ("was removed", "shardkv has ended with 78"):
+    cluster.await_line(removed[0], text)
   for host in zones.values():
     assert "It is started again" not in log_of(host), f"a replica on {host.address} has crashed"
 
@@ -277,6 +283,7 @@ def pytest_generate_tests(metafunc):
 
 @pytest.mark.root
 @pytest.mark.slow
+@pytest.mark.skipif(not os.path.exists("/dev/net/tun"), reason="needs /dev/net/tun")
 @pytest.mark.needs("ip", "curl", "unshare", "apt-get")
 def test_the_life_of_a_cluster(package, size, milliseconds, groups):
   isolated(life, package, milliseconds, groups, size("short", "long"))
