@@ -83,9 +83,11 @@ class Writer:
       key.acknowledged(number)
       self.times.append(time.monotonic())
 
-  def longest_pause(self, begin):
-    times = self.times[:]
-    return max(end - max(start, begin) for start, end in itertools.pairwise([begin, *times]))
+
+def longest_pause(writers, begin):
+  """The longest time since that moment in which none of them has had a write acknowledged."""
+  times = sorted(moment for writer in writers for moment in writer.times if moment > begin)
+  return max(end - start for start, end in itertools.pairwise([begin, *times]))
 
 
 class Writers(Load):
@@ -120,8 +122,9 @@ class Writers(Load):
     """Prints what the clients have noticed since that moment."""
     seconds = time.monotonic() - begin
     self.await_writes()
-    pause = max(writer.longest_pause(begin) for writer in self.writers)
-    note(f"{event}: {seconds:.1f} s, longest pause of writes {pause:.2f} s")
+    worst = max(longest_pause([writer], begin) for writer in self.writers)
+    note(f"{event}: {seconds:.1f} s; longest pause of all clients "
+         f"{longest_pause(self.writers, begin):.2f} s, of one {worst:.2f} s")
 
   def verify(self, addresses):
     """After the end of the writes: each of these has all that was acknowledged, once, in order."""

@@ -2,8 +2,8 @@
 
 It is founded on three machines, restarts, grows, loses a machine for good and a zone for a while,
 gets that machine back, loses all power, and shrinks to three. Clients write all the time, and no
-repair gets a command. For each event it prints the longest time that a client could not write; a
-client tries the next machine after a second without an answer.
+repair gets a command. For each event it prints the longest time in which no client could write, and
+the longest of a single one, which tries the next machine after each second without an answer.
 
 The short form grows to four machines. The long one grows to six, with 2 ms and 30 ms between the
 zones, and with one group and four. With four it also measures how soon the leaders are spread after
