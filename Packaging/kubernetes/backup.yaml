@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: shardkv-backups
+  name: shardkv-nightly
 spec:
   accessModes: [ReadWriteOnce]
   resources:
@@ -11,7 +11,7 @@ spec:
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: shardkv-backup
+  name: shardkv-nightly
 spec:
   schedule: 0 3 * * *
   concurrencyPolicy: Forbid
@@ -38,7 +38,7 @@ spec:
                 - name: POD_NAME
                   valueFrom: { fieldRef: { fieldPath: metadata.name } }
               envFrom:
-                - configMapRef: { name: shardkv }
+                - configMapRef: { name: shardkv-settings }
               securityContext:
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true
@@ -48,6 +48,6 @@ spec:
                 - { name: passwords, mountPath: /run/secrets/shardkv, readOnly: true }
           volumes:
             - name: backups
-              persistentVolumeClaim: { claimName: shardkv-backups }
+              persistentVolumeClaim: { claimName: shardkv-nightly }
             - name: passwords
               secret: { secretName: shardkv, defaultMode: 0440 }

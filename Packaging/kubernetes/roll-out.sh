@@ -6,14 +6,15 @@ usage() {
   cat <<'HELP'
 Usage: roll-out.sh [OPTION...]
 
-Replaces the pods of shardkv whose StatefulSet has changed, one by one, and ends when all pods are new
-and ready. A pod that is ready is only replaced while all others of its group are ready. It can be
-interrupted, and continues at the next call. Options such as --namespace and --context go to kubectl.
+Replaces the pods of the StatefulSet shardkv after a change, one by one, and ends when all pods are new
+and ready. A pod that is ready is only replaced while all others are ready. It can be interrupted, and
+continues at the next call. Options such as --namespace and --context go to kubectl.
 HELP
 }
 
 case ${1:-} in -h | --help) usage && exit ;; esac
 KUBECTL=(kubectl "$@")
+SET='{.metadata.namespace},{.spec.replicas},{.metadata.generation},{.status.observedGeneration},{.status.updateRevision}'
 POD='{.metadata.name},{.metadata.uid},{.metadata.labels.controller-revision-hash},'
 POD+='{.status.conditions[?(@.type=="Ready")].status},{.metadata.deletionTimestamp}{"\n"}'
 said=''
@@ -31,28 +32,26 @@ evict() {
   if problem=$("${KUBECTL[@]}" create --raw "/api/v1/namespaces/$1/pods/$2/eviction" -f - <<<"$eviction" 2>&1); then
     echo "replacing $2"
   elif [[ $problem == *TooManyRequests* ]]; then
-    say "waiting until the disruption budget allows replacing $2; if its group has no majority, delete the pods that fail"
+    say "waiting until the disruption budget allows replacing $2; if several pods fail, delete them"
   elif [[ $problem != *Conflict* && $problem != *NotFound* ]]; then
     echo "$problem" >&2
     exit 1
   fi
 }
 
-# Takes one step for a StatefulSet, and sets `is_done`.
+# Takes one step, or ends the script.
 advance() {
-  local state namespace group replicas generation observed newest
-  state=$("${KUBECTL[@]}" get statefulset "$1" --output "jsonpath={.metadata.namespace},\
-{.spec.selector.matchLabels.group},{.spec.replicas},{.metadata.generation},{.status.observedGeneration},\
-{.status.updateRevision}")
-  IFS=, read -r namespace group replicas generation observed newest <<<"$state"
-  if ((replicas == 0)); then
-    echo "roll-out.sh: $1 is scaled to 0 replicas: scale it up, or delete it" >&2
+  local state namespace replicas generation observed newest
+  state=$("${KUBECTL[@]}" get statefulset shardkv --output "jsonpath=$SET")
+  IFS=, read -r namespace replicas generation observed newest <<<"$state"
+  if ((replicas < 3)); then
+    echo "roll-out.sh: shardkv is scaled to $replicas, but needs 3 pods: kubectl scale statefulset shardkv --replicas=3" >&2
     exit 1
   fi
   if [[ $generation != "$observed" ]]; then return; fi
 
   local pods name uid revision is_ready deleted ready=0 down='' old_ready=() old_down=()
-  pods=$("${KUBECTL[@]}" get pods --selector "app=shardkv,group=$group" --output "jsonpath={range .items[*]}$POD{end}")
+  pods=$("${KUBECTL[@]}" get pods --selector app.kubernetes.io/name=shardkv --output "jsonpath={range .items[*]}$POD{end}")
   while IFS=, read -r name uid revision is_ready deleted; do
     if [[ $is_ready == True && -z $deleted ]]; then
       ready=$((ready + 1))
@@ -67,25 +66,16 @@ advance() {
   if ((${#old_down[@]})); then
     evict "$namespace" "${old_down[@]}"
   elif ((ready < replicas)); then
-    say "waiting for${down:- the pods of $1}"
+    say "waiting for${down:- new pods}"
   elif ((${#old_ready[@]})); then
     evict "$namespace" "${old_ready[@]}"
   else
-    is_done=true
+    echo "shardkv is up to date and ready"
+    exit
   fi
 }
 
-sets=$("${KUBECTL[@]}" get statefulsets --selector app=shardkv --output 'jsonpath={.items[*].metadata.name}')
-if [[ -z $sets ]]; then
-  echo "roll-out.sh: this namespace has no StatefulSet with the label app=shardkv" >&2
-  exit 1
-fi
-for set in $sets; do
-  is_done=false
-  advance "$set"
-  until $is_done; do
-    sleep 1
-    advance "$set"
-  done
-  echo "$set is up to date and ready"
+while true; do
+  advance
+  sleep 1
 done

@@ -3,7 +3,7 @@
 apiVersion: v1
 kind: Pod
 metadata:
-  name: shardkv-backups
+  name: shardkv-tools
 spec:
   automountServiceAccountToken: false
   securityContext:
@@ -18,7 +18,7 @@ spec:
       image: shardkv:0.4
       command: [shardkv-cli, watch, --interval=60, status]
       envFrom:
-        - configMapRef: { name: shardkv }
+        - configMapRef: { name: shardkv-settings }
       resources:
         requests: { cpu: 500m, memory: 1Gi }
         limits: { memory: 1Gi }
@@ -31,6 +31,6 @@ spec:
         - { name: passwords, mountPath: /run/secrets/shardkv, readOnly: true }
   volumes:
     - name: backups
-      persistentVolumeClaim: { claimName: shardkv-backups }
+      persistentVolumeClaim: { claimName: shardkv-nightly }
     - name: passwords
       secret: { secretName: shardkv, defaultMode: 0440 }

@@ -1,9 +1,9 @@
 # Makes one replica the first of its group again, and gives up the others for good. Read "Volumes are
-# lost" in docs/guides/containers.md first, and put the name of the pod in the place of REPLICA.
+# lost" in docs/guides/containers.md first, which replaces SURVIVOR and FOLDER.
 apiVersion: v1
 kind: Pod
 metadata:
-  name: shardkv-recover
+  name: shardkv-recovery
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
@@ -17,12 +17,12 @@ spec:
   containers:
     - name: recover
       image: shardkv:0.4
-      args: [recover, --data=/data/node, --yes]
+      args: [recover, --data=FOLDER, --yes]
       envFrom:
-        - configMapRef: { name: shardkv }
+        - configMapRef: { name: shardkv-settings }
       resources:
         requests: { cpu: 500m, memory: 1280Mi }
-        limits: { memory: 1280Mi } # As much as the replica has.
+        limits: { memory: 1280Mi } # As much as the StatefulSet's pods have.
       securityContext:
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true
@@ -32,6 +32,6 @@ spec:
         - { name: passwords, mountPath: /run/secrets/shardkv, readOnly: true }
   volumes:
     - name: data
-      persistentVolumeClaim: { claimName: data-REPLICA }
+      persistentVolumeClaim: { claimName: data-SURVIVOR }
     - name: passwords
       secret: { secretName: shardkv, defaultMode: 0440 }

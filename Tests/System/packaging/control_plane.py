@@ -14,12 +14,12 @@ ETCD = "http://127.0.0.1:2379"
 
 
 class ControlPlane(api_server.APIServer):
-  """It sets KUBECONFIG. Only one thread at a time may ask it."""
+  """It sets KUBECONFIG. Only one thread at a time may ask it. `flags` go to the API server."""
 
-  def __init__(self) -> None:
+  def __init__(self, *flags: str) -> None:
     os.environ.update(KUBECONFIG=os.path.abspath("config"), KUBECACHEDIR=os.path.abspath("cache"))
     api_server.start("etcd", f"--listen-client-urls={ETCD}", f"--advertise-client-urls={ETCD}")
-    super().__init__(ETCD, 6443)
+    super().__init__(ETCD, 6443, *flags)
     # The kubelet asks several times a second, and a handshake costs more than a request.
     self.connection = http.client.HTTPSConnection(
       "127.0.0.1", 6443, timeout=PATIENCE, context=self.context)

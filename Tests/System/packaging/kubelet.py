@@ -52,7 +52,8 @@ def expand(text: str, variables: collections.abc.Mapping[str, str]) -> str:
 
 
 class Kubelet(threading.Thread):
-  """Puts a `kubectl` into PATH. `broken` names the pods whose containers do not start."""
+  """Puts a `kubectl` into PATH. `broken` names the pods whose containers do not start. Each pod is
+  bound to the node with its own name, which need not exist."""
 
   def __init__(self, api: ControlPlane, image: str, folder: str) -> None:
     super().__init__(daemon=True)
@@ -61,7 +62,8 @@ class Kubelet(threading.Thread):
     self.broken: set[str] = set()
     self.pods: dict[str, Pod] = {}
     self.secrets: dict[str, dict[str, str]] = {}
-    # The pods that were deleted while fewer than two others of their group served.
+    self.services: dict[str, Object] = {}
+    # The pods that were deleted while fewer than two others of their StatefulSet served.
     self.needed: list[str] = []
     for name in ("root/dev", "root/proc", "bin", "enter", "logs"):
       os.makedirs(f"{folder}/{name}")
@@ -100,6 +102,7 @@ class Kubelet(threading.Thread):
       os._exit(1)
 
   def follow(self) -> None:
+    self.services = self.api.items("services")
     for name, secret in self.api.items("secrets").items():
       if self.secrets.get(name) != secret["data"]:
         self.write_secret(name, secret["data"])
@@ -111,14 +114,15 @@ class Kubelet(threading.Thread):
         self.pods[uid].keep()
       elif (volumes := self.volumes(pod["spec"])) is not None and self.api.ask(
           "POST", f"pods/{name}/binding",
-          {"metadata": {"name": name, "uid": uid}, "target": {"name": "machine"}}):
-        self.pods[uid] = Pod(self, pod, volumes)
+          {"metadata": {"name": name, "uid": uid}, "target": {"kind": "Node", "name": name}}):
+        # The binding may have added labels.
+        self.pods[uid] = Pod(self, self.api.ask("GET", f"pods/{name}") or pod, volumes)
 
   def delete(self, name: str, uid: str) -> None:
     if pod := self.pods.get(uid):
-      if not pod.is_deleted and pod.group and pod.serves:
+      if not pod.is_deleted and pod.set and pod.serves:
         others = [one for one in self.pods.values()
-                  if one.group == pod.group and one is not pod and one.serves]
+                  if one.set == pod.set and one is not pod and one.serves]
         self.needed += [name] * (len(others) < 2)
       if not pod.stop():
         return
@@ -166,24 +170,28 @@ class Pod:
   def __init__(self, kubelet: Kubelet, pod: Object, volumes: dict[str, str]) -> None:
     self.kubelet, self.volumes, self.spec = kubelet, volumes, pod["spec"]
     self.name, self.uid = pod["metadata"]["name"], pod["metadata"]["uid"]
-    self.group = pod["metadata"].get("labels", {}).get("group")
+    self.labels = pod["metadata"].get("labels", {})
+    # The name of its StatefulSet.
+    self.set = self.spec.get("subdomain") and self.name.rpartition("-")[0]
     self.container = self.spec["containers"][0]
     self.host = f"{self.name}.{self.spec.get('subdomain')}.{DOMAIN}"
     self.log = pathlib.Path(kubelet.folder, "logs", self.name)
     self.log.write_text("")
     number = kubelet.number()
-    self.address = kubelet.names.addresses[self.host] = (
-      f"10.244.{number // 250 + 1}.{number % 250 + 1}")
+    self.address = f"10.244.{number // 250 + 1}.{number % 250 + 1}"
     self.process: subprocess.Popen[str] | None = None
     self.start_at, self.phase, self.is_ready, self.is_deleted = 0.0, "Pending", False, False
     # Whether its process has become ready. An election on a busy machine does not change that.
     self.serves = False
+    self.exit_codes: list[int] = []
 
   def keep(self) -> None:
     """Starts the container when that is due, and reports its state."""
     before = self.phase, self.is_ready
+    self.publish()
     if self.process and (code := self.process.poll()) is not None:
       self.process, self.start_at = None, time.monotonic() + RESTART_SECONDS
+      self.exit_codes.append(code)
       if self.spec["restartPolicy"] == "Never" or (
           self.spec["restartPolicy"] == "OnFailure" and code == 0):
         self.phase = "Failed" if code else "Succeeded"
@@ -200,11 +208,23 @@ class Pod:
       self.kubelet.api.ask("PATCH", f"pods/{self.name}/status", {
         "metadata": {"uid": self.uid}, "status": {"phase": self.phase, "conditions": [ready]}})
 
+  def is_selected_by(self, service: str | None) -> bool:
+    """Whether this Service exists, and has the pod as an endpoint."""
+    spec = self.kubelet.services.get(service, {}).get("spec")
+    return bool(spec and spec["selector"].items() <= self.labels.items()
+                and (self.is_ready or spec.get("publishNotReadyAddresses")))
+
+  def publish(self) -> None:
+    if self.is_selected_by(self.spec.get("subdomain")):
+      self.kubelet.names.addresses[self.host] = self.address
+    else:
+      self.kubelet.names.addresses.pop(self.host, None)
+
   def stop(self) -> bool:
     """Whether it has ended. Its name is gone before it is."""
     if not self.is_deleted:
       self.is_deleted, self.serves = True, False
-      del self.kubelet.names.addresses[self.host]
+      self.kubelet.names.addresses.pop(self.host, None)
       self.signal(signal.SIGTERM)
     return not self.process or self.process.poll() is not None
 
@@ -222,7 +242,9 @@ class Pod:
         found[one["name"]] = expand(one["value"], found)
       else:
         place = one["valueFrom"]["fieldRef"]["fieldPath"]
-        found[one["name"]] = {"metadata.name": self.name}[place]
+        label = re.fullmatch(r"metadata\.labels\['(.+)'\]", place)
+        found[one["name"]] = (
+          self.labels.get(label[1], "") if label else {"metadata.name": self.name}[place])
     return found
 
   def launch(self) -> subprocess.Popen[str]:
@@ -264,12 +286,15 @@ class Pod:
     """Whether a probe succeeds, such as `readinessProbe`, or there is none."""
     if name not in self.container:
       return True
-    probe = self.container[name]["httpGet"]
+    probe = self.container[name]
     ports = {one["name"]: one["containerPort"] for one in self.container["ports"]}
-    client = http.client.HTTPConnection(
-      self.address, ports[probe["port"]], timeout=self.container[name]["timeoutSeconds"])
+    port = ports[(probe.get("tcpSocket") or probe["httpGet"])["port"]]
+    client = http.client.HTTPConnection(self.address, port, timeout=probe["timeoutSeconds"])
     try:
-      client.request("GET", probe["path"])
+      client.connect()
+      if "tcpSocket" in probe:
+        return True
+      client.request("GET", probe["httpGet"]["path"])
       return client.getresponse().status == 200
     except (OSError, http.client.HTTPException):
       return False

@@ -1,9 +1,13 @@
-"""Follows docs/guides/containers.md with a real control plane of Kubernetes, and real nodes in the
-pods. While clients append, the cluster grows and shrinks, is upgraded while a pod is down, is
-killed, and loses volumes. Then come the disasters that need a recovery or a backup."""
+"""Follows docs/guides/containers.md with a real control plane of Kubernetes, and real programs in
+the pods. While clients append, the cluster grows and shrinks, is upgraded while a pod is down,
+restarts, and loses a volume. The long form adds a second group, and the disasters that need a
+recovery or a backup. A cluster on the released manifests keeps running, and moves to the present
+ones."""
 
-import functools
+import base64
+import contextlib
 import glob
+import http.client
 import json
 import os
 import pathlib
@@ -13,9 +17,10 @@ import signal
 import time
 
 import pytest
+import yaml
 
 import api_server
-import control_plane
+from control_plane import ControlPlane
 from hosts import isolated
 from kubelet import Kubelet
 from pages import blocks
@@ -23,10 +28,14 @@ from processes import PATIENCE, ROOT, Command, wait_for
 from resp import Connection
 
 MANIFESTS = f"{ROOT}/Packaging/kubernetes"
-# The old replica is given up after a minute of silence.
+# The last release with a StatefulSet for each group.
+RELEASE = "9da9dc6"
+# The released manifests give a replica up after a minute of silence.
 HEAL_SECONDS = 300
+# Of the nodes of pods 0 to 5. The first three lack a zone, so replicas have to move to the fourth.
+ZONES = "aabcbc"
 kubectl, shell = Command("kubectl"), Command("timeout", HEAL_SECONDS, "bash", "-euc")
-client = kubectl.plus("exec", "shardkv-c-0", "--", "shardkv-cli")
+client = kubectl.plus("exec", "shardkv-0", "--", "shardkv-cli")
 
 
 def commands(phrase: str, **changes: str) -> str:
@@ -42,6 +51,31 @@ def follow(phrase: str, **changes: str) -> str:
   return shell.expect(0, "", commands(phrase, **changes))
 
 
+def start_kubernetes(image: str, *flags: str) -> Kubelet:
+  """Ends in a copy of the manifests."""
+  kubelet = Kubelet(ControlPlane(*flags), image, os.getcwd())
+  nodes = [{"apiVersion": "v1", "kind": "Node", "metadata": {
+    "name": f"shardkv-{number}", "labels": {"topology.kubernetes.io/zone": zone}}}
+    for number, zone in enumerate(ZONES)]
+  kubectl.expect(0, "created", "create", "-f", "-", given=yaml.dump_all(nodes))
+  kubelet.start()
+  os.chdir(shutil.copytree(MANIFESTS, "manifests"))
+  return kubelet
+
+
+def machines() -> list[dict]:
+  """In the order of their pods."""
+  listed = json.loads(client("machines", "--json", "--timeout=60s"))["machines"]
+  return sorted(listed, key=lambda machine: machine["name"])
+
+
+def voters(group: int) -> list[int]:
+  """The numbers of the pods that have them."""
+  return [int(re.search(r"\d+", machine["name"])[0]) for machine in machines()
+          for replica in machine["replicas"]
+          if replica["group"] == group and replica["role"] in ("leader", "voter")]
+
+
 def wait_healthy() -> None:
   shell("./roll-out.sh")
   client.wait_for("", "status", "--check")
@@ -52,153 +86,249 @@ def edit(old: str, new: str) -> None:
     path.write_text(path.read_text().replace(old, new))
 
 
-def begin_with_rolling_updates() -> None:
-  """As in earlier manifests, from which an upgrade must be possible, too."""
-  for name in ("shardkv-c", "shardkv-g1"):
-    kubectl("patch", "statefulset", name, "--patch",
-            '{"spec":{"updateStrategy":{"type":"RollingUpdate","rollingUpdate":{"partition":0}}}}')
+@contextlib.contextmanager
+def verified_appends(pod: str):
+  bench = kubectl.start("exec", pod, "--", "shardkv-cli", "bench", "--verify", "--mix=append=100",
+                        "--clients=8", "--rate=200", "--seconds=3600", "--timeout=120s")
+  yield
+  assert bench.poll() is None, bench.communicate()[0]
+  bench.send_signal(signal.SIGINT)
+  said = bench.communicate(timeout=PATIENCE)[0]
+  print(said)
+  assert said.endswith("\nPASS\n"), said
 
 
-def leave_and_apply() -> None:
-  leave, remove = commands("leave 2").split("\n", 1)
-  shell(leave)
-  kubectl("apply", "-f", ".")
+@contextlib.contextmanager
+def replacing(kubelet: Kubelet, *names: str):
+  """Waits until other pods have these names. kubectl's own wait can take the next pod of a name for
+  the deleted one, and hang."""
+  old = [kubelet.pod(name) for name in names]
+  yield
+
+  def are_new() -> bool:
+    return set(names) <= {pod.name for pod in list(kubelet.pods.values()) if pod not in old}
+
+  wait_for(are_new, HEAL_SECONDS, f"the pods {names} are not replaced", 0.5)
+
+
+def lose_volumes(kubelet: Kubelet, *names: str) -> None:
+  with replacing(kubelet, *names):
+    for name in names:
+      follow("pvc data-shardkv-1", **{"shardkv-1": name})
+
+
+def check_clients(kubelet: Kubelet, password: str, count: int) -> None:
+  """So many pods are behind the Service for clients, and each serves both of its ports."""
+
+  def serving() -> list[str]:
+    return [pod.address for pod in list(kubelet.pods.values())
+            if pod.is_selected_by("shardkv-clients")]
+
+  def serves(address: str) -> bool:
+    with contextlib.closing(Connection((address, 6379))) as redis:
+      redis.ask("AUTH", password)
+      if redis.ask("GET", "greeting").content != b"hello":
+        return False
+    login = base64.b64encode(f"default:{password}".encode()).decode()
+    with contextlib.closing(http.client.HTTPConnection(address, 7200, timeout=PATIENCE)) as web:
+      web.request("GET", "/metrics",
+                  headers={"Host": "shardkv-clients:7200", "Authorization": f"Basic {login}"})
+      return web.getresponse().status == 200
+
+  wait_for(lambda: len(found := serving()) == count and all(map(serves, found)), PATIENCE,
+           lambda: f"not {count} pods serve clients, of {serving()}", 0.5)
+
+
+def grow(kubelet: Kubelet) -> None:
+  client.wait_for("cannot move", "machines", "remove", "shardkv-2.shardkv-pods", succeeds=False)
+  follow("--replicas=6")
+  wait_for(lambda: len(machines()) == 6, PATIENCE, lambda: client("machines"), 0.5)
+  assert "".join(machine["zone"] for machine in machines()) == ZONES
+  client("machines", "--wait")
+  for group in (0, 1):
+    assert sorted(ZONES[number] for number in voters(group)) == ["a", "b", "c"]
+  # Three voters and two standbys.
+  check_clients(kubelet, "a password of your own", 5)
+  assert "statefulset.apps/shardkv" in kubectl("apply", "-f", ".")
+  assert kubectl("get", "statefulset", "shardkv", "--output=jsonpath={.spec.replicas}") == "6"
+
+
+def add_group() -> None:
+  follow("groups 2")
+  assert sorted(voters(1) + voters(2)) == list(range(6))
+  assert {shard["group"] for shard in json.loads(client("query", "--json"))["shards"]} == {1, 2}
   wait_healthy()
-  assert {shard["group"] for shard in json.loads(client("query", "--json"))["shards"]} == {1}
-  assert not kubectl("get", "jobs", "-o", "name")
-  shell(remove)
+
+
+def wait_refused(kubelet: Kubelet, name: str) -> None:
+  def codes() -> list[int]:
+    return [code for pod in list(kubelet.pods.values()) if pod.name == name
+            for code in pod.exit_codes]
+
+  assert wait_for(codes, PATIENCE, f"{name} does not end")[0] == 78
+  assert "was removed from the cluster" in kubectl("logs", name)
+
+
+def shrink(kubelet: Kubelet) -> None:
+  follow("machines remove")
+  for number in (3, 4, 5):
+    wait_refused(kubelet, f"shardkv-{number}")
+  # One volume is forgotten, and returns.
+  follow("pvc data-shardkv-{3,4,5}", **{"{3,4,5}": "{4,5}"})
+  wait_healthy()
+  assert len(machines()) == 3 and voters(0) == voters(1) == [0, 1, 2]
+  wait_for(lambda: "shardkv-3" not in kubectl("get", "pods"), PATIENCE, "a fourth pod stays", 0.5)
+  kubectl("scale", "statefulset", "shardkv", "--replicas=4")
+  wait_refused(kubelet, "shardkv-3")
+  lose_volumes(kubelet, "shardkv-3")
+  wait_for(lambda: len(machines()) == 4, PATIENCE, lambda: client("machines"), 0.5)
+  client("machines", "remove", "shardkv-3.shardkv-pods", "--wait")
+  follow("pvc data-shardkv-{3,4,5}", **{"{3,4,5}": "3"})
+  wait_healthy()
 
 
 def upgrade_while_a_pod_is_down(kubelet: Kubelet) -> None:
   kubelet.needed.clear()
-  kubelet.broken.add("shardkv-g1-0")
-  kubelet.pod("shardkv-g1-0").signal(signal.SIGKILL)
-  kubectl("wait", "--for=condition=ready=false", "pod/shardkv-g1-0")
-  others = [kubelet.pod(f"shardkv-g1-{number}") for number in (1, 2)]
+  kubelet.broken.add("shardkv-0")
+  kubelet.pod("shardkv-0").signal(signal.SIGKILL)
+  kubectl("wait", "--for=condition=ready=false", "pod/shardkv-0")
+  others = [kubelet.pod(f"shardkv-{number}") for number in (1, 2)]
   edit("image: shardkv:", "image: next/shardkv:")
-  upgrade = shell.start(commands("apply -f .\n"), log="upgrade.log")
+  with replacing(kubelet, "shardkv-0"):
+    upgrade = shell.start(commands("apply -f .\n"), log="upgrade.log")
   said = pathlib.Path("upgrade.log").read_text
-  wait_for(lambda: "waiting for shardkv-g1-0" in said(), HEAL_SECONDS, said)
+  wait_for(lambda: "waiting for shardkv-0" in said(), HEAL_SECONDS, said)
   time.sleep(3)
   assert upgrade.poll() is None and not any(pod.is_deleted for pod in others), said()
   kubelet.broken.clear()
   assert upgrade.wait() == 0, said()
   assert not kubelet.needed
   assert all(pod.container["image"].startswith("next/")
-             for pod in list(kubelet.pods.values()) if pod.group)
+             for pod in list(kubelet.pods.values()) if pod.set)
   follow("upgrade --confirm")
 
 
-def change_password(kubelet: Kubelet) -> None:
-  """Redis clients log in with the new one while nothing restarts."""
-  kubectl("patch", "secret", "shardkv", "--patch", '{"stringData": {"password": "second"}}')
-
-  def is_known(address: str) -> bool:
-    connection = Connection((address, 6379))
-    try:
-      connection.ask("AUTH", "second")
-      return connection.ask("GET", "greeting").content == b"hello"
-    finally:
-      connection.close()
-
-  for number in range(3):
-    wait_for(functools.partial(is_known, kubelet.pod(f"shardkv-g1-{number}").address), PATIENCE,
-             f"replica {number} does not read its new password", 0.5)
+def change_secret(kubelet: Kubelet, key: str) -> None:
+  before = kubelet.secrets["shardkv"]
+  kubectl("patch", "secret", "shardkv", "--patch", json.dumps({"stringData": {key: f"new {key}"}}))
+  wait_for(lambda: kubelet.secrets["shardkv"] != before, PATIENCE, "the Secret does not arrive")
 
 
-def lose_volumes(replicas: str) -> None:
-  """kubectl's own wait can take the next pod of the same name for the deleted one, and hang."""
-  uids = "--output=jsonpath={.items[*].metadata.uid}{.metadata.uid}"
-  old = set(shell(f"kubectl get pod shardkv-{replicas} '{uids}'").split())
-  assert old
-  follow("pvc data-shardkv-g1-1", **{"g1-1": replicas})
-  wait_for(lambda: old.isdisjoint(kubectl("get", "pods", uids).split()), HEAL_SECONDS,
-           f"the pods {replicas} do not end", 0.5)
-
-
-def lose_nothing(kubelet: Kubelet) -> None:
-  follow("apply -f tasks/backups.yaml")
-  bench = kubectl.start("exec", "shardkv-backups", "--", "shardkv-cli", "bench", "--verify",
-                        "--mix=append=100", "--clients=8", "--rate=200", "--seconds=3600",
-                        "--timeout=120s")
-  follow("join 2=")
-  leave_and_apply()
-  begin_with_rolling_updates()
-  upgrade_while_a_pod_is_down(kubelet)
-  for pod in list(kubelet.pods.values()):
-    if pod.group:
-      pod.signal(signal.SIGKILL)
-  kubectl("wait", "--for=condition=ready=false", "pod/shardkv-c-0")
+def restart_with_another_node_password(kubelet: Kubelet) -> None:
+  """All pods get other IP addresses at once."""
+  change_secret(kubelet, "node-password")
+  with replacing(kubelet, "shardkv-0", "shardkv-1", "shardkv-2"):
+    follow("delete pod -l")
   wait_healthy()
-  lose_volumes("c-1")
-  lose_volumes("g1-1")
-  wait_healthy()
-  configuration = client("query")
-  follow("shardkv-c --replicas=0")
-  wait_healthy()
-  assert client("query") == configuration
-  bench.send_signal(signal.SIGINT)
-  said = bench.communicate(timeout=PATIENCE)[0]
-  assert said.endswith("\nPASS\n"), said
-  change_password(kubelet)
 
 
-def recover_from_one_replica(group: str) -> None:
-  names = {"g1": group} | ({"add 1": "add 0", "+6379": ""} if group == "c" else {})
-  lose_volumes(group + "-{1,2}")
-  stop, start = commands("tasks/recover.yaml", **names).rstrip().rsplit("\n", 1)
-  shell.expect(0, "Kept: everything", stop)
+def lose_one_volume(kubelet: Kubelet) -> None:
+  lost = machines()[1]["id"]
+  lose_volumes(kubelet, "shardkv-1")
+  wait_for(lambda: lost not in [machine["id"] for machine in machines()], PATIENCE,
+           lambda: client("machines"), 0.5)
+  wait_healthy()
+  assert voters(0) == voters(1) == [0, 1, 2]
+
+
+def recover_from_one_pod(kubelet: Kubelet) -> None:
+  lose_volumes(kubelet, "shardkv-1", "shardkv-2")
+  stop, start = commands("tasks/recover.yaml").rstrip().rsplit("\n", 1)
+  assert shell.expect(0, "", stop).count("Kept: everything") == 2
   shell.expect(1, "scaled to 0", "./roll-out.sh")
   shell(start)
-  for number in (1, 2):
-    said = kubectl.wait_for("'shardkv-cli group add' makes", "logs", f"shardkv-{group}-{number}")
-    identity = re.findall(r"makes replica (\w+)", said)[-1]
-    follow("group add 1", **{"g1-1": f"g1-{number}"}, **names, ID=identity)
+  kubectl.wait_for("", "wait", "--for=condition=ready", "pod/shardkv-0")
+  follow("machines manage")
   wait_healthy()
+  assert voters(0) == voters(1) == [0, 1, 2]
 
 
-def restore(options: str = "") -> None:
+def restore_after_losing_all() -> None:
+  follow("delete pvc -l")
+  assert not client("scan")
   path = re.findall(r"(?m)^/data/\S+", follow("apply -f tasks/backups.yaml"))[-1]
-  follow("restore BACKUP", BACKUP=f"{path} {options}")
+  follow("restore BACKUP", BACKUP=path)
 
 
-def live(image):
-  kubelet = Kubelet(control_plane.ControlPlane(), image, os.getcwd())
-  kubelet.start()
-  os.chdir(shutil.copytree(MANIFESTS, "manifests"))
+def live(image, form):
+  kubelet = start_kubernetes(image, "--feature-gates=PodTopologyLabelsAdmission=true")
   follow("create secret")
   client("put", "greeting", "hello")
-  lose_nothing(kubelet)
+  # All delays of the controllers follow this one.
+  client("machines", "set", "replace-after", "30s")
+  follow("apply -f tasks/backups.yaml")
+  with verified_appends("shardkv-tools"):
+    grow(kubelet)
+    if form == "long":
+      add_group()
+    shrink(kubelet)
+    upgrade_while_a_pod_is_down(kubelet)
+    restart_with_another_node_password(kubelet)
+    lose_one_volume(kubelet)
+  change_secret(kubelet, "password")
+  check_clients(kubelet, "new password", 3)
   keys = client("scan")
 
   follow("monday.tar")
   kubectl("delete", "-f", "tasks/backups.yaml")
-  kubectl("create", "job", "nightly", "--from=cronjob/shardkv-backup")
+  kubectl("create", "job", "nightly", "--from=cronjob/shardkv-nightly")
   kubectl("wait", "--for=condition=complete", "--timeout=5m", "job/nightly")
-  for group in ("g1", "c"):
-    recover_from_one_replica(group)
+  if form == "long":
+    recover_from_one_pod(kubelet)
+    assert client("scan") == keys
+    restore_after_losing_all()
     assert client("scan") == keys
 
-  follow("--give-up-data")
-  restore()
+
+def move_from_released(image, released, form):
+  """Without the feature gate, pods get no zone from their nodes."""
+  kubelet = start_kubernetes(image)
+  old_shell = Command("env", "-C", released, *shell.words)
+  old_client = kubectl.plus("exec", "shardkv-c-0", "--", "shardkv-cli")
+  create_secret, start_new = commands("create secret").split("\nkubectl apply")
+  shell(create_secret)
+  old_shell("kubectl apply -f . && ./roll-out.sh")
+  old_client("join", "1=shardkv-g1-0.shardkv:7100", "--wait")
+  old_client("put", "greeting", "hello")
+  if form == "long":
+    old_shell("kubectl apply -f tasks/backups.yaml")
+    kubectl("wait", "--for=condition=ready", "--timeout=5m", "pod/shardkv-backups")
+    with verified_appends("shardkv-backups"):
+      old_shell("sed -i 's|image: |&next/|' *.yaml && kubectl apply -f . && ./roll-out.sh")
+      lose_volumes(kubelet, "shardkv-c-1", "shardkv-g1-1")
+      old_shell("./roll-out.sh")
+    old_shell("kubectl delete -f tasks/backups.yaml")
+  old_client.wait_for("", "status", "--check")
+  keys, old_pods = old_client("scan"), [pod for pod in list(kubelet.pods.values()) if pod.set]
+
+  shell(f"kubectl apply{start_new}")
+  assert [machine["zone"] for machine in machines()] == [""] * 3
+  # It exits with 1 if the new manifests have changed one of its objects.
+  old_shell("kubectl diff -f .")
+  follow("apply -f tasks/backups.yaml")
+  follow("/data/moved")
+  assert not any(pod.is_deleted or pod.exit_codes for pod in old_pods)
+  assert old_client("scan") == keys
+  old_shell("kubectl delete -f . --cascade=foreground && kubectl delete pvc -l app=shardkv")
+  shell("kubectl diff -f .")
+  assert "Terminating" not in kubectl("get", "pvc")
+  check_clients(kubelet, "a password of your own", 3)
   assert client("scan") == keys
 
-  kubectl("delete", "-f", "shardkv.yaml", "-f", "group-3.yaml", "--cascade=foreground")
-  kubectl("delete", "pvc", "-l", "app=shardkv")
-  kubectl("delete", "secret", "shardkv")
-  os.remove("group-3.yaml")
-  shutil.copy(f"{MANIFESTS}/group-1.yaml", ".")
-  follow("create secret")
-  restore()
-  assert client("scan") == keys
 
-  follow("join 2=")
-  said = follow("--give-up-data")
-  print(said)
-  shards = re.search(r"--only-shards ([\d,-]+)", said)[1]
-  assert client("scan") != keys
-  restore(f"--only-shards {shards}")
-  assert client("scan") == keys
+def objects(folder) -> list[dict]:
+  return [one for path in pathlib.Path(folder).glob("**/*.yaml")
+          for one in yaml.safe_load_all(path.read_text())]
+
+
+@pytest.fixture
+def released_manifests(folder):
+  code, _ = Command("git", "-C", ROOT, "archive").attempt(
+    f"--output={folder}/released.tar", "--prefix=released/", f"{RELEASE}:Packaging/kubernetes")
+  if code:
+    pytest.skip(f"needs the commit {RELEASE}: run 'git fetch --unshallow'")
+  Command("tar")("-xf", "released.tar")
+  return folder / "released"
 
 
 def test_the_manifests_are_valid():
@@ -206,9 +336,39 @@ def test_the_manifests_are_valid():
   Command("kubernetes-validate").expect(0, "", "--strict", *files)
 
 
+def test_each_pod_needs_a_node_of_its_own():
+  """The stand-in for the scheduler would not notice."""
+  [pod] = [one["spec"]["template"] for one in objects(MANIFESTS) if one["kind"] == "StatefulSet"]
+  assert pod["spec"]["affinity"]["podAntiAffinity"] == {
+    "requiredDuringSchedulingIgnoredDuringExecution": [{
+      "topologyKey": "kubernetes.io/hostname",
+      "labelSelector": {"matchLabels": pod["metadata"]["labels"]}}]}
+
+
+def test_no_name_or_label_is_one_of_the_released_manifests(released_manifests):
+  def names(folder):
+    found = set()
+    for one in objects(folder):
+      found.add((one["kind"], one["metadata"]["name"]))
+      for part in (one, one.get("spec", {}).get("template", one)):
+        found |= part["metadata"].get("labels", {}).items()
+    return found
+
+  assert ("app", "shardkv") in names(released_manifests)
+  assert not names(MANIFESTS) & names(released_manifests)
+
+
 @pytest.mark.root
-@pytest.mark.slow(seconds=1500)
+@pytest.mark.slow(seconds=900)
 @pytest.mark.needs("unshare", "nsenter", "ip", "openssl")
-def test_upgrades_and_disasters_as_the_guide_has_them(image):
+def test_scaling_upgrades_and_disasters_as_the_guide_has_them(image, size):
   api_server.install()
-  isolated(live, image)
+  isolated(live, image, size("short", "long"))
+
+
+@pytest.mark.root
+@pytest.mark.slow
+@pytest.mark.needs("unshare", "nsenter", "ip", "openssl")
+def test_a_cluster_on_the_released_manifests_runs_and_moves(image, released_manifests, size):
+  api_server.install()
+  isolated(move_from_released, image, released_manifests, size("short", "long"))
