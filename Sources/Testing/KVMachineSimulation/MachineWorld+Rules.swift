@@ -102,7 +102,11 @@ extension MachineWorld {
     guard table.groups.allSatisfy({ $0.change == nil && $0.stage == .member }),
       table.groups.count > 1
     else { throw BrokenRule("a change never ends") }
-    let good = machines.filter { !$0.isGone && !$0.isRemoved }
+    // A new machine finds the cluster only through one of its --join.
+    let isOpen = machines.prefix(founding.join.count).contains { !$0.isGone && !$0.isRemoved }
+    let good = machines.filter {
+      !$0.isGone && !$0.isRemoved && (isOpen || $0.file?.cluster != nil)
+    }
     let members = Set(liveGroups.flatMap(\.members).map(\.id))
     if let machine = good.first(where: { machine in
       machine.sortedFolders.contains { $0.runsSince != nil && !members.contains($0.replica.id) }

@@ -85,6 +85,8 @@ def test_a_machine_alone_is_a_store(machines):
   assert machines.end(1, signal.SIGTERM) == 0
   machines.start(1, join=None)
   assert machines.ask(1, "GET", "key") == b"value"
+  machines.cli("machines", "--timeout=20s")
+  assert machines.log(1).count("machines: replica-memory is") == 1
 
 
 @pytest.mark.parametrize("code, text, words", [
