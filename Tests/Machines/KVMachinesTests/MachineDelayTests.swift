@@ -1,11 +1,12 @@
 import KVBasics
 import KVMachines
+import KVPlanner
 import KVShardMap
 import Testing
 
 @testable import KVMachineSimulation
 
-/// The waits that the manual promises, with the default settings. Times are seconds.
+/// The waits and ends that the manual promises, with the default settings. Times are seconds.
 final class MachineDelayTests {
   private let world: MachineWorld
   private var lines: [String] = []
@@ -55,6 +56,24 @@ final class MachineDelayTests {
       for folder in target.sortedFolders { folder.speed = 0 }
     }
     #expect((595...615).contains(waited))
+  }
+
+  @Test func theReplicasOfAGroupThatHasLeftStop() throws {
+    // The smallest founder decides the memory of a replica, so the others have room for two.
+    world.machines = (0..<4).map { ModelMachine(number: $0, zone: 0, capacity: $0 == 0 ? 1 : 4) }
+    world.mayGroupsLeave = true
+    for count in [2, 1] {
+      for _ in 0..<120 { try world.tick() }
+      let controllers = try #require(world.clusters.first?.controllers)
+      guard
+        case .accepted(let table, _)? = controllers.manager?.decide(
+          .setGroups(count), controllers.facts(world.moment))
+      else { throw BrokenRule("the command is refused") }
+      try world.commit(table, controllers)
+    }
+    _ = try wait(for: "has left, and its replicas stop")
+    for _ in 0..<10 { try world.tick() }
+    try world.checkAtRest()
   }
 
   @Test func machinesWithAClusterIDFoundNothing() throws {
