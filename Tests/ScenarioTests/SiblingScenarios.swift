@@ -116,6 +116,18 @@ struct SiblingScenarios {
     #expect(try lab.requests(at: 1) < before + 10)
   }
 
+  @Test func theAnswerToMONITORComesFirst() throws {
+    let (other, sibling) = try (lab.client(at: 1), lab.leader(2).host)
+    var answer: RESPReply?
+    lab.lab.simulator.pause(sibling)
+    here.begin("MONITOR") { if case .reply(let reply) = $0 { answer = reply } }
+    try lab.lab.run(milliseconds: 100)
+    _ = try other.ask("ECHO early")
+    lab.lab.simulator.resume(sibling)
+    try lab.lab.run(milliseconds: 100)
+    #expect(answer == .ok && here.messages.isEmpty)
+  }
+
   @Test func invalidationsAreRedirected() throws {
     let (key, target) = try (lab.keys(of: 1)[0], id(of: there))
     for client in [here, there] { _ = try client.ask("HELLO 3") }

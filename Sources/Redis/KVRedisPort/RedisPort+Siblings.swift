@@ -100,10 +100,10 @@ extension RedisPort {
       return siblings.retryInvalidations(of: client.connection, now: now.monotonic)
     case Self.changeRequest:
       client.awaitedSiblings -= 1
-      if client.awaitedSiblings == 0, let answer = client.heldAnswer.take() {
-        finishTail(answer, of: client)
-        sendInvalidations(to: client)
-      }
+      guard client.awaitedSiblings == 0 else { return }
+      if let answer = client.heldAnswer.take() { finishTail(answer, of: client) }
+      writeAnswers(of: client)
+      sendInvalidations(to: client)
     case client.pipeline.number where client.siblingDetails?.questions.isEmpty == false:
       if client.siblingDetails?.questions.removeFirst() == .counters {
         client.siblingDetails?.counters = documents
