@@ -20,7 +20,8 @@ class Machine:
     SERVER.start("start", "--data=data", f"--listen=127.0.0.1:{base}", f"--groups={GROUPS}",
                  f"--cores={2 * GROUPS}", "--memory-max=2GiB",
                  f"--redis-listen=127.0.0.1:{base + 399}", log="machine.log")
-    wait_for(lambda: self.log().count("accepts the machine's clients") == GROUPS, PATIENCE, self.log)
+    wait_for(lambda: self.log().count("accepts the machine's clients") == GROUPS, PATIENCE,
+             self.log)
     wait_for(lambda: self.get("/readyz")[0] == 200, PATIENCE, self.log)
 
   def log(self):
