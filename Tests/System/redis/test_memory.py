@@ -125,7 +125,7 @@ def test_clients_that_do_not_read_do_not_stop_writers(start_store):
     assert len(silent) < 10
     reads = [f"XREADGROUP GROUP {groups.pop()} c STREAMS large >\r\n" for _ in range(5)]
     silent.append(client.connection_pool.make_connection())
-    silent[-1].send_packed_command(["".join(reads).encode()])
+    silent[-1].send_packed_command(["".join(["MULTI\r\n", *reads, "EXEC\r\n"]).encode()])
     time.sleep(0.3)
     assert cache.client().set("small", 1)
   assert "are refused" not in cache.store.logs()
