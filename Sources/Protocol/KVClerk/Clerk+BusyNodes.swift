@@ -11,7 +11,7 @@ extension Clerk {
   private static let answerTimeMax: UInt64 = 5_000 * nanosecondsPerMillisecond
 
   /// Lets an operation outlast its deadline, by ten minutes at most: as long as the node that has
-  /// its request says that it works or sends a large answer, and see ``wasBusy(since:for:)``.
+  /// its request says that it works or sends long answers, and see ``wasBusy(since:for:)``.
   package mutating func waitForBusyNodes(_ id: OperationID) {
     guard let deadline = operations[id]?.deadline else { return }
     operations[id]?.patience = Pending.Patience(

@@ -250,7 +250,7 @@ extension Clerk {
     guard let index = connections[connection] else { return }
     endpoints[index].lastReceived = now.monotonic
     endpoints[index].decoder.append(bytes)
-    if endpoints[index].decoder.bufferedBytes > LargeTraffic.bytesMin {
+    if endpoints[index].decoder.bufferedBytes > LargeTraffic.longAnswerBytes {
       endpoints[index].large.receivedAt = now.monotonic
     }
     do throws(WireError) {

@@ -8,6 +8,9 @@ struct LargeTraffic {
   /// A message with more bytes is large.
   static let bytesMin = (1 << 20) + (128 << 10)
 
+  /// While more bytes of answers arrive at a time, other answers may be waiting behind them.
+  static let longAnswerBytes = 32 << 10
+
   /// Requests with more bytes count in the window, unless they are large.
   static let countedBytesMin = 16 << 10
   /// Further such requests wait while the open ones have so many bytes, because they would only
@@ -24,7 +27,7 @@ struct LargeTraffic {
   var request: UInt64?
   /// Until when that request excuses late answers, in monotonic nanoseconds.
   var requestDeadline: UInt64 = 0
-  /// When bytes of a large answer or ``WireMessage/queued`` last arrived, in monotonic nanoseconds;
+  /// When bytes of long answers or ``WireMessage/queued`` last arrived, in monotonic nanoseconds;
   /// 0: never.
   var receivedAt: UInt64 = 0
   /// Large requests that wait for the answer to the open one.

@@ -86,6 +86,18 @@ struct BusyNodeTests {
     #expect(cluster.error(other)?.code == .unavailable)
   }
 
+  @Test func answersMayWaitBehindLongOnes() {
+    let long = Reply.Body.redis(Array(repeating: 8, count: 250_000))
+    var delay: UInt64 = 0
+    leader.script = { _ in
+      delay += 200 * millisecond
+      return .late(long, by: delay)
+    }
+    let reads = (0..<20).map { _ in ask() }
+    cluster.runUntilFinished()
+    #expect(reads.count { cluster.reply($0) == long } == 20 && leader.works.count == 20)
+  }
+
   @Test(arguments: [(3, 4_000), (610, 601_500)])
   func patienceEnds(noticeSeconds: Int, endMilliseconds: UInt64) throws {
     leader.script = { _ in .silence }
