@@ -20,10 +20,9 @@ package struct CallerIdentity: Sendable {
   package mutating func take(_ hello: Hello, _ settings: NodeSettings, now: UInt64) {
     claimsToBeReplica = hello.replica != nil
     guard let given = hello.credentials else { return }
-    nodePassword = [settings.access.nodePassword, settings.access.otherNodePassword].compactMap {
-      $0
+    nodePassword = settings.access.nodePasswords.first {
+      given.user == nil && $0.equalsInConstantTime(given.password)
     }
-    .first { given.user == nil && $0.equalsInConstantTime(given.password) }
     if !claimsToBeReplica, settings.redis.accounts.asksForLogin {
       account = settings.redis.accounts.logIn(given.user, given.password, at: now)
     }
@@ -31,10 +30,7 @@ package struct CallerIdentity: Sendable {
 
   /// The caller's login under these settings; `nil`: it is refused.
   package func login(under settings: NodeSettings) -> Login? {
-    if let nodePassword,
-      nodePassword == settings.access.nodePassword
-        || nodePassword == settings.access.otherNodePassword
-    {
+    if let nodePassword, settings.access.accepts(nodePassword: nodePassword) {
       return .everybody
     }
     let (access, accounts) = (settings.access, settings.redis.accounts)

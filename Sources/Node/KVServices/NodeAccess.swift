@@ -10,6 +10,8 @@ package struct NodeAccess: Hashable, Sendable {
   package var nodePassword: [UInt8]?
   /// A second password that is accepted from nodes, while ``nodePassword`` is being changed.
   package var otherNodePassword: [UInt8]?
+  /// The password that the next start will use. Nodes that have restarted already send it.
+  private var nextNodePassword: [UInt8]?
   /// Whether nodes and native clients must log in.
   package var requiresLogin = false
   /// Ports that require a client certificate.
@@ -32,11 +34,21 @@ package struct NodeAccess: Hashable, Sendable {
   /// The node's own login at other nodes.
   package var credentials: Credentials? { nodePassword.map { Credentials(password: $0) } }
 
+  /// The passwords that are accepted from nodes.
+  var nodePasswords: [[UInt8]] {
+    [nodePassword, otherNodePassword, nextNodePassword].compactMap { $0 }
+  }
+
+  /// The same without an array, since each request asks.
+  func accepts(nodePassword password: [UInt8]) -> Bool {
+    password == nodePassword || password == otherNodePassword || password == nextNodePassword
+  }
+
   /// Applies the settings that can change while a node runs. Without a password of its own, a node
   /// that requires logins would lock the other nodes out, so then it does not require them.
   mutating func change(as new: Self) {
     requiresLogin = new.requiresLogin && nodePassword != nil
-    otherNodePassword = new.otherNodePassword
+    (otherNodePassword, nextNodePassword) = (new.otherNodePassword, new.nodePassword)
     certifiedPorts = new.certifiedPorts
     withdrawnCertificates = withdrawnCertificates.union(limitedCertificates.keys)
       .subtracting(new.limitedCertificates.keys).subtracting(new.unlimitedCertificates)

@@ -61,6 +61,21 @@ struct NodeAccessTests {
     #expect(caller.login(under: settings) != nil && caller.login(under: Self.guarded) == nil)
   }
 
+  @Test func bothNodePasswordsCountAfterTheirFilesWereExchanged() {
+    var (settings, exchanged) = (Self.guarded, Self.guarded)
+    exchanged.access.otherNodePassword = exchanged.access.nodePassword
+    exchanged.access.nodePassword = Self.bytes("next")
+    settings.change(as: exchanged, now: 0)
+    for password in ["among nodes", "next", "wrong"] {
+      var caller = CallerIdentity()
+      let credentials = Credentials(password: Self.bytes(password))
+      caller.take(
+        Hello(versions: 1...1, cluster: nil, replica: nil, credentials: credentials), settings,
+        now: 0)
+      #expect((caller.login(under: settings) == nil) == (password == "wrong"))
+    }
+  }
+
   @Test func whoDoesNotLogInIsToldSo() throws {
     var node = try Lone(group: 4, settings: Self.guarded)
     let wrong = Reason("wrong user or password", .loginWrong)
