@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 SHORT=(format build tests sim)
-LONG=(random shell python system)
+LONG=(shell python system random)
 PARTS=(lint unit scenarios)
 # The Swift tests of the pass `random`.
 LONGEST='\.(KeyValue|KeyValueSnapshot|Topology|Fuzz|Reconfiguration|Administrator|Job|Balancing|StateAgreement)Scenarios'
@@ -28,10 +28,10 @@ Without a pass it runs these, which need only Swift:
 `all` also runs these. They install their Python packages into .build, and skip what needs root or a missing
 package of Tests/System/debian-packages.txt.
 
-  random     the longest random runs of the Swift tests
   shell      shellcheck over the scripts
   python     ruff over all Python files, and mypy over the benchmarks
   system     the tests with real processes, in their short forms; Tests/System/run runs single ones
+  random     the longest random runs of the Swift tests; with `all` they begin beside `system`
 
 A TARGET, such as RaftTests or KVWireTests, runs all tests of one module. It builds only what it needs, and so do
 `lint`, `scenarios` and `sim`.
@@ -64,7 +64,24 @@ run_tests() {
 
 pass_tests() { run_tests --skip "$LONGEST"; }
 
-pass_random() { run_tests --filter "$LONGEST"; }
+pass_random() {
+  if [[ -z $early ]]; then
+    run_tests --filter "$LONGEST"
+    return
+  fi
+  tail --pid "$early" -s 0.2 -f /dev/null
+  cat "$LOGS/.random"
+  grep -aq '^✔ Test run with ' "$LOGS/.random"
+}
+
+# These tests only compute, so they can use the processor time that the pass `system` leaves.
+start_random() {
+  # Between sessions, Linux heeds only the niceness of their autogroups: see sched(7).
+  # shellcheck disable=SC2016
+  NO_COLOR=1 setsid nice -n 19 bash -c 'if [[ -e /proc/self/autogroup ]]; then echo 19 >/proc/self/autogroup; fi; exec "$@"' - \
+    "$SHARDKV_BIN/shardkvPackageTests.xctest" --testing-library swift-testing --filter "$LONGEST" >"$LOGS/.random" 2>&1 &
+  early=$!
+}
 
 pass_lint() { run_tests --filter '^TidyTests\.'; }
 
@@ -166,7 +183,7 @@ stop_children() {
 }
 trap 'stop_children $$' EXIT
 
-passes=("$@") summary='' failed=() targets=() needs_all=''
+passes=("$@") summary='' failed=() targets=() needs_all='' early=''
 case $* in
   -h | --help | help) usage && exit ;;
   '') passes=("${SHORT[@]}") ;;
@@ -196,6 +213,7 @@ for name in "${passes[@]}"; do
     # Tests of the old programs would say nothing.
     if [[ " ${failed[*]} " == *" build "* ]]; then break; fi
   fi
+  if [[ $name == system && $* == all ]]; then start_random; fi
   if [[ $name != build ]]; then run_pass "$name"; fi
 done
 print_summary
