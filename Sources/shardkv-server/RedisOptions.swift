@@ -79,12 +79,14 @@ extension EffectiveSettings {
 }
 
 extension ProgramFacts {
+  static func newRunID() -> String {
+    (0..<5).map { _ in padded(String(UInt32.random(in: 0 ... .max), radix: 16), to: 8) }.joined()
+  }
+
   fileprivate static func ofThisProcess() -> ProgramFacts {
     var facts = ProgramFacts()
     facts.version = programVersion
-    facts.runID = (0..<5).map { _ in
-      padded(String(UInt32.random(in: 0 ... .max), radix: 16), to: 8)
-    }.joined()
+    facts.runID = newRunID()
     facts.processID = getpid()
     var system = utsname()
     if uname(&system) == 0 {

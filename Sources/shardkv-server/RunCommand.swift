@@ -46,17 +46,9 @@ func serve(_ command: ParsedCommand) throws {
   let supervised = SupervisedReplica(command, given, recovery)
   if supervised != nil {
     log.source = identity.group == .none ? "controller" : "group \(identity.group)"
+    settings.redis.showAsMachine(command)
   }
-  if identity.group != .none, settings.controllers.isEmpty {
-    throw Failure(
-      .configuration,
-      "group \(identity.group) needs the controllers: give their addresses with "
-        + "--controllers HOST:PORT,…")
-  }
-  if identity.group == .none, settings.controllers.isEmpty {
-    settings.controllers = settings.places?.members ?? identity.members.map(\.peer)
-  }
-  settings.http.controllers = settings.controllers
+  try completeControllers(in: &settings, identity)
   let own = recovery.ownAddress.map { [$0.peer, $0.redis] } ?? []
   settings.http.hosts += own.compactMap { Endpoint($0)?.host }
   fit(&settings, into: raiseDescriptorLimit(), servesHTTP: given["http-listen"] != nil, log)
@@ -89,6 +81,22 @@ func serve(_ command: ParsedCommand) throws {
     failure.isLogged = true
     throw failure
   }
+}
+
+/// Controllers know each other; a shard group must be told of them.
+private func completeControllers(in settings: inout NodeSettings, _ identity: ReplicaIdentity)
+  throws(Failure)
+{
+  if settings.controllers.isEmpty {
+    guard identity.group == .none else {
+      throw Failure(
+        .configuration,
+        "group \(identity.group) needs the controllers: give their addresses with "
+          + "--controllers HOST:PORT,…")
+    }
+    settings.controllers = settings.places?.members ?? identity.members.map(\.peer)
+  }
+  settings.http.controllers = settings.controllers
 }
 
 /// Writes the repairs that recovery requires, and marks the folder as the original.

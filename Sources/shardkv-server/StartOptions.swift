@@ -61,6 +61,7 @@ enum StartOptions {
     Flag(
       "machine-redis", value: "HOST:PORT", variable: "", help: "Set by 'start': its Redis port."),
     Flag("machine-http", value: "HOST:PORT", variable: "", help: "Set by 'start': its HTTP port."),
+    Flag("machine-run", value: "ID", variable: "", help: "Set by 'start': its run_id for INFO."),
   ]
 
   private static let meanings = [

@@ -8,6 +8,7 @@ import KVJournal
 import KVLinks
 import KVMachines
 import KVNode
+import KVRedisPort
 import KVSettings
 import KVShardMap
 
@@ -15,6 +16,16 @@ extension DiskSpace {
   /// The equal part of one of so many replicas. Each plans its snapshots by the space that is free,
   /// and all may write one at the same time.
   func part(of count: UInt64) -> DiskSpace { DiskSpace(free: free / count, total: total / count) }
+}
+
+extension RedisSettings {
+  /// With routing `proxy`, the replicas of a machine give its port and `run_id` as their own.
+  mutating func showAsMachine(_ command: ParsedCommand) {
+    guard routing == .proxy, let shared = command["machine-redis"].flatMap({ Endpoint($0) }) else {
+      return
+    }
+    (machinePort, program.runID) = (shared.port, command["machine-run"] ?? program.runID)
+  }
 }
 
 /// What a replica does besides if `shardkv-server start` runs it: it follows the cluster's memory

@@ -12,12 +12,16 @@ struct SiblingScenarios {
 
   init() throws {
     lab = try TransactionLab(groups: 2)
-    for (group, other) in [(1, 2), (2, 1)] {
-      let (host, address) = try (lab.leader(group).host, lab.leader(other).member.peer)
-      host.inbox.append(.siblings([Sibling(group: lab.groups[other - 1], address: address)]))
-      lab.lab.simulator.wake(host)
-    }
+    for group in [1, 2] { try Self.tellOfSibling(group, in: lab) }
     (here, there) = try (lab.client(at: 1), lab.client(at: 2))
+    for client in [here, there] { _ = try client.ask("PING") }
+  }
+
+  private static func tellOfSibling(_ group: Int, in lab: TransactionLab) throws {
+    let other = 3 - group
+    let (host, address) = try (lab.leader(group).host, lab.leader(other).member.peer)
+    host.inbox.append(.siblings([Sibling(group: lab.groups[other - 1], address: address)]))
+    lab.lab.simulator.wake(host)
   }
 
   private func text(_ reply: RESPReply?) -> String {
@@ -66,6 +70,16 @@ struct SiblingScenarios {
     #expect(!isWritten)
     #expect(
       try here.ask("CLIENT UNPAUSE") == .ok && lab.lab.wait(upToMilliseconds: 100) { isWritten })
+  }
+
+  @Test func aReplicaThatStartsDuringAPauseJoinsIt() throws {
+    let lab = try TransactionLab(groups: 2)
+    #expect(try lab.client(at: 1).ask("CLIENT PAUSE 3000 WRITE") == .ok)
+    try Self.tellOfSibling(2, in: lab)
+    try lab.lab.run(milliseconds: 1_000)
+    let (begin, client) = try (lab.lab.seconds, lab.client(at: 2))
+    #expect(try client.ask("SET \(try lab.keys(of: 2)[0]) 1") == .ok)
+    #expect((1.9...2.1).contains(lab.lab.seconds - begin))
   }
 
   @Test func countersAreAddedAndReset() throws {
@@ -123,6 +137,7 @@ struct SiblingScenarios {
     here.begin("MONITOR") { if case .reply(let reply) = $0 { answer = reply } }
     try lab.lab.run(milliseconds: 100)
     _ = try other.ask("ECHO early")
+    try lab.lab.run(milliseconds: 100)
     lab.lab.simulator.resume(sibling)
     try lab.lab.run(milliseconds: 100)
     #expect(answer == .ok && here.messages.isEmpty)
@@ -152,6 +167,10 @@ struct SiblingScenarios {
     try lab.lab.run(milliseconds: 100)
     try change()
     #expect(here.messages == [.push([.bulk("tracking-redir-broken"), .integer(target)])])
+    guard case .map(let fields) = try here.ask("CLIENT TRACKINGINFO") else {
+      throw LabFailure("no map")
+    }
+    #expect(fields.first?.value == .set([.bulk("on"), .bulk("broken_redirect")]))
   }
 
   @Test func aSiblingThatHangsDelaysOnlyOneRequest() throws {

@@ -163,6 +163,8 @@ package struct HTTPAPI: Sendable {
     case .dashboard: port.respond(.success(.dashboard(pages.dashboard)), to: requester)
     case .readiness where request.isAtSharedPort:
       machine.ask(.readiness, for: requester, then: .report(requester), &clerk, now)
+    case .health where request.isAtSharedPort:
+      machine.ask(.readiness, for: requester, then: .read(requester), &clerk, now)
     case .metrics(let format) where request.isAtSharedPort:
       machine.ask(
         .metrics(isOpenMetrics: format == .openMetrics), for: requester,
@@ -263,7 +265,8 @@ extension HTTPAPI {
 
   /// Takes this node's metrics in the format of the action ``Action/measure(_:_:ofMachine:)``.
   package mutating func measured(_ requester: Requester, _ text: [UInt8]) {
-    let others = machine.takeAnswers(for: requester)?.compactMap(\.document)
+    let others = machine.takeAnswers(for: requester)?.sorted { $0.sibling.group < $1.sibling.group }
+      .compactMap(\.document)
     port.answer(requester) { resource in
       guard case .metrics(let format) = resource else { return nil }
       return Response(
@@ -280,6 +283,10 @@ extension HTTPAPI {
   package mutating func confirmed(
     _ requester: Requester, _ room: ReplicaState.Room, leader: String?, _ clerk: inout Clerk
   ) {
+    let siblings = Readiness(ofMachine: machine.takeAnswers(for: requester) ?? [])
+    if let problem = siblings.checks.compactMap(\.problem).first {
+      return answerHealth(requester, problem: problem)
+    }
     guard let leader else { return answerHealth(requester, problem: room.problem) }
     let timeout = settings.surveyMilliseconds * nanosecondsPerMillisecond
     ask(
@@ -289,6 +296,7 @@ extension HTTPAPI {
 
   /// The read of ``Action/read(_:)`` has failed.
   package mutating func refused(_ requester: Requester, _ refusal: Reply.Body) {
+    _ = machine.takeAnswers(for: requester)
     let problem =
       switch refusal {
       case .refused(.overloaded): "too many requests are in progress"

@@ -14,8 +14,8 @@ package struct Sibling: Hashable, Sendable {
   package init(group: GroupID, address: String) { (self.group, self.address) = (group, address) }
 }
 
-/// `/metrics` and `/readyz` at the port of a machine. Whichever replica gets the request asks the
-/// others, so that the answer does not depend on it.
+/// `/metrics`, `/readyz` and `/health` at the port of a machine. Whichever replica gets the request
+/// asks the others, so that the answer does not depend on it.
 package struct MachinePages: Sendable {
   /// What a sibling has answered; `nil`: nothing in time.
   typealias Answer = (sibling: Sibling, document: [UInt8]?)
@@ -76,6 +76,6 @@ package struct MachinePages: Sendable {
 
   /// Ends a request. `nil`: it is one for this replica alone.
   mutating func takeAnswers(for requester: Requester) -> [Answer]? {
-    rounds.removeValue(forKey: requester)?.answers.sorted { $0.sibling.group < $1.sibling.group }
+    rounds.removeValue(forKey: requester)?.answers
   }
 }

@@ -13,6 +13,8 @@ package enum SiblingRequest: Hashable, Sendable {
   case metrics(isOpenMetrics: Bool)
   /// Why the machine is not ready, as text; empty: this replica gives no reason.
   case readiness
+  /// What is left of a CLIENT PAUSE, as milliseconds and whether it only holds writes; empty: none.
+  case remainingPause
 
   // These have empty answers.
   case close([Int64])
@@ -23,8 +25,8 @@ package enum SiblingRequest: Hashable, Sendable {
   case forgetSlowRequests
   /// A client of the sender has sent MONITOR. This is repeated for as long as there is one.
   case monitor
-  /// Lines for those clients.
-  case monitored([UInt8])
+  /// Lines for those clients, with the sender's turn in monotonic nanoseconds.
+  case monitored([UInt8], time: UInt64)
 
   /// Invalidations for the client with this ID: one list of keys for each message; `nil`: all keys.
   /// The answer is empty unless that client is here.
@@ -55,8 +57,9 @@ package enum SiblingRequest: Hashable, Sendable {
     case .resetStatistics: add(9)
     case .forgetSlowRequests: add(10)
     case .monitor: add(11)
-    case .monitored(let lines): add(12, [], [[lines]])
+    case .monitored(let lines, let time): add(12, [Int64(bitPattern: time)], [[lines]])
     case .invalidate(let id, let lists): add(13, [id], lists)
+    case .remainingPause: add(14)
     }
   }
 
@@ -82,8 +85,10 @@ package enum SiblingRequest: Hashable, Sendable {
     case (9, _): self = .resetStatistics
     case (10, _): self = .forgetSlowRequests
     case (11, _): self = .monitor
-    case (12, _): self = .monitored(lists.first??.first ?? [])
+    case (12, let time?):
+      self = .monitored(lists.first??.first ?? [], time: UInt64(bitPattern: time))
     case (13, let id?): self = .invalidate(id, lists)
+    case (14, _): self = .remainingPause
     default: throw .malformed(field: "kind of request", offset: reader.offset)
     }
   }

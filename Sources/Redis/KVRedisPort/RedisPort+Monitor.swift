@@ -59,8 +59,13 @@ extension RedisPort {
     let time: String = "\(now.wall / 1_000).\(String(now.wall % 1_000 + 1_000).dropFirst())000"
     let head: String = "+\(time) [\(shown.database) \(client.from)]"
     let line: [UInt8] = head.utf8 + Self.quoted(request, command) + [0x0D, 0x0A]
-    if siblings.haveMonitor { siblings.show(line) }
-    tellMonitors(line, besides: client.connection)
+    if siblings.haveMonitor { siblings.show(line, now: now.monotonic) }
+    if siblings.addresses.isEmpty {
+      tellMonitors(line, besides: client.connection)
+    } else if !monitors.isEmpty {
+      siblings.hold(
+        .init(bytes: line, time: now.monotonic, sender: client.connection), now: now.monotonic)
+    }
   }
 
   mutating func tellMonitors(_ lines: [UInt8], besides sender: ConnectionID?) {

@@ -242,6 +242,7 @@ extension RedisPort {
   }
 
   func isPaused(_ client: RedisClient) -> Bool {
+    if siblings.awaitsPause { return true }
     guard let pause, now.monotonic < pause.until else { return false }
     return !pause.writesOnly || client.pipeline.isWrite
   }

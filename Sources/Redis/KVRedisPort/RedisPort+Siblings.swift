@@ -37,11 +37,26 @@ extension RedisPort {
   /// their node, so there each one stands for itself.
   package var siblingAddresses: [String] {
     get { siblings.addresses }
-    set { siblings.addresses = settings.routing == .proxy ? newValue : [] }
+    set {
+      siblings.addresses = settings.routing == .proxy ? newValue : []
+      // INFO shows the clients of all, so it must show the limit of all.
+      server.settings.clientsMax = settings.clients.clientsMax * (1 + siblings.addresses.count)
+    }
+  }
+
+  /// What CLIENT LIST shows as `laddr`.
+  var addressForClients: String {
+    guard let port = settings.machinePort, let colon = address.lastIndex(of: ":") else {
+      return address
+    }
+    return "\(address[...colon])\(port)"
   }
 
   @inline(never)
   mutating func nextForSiblings() -> Action? {
+    for lines in siblings.takeDueLines(now: now.monotonic) {
+      tellMonitors(lines.bytes, besides: lines.sender)
+    }
     for connection in siblings.takeRetries(now: now.monotonic) {
       guard let client = clients.take(connection) else { continue }
       client.forgetsAll = client.session.tracking != nil
@@ -89,6 +104,7 @@ extension RedisPort {
 
   /// Takes the answers of the siblings, as far as there are any.
   mutating func siblingsAnswered(_ requester: Requester, _ documents: [[UInt8]]) {
+    if requester.connection == Siblings.pauseRequester.connection { return adoptPauses(documents) }
     guard let client = clients.take(requester.connection) else { return }
     defer { clients.putBack(client) }
     switch requester.request {
@@ -116,6 +132,28 @@ extension RedisPort {
     clients.enqueue(client)
   }
 
+  private mutating func adoptPauses(_ documents: [[UInt8]]) {
+    // CLIENT UNPAUSE may have overtaken the answers.
+    guard siblings.awaitsPause else { return }
+    siblings.awaitsPause = false
+    retryNow()
+    for document in documents {
+      var reader = ByteReader(document)
+      guard let time = try? reader.u64("milliseconds"), let kind = try? reader.u8("kind") else {
+        continue
+      }
+      execute(.pause(milliseconds: Int64(clamping: time), writesOnly: kind == 1))
+    }
+  }
+
+  private var remainingPause: [UInt8] {
+    guard let pause, pause.until > now.monotonic else { return [] }
+    var writer = ByteWriter()
+    writer.u64((pause.until - now.monotonic) / nanosecondsPerMillisecond + 1)
+    writer.u8(pause.writesOnly ? 1 : 0)
+    return writer.bytes
+  }
+
   /// Carries out the request of a sibling, or this port's own part of it.
   /// - Returns: the answer.
   @discardableResult
@@ -133,11 +171,13 @@ extension RedisPort {
       pause = Pause(
         until: max(pause?.until ?? 0, now.monotonic.addingClamped(span)),
         writesOnly: writesOnly && pause?.writesOnly ?? true)
-    case .unpause: pause = nil
+    case .unpause: (pause, siblings.awaitsPause) = (nil, false)
+    case .remainingPause: return remainingPause
     case .resetStatistics: counters = RedisCounters()
     case .forgetSlowRequests: server.slowLog.removeAll()
     case .monitor: siblings.noteMonitor(now: now.monotonic)
-    case .monitored(let lines): tellMonitors(lines, besides: nil)
+    case .monitored(let lines, let time):
+      siblings.hold(.init(bytes: lines, time: time), now: now.monotonic)
     case .invalidate(let id, let lists): return tellOther(id, lists) ? [1] : []
     // The node answers these.
     case .counters, .metrics, .readiness: break

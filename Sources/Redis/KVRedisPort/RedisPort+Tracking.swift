@@ -207,6 +207,7 @@ extension RedisPort {
   }
 
   mutating func tellRedirectionIsBroken(_ client: RedisClient) {
+    client.session.tracking?.isRedirectionBroken = true
     var writer = ReplyWriter(version: client.session.version)
     guard writer.version == .three, let target = client.session.tracking?.redirection else {
       return

@@ -75,7 +75,7 @@ package struct RedisPort: Sendable {
   private let anchor = Anchor()
   package var settings: RedisSettings
   /// The address at which clients reach this node.
-  private var address: String
+  private(set) var address: String
   private let group: GroupID
   private let groupIdentity: GroupIdentity
   var server: SessionServer
@@ -148,7 +148,8 @@ package struct RedisPort: Sendable {
     configuration = Configuration(layout: layout)
     clients = ClientTable(settings.clients)
     server = SessionServer(
-      settings: settings.server(port: Endpoint(address)?.port ?? 0), routing: settings.routing)
+      settings: settings.server(port: settings.machinePort ?? Endpoint(address)?.port ?? 0),
+      routing: settings.routing)
   }
 
   var now: Moment { server.replica.now }
@@ -335,7 +336,8 @@ package struct RedisPort: Sendable {
     }
     let session = RedisSession(id: clientIDs.next(at: now.wall), settings: server.settings)
     let limits = settings.requestLimits(isLoggedIn: session.isAuthenticated)
-    clients.add(RedisClient(state, to: address, session: session, limits))
+    clients.add(RedisClient(state, to: addressForClients, session: session, limits))
+    siblings.askForPauseOnce()
   }
 
   private mutating func refuse(_ connection: ConnectionID, _ line: [UInt8]) {

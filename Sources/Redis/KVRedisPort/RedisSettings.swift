@@ -37,6 +37,8 @@ package struct RedisSettings: Sendable {
   /// How far each node's port for these clients is above its Redis port; `nil`: there is none.
   package var sentinelOffset: UInt16?
   package var program = ProgramFacts()
+  /// The port of the whole machine, which clients are told instead of the node's own.
+  package var machinePort: UInt16?
 
   package var clients = ClientLimits()
   /// The most wrong passwords on one connection; after the last it is closed.

@@ -10,6 +10,9 @@ struct Siblings: Sendable {
   private static let monitorPause = 2_000 * nanosecondsPerMillisecond
   private static let retryPause = 1_000 * nanosecondsPerMillisecond
   private static let linesBytesMax = 1 << 20
+  /// No client has this connection.
+  static let pauseRequester = Requester(
+    .redis, ConnectionID(PortKind(rawValue: .max), 0), request: 0)
 
   /// Their addresses for nodes; empty: this port is alone.
   var addresses: [String] = []
@@ -18,8 +21,14 @@ struct Siblings: Sendable {
   /// Whether one of them has a monitor.
   private(set) var haveMonitor = false
 
+  /// Whether clients must wait until it is known that no CLIENT PAUSE is older than this process.
+  var awaitsPause = false
+
+  private var hasAskedForPause = false
   private var outbox = Queue<(Requester?, SiblingRequest)>()
   private var lines: [UInt8] = []
+  private var linesTime: UInt64 = 0
+  private var monitorBuffer = MonitorBuffer()
   private var monitoredUntil = UInt64.max
   private var nextMonitorNotice = UInt64.max
   /// The tracking clients whose invalidations may not have arrived.
@@ -32,15 +41,33 @@ struct Siblings: Sendable {
     deadline = 0
   }
 
+  /// A client has connected.
+  mutating func askForPauseOnce() {
+    guard !hasAskedForPause, !addresses.isEmpty else { return }
+    (hasAskedForPause, awaitsPause) = (true, true)
+    send(.remainingPause, for: Self.pauseRequester)
+  }
+
+  /// Takes lines for the monitors of this port.
+  mutating func hold(_ lines: MonitorBuffer.Lines, now: UInt64) {
+    monitorBuffer.add(lines, now: now)
+    deadline = min(deadline, monitorBuffer.deadline)
+  }
+
+  mutating func takeDueLines(now: UInt64) -> [MonitorBuffer.Lines] {
+    monitorBuffer.takeDue(now: now)
+  }
+
   /// Passes a line on to their monitors, together with others of this turn.
-  mutating func show(_ line: [UInt8]) {
-    if lines.count >= Self.linesBytesMax { sendLines() }
+  mutating func show(_ line: [UInt8], now: UInt64) {
+    if lines.count >= Self.linesBytesMax || now != linesTime { sendLines() }
+    linesTime = now
     lines += line
     deadline = 0
   }
 
   private mutating func sendLines() {
-    if !lines.isEmpty { send(.monitored(lines), for: nil) }
+    if !lines.isEmpty { send(.monitored(lines, time: linesTime), for: nil) }
     lines = []
   }
 
@@ -76,7 +103,7 @@ struct Siblings: Sendable {
       if hasMonitor, !addresses.isEmpty { send(.monitor, for: nil) }
     }
     if let request = outbox.popFirst() { return request }
-    deadline = min(monitoredUntil, nextMonitorNotice, nextRetry)
+    deadline = min(monitoredUntil, nextMonitorNotice, nextRetry, monitorBuffer.deadline)
     return nil
   }
 }

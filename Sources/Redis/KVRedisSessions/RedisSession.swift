@@ -32,7 +32,7 @@ package struct RedisSession: Sendable {
   /// The database of the client's keys.
   package internal(set) var database = 0
   /// How the client hears of changed keys; `nil`: it does not.
-  package internal(set) var tracking: TrackingOptions?
+  package var tracking: TrackingOptions?
   /// Whether CLIENT CACHING applies to the next command, or to the open transaction.
   var marksNext = false
   /// Whether the client may cache what the latest command has read.

@@ -133,7 +133,8 @@ struct MessageTests {
     .counts(.shardChannel, [[], [7]]), .sibling(.counters), .sibling(.metrics(isOpenMetrics: true)),
     .sibling(.close([1, -1])),
     .sibling(.unblock(7, withError: true)), .sibling(.pause(milliseconds: .max, writesOnly: false)),
-    .sibling(.monitored([1, 2])), .sibling(.invalidate(3, [nil, [[1], []]])),
+    .sibling(.monitored([1, 2], time: .max)), .sibling(.remainingPause),
+    .sibling(.invalidate(3, [nil, [[1], []]])),
   ]
 
   @Test(arguments: requests) func requestsAreReadAsWritten(request: MessageRequest) throws {

@@ -13,6 +13,8 @@ package struct TrackingOptions: Hashable, Sendable {
   package fileprivate(set) var isOptOut = false
   /// Whether the client does not hear of its own changes.
   package fileprivate(set) var ignoresOwn = false
+  /// Whether the client of ``redirection`` was found to have left.
+  package var isRedirectionBroken = false
 
   fileprivate init(_ options: Slice<RESPRequest>) throws(CommandError) {
     var rest = options
@@ -77,6 +79,7 @@ package struct TrackingOptions: Hashable, Sendable {
       if options.isOptIn { flags += ["optin"] + (isMarked ? ["caching-yes"] : []) }
       if options.isOptOut { flags += ["optout"] + (isMarked ? ["caching-no"] : []) }
       if options.ignoresOwn { flags.append("noloop") }
+      if options.isRedirectionBroken { flags.append("broken_redirect") }
     }
     // Without a prefix, a broadcast has the empty one.
     let isForAll = options.map { $0.isBroadcast && $0.prefixes.isEmpty } ?? false
