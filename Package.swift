@@ -490,9 +490,9 @@ let package = Package(
           "KVServices",
           [
             "KVAccess", "KVBasics", "KVClerk", "KVDataCommands", "KVDiscovery", "KVHTTPAPI",
-            "KVJournal", "KVLinks", "KVMetrics", "KVMigration", "KVPorts", "KVRaftMessages",
-            "KVRedisPort", "KVScripts", "KVShardMap", "KVStoreRequests", "KVWire", "Raft",
-            "ShardCtrler", "ShardKV",
+            "KVJournal", "KVLinks", "KVMachines", "KVMetrics", "KVMigration", "KVPorts",
+            "KVRaftMessages", "KVRedisPort", "KVScripts", "KVShardMap", "KVStoreRequests", "KVWire",
+            "Raft", "ShardCtrler", "ShardKV",
           ], .inlined),
         target(
           "KVShardService",
@@ -565,7 +565,10 @@ let package = Package(
           ]),
         tests(
           "KVMachinesTests",
-          ["KVBasics", "KVMachineSimulation", "KVMachines", "KVPlanner", "KVShardMap"]),
+          [
+            "KVBasics", "KVMachineSimulation", "KVMachines", "KVPlanner", "KVShardMap",
+            "KVSupervisor",
+          ]),
       ]),
     // The load balancer and database proxy.
     folder(

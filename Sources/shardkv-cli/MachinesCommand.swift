@@ -23,8 +23,9 @@ let machinesCommand = Command(
       keep     take back a removal that is not finished.
       pause    begin no change, not even a repair, for up to 7 days. resume ends that.
       manage   take over the groups as they are: after 'start --adopt', or after changes by hand.
-      set      groups N|auto; replica-memory SIZE; replace-after DURATION, for which a machine must
-               be absent to be replaced; spread-leaders on|off.
+      set      groups N|auto; replicas N, the voters of each group; replica-memory SIZE;
+               replace-after DURATION, for which a machine must be absent to be replaced;
+               spread-leaders on|off.
     Examples: shardkv-cli machines remove 10.0.0.3 --wait
               shardkv-cli machines set groups auto --dry-run
     """)
@@ -50,7 +51,7 @@ extension MachineCommand {
     }
   }
 
-  private static let settings = "groups, replica-memory, replace-after or spread-leaders"
+  private static let settings = "groups, replicas, replica-memory, replace-after or spread-leaders"
 
   /// - Parameter words: the value, perhaps with its unit as a word of its own.
   private init(setting name: String, _ words: [String]) throws(UsageError) {
@@ -61,6 +62,11 @@ extension MachineCommand {
         throw UsageError("'\(value)' is neither a number of groups nor auto")
       }
       self = .setGroups(Int(value))
+    case "replicas":
+      guard let count = Int(value), (1...1 << 20).contains(count) else {
+        throw UsageError("'\(value)' is not a number of replicas")
+      }
+      self = .setReplicas(count)
     case "replica-memory": self = .setReplicaMemory(bytes: try Self.bytes(words, name))
     case "replace-after": self = .setReplaceAfter(seconds: try Self.seconds(words, name))
     case "spread-leaders":
@@ -111,7 +117,15 @@ extension App {
       ? isDry ? "This is possible, and would move no replica." : "Done."
       : isDry ? "The controllers would:" : "Done. The controllers will:"
     show(.fields(["applied": .bool(!isDry), "plan": steps.json]), [head] + steps.map { "  \($0)" })
-    if parsed.isOn("wait"), !isDry { _ = try awaitMachines() }
+    guard parsed.isOn("wait"), !isDry else { return .done }
+    let members = try awaitMachines().machines
+    if case .remove(let names) = command,
+      let kept = members.first(where: { machine in
+        names.contains { machine.id.isNamed($0, address: machine.address) }
+      })
+    {
+      throw Failure(.no, "\(kept.name) is still a member: its removal was taken back")
+    }
     return .done
   }
 

@@ -84,6 +84,7 @@ struct MachineLoop {
     loop.restrict(.node, to: rules)
     _ = loop.takeRefusals()
     inputs.append(.diskIsShort(folder.isDiskShort))
+    inputs += processes.activities
   }
 
   /// Only logins and certificates concern the supervisor. Each replica reads its own settings.

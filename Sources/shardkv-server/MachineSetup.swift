@@ -48,6 +48,7 @@ struct MachineSetup {
       return id
     }
     try check(file)
+    try checkClientPorts(given)
   }
 
   /// Hosts without a port have the usual one.
@@ -150,6 +151,23 @@ struct MachineSetup {
     }
   }
 
+  /// The ports of replicas are not in use yet, so opening them would not show a conflict.
+  private func checkClientPorts(_ given: EffectiveSettings) throws(UsageError) {
+    let ports = MachinePorts(base: port)
+    let (http, redis) = (MachinePorts.httpOffset, MachinePorts.redisOffset)
+    var taken = Set([port, ports.controller, ports.controller + http])
+    for offset in [0, http, redis] {
+      taken.formUnion(ports.replicas.prefix(PlannerSettings.groupsMax + 2).map { $0 + offset })
+    }
+    for (name, usual) in [("http-listen", port + http), ("redis-listen", 6_379)] {
+      let number = given[name].flatMap { Endpoint($0) }.map { Int($0.port) } ?? usual
+      guard taken.insert(number).inserted else {
+        throw UsageError(
+          "port \(number) of --\(name) is one that this machine needs for something else")
+      }
+    }
+  }
+
   /// The settings of the machine's nodes, as far as logins go. Throws if a stranger could join, and
   /// so get the data.
   func nodeSettings(_ given: EffectiveSettings) throws(UsageError) -> NodeSettings {
@@ -176,7 +194,8 @@ struct MachineSetup {
     guard isAlone else { return [] }
     return [
       "this store keeps one copy of its data, so it does not survive the loss of a disk. For three "
-        + "copies, start three machines with --join"
+        + "copies, give it --advertise and a node password, let two machines --join it, and run "
+        + "'shardkv-cli machines set replicas 3'"
     ]
   }
 }

@@ -4,6 +4,7 @@ import KVArguments
 import KVBasics
 import KVDaemon
 import KVMachines
+import KVRedisCommands
 import KVServices
 import KVSettings
 import KVShardMap
@@ -35,6 +36,8 @@ struct ReplicaProcesses {
   /// What all replicas that `start` has created are told.
   private var shared: [String] = []
   private var processes: [pid_t: ReplicaID] = [:]
+  /// The `run_id` that Redis clients see.
+  private let runID = ProgramFacts.newRunID()
 
   /// - Parameter adopted: the replicas of the machine, of which adopted ones keep their ports.
   init(
@@ -96,7 +99,8 @@ struct ReplicaProcesses {
       "--controllers=\(controllers.joined(separator: ","))",
     ]
     let ports =
-      replica.group == .none ? [] : clientPorts.map { "--\($0.replicaFlag)=\($0.address)" }
+      replica.group == .none
+      ? [] : clientPorts.map { "--\($0.replicaFlag)=\($0.address)" } + ["--machine-run=\(runID)"]
     if local.isAdopted {
       guard let file = InstalledNodes.file(of: local.folder) else { return arguments + shared }
       return arguments + ["--config=\(file)"] + ports
@@ -138,6 +142,26 @@ struct ReplicaProcesses {
   func send(_ signal: SupervisorAction.Signal, to replica: ReplicaID) {
     guard let process = processes.first(where: { $0.value == replica })?.key else { return }
     kill(process, signal == .reload ? SIGHUP : signal == .stop ? SIGTERM : SIGKILL)
+  }
+
+  /// The activity of each process for which the system tells it.
+  var activities: [SupervisorInput] {
+    processes.compactMap { process, replica in
+      Self.activity(of: process).map { .examined(replica, activity: $0) }
+    }
+  }
+
+  /// The context switches of the main thread, plus the whole seconds that all threads have
+  /// computed: a long command may run without a switch, and a start may wait for other threads.
+  private static func activity(of process: pid_t) -> UInt64? {
+    var (clock, time) = (clockid_t(), timespec())
+    guard clock_getcpuclockid(process, &clock) == 0, clock_gettime(clock, &time) == 0,
+      let status = Files.text("/proc/\(process)/status", max: 64 << 10)
+    else { return nil }
+    let switches = status.split(separator: "\n")
+      .filter { $0.contains("voluntary_ctxt_switches:") }
+      .compactMap { UInt64($0.filter(\.isNumber)) }.reduce(0, +)
+    return switches == 0 ? nil : switches + UInt64(time.tv_sec)
   }
 
   /// The processes that have ended since the last call.

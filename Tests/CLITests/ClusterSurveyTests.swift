@@ -33,6 +33,17 @@ struct ClusterSurveyTests {
     #expect(survey.nextQuestions() == [])
   }
 
+  @Test func theNodeThatASupervisorNamesTakesItsPlace() {
+    let cluster = TestCluster()
+    var survey = ClusterSurvey(controllers: ["h:7100"])
+    var refusal = ClerkError(code: .unavailable, message: "refused")
+    refusal.hint = "h:7101"
+    for _ in 0..<2 {
+      for question in survey.nextQuestions() { survey.hear(.failed(refusal), to: question) }
+    }
+    #expect(rounds(of: &survey, in: cluster).first == status("h:7101"))
+  }
+
   @Test func aRoundEndsWithItsLastAnswer() throws {
     let cluster = TestCluster()
     var survey = ClusterSurvey(controllers: ["h:7101"], configuration: cluster.configuration)
@@ -70,10 +81,12 @@ struct ClusterSurveyTests {
     #expect(!view.isAvailable && view.gaps.isEmpty)
     let texts = view.sentences().map(\.text)
     let last =
-      "The controllers do not answer. Configuration 2 is the last one known to other nodes; it was the newest 42.0 s ago."
+      "The controllers do not answer. Configuration 2 is the last one known to other nodes; it "
+      + "was the newest 42.0 s ago."
     #expect(texts.first == last)
     let lost =
-      "The controllers have lost their majority (h:7101, i:7102 do not answer): data is served, but no group can join or leave, and no shard can move."
+      "The controllers have lost their majority (h:7101, i:7102 do not answer): data is served, "
+      + "but no group can join or leave, and no shard can move."
     #expect(texts.dropFirst().first?.hasPrefix(lost) == true)
     #expect(view.json.text.contains(#""configurationIsCurrent":false,"configurationAgeMs":42000"#))
   }

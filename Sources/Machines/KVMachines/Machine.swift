@@ -6,6 +6,12 @@ import KVShardMap
 package struct MachineID: RandomIdentity {
   package let rawValue: UInt64
   package init(rawValue: UInt64) { self.rawValue = rawValue }
+
+  /// Whether an operator means this machine: by its id, or by its address with or without the port.
+  package func isNamed(_ name: String, address: String?) -> Bool {
+    let forms = address.map { [$0, $0.hostPart, $0.hostPart.filter { !"[]".contains($0) }] } ?? []
+    return (forms + [description]).contains { $0.lowercased() == name.lowercased() }
+  }
 }
 
 extension SeededGenerator {

@@ -40,14 +40,18 @@ package struct MachineOverview: Hashable, Sendable {
   package struct Entry: Hashable, Sendable {
     package var id: MachineID
     package var name: String
+    /// The `host:port` of its supervisor.
+    package var address: String
     package var zone: String
     package var state: State
     /// How many data replicas fit.
     package var capacity: Int
     package var replicas: [Replica] = []
 
-    package init(id: MachineID, name: String, zone: String, state: State, capacity: Int) {
-      (self.id, self.name, self.zone) = (id, name, zone)
+    package init(
+      id: MachineID, name: String, address: String, zone: String, state: State, capacity: Int
+    ) {
+      (self.id, self.name, self.address, self.zone) = (id, name, address, zone)
       (self.state, self.capacity) = (state, capacity)
     }
   }
@@ -101,15 +105,15 @@ extension MachineOverview: JSONCoded {
 extension MachineOverview.Entry: JSONCoded {
   package var json: JSON {
     .fields([
-      "id": id.json, "name": name.json, "zone": zone.json, "state": state.json,
-      "capacity": capacity.json, "replicas": replicas.json,
+      "id": id.json, "name": name.json, "address": address.json, "zone": zone.json,
+      "state": state.json, "capacity": capacity.json, "replicas": replicas.json,
     ])
   }
 
   package init(json: JSON) throws(DocumentError) {
     try self.init(
-      id: json.read("id"), name: json.read("name"), zone: json.read("zone"),
-      state: json.read("state"), capacity: json.read("capacity"))
+      id: json.read("id"), name: json.read("name"), address: json.read("address"),
+      zone: json.read("zone"), state: json.read("state"), capacity: json.read("capacity"))
     replicas = try json.read("replicas")
   }
 }

@@ -7,6 +7,11 @@ package enum MachineRequest: Hashable, Sendable {
   case preview(MachineCommand)
   /// Carries a command out. Repeating it has no further effect.
   case command(MachineCommand)
+
+  /// Whether the document can only be read as ``preview(_:)``, since its first field decides that.
+  package static func isPreview(_ document: [UInt8]) -> Bool {
+    document.starts(with: "{\"preview\":".utf8)
+  }
 }
 
 /// A command of `shardkv-cli machines`.
@@ -21,6 +26,8 @@ package enum MachineCommand: Hashable, Sendable {
   case manage
   /// `nil`: as many as the machines can use.
   case setGroups(Int?)
+  /// Gives each group so many voters.
+  case setReplicas(Int)
   case setReplicaMemory(bytes: Int)
   case setReplaceAfter(seconds: Int)
   case setSpreadsLeaders(Bool)
@@ -61,6 +68,7 @@ extension MachineCommand: JSONCoded {
     case .pause(let seconds): .fields(["pause": seconds.json])
     case .manage: .fields(["manage": .null])
     case .setGroups(let count): .fields(["groups": count.json])
+    case .setReplicas(let count): .fields(["replicas": count.json])
     case .setReplicaMemory(let bytes): .fields(["replicaMemory": bytes.json])
     case .setReplaceAfter(let seconds): .fields(["replaceAfter": seconds.json])
     case .setSpreadsLeaders(let isOn): .fields(["spreadsLeaders": isOn.json])
@@ -75,6 +83,7 @@ extension MachineCommand: JSONCoded {
     case "pause": self = .pause(seconds: try json.read(name))
     case "manage": self = .manage
     case "groups": self = .setGroups(try json.read(name))
+    case "replicas": self = .setReplicas(try json.read(name))
     case "replicaMemory": self = .setReplicaMemory(bytes: try json.read(name))
     case "replaceAfter": self = .setReplaceAfter(seconds: try json.read(name))
     case "spreadsLeaders": self = .setSpreadsLeaders(try json.read(name))

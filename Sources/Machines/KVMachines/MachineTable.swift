@@ -20,7 +20,7 @@ package struct MachineTable: Hashable, Sendable {
   /// The machines that an operator is removing.
   package var leaving: [MachineID] = []
   /// The machines that were removed and cannot return, the newest last.
-  package var removed: [MachineID] = []
+  package var removed: [Machine] = []
   /// In ascending order, beginning with the controllers.
   package var groups: [ManagedGroup] = []
   /// The groups whose folders are no longer needed, the newest last.

@@ -22,7 +22,7 @@ struct Delays: Sendable {
   var unsteadyTarget: UInt64 { 2 * max(steady, Self.gap) }
   /// A change is cancelled after so long without progress: 10 minutes.
   var stalled: UInt64 { min(max(lost, 60 * second), 600 * second) }
-  /// The target of a cancelled change gets no other for so long: an hour.
+  /// The target of a cancelled change rests for so long: an hour.
   var rest: UInt64 { min(6 * lost, 3_600 * second) }
   /// `auto` adds groups when no machine has joined for so long: 10 minutes.
   var growth: UInt64 { min(lost, 600 * second) }

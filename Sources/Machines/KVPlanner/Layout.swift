@@ -16,7 +16,8 @@ struct Layout: Hashable, Sendable {
     var isSteady: Bool = true
     var isLost: Bool = false
     var isLeaving: Bool = false
-    /// Whether a change to it was cancelled lately, so that it gets no other.
+    /// Whether a change to it was cancelled lately, so that it gets only repairs without another
+    /// place.
     var isResting: Bool = false
     /// The groups that have a replica here, and that the planner leaves alone.
     var unmanaged: [GroupID] = []

@@ -21,6 +21,8 @@ package struct MachineManager: Sendable {
   private var leaders = LeaderBalance()
   /// When the last machine has joined, in monotonic nanoseconds.
   private var joinedAt: UInt64
+  /// See ``Situation/manyAbsentAt``.
+  private var manyAbsentAt: UInt64 = 0
   /// The last layout that had no next step, which saves the search in most turns.
   private var settled: Layout?
   /// The orders of the last second, which are not repeated yet.
@@ -53,6 +55,7 @@ package struct MachineManager: Sendable {
   private func situation(_ table: MachineTable, _ facts: ControllerFacts) -> Situation {
     var situation = Situation(table, facts, observations)
     (situation.restsUntil, situation.joinedAt, situation.bugs) = (driver.restsUntil, joinedAt, bugs)
+    situation.manyAbsentAt = manyAbsentAt
     situation.table.news = []
     return situation
   }
@@ -66,6 +69,7 @@ package struct MachineManager: Sendable {
     if let table = facts.table ?? firstTable(facts) {
       var situation = situation(table, facts)
       if situation.registerMachines() { (joinedAt, situation.joinedAt) = (now, now) }
+      if situation.areManyAbsent { manyAbsentAt = now }
       decisions.orders = driver.advance(&situation)
       situation.restsUntil = driver.restsUntil
       if observations.isComplete(now) { situation.forgetEmptyMachines() }
@@ -160,6 +164,17 @@ package struct MachineManager: Sendable {
     } catch {
       return .refused(error.reason)
     }
+  }
+
+  /// Why an operator cannot make these groups leave; `nil`: the planner has no objection.
+  package func refusal(ofLeaving groups: [GroupID], _ facts: ControllerFacts) -> String? {
+    guard let table = facts.table, table.isManaged else { return nil }
+    let leaving = table.groups.count { groups.contains($0.id) && $0.stage == .member }
+    let situation = situation(table, facts)
+    guard leaving > 0, case let count = situation.layout.groupCount - leaving, count > 0 else {
+      return nil
+    }
+    return situation.lackOfRoom(inGroups: count)
   }
 
   /// `nil`: the cluster has no table of machines.

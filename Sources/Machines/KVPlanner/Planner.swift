@@ -9,7 +9,9 @@ struct Planner {
 
   /// The most replicas that a machine receives at a time.
   private static let incomingMax = 2
-  private static let standbysMax = 2
+  /// Each costs its leader as much as a follower. With three, `--groups auto` leaves no machine
+  /// without a replica.
+  private static let standbysMax = 3
 
   /// By how much a move changes what is wrong with a layout, in the order of importance. A replica
   /// moves only if that is negative, so the planner cannot oscillate.
@@ -89,6 +91,7 @@ struct Planner {
     let best = moves.lazy.filter(\.hasRoom).min { $0.isBetter(than: $1) }
     if let best, best.cost.isUrgent || isCalm && best.cost.isNeeded { return step(for: best) }
     if let first = moveThatMakesRoom(among: moves) { return step(for: first) }
+    if let repair = repairOnRestingMachine() { return step(for: repair) }
     guard isCalm else { return nil }
     if let step = newGroup() { return step }
     if let best,
@@ -117,10 +120,10 @@ struct Planner {
 
   // Machines.
 
-  private func accepts(_ place: Int, level: FeatureLevel) -> Bool {
+  private func accepts(_ place: Int, level: FeatureLevel, resting: Bool = false) -> Bool {
     let machine = layout.places[place]
-    return machine.isSteady && !machine.isLeaving && !machine.isResting && machine.level >= level
-      && incoming[place] < Self.incomingMax
+    return machine.isSteady && !machine.isLeaving && machine.isResting == resting
+      && machine.level >= level && incoming[place] < Self.incomingMax
   }
 
   /// How many more data replicas fit, if the standbys give way.
@@ -144,7 +147,7 @@ struct Planner {
 
   // Moves.
 
-  private func possibleMoves() -> [Move] {
+  private func possibleMoves(toResting resting: Bool = false) -> [Move] {
     var moves: [Move] = []
     for group in layout.groups where group.isChangeable {
       guard 2 * group.voters.count(where: layout.isSound) > group.voters.count else { continue }
@@ -153,12 +156,20 @@ struct Planner {
         let isRepair = source.map(layout.isLost) ?? true
         let isSafe = group.voters.allSatisfy { layout.isSound($0) || isRepair && layout.isLost($0) }
         guard isSafe, isRepair || group.isStaying else { continue }
-        for target in layout.places.indices where accepts(target, level: group.level) {
+        for target in layout.places.indices
+        where accepts(target, level: group.level, resting: resting) {
           if let move = move(group, source, to: target) { moves.append(move) }
         }
       }
     }
     return moves
+  }
+
+  /// A machine on which a change has failed is better than none.
+  private func repairOnRestingMachine() -> Move? {
+    guard layout.places.contains(where: \.isResting) else { return nil }
+    return possibleMoves(toResting: true).filter { $0.hasRoom && $0.cost.lost < 0 }
+      .min { $0.isBetter(than: $1) }
   }
 
   /// `nil`: the machine has a replica of the group.

@@ -17,7 +17,7 @@ extension Situation {
   /// - Returns: what the planner will do because of that, in sentences.
   mutating func carryOut(_ command: MachineCommand) throws(CommandRefusal) -> [String] {
     switch command {
-    case .remove(let names): try remove(names)
+    case .remove(let names): try remove(names.filter { !isRemoved($0) })
     case .keep(let names):
       for machine in try machines(named: names) {
         table.leaving.removeAll { $0 == machine.id }
@@ -34,6 +34,7 @@ extension Situation {
       if seconds > 0 { return [] }
     case .manage: try manage()
     case .setGroups(let count): try setGroups(count)
+    case .setReplicas(let count): try setReplicas(count)
     case .setReplicaMemory(let bytes): try setReplicaMemory(bytes)
     case .setReplaceAfter(let seconds):
       guard PlannerSettings.replaceAfterRange.contains(seconds) else {
@@ -59,15 +60,20 @@ extension Situation {
   }
 
   /// A machine that was replaced at its address is found only by its id.
+  private func machines(named name: String) -> [Machine] {
+    table.machines.filter { $0.id.isNamed(name, address: isSuperseded($0) ? nil : $0.address) }
+  }
+
+  /// A removal can be repeated after it has ended.
+  private func isRemoved(_ name: String) -> Bool {
+    machines(named: name).isEmpty
+      && table.removed.contains { $0.id.isNamed(name, address: $0.address) }
+  }
+
   private func machines(named names: [String]) throws(CommandRefusal) -> [Machine] {
     var found: [Machine] = []
-    for name in names.map({ $0.lowercased() }) {
-      let matches = table.machines.filter { machine in
-        name == machine.id.description
-          || !isSuperseded(machine)
-            && [machine.host, machine.address, machine.host.filter { !"[]".contains($0) }]
-              .contains { $0.lowercased() == name }
-      }
+    for name in names {
+      let matches = machines(named: name)
       guard matches.count == 1 else {
         let known = (matches.isEmpty ? table.machines : matches).map { "\($0.name) (\($0.id))" }
         throw CommandRefusal(
@@ -123,13 +129,16 @@ extension Situation {
   /// A replica needs a quarter of its memory for other things than data.
   private static func fits(_ bytes: Int, into memory: Int) -> Bool { bytes <= memory / 4 * 3 }
 
-  private mutating func lowerGroups(to count: Int) throws(CommandRefusal) {
+  /// Why so many groups are too few; `nil`: the data fits.
+  func lackOfRoom(inGroups count: Int) -> String? {
     let (bytes, memory) = (dataBytes.reduce(0) { $0 + $1.bytes }, table.settings.replicaMemory)
-    guard Self.fits(bytes, into: count * memory) else {
-      throw CommandRefusal(
-        "\(sized(bytes)) of data do not fit into \(count) group\(count == 1 ? "" : "s") of "
-          + sized(memory))
-    }
+    if Self.fits(bytes, into: count * memory) { return nil }
+    return "\(sized(bytes)) of data do not fit into \(count) group\(count == 1 ? "" : "s") of "
+      + sized(memory)
+  }
+
+  private mutating func lowerGroups(to count: Int) throws(CommandRefusal) {
+    if let reason = lackOfRoom(inGroups: count) { throw CommandRefusal(reason) }
     table.settings.groups = count
   }
 
@@ -152,6 +161,28 @@ extension Situation {
           + "\(sized(table.settings.replicaMemory)) and two cores. Add machines, or lower "
           + "replica-memory")
     }
+  }
+
+  /// The controllers get three voters, as at the founding.
+  private mutating func setReplicas(_ count: Int) throws(CommandRefusal) {
+    try requireManaged()
+    guard count >= table.settings.replicas, count <= PlannerSettings.replicasMax,
+      !count.isMultiple(of: 2)
+    else {
+      throw CommandRefusal(
+        "replicas must be odd, and can only rise: from \(table.settings.replicas) up to "
+          + "\(PlannerSettings.replicasMax)")
+    }
+    table.settings.replicas = count
+    let staying = layout.places.filter { $0.isHeard && !$0.isLeaving }
+    guard table.settings.groupsThatFit(staying.map(\.capacity)) >= table.groupCount else {
+      throw CommandRefusal(
+        "the machines have no room for \(count) replicas of each group: add machines first")
+    }
+    for (index, group) in table.groups.enumerated() {
+      table.groups[index].size = max(group.size, group.id == .none ? min(count, 3) : count)
+    }
+    table.news.append("replicas is \(count)")
   }
 
   private mutating func setReplicaMemory(_ bytes: Int) throws(CommandRefusal) {

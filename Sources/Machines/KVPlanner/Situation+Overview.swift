@@ -32,8 +32,8 @@ extension Situation {
       place.isLeaving
       ? .leaving : place.isSteady ? .steady : isHeard ? .starting : place.isLost ? .lost : .absent
     var entry = MachineOverview.Entry(
-      id: machine.id, name: machine.name, zone: machine.zone, state: state, capacity: place.capacity
-    )
+      id: machine.id, name: machine.name, address: machine.address, zone: machine.zone,
+      state: state, capacity: place.capacity)
     let failures = observations.report(of: machine.id, now)?.failures ?? []
     entry.replicas = machine.replicas.sorted { $0.group < $1.group }.compactMap { replica in
       let group = table.groups.first { $0.identity == replica.identity }
@@ -76,6 +76,13 @@ extension Situation {
         changes.append(Change("remove group \(group.id)", waitsFor: "its shards to move"))
       case .member: break
       }
+      for member in group.standbys.compactMap({ health?.member($0) })
+      where !member.isHealthy || member.percent < 100 {
+        changes.append(
+          Change(
+            "start a standby of \(group.id.inWords)", percent: member.percent,
+            waitsFor: "\(member.address.peer) to catch up"))
+      }
       guard let change = group.change,
         let step = layout.groups.first(where: { $0.id == group.id })?.step
       else { continue }
@@ -109,7 +116,8 @@ extension Situation {
         guard let voter = group.voters.first(where: { $0.place == index }) else { continue }
         if !place.isHeard {
           let presence = observations.presence(of: place.id)
-          changes.append(Change("replace machine \(name)", waitsFor: wait(presence, lossDelay)))
+          let delay = lossDelay(of: presence, areManyAbsent: areManyAbsent)
+          changes.append(Change("replace machine \(name)", waitsFor: wait(presence, delay)))
           break
         }
         guard place.isSteady, group.isWorking, !voter.isHealthy, !voter.isLost else { continue }
@@ -155,7 +163,10 @@ extension Situation {
     if let starting = names({ $0.isHeard && !$0.isSteady }) {
       return "\(starting) to run for \(lasting(seconds: Int(delays.steady / second)))"
     }
-    if let resting = names(\.isResting) { return "a rest of \(resting), where a change has failed" }
+    if let resting = names(\.isResting), let end = restsUntil.values.max() {
+      let left = lasting(seconds: Int((end - min(end, now)) / second) + 1)
+      return "a rest of \(resting), where a change has failed, for another \(left)"
+    }
     if layout.areShardsMoving { return "shards to arrive" }
     if let left = names({ $0.isSteady && !$0.leftovers.isEmpty }) {
       return "former replicas on \(left) to stop"

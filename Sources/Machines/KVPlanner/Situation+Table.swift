@@ -7,7 +7,7 @@ extension Situation {
   /// Why a machine cannot be a member; `nil`: it can.
   func refusal(of report: MachineReport) -> String? {
     let machine = report.machine
-    if table.removed.contains(machine.id) {
+    if table.removed.contains(where: { $0.id == machine.id }) {
       return "this machine was removed from the cluster. To add it again, empty its data folder"
     }
     if let address = observations.original(of: report) {
@@ -68,7 +68,9 @@ extension Situation {
         guard machine.replicas.isEmpty || !observations.presence(of: machine.id).isHeard(now)
         else { continue }
         table.leaving.removeAll { $0 == machine.id }
-        table.removed = (table.removed + [machine.id]).suffix(MachineTable.historyMax)
+        var removed = machine
+        removed.replicas = []
+        table.removed = (table.removed + [removed]).suffix(MachineTable.historyMax)
         table.news.append("machine \(machine.name) is removed")
       } else if isSuperseded(machine) {
         table.news.append("machine \(machine.name) is replaced by a new one at its address")

@@ -31,6 +31,8 @@ struct Situation {
   /// Until when machines get no replicas, and when the last one has joined.
   var restsUntil: [MachineID: UInt64] = [:]
   var joinedAt: UInt64 = 0
+  /// When ``areManyAbsent`` was last true.
+  var manyAbsentAt: UInt64 = 0
   var bugs: MachineBugs = []
 
   init(_ table: MachineTable, _ facts: ControllerFacts, _ observations: Observations) {
@@ -63,12 +65,19 @@ struct Situation {
       || learners.contains { !group.standbys.contains($0) && $0 != group.change?.replica }
   }
 
-  /// For how long an absent machine must not have been steady to be lost.
-  var lossDelay: UInt64 {
+  /// Whether so many machines are absent that they will probably return together.
+  var areManyAbsent: Bool {
     let (members, all) = (Set(table.groups.flatMap(\.voters)), table.machines)
     let absent = all.count { !isSteady($0.id) && $0.replicas.contains { members.contains($0.id) } }
-    let areMany = absent > 1 && 3 * absent >= absent + all.count { isSteady($0.id) }
-    return areMany && !bugs.contains(.noLongerDelay) ? delays.manyLost : delays.lost
+    return absent > 1 && 3 * absent >= absent + all.count { isSteady($0.id) }
+      && !bugs.contains(.noLongerDelay)
+  }
+
+  /// For how long an absent machine must not have been steady to be lost. When the first of many
+  /// have returned, the others have the usual delay from then on.
+  func lossDelay(of presence: Presence, areManyAbsent: Bool) -> UInt64 {
+    if areManyAbsent { return delays.manyLost }
+    return min(delays.manyLost, delays.lost + manyAbsentAt - min(manyAbsentAt, presence.steadyAt))
   }
 
   /// Whether a machine with an empty disk has taken its address.
@@ -86,7 +95,7 @@ struct Situation {
     layout.mayGrow = layout.isFounding || now >= joinedAt + delays.growth
     let numbers = configuration.groupIDs + configuration.departed.keys
     layout.lastGroup = (numbers + observations.groups.values.map(\.id)).reduce(table.lastGroup, max)
-    let (places, delay) = (places, lossDelay)
+    let (places, areManyAbsent) = (places, areManyAbsent)
     var (managed, inUse) = (Set(table.retired), Set<ReplicaID>())
     for group in table.groups {
       guard let placed = self.layout(of: group, places) else {
@@ -98,7 +107,7 @@ struct Situation {
       inUse.formUnion(group.replicas)
     }
     for machine in table.machines {
-      var place = place(machine, lossDelay: delay)
+      var place = place(machine, areManyAbsent: areManyAbsent)
       for replica in machine.replicas where !inUse.contains(replica.id) {
         if managed.contains(replica.identity) {
           place.leftovers.append(replica.group)
@@ -111,8 +120,9 @@ struct Situation {
     return layout
   }
 
-  private func place(_ machine: Machine, lossDelay: UInt64) -> Layout.Place {
+  private func place(_ machine: Machine, areManyAbsent: Bool) -> Layout.Place {
     let presence = observations.presence(of: machine.id)
+    let lossDelay = lossDelay(of: presence, areManyAbsent: areManyAbsent)
     var place = Layout.Place(
       id: machine.id, zone: table.machines.firstIndex { $0.zone == machine.zone } ?? 0,
       capacity: machine.capacity(replicaMemory: table.settings.replicaMemory), level: machine.level)

@@ -17,6 +17,8 @@ struct Children: Sendable {
     var state: State
     /// Why it has last ended.
     var problem: String?
+    /// Its last activity, and how many times in a row that has stayed the same.
+    var activity: (value: UInt64, repeats: Int) = (0, 0)
   }
 
   private static let restartPause = second
@@ -24,6 +26,9 @@ struct Children: Sendable {
   private static let stopTime = 8 * second
   /// A process that has run for so long no longer counts as failing.
   private static let provenTime = 3 * second
+  /// A process hangs after so many checks without activity; an idle one wakes many times a second.
+  /// Checks count instead of time, which also passes while the whole machine is suspended.
+  private static let idleChecksMax = 30
 
   private var children: [ReplicaID: Child] = [:]
 
@@ -69,6 +74,17 @@ struct Children: Sendable {
       actions.append(.start(local))
     }
     return actions
+  }
+
+  /// Kills a process that hangs, because the system would go on giving it new clients.
+  mutating func note(activity: UInt64, of id: ReplicaID) -> [SupervisorAction] {
+    guard let child = children[id], case .running = child.state else { return [] }
+    let repeats = activity == child.activity.value ? child.activity.repeats + 1 : 0
+    children[id]?.activity = (activity, repeats)
+    guard repeats == Self.idleChecksMax else { return [] }
+    let text =
+      "the replica of \(child.replica.group.inWords) has hung for \(repeats) s, and is killed"
+    return [.log(LogEvent(.error, text)), .signal(id, .kill)]
   }
 
   /// - Returns: the line for the log, unless the end was ordered or has been logged before.

@@ -145,9 +145,11 @@ struct ClusterSearch: Sendable {
       return "a cluster to join: founding one takes \(options.founding.replicas) machines in --join"
     }
     guard own.mayFound else { return "members of an existing cluster to greet it, for 5 seconds" }
-    return heard.first { !$0.from.mayFound }.map {
+    let undecided = heard.filter { !$0.from.mayFound }
+    guard !undecided.isEmpty else { return nil }
+    return undecided.first { $0.from.run != own.run }.map {
       "\($0.address) to agree; its log says why it waits"
-    }
+    } ?? "the next answers of --join"
   }
 
   private func found(with founders: [Machine], _ random: inout SeededGenerator) -> Decision {

@@ -84,6 +84,9 @@ package struct MachineSupervisor: Sendable {
   /// The settings of the cluster as they were last saved.
   package var settings: PlannerSettings? { saved?.settings }
 
+  /// The address of a replica that has a process, if possible of a controller.
+  var runningReplica: String? { children.alive.min { $0.group < $1.group }?.address.peer }
+
   /// The latest time for the next turn, in monotonic nanoseconds.
   package var nextDeadline: UInt64 {
     min(nextGreeting, mayReport ? nextReport : now.monotonic + Self.shortPause)
@@ -145,6 +148,8 @@ package struct MachineSupervisor: Sendable {
       if options.bugs.contains(.createsTwice), code == ExitCode.configuration.rawValue {
         file.replicas.removeAll { $0.replica.id == replica }
       }
+    case .examined(let replica, let activity):
+      actions += children.note(activity: activity, of: replica)
     case .deleted(let replica):
       if let place = file.retired.firstIndex(where: { $0.id == replica }) {
         file.retired[place].folder = nil

@@ -36,6 +36,8 @@ package enum SupervisorInput: Sendable {
   /// A replica's process has ended, or could not be started. `code` is its exit code; `nil`: a
   /// signal has ended it.
   case ended(ReplicaID, code: Int32?)
+  /// Once a second for each process: a number that changes whenever its event loop has run.
+  case examined(ReplicaID, activity: UInt64)
   /// The folder of a retired replica is gone.
   case deleted(ReplicaID)
   /// Whether the disk is so full that the folders of retired replicas should go.

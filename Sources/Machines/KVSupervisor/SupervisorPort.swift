@@ -69,7 +69,9 @@ struct SupervisorPort: Sendable {
       // The settings may have changed since its hello.
       guard mayCall(connection, isSupervisor: isSupervisor) else { return refuse(connection, now) }
       callers[connection]?.closeAt = now.monotonic + Self.idleTime
-      let body = isSupervisor ? answer(request.body, on: connection, supervisor) : hint(supervisor)
+      let body =
+        isSupervisor
+        ? answer(request.body, on: connection, supervisor) : hint(for: request.body, supervisor)
       effects.append(
         .send(connection, FrameCodec.encode(.reply(Reply(id: request.id, body: body)))))
     default: close(connection, "this message is not allowed here")
@@ -120,7 +122,13 @@ struct SupervisorPort: Sendable {
     return .machines(own.encoded())
   }
 
-  private mutating func hint(_ supervisor: MachineSupervisor) -> Reply.Body {
+  private mutating func hint(for request: Request.Body, _ supervisor: MachineSupervisor)
+    -> Reply.Body
+  {
+    // That one answers even if all other machines are lost.
+    if case .status = request, let own = supervisor.runningReplica {
+      return .refused(.wrongLeader(hint: own))
+    }
     let controllers = supervisor.cluster?.controllers ?? []
     hints += 1
     return .refused(

@@ -105,6 +105,8 @@ package struct ControllerService: NodeService {
     // A leader that was replaced without knowing it must not refuse a request because of its old
     // state, so confirm leadership first.
     case .control where lost.obstacle(machine) != nil: return .read
+    case .control(_, let command, _) where machines.refusal(of: command, machine) != nil:
+      return .read
     case .machines(let document): return isUnsure ? .read : machines.admit(document, machine)
     case .control(let id, let command, let expected):
       return admit(
@@ -119,6 +121,11 @@ package struct ControllerService: NodeService {
 
   /// Whether these controllers may not know all groups yet.
   private var isUnsure: Bool { lost.obstacle(machine) != nil || lost.isLearning(machine) }
+
+  private func obstacle(to command: ControlCommand) -> Reply.Body? {
+    lost.obstacle(machine)
+      ?? machines.refusal(of: command, machine).map { .refused(.invalid(Reason($0))) }
+  }
 
   private static let noKeys = Admission.reply(
     .refused(
@@ -168,14 +175,14 @@ package struct ControllerService: NodeService {
     case .query(let number), .report(let number, _):
       return .configuration(machine.configuration(number), controllers: [])
     case .control(let id, let command, let expected):
-      if let obstacle = lost.obstacle(machine) { return obstacle }
+      if let obstacle = obstacle(to: command) { return obstacle }
       if case .refused(let reason) = machine.plan(
         id, command, expected: expected, context: reports.context(level))
       {
         return .refused(.invalid(Reason(reason)))
       }
     case .plan(let command):
-      if let obstacle = lost.obstacle(machine) { return obstacle }
+      if let obstacle = obstacle(to: command) { return obstacle }
       switch machine.preview(command, context: reports.context(level)) {
       case .change(let configuration): return .planned(configuration)
       case .unchanged: return .done(machine.current.number)

@@ -169,6 +169,12 @@ struct MachineKeeper: Sendable {
     return .refused(.notReady)
   }
 
+  /// Why the command would begin a change that cannot end; `nil`: no reason is known.
+  func refusal(of command: ControlCommand, _ machine: ControllerMachine) -> String? {
+    guard isActive, case .leave(let groups, force: false) = command else { return nil }
+    return manager?.refusal(ofLeaving: groups, facts(machine))
+  }
+
   func overview(_ machine: ControllerMachine) -> MachineOverview? {
     guard isActive else { return nil }
     return (manager ?? MachineManager(now: now.monotonic)).overview(facts(machine))

@@ -1,5 +1,6 @@
 import KVAccess
 import KVBasics
+import KVMachines
 import KVRaftMessages
 import KVShardMap
 import KVStoreRequests
@@ -34,8 +35,9 @@ package enum ServiceRequest: Sendable {
       switch body {
       case .get, .getAnywhere, .staleGet, .query, .plan, .status: .read
       case .write, .openSession: .write
+      case .machines(let document): MachineRequest.isPreview(document) ? .read : .administer
       case .control, .register, .shardData, .deleteShard, .report, .copyShard, .membership, .reach,
-        .redis, .machines:
+        .redis:
         .administer
       }
     }

@@ -98,7 +98,8 @@ extension Clerk {
     }
     if case .user(.redisAt) = pending.work { return finish(id, .reply(.refused(refusal))) }
     if case .node = attempt.party, pending.work.isForOneNode {
-      return fail(id, .unavailable, "\(address) refused: \(refusal)")
+      let hint: String? = if case .wrongLeader(let hint) = refusal { hint } else { nil }
+      return fail(id, .unavailable, "\(address) refused: \(refusal)", hint: hint)
     }
     switch refusal {
     case .wrongLeader(let hint):
@@ -286,12 +287,15 @@ extension Clerk {
       Reason("not done in time: \(problem)\(cause)", problem.code ?? turnedAway?.code))
   }
 
-  mutating func fail(_ id: OperationID, _ code: ClerkError.Code, _ reason: Reason) {
+  mutating func fail(
+    _ id: OperationID, _ code: ClerkError.Code, _ reason: Reason, hint: String? = nil
+  ) {
     guard let pending = operations[id] else { return }
     var error = ClerkError(
       code: code, message: reason.text, endpoint: pending.lastEndpoint, attempts: pending.attempts,
       mayHaveBeenApplied: code == .outcomeUnknown || pending.mayHaveBeenApplied, reason: reason.code
     )
+    error.hint = hint
     if case .inFlight(let request) = pending.state, pending.work.isForOnce, code == .outcomeUnknown
     {
       error.openRequest = request

@@ -102,6 +102,8 @@ package struct ClerkError: Error, Hashable, Sendable, CustomStringConvertible {
   package var reason: Reason.Code?
   /// The number of a request at ``endpoint`` that has no answer, and must not be repeated.
   package var openRequest: UInt64?
+  /// The node to ask instead, if a request for one address was refused there.
+  package var hint: String?
 
   /// Together with `invalid`: possible after the group's upgrade is confirmed.
   package var needsUpgrade: Bool { reason == .upgradeNeeded }

@@ -19,7 +19,7 @@ package enum Quantity {
     return number
   }
 
-  /// Milliseconds of `250ms`, `5s`, `1.5 s`, `2m` or `1h`. Only 0 needs no unit.
+  /// Milliseconds of `250ms`, `5s`, `1.5 s`, `2m`, `1h` or `7d`. Only 0 needs no unit.
   package static func milliseconds(_ text: String) throws(ValueError) -> UInt64 {
     let (number, unit) = measure(text)
     if unit.isEmpty, number == "0" { return 0 }
@@ -28,7 +28,7 @@ package enum Quantity {
         ?? ValueError(
           unit.isEmpty && !number.isEmpty
             ? "the unit is missing, as in \(number)ms or \(number)s"
-            : "'\(unit)' is not a unit of time; use ms, s, m or h")
+            : "'\(unit)' is not a unit of time; use ms, s, m, h or d")
     }
     guard let time = try product(number, factor) else { throw complaint(text) ?? noNumber(number) }
     return time
@@ -83,7 +83,7 @@ package enum Quantity {
   }
 
   private static let timeUnits: [String: UInt64] = [
-    "ms": 1, "s": 1_000, "sec": 1_000, "m": 60_000, "min": 60_000, "h": 3_600_000,
+    "ms": 1, "s": 1_000, "sec": 1_000, "m": 60_000, "min": 60_000, "h": 3_600_000, "d": 86_400_000,
   ]
 
   private static let byteUnits: [String: UInt64] = [

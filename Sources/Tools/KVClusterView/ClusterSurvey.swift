@@ -9,7 +9,7 @@ import KVWire
 /// The caller sends ``nextQuestions()`` in parallel and passes each outcome to ``hear(_:to:)``
 /// until ``isComplete``.
 package struct ClusterSurvey: Sendable {
-  private let controllers: [String]
+  private var controllers: [String]
   package private(set) var configuration: Configuration?
   /// Why the controllers gave no configuration.
   private var problem: String?
@@ -62,6 +62,10 @@ package struct ClusterSurvey: Sendable {
     case (.status(let address), .reply(.status(let status))):
       statuses[address] = status
       if problem != nil { learn(status.controllers.configuration) }
+    // A supervisor has no status, and names a node.
+    case (.status(let address), .failed(let error)) where controllers.contains(address):
+      guard let node = error.hint else { return }
+      controllers = controllers.filter { $0 != address && $0 != node } + [node]
     default: break
     }
   }

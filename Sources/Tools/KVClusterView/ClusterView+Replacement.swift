@@ -1,4 +1,5 @@
 import KVBasics
+import KVMachines
 import KVShardMap
 import KVWire
 
@@ -12,7 +13,7 @@ extension ClusterView {
     return leader.followers.compactMap { follower in
       guard follower.silentMilliseconds >= Self.silenceMin,
         leader.voters.contains(follower.replica),
-        let lost = leader.replicas.first(where: { $0.id == follower.replica })
+        let lost = leader.replicas.first(where: { $0.id == follower.replica }), !isSupervised(lost)
       else { return nil }
       let address = lost.peer + (Endpoint(lost.redis).map { "+\($0.port)" } ?? "")
       let identity = configuration?.record(of: view.group)?.identity
@@ -32,6 +33,12 @@ extension ClusterView {
         + "--join \(address)'\(told), start it, and run 'shardkv-cli group replace \(view.group) "
         + "\(lost.id) \(new)=\(address)'."
     }
+  }
+
+  /// Whether the controllers replace it, and say what that waits for.
+  private func isSupervised(_ replica: ReplicaAddress) -> Bool {
+    guard let machines, machines.isManaged else { return false }
+    return machines.machines.flatMap(\.replicas).contains { $0.address == replica.peer }
   }
 
   /// An id for a new replica, which stays the same until the group has another membership.

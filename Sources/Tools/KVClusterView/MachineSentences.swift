@@ -69,7 +69,8 @@ extension MachineOverview {
   private var settingsSentence: String {
     let groups = settings.scalesGroups ? "auto (\(settings.groups))" : "\(settings.groups)"
     let managed = [
-      "groups \(groups)", "replica-memory \(sized(settings.replicaMemory))",
+      "groups \(groups)", "replicas \(settings.replicas)",
+      "replica-memory \(sized(settings.replicaMemory))",
       "replace-after \(lasting(seconds: settings.replaceAfter))",
     ]
     let all =

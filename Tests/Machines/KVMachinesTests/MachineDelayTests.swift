@@ -2,6 +2,7 @@ import KVBasics
 import KVMachines
 import KVPlanner
 import KVShardMap
+import KVSupervisor
 import Testing
 
 @testable import KVMachineSimulation
@@ -32,6 +33,21 @@ final class MachineDelayTests {
     return world.now - begin
   }
 
+  private func run(seconds: Int) throws { for _ in 0..<seconds { try world.tick() } }
+
+  private func found(machines count: Int) throws {
+    world.machines = (0..<count).map { ModelMachine(number: $0, zone: 0, capacity: 1) }
+    _ = try wait(for: "has elected its first controller")
+    try run(seconds: 200)
+  }
+
+  private func order(_ command: MachineCommand) throws {
+    let controllers = try #require(world.clusters.first?.controllers)
+    let result = controllers.manager?.decide(command, controllers.facts(world.moment))
+    guard case .accepted(let table, _)? = result else { throw BrokenRule("the command is refused") }
+    try world.commit(table, controllers)
+  }
+
   /// A fourth machine starts after one of three was lost.
   private func beginRepair() throws -> ModelMachine {
     _ = try wait(for: "has elected its first controller")
@@ -43,11 +59,72 @@ final class MachineDelayTests {
     return world.machines[3]
   }
 
-  @Test func aTargetThatFailsIsGivenUpAndRestsForAnHour() throws {
+  @Test func aTargetThatHasFailedIsUsedForARepairWithoutAnotherPlace() throws {
     let target = try beginRepair()
     target.backAt = world.now + 200
     #expect((115...130).contains(try wait(for: "because its machine is not steady")))
+    #expect((130...160).contains(try wait(for: "begins to move")))
+  }
+
+  @Test func aTargetThatHasFailedGetsNoOtherChangeForAnHour() throws {
+    try found(machines: 3)
+    let target = ModelMachine(number: 3, zone: 0, capacity: 1)
+    world.machines.append(target)
+    try run(seconds: 10)
+    world.machines[0].isRemoved = true
+    try order(.remove(["m0"]))
+    _ = try wait(for: "begins to move")
+    target.backAt = world.now + 200
+    _ = try wait(for: "because its machine is not steady")
     #expect((3_595...3_615).contains(try wait(for: "begins to move")))
+  }
+
+  @Test func machinesThatReturnOneAfterTheOtherKeepTheirReplicas() throws {
+    try found(machines: 6)
+    try order(.setGroups(2))
+    try run(seconds: 300)
+    let members = world.liveGroups.map(\.voters)
+    // One machine of each group, so that all keep their majorities.
+    let controllers = world.liveGroups.filter { $0.id == .none }.flatMap(\.voters).map(
+      \.peer.hostPart)
+    let hosts = world.liveGroups.filter { $0.id != .none }.compactMap { group in
+      let own = group.voters.map(\.peer.hostPart)
+      return own.first { !controllers.contains($0) } ?? own.last
+    }
+    try #require(Set(hosts).count == 2)
+    for (host, absence) in zip(hosts, [1_200, 1_500]) {
+      world.machines.first { $0.host == host }?.backAt = world.now + absence
+    }
+    try run(seconds: 1_800)
+    #expect(world.liveGroups.map(\.voters) == members)
+  }
+
+  @Test func aRemovalCanBeRepeated() throws {
+    try found(machines: 4)
+    world.machines[3].isRemoved = true
+    try order(.remove(["m3"]))
+    _ = try wait(for: "machine m3 is removed")
+    try run(seconds: 5)
+    try order(.remove(["M3:7100"]))
+    #expect(throws: BrokenRule.self) { try self.order(.remove(["m4"])) }
+  }
+
+  @Test func sixMachinesWithOneGroupAllHaveAReplica() throws {
+    try found(machines: 6)
+    #expect(world.liveGroups.first { $0.id != .none }?.members.count == 6)
+  }
+
+  @Test func aReplicaThatHangsIsKilled() throws {
+    try found(machines: 3)
+    let machine = world.machines[0]
+    let id = try #require(machine.sortedFolders.first).replica.id
+    func examine(_ activity: Int) {
+      machine.inbox.append((world.now, .examined(id, activity: UInt64(activity))))
+    }
+    let begin = world.now
+    let waited = try wait(for: "has hung") { examine(min(self.world.now, begin + 100)) }
+    #expect((130...132).contains(waited))
+    _ = try wait(for: "It is started again")
   }
 
   @Test func aCopyWithoutProgressIsGivenUpAfterTenMinutes() throws {
@@ -63,13 +140,8 @@ final class MachineDelayTests {
     world.machines = (0..<4).map { ModelMachine(number: $0, zone: 0, capacity: $0 == 0 ? 1 : 4) }
     world.mayGroupsLeave = true
     for count in [2, 1] {
-      for _ in 0..<120 { try world.tick() }
-      let controllers = try #require(world.clusters.first?.controllers)
-      guard
-        case .accepted(let table, _)? = controllers.manager?.decide(
-          .setGroups(count), controllers.facts(world.moment))
-      else { throw BrokenRule("the command is refused") }
-      try world.commit(table, controllers)
+      try run(seconds: 120)
+      try order(.setGroups(count))
     }
     _ = try wait(for: "has left, and its replicas stop")
     for _ in 0..<10 { try world.tick() }

@@ -53,6 +53,12 @@ def test_the_replicas_look_like_one_server(machine):
   for client in clients:
     assert {int(row["id"]) for row in client.client_list()} == ids
     assert client.info("clients")["connected_clients"] == len(clients)
+  infos = [client.info() for client in clients]
+  assert len({info["run_id"] for info in infos}) == 1
+  assert {(info["tcp_port"], info["maxclients"]) for info in infos} == {
+    (machine.base + 399, GROUPS * 10_000)}
+  assert {row["laddr"] for row in clients[0].client_list()} == {f"127.0.0.1:{machine.base + 399}"}
+  assert machine.get("/health")[0] == 200
 
   for accepted in ("text/plain", "application/openmetrics-text"):
     lines = machine.get("/metrics", Accept=accepted)[1].splitlines()
@@ -70,4 +76,14 @@ def test_the_replicas_look_like_one_server(machine):
   wait_for(lambda: "SIGHUP starts it again" in machine.log(), PATIENCE, machine.log)
   for _ in range(8):
     assert machine.get("/readyz") == (503, machine_line)
+    assert machine.get("/health")[0] == 503
   assert machine.get("/livez")[0] == machine.get("/readyz", 111)[0] == 200
+
+
+def test_a_replica_that_hangs_is_started_again(machine):
+  started = machine.log().rpartition("group 2: shardkv-server")[2]
+  os.kill(int(started.split("process ")[1].split()[0]), signal.SIGSTOP)
+  wait_for(lambda: machine.log().count("accepts the machine's clients") > GROUPS, 30 + PATIENCE,
+           machine.log)
+  assert re.findall(r"replica of (.*) has hung", machine.log()) == ["group 2"]
+  assert all(machine.client().ping() for _ in range(20))

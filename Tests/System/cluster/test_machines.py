@@ -89,11 +89,60 @@ def test_a_machine_alone_is_a_store(machines):
   assert machines.log(1).count("machines: replica-memory is") == 1
 
 
+def test_a_machine_alone_grows_to_three_copies(machines):
+  machines.start(1, join=None)
+  machines.ask(1, "SET", "key", "value")
+  machines.cli.wait_for("no room for 3", "machines", "set", "replicas", "3", succeeds=False)
+  assert machines.end(1, signal.SIGTERM) == 0
+  # Other machines need another address than the one that it had alone.
+  os.rename("m1", "m4")
+  machines.start(4, f"--advertise={machines.addresses(4)}", join=None)
+  for number in (2, 3):
+    machines.start(number, join=(4,))
+  machines.cli.wait_for("", "machines", "set", "replace-after", "15s")
+  machines.cli.wait_for("add a replica", "machines", "set", "replicas", "3", "--wait")
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+
+  machines.start(5, join=(4,))
+  machines.await_line(5, "has joined")
+  machines.cli("machines", "pause", "1d")
+  removal = machines.cli.start("machines", "remove", "127.0.0.4", "--wait", log="removal.log")
+  machines.cli.wait_for("leaving", "machines")
+  machines.cli("machines", "keep", "127.0.0.4")
+  machines.end(5)
+  assert removal.wait(PATIENCE) == 1 and "taken back" in pathlib.Path("removal.log").read_text()
+
+  machines.end(4)
+  assert machines.ask(2, "GET", "key") == b"value"
+  machines.end(3)
+  wait_for(lambda: "lost their majority" in machines.cli.attempt("status")[1], PATIENCE,
+           "no diagnosis at a supervisor's port")
+
+
+def test_a_group_cannot_leave_if_its_data_has_no_room(machines):
+  pathlib.Path("reader").write_text("password of the reader\n")
+  pathlib.Path("node").write_text("password of the nodes\n")
+  pathlib.Path("settings.toml").write_text(
+    '[[users]]\nname = "reader"\npassword-file = "reader"\n'
+    '[access]\nrequire-login = true\nnode-password-file = "node"\n')
+  machines.start(1, "--groups=2", "--cores=4", "--config=settings.toml", join=None)
+  cli = machines.cli.plus("--password-file=node")
+  reader = machines.cli.plus("--password-file=reader", "--user=reader")
+  cli.wait_for("", "put", "key", "value")
+  cli("bench", "--mix=put=100", "-r", 1_000, "-d", 80_000, "-n", 4_000)
+  cli.wait_for("Done", "machines", "set", "replica-memory", "90MiB")
+  reader.wait_for("do not fit", "machines", "set", "groups", "1", "--dry-run", succeeds=False)
+  assert "right to administer" in reader.attempt("machines", "resume")[1]
+  for words in (["--dry-run"], []):
+    assert "do not fit into 1 group" in cli.attempt("leave", 2, *words)[1]
+
+
 @pytest.mark.parametrize("code, text, words", [
   (64, "--node-password-file", ["--join=a,b,c"]),
   (64, "twice", ["--join=127.0.0.1, 127.0.0.1:7100"]),
   (64, "must be odd", ["--join=127.0.0.1,127.0.0.2", "--replicas=2"]),
   (64, "--cluster-id needs --join", ["--cluster-id=00000000000000a1"]),
+  (64, "needs for something else", ["--redis-listen=127.0.0.1:7111"]),
   (78, "too little memory", ["--memory-max=100MiB"]),
   (78, "no folder of a replica", ["--adopt"]),
 ])

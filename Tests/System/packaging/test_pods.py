@@ -147,8 +147,8 @@ def grow(kubelet: Kubelet) -> None:
   client("machines", "--wait")
   for group in (0, 1):
     assert sorted(ZONES[number] for number in voters(group)) == ["a", "b", "c"]
-  # Three voters and two standbys.
-  check_clients(kubelet, "a password of your own", 5)
+  # Three voters and three standbys.
+  check_clients(kubelet, "a password of your own", 6)
   assert "statefulset.apps/shardkv" in kubectl("apply", "-f", ".")
   assert kubectl("get", "statefulset", "shardkv", "--output=jsonpath={.spec.replicas}") == "6"
 
