@@ -16,7 +16,9 @@ enum SampleNode {
     reading.shards = shards()
     var overview = MachineOverview(settings: PlannerSettings(), isManaged: true)
     overview.machines = [
-      .init(id: MachineID(rawValue: 1), name: "10.0.0.1", zone: "a", state: .steady, capacity: 2)
+      .init(
+        id: MachineID(rawValue: 1), name: "10.0.0.1", address: "10.0.0.1:7100", zone: "a",
+        state: .steady, capacity: 2)
     ]
     reading.status.machines = overview.encoded()
     reading.waiting.commit = 3
