@@ -7,9 +7,9 @@ struct MachineRunTests {
   /// Each bug with a seed that finds it.
   static let finders: [(MachineBug, UInt64)] = [
     (.targetHasGroup, 4), (.ordersUnfenced, 7), (.changesNotCounted, 1), (.equalCostMoves, 1),
-    (.leaderToUnsteady, 2), (.noSecondMove, 59), (.zonesBlockRepair, 24), (.reportRestartsDelay, 2),
+    (.leaderToUnsteady, 2), (.noSecondMove, 2), (.zonesBlockRepair, 24), (.reportRestartsDelay, 2),
     (.zonesIgnored, 1), (.noSpareRoom, 32), (.noLongerDelay, 11), (.lossesLowerGroups, 1),
-    (.retiresByOldMembership, 2), (.majorityFounds, 1), (.idFromAddresses, 2), (.createsTwice, 13),
+    (.retiresByOldMembership, 3), (.majorityFounds, 2), (.idFromAddresses, 10), (.createsTwice, 25),
     (.waitsForControllers, 1), (.growsDuringUpgrade, 5),
   ]
 
