@@ -81,7 +81,7 @@ extension RedisPort {
     information.channels = server.topics.count(.channel)
     information.patterns = server.topics.count(.pattern)
     func count(_ client: RedisClient) {
-      if client.session.tracking != nil { information.trackingClients += 1 }
+      if client.session.isTracking { information.trackingClients += 1 }
       if client.subscriptions != nil { information.subscribers += 1 }
     }
     clients.forEach { count($0) }

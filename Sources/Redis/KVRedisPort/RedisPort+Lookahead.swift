@@ -56,7 +56,7 @@ extension RedisPort {
   private static var lookaheadBytesMax: Int { 64 << 10 }
 
   private func lookahead(of client: RedisClient) -> Lookahead? {
-    guard client.parser.bufferedBytes > 0, !isMonitored, client.session.tracking == nil,
+    guard client.parser.bufferedBytes > 0, !isMonitored, !client.session.isTracking,
       !client.session.style.isMuted, server.replica.level.batchesPipelines
     else { return nil }
     return Lookahead(parser: client.parser, session: client.session)

@@ -59,7 +59,7 @@ extension RedisPort {
     }
     for connection in siblings.takeRetries(now: now.monotonic) {
       guard let client = clients.take(connection) else { continue }
-      client.forgetsAll = client.session.tracking != nil
+      client.forgetsAll = client.session.isTracking
       sendInvalidations(to: client)
       clients.putBack(client)
     }

@@ -25,7 +25,7 @@ extension RedisPort {
   /// Lets a client wait that would read keys whose changes the node does not hear of yet.
   /// - Returns: whether it waits.
   mutating func holdForTracking(_ client: RedisClient) -> Bool {
-    guard client.session.tracking != nil else { return false }
+    guard client.session.isTracking else { return false }
     if case .underWay = client.pipeline.phase { return false }
     stall(client, withoutTimeout: true)
     return true
@@ -56,7 +56,7 @@ extension RedisPort {
 
   /// The client's options have changed.
   mutating func followTracking(of client: RedisClient) {
-    if client.session.tracking == nil {
+    if !client.session.isTracking {
       server.tracking.remove(client.connection)
     } else {
       if !tracksKeys, servesOtherGroups { awaitsRemoteChanges = true }

@@ -383,7 +383,7 @@ package struct RedisPort: Sendable {
     if client.session.isMonitor { monitors.removeAll { $0 == client.connection } }
     if let wait = client.pipeline.blocked { blocked.remove(wait.order) }
     endAttempt(of: client)
-    if client.session.tracking != nil { server.tracking.remove(client.connection) }
+    if client.session.isTracking { server.tracking.remove(client.connection) }
   }
 
   /// Puts a client back that was taken out, or closes its connection if it is done.

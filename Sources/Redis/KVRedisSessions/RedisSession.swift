@@ -32,7 +32,9 @@ package struct RedisSession: Sendable {
   /// The database of the client's keys.
   package internal(set) var database = 0
   /// How the client hears of changed keys; `nil`: it does not.
-  package var tracking: TrackingOptions?
+  package var tracking: TrackingOptions? { didSet { isTracking = tracking != nil } }
+  /// Stored, because each request asks, and the comparison would copy the options.
+  package private(set) var isTracking = false
   /// Whether CLIENT CACHING applies to the next command, or to the open transaction.
   var marksNext = false
   /// Whether the client may cache what the latest command has read.
@@ -144,7 +146,7 @@ package struct RedisSession: Sendable {
   @inline(__always)
   package var isPlain: Bool {
     isAuthenticated && open == nil && replies == .on && !skipsNext && !isAsking && !isWaiting
-      && !isSubscribed && database == 0 && tracking == nil
+      && !isSubscribed && database == 0 && !isTracking
   }
 
   /// The right with which the client can use ``KeyedCommand/init(_:right:)`` instead of
