@@ -35,8 +35,11 @@ final class MachineDelayTests {
 
   private func run(seconds: Int) throws { for _ in 0..<seconds { try world.tick() } }
 
-  private func found(machines count: Int) throws {
-    world.machines = (0..<count).map { ModelMachine(number: $0, zone: 0, capacity: 1) }
+  /// The first machine has room for one replica, and so decides the memory of all.
+  private func found(machines count: Int, capacity: Int = 1) throws {
+    world.machines = (0..<count).map {
+      ModelMachine(number: $0, zone: 0, capacity: $0 == 0 ? 1 : capacity)
+    }
     _ = try wait(for: "has elected its first controller")
     try run(seconds: 200)
   }
@@ -80,18 +83,15 @@ final class MachineDelayTests {
   }
 
   @Test func machinesThatReturnOneAfterTheOtherKeepTheirReplicas() throws {
-    try found(machines: 6)
+    try found(machines: 6, capacity: 4)
     try order(.setGroups(2))
     try run(seconds: 300)
     let members = world.liveGroups.map(\.voters)
-    // One machine of each group, so that all keep their majorities.
-    let controllers = world.liveGroups.filter { $0.id == .none }.flatMap(\.voters).map(
-      \.peer.hostPart)
-    let hosts = world.liveGroups.filter { $0.id != .none }.compactMap { group in
-      let own = group.voters.map(\.peer.hostPart)
-      return own.first { !controllers.contains($0) } ?? own.last
-    }
-    try #require(Set(hosts).count == 2)
+    // Two machines with voters, without which all groups keep their majorities.
+    let placed = members.map { Set($0.map(\.peer.hostPart)) }
+    let used = Set(placed.joined()).sorted()
+    let pairs = used.flatMap { first in used.filter { $0 > first }.map { [first, $0] } }
+    let hosts = try #require(pairs.first { pair in !placed.contains { $0.isSuperset(of: pair) } })
     for (host, absence) in zip(hosts, [1_200, 1_500]) {
       world.machines.first { $0.host == host }?.backAt = world.now + absence
     }
