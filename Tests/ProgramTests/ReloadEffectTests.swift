@@ -1,10 +1,10 @@
 import KVBasics
 import KVDaemon
 import KVProxy
-import KVServices
 import KVSettings
 import Testing
 
+@testable import KVServices
 @testable import shardkv_proxy
 @testable import shardkv_server
 
@@ -66,8 +66,11 @@ struct ReloadEffectTests {
     for (old, new) in [(one, other), (other, one)] {
       var reloaded = try NodeSettings(old)
       reloaded.change(as: try NodeSettings(new), now: 0)
-      let found = differences(reloaded, try NodeSettings(new), except: history)
+      let started = try NodeSettings(new)
+      // A reload stores the node password a second time, so that field is compared by its effect.
+      let found = differences(reloaded, started, except: history + [".nextNodePassword"])
       #expect(found.isEmpty)
+      #expect(Set(reloaded.access.nodePasswords) == Set(started.access.nodePasswords))
       // The program takes addresses, certificates and the log level from here.
       #expect(old.taking(new) == new)
     }
