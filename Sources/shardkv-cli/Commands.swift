@@ -14,7 +14,7 @@ let commandTable = CommandLineTable(
   flags: [
     Flag(
       "endpoints", short: "e", value: "HOST:PORT,…",
-      default: "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103,127.0.0.1:7100",
+      default: "127.0.0.1:7101, 127.0.0.1:7102, 127.0.0.1:7103, 127.0.0.1:7100",
       help:
         "Addresses of the controllers or of any other nodes. If not given, those in the settings "
         + "of this machine's nodes (/etc/shardkv) come before the default."),
