@@ -23,7 +23,7 @@ let machinesCommand = Command(
       keep     take back a removal that is not finished.
       pause    begin no change, not even a repair, for up to 7 days. resume ends that.
       manage   take over the groups as they are: after 'start --adopt', or after changes by hand.
-      set      groups N|auto; replicas N, the voters of each group; replica-memory SIZE;
+      set      groups N|auto; replicas N, the voters of each shard group; replica-memory SIZE;
                replace-after DURATION, for which a machine must be absent to be replaced;
                spread-leaders on|off.
     Examples: shardkv-cli machines remove 10.0.0.3 --wait
@@ -99,7 +99,8 @@ extension App {
   func machines() throws -> ExitCode {
     guard !parsed.operands.isEmpty else {
       guard !parsed.isOn("dry-run") else { throw UsageError("--dry-run needs a change to try") }
-      let overview = parsed.isOn("wait") ? try awaitMachines() : try machineOverview()
+      let overview =
+        parsed.isOn("wait") ? try awaitMachines(isChanged: false) : try machineOverview()
       show(overview.json, overview.lines)
       return .done
     }
@@ -116,9 +117,13 @@ extension App {
       steps.isEmpty
       ? isDry ? "This is possible, and would move no replica." : "Done."
       : isDry ? "The controllers would:" : "Done. The controllers will:"
-    show(.fields(["applied": .bool(!isDry), "plan": steps.json]), [head] + steps.map { "  \($0)" })
+    var lines = [head] + steps.map { "  \($0)" }
+    if case .setReplicas(4...) = command {
+      lines.append("The controllers keep three voters. Groups serve clients without them.")
+    }
+    show(.fields(["applied": .bool(!isDry), "plan": steps.json]), lines)
     guard parsed.isOn("wait"), !isDry else { return .done }
-    let members = try awaitMachines().machines
+    let members = try awaitMachines(isChanged: true).machines
     if case .remove(let names) = command,
       let kept = members.first(where: { machine in
         names.contains { machine.id.isNamed($0, address: machine.address) }
@@ -151,24 +156,37 @@ extension App {
 
   /// The planner's own delays are minutes, so only a given `--timeout` limits the time without
   /// progress.
-  private func awaitMachines() throws(Failure) -> MachineOverview {
+  /// - Parameter isChanged: whether this command has made a change.
+  private func awaitMachines(isChanged: Bool) throws(Failure) -> MachineOverview {
     var line = ProgressLine(isReported: true)
     defer { line.clear() }
     clients.catchSignals([SIGINT, SIGTERM])
     var last = (changes: [String](), at: clients.now.monotonic)
+    // After an interruption, the controllers take machines for absent until these report again.
+    let blockedTime = min(timeout / 2, 3_000 * nanosecondsPerMillisecond)
+    var blockedSince: UInt64?
     let rest =
       "The controllers go on without this command; 'shardkv-cli machines' shows their progress."
     while true {
-      let overview = try machineOverview()
-      guard let change = overview.changes.first(where: { !$0.isBlocked }) else {
-        guard let blocked = overview.changes.first else { return overview }
-        throw Failure(.no, "cannot \(blocked.text): it waits for \(blocked.waitsFor)")
+      var state: String
+      do throws(Failure) {
+        let overview = try machineOverview()
+        guard
+          let change = overview.changes.first(where: { !$0.isBlocked }) ?? overview.changes.first
+        else { return overview }
+        blockedSince = change.isBlocked ? blockedSince ?? clients.now.monotonic : nil
+        if let blockedSince, clients.now.monotonic >= blockedSince + blockedTime {
+          throw Failure(.no, "cannot \(change.text): it waits for \(change.waitsFor)")
+        }
+        let changes = overview.changes.map { "\($0.text) \($0.percent ?? 0)" }
+        if changes != last.changes { last = (changes, clients.now.monotonic) }
+        state = change.sentence
+      } catch {
+        // The changes go on when the controllers have a leader again.
+        guard error.code == .unavailable, isChanged || !last.changes.isEmpty else { throw error }
+        (state, blockedSince) = ("the controllers have no leader that answers", nil)
       }
-      let (now, changes) = (
-        clients.now.monotonic, overview.changes.map { "\($0.text) \($0.percent ?? 0)" }
-      )
-      if changes != last.changes { last = (changes, now) }
-      line.show(now) { "Waiting: \(change.sentence)" }
+      line.show(clients.now.monotonic) { "Waiting: \(state)" }
       guard clients.takeSignals().isEmpty else {
         throw Failure(.interrupted, "stopped waiting. \(rest)")
       }
@@ -176,7 +194,7 @@ extension App {
         clients.pause(
           milliseconds: 500, before: parsed.isGiven("timeout") ? last.at + timeout : .max)
       else {
-        throw Failure(.unavailable, "no progress: \(change.sentence)\n\(rest)")
+        throw Failure(isChanged ? .temporary : .unavailable, "no progress: \(state)\n\(rest)")
       }
     }
   }

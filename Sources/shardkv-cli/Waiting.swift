@@ -14,11 +14,18 @@ extension App {
     defer { line.clear() }
     clients.catchSignals([SIGINT, SIGTERM])
     while true {
-      let view = try clusterView(needsConfiguration: true)
-      guard let unsettled = view.unsettled(empty: empty) else { return }
-      let now = clients.now.monotonic
-      if progress.advances(view, unsettled) { deadline = now + timeout }
-      line.show(now) { "Waiting: \(unsettled.text)" }
+      var state: String
+      do throws(Failure) {
+        let view = try clusterView(needsConfiguration: true)
+        guard let unsettled = view.unsettled(empty: empty) else { return }
+        if progress.advances(view, unsettled) { deadline = clients.now.monotonic + timeout }
+        state = unsettled.text
+      } catch {
+        // Its message would say that nothing was applied.
+        guard error.code == .unavailable else { throw error }
+        state = "the controllers do not answer"
+      }
+      line.show(clients.now.monotonic) { "Waiting: \(state)" }
       if !clients.takeSignals().isEmpty {
         throw Failure(
           .interrupted,
@@ -27,7 +34,7 @@ extension App {
       guard clients.pause(milliseconds: 100, before: deadline) else {
         throw Failure(
           .unavailable,
-          "the change is made, but moves are not finished: \(unsettled.text)\n"
+          "the change is made, but moves are not finished: \(state)\n"
             + "They continue without this command; 'shardkv-cli status' shows their progress.")
       }
     }

@@ -26,6 +26,8 @@ struct ChangeDriver: Sendable {
   private struct Progress: Sendable {
     var position: UInt64
     var since: UInt64
+    /// When this leader has first seen the change.
+    let begunAt: UInt64
     /// Whether the leader that is to be replaced was asked to hand over.
     var hasAskedLeader = false
   }
@@ -58,7 +60,7 @@ struct ChangeDriver: Sendable {
 
   /// For how long the position has been the same.
   private mutating func stall(of replica: ReplicaID, at position: UInt64, now: UInt64) -> UInt64 {
-    var known = progress[replica] ?? Progress(position: position, since: now)
+    var known = progress[replica] ?? Progress(position: position, since: now, begunAt: now)
     if known.position != position { (known.position, known.since) = (position, now) }
     progress[replica] = known
     return now - known.since
@@ -106,6 +108,12 @@ struct ChangeDriver: Sendable {
     }
     guard member.isHealthy, member.percent == 100 else { return nil }
     guard let old = change.replaces else { return .promote(change.replica) }
+    // A standby may have died just before the change, which only a later report shows.
+    if group.standbys.contains(change.replica), health.member(old)?.isHealthy == true,
+      let begunAt = progress[change.replica]?.begunAt, situation.now < begunAt + Delays.gap
+    {
+      return nil
+    }
     // A leader that removes itself hands over too, but its clients' requests wait less this way.
     if health.leader == old, group.voters.count > 1,
       progress[change.replica]?.hasAskedLeader == false

@@ -34,6 +34,8 @@ struct Layout: Hashable, Sendable {
     var isLost: Bool = false
     /// Whether its supervisor says that its process does not run.
     var isDown: Bool = false
+    /// Whether it is a standby that does not have all data yet.
+    var isBehind: Bool = false
   }
 
   struct Group: Hashable, Sendable {
@@ -49,7 +51,10 @@ struct Layout: Hashable, Sendable {
     var isWorking: Bool = true
     var stage: ManagedGroup.Stage = .member
 
+    var members: [Replica] { voters + standbys }
     var isChangeable: Bool { isWorking && step == nil }
+    /// Whether it is on its way from one voter to three, so that its standbys are about to vote.
+    var isGrowing: Bool { voters.count < 3 && size >= 3 }
     var isStaying: Bool { stage != .surplus && stage != .leaving }
   }
 
@@ -134,6 +139,10 @@ struct Layout: Hashable, Sendable {
       (layout.groups[index].isWorking, layout.groups[index].stage) = (true, .member)
       for (position, voter) in group.voters.enumerated() where !voter.isLost {
         layout.groups[index].voters[position].isHealthy = places[voter.place].isHeard
+      }
+      for (position, standby) in group.standbys.enumerated() where !standby.isLost {
+        layout.groups[index].standbys[position].isHealthy = places[standby.place].isHeard
+        layout.groups[index].standbys[position].isBehind = false
       }
       if let step = group.step { layout.apply(step) }
     }

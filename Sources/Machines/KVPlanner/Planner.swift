@@ -45,7 +45,11 @@ struct Planner {
     var group: GroupID
     var source: Layout.Replica?
     var target: Int
+    /// Whether it takes a further place on the machine, and whether there is one.
+    var needsRoom: Bool
     var hasRoom: Bool
+    /// Whether the new replica does not vote yet.
+    var isStandby: Bool
 
     func isBetter(than other: Move) -> Bool {
       cost == other.cost ? rank < other.rank : cost < other.cost
@@ -78,6 +82,7 @@ struct Planner {
       default: break
       }
       guard group.id != .none else { continue }
+      if group.isGrowing { (voters, learners) = (voters + learners, []) }
       for place in voters { used[place] += 1 }
       for place in learners { standbys[place].append(index) }
     }
@@ -93,6 +98,7 @@ struct Planner {
     if let first = moveThatMakesRoom(among: moves) { return step(for: first) }
     if let repair = repairOnRestingMachine() { return step(for: repair) }
     guard isCalm else { return nil }
+    if let first = moveThatBeginsExchange(among: moves) { return step(for: first) }
     if let step = newGroup() { return step }
     if let best,
       best.cost < .zero || layout.bugs.contains(.equalCostMoves) && best.cost == .zero
@@ -156,6 +162,9 @@ struct Planner {
         let isRepair = source.map(layout.isLost) ?? true
         let isSafe = group.voters.allSatisfy { layout.isSound($0) || isRepair && layout.isLost($0) }
         guard isSafe, isRepair || group.isStaying else { continue }
+        // Nobody expects that starting a machine takes the only copy away from another.
+        let isLeaving = source.map { layout.places[$0.place].isLeaving } ?? false
+        guard isRepair || isLeaving || group.voters.count > 1 else { continue }
         for target in layout.places.indices
         where accepts(target, level: group.level, resting: resting) {
           if let move = move(group, source, to: target) { moves.append(move) }
@@ -181,9 +190,12 @@ struct Planner {
     guard isInPlace || mayShare || !group.voters.contains(where: { $0.place == target }),
       !machine.leftovers.contains(group.id), standby?.isLost != true
     else { return nil }
+    let isSecondVoter = source == nil && group.isGrowing && group.voters.count == 1
+    if isSecondVoter, !mayGrow(group, by: standby) { return nil }
+    var others = group.voters.filter { $0 != source }
+    if isSecondVoter { others += group.standbys.filter { $0 != standby } }
     func isAlone(on place: Int) -> Int {
-      let zone = layout.places[place].zone
-      return group.voters.contains { $0 != source && layout.places[$0.place].zone == zone } ? 0 : 1
+      others.contains { layout.places[$0.place].zone == layout.places[place].zone } ? 0 : 1
     }
     var cost = Cost()
     cost.lost = source.map(layout.isLost) ?? true ? -1 : 0
@@ -192,7 +204,7 @@ struct Planner {
       cost.sharedZones = (source.map { isAlone(on: $0.place) } ?? 0) - isAlone(on: target)
     }
     if layout.bugs.contains(.zonesBlockRepair), cost.sharedZones > 0 { return nil }
-    let needsRoom = group.id != .none && !isInPlace
+    let needsRoom = group.id != .none && !isInPlace && !(group.isGrowing && standby != nil)
     if needsRoom {
       cost.unevenness = weight(ofReplica: used[target] + 1, on: target)
       if let source { cost.unevenness -= weight(ofReplica: used[source.place], on: source.place) }
@@ -202,7 +214,17 @@ struct Planner {
       || room(on: target) > 0 && standbyInTheWay(on: target, of: group.id)?.isChangeable != false
     return Move(
       cost: cost, rank: standby != nil ? 0 : isInPlace ? 2 : 1, group: group.id, source: source,
-      target: target, hasRoom: hasRoom)
+      target: target, needsRoom: needsRoom, hasRoom: hasRoom,
+      isStandby: isSecondVoter && standby == nil)
+  }
+
+  /// Two voters stop when either fails. So a single one first gets two standbys, and these vote
+  /// only when both have all data.
+  /// - Parameter standby: the one that would vote; `nil`: the group would get another.
+  private func mayGrow(_ group: Layout.Group, by standby: Layout.Replica?) -> Bool {
+    guard let standby else { return group.standbys.count { layout.places[$0.place].isSteady } < 2 }
+    let ready = group.standbys.filter { layout.isSound($0) && !$0.isBehind }
+    return ready.count >= 2 && ready.contains(standby)
   }
 
   /// The first of two moves that are needed together. Without it, the last free place could be on a
@@ -230,12 +252,29 @@ struct Planner {
     return best.first
   }
 
+  /// The first of three moves by which two full machines exchange replicas for better zones. It
+  /// parks the replica that shares a zone anyway, and ``moveThatMakesRoom(among:)`` does the rest.
+  private func moveThatBeginsExchange(among moves: [Move]) -> Move? {
+    for wanted in moves where wanted.cost.isNeeded && room(on: wanted.target) == 0 {
+      let hasPartner = moves.contains { back in
+        back.source?.place == wanted.target && back.target == wanted.source?.place
+          && back.group != wanted.group && back.group != .none
+          && back.cost.sharedZones + wanted.cost.sharedZones < 0
+      }
+      guard hasPartner else { continue }
+      let parking = moves.filter {
+        $0.hasRoom && $0.group == wanted.group && $0.source == wanted.source
+      }
+      if let first = parking.min(by: { $0.isBetter(than: $1) }) { return first }
+    }
+    return nil
+  }
+
   private func step(for move: Move) -> Step {
-    if move.source?.place != move.target,
-      let other = standbyInTheWay(on: move.target, of: move.group)
-    {
+    if move.needsRoom, let other = standbyInTheWay(on: move.target, of: move.group) {
       return .removeLearner(other.id, from: move.target)
     }
+    if move.isStandby { return .addStandby(move.group, on: move.target) }
     return .addVoter(move.group, on: move.target, replacing: move.source?.id)
   }
 
@@ -292,7 +331,7 @@ struct Planner {
     for group in layout.groups where group.isChangeable {
       for standby in group.standbys
       where layout.isLost(standby) || layout.places[standby.place].isLeaving
-        || used[standby.place] > 0
+        || used[standby.place] > 0 && !group.isGrowing
       {
         return .removeLearner(group.id, from: standby.place)
       }

@@ -105,7 +105,7 @@ extension Situation {
           "\(name) has a replica of \(group.inWords), which the controllers do not manage: see "
             + "'shardkv-cli machines'")
       }
-      if let group = end.groups.first(where: { $0.voters.contains { $0.place == index } }) {
+      if let group = end.groups.first(where: { $0.members.contains { $0.place == index } }) {
         throw CommandRefusal(
           "the replica of \(group.id.inWords) on \(name) cannot move. It would wait for "
             + obstacle(to: group, in: end))

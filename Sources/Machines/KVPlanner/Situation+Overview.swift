@@ -68,12 +68,16 @@ extension Situation {
     var changes: [Change] = []
     for group in table.groups {
       let health = observations.group(group, now)?.health
+      // An election, or the restart of a process, takes less time.
+      let heardAt = observations.groups[group.identity]?.heardAt ?? observations.since
+      let isDown = now >= heardAt + min(delays.lost, 60 * second)
       switch group.stage {
       case .creating, .joining:
         let wait = group.stage == .creating ? "all its replicas to start" : "its first shards"
         changes.append(Change("create group \(group.id)", waitsFor: wait))
       case .surplus, .leaving:
-        changes.append(Change("remove group \(group.id)", waitsFor: "its shards to move"))
+        let wait = isDown ? "the group to have a leader" : "its shards to move"
+        changes.append(Change("remove group \(group.id)", waitsFor: wait, isBlocked: isDown))
       case .member: break
       }
       for member in group.standbys.compactMap({ health?.member($0) })
@@ -97,7 +101,9 @@ extension Situation {
         } else {
           "the group to commit its new members"
         }
-      changes.append(Change(describe(step, in: layout), percent: member?.percent, waitsFor: wait))
+      changes.append(
+        Change(
+          describe(step, in: layout), percent: member?.percent, waitsFor: wait, isBlocked: isDown))
     }
     return changes
   }
@@ -134,7 +140,7 @@ extension Situation {
   private func upcoming(_ steps: [Layout.Step], _ layout: Layout, _ end: Layout) -> [Change] {
     guard let first = steps.first else {
       // The last step of a removal is not the planner's. One that cannot get so far is blocked.
-      let needed = Set(end.groups.flatMap(\.voters).map(\.place))
+      let needed = Set(end.groups.flatMap(\.members).map(\.place))
       return table.machines.indices.filter { end.places[$0].isLeaving && !needed.contains($0) }.map
       {
         Change(
@@ -187,6 +193,10 @@ extension Situation {
         return end.isLost(voter)
           ? "replace \(name)" : end.places[voter.place].isLeaving ? "move \(name)" : nil
       }
+      for standby in group.standbys where end.places[standby.place].isLeaving {
+        texts.append(
+          "remove the standby of \(group.id.inWords) on \(table.machines[standby.place].name)")
+      }
       if group.voters.count < group.size { texts.append("add a replica of \(group.id.inWords)") }
       changes += texts.map { Change($0, waitsFor: obstacle(to: group, in: end), isBlocked: true) }
     }
@@ -209,7 +219,8 @@ extension Situation {
     if let other = group.voters.first(where: { !layout.isSound($0) && !layout.isLost($0) }) {
       return "machine \(table.machines[other.place].name) to return, or to be removed too"
     }
-    let staying = group.voters.filter { !layout.isLost($0) && !layout.places[$0.place].isLeaving }
+    let members = group.voters + (group.isGrowing ? group.standbys.filter(layout.isSound) : [])
+    let staying = members.filter { !layout.isLost($0) && !layout.places[$0.place].isLeaving }
     let taken = Set(staying.map { table.machines[$0.place].zone } + [""])
     let zones = Set(table.machines.map(\.zone)).subtracting(taken).sorted()
     return "room: add \(neededMachine)" + (zones.first.map { " in zone \($0)" } ?? "")

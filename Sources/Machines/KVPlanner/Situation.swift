@@ -149,6 +149,7 @@ struct Situation {
       replica.isLost =
         !replica.isHealthy && isSteady(machine)
         && heard?.members[id]?.isUnsteady(for: delays.lost, delays, now) == true
+      replica.isBehind = group.standbys.contains(id) && heard?.health.member(id)?.percent != 100
       replica.isDown =
         observations.report(of: machine, now)?.failures.contains { $0.replica == id } ?? false
       return replica

@@ -159,6 +159,10 @@ extension Node {
     case .promote(let replica): change = .promote(replica)
     case .remove(let replica): change = .remove(replica)
     case .replace(let old, let new): change = .replace(old, with: new)
+    // The controllers' order may be late.
+    case .transfer(let target?)
+    where isFenced && !linkWatch.mayLead(target, insteadOf: identity.replica, now: now.monotonic):
+      return reply(requester, .refused(.invalid("replica \(target) is not fit to lead now")))
     case .transfer(let target):
       noteOrder(asked, of: requester)
       candidacy.noteTransfer(in: raft.term, isByOperator: !isFenced, now: now.monotonic)

@@ -37,7 +37,8 @@ extension MachineWorld {
       guard Set(hosts).count == hosts.count else {
         throw BrokenRule("group \(group.id) has two replicas on one machine")
       }
-      guard group.voters.count == group.size else {
+      let size = clusters.first?.controllers.table?.groups.first { $0.id == group.id }?.size
+      guard (group.size...max(group.size, size ?? 0)).contains(group.voters.count) else {
         throw BrokenRule("group \(group.id) has \(group.voters.count) voters")
       }
       for host in hosts where group.id != .none { used[host, default: 0] += 1 }
@@ -61,7 +62,6 @@ extension MachineWorld {
     for group in next.groups {
       guard let known = controllers.table?.groups.first(where: { $0.identity == group.identity })
       else {
-
         let hosts = next.machines.filter { $0.replicas.contains { $0.identity == group.identity } }
         if hosts.allSatisfy({ $0.level > controllers.level }), !hosts.isEmpty {
           throw BrokenRule("a new group has a level that is not confirmed, so there is no way back")

@@ -153,7 +153,6 @@ final class MachineWorld {
   }
 
   func commit(_ next: MachineTable, _ controllers: ModelControllers) throws {
-
     if !next.news.isEmpty { actedAt = now }
     try controllers.commit(next)
   }
@@ -166,9 +165,7 @@ final class MachineWorld {
       case .members(_, let record, let command):
         guard let group = groups.first(where: { $0.identity == record.identity }) else { continue }
         let wasSteady = group.voters.filter { running[$0.id]?.isSteady(now) == true }.map(\.id)
-        guard group.carryOut(command, running, isFenced: !bugs.contains(.ordersUnfenced)) else {
-          continue
-        }
+        guard group.carryOut(command, running, now: now, bugs: bugs) else { continue }
         note("group \(group.id): \(command)")
         actedAt = now
         if case .fenced(.transfer(let target?), _) = command, !wasSteady.contains(target),

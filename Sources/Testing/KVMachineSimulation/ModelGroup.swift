@@ -64,11 +64,11 @@ final class ModelGroup {
   }
 
   /// - Returns: whether the order has changed anything.
-  func carryOut(_ order: MembershipCommand, _ running: [ReplicaID: ModelFolder], isFenced: Bool)
-    -> Bool
-  {
+  func carryOut(
+    _ order: MembershipCommand, _ running: [ReplicaID: ModelFolder], now: Int, bugs: MachineBugs
+  ) -> Bool {
     guard leader != nil, case .fenced(let command, let expected) = order,
-      !isFenced || expected == number
+      bugs.contains(.ordersUnfenced) || expected == number
     else { return false }
     func promote(_ replica: ReplicaID) -> Bool {
       guard let learner = learners.first(where: { $0.id == replica }),
@@ -87,6 +87,9 @@ final class ModelGroup {
     case .remove(let replica):
       learners.removeAll { $0.id == replica }
       voters.removeAll { $0.id == replica }
+    case .transfer(let target?)
+    where running[target]?.isSteady(now) != true && !bugs.contains(.leaderToUnsteady):
+      return false
     case .transfer(let target):
       guard
         let next = voters.first(where: {

@@ -114,6 +114,90 @@ final class MachineDelayTests {
     #expect(world.liveGroups.first { $0.id != .none }?.members.count == 6)
   }
 
+  @Test(arguments: [4, 8, 9, 12])
+  func withAutomaticGroupsEachMachineHasAReplica(count: Int) throws {
+    try found(machines: count)
+    try order(.setGroups(nil))
+    try run(seconds: 800)
+    let members = world.liveGroups.filter { $0.id != .none }.flatMap(\.members)
+    #expect(Set(members.map(\.peer.hostPart)).count == count)
+  }
+
+  /// `machines --wait` waits while a change is listed, and fails if all are blocked.
+  private func changes() throws -> [MachineOverview.Change] {
+    let controllers = try #require(world.clusters.first?.controllers)
+    return try #require(controllers.manager?.overview(controllers.facts(world.moment))).changes
+  }
+
+  @Test func aRemovalIsBlockedWhenItsTargetIsLost() throws {
+    try found(machines: 4)
+    let voters = try #require(world.liveGroups.first { $0.id != .none }).voters.map(\.peer.hostPart)
+    let spare = try #require(world.machines.first { !voters.contains($0.host) })
+    try order(.pause(seconds: 100))
+    try order(.remove([voters[0]]))
+    #expect(try changes().allSatisfy { !$0.isBlocked })
+    spare.backAt = .max
+    try run(seconds: 900)
+    let left = try changes()
+    #expect(!left.isEmpty && left.allSatisfy { $0.isBlocked && $0.waitsFor.hasPrefix("room") })
+  }
+
+  @Test func aStandbyReplacesAHealthyVoterOnlyAfterItsSilenceWouldShow() throws {
+    try found(machines: 4)
+    let group = try #require(world.liveGroups.first { $0.id != .none })
+    let (voters, standby) = (group.voters, try #require(group.learners.first))
+    let leaving = try #require(world.machine(of: voters[0]))
+    leaving.isRemoved = true
+    try order(.remove([leaving.host]))
+    try run(seconds: 5)
+    #expect(group.voters == voters)
+    try run(seconds: 60)
+    #expect(group.voters.contains(standby))
+  }
+
+  @Test func aChangeIsBlockedWhenItsGroupHasHadNoLeaderForAMinute() throws {
+    let target = try beginRepair()
+    let group = try #require(world.liveGroups.first { $0.id != .none })
+    try #require(group.voters.allSatisfy { world.machine(of: $0) !== target })
+    for folder in world.machines[1].sortedFolders where folder.replica.group != .none {
+      (folder.isDamaged, folder.runsSince) = (true, nil)
+    }
+    try run(seconds: 50)
+    #expect(try changes().contains { !$0.isBlocked })
+    try run(seconds: 15)
+    #expect(try changes().map(\.isBlocked) == [true, true])
+  }
+
+  @Test func theStandbyOfAGroupWithoutAMajorityIsNotRemoved() throws {
+    try found(machines: 4)
+    let group = try #require(world.liveGroups.first { $0.id != .none })
+    let host = try #require(group.learners.first).peer.hostPart
+    try order(.pause(seconds: 30))
+    try order(.remove([host]))
+    for voter in group.voters {
+      let folder = try #require(world.running[voter.id])
+      (folder.isDamaged, folder.runsSince) = (true, nil)
+    }
+    try run(seconds: 100)
+    #expect(try changes().map(\.isBlocked) == [true])
+    try order(.keep([host]))
+    #expect(throws: BrokenRule.self) { try self.order(.remove([host])) }
+  }
+
+  @Test func aStandbyIsListedUntilItHasCaughtUp() throws {
+    try found(machines: 3)
+    let new = ModelMachine(number: 3, zone: 0, capacity: 1)
+    world.machines.append(new)
+    for _ in 0..<200 {
+      try world.tick()
+      for folder in new.sortedFolders { folder.speed = 0 }
+    }
+    #expect(try changes().map(\.text) == ["start a standby of group 1"])
+    for folder in new.sortedFolders { folder.speed = 50 }
+    try run(seconds: 5)
+    #expect(try changes().isEmpty)
+  }
+
   @Test func aReplicaThatHangsIsKilled() throws {
     try found(machines: 3)
     let machine = world.machines[0]

@@ -15,7 +15,8 @@ struct MachineRunTests {
 
   @Test func eachBugHasASeed() { #expect(Self.finders.map(\.0) == MachineBug.allCases) }
 
-  @Test(arguments: Set(finders.map(\.1) + [3]).sorted())
+  /// In seed 1464 an order is late, and in 1746 two full machines must exchange replicas.
+  @Test(arguments: Set(finders.map(\.1) + [3, 1_464, 1_746]).sorted())
   func machinesKeepTheRulesAndComeToRest(seed: UInt64) throws { try MachineRun(seed: seed).run() }
 
   @Test(arguments: finders)
