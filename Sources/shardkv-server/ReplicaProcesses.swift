@@ -58,9 +58,11 @@ struct ReplicaProcesses {
     httpHost =
       given["http-listen"]?.hostPart ?? (isGuarded || !setup.isExposed ? host : "127.0.0.1")
     if setup.isExposed, !isGuarded {
+      let hasLoopback = isEveryAddress || given["redis-listen"] != nil
       notes.append(
-        "only clients on this machine are served, until --redis-password-file gives them a password"
-      )
+        "only clients that connect from a loopback address are served, until "
+          + "--redis-password-file gives them a password"
+          + (hasLoopback ? "" : ". To try it without one, add --redis-listen 127.0.0.1:6379"))
     }
     clientPorts = [
       ClientPort(

@@ -99,6 +99,33 @@ struct SiblingScenarios {
     #expect(!info.contains("cmdstat_echo"))
   }
 
+  @Test func aNameThatBothHaveCountsOnce() throws {
+    let key = try lab.keys(of: 1)[0]
+    for group in [1, 2] {
+      for line in ["SUBSCRIBE both", "SUBSCRIBE only\(group)", "BLPOP \(key) 0"] {
+        try lab.client(at: group).begin(line) { _ in }
+      }
+    }
+    try lab.lab.run(milliseconds: 200)
+    let info = text(try here.ask("INFO"))
+    #expect(info.contains("pubsub_channels:3\r\n") && info.contains("total_blocking_keys:1\r\n"))
+  }
+
+  @Test func aPauseOfWritesHoldsMessagesButNoScriptsThatOnlyRead() throws {
+    let key = try lab.keys(of: 2)[0]
+    #expect(try here.ask("CLIENT PAUSE 60000 WRITE") == .ok)
+    for (words, waits) in [
+      (["PUBLISH", "news", "x"], true), (["EVAL", "work,1", "1", key], true),
+      (["EVAL_RO", "work,1", "1", key], false),
+      (["EVAL", "#!lua flags=allow-oom,no-writes\nreturn 1", "1", key], false),
+    ] {
+      var isAnswered = false
+      try lab.client(at: 2).begin(words: words) { _ in isAnswered = true }
+      try lab.lab.run(milliseconds: 300)
+      #expect(isAnswered != waits, "\(words)")
+    }
+  }
+
   @Test func slowRequestsAreMerged() throws {
     for (group, client) in [(1, here), (2, there)] {
       _ = try client.ask("EVAL work,50 1 \(try lab.keys(of: group)[0])")

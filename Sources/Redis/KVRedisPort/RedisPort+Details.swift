@@ -1,3 +1,4 @@
+import KVBasics
 import KVPorts
 import KVRedisCommands
 import KVRedisSessions
@@ -80,6 +81,17 @@ extension RedisPort {
     information.commands = counters.byCommand.sorted
     information.channels = server.topics.count(.channel)
     information.patterns = server.topics.count(.pattern)
+    if !siblings.addresses.isEmpty {
+      let names = [blocked.keys, server.topics.all(.channel), server.topics.all(.pattern)]
+      information.nameHashes = names.map { list in
+        Set(
+          list.map { name in
+            var hash = StableHash()
+            hash.add(name)
+            return hash.value
+          })
+      }
+    }
     func count(_ client: RedisClient) {
       if client.session.isTracking { information.trackingClients += 1 }
       if client.subscriptions != nil { information.subscribers += 1 }

@@ -244,7 +244,7 @@ extension RedisPort {
   func isPaused(_ client: RedisClient) -> Bool {
     if siblings.awaitsPause { return true }
     guard let pause, now.monotonic < pause.until else { return false }
-    return !pause.writesOnly || client.pipeline.isWrite
+    return !pause.writesOnly || client.pipeline.waitsForWritePause
   }
 
   /// Lets the pipeline wait until it can be submitted. The time is limited, except for an intended

@@ -107,8 +107,8 @@ extension RedisSettings {
   func refusal(of host: String, excess: ClientTable<RedisClient>.Excess?) -> [UInt8]? {
     if !isOfThisMachine(host), !accounts.asksForLogin {
       let reason =
-        "-DENIED this server has no password, so it only serves clients on its own "
-        + "machine: start it with --redis-password-file to serve others\r\n"
+        "-DENIED this server has no password, so it only serves clients that connect from a "
+        + "loopback address: start it with --redis-password-file to serve others\r\n"
       return Array(reason.utf8)
     }
     return excess.map { $0 == .clients ? Self.fullHouse : Self.fullAddress }

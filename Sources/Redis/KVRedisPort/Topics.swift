@@ -70,6 +70,11 @@ struct Topics: Sendable {
     }
   }
 
+  /// The names that have subscribers, in any order.
+  func all(_ kind: Subscription.Kind) -> [[UInt8]] {
+    subscribers.keys.filter { $0.kind == kind }.map(\.name)
+  }
+
   /// The names that have subscribers, sorted; `nil`: they have more than `bytesMax` bytes.
   func names(_ kind: Subscription.Kind, matching pattern: GlobPattern?, bytesMax: Int)
     -> [[UInt8]]?

@@ -2,7 +2,9 @@
 
 import os
 import re
+import shutil
 import signal
+import time
 import urllib.error
 import urllib.request
 
@@ -17,9 +19,10 @@ GROUPS = 4
 class Machine:
   def __init__(self, base):
     self.base = base
-    SERVER.start("start", "--data=data", f"--listen=127.0.0.1:{base}", f"--groups={GROUPS}",
-                 f"--cores={2 * GROUPS}", "--memory-max=2GiB",
-                 f"--redis-listen=127.0.0.1:{base + 399}", log="machine.log")
+    self.process = SERVER.start(
+      "start", "--data=data", f"--listen=127.0.0.1:{base}", f"--groups={GROUPS}",
+      f"--cores={2 * GROUPS}", "--memory-max=2GiB", f"--redis-listen=127.0.0.1:{base + 399}",
+      log="machine.log")
     wait_for(lambda: self.log().count("accepts the machine's clients") == GROUPS, PATIENCE,
              self.log)
     wait_for(lambda: self.get("/readyz")[0] == 200, PATIENCE, self.log)
@@ -67,10 +70,13 @@ def test_the_replicas_look_like_one_server(machine):
     processes = [line for line in lines if line.startswith("process_cpu_seconds_total")]
     assert sorted(re.findall(r'group="(\d+)"', str(processes))) == list("01234")
   assert set(re.findall(r'\{group="(\d+)"', machine.get("/metrics", 111)[1])) == {"1"}
+  size = re.search(r"(?m)^shardkv_disk_size_bytes\S* (\S+)", machine.get("/metrics", 111)[1])[1]
+  assert float(size) == pytest.approx(shutil.disk_usage("data").total / GROUPS)
 
   assert machine.get("/readyz?verbose")[1].count("[+]group") == GROUPS
   started = machine.log().rpartition("group 2: shardkv-server")[2]
-  os.rename(next(f"data/{name}" for name in os.listdir("data") if "group-2" in name), "gone")
+  folder = next(f"data/{name}" for name in os.listdir("data") if "group-2" in name)
+  os.rename(folder, "gone")
   os.kill(int(started.split("process ")[1].split()[0]), signal.SIGKILL)
   machine_line = "the replica of group 2: it does not answer\n"
   wait_for(lambda: "SIGHUP starts it again" in machine.log(), PATIENCE, machine.log)
@@ -78,6 +84,13 @@ def test_the_replicas_look_like_one_server(machine):
     assert machine.get("/readyz") == (503, machine_line)
     assert machine.get("/health")[0] == 503
   assert machine.get("/livez")[0] == machine.get("/readyz", 111)[0] == 200
+
+  os.rename("gone", folder)
+  machine.process.send_signal(signal.SIGHUP)
+  begun = time.monotonic()
+  wait_for(lambda: machine.get("/readyz")[0] == 200, PATIENCE, machine.log)
+  for client in [machine.client() for _ in range(12)]:
+    assert client.info("server")["uptime_in_seconds"] <= time.monotonic() - begun + 1
 
 
 def test_a_replica_that_hangs_is_started_again(machine):

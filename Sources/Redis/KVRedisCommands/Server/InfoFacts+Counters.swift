@@ -5,9 +5,13 @@ import KVBasics
 extension InfoFacts {
   private static var counts: [WritableKeyPath<Self, Int>] {
     [
-      \.connectedClients, \.transactionClients, \.watchingClients, \.blockedClients, \.blockingKeys,
-      \.trackingClients, \.subscribers, \.channels, \.patterns,
+      \.connectedClients, \.transactionClients, \.watchingClients, \.blockedClients,
+      \.trackingClients, \.subscribers,
     ]
+  }
+
+  private static var names: [WritableKeyPath<Self, Int>] {
+    [\.blockingKeys, \.channels, \.patterns]
   }
 
   private static var totals: [WritableKeyPath<Self, Int64>] {
@@ -31,6 +35,11 @@ extension InfoFacts {
     for path in Self.counts { writer.varint(self[keyPath: path]) }
     for path in Self.totals { writer.varint(Int(self[keyPath: path])) }
     for path in Self.fractions { writer.varint(Int(max(0, self[keyPath: path] * 1e6))) }
+    writer.varint(Int(max(0, uptimeSeconds)))
+    for hashes in nameHashes {
+      writer.varint(hashes.count)
+      for hash in hashes.sorted() { writer.u64(hash) }
+    }
     writer.varint(commands.count)
     for command in commands {
       writer.text(command.name)
@@ -54,6 +63,12 @@ extension InfoFacts {
     for path in Self.counts { self[keyPath: path] += Int(try next()) }
     for path in Self.totals { self[keyPath: path] += try next() }
     for path in Self.fractions { self[keyPath: path] += Double(try next()) / 1e6 }
+    // The sums fall when a replica restarts, and monitors tell that from the uptime.
+    uptimeSeconds = min(uptimeSeconds, try next())
+    for (place, path) in Self.names.enumerated() {
+      for _ in 0..<(try next()) { nameHashes[place].insert(try reader.u64("name")) }
+      self[keyPath: path] = nameHashes[place].count
+    }
     for _ in 0..<(try reader.count("commands", limit: 1 << 12)) {
       let name = try reader.text("command")
       let place = commands.firstIndex { $0.name >= name } ?? commands.count

@@ -19,6 +19,9 @@ package struct InfoFacts: Hashable, Sendable {
   package var subscribers = 0
   package var channels = 0
   package var patterns = 0
+  /// Hashes of the names that ``blockingKeys``, ``channels`` and ``patterns`` count, in this order.
+  /// They are needed only to count a name once that several replicas of a machine have.
+  package var nameHashes: [Set<UInt64>] = [[], [], []]
 
   /// The size of keys and values in bytes.
   package var dataMemory: Int64 = 0
