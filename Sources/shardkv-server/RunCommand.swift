@@ -47,6 +47,7 @@ func serve(_ command: ParsedCommand) throws {
   if supervised != nil {
     log.source = identity.group == .none ? "controller" : "group \(identity.group)"
     settings.redis.showAsMachine(command)
+    settings.isSupervised = true
   }
   try completeControllers(in: &settings, identity)
   let own = recovery.ownAddress.map { [$0.peer, $0.redis] } ?? []

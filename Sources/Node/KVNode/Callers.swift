@@ -27,10 +27,21 @@ struct Callers: Sendable {
   private var filled: Set<ConnectionID> = []
   /// Log lines about failed logins.
   var refusals = RareLine()
+  /// The last logged reason for refusing a hello, and when.
+  private var helloRefusal = (reason: "", at: UInt64(0))
   /// How long a connection may stay open without a hello, or after its end.
   let timeout: UInt64
 
   init(timeout: UInt64) { self.timeout = timeout }
+
+  /// Whether to log why a hello is refused. Replicas try again several times a second, so the same
+  /// reason is logged once a minute.
+  mutating func isNews(_ reason: String, now: UInt64) -> Bool {
+    let pause = 60_000 * nanosecondsPerMillisecond
+    guard reason != helloRefusal.reason || now >= helloRefusal.at + pause else { return false }
+    helloRefusal = (reason, now)
+    return true
+  }
 
   var count: Int { table.count }
   /// The memory of large frames that are arriving.

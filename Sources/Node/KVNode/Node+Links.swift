@@ -102,7 +102,7 @@ extension Node {
         effects.rarePaths.insert(.helloRefused)
         // The group looks for the replica that this one is about to replace.
         let isExpected = settings.places != nil && identity.isJoiner && hello.replica != nil
-        return close(connection, reason, isLogged: !isExpected)
+        return close(connection, reason, isLogged: !isExpected && isNews(refusal: reason))
       }
       guard let login = callers.logIn(hello, on: connection, settings, now: now.wall) else {
         return refuseLogin(hello, from: link.from, on: connection)
@@ -175,6 +175,10 @@ extension Node {
   private mutating func noteStranger(_ caller: ReplicaHello) {
     if roster.membership.includes(caller.from) { return }
     peers.meetStranger(caller, now: now.monotonic)
+  }
+
+  private mutating func isNews(refusal: String) -> Bool {
+    callers.isNews(refusal, now: now.monotonic)
   }
 
   /// Why the node refuses this hello; `nil`: it accepts it.

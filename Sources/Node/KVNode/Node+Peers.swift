@@ -116,10 +116,12 @@ extension Node {
     if raft.leader == replica, !callers.hasPeer(replica) { raft.suspectLeader() }
   }
 
-  /// Only for a replica that has reached no other since its start. Otherwise the addresses are
-  /// right.
-  private static var adviceToMove: String {
-    ". If its replicas have new addresses, write them into the folders with 'shardkv-server move'"
+  /// Empty if the replica has reached another since its start, so that the addresses are right, or
+  /// if the controllers manage them.
+  private var adviceToMove: String {
+    if peers.hasReachedAny || settings.isSupervised { return "" }
+    return ". If its replicas have new addresses, write them into the folders with "
+      + "'shardkv-server move'"
   }
 
   /// Tells the operator why a group cannot begin, or has no leader.
@@ -135,7 +137,7 @@ extension Node {
         "cannot reach \(peers[place].address.peer) (\(reason)): "
           + (raft.isUnborn
             ? "a new group begins when all its replicas have been reached"
-            : "this group has no leader" + (peers.hasReachedAny ? "" : Self.adviceToMove))))
+            : "this group has no leader" + adviceToMove)))
   }
 
   /// Sends a message to another replica. Without a connection the message is dropped, because Raft

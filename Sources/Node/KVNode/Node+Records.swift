@@ -53,6 +53,14 @@ extension Node {
       effects.events.append(
         LogEvent(.info, "the password for clients has changed\(former)", audit: .settings))
     }
+    if settings.access.isChanged(by: new.access) {
+      effects.events.append(
+        LogEvent(
+          .warning,
+          "the node password has changed, but this node sends and accepts the old one until its "
+            + "next start. From then on it refuses nodes that have not restarted, unless "
+            + "other-node-password-file has the old one", audit: .settings))
+    }
     if new.access.requiresLogin, settings.access.nodePassword == nil {
       effects.events.append(
         LogEvent(

@@ -39,12 +39,14 @@ extension MetricsTable {
     },
     NodeMetric(
       "shardkv_disk_free_bytes", .gauge,
-      "Free space on the file system of the data folder."
+      "Free space on the file system of the data folder. With `start`, the replica's part of it."
     ) {
       $0.status.disk.map { Double($0.free) }
     },
-    NodeMetric("shardkv_disk_size_bytes", .gauge, "The size of the file system of the data folder.")
-    {
+    NodeMetric(
+      "shardkv_disk_size_bytes", .gauge,
+      "The size of the file system of the data folder. With `start`, the replica's part of it."
+    ) {
       $0.status.disk.map { Double($0.total) }
     },
     NodeMetric(

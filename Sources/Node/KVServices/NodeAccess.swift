@@ -39,6 +39,13 @@ package struct NodeAccess: Hashable, Sendable {
     [nodePassword, otherNodePassword, nextNodePassword].compactMap { $0 }
   }
 
+  /// Whether `new` has a node password that this node does not know yet, and that would replace its
+  /// own at the next start.
+  package func isChanged(by new: Self) -> Bool {
+    guard nodePassword != nil, let next = new.nodePassword else { return false }
+    return !accepts(nodePassword: next)
+  }
+
   /// The same without an array, since each request asks.
   func accepts(nodePassword password: [UInt8]) -> Bool {
     password == nodePassword || password == otherNodePassword || password == nextNodePassword

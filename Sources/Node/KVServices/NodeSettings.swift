@@ -14,6 +14,8 @@ package struct NodeSettings: Sendable {
   package var controllers: [String] = []
   /// Where this replica finds its group if no leader finds it; `nil`: it waits for an operator.
   package var places: GroupPlaces?
+  /// Whether `shardkv-server start` runs this replica.
+  package var isSupervised = false
   /// Whether a group may continue from copies of its folders although no controller confirms that
   /// its replicas are still the same.
   package var acceptsCopies = false

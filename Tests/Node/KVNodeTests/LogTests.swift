@@ -73,6 +73,17 @@ struct LogTests {
     #expect(told.count { $0.hasSuffix(" sent a wrong password") } == 2)
   }
 
+  @Test func aNewNodePasswordIsToldOnce() throws {
+    var settings = NodeSettings()
+    settings.access.nodePassword = Array("old".utf8)
+    var seat = try Seat(settings: settings)
+    for password in ["old", "new", "new"] {
+      settings.access.nodePassword = Array(password.utf8)
+      seat.table.take([.settings(settings)])
+    }
+    #expect(seat.table.events.count { $0.message.hasPrefix("the node password has changed") } == 1)
+  }
+
   @Test func whoHadReplicasChangedIsTold() throws {
     var seat = try Seat()
     _ = try seat.lead()

@@ -128,8 +128,11 @@ struct RelocationTests {
     }
   }
 
-  @Test func whoFindsNobodyAndHasNoLeaderSaysWhatToDo() throws {
-    var seat = try Seat()
+  @Test(arguments: [false, true])
+  func whoFindsNobodyAndHasNoLeaderSaysWhatToDo(isSupervised: Bool) throws {
+    var settings = NodeSettings()
+    settings.isSupervised = isSupervised
+    var seat = try Seat(settings: settings)
     try seat.follow()
     seat.table.pass(milliseconds: 6_000)
     for _ in 0..<20 {
@@ -138,7 +141,7 @@ struct RelocationTests {
       seat.table.take([.link(.closed(opened, reason: "no answer in time"))])
     }
     let advice = seat.table.events.map(\.message).filter { $0.contains("shardkv-server move") }
-    #expect(advice.count == 1)
+    #expect(advice.count == (isSupervised ? 0 : 1))
   }
 
   @Test func folderThatTheGroupNeverKnewProvesNothing() throws {

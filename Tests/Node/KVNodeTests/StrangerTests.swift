@@ -59,6 +59,16 @@ struct StrangerTests {
     #expect(try #require(goodbye(node.messages(on: connection))).contains(reason))
   }
 
+  @Test func theSameRefusalIsLoggedOnceAMinute() throws {
+    var node = try LoneNode<ShardGroupService>(group: 4)
+    let hello = Hello(versions: 1...1, cluster: ClusterID(rawValue: 8), replica: nil)
+    for number in 1...20 as ClosedRange<UInt64> {
+      node.receive(FrameCodec.encode(.hello(hello)), on: node.accept(number))
+      node.pass(milliseconds: 5_000)
+    }
+    #expect(node.events.count { $0.message.contains("belongs to cluster") } == 2)
+  }
+
   @Test func bytesThatAreNoFrameCloseThatConnectionOnly() throws {
     var node = try LoneNode<ControllerService>(group: 0)
     node.pass(milliseconds: 2_000)
