@@ -71,14 +71,14 @@ pass_random() {
   fi
   tail --pid "$early" -s 0.2 -f /dev/null
   cat "$LOGS/.random"
-  grep -aq '^✔ Test run with ' "$LOGS/.random"
+  grep -aq '^✔ Test run with ' "$LOGS/.random" && [[ $(tail -n 1 "$LOGS/.random") == 'exit code 0' ]]
 }
 
 # These tests only compute, so they can use the processor time that the pass `system` leaves.
 start_random() {
   # Between sessions, Linux heeds only the niceness of their autogroups: see sched(7).
   # shellcheck disable=SC2016
-  NO_COLOR=1 setsid nice -n 19 bash -c 'if [[ -e /proc/self/autogroup ]]; then echo 19 >/proc/self/autogroup; fi; exec "$@"' - \
+  NO_COLOR=1 setsid nice -n 19 bash -c 'if [[ -e /proc/self/autogroup ]]; then echo 19 >/proc/self/autogroup; fi; "$@"; echo "exit code $?"' - \
     "$SHARDKV_BIN/shardkvPackageTests.xctest" --testing-library swift-testing --filter "$LONGEST" >"$LOGS/.random" 2>&1 &
   early=$!
 }
