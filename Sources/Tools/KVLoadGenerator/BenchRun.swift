@@ -199,7 +199,9 @@ package struct BenchRun: ~Copyable {
         result: outcome == .acknowledged ? "ok" : outcome == .failed ? "fail" : "unknown",
         answer: finished.outcome)
     }
-    if flight.intended < start { return }
+    // Counting only requests that have also begun after the warm-up would lose one round of all
+    // clients, which is much of a run with long latencies.
+    if now < start { return }
     switch outcome {
     case .acknowledged:
       latencies.record(now > flight.intended ? now - flight.intended : 0)
