@@ -117,8 +117,8 @@ let package = Package(
         "CLITests",
         [
           "KVArguments", "KVBackup", "KVBasics", "KVClerk", "KVClient", "KVClusterView", "KVJSON",
-          "KVLoadGenerator", "KVRaftMessages", "KVShardMap", "KVSimulation", "KVWire", "Raft",
-          "shardkv-cli",
+          "KVLoadGenerator", "KVMachines", "KVRaftMessages", "KVShardMap", "KVSimulation", "KVWire",
+          "Raft", "shardkv-cli",
         ]),
       tests(
         "KVClientTests",

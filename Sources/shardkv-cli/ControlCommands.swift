@@ -201,7 +201,7 @@ extension App {
 
   func configuration(_ number: ConfigNumber? = nil) throws(Failure) -> Configuration {
     switch try reply(.query(number)) {
-    case .configuration(let configuration, _): return configuration
+    case .configuration(let configuration, _, _): return configuration
     case let body: throw unexpected(body)
     }
   }

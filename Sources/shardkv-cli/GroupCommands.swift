@@ -279,7 +279,7 @@ struct GroupParty {
     var search = self.search(among: record?.replicas.map(\.peer) ?? app.endpoints, timeout: timeout)
     // A supervisor has no status, but sends a query on to the controllers, which name each other.
     if search.roster == nil, group == .none,
-      case .reply(.configuration(_, let named)) = app.clients.run(.query(nil), timeout: timeout),
+      case .reply(.configuration(_, let named, _)) = app.clients.run(.query(nil), timeout: timeout),
       !named.isEmpty
     {
       search = self.search(among: named, timeout: timeout)

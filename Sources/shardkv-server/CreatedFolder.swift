@@ -77,7 +77,7 @@ private func askControllers(
       if !loop.takeSignals().isEmpty { return nil }
     }
     switch answer {
-    case .reply(.configuration(let configuration, _)):
+    case .reply(.configuration(let configuration, _, _)):
       return configuration.record(of: identity.group)?.identity == identity.groupIdentity
     case .failed(let error):
       if let omitted = line.admit(at: Loop.now().monotonic) {

@@ -1,6 +1,7 @@
 import KVBasics
 import KVClusterView
 import KVJSON
+import KVMachines
 import KVRaftMessages
 import KVShardMap
 import KVWire
@@ -39,6 +40,18 @@ struct ClusterSentencesTests {
     let new = try #require(text.firstMatch(of: #/--replica-id ([0-9a-f]{16}) /#)?.1)
     #expect(text.contains("--join i:7112"))
     #expect(text.contains("'shardkv-cli group replace 1 \(lost.id) \(new)=i:7112"))
+
+    // The controllers replace the replica of a machine that they manage.
+    var machine = MachineOverview.Entry(
+      id: MachineID(rawValue: 1), name: "i", address: "i:7100", zone: "", state: .absent,
+      capacity: 1)
+    machine.replicas = [.init(group: GroupID(1), address: "i:7112", role: .voter, problem: nil)]
+    var overview = MachineOverview(settings: PlannerSettings(), isManaged: true)
+    overview.machines = [machine]
+    let controller = try #require(
+      cluster.statuses.first { $1.group == .none && $1.role == .leader })
+    cluster.statuses[controller.key]?.machines = overview.encoded()
+    #expect(texts(silent: 60_000) == [])
   }
 
   @Test func aLostMajorityNamesItsShards() throws {
@@ -62,8 +75,9 @@ struct ClusterSentencesTests {
         "The controllers survive 1 failure.", "Group 1 survives no failure.",
         "Group 2 survives no failure.",
         "The link between i:7112 and j:7113 (group 1) is cut: both run, but one does not hear the "
-          + "other. Check the network between them.",
-        "Group 2 has 2 of 3 voters on the host h, and they would fail together. Move one to another "
+          + "other. Check the network between them, and their logs.",
+        "Group 2 has 2 of 3 voters on the host h, and they would fail together. Move one to "
+          + "another "
           + "host with 'shardkv-cli group replace'.",
       ])
     #expect(!view.isHealthy && view.isAvailable)
@@ -159,7 +173,8 @@ struct ClusterSentencesTests {
     #expect(
       cluster.view.sentences().map(\.text) == [
         "Every group survives 1 failure.",
-        "i:7112 (group 1) differed from its group and got its state from it again. If this repeats, "
+        "i:7112 (group 1) differed from its group and got its state from it again. If this "
+          + "repeats, "
           + "check the memory of the machine.",
       ])
     #expect(cluster.view.isHealthy)
@@ -179,7 +194,8 @@ struct ClusterSentencesTests {
     var cluster = TestCluster()
     cluster.statuses["i:7112"]?.doubt = .tornTail
     let doubt =
-      "i:7112 (group 1) may lack data that it acknowledged, because its last write was incomplete or "
+      "i:7112 (group 1) may lack data that it acknowledged, because its last write was incomplete "
+      + "or "
       + "its folder has moved. It neither votes nor counts until its leader has sent the data."
     let view = cluster.view
     #expect(

@@ -48,7 +48,7 @@ final class Administrator {
   /// Looks at the newest configuration, and begins to change it.
   func begin() {
     submit(.query(nil)) { [self] body in
-      guard case .configuration(let configuration, _) = body else { return }
+      guard case .configuration(let configuration, _, _) = body else { return }
       known = configuration
       change()
     }
@@ -76,7 +76,7 @@ final class Administrator {
 
   private func awaitMoves(_ number: ConfigNumber, _ members: [GroupID]) {
     submit(.query(nil)) { [self] body in
-      guard case .configuration(let newest, _) = body else { return }
+      guard case .configuration(let newest, _, _) = body else { return }
       if !isCutOff, newest.isSettled, stage.isSettled(number, members: members) {
         finished += 1
         // What it made is what it knows; nobody told it of anything newer.

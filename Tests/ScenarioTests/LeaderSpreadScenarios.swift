@@ -49,6 +49,30 @@ struct LeaderSpreadScenarios {
     #expect(try leaders == [0, 0, 0])
   }
 
+  @Test func aLateOrderGivesARestartedReplicaNoLeadership() throws {
+    try lab.run(milliseconds: 1_000)
+    let (servers, leader) = (lab.servers(of: groups[0]), try lab.leader(of: groups[0]))
+    let (number, target) = (
+      try #require(servers[leader].node).status().membershipNumber, servers[(leader + 1) % 3]
+    )
+    lab.terminate(target)
+    try lab.run(milliseconds: 1_000)
+    lab.start(target)
+    try lab.run(milliseconds: 3_000)
+    _ = try order(.fenced(.transfer(to: target.member.id), membership: number), groups[0])
+    try lab.run(milliseconds: 1_000)
+    #expect(try lab.leader(of: groups[0]) == leader)
+  }
+
+  @Test func theConfigurationNamesTheLeaders() throws {
+    try lab.run(milliseconds: 3_000)
+    let wanted = try groups.map { lab.servers(of: $0)[try lab.leader(of: $0)].member.peer }
+    guard
+      case .reply(.configuration(_, _, let named)) = try lab.makeClient().outcome(of: .query(nil))
+    else { throw LabFailure("there is no configuration") }
+    #expect(named == wanted.sorted())
+  }
+
   @Test func anOrderForAnotherMembershipIsVoid() throws {
     func status() throws -> NodeStatus {
       try #require(lab.servers(of: groups[0])[try lab.leader(of: groups[0])].node).status()

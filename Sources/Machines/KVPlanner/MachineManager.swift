@@ -18,7 +18,7 @@ package struct MachineManager: Sendable {
   private let bugs: MachineBugs
   private var observations: Observations
   private var driver = ChangeDriver()
-  private var leaders = LeaderBalance()
+  private var balance = LeaderBalance()
   /// When the last machine has joined, in monotonic nanoseconds.
   private var joinedAt: UInt64
   /// See ``Situation/manyAbsentAt``.
@@ -81,7 +81,7 @@ package struct MachineManager: Sendable {
     let table = facts.table ?? MachineTable()
     if table.settings.spreadsLeaders, facts.now.wall >= table.pausedUntil,
       observations.isComplete(now),
-      let order = leaders.nextOrder(
+      let order = balance.nextOrder(
         observations, changing: Set(table.groups.filter { $0.change != nil }.map(\.identity)),
         bugs: bugs, now: now)
     {
@@ -175,6 +175,14 @@ package struct MachineManager: Sendable {
       return nil
     }
     return situation.lackOfRoom(inGroups: count)
+  }
+
+  /// The peer addresses of the shard groups' leaders that report now, in ascending order.
+  package func leaders(now: UInt64) -> [String] {
+    observations.groups.keys.compactMap { identity in
+      guard let group = observations.group(identity, now), group.id != .none else { return nil }
+      return group.health.member(group.health.leader)?.address.peer
+    }.sorted()
   }
 
   /// `nil`: the cluster has no table of machines.

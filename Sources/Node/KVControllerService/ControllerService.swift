@@ -172,6 +172,8 @@ package struct ControllerService: NodeService {
       && newest?.configuration == machine.configuration(nil):
       return .done(machine.current.number)
     case .query where lost.isLearning(machine): return .refused(.notReady)
+    case .query(nil):
+      return .configuration(machine.configuration(nil), controllers: [], leaders: machines.leaders)
     case .query(let number), .report(let number, _):
       return .configuration(machine.configuration(number), controllers: [])
     case .control(let id, let command, let expected):

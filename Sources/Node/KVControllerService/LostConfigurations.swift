@@ -172,7 +172,7 @@ struct LostConfigurations: Sendable {
   mutating func finished(_ request: BackgroundRequest, _ outcome: ClerkOutcome) {
     guard case .newest(let group) = request.key, case .reply(let reply) = outcome else { return }
     switch reply {
-    case .configuration(let configuration, _):
+    case .configuration(let configuration, _, _):
       heard.insert(group)
       known[group] = configuration
     // The group's program is too old to understand this request.

@@ -175,6 +175,9 @@ struct MachineKeeper: Sendable {
     return manager?.refusal(ofLeaving: groups, facts(machine))
   }
 
+  /// The peer addresses of the shard groups' leaders that have reported lately.
+  var leaders: [String] { manager?.leaders(now: now.monotonic) ?? [] }
+
   func overview(_ machine: ControllerMachine) -> MachineOverview? {
     guard isActive else { return nil }
     return (manager ?? MachineManager(now: now.monotonic)).overview(facts(machine))

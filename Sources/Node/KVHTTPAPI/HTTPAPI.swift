@@ -37,6 +37,7 @@ package struct HTTPAPI: Sendable {
     let bytes: Int
     /// `nil`: the answer to this operation is the response.
     var write: ConditionalWrite?
+    var check: WriteCheck?
   }
 
   private let anchor = Anchor()
@@ -280,17 +281,27 @@ extension HTTPAPI {
   ///   - room: which writes this node accepts, if it leads.
   ///   - leader: the address of the leader, which knows the writes that the group accepts; `nil`:
   ///     this node leads.
+  ///   - isBusy: whether this node leads, and refuses writes because of a script.
   package mutating func confirmed(
-    _ requester: Requester, _ room: ReplicaState.Room, leader: String?, _ clerk: inout Clerk
+    _ requester: Requester, _ room: ReplicaState.Room, leader: String?, isBusy: Bool = false,
+    _ clerk: inout Clerk
   ) {
-    let siblings = Readiness(ofMachine: machine.takeAnswers(for: requester) ?? [])
-    if let problem = siblings.checks.compactMap(\.problem).first {
-      return answerHealth(requester, problem: problem)
+    let answers = machine.takeAnswers(for: requester) ?? []
+    let own = leader == nil ? room.problem ?? (isBusy ? WriteCheck.busy : nil) : nil
+    let check = WriteCheck(
+      problem: Readiness(ofMachine: answers).checks.compactMap(\.problem).first ?? own,
+      leader: leader, siblings: answers.map(\.sibling.address))
+    advance(check, for: requester, &clerk)
+  }
+
+  private mutating func advance(_ check: WriteCheck, for requester: Requester, _ clerk: inout Clerk)
+  {
+    guard let operation = check.operation else {
+      return answerHealth(requester, problem: check.problem)
     }
-    guard let leader else { return answerHealth(requester, problem: room.problem) }
     let timeout = settings.surveyMilliseconds * nanosecondsPerMillisecond
     ask(
-      .status(address: leader), Question(requester: requester, bytes: 0),
+      operation, Question(requester: requester, bytes: 0, check: check),
       until: now.monotonic + timeout, &clerk)
   }
 
@@ -313,18 +324,6 @@ extension HTTPAPI {
     }
   }
 
-  /// The problem that the leader of the group reports; `nil`: none.
-  private static func problem(_ outcome: ClerkOutcome) -> String? {
-    guard case .reply(.status(let leader)) = outcome else {
-      return "the leader of its group does not answer"
-    }
-    return switch leader.takes {
-    case .enough: nil
-    case .low: ReplicaState.Room.noGrowth.problem
-    case .out: ReplicaState.Room.noWrites.problem
-    }
-  }
-
   /// Takes the result of an operation of the clerk.
   package mutating func answered(
     _ operation: OperationID, _ outcome: ClerkOutcome, _ clerk: inout Clerk
@@ -332,9 +331,12 @@ extension HTTPAPI {
     if machine.answered(operation, outcome) { return }
     guard let question = takeQuestion(operation) else { return heard(operation, outcome) }
     if question.write != nil { return continueWrite(question, outcome, &clerk) }
+    if var check = question.check {
+      check.hear(outcome)
+      return advance(check, for: question.requester, &clerk)
+    }
     port.answer(question.requester) { resource throws(HTTPError) in
       switch resource {
-      case .health: .health(problem: Self.problem(outcome))
       case .transaction: try TransactionRequest.response(to: outcome)
       case .key(let request): try request.response(to: outcome)
       default: nil

@@ -321,7 +321,7 @@ package struct Migration: Sendable {
     let own = machine.configuration
     var theirs: Configuration?
     var isNewest = false
-    if case .configuration(let configuration, _) = reply {
+    if case .configuration(let configuration, _, _) = reply {
       if let finding = GroupFinding(
         dismissing: identity, in: configuration, own: own.number, term: request.term,
         isSurvivor: recovery.cause == .recovery)

@@ -58,7 +58,7 @@ struct OrphanShards: Sendable {
     var next: Search?
     var command: ShardCommand? = .startEmpty(shard, left: left)
     switch (search, outcome) {
-    case (.before(let number), .reply(.configuration(let old, _))):
+    case (.before(let number), .reply(.configuration(let old, _, _))):
       // An older one is no longer kept, so this migration ended long ago.
       if old.number.next == number { next = self.next(shard, old, machine) }
     case (.at(let group, _, let since), .reply(.shardChunk)):

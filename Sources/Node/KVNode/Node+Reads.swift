@@ -1,3 +1,4 @@
+import KVHTTPAPI
 import KVPorts
 import KVServices
 import KVShardMap
@@ -94,11 +95,17 @@ extension Node {
     waiters.backlog.contains { !callers.isCongested($0.requester.connection) }
   }
 
+  @inline(never)
+  private mutating func confirmHealth(to requester: Requester) {
+    let isBusy = raft.role == .leader && status().isBusyWithScript
+    http.confirmed(requester, replicaState.room, leader: leaderAddress, isBusy: isBusy, &clerk)
+  }
+
   private mutating func serve(_ reader: Reader) {
     // A few short requests can ask for gigabytes.
     if callers.isBackedUp(reader.requester.connection) { return waiters.backlog.append(reader) }
     if reader.requester.origin == .http {
-      return http.confirmed(reader.requester, replicaState.room, leader: leaderAddress, &clerk)
+      return confirmHealth(to: reader.requester)
     }
     answer(reader, hasWaited: false)
   }
@@ -138,9 +145,9 @@ extension Node {
     }
     switch service.read(reader.request, of: requester, context) {
     // An answer with a configuration also names the nodes to ask for the next one.
-    case .reply(.configuration(let configuration, _)):
+    case .reply(.configuration(let configuration, _, let leaders)):
       let controllers = roster.members.map(\.address.peer)
-      reply(requester, .configuration(configuration, controllers: controllers))
+      reply(requester, .configuration(configuration, controllers: controllers, leaders: leaders))
     case .reply(let body): reply(requester, body)
     case .taken: measure(requester, .ok)
     case .scanned(let bytes, let body):

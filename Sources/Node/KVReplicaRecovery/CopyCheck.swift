@@ -60,7 +60,7 @@ package struct CopyCheck: Sendable {
   ) -> Verdict {
     let configuration: Configuration
     switch outcome {
-    case .reply(.configuration(let newest, _)): configuration = newest
+    case .reply(.configuration(let newest, _, _)): configuration = newest
     case .reply(.done): return .current
     case .failed(let error) where error.code == .invalid: return .replaced(error.message)
     default: return .unknown

@@ -56,7 +56,7 @@ package struct GroupSearch: Sendable {
       search?.hear(status)
       silent -= 1
       if status.lastIndex > .zero { hasFoundData = true }
-    case .reply(.configuration(let configuration, _)): search?.hear(configuration)
+    case .reply(.configuration(let configuration, _, _)): search?.hear(configuration)
     default: break
     }
   }

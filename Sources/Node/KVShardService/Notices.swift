@@ -16,10 +16,11 @@ extension ShardGroupMachine {
 
 extension ScriptScheduler {
   /// For the status, while a script runs for long. `now` is in monotonic nanoseconds.
-  func notice(now: UInt64) -> NodeStatus.Notice? {
-    guard case let seconds = Int(seconds(now)), seconds > 0 else { return nil }
+  func notices(now: UInt64) -> [NodeStatus.Notice] {
+    guard case let seconds = Int(seconds(now)), seconds > 0 else { return [] }
     let effect = isRunning && !hasSlowScript ? ", and writes wait for it" : ""
     let text = "A script has run for \(seconds) s\(effect). SCRIPT KILL ends it."
-    return NodeStatus.Notice("scripts", text)
+    let refusal = NodeStatus.Notice("writes", "Writes get BUSY until the script has ended.")
+    return [NodeStatus.Notice("scripts", text)] + (refusesWrites(now) ? [refusal] : [])
   }
 }

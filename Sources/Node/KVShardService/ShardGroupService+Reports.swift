@@ -30,7 +30,7 @@ extension ShardGroupService {
 
   package func report(to status: inout NodeStatus) {
     migration.report(to: &status, machine)
-    if let notice = scripts.notice(now: now.monotonic) { status.notices.append(notice) }
+    status.notices += scripts.notices(now: now.monotonic)
     if let text = mixedKeys.notice(machine) {
       status.notices.append(NodeStatus.Notice("keys", text))
     }

@@ -114,7 +114,7 @@ struct DepartureCheck: Sendable {
     guard operation == query else { return false }
     let before = configuration?.number
     (query, configuration) = (nil, nil)
-    if case .reply(.configuration(let newest, _)) = outcome,
+    if case .reply(.configuration(let newest, _, _)) = outcome,
       before ?? newest.number == newest.number
     {
       configuration = newest

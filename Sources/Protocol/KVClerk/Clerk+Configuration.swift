@@ -52,6 +52,21 @@ extension Clerk {
     dropForgottenEndpoints()
   }
 
+  /// Takes the leaders of the groups that the clerk has not asked yet, which saves a new client a
+  /// connection to a follower of most groups. What a group itself has said is more recent.
+  mutating func learn(leaders: [String], in configuration: Configuration) {
+    guard !leaders.isEmpty else { return }
+    let leaders = Set(leaders)
+    for group in configuration.groupIDs {
+      guard let record = configuration.groups[group],
+        case let party = Party.group(group, record.identity), parties[party] == nil,
+        let leader = record.peerAddresses.first(where: leaders.contains)
+      else { continue }
+      parties[party] = PartyState(seed: random.next())
+      parties[party]?.preferred = leader
+    }
+  }
+
   /// Operations may alternate between two older configurations, and a group may be in only one of
   /// them.
   private mutating func learnOlder(_ older: Configuration) {

@@ -64,7 +64,10 @@ extension Clerk {
   }
 
   private mutating func complete(_ id: OperationID, _ work: Pending.Work, _ body: Reply.Body) {
-    if case .configuration(let newer, let replicas) = body { adopt(newer, from: replicas) }
+    if case .configuration(let newer, let replicas, let leaders) = body {
+      adopt(newer, from: replicas)
+      learn(leaders: leaders, in: newer)
+    }
     switch work {
     case .user: finish(id, .reply(body))
     case .refresh:

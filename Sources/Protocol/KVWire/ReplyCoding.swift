@@ -27,10 +27,11 @@ extension Reply {
     case .session(let session):
       writer.plain("session", id)
       writer.session(session)
-    case .configuration(let configuration, let controllers):
+    case .configuration(let configuration, let controllers, let leaders):
       writer.plain("configuration", id)
       writer.configuration(configuration)
       if !controllers.isEmpty { writer.array("controllers", controllers) { $0.text($1) } }
+      if !leaders.isEmpty { writer.array("leaders", leaders) { $0.text($1) } }
     case .planned(let configuration):
       writer.plain("planned", id)
       writer.configuration(configuration)
@@ -77,7 +78,8 @@ extension Reply {
     case "configuration":
       body = .configuration(
         try Configuration(object),
-        controllers: object.has("controllers") ? try object.texts("controllers") : [])
+        controllers: object.has("controllers") ? try object.texts("controllers") : [],
+        leaders: object.has("leaders") ? try object.texts("leaders") : [])
     case "planned": body = .planned(try Configuration(object))
     case "done": body = .done(try object.configNumber("number"))
     case "shardChunk": body = .shardChunk(try object.content("chunk"))
@@ -99,7 +101,7 @@ extension Reply.Body {
     case .stale(let answer): (answer.value?.count ?? 0) + 112
     case .shardChunk(let chunk): chunk.count + 96
     case .redis(let result): result.count + 96
-    case .configuration(let configuration, _), .planned(let configuration):
+    case .configuration(let configuration, _, _), .planned(let configuration):
       configuration.shards.count * 56 + 1_024
     case .status: 1_024
     default: 96

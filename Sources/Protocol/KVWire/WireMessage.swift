@@ -230,8 +230,9 @@ package struct Reply: Hashable, Sendable {
     case stale(StaleValue)
     case written(WriteAnswer)
     case session(SessionID)
-    /// A configuration, and the addresses of all controllers, as the one that answers knows them.
-    indirect case configuration(Configuration, controllers: [String])
+    /// A configuration, and the addresses of all controllers and of the groups' leaders, as far as
+    /// the node that answers knows them.
+    indirect case configuration(Configuration, controllers: [String], leaders: [String] = [])
     /// The answer to `plan`: the configuration that the command would create. If the command would
     /// change nothing, the answer is `done`, and if it would be refused, the refusal.
     indirect case planned(Configuration)

@@ -1,4 +1,5 @@
 import KVClerk
+import KVMachines
 import KVShardMap
 import KVWire
 
@@ -19,6 +20,8 @@ package struct ClusterSurvey: Sendable {
   package private(set) var statuses: [String: NodeStatus] = [:]
   private var asksForConfiguration: Bool
   private var asked: Set<String> = []
+  /// The replicas of the machines. A configuration names only voters, which may all be lost.
+  private var supervised: [String] = []
   /// Questions without an answer yet.
   private var open: Set<ClerkOperation> = []
 
@@ -55,12 +58,15 @@ package struct ClusterSurvey: Sendable {
   package mutating func hear(_ outcome: ClerkOutcome, to question: ClerkOperation) {
     guard open.remove(question) != nil else { return }
     switch (question, outcome) {
-    case (.query, .reply(.configuration(let newest, _))): configuration = newest
+    case (.query, .reply(.configuration(let newest, _, _))): configuration = newest
     case (.query, .failed(let error)):
       problem = error.message
       learn(suggestion)
     case (.status(let address), .reply(.status(let status))):
       statuses[address] = status
+      if !status.machines.isEmpty, let overview = try? MachineOverview(encoded: status.machines) {
+        supervised = overview.machines.flatMap(\.replicas).map(\.address)
+      }
       if problem != nil { learn(status.controllers.configuration) }
     // A supervisor has no status, and names a node.
     case (.status(let address), .failed(let error)) where controllers.contains(address):
@@ -90,7 +96,7 @@ package struct ClusterSurvey: Sendable {
 
   private var unasked: Set<String> {
     let replicas = configuration?.allGroups.flatMap(\.1.replicas) ?? []
-    return Set(controllers + knownControllers + replicas.map(\.peer)).union(
+    return Set(controllers + knownControllers + replicas.map(\.peer) + supervised).union(
       Self.unheard(of: statuses)
     )
     .subtracting(asked)

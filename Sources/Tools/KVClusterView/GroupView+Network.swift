@@ -7,7 +7,7 @@ extension GroupView {
     let place = group == .none ? "controllers" : "group \(group)"
     let cuts = cutLinks.map {
       "The link between \($0.one.address) and \($0.other.address) (\(place)) is cut: both "
-        + "run, but one does not hear the other. Check the network between them."
+        + "run, but one does not hear the other. Check the network between them, and their logs."
     }
     let detours = replicas.flatMap { replica in
       (replica.status?.detours ?? []).map {

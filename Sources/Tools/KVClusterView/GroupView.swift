@@ -158,7 +158,9 @@ package struct GroupView: Sendable {
   /// The address of the replica with the most data, if the group has lost its majority.
   package var survivor: String? {
     guard survives < 0, alive.count < quorum else { return nil }
-    let best = alive.max { ($0.lastIndex, $0.replica) < ($1.lastIndex, $1.replica) }
+    // A learner may lack the last writes, but is better than nothing.
+    let candidates = alive.isEmpty ? answered.filter { $0.lastIndex > .zero } : alive
+    let best = candidates.max { ($0.lastIndex, $0.replica) < ($1.lastIndex, $1.replica) }
     return replicas.first { $0.id == best?.replica && best != nil }?.address
   }
 

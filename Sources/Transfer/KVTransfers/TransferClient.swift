@@ -127,7 +127,7 @@ package final class TransferClient {
 
   /// Takes the outcome of a query for the newest configuration.
   func learn(_ outcome: ClerkOutcome) {
-    if case .reply(.configuration(let newer, _)) = outcome, newer.number > configuration.number {
+    if case .reply(.configuration(let newer, _, _)) = outcome, newer.number > configuration.number {
       configuration = newer
     }
   }

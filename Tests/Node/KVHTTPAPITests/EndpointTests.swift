@@ -1,8 +1,11 @@
 import KVAdmin
+import KVBasics
+import KVClerk
 import KVHTTP
 import KVLinks
 import KVPorts
 import KVRaftMessages
+import KVShardMap
 import KVWire
 import Raft
 import Testing
@@ -76,6 +79,19 @@ struct EndpointTests {
       port.finish(.reply(.status(leader)))
       #expect(port.responses(on: connection).first?.status == status)
     }
+  }
+
+  @Test func theLeadersOfAllGroupsOfAMachineMustAcceptWrites() {
+    var (follower, leader) = (Port.healthyStatus, Port.healthyStatus)
+    let other = ReplicaAddress(id: ReplicaID(rawValue: 99), peer: "b:2")
+    (follower.role, follower.leader, follower.replicas) = (.follower, other.id, [other])
+    leader.notices = [NodeStatus.Notice("writes", "")]
+    var check = WriteCheck(problem: nil, leader: nil, siblings: ["a:2"])
+    for (address, status) in [("a:2", follower), ("b:2", leader)] {
+      #expect(check.operation == .status(address: address))
+      check.hear(.reply(.status(status)))
+    }
+    #expect(check.operation == nil && check.problem?.hasSuffix(WriteCheck.busy) == true)
   }
 
   @Test func healthIsALinearizableRead() throws {

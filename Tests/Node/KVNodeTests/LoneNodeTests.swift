@@ -60,7 +60,8 @@ struct LoneNodeTests {
     var node = try LoneNode<ControllerService>(before.files)
     node.pass(milliseconds: 2_000)
     let client = try node.client(1)
-    guard case .configuration(let configuration, _) = try node.ask(.query(nil), on: client) else {
+    guard case .configuration(let configuration, _, _) = try node.ask(.query(nil), on: client)
+    else {
       Issue.record("no configuration")
       return
     }
@@ -232,7 +233,7 @@ struct LoneNodeTests {
     group.pass(milliseconds: 2_000)
     let other = try group.client(1)
     // Controllers that were recovered ask for the newest that it knows.
-    guard case .configuration(let known, _) = try group.ask(.query(nil), on: other) else {
+    guard case .configuration(let known, _, _) = try group.ask(.query(nil), on: other) else {
       Issue.record("a group does not tell its configuration")
       return
     }

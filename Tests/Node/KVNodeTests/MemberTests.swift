@@ -161,7 +161,7 @@ struct MemberTests {
     let client = try node.client(1)
     let address = ReplicaAddress(id: other, peer: "127.0.0.1:7112")
     #expect(try node.ask(.membership(.add(address)), on: client) == .done(.zero))
-    guard case .configuration(_, let controllers) = try node.ask(.query(nil), on: client) else {
+    guard case .configuration(_, let controllers, _) = try node.ask(.query(nil), on: client) else {
       Issue.record("no configuration")
       return
     }

@@ -31,7 +31,7 @@ struct MoveReportTests {
 
   private func configuration(_ reply: Reply.Body?) throws -> Configuration {
     var answer: Configuration?
-    if case .configuration(let configuration, _) = reply { answer = configuration }
+    if case .configuration(let configuration, _, _) = reply { answer = configuration }
     return try #require(answer, "\(String(describing: reply))")
   }
 

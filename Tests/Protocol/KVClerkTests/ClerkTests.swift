@@ -35,6 +35,17 @@ struct ClerkRoutingTests {
     #expect(try cluster.node("g2:2").requests.isEmpty)
   }
 
+  @Test("a new clerk asks the leader that the controllers name, and follows it if that is wrong")
+  func namedLeader() throws {
+    for named in ["g2:2", "g2:3"] {
+      let cluster = try FakeCluster()
+      try cluster.lead("g2:3")
+      cluster.namedLeaders = [named]
+      #expect(cluster.answer(to: .put("a", "1")) == .written(.written(version: 1)))
+      #expect(Set(cluster.connects.filter { $0.hasPrefix("g2") }) == [named, "g2:3"])
+    }
+  }
+
   @Test("without a hint the replicas are asked in turn, with pauses")
   func noHint() throws {
     let cluster = try FakeCluster()

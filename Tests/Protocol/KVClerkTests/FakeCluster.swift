@@ -283,6 +283,9 @@ final class FakeCluster {
     answer(connection, FrameCodec.encode(.reply(Reply(id: request.id, body: body))))
   }
 
+  /// The leaders that the controllers know.
+  var namedLeaders: [String] = []
+
   private func ordinary(_ body: Request.Body, _ node: FakeNode) -> Reply.Body {
     if case .staleGet(let key) = body, let group = groups[node.group] {
       let known = group.values[key]
@@ -299,7 +302,8 @@ final class FakeCluster {
       configuration.owner(of: configuration.layout.shard(of: key)) == node.group
     }
     switch body {
-    case .query, .report: return .configuration(configuration, controllers: controllers)
+    case .query, .report:
+      return .configuration(configuration, controllers: controllers, leaders: namedLeaders)
     case .openSession(let shard):
       if let shard, configuration.owner(of: shard) != node.group {
         return .refused(.wrongGroup(group.configuration))

@@ -1,6 +1,7 @@
 """Machines that run `shardkv-server start`, each on a loopback address of its own."""
 
 import contextlib
+import glob
 import os
 import pathlib
 import shutil
@@ -108,6 +109,7 @@ def test_a_machine_alone_grows_to_three_copies(machines):
   machines.cli("machines", "pause", "1d")
   removal = machines.cli.start("machines", "remove", "127.0.0.4", "--wait", log="removal.log")
   machines.cli.wait_for("leaving", "machines")
+  assert machines.cli.attempt("machines", "pause", "1d", "--wait", "--timeout=2s")[0] == 75
   machines.cli("machines", "keep", "127.0.0.4")
   machines.end(5)
   assert removal.wait(PATIENCE) == 1 and "taken back" in pathlib.Path("removal.log").read_text()
@@ -117,6 +119,23 @@ def test_a_machine_alone_grows_to_three_copies(machines):
   machines.end(3)
   wait_for(lambda: "lost their majority" in machines.cli.attempt("status")[1], PATIENCE,
            "no diagnosis at a supervisor's port")
+
+
+def test_a_standby_is_offered_when_all_voters_are_lost(machines):
+  machines.start(1, join=None)
+  machines.ask(1, "SET", "key", "value")
+  machines.cli.wait_for("", "machines", "set", "replace-after", "15s")
+  machines.start(2, join=(1,))
+  assert machines.ask(2, "GET", "key") == b"value"
+  shutil.rmtree(*glob.glob("m1/group-1-*"))
+  started = machines.log(1).rpartition("group 1: shardkv-server")[2]
+  with contextlib.suppress(ProcessLookupError):
+    os.kill(int(started.split("process ")[1].split()[0]), signal.SIGKILL)
+  machines.cli.wait_for("stop the replica at 127.0.0.2", "status")
+  machines.end(2, signal.SIGTERM)
+  SERVER("recover", "--data", *glob.glob("m2/group-1-*"), "--yes")
+  machines.start(2, join=(1,))
+  assert machines.ask(2, "GET", "key") == b"value"
 
 
 def test_a_group_cannot_leave_if_its_data_has_no_room(machines):

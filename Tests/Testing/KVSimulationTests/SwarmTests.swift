@@ -137,16 +137,30 @@ struct SwarmTests {
     #expect(result.totals["configurations"] ?? 0 > 30)
   }
 
-  /// The leader's last write is torn, and the only follower that has those entries is damaged.
+  /// One replica misses some writes, and the two that have them are damaged. Random faults have
+  /// such an outcome in one of several thousand runs.
   @Test func aGroupWaitsForAnOperatorIfOnlyADamagedLogIsLongEnough() {
-    // The first seed chooses frequent power cuts and damage. About one in 1,000 of the second has
-    // this outcome; search for it again when the store's messages change.
-    var options = SwarmOptions(seed: 981_677, seconds: 20)
-    options.seed = 1_563
-    let run = SwarmRun(options)
-    let result = run.run()
-    #expect(result.failure == nil && result.totals[.groupsLeftInDoubt] == 1)
-    #expect(run.cluster.plan.groups.indices.contains(where: run.cluster.hasOnlyDamagedCandidate))
+    // Most damage is harmless, or keeps a replica from starting.
+    let isFound = (1...200 as ClosedRange<UInt64>).contains { seed in
+      var options = SwarmOptions(seed: 981_677, seconds: 12)
+      (options.seed, options.conditions) = (seed, NetworkConditions())
+      (options.crashPause, options.partitionPause, options.stopPause) = (0, 0, 0)
+      (options.damagePause, options.fullDiskPause, options.flapPause) = (0, 0, 0)
+      (options.strikeChance, options.candidateStrikeChance) = (0, 0)
+      let run = SwarmRun(options)
+      let hosts = run.cluster.replicas.filter { $0.group == 0 }.map(\.host)
+      for (place, host) in hosts.enumerated() {
+        run.simulator.after(place == 0 ? 1_000_000_000 : 7_000_000_000) { [unowned run] in
+          run.simulator.crash(host, losesUnsynced: false, silently: false)
+          if place > 0 { run.simulator.damage(host) }
+        }
+      }
+      let result = run.run()
+      guard !run.cluster.isStuck(0), run.cluster.hasOnlyDamagedCandidate(0) else { return false }
+      #expect(result.failure == nil && result.totals[.groupsLeftInDoubt] == 1)
+      return true
+    }
+    #expect(isFound)
   }
 
   /// In these seeds a replica's welcome is lost, and its connection stays open.

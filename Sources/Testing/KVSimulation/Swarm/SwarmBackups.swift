@@ -24,7 +24,7 @@ final class SwarmBackups: SwarmUser {
   func begin() {
     pause(options.onlyPipelines ? 30 : 600) { [unowned self] in
       ask(.query(nil)) { [unowned self] outcome in
-        guard case .reply(.configuration(let configuration, _)) = outcome, !isStopping else {
+        guard case .reply(.configuration(let configuration, _, _)) = outcome, !isStopping else {
           return begin()
         }
         (began, found) = (cluster.simulator.now, [:])

@@ -7,7 +7,7 @@ final class SwarmRival: SwarmUser {
   func begin() {
     pause(options.rivalPause) { [unowned self] in
       ask(.query(nil)) { [unowned self] outcome in
-        guard case .reply(.configuration(let seen, _)) = outcome else { return begin() }
+        guard case .reply(.configuration(let seen, _, _)) = outcome else { return begin() }
         pause(options.rivalPause) { [unowned self] in change(seen) }
       }
     }
@@ -39,7 +39,7 @@ final class SwarmRival: SwarmUser {
   ) {
     guard number < made else { return begin() }
     ask(.query(number)) { [unowned self] outcome in
-      guard case .reply(.configuration(let between, _)) = outcome else { return begin() }
+      guard case .reply(.configuration(let between, _, _)) = outcome else { return begin() }
       if case .move(let shard, let group) = between.cause, seen.goal.targets[shard] == group {
         return check(number.next, from: seen, upTo: made, command)
       }

@@ -40,7 +40,7 @@ final class SwarmUpgrader: SwarmUser {
     }
     guard let group = unconfirmed.first else { return }
     ask(.query(nil)) { [unowned self] outcome in
-      guard case .reply(.configuration(let configuration, _)) = outcome,
+      guard case .reply(.configuration(let configuration, _, _)) = outcome,
         let record = configuration.record(of: group)
       else { return begin() }
       ask(.membership(group, record, .raise(to: .newest))) { [unowned self] outcome in
