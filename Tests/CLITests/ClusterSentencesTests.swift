@@ -76,8 +76,7 @@ struct ClusterSentencesTests {
         "Group 2 survives no failure.",
         "The link between i:7112 and j:7113 (group 1) is cut: both run, but one does not hear the "
           + "other. Check the network between them, and their logs.",
-        "Group 2 has 2 of 3 voters on the host h, and they would fail together. Move one to "
-          + "another "
+        "Group 2 has 2 of 3 voters on the host h, and they would fail together. Move one to another "
           + "host with 'shardkv-cli group replace'.",
       ])
     #expect(!view.isHealthy && view.isAvailable)
@@ -173,8 +172,7 @@ struct ClusterSentencesTests {
     #expect(
       cluster.view.sentences().map(\.text) == [
         "Every group survives 1 failure.",
-        "i:7112 (group 1) differed from its group and got its state from it again. If this "
-          + "repeats, "
+        "i:7112 (group 1) differed from its group and got its state from it again. If this repeats, "
           + "check the memory of the machine.",
       ])
     #expect(cluster.view.isHealthy)
@@ -194,8 +192,7 @@ struct ClusterSentencesTests {
     var cluster = TestCluster()
     cluster.statuses["i:7112"]?.doubt = .tornTail
     let doubt =
-      "i:7112 (group 1) may lack data that it acknowledged, because its last write was incomplete "
-      + "or "
+      "i:7112 (group 1) may lack data that it acknowledged, because its last write was incomplete or "
       + "its folder has moved. It neither votes nor counts until its leader has sent the data."
     let view = cluster.view
     #expect(
