@@ -118,12 +118,38 @@ struct SiblingScenarios {
       (["PUBLISH", "news", "x"], true), (["EVAL", "work,1", "1", key], true),
       (["EVAL_RO", "work,1", "1", key], false),
       (["EVAL", "#!lua flags=allow-oom,no-writes\nreturn 1", "1", key], false),
+      (["SCRIPT", "LOAD", "work,2"], false),
     ] {
       var isAnswered = false
       try lab.client(at: 2).begin(words: words) { _ in isAnswered = true }
       try lab.lab.run(milliseconds: 300)
       #expect(isAnswered != waits, "\(words)")
     }
+  }
+
+  @Test(arguments: [["PING"], ["INFO"], ["MULTI"], ["GET", "a"]])
+  func aPauseOfAllHoldsEveryCommand(words: [String]) throws {
+    #expect(try here.ask("CLIENT PAUSE 60000 ALL") == .ok)
+    var answer: RESPReply?
+    there.begin(words: words) { if case .reply(let reply) = $0 { answer = reply } }
+    try lab.lab.run(milliseconds: 500)
+    #expect(try answer == nil && here.ask("CLIENT UNPAUSE") == .ok)
+    try lab.lab.run(milliseconds: 200)
+    #expect(answer?.isError == false)
+  }
+
+  @Test func pausedClientsCountAsBlocked() throws {
+    let writer = try lab.client(at: 1)
+    for line in ["MULTI", "PUBLISH news x"] { _ = try there.ask(line) }
+    #expect(try here.ask("CLIENT PAUSE 60000 WRITE") == .ok)
+    var answers = 0
+    writer.begin("SET a 1") { _ in answers += 1 }
+    there.begin("EXEC") { _ in answers += 1 }
+    try lab.lab.run(milliseconds: 300)
+    #expect(text(try here.ask("INFO clients")).contains("blocked_clients:2\r\n") && answers == 0)
+    #expect(
+      try here.ask("CLIENT UNPAUSE") == .ok && lab.lab.wait(upToMilliseconds: 200) { answers == 2 })
+    #expect(text(try here.ask("INFO clients")).contains("blocked_clients:0\r\n"))
   }
 
   @Test func slowRequestsAreMerged() throws {

@@ -7,6 +7,9 @@ package struct Credentials: Hashable, Sendable, CustomStringConvertible,
   /// `nil`: the default user.
   package var user: [UInt8]?
   package var password: [UInt8]
+  /// From a node whose password has changed since its start: the new one, which is the only one
+  /// that restarted nodes know.
+  package var nextPassword: [UInt8]?
 
   package init(user: [UInt8]? = nil, password: [UInt8]) {
     self.user = user

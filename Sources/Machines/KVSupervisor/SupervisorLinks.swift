@@ -38,6 +38,8 @@ package struct SupervisorLinks: Sendable {
   /// Applies the logins of new settings.
   package mutating func change(to settings: NodeSettings, now: Moment) {
     port.settings.change(as: settings, now: now.wall)
+    greetings.credentials = port.settings.access.credentials
+    clerk?.logIn(with: greetings.credentials)
   }
 
   /// The latest time for the next turn, in monotonic nanoseconds.

@@ -1,5 +1,6 @@
 import KVClerk
 import KVPorts
+import KVShardMap
 import KVWire
 
 /// Finds out for `/health` whether groups accept all writes, which only their leaders know. It asks
@@ -7,7 +8,10 @@ import KVWire
 struct WriteCheck: Sendable {
   static let busy = "all writes are refused: a script has run for too long"
 
-  private enum Role { case ownLeader, sibling, leaderOfSibling }
+  private enum Role: Equatable {
+    case ownLeader, sibling
+    case leaderOfSibling(GroupID)
+  }
 
   private var nodes: [(address: String, role: Role)]
   /// Why the answer is no; `nil`: no reason is known so far.
@@ -31,12 +35,15 @@ struct WriteCheck: Sendable {
     let role = nodes.removeFirst().role
     guard case .reply(.status(let status)) = outcome else {
       if role == .ownLeader { problem = "the leader of its group does not answer" }
+      if case .leaderOfSibling(let group) = role {
+        problem = "group \(group): its leader does not answer"
+      }
       return
     }
     if role == .sibling, status.role != .leader,
       let leader = status.replicas.first(where: { $0.id == status.leader })
     {
-      return nodes.append((leader.peer, .leaderOfSibling))
+      return nodes.append((leader.peer, .leaderOfSibling(status.group)))
     }
     problem = status.refusalOfWrites.map {
       role == .ownLeader ? $0 : "group \(status.group): \($0)"

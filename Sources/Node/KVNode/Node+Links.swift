@@ -92,46 +92,7 @@ extension Node {
     // Without a welcome the other node sends no request, as if the port were closed already.
     case (.stranger, .hello(let hello)) where hello.takesParts && succession.hasAnnouncedStop:
       close(connection, nil)
-    case (.stranger, .hello(let hello)):
-      if let reason = hello.replica.flatMap({ farewell(to: $0) }) {
-        outbox.send(.dismissal(reason: reason), on: connection)
-        effects.events.append(LogEvent(.warning, "refused \(link.from): \(reason)"))
-        return close(connection, nil)
-      }
-      if let reason = refusal(of: hello) {
-        effects.rarePaths.insert(.helloRefused)
-        // The group looks for the replica that this one is about to replace.
-        let isExpected = settings.places != nil && identity.isJoiner && hello.replica != nil
-        return close(connection, reason, isLogged: !isExpected && isNews(refusal: reason))
-      }
-      guard let login = callers.logIn(hello, on: connection, settings, now: now.wall) else {
-        return refuseLogin(hello, from: link.from, on: connection)
-      }
-      if !hello.target.isEmpty { return relay(hello, of: login, on: connection) }
-      if let caller = hello.replica {
-        if isOvertaken(by: caller.recoveries) { return close(connection, nil) }
-        if holdsClaim(of: caller, on: connection) { return }
-        if let reason = problem(of: caller.from, caller.recoveries)
-          ?? problem(of: caller.from, caller.incarnation, knowing: caller.level)
-        {
-          outbox.send(.dismissal(reason: reason), on: connection)
-          effects.events.append(LogEvent(.warning, "refused \(link.from): \(reason)"))
-          return close(connection, nil)
-        }
-        noteStranger(caller)
-        linkWatch.heard(caller.from, now: now.monotonic)
-        tell(.greeted(by: caller.from, url: caller.url))
-      }
-      callers.greeted(
-        connection, as: hello.replica.map { .peer($0) } ?? .client, login, hello,
-        ownLevel: settings.level)
-      outbox.send(
-        .welcome(
-          Welcome(
-            version: protocolVersions.upperBound, cluster: identity.cluster, group: identity.group,
-            identity: identity.groupIdentity, replica: identity.replica,
-            incarnation: identity.incarnation, level: settings.level,
-            recoveries: hello.replica == nil ? nil : knownRecoveries)), on: connection)
+    case (.stranger, .hello(let hello)): greet(hello, from: link)
     case (.peer, .raft):
       close(connection, "the message names another replica than the hello did")
     case (.peer(let caller), .state(let report)):
@@ -177,8 +138,51 @@ extension Node {
     peers.meetStranger(caller, now: now.monotonic)
   }
 
-  private mutating func isNews(refusal: String) -> Bool {
-    callers.isNews(refusal, now: now.monotonic)
+  /// Answers the first message of a connection.
+  private mutating func greet(_ hello: Hello, from link: AcceptedLink) {
+    let connection = link.connection
+    if let reason = hello.replica.flatMap({ farewell(to: $0) }) {
+      return dismiss(link, because: reason)
+    }
+    if let reason = refusal(of: hello) {
+      effects.rarePaths.insert(.helloRefused)
+      // The group looks for the replica that this one is about to replace.
+      let isExpected = settings.places != nil && identity.isJoiner && hello.replica != nil
+      let isLogged = !isExpected && callers.isNews(reason, now: now.monotonic)
+      return close(connection, reason, isLogged: isLogged)
+    }
+    guard let login = callers.logIn(hello, on: connection, settings, now: now.wall) else {
+      return refuseLogin(hello, from: link.from, on: connection)
+    }
+    if !hello.target.isEmpty { return relay(hello, of: login, on: connection) }
+    if let caller = hello.replica {
+      if isOvertaken(by: caller.recoveries) { return close(connection, nil) }
+      if holdsClaim(of: caller, on: connection) { return }
+      if let reason = problem(of: caller.from, caller.recoveries)
+        ?? problem(of: caller.from, caller.incarnation, knowing: caller.level)
+      {
+        return dismiss(link, because: reason)
+      }
+      noteStranger(caller)
+      linkWatch.heard(caller.from, now: now.monotonic)
+      tell(.greeted(by: caller.from, url: caller.url))
+    }
+    callers.greeted(
+      connection, as: hello.replica.map { .peer($0) } ?? .client, login, hello,
+      ownLevel: settings.level)
+    outbox.send(
+      .welcome(
+        Welcome(
+          version: protocolVersions.upperBound, cluster: identity.cluster, group: identity.group,
+          identity: identity.groupIdentity, replica: identity.replica,
+          incarnation: identity.incarnation, level: settings.level,
+          recoveries: hello.replica == nil ? nil : knownRecoveries)), on: connection)
+  }
+
+  private mutating func dismiss(_ link: AcceptedLink, because reason: String) {
+    outbox.send(.dismissal(reason: reason), on: link.connection)
+    effects.events.append(LogEvent(.warning, "refused \(link.from): \(reason)"))
+    close(link.connection, nil)
   }
 
   /// Why the node refuses this hello; `nil`: it accepts it.

@@ -57,9 +57,8 @@ extension Node {
       effects.events.append(
         LogEvent(
           .warning,
-          "the node password has changed, but this node sends and accepts the old one until its "
-            + "next start. From then on it refuses nodes that have not restarted, unless "
-            + "other-node-password-file has the old one", audit: .settings))
+          "the node password has changed: this node sends and accepts both passwords until its "
+            + "next start", audit: .settings))
     }
     if new.access.requiresLogin, settings.access.nodePassword == nil {
       effects.events.append(
@@ -75,6 +74,7 @@ extension Node {
       }
     }
     settings.change(as: new, now: now.wall)
+    clerk.logIn(with: settings.access.credentials)
     renewLogins()
     tell(.settingsChanged(settings))
     http.pages.settings = new.httpPages.settings

@@ -20,8 +20,10 @@ package struct CallerIdentity: Sendable {
   package mutating func take(_ hello: Hello, _ settings: NodeSettings, now: UInt64) {
     claimsToBeReplica = hello.replica != nil
     guard let given = hello.credentials else { return }
-    nodePassword = settings.access.nodePasswords.first {
-      given.user == nil && $0.equalsInConstantTime(given.password)
+    nodePassword = settings.access.nodePasswords.first { known in
+      given.user == nil
+        && (known.equalsInConstantTime(given.password)
+          || given.nextPassword.map { known.equalsInConstantTime($0) } == true)
     }
     if !claimsToBeReplica, settings.redis.accounts.asksForLogin {
       account = settings.redis.accounts.logIn(given.user, given.password, at: now)

@@ -32,7 +32,22 @@ package struct NodeAccess: Hashable, Sendable {
   package init() {}
 
   /// The node's own login at other nodes.
-  package var credentials: Credentials? { nodePassword.map { Credentials(password: $0) } }
+  package var credentials: Credentials? {
+    guard let nodePassword else { return nil }
+    var credentials = Credentials(password: nodePassword)
+    if nextNodePassword != nodePassword { credentials.nextPassword = nextNodePassword }
+    return credentials
+  }
+
+  /// The warning that the next start will forget the password that this node uses now.
+  var changeNotice: NodeStatus.Notice? {
+    guard credentials?.nextPassword != nil, otherNodePassword != nodePassword else { return nil }
+    return NodeStatus.Notice(
+      "access",
+      "The node password has changed since this node started. Change it on all nodes, then restart "
+        + "one after the other: a node that restarts cannot reach those that lack the new password."
+    )
+  }
 
   /// The passwords that are accepted from nodes.
   var nodePasswords: [[UInt8]] {
@@ -66,18 +81,23 @@ package struct NodeAccess: Hashable, Sendable {
 }
 
 extension NodeSettings {
+  /// Warnings about logins at the port for nodes.
+  package var accessNotices: [NodeStatus.Notice] {
+    [certificateNotice, access.changeNotice].compactMap { $0 }
+  }
+
   /// The warning that any certificate opens the port for nodes. There is none if only this machine
   /// reaches the port, and no other port asks for a login.
-  package var accessNotices: [NodeStatus.Notice] {
-    guard access.certifiedPorts.contains(.node), !access.requiresLogin else { return [] }
+  private var certificateNotice: NodeStatus.Notice? {
+    guard access.certifiedPorts.contains(.node), !access.requiresLogin else { return nil }
     let isReachable = access.ports.contains {
       $0.kind == .node && !isOfThisMachine(Endpoint($0.address)?.host ?? "")
     }
-    guard isReachable || redis.accounts.asksForLogin else { return [] }
+    guard isReachable || redis.accounts.asksForLogin else { return nil }
     let text =
       "Any certificate that --tls-client-ca signs has all rights at the port for nodes, unless it "
       + "has a user's certificate-name and not the node's own name. Set --require-login."
-    return [NodeStatus.Notice("access", text)]
+    return NodeStatus.Notice("access", text)
   }
 
   /// Ports that other machines can reach and that need neither password nor certificate. The port

@@ -40,6 +40,7 @@ extension ShardGroupService {
     directory.ask(&clerk, machine.configuration, now, onlyOthers: !hasClients)
     if hasClients {
       redis.learn(awaitedShards: machine.awaitedCount)
+      if redis.hasPause { redis.learn(machine.scripts) }
       refreshMap()
       if sentinel.isActive { sentinel.serve(now) }
     }

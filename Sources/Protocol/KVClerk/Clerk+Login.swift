@@ -1,6 +1,10 @@
+import KVAccess
 import KVWire
 
 extension Clerk {
+  /// Sets the login for new connections; `nil`: none.
+  package mutating func logIn(with credentials: Credentials?) { settings.credentials = credentials }
+
   /// A node refused the login. When all known nodes have refused a new clerk, its operations fail,
   /// because repeating them is useless.
   ///

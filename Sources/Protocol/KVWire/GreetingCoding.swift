@@ -34,6 +34,7 @@ extension Hello {
     if let credentials {
       if let user = credentials.user { writer.content("user", user) }
       writer.content("password", credentials.password)
+      if let next = credentials.nextPassword { writer.content("nextPassword", next) }
     }
     writer.finish(into: &bytes)
   }
@@ -61,6 +62,7 @@ extension Credentials {
     self.init(
       user: object.has("user") ? try object.content("user") : nil,
       password: try object.content("password"))
+    nextPassword = object.has("nextPassword") ? try object.content("nextPassword") : nil
   }
 }
 

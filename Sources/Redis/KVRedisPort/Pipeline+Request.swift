@@ -11,9 +11,7 @@ extension Pipeline {
     case (.tail, .watch(let keys)): keys
     case (.tail, .commit(let transaction)): transaction.keys
     case (.tail, .keyspace), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
-      (.tail, .transfer),
-      (.tail, .undivided),
-      (.tail, nil), (.idle, _):
+      (.tail, .transfer), (.tail, .undivided), (.tail, .paused), (.tail, nil), (.idle, _):
       []
     }
   }
@@ -39,8 +37,7 @@ extension Pipeline {
     case (.tail, .commit(let transaction)): transaction.isWrite
     case (.tail, .keyspace(let command, _)): command.isWrite
     case (.tail, .watch), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
-      (.tail, .transfer),
-      (.tail, .undivided), (.tail, nil),
+      (.tail, .transfer), (.tail, .undivided), (.tail, .paused), (.tail, nil),
       (.idle, _):
       false
     }
@@ -82,8 +79,7 @@ extension Pipeline {
     case (.tail, .commit(let transaction)): .multiExec(transaction)
     case (.tail, .keyspace): sweep?.question.map { .keyspace($0) }
     case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, .transfer),
-      (.tail, .undivided),
-      (.tail, nil), (.idle, _):
+      (.tail, .undivided), (.tail, .paused), (.tail, nil), (.idle, _):
       nil
     }
   }

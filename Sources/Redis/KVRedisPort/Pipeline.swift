@@ -28,6 +28,8 @@ struct Pipeline: Sendable {
     /// A command on keys of several shards that waits until the feature level is known, which
     /// decides whether it is divided.
     case undivided(KeyedCommand, ReplyStyle)
+    /// A request that waits for the end of a pause before the session gets it.
+    case paused(RESPRequest)
   }
 
   /// What the session gets again once the server's details are known.

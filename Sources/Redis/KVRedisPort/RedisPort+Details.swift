@@ -93,6 +93,7 @@ extension RedisPort {
       }
     }
     func count(_ client: RedisClient) {
+      if client.pipeline.phase == .stalled, isPaused(client) { information.blockedClients += 1 }
       if client.session.isTracking { information.trackingClients += 1 }
       if client.subscriptions != nil { information.subscribers += 1 }
     }

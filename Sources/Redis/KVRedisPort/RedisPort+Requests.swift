@@ -63,6 +63,9 @@ extension RedisPort {
           last = nil
           client.pipeline.add(client.session.refuse(request, excess))
           right = Self.directRight(&client.session)
+        } else if hasPause, pause?.holds(request, of: client.session) == true {
+          client.pipeline.bytes += request.cost
+          client.pipeline.tail = .paused(request)
         } else if let right, !isMonitored, let command = KeyedCommand(request, right: right),
           add(command, of: client)
         {
@@ -159,6 +162,17 @@ extension RedisPort {
     }
     follow(step, of: client)
     if client.pipeline.isEmpty { client.pipeline.items.append(.bytes([])) }
+  }
+
+  /// Passes on a request that a pause has held back, if that has ended.
+  mutating func resume(_ request: RESPRequest, of client: RedisClient) -> Submission {
+    if isPaused(client) { return stall(client, withoutTimeout: true) }
+    client.pipeline.clear()
+    client.pipeline.begin(makePipelineNumber())
+    client.pipeline.begunAt = now.monotonic
+    receive(request, of: client)
+    client.pipeline.stage = .commands
+    return .answered
   }
 
   /// Counts a request unless its pipeline does that, and shows it to monitors.

@@ -340,7 +340,7 @@ extension RedisPort {
     case .undivided(_, let style)?: finishTail(style.bytes(reply), of: client)
     case .replicas(let count)?: finishTail(count.style.bytes(reply), of: client)
     case .messages(_, let style)?: finishTail(style.bytes(reply), of: client)
-    case .watch?, .commit?, .describe?, .transfer?, nil: break
+    case .watch?, .commit?, .describe?, .transfer?, .paused?, nil: break
     }
   }
 }

@@ -20,6 +20,9 @@ extension RedisPort {
     if client.pipeline.stage == .tail, case .describe? = client.pipeline.tail {
       return .action(nextForDetails(of: client, requester))
     }
+    if client.pipeline.stage == .tail, case .paused(let request)? = client.pipeline.tail {
+      return resume(request, of: client)
+    }
     if !health.failed.isEmpty, refuseForFailedGroups(client) { return .answered }
     (client.pipeline.isSplitRun, client.pipeline.isShortcut) = (false, false)
     if client.pipeline.stage == .commands, !servesOtherGroups, blocked.isEmpty {
@@ -234,17 +237,10 @@ extension RedisPort {
     case (.tail, .commit(let transaction)): return session.isReadOnly && !transaction.isWrite
     case (.tail, .keyspace(let command, _)): return !command.isWrite
     case (.tail, .watch), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
-      (.tail, .transfer),
-      (.tail, .undivided), (.tail, nil),
+      (.tail, .transfer), (.tail, .undivided), (.tail, .paused), (.tail, nil),
       (.idle, _):
       return false
     }
-  }
-
-  func isPaused(_ client: RedisClient) -> Bool {
-    if siblings.awaitsPause { return true }
-    guard let pause, now.monotonic < pause.until else { return false }
-    return !pause.writesOnly || client.pipeline.waitsForWritePause
   }
 
   /// Lets the pipeline wait until it can be submitted. The time is limited, except for an intended
@@ -289,8 +285,7 @@ extension RedisPort {
     case (.tail, .keyspace(let command, _)):
       fail(client, command.isWrite ? Self.readOnly : Self.loading)
     case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, .transfer),
-      (.tail, .undivided),
-      (.tail, nil), (.idle, _):
+      (.tail, .undivided), (.tail, .paused), (.tail, nil), (.idle, _):
       break
     }
   }

@@ -168,7 +168,7 @@ extension RedisPort {
     case .unblock(let id, let withError): unblock(id, withError: withError)
     case .pause(let milliseconds, let writesOnly):
       let span = UInt64(max(0, milliseconds)).multipliedClamped(by: nanosecondsPerMillisecond)
-      pause = Pause(
+      pause = ClientPause(
         until: max(pause?.until ?? 0, now.monotonic.addingClamped(span)),
         writesOnly: writesOnly && pause?.writesOnly ?? true)
     case .unpause: (pause, siblings.awaitsPause) = (nil, false)

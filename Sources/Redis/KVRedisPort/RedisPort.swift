@@ -66,12 +66,6 @@ package struct RedisPort: Sendable {
     indirect case slots(KeyspaceCommand)
   }
 
-  /// The end of CLIENT PAUSE, in monotonic nanoseconds.
-  struct Pause: Sendable {
-    var until: UInt64
-    var writesOnly: Bool
-  }
-
   private let anchor = Anchor()
   package var settings: RedisSettings
   /// The address at which clients reach this node.
@@ -117,7 +111,7 @@ package struct RedisPort: Sendable {
   var requestsLeft = 0
   var bytesLeft = 0
   private var nextPipeline: UInt64 = 1
-  var pause: Pause?
+  var pause: ClientPause?
   /// Set while the node stops: until when commands may begin, in monotonic nanoseconds.
   var stopDeadline: UInt64?
   /// Where scans continue that a leader of the released version has answered.
@@ -235,7 +229,7 @@ package struct RedisPort: Sendable {
     for (client, reason) in clients.takeOverdue(now: now.monotonic) { close(client, reason) }
     if !clients.large.isEmpty { refuseStarved() }
     if tracksKeys { noteFreshness() }
-    if let pause, pause.until <= now.monotonic { self.pause = nil }
+    if hasPause, pause?.until ?? 0 <= now.monotonic { pause = nil }
     if !blocked.isEmpty { endWaits() }
     if !stalled.isEmpty, now.monotonic >= nextRetry {
       clients.enqueue(stalled)

@@ -139,6 +139,11 @@ package struct RedisSession: Sendable {
   @inline(__always)
   package var style: ReplyStyle { ReplyStyle(version: version, isMuted: replies != .on) }
 
+  /// Whether the open transaction would publish a message.
+  package var hasQueuedMessages: Bool {
+    open?.queue.contains { $0.description.name.hasSuffix("publish") } ?? false
+  }
+
   /// Whether the session waits for a result, so that no request may be passed to it.
   package var isWaiting: Bool { if case .nothing = pending { false } else { true } }
 

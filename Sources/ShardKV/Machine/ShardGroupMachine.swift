@@ -29,7 +29,8 @@ package struct ShardGroupMachine: Sendable {
   package internal(set) var clock: UInt64 = 0
   /// All shards of the layout, by number.
   var shards: [Shard]
-  var scripts = ScriptTexts()
+  /// The scripts and libraries that clients may run.
+  package internal(set) var scripts = ScriptTexts()
   var shared = SharedVersions()
   /// The parts of long commands that are not complete yet.
   package internal(set) var parts = CommandParts()

@@ -92,6 +92,10 @@ struct EndpointTests {
       check.hear(.reply(.status(status)))
     }
     #expect(check.operation == nil && check.problem?.hasSuffix(WriteCheck.busy) == true)
+    check = WriteCheck(problem: nil, leader: nil, siblings: ["a:2"])
+    check.hear(.reply(.status(follower)))
+    check.hear(.failed(ClerkError(code: .unavailable, message: "no reply")))
+    #expect(check.problem?.hasSuffix("its leader does not answer") == true)
   }
 
   @Test func healthIsALinearizableRead() throws {

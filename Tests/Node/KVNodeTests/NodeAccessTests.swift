@@ -76,6 +76,26 @@ struct NodeAccessTests {
     }
   }
 
+  @Test func aRestartedNodeAdmitsThoseThatHaveOnlyReadTheNewPassword() throws {
+    var (running, restarted) = (Self.guarded, Self.guarded)
+    restarted.access.nodePassword = Self.bytes("next")
+    #expect(running.accessNotices.isEmpty)
+    running.change(as: restarted, now: 0)
+    #expect(running.accessNotices.count == 1 && restarted.accessNotices.isEmpty)
+    for (caller, callee, isAdmitted) in [
+      (running, restarted, true), (restarted, running, true), (running, Self.guarded, true),
+      (Self.guarded, restarted, false),
+    ] {
+      let hello = Hello(
+        versions: 1...1, cluster: nil, replica: nil, credentials: caller.access.credentials)
+      var (decoder, identity) = (FrameDecoder(), CallerIdentity())
+      decoder.append(FrameCodec.encode(.hello(hello)))
+      guard case .hello(let sent)? = try decoder.next() else { throw CancellationError() }
+      identity.take(sent, callee, now: 0)
+      #expect((identity.login(under: callee) != nil) == isAdmitted)
+    }
+  }
+
   @Test func whoDoesNotLogInIsToldSo() throws {
     var node = try Lone(group: 4, settings: Self.guarded)
     let wrong = Reason("wrong user or password", .loginWrong)

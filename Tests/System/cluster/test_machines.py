@@ -170,6 +170,38 @@ def test_wrong_options_change_nothing(folder, code, text, words):
   assert not os.path.exists("data")
 
 
+def test_the_node_password_changes_in_place(machines):
+  password = pathlib.Path("node")
+  password.write_text("the old password\n")
+  logins = ["--require-login", "--node-password-file=node"]
+  cli = machines.cli.plus("--password-file=node")
+  for number in (1, 2, 3):
+    machines.start(number, *logins)
+  cli.wait_for("", "status", "--check")
+  password.write_text("the new password\n")
+  cli.wait_for("node password has changed", "status", "--check", succeeds=False)
+  for number in (1, 2, 3):
+    machines.await_line(number, "node password has changed")
+  for number in (1, 2, 3):
+    machines.end(number, signal.SIGTERM)
+    machines.start(number, *logins)
+    # The next restart leaves no majority unless the others reach this machine.
+    cli.wait_for("", "put", "key", number)
+    assert machines.ask(number, "GET", "key") == b"%d" % number
+  cli.wait_for("", "status", "--check")
+
+
+def test_a_wait_does_not_deny_the_change_when_the_controllers_fall_silent(start_store):
+  store = start_store(controllers=1)
+  store.cli("bench", "--mix=put=100", "-r", 200, "-d", 10_000, "-n", 1_000)
+  store.cli("move-rate", "64KiB")
+  leaving = store.cli.start("leave", 2, "--wait", "--timeout=3s", log="leave.log")
+  store.cli.wait_for("shards are moving", "status")
+  store.kill("c1")
+  assert leaving.wait(PATIENCE) != 0
+  assert "the change is made" in pathlib.Path("leave.log").read_text()
+
+
 def test_machines_that_disagree_found_nothing(machines):
   for name in ("one", "other"):
     pathlib.Path(name).write_text(f"password {name}\n")

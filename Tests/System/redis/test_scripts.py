@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from processes import LUA
+from processes import LUA, PATIENCE, wait_for
 from resp import Connection, Reply, request
 
 # A group waits only a second for another one to send it a script.
@@ -227,3 +227,23 @@ def test_a_transaction_finds_all_scripts_that_only_another_group_knows(shape):
   calls = [("EVALSHA", sha(text), 1, shape.tag) for text in ["unknown", *texts]]
   unknown, *known = client.ask_all([("MULTI",), *calls, ("EXEC",)])[-1].content
   assert unknown.content.startswith(b"NOSCRIPT") and [one.content for one in known] == [0, 1, 2]
+
+
+@pytest.mark.shapes(groups=1)
+def test_a_pause_of_writes_heeds_the_flags_of_stored_scripts(shape):
+  client, writer, text = shape.connect(), shape.connect(), "#!lua flags=no-writes\nreturn 1"
+  client.ask("FUNCTION", "LOAD", "REPLACE", """#!lua name=paused
+    redis.register_function{function_name='look', callback=function() return 2 end,
+      flags={'no-writes'}}
+    redis.register_function('change', function() return 3 end)""")
+  client.ask("CLIENT", "PAUSE", 600_000, "WRITE")
+  try:
+    writer.send(request("FCALL", "change", 0))
+    client.ask("SCRIPT", "LOAD", text)
+    wait_for(lambda: client.ask("SCRIPT", "EXISTS", sha(text)).content[0].content, PATIENCE, text)
+    assert client.ask("EVALSHA", sha(text), 0).content == 1
+    assert client.ask("FCALL", "look", 0).content == 2
+    assert b"blocked_clients:1\r\n" in client.ask("INFO", "clients").content
+  finally:
+    client.ask("CLIENT", "UNPAUSE")
+  assert answer(writer, ["FCALL"]).content == 3

@@ -1,0 +1,67 @@
+import KVBasics
+import KVRESP
+import KVRedisCommands
+import KVRedisSessions
+import KVShardCommands
+
+/// A CLIENT PAUSE, and what it holds back.
+struct ClientPause: Sendable {
+  /// Its end, in monotonic nanoseconds.
+  var until: UInt64
+  var writesOnly: Bool
+  /// The scripts that the group knows, whose flags say whether they can write.
+  var scripts = ScriptTexts()
+
+  /// Whether a request must wait before the session gets it. Unlike in Redis, CLIENT UNPAUSE also
+  /// ends a pause of all commands.
+  func holds(_ request: RESPRequest, of session: RedisSession) -> Bool {
+    if writesOnly { return request.isWord("EXEC", at: 0) && session.hasQueuedMessages }
+    // The client that sends it may have to log in first.
+    return session.isAuthenticated
+      && !(request.isWord("CLIENT", at: 0) && request.isWord("UNPAUSE", at: 1))
+  }
+
+  /// Whether the next stage of a pipeline must wait. As in Redis, PUBLISH counts as a write, and
+  /// SCRIPT LOAD does not.
+  func holds(_ pipeline: Pipeline) -> Bool {
+    guard writesOnly else { return true }
+    return switch (pipeline.stage, pipeline.tail) {
+    case (.commands, _): pipeline.run.contains { mayWrite(pipeline.commands[$0]) }
+    case (.tail, .commit(let transaction)): transaction.commands.contains(where: mayWrite)
+    case (.tail, .messages(.publish, _)): true
+    case (.tail, .keyspace(.scripts(.load), _)), (.tail, .keyspace(.scripts(.flush), _)): false
+    default: pipeline.isWrite
+    }
+  }
+
+  private func mayWrite(_ command: KeyedCommand) -> Bool {
+    guard command.runsScript else { return command.isWrite }
+    let script = command.arguments[1]
+    let text: [UInt8]?
+    switch command.description.name {
+    case "fcall": return scripts.function(script)?.1.isReadOnly != true
+    case "evalsha": text = SHA1(digits: script).flatMap(scripts.text(of:))
+    case "eval": text = script
+    default: return false
+    }
+    return text.flatMap { try? ScriptFlags(of: $0) }?.isReadOnly != true
+  }
+}
+
+extension RedisPort {
+  /// Whether a CLIENT PAUSE is in force, which needs the scripts.
+  package var hasPause: Bool { if case .some = pause { true } else { false } }
+
+  /// Takes the scripts that the group knows.
+  package mutating func learn(_ scripts: ScriptTexts) { pause?.scripts = scripts }
+
+  /// Whether the next stage of the client's pipeline must wait.
+  func isPaused(_ client: RedisClient) -> Bool {
+    if siblings.awaitsPause { return true }
+    guard hasPause, let pause, now.monotonic < pause.until else { return false }
+    if client.pipeline.stage == .tail, case .paused(let request)? = client.pipeline.tail {
+      return pause.holds(request, of: client.session)
+    }
+    return pause.holds(client.pipeline)
+  }
+}
