@@ -262,9 +262,11 @@ let package = Package(
     folder(
       "Disk",
       [
+        .target(name: "CKVLargeBlocks"),
         target("KVJournal", ["KVBasics", "KVChecksums", "KVRaftMessages", "KVShardMap", "Raft"]),
         target(
-          "KVStorage", ["CKVLinux", "CKVSharedBlock", "KVBasics", "KVEventLoop", "KVJournal"],
+          "KVStorage",
+          ["CKVLargeBlocks", "CKVLinux", "CKVSharedBlock", "KVBasics", "KVEventLoop", "KVJournal"],
           .inlined),
         tests(
           "KVJournalTests",
@@ -687,6 +689,7 @@ let package = Package(
             "ShardCtrler", "ShardKV",
           ]),
         program("resp-fuzz", ["KVBasics", "KVFuzzing", "KVRESP"]),
+        program("shardkv-client-bench", ["KVClient"]),
         tests(
           "KVSimulationTests",
           [

@@ -9,6 +9,9 @@ that only the cost of an operation remains.
                 keeps its connection; all that the worker's thread does counts
   other LOADs   'shardkv-sim cost --help' lists them; the turns of the leader and both followers
                 count together, and nothing that the simulator does
+
+The LOADs real-set, real-sets and real-gets count page faults and system calls instead, on a real
+group of three. These vary from run to run, so they fail only at half as much again, plus 0.05.
 """
 
 import collections.abc
@@ -21,6 +24,7 @@ import tempfile
 import threading
 import typing
 
+import kernel_cost
 from ports import Ports
 from processes import PATIENCE, ROOT, Program, Wrong, end_with, run
 from trial import Parser, need, need_programs
@@ -30,11 +34,12 @@ SIMULATED = (
   "redis-incrs", "redis-hsets", "redis-lpushes", "redis-sadds", "redis-zadds", "redis-rpops",
   "empty-turn")
 PROXY = "http-proxy"
-LOADS = (*SIMULATED, PROXY)
+LOADS = (*SIMULATED, PROXY, *kernel_cost.LOADS)
 # With fewer the rest of a run shows: elections, heartbeats, snapshots.
 COUNTS = (160, 640)
 BASELINE = os.path.join(ROOT, "bench", "cost.json")
 GROWTH_MAX = 0.05
+KERNEL_GROWTH_MAX, KERNEL_SLACK = 0.5, 0.05
 ALLOCATORS = ("malloc", "calloc", "realloc", "posix_memalign", "aligned_alloc")
 # The functions that are counted, callees included: the turn of a group's replica, and the loop of a
 # worker thread.
@@ -157,22 +162,8 @@ def cost_of(load: str, folder: str) -> Cost:
   return Cost(*(round((b - a) / added, 2) for a, b in zip(less, more, strict=True)))
 
 
-def main() -> int:
-  parser = Parser("bench/run cost", __doc__, "Needs valgrind. Environment: SHARDKV_BIN.")
-  parser.add_argument("loads", metavar="LOAD", nargs="*", help=f"some of {', '.join(LOADS)}")
-  parser.add_argument("--update", action="store_true", help="save the results as the new baseline; "
-                      "if they are higher, explain that in the commit")
-  options = parser.read()
-  if strangers := set(options.loads) - set(LOADS):
-    parser.error(f"there is no {min(strangers)}; there are: {', '.join(LOADS)}")
-  need("valgrind")
-  need_programs("shardkv-sim", "shardkv-proxy")
-  loads = options.loads or LOADS
-  with open(BASELINE, encoding="utf-8") as file:
-    baseline = json.load(file)
-  with tempfile.TemporaryDirectory() as folder:
-    profile(loads, folder)
-    costs = {load: cost_of(load, folder) for load in loads}
+def compare(costs: dict[str, Cost], baseline: dict) -> bool:
+  """Prints a table, and returns whether a cost has grown too much."""
   failed = False
   print(f"{'':14}{'instructions':>14}{'baseline':>10}{'allocations':>14}{'baseline':>10}")
   for load, cost in costs.items():
@@ -181,9 +172,48 @@ def main() -> int:
     failed |= grown
     print(f"{load:14}{cost.instructions:14,.0f}{known.instructions:10,.0f}"
           f"{cost.allocations:14.1f}{known.allocations:10.1f}{'  more than 5 % above' * grown}")
+  return failed
+
+
+def compare_kernel(costs: dict[str, kernel_cost.KernelCost], baseline: dict) -> bool:
+  """The same for page faults and system calls."""
+  failed = False
+  print(f"{'':14}{'page faults':>14}{'baseline':>10}{'system calls':>14}{'baseline':>10}")
+  for load, cost in costs.items():
+    known = kernel_cost.KernelCost(**baseline.get(load, {"faults": 0, "calls": 0}))
+    grown = any(mine > its * (1 + KERNEL_GROWTH_MAX) + KERNEL_SLACK
+                for mine, its in zip(cost, known, strict=True))
+    failed |= grown
+    print(f"{load:14}{cost.faults:14.3f}{known.faults:10.3f}"
+          f"{cost.calls:14.3f}{known.calls:10.3f}{'  too far above' * grown}")
+  return failed
+
+
+def main() -> int:
+  parser = Parser("bench/run cost", __doc__,
+                  "Needs valgrind, redis-benchmark, and perf or strace. Environment: SHARDKV_BIN.")
+  parser.add_argument("loads", metavar="LOAD", nargs="*", help=f"some of {', '.join(LOADS)}")
+  parser.add_argument("--update", action="store_true", help="save the results as the new baseline; "
+                      "if they are higher, explain that in the commit")
+  options = parser.read()
+  if strangers := set(options.loads) - set(LOADS):
+    parser.error(f"there is no {min(strangers)}; there are: {', '.join(LOADS)}")
+  need("valgrind", "redis-benchmark")
+  need_programs("shardkv-sim", "shardkv-proxy", "shardkv-server", "shardkv-cli")
+  loads = options.loads or LOADS
+  with open(BASELINE, encoding="utf-8") as file:
+    baseline = json.load(file)
+  counted = [load for load in loads if load not in kernel_cost.LOADS]
+  with tempfile.TemporaryDirectory() as folder:
+    profile(counted, folder)
+    costs = {load: cost_of(load, folder) for load in counted}
+  real = kernel_cost.kernel_costs([load for load in loads if load in kernel_cost.LOADS])
+  failed = bool(costs) and compare(costs, baseline)
+  failed |= bool(real) and compare_kernel(real, baseline)
   if options.update:
+    found = {load: cost._asdict() for part in (costs, real) for load, cost in part.items()}
     with open(BASELINE, "w", encoding="utf-8") as file:
-      json.dump(baseline | {load: cost._asdict() for load, cost in costs.items()}, file, indent=2)
+      json.dump(baseline | found, file, indent=2)
       file.write("\n")
     return 0
   return 1 if failed else 0

@@ -17,23 +17,28 @@ package final class ClerkLoop {
   private struct Client {
     var clerk: Clerk
     var inputs: [LinkInput] = []
-    var completions: [OperationID: Completion] = [:]
+    var completions: [OperationID: Waiter] = [:]
     /// It has work before its deadline.
     var isDue = false
   }
 
+  /// A closure that is itself the value of a dictionary would be wrapped in another.
+  private struct Waiter {
+    let completion: Completion
+  }
+
   private let loop: Loop
   private var certificates: ClientCertificates?
-  private var clients: [Client]
+  @exclusivity(unchecked) private var clients: [Client]
   /// That of each client; `UInt64.max`: none. Each turn searches them, which must not copy the
   /// clerks.
-  private var deadlines: [UInt64]
-  private var due: [Int] = []
-  private var links: [LinkInput] = []
+  @exclusivity(unchecked) private var deadlines: [UInt64]
+  @exclusivity(unchecked) private var due: [Int] = []
+  @exclusivity(unchecked) private var links: [LinkInput] = []
   /// The result of the first connection attempts of all clerks.
-  package private(set) var contact: FirstContact
+  @exclusivity(unchecked) package private(set) var contact: FirstContact
   /// Requests that were neither completed nor cancelled.
-  package private(set) var pendingCount = 0
+  @exclusivity(unchecked) package private(set) var pendingCount = 0
 
   /// - Parameter certificates: `nil`: no TLS.
   package init(
@@ -63,6 +68,11 @@ package final class ClerkLoop {
     }
   }
 
+  @inline(never)
+  private func renewCertificates() {
+    if certificates?.renew() ?? false { secure() }
+  }
+
   /// Lets this object end ``wait(until:)``.
   package func watch(_ wakeup: Wakeup) { loop.watch(wakeup) }
 
@@ -83,11 +93,11 @@ package final class ClerkLoop {
   /// `deadline` is in monotonic nanoseconds, see ``Loop/now()``.
   @discardableResult
   package func submit(
-    _ operation: ClerkOperation, client: Int = 0, deadline: UInt64,
+    _ operation: ClerkOperation, client: Int = 0, deadline: UInt64, now: Moment = Loop.now(),
     completion: @escaping Completion
   ) -> OperationID {
-    let id = clients[client].clerk.submit(operation, deadline: deadline, now: Loop.now())
-    clients[client].completions[id] = completion
+    let id = clients[client].clerk.submit(operation, deadline: deadline, now: now)
+    clients[client].completions[id] = Waiter(completion: completion)
     pendingCount += 1
     markDue(client)
     return id
@@ -150,12 +160,12 @@ package final class ClerkLoop {
     swap(&inputs, &clients[client].inputs)
     contact.note(effects.links)
     let connects = effects.links.contains { if case .connect = $0 { true } else { false } }
-    if connects, certificates?.renew() ?? false { secure() }
+    if connects { renewCertificates() }
     loop.perform(effects.links)
     for (id, outcome, _) in effects.finished {
-      guard let completion = clients[client].completions.removeValue(forKey: id) else { continue }
+      guard let waiter = clients[client].completions.removeValue(forKey: id) else { continue }
       pendingCount -= 1
-      completion(id, outcome)
+      waiter.completion(id, outcome)
     }
   }
 }

@@ -17,7 +17,9 @@ package final class Clients {
   }
 
   private let host: ClerkLoop
-  private var finished: [Finished] = []
+  @exclusivity(unchecked) private var finished: [Finished] = []
+  /// One for each clerk.
+  private var completions: [ClerkLoop.Completion] = []
   package private(set) var now: Moment
   /// Whether to retry host names that do not exist, because they may be created soon.
   private let waitsForHosts: Bool
@@ -35,17 +37,25 @@ package final class Clients {
       endpoints: controllers, clients: count, settings: settings, certificates: certificates)
     self.waitsForHosts = waitsForHosts
     now = Loop.now()
+    completions = (0..<count).map { [unowned self] client in
+      { [unowned self] in finished.append(Finished(client: client, operation: $0, outcome: $1)) }
+    }
   }
 
   /// Queues an operation for a clerk. The next ``turn(until:)`` sends it. Its time counts from this
   /// call, because the caller may have worked for long since the last turn.
   package func submit(_ operation: ClerkOperation, client: Int = 0, timeout: UInt64) -> OperationID
   {
-    let (deadline, overflow) = Loop.now().monotonic.addingReportingOverflow(timeout)
-    return host.submit(operation, client: client, deadline: overflow ? .max : deadline) {
-      [unowned self] in
-      finished.append(Finished(client: client, operation: $0, outcome: $1))
-    }
+    submit(operation, client: client, timeout: timeout, from: Loop.now())
+  }
+
+  /// The same for a caller that has just read the clock.
+  package func submit(_ operation: ClerkOperation, client: Int, timeout: UInt64, from now: Moment)
+    -> OperationID
+  {
+    host.submit(
+      operation, client: client, deadline: now.monotonic.addingClamped(timeout), now: now,
+      completion: completions[client])
   }
 
   /// Sends queued operations and waits for an event or `deadline` (monotonic nanoseconds). Returns
@@ -55,7 +65,11 @@ package final class Clients {
     host.wait(until: finished.isEmpty ? (deadline == .max ? nil : deadline) : 0)
     now = Loop.now()
     host.work()
-    defer { finished.removeAll(keepingCapacity: true) }
+    defer {
+      let count = finished.count
+      finished = []
+      if count > 1 { finished.reserveCapacity(count) }
+    }
     return finished
   }
 

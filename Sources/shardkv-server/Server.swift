@@ -36,6 +36,7 @@ struct Server: ~Copyable {
   /// There are more keys to free, so the next turn must not wait.
   private var keysWait = false
   private var turns = TurnMeasure()
+  private var idleTime = IdleTime()
   private var refusals = RareLine()
   /// Host names that were logged already. They cannot be compared with client addresses.
   private var namedHosts: [String] = []
@@ -148,7 +149,9 @@ struct Server: ~Copyable {
       storage.order(&effects.background)
       if !effects.scripts.isEmpty { scripts.order(effects.scripts) }
       keysWait = freeKeys()
-      turns.note(since: loop.wokeAt)
+      let done = Loop.monotonic()
+      turns.note(from: loop.wokeAt, to: done)
+      if let change = idleTime.note(from: loop.wokeAt, to: done) { inputs.append(change) }
       if supervised?.awaitsReadiness == true, node.canServeClients {
         supervised?.openPorts(loop, log)
       }
@@ -361,31 +364,5 @@ struct Server: ~Copyable {
     }
     log.write(.info, "stopped")
     return stop
-  }
-}
-
-/// The durations of the event loop's turns.
-private struct TurnMeasure {
-  /// Seconds that count as recent, including the current one.
-  private static let secondsMax = 60
-
-  private var longest: UInt64 = 0
-  /// The longest turn of each recent second; the current one is last.
-  private var recent: [UInt64] = [0]
-
-  /// Records a turn that began at `start`, in monotonic nanoseconds.
-  mutating func note(since start: UInt64) {
-    let now = Loop.monotonic()
-    let microseconds = (now - min(start, now)) / 1_000
-    longest = max(longest, microseconds)
-    recent[recent.count - 1] = max(recent[recent.count - 1], microseconds)
-  }
-
-  /// The longest turn ever and the longest recent one, in microseconds. Starts the next second.
-  mutating func next() -> (UInt64, UInt64) {
-    let most = recent.max() ?? 0
-    recent.append(0)
-    if recent.count > Self.secondsMax { recent.removeFirst() }
-    return (longest, most)
   }
 }

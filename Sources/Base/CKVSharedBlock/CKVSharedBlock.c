@@ -82,6 +82,8 @@ void *shardkv_block_make(size_t size) {
   if (is_keeper && class < classes) block = take_spare(class);
   // The allocator gives 16 bytes more where it could do nothing with them.
   if (is_keeper && !block && class + 1 < classes) block = take_spare(class + 1);
+  // Not by malloc, which may give a buffer that is half as large again.
+  if (!block && size >= 64 << 10 && posix_memalign((void **)&block, 16, size)) return NULL;
   if (!block) block = malloc(size);
   if (!block) return NULL;
   if (size >= SHARDKV_HUGE_BYTES_MIN) shardkv_prefer_huge_pages(block, size);

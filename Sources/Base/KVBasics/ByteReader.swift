@@ -97,8 +97,14 @@ package struct ByteReader: Sendable {
   package mutating func raw(count: Int, _ field: String) throws(ByteError) -> [UInt8] {
     let start = offset
     try skip(count, field)
-    if count < [UInt8].largeBytesMin { return Array(bytes[start..<offset]) }
-    return bytes[start..<offset].withUnsafeBytes { [UInt8](large: $0) }
+    return bytes.withUnsafeBytes { bytes in
+      let part = UnsafeRawBufferPointer(rebasing: bytes[start..<start + count])
+      if count >= [UInt8].largeBytesMin { return [UInt8](large: part) }
+      return [UInt8](unsafeUninitializedCapacity: count) { memory, length in
+        UnsafeMutableRawBufferPointer(memory).copyMemory(from: part)
+        length = count
+      }
+    }
   }
 
   /// Skips a blob of at most `limit` bytes, and returns its position in ``bytes``.

@@ -55,6 +55,13 @@ extension FeatureLevel {
   package var versionsSharedState: Bool { self >= .sharedState }
   /// Many members of a set or sorted set are added or removed run by run, which gives other runs.
   package var changesRunsInBulk: Bool { self >= .seven }
+  /// A member of a large sorted set keeps its place among the members when its score changes.
+  package var replacesScores: Bool { self >= .seven }
+
+  /// Short reads and writes of a clerk, and their replies, share frames. This depends on the
+  /// programs at both ends of a connection, not on the level of a group.
+  package var batchesRequests: Bool { self >= .seven }
+
   /// Forwarded commands of several clients share a request, and pipelines are no transactions.
   package var batchesPipelines: Bool { self >= .seven }
   /// Equal blocking pops of a transaction are one change of their list, with one revision.

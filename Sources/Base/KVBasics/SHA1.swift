@@ -15,6 +15,12 @@ package struct SHA1: Hashable, Sendable {
     }
   }
 
+  /// Used by dictionaries instead of the standard hash: these bits are mixed already.
+  package func _rawHashValue(seed: Int) -> Int {
+    let mixed = (UInt64(words[0]) << 32 | UInt64(words[1])) ^ UInt64(truncatingIfNeeded: seed)
+    return Int(truncatingIfNeeded: (mixed &* 0x9E37_79B9_7F4A_7C15) >> 24)
+  }
+
   /// The 40 hexadecimal digits in lower case.
   package var digits: [UInt8] {
     (0..<40).map { place in
@@ -24,22 +30,26 @@ package struct SHA1: Hashable, Sendable {
   }
 
   /// Reads 40 hexadecimal digits in either case; `nil`: these are not.
-  package init?(digits: [UInt8]) {
-    guard digits.count == 40 else { return nil }
-    words = .zero
-    for (place, digit) in digits.enumerated() {
-      guard let value = Self.value(of: digit) else { return nil }
-      words[place / 8] = words[place / 8] << 4 | value
-    }
-  }
+  package init?(digits: [UInt8]) { self.init(digits: digits, in: digits.indices) }
 
-  private static func value(of digit: UInt8) -> UInt32? {
-    switch digit {
-    case 0x30...0x39: UInt32(digit - 0x30)
-    case 0x41...0x46: UInt32(digit - 0x37)
-    case 0x61...0x66: UInt32(digit - 0x57)
-    default: nil
+  /// The same for a part of the bytes.
+  package init?(digits: [UInt8], in range: Range<Int>) {
+    guard range.count == 40, range.lowerBound >= 0, range.upperBound <= digits.count else {
+      return nil
     }
+    var isValid = true
+    digits.withUnsafeBytes { digits in
+      for place in 0..<5 {
+        let eight = digits.loadUnaligned(
+          fromByteOffset: range.lowerBound + 8 * place, as: SIMD8<UInt8>.self)
+        let (digit, letter) = (eight &- 0x30, (eight | 0x20) &- 0x61)
+        isValid = isValid && all((digit .< 10) .| (letter .< 6))
+        let values = SIMD8<UInt32>(
+          truncatingIfNeeded: digit.replacing(with: letter &+ 10, where: letter .< 6))
+        words[place] = (values &<< SIMD8(28, 24, 20, 16, 12, 8, 4, 0)).wrappedSum()
+      }
+    }
+    guard isValid else { return nil }
   }
 
   private mutating func add(_ bytes: UnsafeRawBufferPointer, at start: Int) {

@@ -23,7 +23,7 @@ extension Journal {
   package var wantedSpare: String? {
     let newest = segments[segments.count - 1]
     guard spares.isEmpty, waitingRemovals.isEmpty, removals.isEmpty, rotation.isEmpty,
-      newest.used > settings.segmentBytes / 2
+      newest.used > settings.segmentBytes / 4
     else { return nil }
     return FileNames.spare(made: lastSpareMade + 1)
   }
@@ -32,9 +32,15 @@ extension Journal {
   /// complete or does not exist.
   package static func makeSpare(_ name: String, _ settings: JournalSettings) -> [FileEffect] {
     let temporary = name + FileNames.temporarySuffix
-    return [.create(temporary)] + zeros(temporary, 0..<prewrittenBytes(settings))
-      + [.sync(temporary), .rename(temporary, to: name), .syncFolder]
+    let size = prewrittenBytes(settings)
+    let filling = stride(from: 0, to: size, by: syncedZerosMax).flatMap { start in
+      zeros(temporary, start..<min(size, start + syncedZerosMax)) + [.sync(temporary)]
+    }
+    return [.create(temporary)] + filling + [.rename(temporary, to: name), .syncFolder]
   }
+
+  /// The log's syncs wait behind those of a spare file. All of it at once takes 20 ms.
+  private static let syncedZerosMax = 256 << 10
 
   /// Returns writes that fill a range with zeros. They are split into pieces, so that other writes
   /// do not wait long. All pieces share one array, because clearing so much memory takes

@@ -123,7 +123,7 @@ package final class Folder {
       }
     case .remove(let name):
       forget(name)
-      guard unlinkat(descriptor, name, 0) == 0 else { throw StorageError("unlink", full(name)) }
+      try remove(name)
     case .syncFolder:
       try retrying("fsync", nil) { fsync(descriptor) }
     }
@@ -270,7 +270,7 @@ package final class Folder {
     close(files.remove(at: position).descriptor)
   }
 
-  private func retrying(_ call: String, _ name: String?, _ body: () -> Int32) throws(StorageError) {
+  func retrying(_ call: String, _ name: String?, _ body: () -> Int32) throws(StorageError) {
     while body() != 0 {
       if errno != EINTR { throw StorageError(call, name.map(full) ?? path) }
     }

@@ -1,3 +1,4 @@
+import CKVLargeBlocks
 import CKVSharedBlock
 import Glibc
 import KVBasics
@@ -36,6 +37,8 @@ package struct ProcessMemory: Sendable {
   private var pacing = AllocatorPacing()
 
   private static let lookNanoseconds: UInt64 = 1_000 * nanosecondsPerMillisecond
+  /// The most bytes of freed buffers that are kept for the next ones. They count as free memory.
+  private static let buffersBytesMax = 8 << 20
 
   /// - Parameter limit: a limit besides those of the system; 0: none at all.
   package init(limit: UInt64?) { given = limit }
@@ -57,6 +60,9 @@ package struct ProcessMemory: Sendable {
     if now >= lookAgainAt {
       lookAgainAt = now + Self.lookNanoseconds
       found = Self.limit(given: given, system: Self.systemLimit)
+      let share = found == 0 ? nil : found.map { Int(clamping: $0 / 64) }
+      shardkv_large_blocks_limit(min(share ?? .max, Self.buffersBytesMax))
+      shardkv_large_blocks_age()
     }
     return found == 0 ? nil : found
   }
@@ -87,7 +93,8 @@ package struct ProcessMemory: Sendable {
     let isExact = pacing.mayCount(isNearLimit: used >= limit / 2, now: now)
     if isExact {
       let begin = Loop.monotonic()
-      otherBytes = Int(clamping: allocatedBytes()) - keyBytes - shardkv_blocks_spare()
+      let spare = shardkv_blocks_spare() + shardkv_large_blocks_kept()
+      otherBytes = Int(clamping: allocatedBytes()) - keyBytes - spare
       pacing.lastCount = begin..<Loop.monotonic()
     }
     let allocated = min(used, UInt64(clamping: keyBytes + otherBytes))
@@ -106,6 +113,7 @@ package struct ProcessMemory: Sendable {
   private mutating func trim() {
     let begin = Loop.monotonic()
     shardkv_blocks_drop_spare()
+    shardkv_large_blocks_drop()
     giveFreeMemoryBack()
     (pacing.lastTrim, keptBytes) = (begin..<Loop.monotonic(), nil)
   }

@@ -171,7 +171,7 @@ extension CommandCall {
         last = try options.score(given.score, after: old)
         guard let new = last else { continue }
         if old == nil { added += 1 } else if old != new { changed += 1 }
-        if old != new { set.set(member, to: new) }
+        if old != new { set.set(member, to: new, from: old) }
       }
     }
     if added + changed > 0 { note(.sortedSet, options.isIncrement ? "zincr" : "zadd", 1) }
@@ -195,7 +195,7 @@ extension CommandCall {
     }
     let old = try change(1, .sortedSet) { set in
       let old = set.score(of: member)
-      if old != score { set.set(member, to: score) }
+      if old != score { set.set(member, to: score, from: old) }
       return old
     }
     if old != score { note(.sortedSet, "zadd", 1) }

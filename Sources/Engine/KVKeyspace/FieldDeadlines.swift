@@ -18,6 +18,8 @@ package struct FieldDeadlines: Sendable {
       ?? .max
   }
 
+  mutating func makeTemporary() { map.isTemporary = true }
+
   mutating func set(_ key: [UInt8], to deadline: UInt64) {
     let old: UInt64 = self.deadline(of: key)
     guard old != deadline else { return }

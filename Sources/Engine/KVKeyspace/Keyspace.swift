@@ -49,7 +49,8 @@ package struct Keyspace: Sendable {
   /// About how many bytes of memory all of this takes: each key, and each part of a large
   /// collection, has a share in the nodes of its map, and room that its allocation does not use.
   package var memoryBytes: Int {
-    [map, runs.map, index, fields.map].reduce(0) { $0 + $1.bytes + $1.count * Self.entryBytes }
+    let count = map.count + runs.map.count + index.count + fields.map.count
+    return map.bytes + runs.map.bytes + index.bytes + fields.map.bytes + count * Self.entryBytes
   }
 
   /// The part of ``memoryBytes`` that one key takes. Of a collection, about 4 MiB count at most.
@@ -66,6 +67,13 @@ package struct Keyspace: Sendable {
 
   /// When the next key or field expires; `UInt64.max`: none does.
   package var firstExpiry: UInt64 { isExpirySuspended ? .max : min(firstDeadline, fields.first) }
+
+  /// See ``ByteMap/isTemporary``.
+  package mutating func makeTemporary() {
+    (map.isTemporary, index.isTemporary) = (true, true)
+    runs.makeTemporary()
+    fields.makeTemporary()
+  }
 
   // Reading.
 

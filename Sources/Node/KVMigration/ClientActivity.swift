@@ -1,5 +1,14 @@
 import KVBasics
 
+/// How much clients need a node, which decides how much of it copies may use.
+package enum ClientLoad: Sendable {
+  case none
+  /// They are active, and leave time. Copies use that, in steps that delay no request for long.
+  case light
+  /// The node has no time left. Copies continue at a low rate.
+  case heavy
+}
+
 /// Whether clients are active, judged by their requests in the last quarter of a second.
 package struct ClientActivity: Sendable {
   private static let windowNanoseconds = 250 * nanosecondsPerMillisecond

@@ -40,6 +40,8 @@ package struct Migration: Sendable {
   private var shared = SharedStateSync()
   private var recovery = RecoveryState() { didSet { isBehind = recovery.cause != nil } }
   private var activity = ClientActivity()
+  /// Whether this node has time left.
+  package var hasIdleTime = false
   /// The term of the latest requests.
   private var term = Term.zero
   /// What the operator or the node must learn. The owner takes it.
@@ -65,8 +67,8 @@ package struct Migration: Sendable {
 
   // Facts.
 
-  /// Whether clients are active here, so that copies must leave them time.
-  package var areClientsActive: Bool { activity.isBusy }
+  /// How much clients need this node.
+  package var load: ClientLoad { !activity.isBusy ? .none : hasIdleTime ? .light : .heavy }
   /// The groups whose data was given up.
   package var givenUp: Set<GroupIdentity> { orphans.givenUp }
 
@@ -280,7 +282,7 @@ package struct Migration: Sendable {
 
   private var pace: CopyPace {
     let ordered = copies.newest?.goal.moveRate ?? 0
-    return CopyPace(rate: ordered > 0 ? ordered : settings.moveRate, isBusy: activity.isBusy)
+    return CopyPace(rate: ordered > 0 ? ordered : settings.moveRate, load: load)
   }
 
   /// The entries for a part of a shard that its owner still serves.

@@ -11,8 +11,6 @@ import ShardKV
 struct ShardCopies: Sendable {
   /// The most copies at a time; the others wait.
   static let copiesMax = 4
-  /// The most chunks of one copy that were proposed and not applied yet.
-  private static let awaitedMax = 128
   /// So few chunks may be missing when the shard moves, because no group serves it while they are
   /// sent.
   private static let lastChunksMax = 4
@@ -36,6 +34,8 @@ struct ShardCopies: Sendable {
     var awaited: [[UInt8]] = []
     var steppedAt: UInt64
     var nextAsk: UInt64 = 0
+    /// Whether the next request waits until chunks are applied.
+    var isHeld = false
     /// The size of the shard at its owner in bytes; 0: unknown.
     var total = 0
     /// Whether almost nothing was missing the last time.
@@ -144,8 +144,9 @@ struct ShardCopies: Sendable {
       else { continue }
       // The answer comes only once; this keeps the clock from standing still.
       progress[copy.shard]?.nextAsk = now + Self.followNanoseconds
-      guard known.awaited.count < Self.awaitedMax,
-        newest.owner(of: copy.shard) == copy.source,
+      progress[copy.shard]?.isHeld =
+        known.awaited.count >= pace.awaitedMax(roundTrip: known.roundTrip ?? 0)
+      guard progress[copy.shard]?.isHeld == false, newest.owner(of: copy.shard) == copy.source,
         let record = newest.record(of: copy.source)
       else { continue }
       if let room = leader.shardRoom, known.total - copy.bytes > room {
@@ -171,6 +172,7 @@ struct ShardCopies: Sendable {
     }
     if let place = known.awaited.lastIndex(of: copy.cursor) {
       known.awaited.removeFirst(place + 1)
+      if known.isHeld { known.nextAsk = now }
       known.steppedAt = now
     } else if !known.awaited.isEmpty, now > known.steppedAt + Self.stallNanoseconds {
       known.awaited = []
@@ -264,48 +266,5 @@ struct ShardCopies: Sendable {
         shard: shard, from: newest.owner(of: shard), bytes: machine.copy(of: shard)?.bytes ?? 0,
         total: known?.total ?? 0, rate: known?.rate.bytesPerSecond ?? 0, obstacle: obstacle)
     }
-  }
-}
-
-/// The speed at which shards may be copied.
-struct CopyPace: Sendable {
-  /// The speed that leaves clients most of a small machine.
-  private static let busyRate: UInt64 = 16 << 20
-
-  /// The limit that an operator has set, in bytes per second; 0: as fast as possible, and slowly
-  /// while clients are active.
-  var rate: UInt64
-  /// Whether clients are active here.
-  var isBusy: Bool
-
-  /// How many bytes an answer needs to keep the speed on a link with this round trip, in
-  /// nanoseconds. Half as much again is for the time in which they are made and sent.
-  func bytes(toFill roundTrip: UInt64) -> Int {
-    Int(min(1.5 * Double(rate > 0 ? rate : Self.busyRate) * Double(roundTrip) / 1e9, 1e9))
-  }
-
-  /// The time that so many bytes should take, in nanoseconds.
-  func time(of bytes: Int, isOwnerBusy: Bool) -> UInt64 {
-    let isSlow = isBusy || isOwnerBusy
-    guard rate > 0 || isSlow else { return 0 }
-    return UInt64(bytes) * 1_000_000_000 / (rate > 0 ? rate : Self.busyRate)
-  }
-}
-
-/// The recent speed in bytes per second.
-struct CopyRate: Sendable {
-  private var began: UInt64 = 0
-  private var bytes = 0
-  private(set) var bytesPerSecond = 0
-
-  /// Measured over half seconds.
-  mutating func add(_ count: Int, now: UInt64) {
-    if began == 0 { began = now }
-    bytes += count
-    let passed = now - min(now, began)
-    guard passed >= 500 * nanosecondsPerMillisecond else { return }
-    bytesPerSecond = Int(Double(bytes) * 1e9 / Double(passed))
-    began = now
-    bytes = 0
   }
 }

@@ -21,6 +21,10 @@ final class AcceptedLink: PortClient, @unchecked Sendable {
   @exclusivity(unchecked) var state: ClientState
   @exclusivity(unchecked) var standing: Standing
   @exclusivity(unchecked) var decoder = FrameDecoder()
+  /// The replies of this turn, if the caller reads batches.
+  @exclusivity(unchecked) var replies = MessageBatch()
+  /// Whether the table of callers no longer has it.
+  @exclusivity(unchecked) var isRemoved = false
   var identity = CallerIdentity()
   @exclusivity(unchecked) var login = Login.everybody
   @exclusivity(unchecked) var answers = AnswerForm.released
@@ -52,6 +56,18 @@ final class AcceptedLink: PortClient, @unchecked Sendable {
   /// The replica that has opened the connection, if it was one.
   var peer: ReplicaID? { if case .peer(let hello) = standing { hello.from } else { nil } }
   var isClient: Bool { if case .client = standing { true } else { false } }
+
+  /// Whether the connection has ended and all its requests are answered.
+  var isDone: Bool { endsAt != nil && openRequests <= 0 }
+
+  func endRequest(_ id: UInt64) {
+    openRequests -= 1
+    if !queued.isEmpty { queued[id] = nil }
+  }
+
+  func flushReplies(into outbox: inout Outbox) {
+    if !replies.isEmpty { outbox.write(on: connection) { replies.flush(into: &$0) } }
+  }
 
   /// The caller's name for log lines.
   var name: String { login.isNamed ? "\(login.text) at \(from)" : from }

@@ -25,6 +25,8 @@ struct Callers: Sendable {
   /// Connections that do not take what was sent, and those that have enough for this turn.
   private var congested: Set<ConnectionID> = []
   private var filled: Set<ConnectionID> = []
+  /// The callers that may have ``AcceptedLink/replies``.
+  private var batched: [AcceptedLink] = []
   /// Log lines about failed logins.
   var refusals = RareLine()
   /// The last logged reason for refusing a hello, and when.
@@ -57,11 +59,6 @@ struct Callers: Sendable {
 
   func contains(_ connection: ConnectionID) -> Bool { self[connection] != nil }
 
-  /// Whether this replica has opened the connection.
-  mutating func isPeer(_ replica: ReplicaID, on connection: ConnectionID) -> Bool {
-    self[connection]?.peer == replica
-  }
-
   /// The callers that meet a condition, in the order of their connections.
   private func links(where isMeant: (AcceptedLink) -> Bool) -> [AcceptedLink] {
     var found: [AcceptedLink] = []
@@ -84,7 +81,10 @@ struct Callers: Sendable {
   }
 
   mutating func remove(_ connection: ConnectionID) {
-    if let link = self[connection] { table.remove(link) }
+    if let link = self[connection] {
+      table.remove(link)
+      link.isRemoved = true
+    }
     congested.remove(connection)
     forwarders.remove(connection)
   }
@@ -131,18 +131,6 @@ struct Callers: Sendable {
 
   mutating func keepWaiting(_ connection: ConnectionID) {
     self[connection]?.standing = .claimant
-  }
-
-  /// - Returns: the ID of a skipped request that has ended with these bytes.
-  mutating func received(_ bytes: [UInt8], on connection: ConnectionID) -> UInt64? {
-    let link = self[connection]
-    link?.decoder.append(bytes)
-    return link?.decoder.takeSkipped()
-  }
-
-  /// The next complete message; `nil`: there is none, or the connection is gone.
-  mutating func nextMessage(on connection: ConnectionID) throws -> WireMessage? {
-    try self[connection]?.decoder.next()
   }
 
   /// Counts the incomplete frame of a client, after its complete ones were taken.
@@ -212,17 +200,26 @@ struct Callers: Sendable {
     busyNotices.until = max(busyNotices.until, time)
   }
 
-  /// Counts a request, and returns who has sent it; `nil`: the caller is no client.
-  mutating func beginRequest(on connection: ConnectionID) -> AcceptedLink? {
-    guard let link = self[connection], link.isClient else { return nil }
-    link.openRequests += 1
-    return link
+  /// Adds a reply to the caller's batch; `false`: it needs a frame of its own.
+  mutating func batch(
+    _ body: Reply.Body, to id: UInt64, of link: AcceptedLink, _ outbox: inout Outbox
+  )
+    -> Bool
+  {
+    guard link.decoder.hasReadBatch else { return false }
+    if link.replies.isFull { link.flushReplies(into: &outbox) }
+    let isFirst = link.replies.isEmpty
+    guard link.replies.add(body, to: id) else { return false }
+    if isFirst { batched.append(link) }
+    return true
   }
 
-  mutating func endRequest(of requester: Requester) {
-    guard let link = self[requester.connection] else { return }
-    link.openRequests -= 1
-    if !link.queued.isEmpty { link.queued[requester.request] = nil }
+  /// Sends the batches of this turn.
+  @inline(__always)
+  mutating func flushBatches(into outbox: inout Outbox) {
+    if batched.isEmpty { return }
+    for link in batched where !link.isRemoved { link.flushReplies(into: &outbox) }
+    batched.removeEach()
   }
 
   /// A request waits in a queue of the service, or runs there.
@@ -251,11 +248,6 @@ struct Callers: Sendable {
   /// The other side has ended its direction of the connection.
   mutating func ended(_ connection: ConnectionID, now: UInt64) {
     self[connection]?.endsAt = now + timeout
-  }
-
-  /// Whether the connection has ended and all its requests are answered.
-  mutating func isDone(_ connection: ConnectionID) -> Bool {
-    self[connection].map { $0.endsAt != nil && $0.openRequests <= 0 } ?? false
   }
 
   /// Returns connections without a hello, ended ones whose answers take too long, and those whose

@@ -42,7 +42,7 @@ extension Node {
     case .finished(let connection):
       callers.ended(connection, now: now.monotonic)
       tell(.withdrawn(request: nil, on: connection))
-      closeIfAnswered(connection)
+      if callers[connection]?.isDone == true { close(connection, nil) }
     case .closed(let connection, _, _):
       outbox.drop(connection)
       callers.remove(connection)
@@ -64,13 +64,13 @@ extension Node {
   }
 
   private mutating func receive(_ bytes: [UInt8], on connection: ConnectionID) {
-    if let skipped = callers.received(bytes, on: connection) {
+    guard let link = callers[connection] else { return }
+    link.decoder.append(bytes)
+    if let skipped = link.decoder.takeSkipped() {
       outbox.send(.reply(Reply(id: skipped, body: .refused(.noRoom))), on: connection)
     }
     do {
-      while let message = try callers.nextMessage(on: connection) {
-        handle(message, on: connection)
-      }
+      while !link.isRemoved, let message = try link.decoder.next() { handle(message, from: link) }
       callers.countInput(on: connection, now: now.monotonic)
     } catch {
       effects.rarePaths.insert(.frameDamaged)
@@ -78,16 +78,16 @@ extension Node {
     }
   }
 
-  private mutating func handle(_ message: WireMessage, on connection: ConnectionID) {
-    if case .raft(let message) = message, message.to == identity.replica,
-      callers.isPeer(message.from, on: connection)
+  private mutating func handle(_ message: WireMessage, from link: AcceptedLink) {
+    let connection = link.connection
+    if case .raft(let message) = message, message.to == identity.replica, link.peer == message.from
     {
       return take(message, on: connection)
     }
-    if case .request(let request) = message, let link = callers.beginRequest(on: connection) {
+    if case .request(let request) = message, link.isClient {
+      link.openRequests += 1
       return handle(request, from: link)
     }
-    guard let link = callers[connection] else { return }
     switch (link.standing, message) {
     // Without a welcome the other node sends no request, as if the port were closed already.
     case (.stranger, .hello(let hello)) where hello.takesParts && succession.hasAnnouncedStop:
@@ -219,19 +219,10 @@ extension Node {
           LogEvent(.warning, "closed \(callers[connection]?.from ?? "a connection"): \(reason)"))
       }
     }
+    callers[connection]?.flushReplies(into: &outbox)
     outbox.flush(connection, into: &effects.links)
     effects.links.append(.close(connection))
     callers.remove(connection)
-  }
-
-  /// A caller's request was answered.
-  mutating func noteAnswer(to requester: Requester) {
-    callers.endRequest(of: requester)
-    closeIfAnswered(requester.connection)
-  }
-
-  private mutating func closeIfAnswered(_ connection: ConnectionID) {
-    if callers.isDone(connection) { close(connection, nil) }
   }
 
   /// Closes connections without a hello, and ended ones whose answers take too long.

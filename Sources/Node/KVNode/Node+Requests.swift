@@ -180,7 +180,7 @@ extension Node {
     case .redis, .scripts, .coordinator, .participant, .reader:
       return tell(.refused(requester, body))
     }
-    guard callers.contains(requester.connection) else { return }
+    guard let link = callers[requester.connection] else { return }
     switch body {
     case .refused(.sessionExpired): effects.rarePaths.insert(.sessionExpired)
     case .refused(.notReady): effects.rarePaths.insert(.shardNotReady)
@@ -188,10 +188,11 @@ extension Node {
     }
     if body.contentBytes > Self.checkedAnswerBytes {
       sendLarge(body, to: requester)
-    } else {
+    } else if !callers.batch(body, to: requester.request, of: link, &outbox) {
       outbox.send(.reply(Reply(id: requester.request, body: body)), on: requester.connection)
     }
-    noteAnswer(to: requester)
+    link.endRequest(requester.request)
+    if link.isDone { close(requester.connection, nil) }
   }
 
   private static var checkedAnswerBytes: Int { 16 << 10 }

@@ -104,6 +104,7 @@ package struct Node: Sendable {
       case .background(let result): backgroundDone(result)
       case .scripts(let results): tell(.scriptsFinished(results))
       case .wasBusy(let duration): wasBusy(since: lastTurn, for: duration)
+      case .idleTime(let isLeft): tell(.idleTimeChanged(isLeft: isLeft))
       case .measured(let process): counters.process = process
       case .noticed(let notices): counters.notices = notices
       case .settings(let new):
@@ -144,13 +145,19 @@ package struct Node: Sendable {
     demand = service.demand
     if demand.pausesCommits != raft.pausesCommits { raft.pauseCommits(demand.pausesCommits) }
     schedule.nextTurn = deadline(afterUpkeep: isUpkeepDue)
+    flushPorts()
+    var result = NodeEffects()
+    swap(&result, &effects)
+    return result
+  }
+
+  @inline(__always)
+  private mutating func flushPorts() {
+    callers.flushBatches(into: &outbox)
     outbox.flush(into: &effects.links)
     callers.flush(into: &effects.links, now: now.monotonic)
     service.flush(into: &effects.links, &effects.events)
     http.flush(into: &effects.links, &effects.events)
-    var result = NodeEffects()
-    swap(&result, &effects)
-    return result
   }
 
   private mutating func upkeepBeforeRequests() {

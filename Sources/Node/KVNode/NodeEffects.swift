@@ -29,6 +29,9 @@ package enum NodeInput: Sendable {
   indirect case scripts(ScriptResults)
   /// The last turn has taken so many nanoseconds; only for long ones.
   case wasBusy(UInt64)
+  /// Whether the loop has lately spent enough time waiting for copies to use it; after each change.
+  /// At first it has not.
+  case idleTime(isLeft: Bool)
   /// The resources that the process uses; now and then.
   indirect case measured(ProcessMeasure)
   /// The notices of the program around the node for its operator, which replace the previous ones.

@@ -61,6 +61,8 @@ package enum ServiceEvent: Sendable {
   indirect case scriptsFinished(ScriptResults)
   /// Whether what scripts have written is still being proposed in parts.
   case scriptWrites(areInParts: Bool)
+  /// Whether the node has time left that moves and backups may use.
+  case idleTimeChanged(isLeft: Bool)
   /// The turn at this monotonic time has taken long; both in nanoseconds.
   indirect case wasBusy(since: UInt64, duration: UInt64)
   /// A native write has waited for scripts or memory for too long, and needs an answer.

@@ -1,4 +1,5 @@
 import KVBasics
+import KVMigration
 import KVServices
 import KVShardCommands
 import KVShardMap
@@ -8,10 +9,9 @@ import ShardKV
 /// Requests of groups to which shards move.
 extension ShardGroupMachine {
   /// Answers a group that will own the shard.
-  /// - Parameter isBusy: whether clients are active, so that only as much is sent at a
-  ///   time as the link needs.
+  /// - Parameter load: while there is any, only as much is sent at a time as the link needs.
   func admitCopy(
-    of shard: ShardID, _ cursor: [UInt8], wantedBytes: Int, hasOverdueLock: Bool, isBusy: Bool,
+    of shard: ShardID, _ cursor: [UInt8], wantedBytes: Int, hasOverdueLock: Bool, load: ClientLoad,
     _ settings: NodeSettings, _ level: FeatureLevel
   ) -> Admission {
     guard level.allowsShardCopies else {
@@ -22,10 +22,10 @@ extension ShardGroupMachine {
     let busyChunks = max(settings.busyCopyChunksMax, wantedBytes / settings.copyChunkBytes)
     let answer = copy(
       of: shard, cursor: cursor, bytesMax: settings.copyChunkBytes,
-      chunksMax: min(isBusy ? busyChunks : .max, settings.copyChunksMax), level: level)
+      chunksMax: min(load == .none ? .max : busyChunks, settings.copyChunksMax), level: level)
     switch answer {
     case .part(var part):
-      part.isBusy = isBusy
+      part.isBusy = load == .heavy
       return .reply(.shardChunk(part.encoded()))
     case .lend(let ticket): return .propose(ShardCommand.encode(.lend(shard, ticket: ticket)))
     case .elsewhere: return .reply(wrongGroup(shard))

@@ -335,7 +335,7 @@ extension ShardGroupService {
     reads.keyUses.add(machine.noteUse(of: results.readKeys))
     namespaces.writesWaited(
       for: scripts.holdTime(of: results.number, now.monotonic), now: now.monotonic)
-    let step = scripts.finished(results)
+    let step = scripts.finished(results, now: now.monotonic)
     evictor.check(machine, memory)
     takeScriptEffects()
     for (requester, script) in results.continued { transactions.resume(script, of: requester) }

@@ -127,7 +127,7 @@ extension ShardGroupService {
       machine.admitCopy(
         of: shard, cursor, wantedBytes: wantedBytes,
         hasOverdueLock: transactions.hasOverdueLock(in: shard),
-        isBusy: migration.areClientsActive, settings, level)
+        load: migration.load, settings, level)
     case .native(.query(nil)):
       .reply(.configuration(migration.newestConfiguration(machine), controllers: []))
     case .peer(.namespace(let request), _, _):

@@ -13,15 +13,15 @@ extension Clerk {
   /// Lets an operation outlast its deadline, by ten minutes at most: as long as the node that has
   /// its request says that it works or sends long answers, and see ``wasBusy(since:for:)``.
   package mutating func waitForBusyNodes(_ id: OperationID) {
-    guard let deadline = operations[id]?.deadline else { return }
-    operations[id]?.patience = Pending.Patience(
-      submittedAt: now.monotonic, until: deadline + Self.extensionMax)
+    guard let slot = operations.slot(of: id) else { return }
+    operations.items[slot].patience = Pending.Patience(
+      submittedAt: now.monotonic, until: operations.items[slot].deadline + Self.extensionMax)
   }
 
   /// Lets an operation that ``waitForBusyNodes(_:)`` wait until this time for the answer of a node
   /// that cannot say whether it still works on it.
   package mutating func allowOlderNodes(_ id: OperationID, until time: UInt64) {
-    operations[id]?.olderNodesDeadline = time
+    if let slot = operations.slot(of: id) { operations.items[slot].olderNodesDeadline = time }
   }
 
   /// The caller's turn at `begin` has taken `duration` nanoseconds, and nothing was sent until its

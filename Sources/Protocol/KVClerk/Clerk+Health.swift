@@ -62,7 +62,7 @@ extension Clerk {
   private mutating func setPool(of party: Party, to addresses: [String]) {
     if parties[party] == nil {
       // There are usually few former parties, and hints are cheap to learn again.
-      if parties.count > 1_024 { parties = [:] }
+      if parties.count > 1_024 { (parties, routes) = ([:], LeaderRoutes()) }
       parties[party] = PartyState(seed: random.next())
     }
     guard parties[party]?.addresses != addresses else { return }
@@ -112,6 +112,7 @@ extension Clerk {
 
   /// The node at `address` does not lead the party.
   mutating func passOver(_ address: String, of party: Party, hint: String? = nil) {
+    routes.removeAll()
     if parties[party]?.preferred == address { parties[party]?.preferred = nil }
     if let hint {
       if parties[party] == nil { parties[party] = PartyState(seed: random.next()) }

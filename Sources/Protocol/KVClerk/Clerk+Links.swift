@@ -50,7 +50,8 @@ extension Clerk {
     if endpoints[index].connection == nil { connect(index) }
     if isOpen(index),
       endpoints[index].queue.isEmpty && endpoints[index].large.windowQueue.isEmpty
-        && hasRoomForRequest(on: index) || operations[id]?.isExempt == true
+        && hasRoomForRequest(on: index)
+        || operations.slot(of: id).map({ operations.items[$0].isExempt }) == true
     {
       return send(ticket, party, on: index)
     }
@@ -90,9 +91,10 @@ extension Clerk {
   /// Adds the request of an operation to the endpoint's buffer.
   private mutating func send(_ ticket: Ticket, _ party: Party, on index: Int) {
     let id = ticket.operation
-    guard isCurrent(ticket), let work = operations[id]?.work,
+    guard let slot = operations.slot(of: id), operations.items[slot].token == ticket.token,
       let connection = endpoints[index].connection
     else { return }
+    let work = operations.items[slot].work
     if let problem = mismatch(party, index) {
       passOver(endpoints[index].address, of: party)
       if isStray(index, for: party) { retire(index, Reason("leads to another node")) }
@@ -103,24 +105,24 @@ extension Clerk {
     {
       return refuseBeforeUpgrade(id, reason)
     }
-    if awaitsAnswer(to: id, on: index) {
+    if operations.items[slot].attempts > 0, awaitsAnswer(to: id, on: index) {
       operations[id]?.lastProblem = "\(endpoints[index].address): no reply yet"
       passOver(endpoints[index].address, of: party)
       return pause(id)
     }
-    let patience = LargeTraffic.extraTimeout(forBytes: work.byteCount)
+    let byteCount = work.byteCount
+    let patience = LargeTraffic.extraTimeout(forBytes: byteCount)
     if patience > 0, sendsLargeRequest(on: index) {
       return endpoints[index].large.queue.append((ticket, party))
     }
-    let needsWindow = work.needsWindow
+    let needsWindow = byteCount >= LargeTraffic.countedBytesMin && work.needsWindow
     if needsWindow, !hasRoomInWindow(on: index) {
       return endpoints[index].large.windowQueue.append((ticket, party))
     }
-    let write = stamp(id)
-    guard let body = work.body(write, at: operations[id]?.shard) else {
+    guard let body = work.body(stamp(at: slot), at: operations.items[slot].shard) else {
       return fail(id, .outcomeUnknown, "the request lost its number")
     }
-    let isExempt = operations[id]?.isExempt ?? false
+    let isExempt = operations.items[slot].isExempt
     if isExempt { endpoints[index].exempt += 1 }
     let request = attempts.insert(
       Attempt(
@@ -130,28 +132,26 @@ extension Clerk {
       endpoints[index].large.request = request
       endpoints[index].large.requestDeadline = now.monotonic + patience
     }
-    if needsWindow { endpoints[index].large.window.append((request, work.byteCount)) }
-    operations[id]?.attempts += 1
-    operations[id]?.lastEndpoint = endpoints[index].address
-    enter(.inFlight(request), id)
+    if needsWindow { endpoints[index].large.window.append((request, byteCount)) }
+    operations.items[slot].attempts += 1
+    operations.items[slot].lastEndpoint = endpoints[index].address
+    _ = operations.items[slot].enter(.inFlight(request))
     timeouts.append((request, now.monotonic + settings.attemptTimeout))
     endpoints[index].inFlight += 1
-    parties[party]?.pool.began(endpoints[index].backend)
-    if patience > 0, case .redis(let shard, let work) = body {
-      var head: [UInt8] = []
-      swap(&head, &endpoints[index].output)
-      FrameCodec.encodeHead(request, shard, work: work, into: &head)
-      effects.links += [.send(connection, head), .send(connection, work)]
-    } else {
-      FrameCodec.encode(.request(Request(id: request, body: body)), into: &endpoints[index].output)
+    if let place = parties.index(forKey: party) {
+      parties.values[place].pool.began(endpoints[index].backend)
     }
+    let takesBatches = min(settings.level, endpoints[index].welcome?.level ?? .zero).batchesRequests
+    endpoints[index].write(
+      Request(id: request, body: body), isLarge: patience > 0, takesBatches: takesBatches,
+      &effects.links)
     touch(index)
   }
 
   /// Why the node at this address is the wrong one.
   private func mismatch(_ party: Party, _ index: Int) -> String? {
     guard let welcome = endpoints[index].welcome else { return nil }
-    let address = endpoints[index].address
+    var address: String { endpoints[index].address }
     switch party {
     case .node: return nil
     case .controllers:
@@ -235,6 +235,7 @@ extension Clerk {
   mutating func flushLinks() {
     for index in touched {
       endpoints[index].isTouched = false
+      endpoints[index].flushBatch()
       guard let connection = endpoints[index].connection, !endpoints[index].output.isEmpty else {
         continue
       }
@@ -309,6 +310,7 @@ extension Clerk {
   mutating func failLink(_ index: Int, _ reason: Reason, isClosed: Bool, isSilent: Bool = false) {
     guard let connection = endpoints[index].connection else { return }
     let wasAtRest = isOpen(index) && isClosed && endpoints[index].isIdle
+    routes.removeAll()
     connections[connection] = nil
     if !isClosed { effects.links.append(.close(connection)) }
     let requests = attempts.keys { $0.connection == connection && !$0.isLate }

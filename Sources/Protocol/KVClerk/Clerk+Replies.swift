@@ -7,26 +7,28 @@ import KVWire
 extension Clerk {
   /// Processes a reply. A late reply to an earlier attempt can also finish the operation.
   mutating func handle(_ reply: Reply, _ connection: ConnectionID, _ index: Int) {
-    guard let attempt = attempts[reply.id], attempt.connection == connection,
-      let work = operations[attempt.operation]?.work
+    guard let place = attempts.slot(of: reply.id), case let attempt = attempts.items[place],
+      attempt.connection == connection, let slot = operations.slot(of: attempt.operation)
     else { return }
-    let id = attempt.operation
-    attempts[reply.id] = nil
+    let (id, work) = (attempt.operation, operations.items[slot].work)
+    attempts.vacate(place)
     endpoints[index].failures = 0
     if !attempt.isLate {
       let took = now.monotonic - min(attempt.sentAt, now.monotonic)
       requestEnded(attempt, .success, took: took)
       if work.isMutation { slowness.note(took, now: now.monotonic) }
     }
-    if parties[attempt.party]?.failures ?? 0 > 0 { parties[attempt.party]?.failures = 0 }
+    // Then there is nothing to learn about the party.
+    let isRouted = operations.items[slot].shard.flatMap { routes[$0] }?.endpoint == index
+    if !isRouted { parties[attempt.party]?.failures = 0 }
     if case .refused(let refusal) = reply.body {
       // The next attempt gets its own refusal.
       guard !attempt.isLate, let pending = operations[id] else { return }
       if case .look = pending.work { return forget(id) }
       return handle(refusal, of: pending, id, attempt)
     }
-    if parties[attempt.party]?.leaderless ?? 0 > 0 { parties[attempt.party]?.leaderless = 0 }
-    if attempt.party == .controllers { refreshing.owedSince = nil }
+    if !isRouted { parties[attempt.party]?.leaderless = 0 }
+    if case .controllers = attempt.party { refreshing.owedSince = nil }
     guard work.isAnswered(by: reply.body) else {
       operations[id]?.mayHaveBeenApplied = work.isMutation
       operations[id]?.lastProblem = "\(endpoints[index].address) sent the answer to another request"
@@ -37,8 +39,8 @@ extension Clerk {
       }
       return failLink(index, "sent the answer to another request", isClosed: false)
     }
-    if !work.isForAnyReplica, parties[attempt.party]?.preferred != endpoints[index].address {
-      parties[attempt.party]?.preferred = endpoints[index].address
+    if !isRouted, !work.isForAnyReplica {
+      noteLeader(of: attempt.party, at: index, shard: operations.items[slot].shard)
     }
     if case .user(.values(let request)) = work, reply.body == .redis([ResultKind.elsewhere]) {
       // The next attempt gets its own answer.
@@ -49,13 +51,29 @@ extension Clerk {
     complete(id, work, reply.body)
   }
 
+  private mutating func noteLeader(of party: Party, at index: Int, shard: ShardID?) {
+    guard let place = parties.index(forKey: party) else { return }
+    if parties.values[place].preferred != endpoints[index].address {
+      parties.values[place].preferred = endpoints[index].address
+      routes.removeAll()
+    }
+    guard let shard, !refreshing.isUnconfirmed, !endpoints[index].isSuspect,
+      let layout = configuration?.layout, case (let group, let record?)? = knownOwner(of: shard),
+      party == .group(group, record.identity)
+    else { return }
+    let route = LeaderRoutes.Route(group: group, identity: record.identity, endpoint: index)
+    routes.add(route, for: shard, in: layout)
+  }
+
   /// The request no longer counts for its connection.
   private mutating func requestEnded(_ attempt: Attempt, _ outcome: Outcome, took: UInt64? = nil) {
     let index = attempt.endpoint
     endpoints[index].inFlight -= 1
     if attempt.isExempt { endpoints[index].exempt -= 1 }
-    parties[attempt.party]?.pool.ended(
-      endpoints[index].backend, outcome, now: now.monotonic, took: took)
+    if let place = parties.index(forKey: attempt.party) {
+      parties.values[place].pool.ended(
+        endpoints[index].backend, outcome, now: now.monotonic, took: took)
+    }
     if !endpoints[index].queue.isEmpty || endpoints[index].large.hasQueued
       || endpoints[index].retirement != nil
     {
@@ -307,27 +325,30 @@ extension Clerk {
   }
 
   private mutating func finish(_ id: OperationID, _ outcome: ClerkOutcome) {
-    if operations[id]?.work.isUser == true {
-      effects.finished.append((id, outcome, operations[id]?.tag ?? 0))
+    if let slot = operations.slot(of: id), case .user = operations.items[slot].work {
+      effects.finished.append((id, outcome, operations.items[slot].tag))
     }
     forget(id)
   }
 
   /// Removes all references to an operation.
   mutating func forget(_ id: OperationID) {
-    guard let pending = operations.remove(id.rawValue) else { return }
-    if pending.work.isUser { userCount -= 1 }
-    if case .inFlight(let request) = pending.state, let attempt = attempts[request] {
-      attempts[request] = nil
+    guard let slot = operations.slot(of: id) else { return }
+    if case .inFlight(let request) = operations.items[slot].state,
+      let attempt = attempts.remove(request)
+    {
       requestEnded(attempt, .abandoned)
     }
-    for request in pending.late { attempts[request] = nil }
-    switch pending.work {
+    for request in operations.items[slot].late { attempts[request] = nil }
+    releaseNumber(at: slot)
+    let work = operations.items[slot].work
+    operations.vacate(slot)
+    switch work {
     case .refresh: refreshEnded()
     case .look(let address): refreshing.search.asked.remove(address)
     case .openSession(let key):
       if sessions[key].opening == id { sessions[key].opening = nil }
-    case .user: releaseNumber(of: pending)
+    case .user: userCount -= 1
     }
   }
 }

@@ -6,15 +6,20 @@ extension Clerk {
   /// Advances an operation until it is on a connection, or waits for a timer, a reply or another
   /// operation.
   mutating func advance(_ id: OperationID) {
-    guard operations[id]?.state == .ready, let work = operations[id]?.work else { return }
+    guard let slot = operations.slot(of: id), case .ready = operations.items[slot].state else {
+      return
+    }
+    let work = operations.items[slot].work
     if userCount == 0, !work.isUser { return forget(id) }
-    if case .user(.redis) = work, now.monotonic >= operations[id]?.sendBy ?? .max {
+    if case .user(.redis) = work, now.monotonic >= operations.items[slot].sendBy {
       return expire(id)
     }
-    guard let destination = destination(of: work, id) else { return }
-    if let key = operations[id]?.sessionKey, operations[id]?.write == nil {
-      guard takeNumber(id, in: key) else { return }
+    if let shard = routes.layout.flatMap({ work.leaderShard(in: $0) }), let route = routes[shard] {
+      operations.items[slot].shard = shard
+      guard isNumbered(id, work, slot) else { return }
+      return post(id, .group(route.group, route.identity), at: route.endpoint)
     }
+    guard let destination = destination(of: work, id), isNumbered(id, work, slot) else { return }
     let party = destination.party
     if party == .controllers, refreshing.owedSince == nil { refreshing.owedSince = now.monotonic }
     guard let endpoint = choose(party, destination, for: id) else {
@@ -24,6 +29,14 @@ extension Clerk {
       return pause(id, until: max(retryAt ?? 0, now.monotonic + jitter(settings.pause)))
     }
     post(id, party, at: endpoint)
+  }
+
+  /// Gives a write its number; `false`: it waits for that.
+  private mutating func isNumbered(_ id: OperationID, _ work: Pending.Work, _ slot: Int) -> Bool {
+    guard let key = work.sessionKey(at: operations.items[slot].shard),
+      case .none = operations.items[slot].write
+    else { return true }
+    return takeNumber(id, in: key)
   }
 
   /// Finds the party for an operation. If there is none, the operation waits, and the result is
@@ -128,6 +141,19 @@ extension Clerk {
     let length = jitter(settings.pause) << UInt64(min(pauses / 4, 3))
     let ticket = enter(.paused, id)
     timers.push(.wake(ticket), at: until ?? now.monotonic &+ length)
+  }
+}
+
+extension Pending.Work {
+  /// The shard of a frequent request that only its leader answers; `nil`: this is another request.
+  func leaderShard(in layout: ShardLayout) -> ShardID? {
+    switch self {
+    case .user(.get(let key, .linearizable)), .user(.write(let key, _)),
+      .user(.namespace(let key, _, _)):
+      layout.shard(of: key)
+    case .user(.redis(let shard, _, _)): shard
+    default: nil
+    }
   }
 }
 

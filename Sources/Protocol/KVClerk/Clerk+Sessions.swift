@@ -7,10 +7,11 @@ extension Clerk {
   /// Assigns the next number in the shard's session to a write. `false`: it waits for the session
   /// or its window.
   mutating func takeNumber(_ id: OperationID, in key: ShardID?) -> Bool {
-    if sessions[key].id == nil, let shard = key { deriveSession(for: shard) }
-    if let session = sessions[key].id {
+    if sessions.progress(of: key).id == nil, let shard = key { deriveSession(for: shard) }
+    if let session = sessions.progress(of: key).id, let slot = operations.slot(of: id) {
       if let number = sessions[key].take(window: settings.sessionWindow) {
-        operations[id]?.write = WriteID(session: session, sequence: number, firstUnanswered: 1)
+        operations.items[slot].write = WriteID(
+          session: session, sequence: number, firstUnanswered: 1)
         return true
       }
       operations[id]?.lastProblem =
@@ -75,21 +76,22 @@ extension Clerk {
   }
 
   /// Releases the number of a completed write.
-  mutating func releaseNumber(of pending: Pending) {
-    guard let write = pending.write, let key = pending.sessionKey,
-      sessions[key].id == write.session
+  mutating func releaseNumber(at slot: Int) {
+    guard let write = operations.items[slot].write, let key = operations.items[slot].sessionKey,
+      sessions.progress(of: key).id == write.session
     else { return }
-    sessions[key].release(write.sequence)
-    if !sessions[key].waiting.isEmpty { sessions.freed.append(key) }
+    if sessions[key].release(write.sequence) { sessions.freed.append(key) }
   }
 
   /// The current state of the session for the server. If the session is gone, the write keeps its
   /// previous stamp, which is lower and therefore safe.
-  mutating func stamp(_ id: OperationID) -> WriteID? {
-    guard var write = operations[id]?.write else { return nil }
-    if let key = operations[id]?.sessionKey, sessions[key].id == write.session {
-      write.firstUnanswered = sessions[key].first
-      operations[id]?.write = write
+  mutating func stamp(at slot: Int) -> WriteID? {
+    guard var write = operations.items[slot].write else { return nil }
+    if let key = operations.items[slot].sessionKey, case let session = sessions.progress(of: key),
+      session.id == write.session
+    {
+      write.firstUnanswered = session.first
+      operations.items[slot].write = write
     }
     return write
   }

@@ -22,19 +22,26 @@ package struct Clerk: Sendable {
   var effects = ClerkEffects()
 
   package internal(set) var configuration: Configuration? {
-    didSet { knowsConfiguration = configuration != nil }
+    didSet {
+      knowsConfiguration = configuration != nil
+      routes.removeAll()
+    }
   }
   /// Whether there is a ``configuration``, because copying that is slow.
   package private(set) var knowsConfiguration = false
   var hearsay = Hearsay()
   var refreshing = Refresh()
-  var operations = Slab<Pending>()
+  var routes = LeaderRoutes()
+  var operations = Slab(vacant: Pending(.refresh, deadline: 0))
   /// Callers' operations. Without any, the clerk's own requests pause, too.
   var userCount = 0
   var ready = Queue<Ticket>()
 
   /// Open requests by id.
-  var attempts = Slab<Attempt>()
+  var attempts = Slab(
+    vacant: Attempt(
+      operation: OperationID(rawValue: 0), connection: ConnectionID(.node, 0), endpoint: 0,
+      party: .controllers, sentAt: 0))
   /// Requests by time. All have the same timeout.
   var timeouts = Queue<(request: UInt64, at: UInt64)>()
   var timers = TimerHeap<ClerkTimer>()
@@ -159,7 +166,9 @@ package struct Clerk: Sendable {
   /// Sends an operation however many others are open, and does not count it towards
   /// ``ClerkSettings/requestsPerLinkMax``. For requests that are no load, and for those that open
   /// requests may be waiting for. The caller must limit their number.
-  package mutating func exemptFromLimit(_ id: OperationID) { operations[id]?.isExempt = true }
+  package mutating func exemptFromLimit(_ id: OperationID) {
+    if let slot = operations.slot(of: id) { operations.items[slot].isExempt = true }
+  }
 
   /// Sends the operation of a Redis client no more. It fails as `unavailable`, unless a request for
   /// it is open: then the reply to that one still counts.
@@ -179,6 +188,7 @@ package struct Clerk: Sendable {
   package mutating func turn(_ now: Moment, _ inputs: [LinkInput]) -> ClerkEffects {
     self.now = Moment(
       monotonic: max(self.now.monotonic, now.monotonic), wall: now.wall)
+    if userCount > 1, !inputs.isEmpty { effects.finished.reserveCapacity(min(userCount, 64)) }
     for input in inputs {
       switch input {
       case .accepted, .finished, .congested, .name, .certified: break
@@ -207,9 +217,10 @@ package struct Clerk: Sendable {
     return result
   }
 
-  mutating func start(_ pending: Pending) -> OperationID {
+  mutating func start(_ pending: consuming Pending) -> OperationID {
+    let deadline = pending.deadline
     let id = OperationID(rawValue: operations.insert(pending))
-    if pending.deadline < .max { timers.push(.deadline(id), at: pending.deadline) }
+    if deadline < .max { timers.push(.deadline(id), at: deadline) }
     ready.append(Ticket(operation: id, token: 0))
     return id
   }
@@ -217,13 +228,15 @@ package struct Clerk: Sendable {
   /// Changes the state of an operation, which invalidates the tickets of the previous one.
   @discardableResult
   mutating func enter(_ state: Pending.State, _ id: OperationID) -> Ticket {
-    let token = operations[id]?.enter(state) ?? 0
+    let token = operations.slot(of: id).map { operations.items[$0].enter(state) } ?? 0
     let ticket = Ticket(operation: id, token: token)
-    if state == .ready { ready.append(ticket) }
+    if case .ready = state { ready.append(ticket) }
     return ticket
   }
 
-  func isCurrent(_ ticket: Ticket) -> Bool { operations[ticket.operation]?.token == ticket.token }
+  func isCurrent(_ ticket: Ticket) -> Bool {
+    operations.slot(of: ticket.operation).map { operations.items[$0].token } == ticket.token
+  }
 
   private mutating func fireTimers() {
     while let timeout = timeouts.first, timeout.at <= now.monotonic {
@@ -251,7 +264,9 @@ package struct Clerk: Sendable {
 
   /// Avoids needless wake-ups, and frees memory.
   private mutating func dropSpentTimers() {
-    while let timeout = timeouts.first, attempts[timeout.request].map(\.isLate) ?? true {
+    while let timeout = timeouts.first,
+      attempts.slot(of: timeout.request).map({ attempts.items[$0].isLate }) ?? true
+    {
       _ = timeouts.popFirst()
     }
     while let timer = timers.first, !matters(timer) { _ = timers.popFirst() }
@@ -268,7 +283,7 @@ package struct Clerk: Sendable {
 
   private func matters(_ timer: TimerHeap<ClerkTimer>.Timer) -> Bool {
     switch timer.kind {
-    case .deadline(let id): operations[id] != nil
+    case .deadline(let id): operations.slot(of: id) != nil
     case .wake(let ticket): isCurrent(ticket)
     case .greeting(let connection):
       connections[connection].map { endpoints[$0].welcome == nil } ?? false

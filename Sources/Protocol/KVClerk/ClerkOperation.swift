@@ -9,6 +9,12 @@ package struct OperationID: RawRepresentable, Hashable, Comparable, Sendable {
   // Explicit, because other modules would otherwise call the generic comparison.
   package static func == (left: Self, right: Self) -> Bool { left.rawValue == right.rawValue }
   package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
+
+  /// Used by dictionaries instead of the standard hash, which takes several times as long.
+  package func _rawHashValue(seed: Int) -> Int {
+    let mixed = (rawValue ^ UInt64(truncatingIfNeeded: seed)) &* 0x9E37_79B9_7F4A_7C15
+    return Int(truncatingIfNeeded: mixed ^ mixed &>> 32)
+  }
 }
 
 /// The guarantees for a read, and which replicas may answer it.
@@ -23,13 +29,14 @@ package enum ReadConsistency: Hashable, Sendable {
   case stale
 }
 
+/// Large and rare cases are `indirect`, because every operation has space for the largest other.
 package enum ClerkOperation: Hashable, Sendable {
   case get(key: [UInt8], ReadConsistency = .linearizable)
   /// A write, applied at most once.
   case write(key: [UInt8], WriteOperation)
   /// A transaction, applied at most once. The reply is `redis` with a ``TransactAnswer``. The
   /// session of this shard numbers it; `nil`: that of ``TransactRequest/home(in:)``.
-  case transact(ShardID?, TransactRequest)
+  indirect case transact(ShardID?, TransactRequest)
   /// A consistent read of several keys. The reply is `redis`, for ``ValuesRequest/answer(_:)``.
   case values(ValuesRequest)
   /// A request for the namespace of etcd's API that has this key. The reply is `redis`. The work
@@ -41,19 +48,19 @@ package enum ClerkOperation: Hashable, Sendable {
   /// A change of the configuration, applied at most once. With `expected`, it fails as `invalid`
   /// unless that configuration is the newest. This prevents conflicts between administrators, and
   /// late effects of an interrupted command.
-  case control(ControlCommand, expected: ConfigNumber? = nil)
+  indirect case control(ControlCommand, expected: ConfigNumber? = nil)
   /// Computes the result of a change without applying it. The reply is `planned` with the new
   /// configuration, or `done` if nothing would change. A change that would be refused fails as
   /// `invalid` with the reason.
-  case plan(ControlCommand)
+  indirect case plan(ControlCommand)
   /// Registers a group's replicas at the controllers. Sent by its leader.
-  case register(GroupID, GroupRecord)
+  indirect case register(GroupID, GroupRecord)
   /// Reports a group's state to the controllers, and requests a configuration by number, or the
   /// newest. Sent by its leader.
   indirect case report(ConfigNumber?, GroupReport)
   /// A request to the leader of a group at the given addresses. Refusals are returned as replies,
   /// except for redirects and requests to wait.
-  case toGroup(GroupID, GroupRecord, Request.Body)
+  indirect case toGroup(GroupID, GroupRecord, Request.Body)
   /// A Redis client's request to the owner of the shard. A write is repeated only while it was
   /// certainly not applied, because it has no number that would identify a repetition.
   case redis(ShardID, work: [UInt8], isWrite: Bool)
@@ -63,19 +70,19 @@ package enum ClerkOperation: Hashable, Sendable {
   /// A membership change for the group's leader at these addresses, or the controllers' leader for
   /// ``GroupID/none``. `done` means that the change has started. A refusal fails as `invalid` with
   /// the reason and advice.
-  case membership(GroupID, GroupRecord?, MembershipCommand)
+  indirect case membership(GroupID, GroupRecord?, MembershipCommand)
   /// A JSON document about machines for the controllers' leader. It may be carried out several
   /// times. The reply is `machines`, or `done` for a command.
   case machines([UInt8])
   /// Requests the status of one node, once.
   case status(address: String)
   /// Asks one node, once, which replicas of another group it can reach. Requires feature level 5.
-  case reach(address: String, GroupID, GroupRecord)
+  indirect case reach(address: String, GroupID, GroupRecord)
 }
 
 package enum ClerkOutcome: Hashable, Sendable {
   case reply(Reply.Body)
-  case failed(ClerkError)
+  indirect case failed(ClerkError)
 }
 
 /// Why an operation failed.

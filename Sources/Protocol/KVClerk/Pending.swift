@@ -16,6 +16,15 @@ enum Party: Hashable {
   case controllers
   case group(GroupID, GroupIdentity)
   case node(String)
+
+  /// Used by dictionaries instead of the standard hash, since each request looks its group up.
+  func _rawHashValue(seed: Int) -> Int {
+    switch self {
+    case .controllers: seed
+    case .group(let group, _): Int(group.rawValue) &+ seed
+    case .node(let address): address.utf8.reduce(seed) { $0 &* 31 &+ Int($1) }
+    }
+  }
 }
 
 /// An unfinished operation.
@@ -93,17 +102,21 @@ struct Pending {
   }
 
   /// The session for the operation; `.some(nil)`: the controllers' session.
-  var sessionKey: ShardID?? {
-    switch work {
+  @inline(__always)
+  var sessionKey: ShardID?? { work.sessionKey(at: shard) }
+}
+
+extension Pending.Work {
+  /// See ``Pending/sessionKey``.
+  func sessionKey(at shard: ShardID?) -> ShardID?? {
+    switch self {
     case .user(.write), .user(.transact), .user(.namespace(_, _, isNumbered: true)):
       shard.map { .some($0) } ?? nil
     case .user(.control): .some(nil)
     default: nil
     }
   }
-}
 
-extension Pending.Work {
   var isUser: Bool { if case .user = self { true } else { false } }
 
   /// Whether any replica may answer.
@@ -156,6 +169,7 @@ struct Attempt {
 
 /// An address with its connection.
 struct ServerLink {
+  private let anchor = Anchor()
   var address: String
   /// The form of ``address`` in pools.
   var backend: BackendAddress
@@ -183,6 +197,8 @@ struct ServerLink {
   var retirement: Reason?
   var decoder = FrameDecoder(limits: .greeting)
   var output: [UInt8] = []
+  /// The requests of this turn that follow ``output``.
+  var batch = MessageBatch()
   var queue = Queue<(ticket: Ticket, party: Party)>()
   var large = LargeTraffic()
   /// Open requests without late ones.
@@ -210,7 +226,9 @@ struct ServerLink {
     self.backend = backend
   }
 
-  var isIdle: Bool { queue.isEmpty && !large.hasQueued && inFlight == 0 && output.isEmpty }
+  var isIdle: Bool {
+    queue.isEmpty && !large.hasQueued && inFlight == 0 && output.isEmpty && batch.isEmpty
+  }
 }
 
 /// The session for exactly-once writes to a shard or the controllers.
@@ -237,9 +255,11 @@ struct ClerkSession {
   }
 
   /// Marks a number as completed.
-  mutating func release(_ number: UInt64) {
+  /// - Returns: whether operations wait.
+  mutating func release(_ number: UInt64) -> Bool {
     if number == first { first += 1 } else { answered.insert(number) }
     while !answered.isEmpty, answered.remove(first) != nil { first += 1 }
+    return !waiting.isEmpty
   }
 
   /// Starts again. Waiting operations remain.

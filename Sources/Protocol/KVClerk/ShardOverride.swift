@@ -45,6 +45,7 @@ extension Clerk {
       let owner, !owner.record.peerAddresses.isEmpty
     {
       hearsay.owners[shard] = ShardOverride(number: number, owner: owner)
+      routes.removeAll()
       return goOn(id, pending)
     }
     if let (group, record) = knownOwner(of: shard), let record,

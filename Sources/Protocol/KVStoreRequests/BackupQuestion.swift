@@ -114,7 +114,7 @@ package struct BackupPiece: Hashable, Sendable {
   package var clock: UInt64
   /// The change number of the shard.
   package var changes: UInt64
-  /// Whether clients write to the group.
+  /// Whether clients write to the group, and the replica has no time left.
   package var isBusy = false
   /// Whether the replica that answers is the leader, which has other work.
   package var isOfLeader = false

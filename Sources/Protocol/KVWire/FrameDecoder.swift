@@ -23,6 +23,11 @@ package struct FrameDecoder: Sendable {
   private var offset = 0
   private var skipped: Skipped?
   private var failure: WireError?
+  /// The unread messages of a ``MessageBatch``, whose frame is before `offset`.
+  private var batch = ByteReader([])
+  private var batchKind = FrameHeader.Kind.request
+  /// Whether the other side has sent a ``MessageBatch``, so that it also reads them.
+  package private(set) var hasReadBatch = false
 
   package init(limits: FrameLimits = .greeting) { self.limits = limits }
 
@@ -91,29 +96,35 @@ package struct FrameDecoder: Sendable {
       return try read()
     } catch {
       failure = error
-      buffer = []
-      offset = 0
+      (buffer, offset, batch) = ([], 0, ByteReader([]))
       throw error
     }
   }
 
   private mutating func read() throws(WireError) -> WireMessage? {
+    if !batch.isAtEnd { return try readFromBatch() }
+    if bufferedBytes == 0 { return nil }
     if bufferedBytes > Self.largeBytes, let work = try readLongWork() { return work }
     let start = offset
-    let found = try buffer.withUnsafeBufferPointer {
-      (bytes) throws(WireError) -> (WireMessage, end: Int)? in
+    // Not returned with the message, which would then be copied.
+    var (tail, isBatch) = (0..<0, false)
+    let message = try buffer.withUnsafeBufferPointer { (bytes) throws(WireError) -> WireMessage? in
       let rest = UnsafeRawBufferPointer(UnsafeBufferPointer(rebasing: bytes[start...]))
       guard let (kind, frame) = try Self.find(rest, limits) else { return nil }
       do throws(JSONError) {
-        return (try FrameCodec.decode(kind, frame), frame.tail.upperBound)
+        (tail, isBatch) = (frame.tail, try MessageBatch.isBatch(kind, frame))
+        if isBatch { return nil }
+        return try FrameCodec.decode(kind, frame)
       } catch {
         throw .badDocument(error)
       }
     }
-    guard let (message, end) = found else {
+    guard tail.upperBound > 0 else {
       if bufferedBytes > Self.largeBytes { reserveFrame() }
       return nil
     }
+    if isBatch { try beginBatch(tail) }
+    let end = tail.upperBound
     offset += end
     // An idle connection must not keep the memory of its last frames.
     if offset == buffer.count {
@@ -121,7 +132,27 @@ package struct FrameDecoder: Sendable {
     } else if end > Self.largeBytes {
       (buffer, offset) = (Array(buffer[offset...]), 0)
     }
+    if isBatch { return try readFromBatch() }
     return message
+  }
+
+  /// - Parameter tail: its position in the frame at `offset`.
+  private mutating func beginBatch(_ tail: Range<Int>) throws(WireError) {
+    guard tail.count <= MessageBatch.tailBytesMax else {
+      throw .tailTooLong(bytes: tail.count, limit: MessageBatch.tailBytesMax)
+    }
+    batchKind = buffer[offset] == FrameHeader.Kind.request.rawValue ? .request : .reply
+    batch = ByteReader(buffer, in: offset + tail.lowerBound..<offset + tail.upperBound)
+    hasReadBatch = true
+  }
+
+  private mutating func readFromBatch() throws(WireError) -> WireMessage {
+    defer { if batch.isAtEnd { batch = ByteReader([]) } }
+    do throws(ByteError) {
+      return try MessageBatch.read(batchKind, from: &batch)
+    } catch {
+      throw .badDocument(.badField("tail", problem: error.description))
+    }
   }
 
   private static let largeBytes = 1 << 20

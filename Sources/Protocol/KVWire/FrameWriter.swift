@@ -170,6 +170,14 @@ struct FrameWriter {
     }
   }
 
+  /// The same for a value of a request. Escapes and Base64 take longer than the tail.
+  mutating func value(_ name: StaticString, _ value: [UInt8]) {
+    let isForTail =
+      value.count > 64
+      && value.withUnsafeBytes { UTF8Scan.plainEnd($0, from: 0, to: 64) < 64 }
+    if isForTail { tail(name, value) } else { content(name, value) }
+  }
+
   /// Writes bytes into the tail, and their position into the document.
   mutating func tail(_ name: StaticString, _ value: [UInt8]) {
     self.name(name)

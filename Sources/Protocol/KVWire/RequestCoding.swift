@@ -14,11 +14,11 @@ extension Request {
       writer.wide("id", id)
       writer.content("key", key)
       switch operation {
-      case .put(let value), .append(let value): writer.content("value", value)
+      case .put(let value), .append(let value): writer.value("value", value)
       case .delete: break
       case .compareAndSet(let expected, let value):
-        if let expected { writer.content("expected", expected) }
-        writer.content("value", value)
+        if let expected { writer.value("expected", expected) }
+        writer.value("value", value)
       }
       writer.writeID(write)
     case .openSession(let shard):

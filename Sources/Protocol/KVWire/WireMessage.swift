@@ -264,7 +264,7 @@ package enum Refusal: Hashable, Sendable {
   /// This group does not serve the key's shard. The values are the number of the group's
   /// configuration, and the owner of the shard in it (`nil`: none). `ErrWrongGroup` in the classic
   /// design.
-  case wrongGroup(ConfigNumber, owner: ShardOwner? = nil)
+  indirect case wrongGroup(ConfigNumber, owner: ShardOwner? = nil)
   /// The shard or the configuration has not arrived yet. Try again a little later.
   case notReady
   /// Too many requests are active. Try again later.
@@ -278,7 +278,7 @@ package enum Refusal: Hashable, Sendable {
   /// The leadership was lost after the proposal: the write may have been applied, or may still be.
   case outcomeUnknown
   /// The request can never be carried out; the text has the reason and the next step.
-  case invalid(Reason)
+  indirect case invalid(Reason)
 }
 
 /// The owner of a shard, as reported by a group that does not serve it.

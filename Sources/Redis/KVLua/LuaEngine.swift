@@ -54,7 +54,7 @@ package final class LuaEngine: ScriptEngine {
   private var globals: Int32 = 0
   private var handler: Int32 = 0
   private var invoke: Int32 = 0
-  private var invocation: Int32 = 0
+  private var loaded: Int32 = 0
   private var functions = ScriptFunctions(seed: 0)
 
   /// The reason why there is no engine.
@@ -106,7 +106,7 @@ package final class LuaEngine: ScriptEngine {
     state.serverNames = Set(
       state.text(at: -1, state.main).split(separator: UInt8(ascii: " ")).map { Array($0) })
     lua.setTop(state.main, -2)
-    invocation = lua.reference(state.main, LuaLibrary.registry)
+    loaded = lua.reference(state.main, LuaLibrary.registry)
     invoke = lua.reference(state.main, LuaLibrary.registry)
     handler = lua.reference(state.main, LuaLibrary.registry)
     globals = lua.reference(state.main, LuaLibrary.registry)
@@ -166,31 +166,12 @@ package final class LuaEngine: ScriptEngine {
     if compiled.flags.isReadOnly { stage.isReadOnly = true }
     let lua = state.library
     let main = state.main
-    lua.rawGetIndex(main, LuaLibrary.registry, globals)
-    for (name, values) in [("KEYS", call.keys), ("ARGV", call.arguments)] {
-      state.push(.text(name), main)
-      lua.newTable(main, Int32(values.count), 0)
-      for (place, value) in values.enumerated() {
-        state.push(value, main)
-        lua.rawSetIndex(main, -2, Int32(place + 1))
-      }
-      lua.rawSet(main, -3)
-    }
-    lua.setTop(main, 0)
-    if call.part != .whole { prepare(compiled, call.part) }
-    lua.rawGetIndex(main, LuaLibrary.registry, handler)
-    lua.rawGetIndex(
-      main, LuaLibrary.registry, call.part == .whole ? compiled.function : invoke)
-    if call.part == .whole {
-      // The script may have given its function another one.
-      lua.rawGetIndex(main, LuaLibrary.registry, environment)
-      _ = lua.setEnvironment(main, -2)
-    }
+    let argumentCount = push(call, compiled, keepsLibrary: !stage.isPass)
     functions = ScriptFunctions(seed: stage.nextRandom())
     let limit = call.part == .functions ? Self.processorTime + Self.loadNanoseconds : nil
     let status = withUnsafeMutablePointer(to: &stage) { stage in
       state.call(
-        handler: 1, bytesGranted: bytesGranted,
+        arguments: argumentCount, handler: 1, bytesGranted: bytesGranted,
         { [unowned self] function, state in
           functions.run(function, self.state, state, on: stage)
         },
@@ -206,11 +187,33 @@ package final class LuaEngine: ScriptEngine {
     let isInterrupted = isVoid && !(state.isStopped && stop.isFor(batch))
     let end = isInterrupted ? .finished(.null) : self.end(status, call)
     lua.setTop(main, 0)
-    if state.bytes > bytesMax / 4 || lacksMemory {
-      state.collect()
-      if state.bytes > bytesMax / 2 { startAgain() }
+    // The variables of a library must not keep what a run has left that does not count.
+    if call.part != .whole, !stage.isPass,
+      isVoid || state.isStopped || status == LuaLibrary.memoryError
+    {
+      forgetLibrary(compiled)
     }
+    if state.bytes > bytesMax / 4 || lacksMemory { freeMemory() }
     return end
+  }
+
+  private func freeMemory() {
+    state.collect()
+    guard state.bytes > bytesMax / 4 else { return }
+    // Otherwise large variables of a library would make each call collect.
+    for library in compiled.values { forgetLibrary(library) }
+    state.collect()
+    if state.bytes > bytesMax / 2 { startAgain() }
+  }
+
+  /// The next call of one of its functions runs the library again.
+  private func forgetLibrary(_ library: Compiled) {
+    let (lua, main) = (state.library, state.main)
+    lua.rawGetIndex(main, LuaLibrary.registry, loaded)
+    lua.rawGetIndex(main, LuaLibrary.registry, library.function)
+    lua.pushNull(main)
+    lua.rawSet(main, -3)
+    lua.setTop(main, 0)
   }
 
   /// The nanoseconds for which this thread has run.
@@ -220,17 +223,39 @@ package final class LuaEngine: ScriptEngine {
     return UInt64(time.tv_sec) * 1_000 * nanosecondsPerMillisecond + UInt64(time.tv_nsec)
   }
 
-  /// Tells the prelude which function of a library to call.
-  private func prepare(_ library: Compiled, _ part: ScriptCall.Part) {
+  /// Pushes the handler for errors, the function to call, and its arguments.
+  /// - Parameter keepsLibrary: whether a function may come from an earlier run of its library.
+  /// - Returns: the number of arguments.
+  private func push(_ call: ScriptCall, _ compiled: Compiled, keepsLibrary: Bool) -> Int32 {
     let (lua, main) = (state.library, state.main)
-    lua.rawGetIndex(main, LuaLibrary.registry, invocation)
-    state.push(.text("chunk"), main)
-    lua.rawGetIndex(main, LuaLibrary.registry, library.function)
-    lua.rawSet(main, -3)
-    state.push(.text("name"), main)
-    if case .function(let name) = part { state.push(name, main) } else { lua.pushBoolean(main, 0) }
-    lua.rawSet(main, -3)
-    lua.setTop(main, 0)
+    lua.rawGetIndex(main, LuaLibrary.registry, handler)
+    if call.part != .whole { lua.rawGetIndex(main, LuaLibrary.registry, invoke) }
+    lua.rawGetIndex(main, LuaLibrary.registry, compiled.function)
+    switch call.part {
+    case .whole:
+      // The script may have given its function another one.
+      lua.rawGetIndex(main, LuaLibrary.registry, environment)
+      _ = lua.setEnvironment(main, -2)
+    case .functions: lua.pushBoolean(main, 0)
+    case .function(let name): state.push(name, main)
+    }
+    if call.part != .whole {
+      lua.pushBoolean(main, call.part != .functions && keepsLibrary ? 1 : 0)
+    }
+    for isKey in [true, false] {
+      let count = isKey ? call.keyCount : call.argumentCount
+      lua.newTable(main, Int32(count), 0)
+      for place in 0..<count {
+        call.withBytes(at: place, isKey: isKey) { state.push($0, main) }
+        lua.rawSetIndex(main, -2, Int32(place + 1))
+      }
+      lua.rawGetIndex(main, LuaLibrary.registry, globals)
+      state.push(name: isKey ? "KEYS" : "ARGV", main)
+      lua.pushCopy(main, -3)
+      lua.rawSet(main, -3)
+      lua.setTop(main, call.part == .whole ? -3 : -2)
+    }
+    return call.part == .whole ? 0 : 5
   }
 
   private func end(_ status: Int32?, _ call: ScriptCall) -> ScriptEnd {

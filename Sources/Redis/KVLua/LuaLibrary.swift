@@ -2,7 +2,7 @@ import Glibc
 
 /// The functions of the system's Lua 5.1 that scripts need (chapter 3 of its manual). They are
 /// looked up when the first script arrives, so that nothing of the library is needed to build.
-struct LuaLibrary: Sendable {
+final class LuaLibrary: Sendable {
   typealias State = OpaquePointer
   typealias Function = @convention(c) (State) -> Int32
   typealias Hook = @convention(c) (State, UnsafeMutableRawPointer?) -> Void

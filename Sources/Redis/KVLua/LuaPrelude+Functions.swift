@@ -1,8 +1,8 @@
 extension LuaPrelude {
   /// The part of the prelude that registers and calls the functions of libraries.
   static let functions = """
-    -- Functions. A library runs anew for each call, and registers them.
-    local invocation, registered = {}, nil
+    -- Functions. A library registers them when it runs, and `loaded` keeps them by its code.
+    local loaded, registered = {}, nil
     local function deny(text) error({err = 'ERR ' .. text}, 0) end
     local function lack(name)
       deny("Script attempted to access nonexistent global variable '" .. name .. "'")
@@ -59,15 +59,22 @@ extension LuaPrelude {
       if registered[name] then deny('Function already exists in the library') end
       registered[name] = {callback, about or false, list}
     end
-    local function invoke()
+    local function load(chunk)
       registered = {}
-      local isWell, problem = pcall(setfenv(invocation.chunk, environment))
+      local isWell, problem = pcall(setfenv(chunk, environment))
       local found = registered
       registered = nil
       if not isWell then error(problem, 0) end
-      if invocation.name then
-        return found[invocation.name][1](rawget(globals, 'KEYS'), rawget(globals, 'ARGV'))
-      end
+      return found
+    end
+    -- Without a name, it lists the functions.
+    local function invoke(chunk, name, keeps, keys, arguments)
+      -- The last library may have been interrupted.
+      registered = nil
+      local found = keeps and loaded[chunk] or load(chunk)
+      if keeps then loaded[chunk] = found end
+      if name then return found[name][1](keys, arguments) end
+      loaded[chunk] = nil
       local list = {}
       for name, item in next, found do list[#list + 1] = {name, item[2], item[3]} end
       return list

@@ -366,6 +366,6 @@ enum LuaPrelude {
         end
       end
     end
-    return environment, globals, describe, invoke, invocation, concat(written, ' ')
+    return environment, globals, describe, invoke, loaded, concat(written, ' ')
     """
 }

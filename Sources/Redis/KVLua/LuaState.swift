@@ -2,19 +2,19 @@ import Glibc
 
 /// Lua's functions, for callbacks from C, which can capture nothing. They are only reached when
 /// there is a library.
-private var lua: LuaLibrary {
+private let lua: LuaLibrary = {
   switch LuaLibrary.shared {
   case .success(let library): library
   case .failure(let missing): fatalError("invariant broken: a script runs, but \(missing.reason)")
   }
-}
+}()
 
 /// One state of Lua, with limits for its memory and time. It belongs to one thread.
 ///
 /// An error in Lua is a `longjmp` to the latest `lua_pcall`, and must not skip a frame of Swift's:
 /// - Too little memory could cause one in any function that a callback uses. So the allocator
-///   refuses nothing while Swift runs (``isPatient``), and the script gets its error when it
-///   continues.
+///   refuses nothing while Swift runs (``LuaMemory/isPatient``), and the script gets its error
+///   when it continues.
 /// - Callbacks return their errors, and the prelude raises them.
 /// - A script that must end gets `lua_error` itself as a debug hook.
 final class LuaState {
@@ -30,17 +30,15 @@ final class LuaState {
   typealias Functions = (LuaFunction, _ state: LuaLibrary.State) -> Int32
 
   let main: LuaLibrary.State
-  var library: LuaLibrary { lua }
-  private let bytesMax: Int
-  private(set) var bytes = 0
-  private var bytesGranted: Int = .max
+  let library = lua
+  private let memory = UnsafeMutablePointer<LuaMemory>.allocate(capacity: 1)
+  var bytes: Int { memory.pointee.bytes }
   /// Whether the last call was refused memory only because it was granted too little.
-  private(set) var lacksMemory: Bool = false
-  private(set) var isPatient = true
+  var lacksMemory: Bool { memory.pointee.lacksMemory }
   /// Whether the script that runs must end.
-  private(set) var isStopped = false
-  private var mustStop: () -> Bool = { false }
-  private var functions: Functions = { _, _ in 0 }
+  @exclusivity(unchecked) private(set) var isStopped = false
+  @exclusivity(unchecked) private var mustStop: () -> Bool = { false }
+  @exclusivity(unchecked) private var functions: Functions = { _, _ in 0 }
   /// The names of the prelude's functions in tables.
   var serverNames: Set<[UInt8]> = []
 
@@ -48,14 +46,12 @@ final class LuaState {
   ///   - bytesMax: the memory of a script and of everything that is kept for the next one.
   ///   - constants: global numbers and texts for the prelude.
   init(bytesMax: Int, constants: [(String, LuaValue)]) {
-    self.bytesMax = bytesMax
-    let place = UnsafeMutablePointer<UnsafeMutableRawPointer?>.allocate(capacity: 1)
-    place.initialize(to: nil)
-    guard let state = lua.newState(Self.allocate, place) else {
+    memory.initialize(to: LuaMemory(bytesMax: bytesMax))
+    guard let state = lua.newState(LuaMemory.allocate, memory) else {
       fatalError("there is no memory for a state of Lua")
     }
     main = state
-    place.pointee = Unmanaged.passUnretained(self).toOpaque()
+    memory.pointee.owner = Unmanaged.passUnretained(self).toOpaque()
     lua.openLibraries(state)
     lua.pushFunction(state, Self.callback, 0)
     setGlobal("native")
@@ -66,10 +62,8 @@ final class LuaState {
   }
 
   deinit {
-    var place: UnsafeMutableRawPointer?
-    _ = lua.allocator(main, &place)
     lua.close(main)
-    place?.deallocate()
+    memory.deallocate()
   }
 
   /// Sets a global of the prelude to the value on top.
@@ -116,20 +110,22 @@ final class LuaState {
     return 0
   }
 
-  /// Calls the function on top, and leaves its result, or the error as `handler` has changed it.
+  /// Calls the function below so many arguments, and leaves its result, or the error as `handler`
+  /// has changed it.
   /// - Parameter bytesGranted: a limit for this call that may be lower than that of the state.
   /// - Returns: `nil` if there was no error, otherwise Lua's number for its kind.
   func call(
-    handler: Int32, bytesGranted: Int = .max, _ functions: @escaping Functions,
+    arguments: Int32 = 0, handler: Int32, bytesGranted: Int = .max,
+    _ functions: @escaping Functions,
     mustStop: @escaping () -> Bool
   ) -> Int32? {
-    (self.bytesGranted, lacksMemory) = (bytesGranted, false)
+    (memory.pointee.bytesGranted, memory.pointee.lacksMemory) = (bytesGranted, false)
     (self.functions, self.mustStop, isStopped) = (functions, mustStop, false)
     _ = lua.setHook(
       main, Self.look, LuaLibrary.countMask, Self.instructionsBetweenLooks)
-    isPatient = false
-    let status = lua.call(main, 0, 1, handler)
-    isPatient = true
+    memory.pointee.isPatient = false
+    let status = lua.call(main, arguments, 1, handler)
+    memory.pointee.isPatient = true
     _ = lua.setHook(main, nil, 0, 0)
     (self.functions, self.mustStop) = ({ _, _ in 0 }, { false })
     return status == 0 ? nil : status
@@ -149,31 +145,10 @@ final class LuaState {
   private static func engine(of state: LuaLibrary.State) -> LuaState {
     var place: UnsafeMutableRawPointer?
     _ = lua.allocator(state, &place)
-    guard let engine = engine(at: place) else { fatalError("a state of Lua has no owner") }
-    return engine
-  }
-
-  private static func engine(at place: UnsafeMutableRawPointer?) -> LuaState? {
-    place?.load(as: UnsafeMutableRawPointer?.self).map {
-      Unmanaged<LuaState>.fromOpaque($0).takeUnretainedValue()
+    guard let owner = place?.assumingMemoryBound(to: LuaMemory.self).pointee.owner else {
+      fatalError("a state of Lua has no owner")
     }
-  }
-
-  private func admits(_ size: Int) -> Bool {
-    guard size <= bytesMax else { return false }
-    if size > bytesGranted { lacksMemory = true }
-    return size <= bytesGranted
-  }
-
-  private static let allocate: LuaLibrary.Allocator = { place, old, oldSize, newSize in
-    if let engine = engine(at: place) {
-      let growth = newSize - (old == nil ? 0 : oldSize)
-      if growth > 0, !engine.isPatient, !engine.admits(engine.bytes + growth) { return nil }
-      engine.bytes += growth
-    }
-    if newSize > 0 { return realloc(old, newSize) }
-    free(old)
-    return nil
+    return Unmanaged<LuaState>.fromOpaque(owner).takeUnretainedValue()
   }
 
   /// Once there is a reason to end, each further instruction is an error, so that no `pcall` of the
@@ -186,8 +161,8 @@ final class LuaState {
 
   private static let callback: LuaLibrary.Function = { state in
     let engine = engine(of: state)
-    engine.isPatient = true
-    defer { engine.isPatient = false }
+    engine.memory.pointee.isPatient = true
+    defer { engine.memory.pointee.isPatient = false }
     guard let function = LuaFunction(rawValue: Int(lua.toNumber(state, 1))) else { return 0 }
     return engine.functions(function, state)
   }
@@ -281,8 +256,14 @@ final class LuaState {
   }
 
   func push(_ text: [UInt8], _ state: LuaLibrary.State) {
-    text.withUnsafeBytes {
-      lua.pushText(state, $0.baseAddress?.assumingMemoryBound(to: CChar.self), $0.count)
-    }
+    text.withUnsafeBytes { push($0, state) }
+  }
+
+  func push(_ text: UnsafeRawBufferPointer, _ state: LuaLibrary.State) {
+    lua.pushText(state, text.baseAddress?.assumingMemoryBound(to: CChar.self), text.count)
+  }
+
+  func push(name: StaticString, _ state: LuaLibrary.State) {
+    push(UnsafeRawBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount), state)
   }
 }

@@ -1,7 +1,7 @@
 import Glibc
 
 /// A value of a script, with everything in it.
-indirect enum LuaValue: Equatable, Sendable {
+enum LuaValue: Equatable, Sendable {
   case null
   case boolean(Bool)
   case number(Double)

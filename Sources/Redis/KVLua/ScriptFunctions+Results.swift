@@ -34,7 +34,13 @@ extension ScriptFunctions {
 
   private func reply(_ pairs: [LuaValue.Pair], depth: Int) throws(LuaError) -> RESPReply {
     func field(_ name: String) -> LuaValue? {
-      pairs.first { $0.key == .text(name) }?.value
+      pairs.first {
+        if case .text(let key) = $0.key { key.elementsEqual(name.utf8) } else { false }
+      }?.value
+    }
+    // Lua lists the elements of a plain list in order.
+    if pairs.indices.allSatisfy({ pairs[$0].key == .number(Double($0 + 1)) }) {
+      return .array(try pairs.map { pair throws(LuaError) in try reply(pair.value, depth: depth) })
     }
     if case .text(let text)? = field("err") { return .error(Self.line(text)) }
     if case .text(let text)? = field("ok") { return .simple(Self.line(text)) }

@@ -43,13 +43,19 @@ struct ScriptFunctions {
     _ lua: LuaState, _ state: LuaLibrary.State, _ stage: UnsafeMutablePointer<ScriptStage>
   ) -> Int32 {
     let count = lua.count(state)
-    var request: [[UInt8]] = []
-    request.reserveCapacity(Int(count))
+    var (bytes, places) = ([UInt8](), [RESPRequest.Place]())
+    places.reserveCapacity(Int(count))
+    bytes.reserveCapacity(
+      (2..<max(2, count + 1)).reduce(0) { sum, place in
+        sum + (lua.kind(at: place, state) == .text ? lua.withText(at: place, state, \.count) : 24)
+      })
     var reply: RESPReply?
     for place in 2..<max(2, count + 1) {
+      let start = bytes.count
+      defer { places.append(RESPRequest.Place(start..<bytes.count)) }
       switch lua.kind(at: place, state) {
-      case .text: request.append(lua.text(at: place, state))
-      case .number: request.append(numberText(lua.number(at: place, state), digits: 17))
+      case .text: lua.withText(at: place, state) { bytes.append(contentsOf: $0) }
+      case .number: bytes += numberText(lua.number(at: place, state), digits: 17)
       default:
         reply = .error("ERR Lua redis lib command arguments must be strings or integers")
       }
@@ -57,7 +63,7 @@ struct ScriptFunctions {
     if count < 2 {
       reply = .error("ERR Please specify at least one argument for this redis lib call")
     }
-    let answer = reply ?? stage.pointee.call(request)
+    let answer = reply ?? stage.pointee.call(request: RESPRequest(bytes, places, places.indices))
     // Many arguments may leave no room for the answer.
     lua.library.setTop(state, 0)
     lua.library.pushBoolean(state, answer.isError ? 0 : 1)
@@ -67,9 +73,9 @@ struct ScriptFunctions {
 
   private func push(_ reply: RESPReply, _ lua: LuaState, _ state: LuaLibrary.State) {
     let library = lua.library
-    func pushTable(_ name: String, _ push: () -> Void) {
+    func pushTable(_ name: StaticString, _ push: () -> Void) {
       library.newTable(state, 0, 1)
-      lua.push(.text(name), state)
+      lua.push(name: name, state)
       push()
       library.rawSet(state, -3)
     }

@@ -49,9 +49,6 @@ struct ClientPause: Sendable {
 }
 
 extension RedisPort {
-  /// Whether a CLIENT PAUSE is in force, which needs the scripts.
-  package var hasPause: Bool { if case .some = pause { true } else { false } }
-
   /// Takes the scripts that the group knows.
   package mutating func learn(_ scripts: ScriptTexts) { pause?.scripts = scripts }
 

@@ -66,9 +66,10 @@ extension RedisPort {
         } else if hasPause, pause?.holds(request, of: client.session) == true {
           client.pipeline.bytes += request.cost
           client.pipeline.tail = .paused(request)
-        } else if let right, !isMonitored, let command = KeyedCommand(request, right: right),
-          add(command, of: client)
+        } else if let right, monitors.isEmpty, !siblings.haveMonitor,
+          let command = KeyedCommand(request, right: right), add(command, of: client)
         {
+          // `isMonitored` would copy the whole port here.
           last = command.facts
         } else {
           last = nil

@@ -17,11 +17,10 @@ extension RedisPort {
   mutating func submit(_ client: RedisClient) -> Submission {
     if client.hasGivenUp, dropsRequests(of: client) { return .answered }
     let requester = Requester(.redis, client.connection, request: client.pipeline.number)
-    if client.pipeline.stage == .tail, case .describe? = client.pipeline.tail {
-      return .action(nextForDetails(of: client, requester))
-    }
-    if client.pipeline.stage == .tail, case .paused(let request)? = client.pipeline.tail {
-      return resume(request, of: client)
+    switch client.pipeline.stage == .tail ? client.pipeline.tail : nil {
+    case .describe?: return .action(nextForDetails(of: client, requester))
+    case .paused(let request)?: return resume(request, of: client)
+    default: break
     }
     if !health.failed.isEmpty, refuseForFailedGroups(client) { return .answered }
     (client.pipeline.isSplitRun, client.pipeline.isShortcut) = (false, false)

@@ -111,7 +111,9 @@ package struct RedisPort: Sendable {
   var requestsLeft = 0
   var bytesLeft = 0
   private var nextPipeline: UInt64 = 1
-  var pause: ClientPause?
+  var pause: ClientPause? { didSet { hasPause = pause != nil } }
+  /// Whether a CLIENT PAUSE is in force, which needs the scripts. Stored, since each request asks.
+  package private(set) var hasPause = false
   /// Set while the node stops: until when commands may begin, in monotonic nanoseconds.
   var stopDeadline: UInt64?
   /// Where scans continue that a leader of the released version has answered.

@@ -78,6 +78,7 @@ package struct ScriptBatch: Sendable {
   /// Runs the scripts.
   package consuming func run(_ engine: inout some ScriptEngine) -> ScriptResults {
     var machine = machine
+    if !proposed.isEmpty { machine.makeTemporary() }
     for entry in proposed {
       if entry.kind == .command {
         _ = machine.apply(

@@ -5,7 +5,9 @@ import ShardKV
 extension ScriptScheduler {
   /// When to look at the running scripts again.
   @inline(__always)
-  package var deadline: UInt64 { main.hasBatch || slow.hasBatch ? nextLimit : .max }
+  package var deadline: UInt64 {
+    min(commitWait.deadline, main.hasBatch || slow.hasBatch ? nextLimit : .max)
+  }
 
   private var nextLimit: UInt64 {
     guard let running = main.running else { return slow.deadline }

@@ -63,6 +63,7 @@ package struct ScriptScheduler: Sendable {
   var search = ScriptSearch()
   var large = LargeScripts()
   var engine = EngineMemory()
+  var commitWait = CommitWait()
   /// Writes of other clients that wait for the end of the batch.
   var held = Queue<ProposedWrite>()
   /// Whether other work than ``held`` waits for the batch in the main lane.
@@ -94,7 +95,7 @@ package struct ScriptScheduler: Sendable {
   @inline(__always)
   package var isReady: Bool { (!main.waiting.isEmpty || !slow.waiting.isEmpty) && canBegin }
   private var canBegin: Bool {
-    !isInParts && (slow.isReady || main.isReady && !engine.isWaiting)
+    !isInParts && (slow.isReady || main.isReady && !engine.isWaiting && !commitWait.isWaiting)
       && unconfirmed.values.reduce(0) { $0 + $1.results.replyBytes } <= Self.replyBytesMax
   }
   /// Whether a request waits for an answer.
@@ -272,7 +273,7 @@ package struct ScriptScheduler: Sendable {
 
   /// Takes the results of a batch; those of one that was given up are ignored.
   /// - Returns: the entry, which must be proposed before any other write.
-  package mutating func finished(_ results: ScriptResults) -> Step? {
+  package mutating func finished(_ results: ScriptResults, now: UInt64) -> Step? {
     if results.isOfSlowLane { slow.isLost = false } else { main.isLost = false }
     counts.finished += UInt64(results.counts.finished)
     counts.ended += UInt64(results.counts.ended)
@@ -290,7 +291,9 @@ package struct ScriptScheduler: Sendable {
     for job in results.handedOn.map({ batch.jobs[$0] }) where job.requester.origin != .coordinator {
       effects.append(.coordinate(job.requester, job.request))
     }
-    return results.entry == nil ? nil : commitStep(applied: .zero)
+    if results.entry == nil { return nil }
+    commitWait.proposed(results.number, now: now)
+    return commitStep(applied: .zero)
   }
 
   private mutating func runAgain(_ jobs: [Job], after batch: RunningBatch, _ results: ScriptResults)
@@ -312,6 +315,7 @@ package struct ScriptScheduler: Sendable {
       return abandoned.popLast().map { .order(.stop($0)) }
     }
     if let number = abandoned.popLast() { return .order(.stop(number)) }
+    commitWait.expire(now: now)
     if let step = commitStep(applied: applied) { return step }
     if !isRunning, let write = held.popFirst() { return .propose(write) }
     return watch(now: now).map { .order($0) }
@@ -335,6 +339,7 @@ package struct ScriptScheduler: Sendable {
 
   /// Takes the result of a ``Step``: ``StoreResult/ok`` if the batch counts.
   package mutating func complete(_ requester: Requester, _ completion: Completion, now: UInt64) {
+    commitWait.completed(requester.request, now: now)
     guard let batch = unconfirmed.removeValue(forKey: requester.request) else { return }
     switch completion {
     case .result(.ok):
@@ -371,7 +376,7 @@ package struct ScriptScheduler: Sendable {
     let jobs =
       main.abandon() + slow.abandon() + ran.flatMap(\.answered) + search.abandon() + large.abandon()
       + postponed
-    (ran, postponed) = ([], [])
+    (ran, postponed, commitWait) = ([], [], CommitWait())
     engine.finished(wanting: nil)
     for requester in jobs.map(\.requester) + held.removeAll().flatMap(\.requesters) {
       effects.append(.complete(requester, .refused(.notReady)))

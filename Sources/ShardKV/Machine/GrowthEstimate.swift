@@ -137,7 +137,7 @@ extension CommandDescription.Creation {
 
 extension ShardGroupMachine {
   /// About how many bytes of memory all keys take, with their values.
-  package var memoryBytes: Int { shards.reduce(0) { $0 + $1.keys.memoryBytes } }
+  package var memoryBytes: Int { shards.indices.reduce(0) { $0 + shards[$1].keys.memoryBytes } }
 
   /// The size of the values that reads go through, in bytes. Their time follows from it.
   package func scannedBytes(of commands: KeyedCommands) -> Int {

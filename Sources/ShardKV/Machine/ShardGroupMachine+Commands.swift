@@ -259,7 +259,11 @@ extension ShardGroupMachine {
     var budget = ReplyBudget(replyBytesMax, isDivisible: false)
     var call = makeCall(now: time)
     if let seed { (call.seed, call.mayWait, call.ownsAll) = (seed | 1 << 63, true, false) }
-    let reply = command.withArguments { execute($0, $1, in: nil, &call, &budget) }
+    var home: Int?
+    if layout.mapping == .slots, case .one(let slot) = command.facts.slots {
+      home = layout.shard(ofSlot: slot).index
+    }
+    let reply = command.withArguments { execute($0, $1, in: home, &call, &budget) }
     keyCounts += call.counts
     return reply ?? .null
   }

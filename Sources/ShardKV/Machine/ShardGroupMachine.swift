@@ -68,6 +68,8 @@ package struct ShardGroupMachine: Sendable {
   /// The feature level whose rules commands follow now. An entry keeps the result that it had when
   /// it was written, also where later levels correct it. Not part of the state.
   package var rules = FeatureLevel.zero
+  /// Whether this is a copy on which scripts run. Not part of the state.
+  var isTemporary = false
   /// The index of the last command that this value applied. Not part of the state.
   private var appliedIndex: UInt64 = 0
 

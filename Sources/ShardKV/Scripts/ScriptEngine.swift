@@ -6,8 +6,9 @@ import KVRedisCommands
 package struct ScriptCall: Sendable {
   package let text: [UInt8]
   package let digest: SHA1
-  package let keys: ArraySlice<[UInt8]>
-  package let arguments: ArraySlice<[UInt8]>
+  /// Has the keys, by their stored names, and then the other arguments.
+  private let request: RESPRequest
+  private let keyPlaces: Range<Int>
   package var part = Part.whole
 
   /// What is wanted of the text.
@@ -23,10 +24,37 @@ package struct ScriptCall: Sendable {
   package init(
     text: [UInt8], digest: SHA1, keys: ArraySlice<[UInt8]>, arguments: ArraySlice<[UInt8]>
   ) {
-    self.text = text
-    self.digest = digest
-    self.keys = keys
-    self.arguments = arguments
+    (self.text, self.digest) = (text, digest)
+    (request, keyPlaces) = (RESPRequest(keys + arguments), 0..<keys.count)
+  }
+
+  /// The call of EVAL or one of its variants.
+  init(text: [UInt8], digest: SHA1, _ command: KeyedCommand) {
+    (self.text, self.digest) = (text, digest)
+    (request, keyPlaces) = (command.arguments, 3..<3 + command.facts.keyPlaces.count)
+  }
+
+  package var keys: ArraySlice<[UInt8]> { keyPlaces.map { Array(bytes[range(ofKey: $0)]) }[...] }
+  package var arguments: ArraySlice<[UInt8]> { Array(request[keyPlaces.upperBound...])[...] }
+
+  package var keyCount: Int { keyPlaces.count }
+  package var argumentCount: Int { request.count - keyPlaces.upperBound }
+
+  /// Reads a key, or an argument, without copying it. Both are counted from 0.
+  package func withBytes(at place: Int, isKey: Bool, _ body: (UnsafeRawBufferPointer) -> Void) {
+    let range =
+      isKey
+      ? range(ofKey: keyPlaces.lowerBound + place) : request.range(keyPlaces.upperBound + place)
+    bytes.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[range])) }
+  }
+
+  private var bytes: [UInt8] { request.bytes }
+
+  /// Without the prefix of its database.
+  private func range(ofKey place: Int) -> Range<Int> {
+    let range = request.range(place)
+    guard !range.isEmpty, bytes[range.lowerBound] == 0 else { return range }
+    return range.suffix(DatabaseNames.split(request[place]).name.count)
   }
 }
 

@@ -170,15 +170,18 @@ package struct ScriptRun: Sendable {
   mutating func runScript(
     _ command: KeyedCommand, _ engine: inout some ScriptEngine
   ) -> CommandOutcome {
-    if command.description.name.hasPrefix("fcall") { return runFunction(command, &engine) }
-    if ReturnedMessages.isRequest(command) || ReturnedKeys.isRequest(command) {
+    let name = command.description.name
+    if name == "fcall" || name == "fcall_ro" { return runFunction(command, &engine) }
+    if command.facts.flags.contains(.readOnly),
+      ReturnedMessages.isRequest(command) || ReturnedKeys.isRequest(command)
+    {
       return .reply(.null)
     }
     let arguments = command.arguments
-    let name = command.description.name
-    let isKnown = name.hasPrefix("evalsha")
-    let digest = isKnown ? SHA1(digits: arguments[1]) : SHA1(of: arguments[1])
-    guard let digest, let text = isKnown ? stage.text(of: digest) : arguments[1] else {
+    let isKnown = name == "evalsha" || name == "evalsha_ro"
+    let given = isKnown ? nil : arguments[1]
+    let digest = given.map { SHA1(of: $0) } ?? SHA1(digits: arguments.bytes, in: arguments.range(1))
+    guard let digest, let text = given ?? stage.text(of: digest) else {
       return .reply(.error("NOSCRIPT No matching script. Please use EVAL."))
     }
     return run(command, text, digest, isKnown: isKnown, .whole, isReadOnly: false, &engine)
@@ -199,7 +202,7 @@ package struct ScriptRun: Sendable {
       return .reply(.error("ERR Can not execute a script with write flag using *_ro command."))
     }
     return run(
-      command, library.code, SHA1(of: library.code), isKnown: true, .function(function.name),
+      command, library.code, library.digest, isKnown: true, .function(function.name),
       isReadOnly: function.isReadOnly, &engine)
   }
 
@@ -208,18 +211,14 @@ package struct ScriptRun: Sendable {
     _ part: ScriptCall.Part, isReadOnly: Bool, _ engine: inout some ScriptEngine
   ) -> CommandOutcome {
     let arguments = command.arguments
-    let place = stage.place(of: Array(command.keys))
+    let place = stage.place(of: command)
     guard case .served = place else { return place.outcome }
     let mark = stage.mark
     stage.begin(
       isReadOnly: isReadOnly || command.description.flags.contains(.readOnly),
       database: ScriptCommand.database(of: arguments))
     stage.budget.allow(arguments)
-    let end = 3 + command.keys.count
-    var call = ScriptCall(
-      text: text, digest: digest,
-      keys: arguments[3..<end].map { DatabaseNames.split($0).name }[...],
-      arguments: Array(arguments[end...])[...])
+    var call = ScriptCall(text: text, digest: digest, command)
     call.part = part
     let result = engine.run(call, on: &stage)
     if case .ended = result { stage.forgetObstacle() }
@@ -235,7 +234,7 @@ package struct ScriptRun: Sendable {
     // A call whose reply is too long ends the script with an error that says nothing was changed.
     case .finished(let reply) where stage.refusal == nil && !stage.isExcess(reply):
       counts.finished += 1
-      if !isKnown { stage.addEvaluated(text) }
+      if !isKnown, !stage.machine.scripts.contains(digest) { stage.addEvaluated(text) }
       return .reply(reply)
     case .finished(let reply):
       isOver = true

@@ -29,11 +29,12 @@ package struct ScriptStage: Sendable {
   /// The keys that the present script has read, if its client wants to know them.
   var returnedKeys: ReturnedKeys?
   /// Whether scripts can use DEBUG.
-  private let allowsDebug: Bool
+  let allowsDebug: Bool
   var random: SeededGenerator
 
   /// The shards that scripts have used, as they were before.
-  private var used: [Int: ScriptWrites.Used] = [:]
+  private var used: [ScriptWrites.Used] = []
+  private var isUsed: [Bool] = []
   private var written: KeyedCommands = []
   var writtenBytes = 0
   /// The scripts that were loaded, and those that EVAL has run.
@@ -155,7 +156,7 @@ package struct ScriptStage: Sendable {
   var writes: ScriptWrites? {
     guard !written.isEmpty || !texts.isEmpty || !evaluated.isEmpty else { return nil }
     return ScriptWrites(
-      time: time, used: used.keys.sorted().compactMap { used[$0] }, commands: written, texts: texts,
+      time: time, used: used.sorted { $0.shard < $1.shard }, commands: written, texts: texts,
       evaluated: evaluated)
   }
 
@@ -206,9 +207,11 @@ package struct ScriptStage: Sendable {
   }
 
   /// Carries out a command of a script.
-  package mutating func call(_ words: [[UInt8]]) -> RESPReply {
+  package mutating func call(_ words: [[UInt8]]) -> RESPReply { call(request: RESPRequest(words)) }
+
+  /// The same for arguments that are together in memory.
+  package mutating func call(request arguments: RESPRequest) -> RESPReply {
     if let refusal { return .error(refusal.text) }
-    let arguments = RESPRequest(words)
     guard let description = CommandTable.standard.lookUp(arguments) else {
       return .error(Self.unknown(arguments).text)
     }
@@ -228,7 +231,7 @@ package struct ScriptStage: Sendable {
         if !command.isWrite { returnedKeys?.add(command.keys) }
         if case .some = planner { return rehearse(command) }
         let count: Int = written.count
-        let reply = execute(command, placeOf: place(of: Array(command.keys)))
+        let reply = execute(command, placeOf: place(of: command))
         if written.count > count, let error = charge(for: arguments) { return error }
         if case .error(let text, .tooLong) = reply { excess = text }
         return reply
@@ -258,43 +261,9 @@ package struct ScriptStage: Sendable {
     }
   }
 
-  private static func unknown(_ arguments: RESPRequest) -> CommandError {
-    // Redis checks that first.
-    if CommandTable.isUnservedForScripts(arguments) { return CommandError(notAllowed) }
-    return CommandError(
-      "ERR Unknown Redis command called from script"
-        + (CommandTable.isUnserved(arguments) ? " \(CommandTable.unservedNote)" : ""))
-  }
-
-  static let notAllowed = "ERR This Redis command is not allowed from script"
-  private static let refusedByRedis70: Set<String> = [
-    "blmove", "blpop", "brpop", "brpoplpush", "bzpopmax", "bzpopmin", "wait",
-  ]
-  private static let outOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
-
-  private func refusal(of description: CommandDescription, argumentCount: Int) -> String? {
-    if !description.subcommands.isEmpty { return "ERR Unknown Redis command called from script" }
-    if !description.accepts(argumentCount: argumentCount) {
-      return "ERR Wrong number of args calling Redis command from script"
-    }
-    if allowsDebug, description.name == "debug" { return nil }
-    // FLUSHALL deletes keys of other clients, and needs a right that the stage does not know.
-    if description.flags.contains(.noScript) || description.right == .administer {
-      return Self.notAllowed
-    }
-    if !machine.rules.hasNewerRedis, Self.refusedByRedis70.contains(description.name) {
-      return Self.notAllowed
-    }
-    let writes = description.flags.contains(.write) || description.name.hasSuffix("publish")
-    if isReadOnly, writes {
-      return "ERR Write commands are not allowed from read-only scripts."
-    }
-    return nil
-  }
-
   /// Carries out a command that is not in a script, but between them.
   mutating func execute(_ command: KeyedCommand) -> CommandOutcome {
-    let place = place(of: Array(command.keys))
+    let place = place(of: command)
     guard case .served = place else { return place.outcome }
     if refusesGrowth, command.growsData { return .reply(.error(Self.outOfMemory)) }
     return .reply(execute(command, placeOf: place))
@@ -312,8 +281,8 @@ package struct ScriptStage: Sendable {
     case .elsewhere:
       return .error("ERR Script attempted to access a non local key in a cluster node")
     }
-    var changes: UInt64 = 0
-    for key in command.keys { changes &+= use(machine.layout.shard(of: key).index) }
+    let changes = use(shardsOf: command, place)
+    if command.isWrite { machine.makeTemporary() }
     if let reply = machine.replyInstead(of: command, at: time) { return reply }
     guard fits(command) else { return .error(Self.outOfMemory) }
     let reply = machine.perform(command, at: time)
@@ -326,10 +295,7 @@ package struct ScriptStage: Sendable {
       readKeys += keys.prefix(max(0, Self.readKeysMax - readKeys.count))
     }
     guard command.isWrite else { return reply }
-    for key in command.keys {
-      changes &-= machine.shards[machine.layout.shard(of: key).index].keys.changes
-    }
-    if changes != 0 { note(command) }
+    if use(shardsOf: command, place) != changes { note(command) }
     return refusal.map { .error($0.text) } ?? reply
   }
 
@@ -364,6 +330,14 @@ package struct ScriptStage: Sendable {
     return place
   }
 
+  /// The same for the keys of a command.
+  func place(of command: KeyedCommand) -> ShardGroupMachine.Place {
+    guard case .none = planner, machine.locks.isEmpty, !command.facts.keyPlaces.isEmpty else {
+      return place(of: Array(command.keys))
+    }
+    return command.withArguments { machine.place(of: $0, $1, spansShards: true) }
+  }
+
   /// Ends the present script, which will run again.
   mutating func interrupt(_ obstacle: Obstacle) -> RESPReply {
     let error = CommandError("TRYAGAIN the keys are not here yet")
@@ -385,7 +359,19 @@ package struct ScriptStage: Sendable {
   /// Notes that scripts use a shard.
   /// - Returns: the number of its changes.
   mutating func use(_ shard: Int) -> UInt64 {
-    if used[shard] == nil { used[shard] = machine.use(of: shard) }
+    if isUsed.isEmpty { isUsed = Array(repeating: false, count: machine.shards.count) }
+    if !isUsed[shard] {
+      isUsed[shard] = true
+      used.append(machine.use(of: shard))
+    }
     return machine.shards[shard].keys.changes
+  }
+
+  /// - Returns: a number that differs after any change of these shards.
+  private mutating func use(shardsOf command: KeyedCommand, _ place: ShardGroupMachine.Place)
+    -> UInt64
+  {
+    if case .served(let home?) = place, !command.facts.keyPlaces.isEmpty { return use(home) }
+    return command.keys.reduce(0) { $0 &+ use(machine.layout.shard(of: $1).index) }
   }
 }

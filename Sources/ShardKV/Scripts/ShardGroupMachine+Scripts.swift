@@ -7,7 +7,7 @@ import KVShardMap
 extension ShardGroupMachine {
   /// - Returns: `false` if a shard has changed since the scripts ran, so that nothing was done.
   mutating func apply(_ writes: ScriptWrites) -> Bool {
-    guard writes.used.allSatisfy({ isUnchanged($0, since: writes.time) }) else { return false }
+    for used in writes.used where !isUnchanged(used, since: writes.time) { return false }
     if locksOut(writes.commands.lazy.flatMap(\.keys)) { return false }
     for text in writes.texts { store(text) }
     for text in writes.evaluated { store(text, isEvaluated: true) }
@@ -18,13 +18,22 @@ extension ShardGroupMachine {
     return true
   }
 
-  private func isUnchanged(_ used: ScriptWrites.Used, since time: UInt64) -> Bool {
+  /// Mutating, because the call would otherwise copy the machine.
+  private mutating func isUnchanged(_ used: ScriptWrites.Used, since time: UInt64) -> Bool {
     guard canServe(used.shard) else { return false }
     let keys = shards[used.shard.index].keys
     guard keys.changes == used.changes, keys.map.count == used.keys else { return false }
     // A key that expired in the meantime may not be removed yet.
     return time == clock || keys.firstExpiry >= clock
       || rules.expiresBesideLocks && firstUnlockedDeadline(in: used.shard.index) >= clock
+  }
+
+  /// Declares this a copy that will soon be dropped: see ``ByteMap/isTemporary``.
+  @inline(__always)
+  package mutating func makeTemporary() {
+    if isTemporary { return }
+    isTemporary = true
+    for index in shards.indices { shards[index].keys.makeTemporary() }
   }
 
   func use(of shard: Int) -> ScriptWrites.Used {

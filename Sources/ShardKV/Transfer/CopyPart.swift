@@ -22,7 +22,7 @@ package struct CopyPart: Hashable, Sendable {
   package var bytes: Int
   /// Whether the copy is complete with these chunks.
   package var isWhole: Bool
-  /// Whether clients are active at the owner, so that the copy should be slow.
+  /// Whether clients leave the owner no time, so that the copy should be slow.
   package var isBusy = false
   /// Whether a long value has changed again while it was sent. If that goes on, the copy never
   /// becomes complete.

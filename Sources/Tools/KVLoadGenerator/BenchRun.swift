@@ -12,6 +12,8 @@ package struct BenchRun: ~Copyable {
   let timeout: UInt64
   /// The open requests: `pipeline` places for each client.
   private var flights: [Flight?]
+  /// Their operations, which a search must find without copying the rest.
+  private var operations: [OperationID?]
   /// Free places in `flights`, oldest first.
   private var free = Queue<Int>()
   private var generator: SeededGenerator
@@ -39,7 +41,6 @@ package struct BenchRun: ~Copyable {
   private var invalid = 0
 
   private struct Flight {
-    var operation: OperationID
     var kind: BenchOperation
     var key: Int
     var token: Int?
@@ -57,6 +58,7 @@ package struct BenchRun: ~Copyable {
     self.clients = clients
     self.timeout = timeout
     flights = Array(repeating: nil, count: options.clients * options.pipeline)
+    operations = Array(repeating: nil, count: flights.count)
     free.append(contentsOf: Array(flights.indices))
     generator = SeededGenerator(seed: options.seed)
     mixTotal = options.mix.reduce(0) { $0 + $1.parts }
@@ -152,10 +154,12 @@ package struct BenchRun: ~Copyable {
       case .append: .write(key: keys.names[key], .append(value: value ?? []))
       case .delete: .write(key: keys.names[key], .delete)
       }
-    let id = clients.submit(operation, client: place / options.pipeline, timeout: timeout)
+    let id = clients.submit(
+      operation, client: place / options.pipeline, timeout: timeout, from: clients.now)
     issued += 1
+    operations[place] = id
     flights[place] = Flight(
-      operation: id, kind: kind, key: key, token: token, value: value, call: call,
+      kind: kind, key: key, token: token, value: value, call: call,
       intended: intended)
   }
 
@@ -179,10 +183,10 @@ package struct BenchRun: ~Copyable {
   private mutating func finish(_ finished: Clients.Finished, _ isStopping: Bool) throws(Failure) {
     let first = finished.client * options.pipeline
     let places = first..<first + options.pipeline
-    guard let place = places.first(where: { flights[$0]?.operation == finished.operation }),
-      let flight = flights[place]
+    guard let place = operations[places].firstIndex(of: finished.operation),
+      let flight = flights[place].take()
     else { return }
-    flights[place] = nil
+    operations[place] = nil
     free.append(place)
     let now = clients.now.monotonic
     let outcome = judge(finished.outcome)

@@ -115,8 +115,8 @@ package enum ServerSettings {
       "move-rate", in: "limits", .rate(64 << 10...1 << 50), example: "50MB/s", isReloadable: true,
       help:
         "The most that this node, while it leads, copies per second of shards that move to its "
-        + "group. If not set, as much as possible, but 16 MiB while clients are active. "
-        + "'shardkv-cli move-rate' overrides it while the cluster runs."),
+        + "group. If not set, as much as possible, but 16 MiB while clients keep a leader "
+        + "busy. 'shardkv-cli move-rate' overrides it while the cluster runs."),
     Setting(
       "disk-reserve", in: "limits", .bytes(0...1 << 50), example: "256MiB", isReloadable: true,
       help:

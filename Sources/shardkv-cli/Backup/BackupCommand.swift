@@ -36,7 +36,7 @@ let backupCommand = Command(
     Flag(
       "rate", value: "BYTES",
       help: "Read at most this much per second, such as 50MiB; at least 1MiB. Default: as fast as "
-        + "possible, but slowly while clients write."),
+        + "possible, but slowly while writes keep a leader busy."),
     Flag(
       "compare", variable: "",
       help: "With verify: compare all keys with the cluster, and exit with 1 if they differ."),

@@ -25,6 +25,22 @@ private let settings: JournalSettings = {
 }()
 
 struct FolderTests {
+  @Test(arguments: ["nobody", "link", "reader"])
+  func aLargeFileThatIsRemovedStaysWholeForOthers(other: String) throws {
+    let scratch = try Scratch()
+    let folder = try Folder.openEmpty(scratch.data)
+    let (size, path) = (20 << 20, scratch.data + "/a")
+    try folder.perform([.create("a"), .truncate("a", size: UInt64(size))])
+    if other == "link" { #expect(link(path, scratch.path + "/b") == 0) }
+    // O_PATH, with which the file can be watched without being open.
+    let file = open(path, other == "reader" ? O_RDONLY : 0o10000000)
+    defer { close(file) }
+    try folder.perform(.remove("a"))
+    var status = stat()
+    #expect(try fstat(file, &status) == 0 && folder.list().isEmpty)
+    #expect(status.st_size == (other == "nobody" ? 4 << 20 : size))
+  }
+
   @Test func effectsReachTheFiles() throws {
     let scratch = try Scratch()
     let folder = try Folder.openEmpty(scratch.data)

@@ -60,6 +60,51 @@ struct ByteMapTests {
     }
   }
 
+  /// Copies of copies, of which some borrow, are changed and dropped in any order.
+  @Test(arguments: 0..<8) func temporaryCopiesAreIndependent(seed: Int) {
+    var random = SeededGenerator(seed: UInt64(seed))
+    var copies = [(map: ByteMap(), model: ModelMap())]
+    for round in 0..<60 {
+      let place = random.next(in: 0..<copies.count)
+      for _ in 0..<(round == 0 ? 7_000 : random.next(in: 1...300)) {
+        let rows = copies[place].model.rows.count
+        // Removals in a row make nodes merge.
+        let key =
+          round % 3 == 2 && rows > 0
+          ? copies[place].model.rows[min(rows - 1, round * 50)].key
+          : Self.key(&random, shape: round == 0 || random.chance(0.5) ? 3 : 1)
+        if round % 3 == 2 {
+          _ = (copies[place].map.remove(key), copies[place].model.remove(key))
+        } else {
+          let (value, isAppend) = ([UInt8(round)], random.chance(0.3))
+          _ = isAppend ? copies[place].map.append(key, value) : copies[place].map.put(key, value)
+          _ = copies[place].model.put(key, value, isAppend: isAppend)
+        }
+      }
+      var copy = copies[random.next(in: 0..<copies.count)]
+      copy.map.isTemporary = random.chance(0.7)
+      copies.append(copy)
+      guard copies.count > 4 else { continue }
+      let dropped = copies.remove(at: random.next(in: 0..<copies.count))
+      dropped.map.checkStructure()
+      let isSame = dropped.map.model == dropped.model
+      #expect(isSame, "in round \(round)")
+    }
+  }
+
+  @Test func findsTheHighestKeyUpToAnother() {
+    var map = ByteMap()
+    func key(_ number: Int) -> [UInt8] { [UInt8(number >> 8), UInt8(number & 255)] }
+    for number in 0..<9_000 { _ = map.put(key(number), []) }
+    // Inner nodes keep separators whose keys are gone.
+    for number in 0..<9_000 where number % 3 != 2 { _ = map.remove(key(number)) }
+    let found = (0..<9_000).map { number in
+      key(number).withUnsafeBytes { map.find(atMost: $0).map { Array($0.key) } }
+    }
+    let isSame = found == (0..<9_000).map { $0 < 2 ? nil : key($0 - ($0 + 1) % 3) }
+    #expect(isSame)
+  }
+
   @Test(arguments: 0..<12) func agreesWithASortedArray(seed: Int) {
     var generator = SeededGenerator(seed: UInt64(seed))
     var map = ByteMap()

@@ -198,6 +198,20 @@ struct HeldShardTests {
     #expect(held.takeDiscarded().count == 1)
   }
 
+  @Test(arguments: [false, true]) func writesSlowABackupOnlyWithoutIdleTime(isIdle: Bool) throws {
+    var seat = try Seat()
+    _ = try Self.begin(&seat)
+    let state = try #require(seat.table.service.machine.hold(ShardID(3)))
+    var held = HeldShards(pieceBytesMax: 256 << 10, bugs: [])
+    held.hasIdleTime = isIdle
+    for _ in 0..<100 { held.noteEntry() }
+    let answer = held.begin(
+      BackupQuestion(ticket: 1), of: ShardID(3), state, Seat.group, GroupIdentity(rawValue: 2),
+      index: LogIndex(4), now: 1_000_000_000)
+    let isBusy: Bool? = if case .piece(let piece) = answer { piece.isBusy } else { nil }
+    #expect(isBusy == !isIdle)
+  }
+
   @Test func onlySoManyAreHeld() throws {
     var held = HeldShards(pieceBytesMax: 256 << 10, bugs: [])
     var seat = try Seat()

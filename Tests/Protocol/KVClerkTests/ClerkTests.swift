@@ -23,6 +23,16 @@ struct ClerkRoutingTests {
     #expect(cluster.clerk.nextDeadline == nil)
   }
 
+  @Test("requests of one turn share a frame, unless the server is older", arguments: [6, 7])
+  func batches(level: Int) throws {
+    let cluster = try FakeCluster()
+    try cluster.node("g2:1").level = level == 6 ? .six : .seven
+    let puts = (1...3).map { cluster.put("a", "\($0)") }
+    cluster.runUntilFinished()
+    #expect(puts.map(cluster.reply) == (1...3).map { .written(.written(version: $0)) })
+    #expect(cluster.hasGotBatch("g2:1") == (level == 7))
+  }
+
   @Test("a new leader is found by its hint, and asked first from then on")
   func leaderChange() throws {
     let cluster = try FakeCluster(holding: "1")

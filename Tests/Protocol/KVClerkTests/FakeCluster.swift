@@ -227,6 +227,10 @@ final class FakeCluster {
 
   func isConnected(to address: String) -> Bool { links.values.contains { $0.address == address } }
 
+  func hasGotBatch(_ address: String) -> Bool {
+    links.values.contains { $0.address == address && $0.decoder.hasReadBatch }
+  }
+
   /// Sends a message on every connection of a node.
   func send(_ message: WireMessage, from address: String) {
     for connection in links.keys.sorted() where links[connection]?.address == address {

@@ -41,6 +41,34 @@ struct FunctionTests {
     #expect(String(decoding: text, as: UTF8.self).contains(reason))
   }
 
+  @Test func aLibraryRunsOnceUntilItIsReplaced() throws {
+    var bench = try Bench()
+    let code =
+      "#!lua name=x\nlocal n = 0 redis.register_function('f', function() n = n + 1 return n end)"
+    _ = bench.loadLibrary(code)
+    #expect((1...3).map { _ in bench.ask("fcall", "f", "0") } == (1...3).map { .integer($0) })
+    _ = bench.loadLibrary(code.replacing("n = 0", with: "n = 10"), isReplacing: true)
+    #expect(bench.ask("fcall", "f", "0") == .integer(11))
+  }
+
+  @Test func aCallThatIsEndedLeavesNothingInVariables() throws {
+    var bench = try Bench(bytesMax: 4 << 20)
+    let code = """
+      #!lua name=x
+      local n = 0
+      redis.register_function('f', function(_, args)
+        n = n + 1
+        return args[1] and string.rep('x', 8e6) or n
+      end)
+      """
+    _ = bench.loadLibrary(code)
+    #expect(bench.ask("fcall", "f", "0", "large").isError)
+    // The next stage does not have the library, but the engine knows its text.
+    _ = bench.ask("get", "k")
+    _ = bench.loadLibrary(code)
+    #expect(bench.ask("fcall", "f", "0") == .integer(1))
+  }
+
   @Test func aLibraryIsOnlyReplacedOnRequest() throws {
     var bench = try Bench()
     _ = bench.loadLibrary(Self.code)

@@ -38,7 +38,7 @@ struct ScriptSchedulerTests {
 
   /// Runs the next batch, and returns its entry.
   private mutating func runBatch() throws -> ProposedWrite {
-    let step = scripts.finished(resultsOfBatch())
+    let step = scripts.finished(resultsOfBatch(), now: 0)
     return try #require(step.flatMap { if case .propose(let write) = $0 { write } else { nil } })
   }
 
@@ -76,7 +76,8 @@ struct ScriptSchedulerTests {
     try add("EVAL_RO echo,a1 1 b short", of: 4)
     func answered() throws -> [String] {
       let step =
-        scripts.finished(resultsOfBatch()) ?? scripts.next(isLeader: true, applied: .zero, now: 0)
+        scripts.finished(resultsOfBatch(), now: 0)
+        ?? scripts.next(isLeader: true, applied: .zero, now: 0)
       switch try #require(step) {
       case .propose(let write): scripts.complete(write.requester, .result(.ok), now: 0)
       case .confirm(let requester): scripts.complete(requester, .result(.ok), now: 0)
@@ -124,7 +125,7 @@ struct ScriptSchedulerTests {
   }
 
   private mutating func discardBatch() {
-    let step = scripts.finished(resultsOfBatch().discarded(wanting: 8_000))
+    let step = scripts.finished(resultsOfBatch().discarded(wanting: 8_000), now: 0)
     let effects = effects()
     #expect(step == nil && effects == [] && !scripts.isRunning && !scripts.isReady)
   }
@@ -152,11 +153,11 @@ struct ScriptSchedulerTests {
 
   @Test mutating func writesThatOutgrowTheFreeMemoryWaitForTheirShareAndThenFail() throws {
     try add("EVAL set,k1,a1 1 b x", of: 1)
-    _ = scripts.finished(resultsOfBatch(writeBytes: (10, 20)))
+    _ = scripts.finished(resultsOfBatch(writeBytes: (10, 20)), now: 0)
     #expect(!scripts.isReady && wanted == [.bytes(lasting: 0, peak: 20)])
     decide(.granted)
     let results = resultsOfBatch(writeBytes: (20, 20))
-    _ = scripts.finished(results)
+    _ = scripts.finished(results, now: 0)
     #expect(results.entry == nil && scripts.counts.ended == 1 && wanted == [])
   }
 

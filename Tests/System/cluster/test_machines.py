@@ -196,7 +196,7 @@ def test_a_wait_does_not_deny_the_change_when_the_controllers_fall_silent(start_
   store.cli("bench", "--mix=put=100", "-r", 200, "-d", 10_000, "-n", 1_000)
   store.cli("move-rate", "64KiB")
   leaving = store.cli.start("leave", 2, "--wait", "--timeout=3s", log="leave.log")
-  store.cli.wait_for("shards are moving", "status")
+  store.cli.wait_for(" moving; ", "status")
   store.kill("c1")
   assert leaving.wait(PATIENCE) != 0
   assert "the change is made" in pathlib.Path("leave.log").read_text()

@@ -68,15 +68,18 @@ extension ByteMap {
 
   /// Changes a value in place, which has `count` bytes afterwards. While `body` changes it, it also
   /// has all bytes that it had before.
-  /// - Parameter weight: how many elements are added; see ``Run``.
+  /// - Parameters:
+  ///   - weight: how many elements are added; see ``Run``.
+  ///   - spareMax: the most bytes that are allocated for later growth.
   mutating func resize(
-    _ key: UnsafeRawBufferPointer, to count: Int, weight: Int = 0, _ update: Update,
+    _ key: UnsafeRawBufferPointer, to count: Int, weight: Int = 0, spareMax: Int = .max,
+    _ update: Update,
     _ body: (UnsafeMutableRawBufferPointer) -> Void
   ) -> Changed {
     let none = UnsafeRawBufferPointer(start: nil, count: 0)
     var change = Change(
       key, none, update, keepsValue: true, countMin: count, isWeighted: isWeighted)
-    change.weightAdded = weight
+    (change.weightAdded, change.spareMax) = (weight, spareMax)
     let done = self.change(change)
     let entry = done.entry.unsafelyUnwrapped
     body(entry.mutableValue)
@@ -127,6 +130,7 @@ extension ByteMap {
     var bytesAdded = 0
     let isWeighted: Bool
     var weightAdded = 0
+    var spareMax = Int.max
     /// Whether the key is higher than all others, which probably means that keys arrive in
     /// ascending order.
     var isAtEnd = true
@@ -179,14 +183,17 @@ extension ByteMap {
 
   /// The root, after it was copied if another map shares it.
   private mutating func uniqueRoot() -> TreeNode {
-    if !isKnownUniquelyReferenced(&root) { root = root?.copy() ?? TreeNode.make(isLeaf: true) }
+    if !isKnownUniquelyReferenced(&root) {
+      root = root?.copy(borrowing: isTemporary) ?? TreeNode.make(isLeaf: true)
+    }
     return root.unsafelyUnwrapped
   }
 
   /// A child of a node that only this map uses, after it was copied if another map shares it.
   private static func uniqueChild(of view: NodeView, at index: Int) -> NodeView {
+    if !view.ownsChild(index) { _ = view.child(index).retain() }
     var child = view.child(index).takeRetainedValue()
-    if !isKnownUniquelyReferenced(&child) { child = child.copy() }
+    if !isKnownUniquelyReferenced(&child) { child = child.copy(borrowing: view.isBorrowing) }
     view.setChild(index, .passRetained(child))
     return child.view
   }
@@ -243,13 +250,15 @@ extension ByteMap {
     if change.isWeighted {
       change.weightAdded = Run.count(change.value) - Run.count(entry.value)
     }
-    if zeros == 0, entry.isUnique, entry.replaceValue(with: change.value, marks: marks) {
+    if zeros == 0, view.ownsKey(index), entry.isUnique,
+      entry.replaceValue(with: change.value, marks: marks)
+    {
       return entry
     }
     let next = KeyEntry.make(key: entry.key, marks: marks, value: change.value, zeros: zeros)
     next.lastUse = entry.lastUse
+    view.release(index..<index + 1)
     view.setKey(index, next)
-    entry.release()
     return next
   }
 
@@ -259,17 +268,19 @@ extension ByteMap {
   ) -> KeyEntry {
     let zeros = max(0, change.countMin - entry.value.count - change.value.count)
     change.bytesAdded = change.value.count + zeros
-    if entry.isUnique, entry.extendValue(by: change.value, zeros: zeros, marks: marks) {
+    if view.ownsKey(index), entry.isUnique,
+      entry.extendValue(by: change.value, zeros: zeros, marks: marks)
+    {
       return entry
     }
     // A value that has grown will probably grow again.
     let spare = change.bytesAdded == 0 ? 0 : (entry.value.count + change.bytesAdded) / 4
     let next = KeyEntry.make(
       key: entry.key, marks: marks, value: entry.value, suffix: change.value, zeros: zeros,
-      spare: spare)
+      spare: min(spare, change.spareMax))
     next.lastUse = entry.lastUse
+    view.release(index..<index + 1)
     view.setKey(index, next)
-    entry.release()
     return next
   }
 

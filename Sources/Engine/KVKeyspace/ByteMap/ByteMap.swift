@@ -16,6 +16,9 @@ package struct ByteMap: @unchecked Sendable {
   package internal(set) var bytes = 0
   /// Whether the nodes know how many elements their entries have: see ``Run``.
   let isWeighted: Bool
+  /// Whether this is a copy that will soon be dropped. Its first changes then cost a fraction, but
+  /// what they replace stays in memory for as long as it exists.
+  package var isTemporary = false
 
   package init() { isWeighted = false }
 
@@ -78,6 +81,25 @@ package struct ByteMap: @unchecked Sendable {
     }
     let place = view.locate(key)
     return place.isFound ? view.key(place.index) : nil
+  }
+
+  /// The entry with the highest key that is not above `key`. It is valid while the map is not
+  /// changed.
+  func find(atMost key: UnsafeRawBufferPointer) -> KeyEntry? {
+    guard let root else { return nil }
+    var (view, before) = (root.view, Unmanaged<TreeNode>?.none)
+    while !view.isLeaf {
+      let index = view.childIndex(key)
+      if index > 0 { before = view.child(index - 1) }
+      view = view.child(index)._withUnsafeGuaranteedRef { $0.view }
+    }
+    let place = view.locate(key)
+    if place.isFound { return view.key(place.index) }
+    if place.index > 0 { return view.key(place.index - 1) }
+    guard let before else { return nil }
+    view = before._withUnsafeGuaranteedRef { $0.view }
+    while !view.isLeaf { view = view.child(view.count - 1)._withUnsafeGuaranteedRef { $0.view } }
+    return view.key(view.count - 1)
   }
 
   private static func visit(

@@ -21,15 +21,14 @@ extension NodeView {
 
   /// Removes a key, and in an inner node its child, and releases their references.
   func remove(at index: Int) {
-    key(index).release()
-    if !isLeaf { child(index).release() }
+    release(index..<index + 1)
     shift(from: index + 1, by: -1)
     shrink(to: count - 1)
   }
 
   /// Replaces the key at `index` by another that fits in the same place.
   func replaceKey(at index: Int, with key: KeyEntry) {
-    self.key(index).release()
+    if ownsKey(index) { self.key(index).release() }
     setKey(index, key)
     fit(fence: fence)
   }
@@ -45,6 +44,7 @@ extension NodeView {
       (base + offset + count * 8).copyMemory(
         from: source.base + offset + range.lowerBound * 8, byteCount: range.count * 8)
     }
+    if source.isBorrowing { mark(count..<count + range.count, asBorrowed: false) }
     count += range.count
   }
 
@@ -59,20 +59,14 @@ extension NodeView {
 
   /// Removes everything before `index`.
   func removeFirst(_ index: Int) {
-    for position in 0..<index { key(position).release() }
-    if !isLeaf {
-      for position in 0..<index { child(position).release() }
-    }
+    release(0..<index)
     shift(from: index, by: -index)
     shrink(to: count - index)
   }
 
   /// Removes everything from `index` on.
   func truncate(to index: Int) {
-    for position in index..<count { key(position).release() }
-    if !isLeaf {
-      for position in index..<count { child(position).release() }
-    }
+    release(index..<count)
     shrink(to: index)
   }
 

@@ -8,6 +8,8 @@ struct TreeNodeHeader {
   /// The offset of the words in their keys. All present keys share their first `skip` bytes; `skip`
   /// ≥ `fence`.
   var skip: UInt32
+  /// The node that keeps the borrowed keys and children of this one alive; `nil`: there are none.
+  var lender: Unmanaged<TreeNode>?
 }
 
 /// A node of the tree, with its arrays in one allocation: words, keys and, in an inner node,
@@ -19,6 +21,10 @@ struct TreeNodeHeader {
 /// last key the words have the highest possible value.
 ///
 /// A map changes only nodes that no other map shares.
+///
+/// A copy of a node needs a reference to each key and child, and in a large map each of those is a
+/// cache miss. So the copies of a temporary map *borrow* them: they retain only the original. The
+/// lowest bit of a borrowed pointer is set.
 final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
   static let capacity = 64
   /// A node with fewer keys is merged with a neighbour, unless it is the root.
@@ -38,10 +44,8 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
 
   deinit {
     let view = self.view
-    for index in 0..<view.count { view.key(index).release() }
-    if !view.isLeaf {
-      for index in 0..<view.count { view.child(index).release() }
-    }
+    view.release(0..<view.count)
+    view.header.pointee.lender?.release()
   }
 
   /// Valid while the node exists.
@@ -51,13 +55,25 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
   }
 
   /// A copy of the node that shares its entries or children.
-  func copy() -> TreeNode {
+  func copy(borrowing: Bool) -> TreeNode {
     let source = view
     let other = TreeNode.make(isLeaf: source.isLeaf)
     let target = other.view
     target.header.pointee = source.header.pointee
-    target.count = 0
-    target.append(from: source, 0..<source.count)
+    target.base.copyMemory(
+      from: source.base, byteCount: Self.columnCount(source.isLeaf) * Self.capacity * 8)
+    if borrowing, !source.isBorrowing {
+      target.header.pointee.lender = .passRetained(self)
+      target.mark(0..<target.count, asBorrowed: true)
+      return other
+    }
+    _ = target.header.pointee.lender?.retain()
+    for index in 0..<target.count where target.ownsKey(index) { target.key(index).retain() }
+    if !target.isLeaf {
+      for index in 0..<target.count where target.ownsChild(index) {
+        _ = target.child(index).retain()
+      }
+    }
     return other
   }
 }
@@ -94,7 +110,7 @@ struct NodeView {
 
   @inline(__always)
   func key(_ index: Int) -> KeyEntry {
-    base.load(fromByteOffset: Self.column &+ index &* 8, as: KeyEntry.self)
+    unsafeBitCast(pointer(1, index) & ~1, to: KeyEntry.self)
   }
 
   @inline(__always)
@@ -104,13 +120,47 @@ struct NodeView {
 
   @inline(__always)
   func child(_ index: Int) -> Unmanaged<TreeNode> {
-    base.load(fromByteOffset: 2 &* Self.column &+ index &* 8, as: Unmanaged<TreeNode>.self)
+    unsafeBitCast(pointer(2, index) & ~1, to: Unmanaged<TreeNode>.self)
   }
 
   @inline(__always)
   func setChild(_ index: Int, _ child: Unmanaged<TreeNode>) {
     base.storeBytes(
       of: child, toByteOffset: 2 &* Self.column &+ index &* 8, as: Unmanaged<TreeNode>.self)
+  }
+
+  /// Whether the node is a copy in a temporary map.
+  @inline(__always)
+  var isBorrowing: Bool { header.pointee.lender != nil }
+
+  /// Whether the node has a reference of its own to the key.
+  @inline(__always)
+  func ownsKey(_ index: Int) -> Bool { pointer(1, index) & 1 == 0 }
+
+  @inline(__always)
+  func ownsChild(_ index: Int) -> Bool { pointer(2, index) & 1 == 0 }
+
+  @inline(__always)
+  private func pointer(_ column: Int, _ index: Int) -> UInt {
+    base.load(fromByteOffset: column &* Self.column &+ index &* 8, as: UInt.self)
+  }
+
+  /// Marks these keys, and their children, without changing any count of references.
+  func mark(_ range: Range<Int>, asBorrowed: Bool) {
+    let bit: UInt = asBorrowed ? 1 : 0
+    for column in 1...(isLeaf ? 1 : 2) {
+      let pointers = (base + column * Self.column).assumingMemoryBound(to: UInt.self)
+      for index in range { pointers[index] = pointers[index] & ~1 | bit }
+    }
+  }
+
+  /// Gives up the node's own references to these keys and their children.
+  @inline(__always)
+  func release(_ range: Range<Int>) {
+    for index in range where ownsKey(index) { key(index).release() }
+    if !isLeaf {
+      for index in range where ownsChild(index) { child(index).release() }
+    }
   }
 
   func weight(_ index: Int) -> Int {

@@ -50,15 +50,30 @@ extension CollectionValue {
   ) -> Bool {
     let wasExpired: Bool = hasExpired(field)
     if hasDeadlines, wasExpired || !keepsDeadline { setDeadline(of: field, to: 0) }
-    let (spot, element) = find(field, .fields)
-    replace(
-      consume spot, .fields, removing: element == nil ? 0 : 1,
-      with: Run.element(field, value: value),
-      count: 1)
+    let isNew = put(field: field, value: value)
     if max(field.count, value.count) > Self.fieldBytesMax || count > Self.fieldsMax {
       isConverted = true
     }
-    return element == nil || wasExpired
+    return isNew || wasExpired
+  }
+
+  /// Adds an element to the order of fields, or replaces its value. Returns whether it is new.
+  mutating func put(field: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) -> Bool {
+    if let isNew = setInPlace(field, to: value, .fields) { return isNew }
+    let (spot, element) = find(field, .fields)
+    replace(
+      consume spot, .fields, removing: element == nil ? 0 : 1,
+      with: Run.element(field, value: value), count: 1)
+    return element == nil
+  }
+
+  /// Removes an element from an order by hashes. Returns whether it was there.
+  mutating func remove(named name: UnsafeRawBufferPointer, _ order: ElementOrder) -> Bool {
+    if removeInPlace(name, order) { return true }
+    let (spot, element) = find(name, order)
+    guard element != nil else { return false }
+    replace(consume spot, order, removing: 1)
+    return true
   }
 
   /// The same as ``set(_:to:)`` in the run of a small hash.
@@ -86,19 +101,20 @@ extension CollectionValue {
   /// Adds a member to a set. Returns whether it is new.
   @discardableResult
   package mutating func insert(_ member: UnsafeRawBufferPointer) -> Bool {
-    let (spot, element) = find(member, .members)
-    guard element == nil else { return false }
-    replace(consume spot, .members, removing: 0, with: Run.element(member), count: 1)
+    if let isNew = setInPlace(member, to: nil, .members) {
+      guard isNew else { return false }
+    } else {
+      let (spot, element) = find(member, .members)
+      guard element == nil else { return false }
+      replace(consume spot, .members, removing: 0, with: Run.element(member), count: 1)
+    }
     if count > Self.numbersMax || strictInteger(member) == nil { isConverted = true }
     return true
   }
 
   /// Returns whether there was such an element.
   package mutating func remove(_ name: UnsafeRawBufferPointer) -> Bool {
-    if hasExpired(name) { return false }
-    let (spot, element) = find(name, names)
-    guard element != nil else { return false }
-    replace(consume spot, names, removing: 1)
+    guard !hasExpired(name), remove(named: name, names) else { return false }
     if hasDeadlines { setDeadline(of: name, to: 0) }
     return true
   }

@@ -6,6 +6,11 @@ extension CollectionValue {
 
   /// `nil`: the set does not have the member.
   package func score(of member: UnsafeRawBufferPointer) -> Double? {
+    if let run = storedRun(of: member, .fields)?.value {
+      return Run.element(named: member, in: run, hasValues: true).map {
+        Score.value(UnsafeRawBufferPointer(rebasing: run[$0.value]))
+      }
+    }
     let (spot, element) = findMember(member)
     return element.map { Score.value(isLarge ? spot.run.value($0) : spot.run.name($0)) }
   }
@@ -32,44 +37,40 @@ extension CollectionValue {
 
   /// Adds a member, or changes its score.
   package mutating func set(_ member: UnsafeRawBufferPointer, to score: Double) {
-    let (spot, element) = findMember(member)
-    if let element {
-      if isLarge {
-        let old = Array(spot.run.value(element))
-        replace(spot, .fields, removing: 1)
-        removeScored(old + member)
-      } else {
-        replace(consume spot, .scores, removing: 1)
-      }
-    }
-    let wasLarge = isLarge
-    Score.withBytes(score, before: member) { name in
-      replace(lowerBound(name, .scores), .scores, removing: 0, with: Run.element(name), count: 1)
-      // A set that has only just become large has all its members in both orders.
-      guard wasLarge else { return }
-      let element = Run.element(member, value: name.prefix(Score.byteCount))
-      replace(find(member, .fields).spot, .fields, removing: 0, with: element, count: 1)
-    }
-    if member.count > Self.memberBytesMax || count > Self.membersMax { isConverted = true }
+    set(member, to: score, from: self.score(of: member))
   }
 
-  private mutating func removeScored(_ name: [UInt8]) {
-    replace(lowerBound(name, .scores), .scores, removing: 1)
+  /// The same if the present score is known; `nil`: the member is new.
+  package mutating func set(_ member: UnsafeRawBufferPointer, to score: Double, from old: Double?) {
+    if let old { remove(member, old, keepsField: rules.replacesScores) }
+    let wasLarge = isLarge
+    Score.withBytes(score, before: member) { name in
+      if !insertInPlace(name, .scores) {
+        replace(lowerBound(name, .scores), .scores, removing: 0, with: Run.element(name), count: 1)
+      }
+      // A set that has only just become large has all its members in both orders.
+      guard wasLarge else { return }
+      _ = put(field: member, value: UnsafeRawBufferPointer(rebasing: name.prefix(Score.byteCount)))
+    }
+    if member.count > Self.memberBytesMax || count > Self.membersMax { isConverted = true }
   }
 
   /// Returns whether the set had the member.
   @discardableResult
   package mutating func removeMember(_ member: UnsafeRawBufferPointer) -> Bool {
-    let (spot, element) = findMember(member)
-    guard let element else { return false }
-    if isLarge {
-      let score = Array(spot.run.value(element))
-      replace(spot, .fields, removing: 1)
-      removeScored(score + member)
-    } else {
-      replace(spot, .scores, removing: 1)
-    }
+    guard let score = score(of: member) else { return false }
+    remove(member, score, keepsField: false)
     return true
+  }
+
+  /// - Parameter keepsField: whether a large set keeps it in the order by members.
+  private mutating func remove(_ member: UnsafeRawBufferPointer, _ score: Double, keepsField: Bool)
+  {
+    guard isLarge else { return replace(findMember(member).spot, .scores, removing: 1) }
+    if !keepsField { _ = remove(named: member, .fields) }
+    Score.withBytes(score, before: member) { name in
+      if !removeInPlace(name, .scores) { replace(lowerBound(name, .scores), .scores, removing: 1) }
+    }
   }
 
   /// The rank of a member with this score, counted from the lowest.

@@ -21,7 +21,7 @@ package struct CollectionValue: Sendable {
   /// `nil`: the collection is large.
   private var small: Run?
   /// The number under which a large collection has its runs.
-  private var number: UInt64 = 0
+  private(set) var number: UInt64 = 0
   package var store: RunStore
   var hasChanged = false
   /// What a stream has besides its elements.
@@ -90,7 +90,9 @@ package struct CollectionValue: Sendable {
       small.flags = flags
       return small.bytes.asArray
     }
-    var bytes = [flags | Flag.isLarge]
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(Self.headBytes + 8)
+    bytes.append(flags | Flag.isLarge)
     withUnsafeBytes(of: UInt64(count).littleEndian) { bytes.append(contentsOf: $0) }
     withUnsafeBytes(of: number.littleEndian) { bytes.append(contentsOf: $0) }
     if hasDeadlines { withUnsafeBytes(of: firstDeadline.littleEndian) { bytes += $0 } }
@@ -98,7 +100,7 @@ package struct CollectionValue: Sendable {
   }
 
   /// Whether the elements are in runs of their own.
-  package var isLarge: Bool { small == nil }
+  package var isLarge: Bool { if case .none = small { true } else { false } }
 
   // Elements.
 
@@ -143,29 +145,15 @@ package struct CollectionValue: Sendable {
   /// damaged.
   package var storedCount: Int { storedSize(home) }
 
-  /// The run that has, or would have, an element with this sort key.
-  private func run(of sortKey: some Collection<UInt8>, _ order: ElementOrder) -> ([UInt8], Run) {
-    let prefix = prefix(order)
-    var end: [UInt8] = []
-    end.reserveCapacity(prefix.count + sortKey.count + 1)
-    end += prefix
-    end += sortKey
-    end.append(0)
-    let before = end.withUnsafeBytes { store.map.weight(below: $0) }
-    let found = store.map.withEntry(ofElement: before - 1) { element, _ in
-      element.key.starts(with: prefix) ? run(element, order) : nil
-    }
-    if case .some(.some(let found)) = found { return found }
-    // It would be before the first run.
-    let first = store.map.withEntry(ofElement: before) { element, _ in
-      element.key.starts(with: prefix) ? run(element, order) : nil
-    }
-    return (first ?? nil) ?? (prefix, Run(hasValues: order.hasValues))
+  /// A copy of a run that a search has found; without one, the first run of the order.
+  private func run(_ found: KeyEntry?, _ order: ElementOrder) -> ([UInt8], Run) {
+    if let found { return run(ByteMap.Element(found), order) }
+    return next(after: prefix(order), order) ?? (prefix(order), Run(hasValues: order.hasValues))
   }
 
   /// The run that has, or would have, the first element whose hash is not below this one.
   package func run(ofHash hash: UInt64, _ order: ElementOrder) -> (key: [UInt8], run: Run) {
-    run(of: withUnsafeBytes(of: hash.bigEndian) { Array($0) }, order)
+    run(withUnsafeBytes(of: hash.bigEndian) { storedRun(of: $0, order, isSortKey: true) }, order)
   }
 
   /// The element with a name, in an order by hashes or in a small collection.
@@ -174,7 +162,7 @@ package struct CollectionValue: Sendable {
     _ name: UnsafeRawBufferPointer, _ order: ElementOrder, after skipped: Int = 0
   ) -> (spot: Spot, element: Run.Element?) {
     let (key, run): ([UInt8]?, Run) =
-      if let small { (nil, small) } else { self.run(of: order.sortKey(name), order) }
+      if let small { (nil, small) } else { self.run(storedRun(of: name, order), order) }
     let element = run.element(named: name, after: skipped)
     return (Spot(key: key, run: run, place: element?.start ?? run.bytes.count, index: 0), element)
   }
@@ -182,7 +170,9 @@ package struct CollectionValue: Sendable {
   /// The first element whose name is not below `name`, in an order by names.
   func lowerBound(_ name: UnsafeRawBufferPointer, _ order: ElementOrder) -> Spot {
     let (key, run): ([UInt8]?, Run) =
-      if let small { (nil, small) } else { self.run(of: name, order) }
+      if let small { (nil, small) } else {
+        self.run(storedRun(of: name, order, isSortKey: true), order)
+      }
     let (place, index) = run.lowerBound(name)
     return Spot(key: key, run: run, place: place, index: index)
   }

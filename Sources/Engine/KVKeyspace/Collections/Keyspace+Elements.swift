@@ -53,7 +53,7 @@ extension Keyspace {
     guard let (run, edit, result) = found ?? nil, edit.fits(least: Run.headBytes + 1),
       end == .right || edit.newBytes >= Run.bytesMin || !canJoin(edit.newBytes, run, prefix)
     else { return nil }
-    changeRuns { $0.edit(run, edit) }
+    changeRuns { store in run.withUnsafeBytes { store.edit($0, edit) } }
     changes += 1
     let update = ByteMap.Update(modified: changes, deadline: nil, kind: nil, now: now)
     let newCount = count + edit.countAdded

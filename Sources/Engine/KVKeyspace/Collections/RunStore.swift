@@ -32,14 +32,20 @@ package struct RunStore: Sendable {
   }
 
   /// Changes one element of a run.
-  mutating func edit(_ key: [UInt8], _ edit: RunEdit) {
+  /// - Parameters:
+  ///   - key: may be in the run's own entry.
+  ///   - spareMax: the most bytes that are allocated for later growth.
+  mutating func edit(_ key: UnsafeRawBufferPointer, _ edit: RunEdit, spareMax: Int = .max) {
     changes += 1
+    let noted = notes == nil ? [] : Array(key)
     let update = ByteMap.Update(version: 1, modified: changes)
-    let changed = key.withUnsafeBytes {
-      map.resize($0, to: edit.newBytes, weight: edit.countAdded, update) { edit.apply(to: $0) }
-    }
-    notes?.append(Note(key: key, number: changes, old: changed.oldModified, isRemoval: false))
+    let changed = map.resize(
+      key, to: edit.newBytes, weight: edit.countAdded, spareMax: spareMax, update
+    ) { edit.apply(to: $0) }
+    notes?.append(Note(key: noted, number: changes, old: changed.oldModified, isRemoval: false))
   }
+
+  mutating func makeTemporary() { map.isTemporary = true }
 
   package mutating func remove(_ key: [UInt8]) {
     guard let old = map.remove(key) else { return }

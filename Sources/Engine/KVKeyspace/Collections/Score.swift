@@ -29,11 +29,11 @@ package enum Score {
   }
 
   /// The same, without a step for each byte.
-  package static func value(_ bytes: RunBytes) -> Double {
-    bytes.withUnsafeBytes {
-      $0.count < byteCount ? value($0) : value(ordered: $0.loadUnaligned(as: UInt64.self).bigEndian)
-    }
+  package static func value(_ bytes: UnsafeRawBufferPointer) -> Double {
+    value(ordered: keyWord(bytes, at: 0))
   }
+
+  package static func value(_ bytes: RunBytes) -> Double { bytes.withUnsafeBytes { value($0) } }
 
   private static func value(ordered: UInt64) -> Double {
     Double(bitPattern: ordered >> 63 == 1 ? ordered & ~(1 << 63) : ~ordered)

@@ -31,6 +31,12 @@ struct BackupSource: Sendable {
   }
   var pausesCommits: Bool { pause?.isActive == true && !bugs.contains(.cutsUnpaused) }
   var retainsState: Bool { shards.deadline < .max || !cuts.isEmpty }
+  /// Whether the node has time left, so that backups need not slow down for clients.
+  var hasIdleTime: Bool {
+    get { shards.hasIdleTime }
+    set { shards.hasIdleTime = newValue }
+  }
+
   var hasDiscarded: Bool { shards.hasDiscarded || cuts.hasDiscarded }
 
   /// Dropped states, to be freed where nothing waits for it.

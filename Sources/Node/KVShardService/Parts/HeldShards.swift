@@ -50,8 +50,9 @@ struct HeldShards: Sendable {
   /// Whether memory is low.
   private var isShort = false
   /// Whether clients write to the group, judged by the number of applied entries. A backup then
-  /// leaves them their time.
+  /// leaves them their time, unless the node has some left.
   private var activity = ClientActivity()
+  var hasIdleTime = false
   private var entryCount: UInt64 = 0
 
   init(pieceBytesMax: Int, bugs: PlantedBugs) {
@@ -95,7 +96,7 @@ struct HeldShards: Sendable {
     }
     if question.wantsProof { piece.proof = held[place].prove(isLast: piece.next == nil) }
     activity.note(entryCount, now: now)
-    piece.isBusy = activity.isBusy
+    piece.isBusy = activity.isBusy && !hasIdleTime
     if piece.next == nil { giveUp(place) }
     return .piece(piece)
   }

@@ -15,12 +15,14 @@ package struct FunctionLibrary: Hashable, Sendable {
       self.flags = flags
     }
 
-    package var isReadOnly: Bool { flags.contains(Array("no-writes".utf8)) }
+    package var isReadOnly: Bool { flags.contains { $0.elementsEqual("no-writes".utf8) } }
   }
 
   package let name: [UInt8]
   package let code: [UInt8]
   package let functions: [Function]
+  /// The SHA-1 of ``code``.
+  package let digest: SHA1
 
   package var key: LibraryKey { LibraryKey(name: name) }
 
@@ -30,6 +32,7 @@ package struct FunctionLibrary: Hashable, Sendable {
   package init(name: [UInt8], code: [UInt8], functions: [Function]) {
     self.name = name
     self.code = code
+    digest = SHA1(of: code)
     self.functions = functions
   }
 
@@ -55,6 +58,7 @@ package struct FunctionLibrary: Hashable, Sendable {
     let length = stored.dropLast(4).suffix(4).reversed().reduce(0) { $0 << 8 | Int($1) }
     guard length <= stored.count - 8 else { return nil }
     code = Array(stored.dropLast(8 + length))
+    digest = SHA1(of: code)
     var reader = ByteReader(Array(stored.dropLast(8).suffix(length)))
     do throws(ByteError) {
       name = try reader.blob("library")

@@ -33,6 +33,8 @@ package struct ScriptTexts: Sendable {
 
   /// Libraries of functions, by their names. They are never forgotten.
   package private(set) var libraries: [FunctionLibrary] = []
+  /// Where each function is, by its name in lower case.
+  private var functions: [String: (library: Int, place: Int)] = [:]
 
   var count: Int { items.count }
   package var isEmpty: Bool { items.isEmpty && libraries.isEmpty }
@@ -41,18 +43,26 @@ package struct ScriptTexts: Sendable {
 
   /// The library with this function, and the function.
   package func function(_ name: [UInt8]) -> (FunctionLibrary, FunctionLibrary.Function)? {
-    for library in libraries {
-      if let function = library.functions.first(where: { option($0.name) == option(name) }) {
-        return (library, function)
+    functions[option(name)].map {
+      (libraries[$0.library], libraries[$0.library].functions[$0.place])
+    }
+  }
+
+  private mutating func indexFunctions() {
+    functions = [:]
+    // Libraries of groups below feature level 7 may have the same function; the first one counts.
+    for (library, found) in libraries.enumerated().reversed() {
+      for (place, function) in found.functions.enumerated().reversed() {
+        functions[option(function.name)] = (library, place)
       }
     }
-    return nil
   }
 
   /// Removes a library, or with `nil` all of them. Returns whether there was one.
   package mutating func removeLibrary(_ name: [UInt8]?) -> Bool {
     let count = libraries.count
     libraries.removeAll { library in name.map { option($0) == option(library.name) } ?? true }
+    indexFunctions()
     return libraries.count < count
   }
 
@@ -78,6 +88,7 @@ package struct ScriptTexts: Sendable {
     _ = removeLibrary(library.name)
     libraries.append(library)
     libraries.sort { $0.name.lexicographicallyPrecedes($1.name) }
+    indexFunctions()
   }
 
   @discardableResult
@@ -129,9 +140,7 @@ package struct ScriptTexts: Sendable {
 
   /// Removes all scripts, but not the libraries.
   package mutating func removeAll() {
-    let kept = libraries
-    self = ScriptTexts()
-    libraries = kept
+    (items, byDigest, bytes) = ([], [:], 0)
   }
 
   /// Removes the scripts that were loaded before this time.

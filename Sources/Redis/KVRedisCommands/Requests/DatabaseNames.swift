@@ -67,6 +67,10 @@ extension CommandDescription {
     _ arguments: RESPRequest, in database: Int
   ) throws(CommandError) -> (command: CommandDescription, arguments: RESPRequest) {
     if !namesDatabase, database == 0 { return (self, arguments) }
+    if !namesDatabase, !runsScript, !flags.contains(.readsPatterns) {
+      guard group != .pubsub, !keys.isEmpty else { return (self, arguments) }
+      return (self, arguments.adding(DatabaseNames.prefix(database), to: keyPlaces(in: arguments)))
+    }
     if name == "move" { return try moved(arguments, from: database) }
     var target = database
     let request = arguments
@@ -152,5 +156,23 @@ extension KeyedCommand {
         ? [ArraySlice("MOVE".utf8), words[1], target] : words + [ArraySlice("DB".utf8), target]
     }
     return (words, words.count + omitted)
+  }
+}
+
+extension RESPRequest {
+  /// A copy in which the arguments at these places begin with a prefix. It has no ``whole``.
+  fileprivate func adding(_ prefix: [UInt8], to marked: KeyPlaces) -> RESPRequest {
+    var isMarked = [Bool](repeating: false, count: count)
+    for place in marked { isMarked[place] = true }
+    var (copied, places) = ([UInt8](), [Place]())
+    copied.reserveCapacity(argumentBytes + marked.count * prefix.count)
+    places.reserveCapacity(count)
+    for place in indices {
+      let start = copied.count
+      if isMarked[place] { copied += prefix }
+      copied += bytes[range(place)]
+      places.append(Place(start..<copied.count))
+    }
+    return RESPRequest(copied, places, places.indices)
   }
 }

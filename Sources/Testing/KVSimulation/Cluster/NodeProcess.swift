@@ -43,6 +43,8 @@ package final class NodeProcess: SimulatedNode {
   @exclusivity(unchecked) private var node: Node
   @exclusivity(unchecked) package private(set) var nextDeadline: UInt64?
   @exclusivity(unchecked) package private(set) var observation: NodeObservation
+  /// What the first turn gets besides its inputs.
+  @exclusivity(unchecked) private var firstInput: NodeInput?
 
   /// Starts a node from the host's disk, after the necessary repairs.
   package init(
@@ -59,10 +61,13 @@ package final class NodeProcess: SimulatedNode {
     var recovered = start.node
     observation = NodeObservation(&recovered)
     node = start.repaired()
+    // Simulated turns take no time, so the seed decides whether a node has any left.
+    firstInput = seed.isMultiple(of: 2) ? .idleTime(isLeft: true) : nil
   }
 
   package func turn(_ now: Moment, _ inputs: [NodeInput]) -> NodeEffects {
-    Self.turn(&node, now, inputs, &nextDeadline, &observation)
+    let inputs = if let first = firstInput.take() { [first] + inputs } else { inputs }
+    return Self.turn(&node, now, inputs, &nextDeadline, &observation)
   }
 
   package var simulatedNode: (any SimulatedNode)? { self }

@@ -27,6 +27,7 @@ struct BackupRun {
   private struct Fetch {
     var fetch: ShardFetch
     var isAsked = false
+    var askedAt: UInt64 = 0
     /// The time of the next request, in monotonic nanoseconds.
     var notBefore: UInt64 = 0
     /// When its requests began to fail; `nil`: they succeed.
@@ -50,7 +51,7 @@ struct BackupRun {
   /// Why the ``cut`` cannot be read to its end; `nil`: it can.
   private(set) var lossOfCut: String?
   private let before: BackupChain?
-  /// Bytes per second; 0: slow down only while clients write.
+  /// Bytes per second; 0: slow down only for replicas that clients keep busy.
   private let rate: UInt64
   /// Nanoseconds without progress of a shard after which the backup fails.
   private let patience: UInt64
@@ -126,7 +127,7 @@ struct BackupRun {
       if fetches[place].fetch.replica == nil, !begin(place, now: now) { continue }
       guard let address = fetches[place].fetch.replica, let request = fetches[place].fetch.request
       else { continue }
-      fetches[place].isAsked = true
+      (fetches[place].isAsked, fetches[place].askedAt) = (true, now)
       questions.append(Question(shard: shard, address: address, request: request))
     }
     return questions
@@ -246,7 +247,8 @@ struct BackupRun {
     let rate = rate > 0 ? rate : piece.isBusy ? Self.busyRate : 0
     if rate > 0 {
       let time = Double(piece.records.count) / Double(rate) * 1e9
-      paidUntil = max(paidUntil, now) + UInt64(time)
+      // The time for the request counts as a part of the pause.
+      paidUntil = max(paidUntil, fetches[place].askedAt) + UInt64(time)
     }
     if let result = progress.result {
       choice.release(result.replica)
