@@ -179,7 +179,7 @@ def test_the_node_password_changes_in_place(machines):
     machines.start(number, *logins)
   cli.wait_for("", "status", "--check")
   password.write_text("the new password\n")
-  cli.wait_for("node password has changed", "status", "--check", succeeds=False)
+  cli.wait_for("node password has changed", "status")
   for number in (1, 2, 3):
     machines.await_line(number, "node password has changed")
   for number in (1, 2, 3):
