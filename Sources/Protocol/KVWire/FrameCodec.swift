@@ -60,9 +60,19 @@ package enum FrameCodec {
     return ids
   }
 
-  static func decode(_ kind: FrameHeader.Kind, _ frame: FrameBytes) throws(JSONError) -> WireMessage
+  /// - Parameter batch: gets the messages of a ``MessageBatch``, for which the result is `nil`.
+  static func decode(_ kind: FrameHeader.Kind, _ frame: FrameBytes, batch: inout [WireMessage])
+    throws(JSONError) -> WireMessage?
   {
     if kind == .raft, let message = try Message(frequent: frame) { return .raft(message) }
+    if kind == .request || kind == .reply {
+      var text = TemplateReader(frame.bytes, frame.json)
+      if let message = WireMessage(template: &text, kind, frame), text.isAtEnd { return message }
+      if let messages = MessageBatch.readTemplate(kind, frame) {
+        batch = messages
+        return nil
+      }
+    }
     let object = try JSONObject(document: frame)
     switch kind {
     case .hello: return .hello(try Hello(object))
@@ -89,8 +99,12 @@ package enum FrameCodec {
         return .state(try StateReport(object))
       }
       return .raft(try Message(object, frame))
-    case .request: return .request(try Request(object))
-    case .reply: return .reply(try Reply(object))
+    case .request, .reply:
+      guard "batch" ~= (try object.word("type")) else {
+        return kind == .request ? .request(try Request(object)) : .reply(try Reply(object))
+      }
+      batch = try MessageBatch.read(object, kind, frame)
+      return nil
     }
   }
 }

@@ -23,9 +23,8 @@ package struct FrameDecoder: Sendable {
   private var offset = 0
   private var skipped: Skipped?
   private var failure: WireError?
-  /// The unread messages of a ``MessageBatch``, whose frame is before `offset`.
-  private var batch = ByteReader([])
-  private var batchKind = FrameHeader.Kind.request
+  /// The unread messages of a ``MessageBatch``, the next one last.
+  private var batch: [WireMessage] = []
   /// Whether the other side has sent a ``MessageBatch``, so that it also reads them.
   package private(set) var hasReadBatch = false
 
@@ -96,35 +95,32 @@ package struct FrameDecoder: Sendable {
       return try read()
     } catch {
       failure = error
-      (buffer, offset, batch) = ([], 0, ByteReader([]))
+      (buffer, offset, batch) = ([], 0, [])
       throw error
     }
   }
 
   private mutating func read() throws(WireError) -> WireMessage? {
-    if !batch.isAtEnd { return try readFromBatch() }
+    if !batch.isEmpty { return takeFromBatch() }
     if bufferedBytes == 0 { return nil }
     if bufferedBytes > Self.largeBytes, let work = try readLongWork() { return work }
     let start = offset
     // Not returned with the message, which would then be copied.
-    var (tail, isBatch) = (0..<0, false)
+    var (end, messages) = (0, [WireMessage]())
     let message = try buffer.withUnsafeBufferPointer { (bytes) throws(WireError) -> WireMessage? in
       let rest = UnsafeRawBufferPointer(UnsafeBufferPointer(rebasing: bytes[start...]))
       guard let (kind, frame) = try Self.find(rest, limits) else { return nil }
       do throws(JSONError) {
-        (tail, isBatch) = (frame.tail, try MessageBatch.isBatch(kind, frame))
-        if isBatch { return nil }
-        return try FrameCodec.decode(kind, frame)
+        end = frame.tail.upperBound
+        return try FrameCodec.decode(kind, frame, batch: &messages)
       } catch {
         throw .badDocument(error)
       }
     }
-    guard tail.upperBound > 0 else {
+    guard end > 0 else {
       if bufferedBytes > Self.largeBytes { reserveFrame() }
       return nil
     }
-    if isBatch { try beginBatch(tail) }
-    let end = tail.upperBound
     offset += end
     // An idle connection must not keep the memory of its last frames.
     if offset == buffer.count {
@@ -132,27 +128,16 @@ package struct FrameDecoder: Sendable {
     } else if end > Self.largeBytes {
       (buffer, offset) = (Array(buffer[offset...]), 0)
     }
-    if isBatch { return try readFromBatch() }
-    return message
-  }
-
-  /// - Parameter tail: its position in the frame at `offset`.
-  private mutating func beginBatch(_ tail: Range<Int>) throws(WireError) {
-    guard tail.count <= MessageBatch.tailBytesMax else {
-      throw .tailTooLong(bytes: tail.count, limit: MessageBatch.tailBytesMax)
-    }
-    batchKind = buffer[offset] == FrameHeader.Kind.request.rawValue ? .request : .reply
-    batch = ByteReader(buffer, in: offset + tail.lowerBound..<offset + tail.upperBound)
+    if messages.isEmpty { return message }
+    messages.reverse()
+    swap(&batch, &messages)
     hasReadBatch = true
+    return takeFromBatch()
   }
 
-  private mutating func readFromBatch() throws(WireError) -> WireMessage {
-    defer { if batch.isAtEnd { batch = ByteReader([]) } }
-    do throws(ByteError) {
-      return try MessageBatch.read(batchKind, from: &batch)
-    } catch {
-      throw .badDocument(.badField("tail", problem: error.description))
-    }
+  private mutating func takeFromBatch() -> WireMessage {
+    defer { if batch.isEmpty { batch = [] } }
+    return batch.removeLast()
   }
 
   private static let largeBytes = 1 << 20

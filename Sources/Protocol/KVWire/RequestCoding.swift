@@ -177,7 +177,7 @@ extension FrameWriter {
 }
 
 extension WriteOperation {
-  fileprivate var type: StaticString {
+  var type: StaticString {
     switch self {
     case .put: "put"
     case .append: "append"

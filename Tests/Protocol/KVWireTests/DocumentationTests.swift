@@ -45,6 +45,15 @@ struct DocumentationTests {
     #expect(Set(all).subtracting(types).isEmpty)
   }
 
+  @Test("each example of a batch is read, and written again as it stands there")
+  func batches() throws {
+    let lines = try #require(try blocks().first { $0.info == "json batch" }).lines
+    for (kind, line) in zip([UInt8(5), 6], lines) {
+      let example = frame(kind: kind, json: Array(line.utf8))
+      #expect(batched(try decodeAll(example), areRequests: kind == 5).frame == example)
+    }
+  }
+
   /// Any tail that fits the document: empty entries, or zeros.
   private func tail(_ fields: [String: Any]) -> [UInt8] {
     var count = (fields["entries"] as? Int ?? 0) * 29

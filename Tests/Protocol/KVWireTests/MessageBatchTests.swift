@@ -2,78 +2,104 @@ import KVBasics
 import KVWire
 import Testing
 
-struct MessageBatchTests {
-  private static let document = Array(#"{"type":"batch"}"#.utf8)
+func decodeAll(_ bytes: [UInt8]) throws(WireError) -> [WireMessage] {
+  var decoder = FrameDecoder(limits: .conversation)
+  decoder.append(bytes)
+  var messages: [WireMessage] = []
+  while let message = try decoder.next() { messages.append(message) }
+  return messages
+}
 
-  private func read(_ bytes: [UInt8]) throws(WireError) -> [WireMessage] {
-    var decoder = FrameDecoder(limits: .conversation)
-    decoder.append(bytes)
-    var messages: [WireMessage] = []
-    while let message = try decoder.next() { messages.append(message) }
-    return messages
-  }
-
-  /// The samples that a batch takes, and its frame.
-  private func samples(areRequests: Bool) -> (messages: [WireMessage], frame: [UInt8]) {
-    var (batch, bytes) = (MessageBatch(), [UInt8]())
-    let messages = Samples.all.filter { message in
-      switch message {
-      case .request(let request): areRequests && batch.add(request)
-      case .reply(let reply): !areRequests && batch.add(reply.body, to: reply.id)
-      default: false
-      }
+/// The messages that a batch takes, and its frame.
+func batched(_ all: [WireMessage], areRequests: Bool) -> (messages: [WireMessage], frame: [UInt8]) {
+  var (batch, bytes) = (MessageBatch(), [UInt8]())
+  let messages = all.filter { message in
+    switch message {
+    case .request(let request): areRequests && batch.add(request)
+    case .reply(let reply): !areRequests && batch.add(reply.body, to: reply.id)
+    default: false
     }
-    batch.flush(into: &bytes)
-    return (messages, bytes)
+  }
+  batch.flush(into: &bytes)
+  return (messages, bytes)
+}
+
+struct MessageBatchTests {
+  private func read(_ messages: String, tail: [UInt8] = []) throws(WireError) -> [WireMessage] {
+    try decodeAll(
+      frame(json: Array(#"{"type":"batch","messages":[\#(messages)]}"#.utf8), tail: tail))
   }
 
   @Test(arguments: [true, false]) func messagesMeanTheSameAsAlone(areRequests: Bool) throws {
-    let (messages, bytes) = samples(areRequests: areRequests)
+    let (messages, bytes) = batched(Samples.all, areRequests: areRequests)
     let status = WireMessage.request(Request(id: 8, body: .status))
-    let isSame = try read(bytes + FrameCodec.encode(status)) == messages + [status]
-    #expect(isSame && messages.count > 4 && bytes[16...].starts(with: Self.document))
+    let isSame = try decodeAll(bytes + FrameCodec.encode(status)) == messages + [status]
+    #expect(isSame && messages.count > 4 && bytes[16...].starts(with: #"{"type":"batch""#.utf8))
   }
 
   @Test func aSingleRequestStaysADocument() {
-    var (batch, bytes) = (MessageBatch(), [UInt8]())
-    let request = Request(id: 1, body: .get(key: [1]))
-    let isAdded = batch.add(request)
-    batch.flush(into: &bytes)
-    #expect(isAdded && bytes == FrameCodec.encode(.request(request)) && batch.isEmpty)
+    let request = WireMessage.request(Request(id: 1, body: .get(key: [1])))
+    #expect(batched([request], areRequests: true).frame == FrameCodec.encode(request))
   }
 
-  @Test func theExampleOfTheManualIsRead() throws {
-    let tail: [UInt8] = [1, 12, 0, 0, 0, 0, 0, 0, 0, 1, 0x61]
-    let found = try read(frame(kind: 5, json: Self.document, tail: tail))
-    #expect(found == [.request(Request(id: 12, body: .get(key: [0x61])))])
+  @Test func anotherWritersFormIsRead() throws {
+    let json = """
+      { "messages": [{"key": "\\u0061", "id": "1", "type": "get", "new": 1},
+        {"type": "get", "id": "2", "key": {"b64": "Yg=="}}], "type": "batch" }
+      """
+    let expected = [
+      Request(id: 1, body: .get(key: [0x61])), Request(id: 2, body: .get(key: [0x62])),
+    ]
+    #expect(try decodeAll(frame(json: Array(json.utf8))) == expected.map { .request($0) })
   }
 
-  @Test func theFullestBatchIsReadAndALongerOneIsRefused() throws {
+  @Test func theFullestBatchIsRead() throws {
     var (batch, bytes) = (MessageBatch(), [UInt8]())
     var count = 0
     while !batch.isFull, batch.add(.value(Array(repeating: 0, count: 8 << 10), version: 1), to: 1) {
       count += 1
     }
     batch.flush(into: &bytes)
-    #expect(try read(bytes).count == count && count > 1)
-    let tail = [UInt8](repeating: 4, count: 9 * 8_000)
-    #expect(throws: WireError.self) { try read(frame(kind: 6, json: Self.document, tail: tail)) }
+    #expect(try decodeAll(bytes).count == count && count > 1)
   }
 
-  /// The checksum is right, as it is for a hostile sender.
-  @Test(arguments: [true, false]) func damagedTailsAreReadOrRefused(areRequests: Bool) {
+  @Test func batchesOutsideTheRulesAreRefused() throws {
+    func gets(_ count: Int, key: String) -> String {
+      Array(repeating: #"{"type":"get","id":"1","key":\#(key)}"#, count: count)
+        .joined(separator: ",")
+    }
+    let (tail, whole) = ([UInt8](repeating: 0, count: 8_000), #"{"tail":[0,8000]}"#)
+    #expect(try read(gets(8, key: whole), tail: tail).count == 8)
+    #expect(throws: WireError.self) { try read(gets(9, key: whole), tail: tail) }
+    #expect(throws: WireError.self) { try read(gets(2_000, key: #""a""#)) }
+    #expect(throws: WireError.self) { try read("") }
+    #expect(throws: WireError.self) { try read(#"{"type":"status","id":"1"}"#) }
+    #expect(throws: WireError.self) { try read(#"{"type":"batch","messages":[]}"#) }
+  }
+
+  /// A space before the document keeps the templates from reading it.
+  @Test(arguments: [true, false]) func templatesReadWhatTheParserReads(areRequests: Bool) {
     var random = SeededGenerator(seed: 1)
-    let whole = Array(samples(areRequests: areRequests).frame[(16 + Self.document.count)...])
+    let samples = batched(Samples.all, areRequests: areRequests).messages
+    let (kind, symbols) = (UInt8(areRequests ? 5 : 6), Array(#"0199af"\,:[]{}- "#.utf8) + [0, 200])
     var refused = 0
     for _ in 0..<5_000 {
-      var tail = Array(whole.prefix(random.next(in: 0...min(400, whole.count))))
-      for _ in 0..<random.next(in: 0...3) where !tail.isEmpty {
-        tail[random.next(in: 0..<tail.count)] =
-          random.chance(0.3) ? 255 : UInt8(random.next() % 256)
+      let chosen = (0..<random.next(in: 1...3)).map { _ in
+        samples[random.next(in: 0..<samples.count)]
       }
-      let bytes = frame(kind: areRequests ? 5 : 6, json: Self.document, tail: tail)
-      if (try? read(bytes)) == nil { refused += 1 }
+      let bytes = batched(chosen, areRequests: areRequests).frame
+      let end = 16 + Int(bytes[4]) + Int(bytes[5]) << 8
+      var (json, tail) = (Array(bytes[16..<end]), Array(bytes[end...]))
+      for _ in 0..<random.next(in: 0...2) {
+        let place = random.next(in: 0..<json.count)
+        let symbol = symbols[random.next(in: 0..<symbols.count)]
+        if random.chance(0.5) { json[place] = symbol } else { json.insert(symbol, at: place) }
+      }
+      if random.chance(0.1) { tail = tail.dropLast() }
+      let found = try? decodeAll(frame(kind: kind, json: json, tail: tail))
+      #expect(found == (try? decodeAll(frame(kind: kind, json: [0x20] + json, tail: tail))))
+      if found == nil { refused += 1 }
     }
-    #expect(refused > 1_000 && refused < 5_000)
+    #expect(refused > 1_000 && refused < 4_000)
   }
 }
