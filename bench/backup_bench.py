@@ -10,7 +10,6 @@ disk need room for several times SIZE.
 import argparse
 import json
 import os
-import shutil
 import threading
 import time
 
@@ -49,10 +48,9 @@ class Memory(threading.Thread):
     return max(self.most[name] / self.before[name] - 1 for name in self.nodes)
 
 
-def back_up(store: Store, *flags: str) -> dict:
-  path = os.path.join(store.folder, "backup")
-  shutil.rmtree(path, ignore_errors=True)
-  return json.loads(store.cli("backup", path, "--json", *flags))
+def back_up(store: Store, name: str) -> dict:
+  """Each has a folder of its own, since deleting one would hold up the nodes' syncs."""
+  return json.loads(store.cli("backup", os.path.join(store.folder, name), "--json"))
 
 
 def stretch(records: Records, begin: int, end: int) -> dict:
@@ -71,7 +69,7 @@ def measure(store: Store, options: argparse.Namespace) -> dict:
   fill(store, tags, keys, options.value_size)
   # Snapshots of what was written are over.
   time.sleep(options.quiet)
-  idle = back_up(store)
+  idle = back_up(store, "idle")
   load = RedisLoad(store, tags, keys, options.value_size, 0, options.rate)
   try:
     time.sleep(options.quiet / 4)
@@ -81,7 +79,7 @@ def measure(store: Store, options: argparse.Namespace) -> dict:
     without = memory.growth()
     moments.append(clock())
     memory = Memory(store)
-    busy = back_up(store)
+    busy = back_up(store, "busy")
     moments.append(clock())
     growth = memory.growth()
     time.sleep(options.quiet)

@@ -22,8 +22,8 @@ package final class ClerkLoop {
     var isDue = false
   }
 
-  /// A closure that is itself the value of a dictionary would be wrapped in another.
-  private struct Waiter {
+  /// A closure that is itself an element of a collection is wrapped in a new one for each use.
+  struct Waiter {
     let completion: Completion
   }
 

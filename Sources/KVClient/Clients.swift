@@ -19,7 +19,7 @@ package final class Clients {
   private let host: ClerkLoop
   @exclusivity(unchecked) private var finished: [Finished] = []
   /// One for each clerk.
-  private var completions: [ClerkLoop.Completion] = []
+  private var waiters: [ClerkLoop.Waiter] = []
   package private(set) var now: Moment
   /// Whether to retry host names that do not exist, because they may be created soon.
   private let waitsForHosts: Bool
@@ -37,8 +37,10 @@ package final class Clients {
       endpoints: controllers, clients: count, settings: settings, certificates: certificates)
     self.waitsForHosts = waitsForHosts
     now = Loop.now()
-    completions = (0..<count).map { [unowned self] client in
-      { [unowned self] in finished.append(Finished(client: client, operation: $0, outcome: $1)) }
+    waiters = (0..<count).map { client in
+      ClerkLoop.Waiter { [unowned self] in
+        finished.append(Finished(client: client, operation: $0, outcome: $1))
+      }
     }
   }
 
@@ -55,7 +57,7 @@ package final class Clients {
   {
     host.submit(
       operation, client: client, deadline: now.monotonic.addingClamped(timeout), now: now,
-      completion: completions[client])
+      completion: waiters[client].completion)
   }
 
   /// Sends queued operations and waits for an event or `deadline` (monotonic nanoseconds). Returns

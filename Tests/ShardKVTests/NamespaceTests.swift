@@ -28,6 +28,25 @@ struct NamespaceTests {
     #expect(page.keys.map(\.key) == [[0x61], [0x62]] && page.count == 3 && next == [0x63])
   }
 
+  /// A range on its own has a quicker encoder.
+  @Test(arguments: [false, true]) func aRangeIsEncodedAsInATransaction(isKeysOnly: Bool) throws {
+    var group = Self.group()
+    for size in [0, 1] + Array(110...130) + Array(16_360...16_390) {
+      for _ in 0..<3 { group.perform(put("k\(size)", bytes: size)) }
+    }
+    var (range, txn) = (everything(), RequestOp())
+    range.range?.isKeysOnly = isKeysOnly
+    txn.txn = TxnRequest()
+    txn.txn?.success = [range]
+    guard case .response(let bytes) = group.perform(txn).outcome else {
+      throw EtcdError.keyNotFound
+    }
+    var expected = try #require(try TxnResponse(protobuf: bytes).responses.first?.range)
+    expected.header = nil
+    let isSame = group.perform(range).outcome == .response(expected.protobuf)
+    #expect(isSame && expected.keys.count == 54)
+  }
+
   @Test(arguments: [FeatureLevel.newest, FeatureLevel(rawValue: 6)])
   func sortedRangesOverManyKeysDoNotShareAnEntry(level: FeatureLevel) throws {
     var group = Self.group()

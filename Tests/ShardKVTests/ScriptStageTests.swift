@@ -203,6 +203,8 @@ struct ScriptStageTests {
       #expect(SHA1(digits: Array(digits.uppercased().utf8)) == digest)
     }
     #expect(SHA1(digits: Array("xyz".utf8)) == nil)
+    let accepted = (0...UInt8.max).filter { SHA1(digits: Array(repeating: $0, count: 40)) != nil }
+    #expect(accepted == Array("0123456789ABCDEFabcdef".utf8))
   }
 
   // Notifications.

@@ -99,11 +99,7 @@ package struct ByteReader: Sendable {
     try skip(count, field)
     return bytes.withUnsafeBytes { bytes in
       let part = UnsafeRawBufferPointer(rebasing: bytes[start..<start + count])
-      if count >= [UInt8].largeBytesMin { return [UInt8](large: part) }
-      return [UInt8](unsafeUninitializedCapacity: count) { memory, length in
-        UnsafeMutableRawBufferPointer(memory).copyMemory(from: part)
-        length = count
-      }
+      return count >= [UInt8].largeBytesMin ? [UInt8](large: part) : [UInt8](part)
     }
   }
 

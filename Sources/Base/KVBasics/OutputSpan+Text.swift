@@ -39,23 +39,33 @@ extension OutputSpan where Element == UInt8 {
   @inline(__always)
   package mutating func append(decimal value: UInt64) {
     if value < 10 { return append(0x30 | UInt8(truncatingIfNeeded: value)) }
-    var digits = 1
-    var rest = value
-    while rest >= 10 {
-      rest /= 10
-      digits += 1
-    }
-    invariant(freeCapacity >= digits, "no space for \(digits) digits")
+    let hasMore = value >= 100_000_000
+    if hasMore { append(decimal: value / 100_000_000) }
+    let digits = Self.eightDigits(of: value % 100_000_000)
+    let zeros = hasMore ? 0 : digits.trailingZeroBitCount / 8
+    let text = (digits | 0x3030_3030_3030_3030) &>> (8 * zeros)
+    invariant(freeCapacity >= 8 - zeros, "no space for the digits of \(value)")
     withUnsafeMutableBufferPointer { bytes, count in
-      var rest = value
-      var place = count + digits
-      count = place
-      repeat {
-        place -= 1
-        bytes[place] = 0x30 | UInt8(truncatingIfNeeded: rest % 10)
-        rest /= 10
-      } while rest > 0
+      if count + 8 <= bytes.count {
+        UnsafeMutableRawBufferPointer(bytes).storeBytes(
+          of: text.littleEndian, toByteOffset: count, as: UInt64.self)
+      } else {
+        for place in 0..<8 - zeros {
+          bytes[count + place] = UInt8(truncatingIfNeeded: text &>> (8 * place))
+        }
+      }
+      count += 8 - zeros
     }
+  }
+
+  /// The digits of a number below 10⁸ as the bytes of one integer, of which the lowest is the first.
+  /// Each step divides all parts at once, by 100 and then by 10.
+  private static func eightDigits(of value: UInt64) -> UInt64 {
+    var word = value / 10_000 | (value % 10_000) << 32
+    var high = ((word &* 10_486) >> 20) & 0x0000_007F_0000_007F
+    word = high | (word &- high &* 100) << 16
+    high = ((word &* 103) >> 10) & 0x000F_000F_000F_000F
+    return high | (word &- high &* 10) << 8
   }
 
   /// Appends a number as 16 hexadecimal digits in lower case.

@@ -41,12 +41,12 @@ package struct SHA1: Hashable, Sendable {
     digits.withUnsafeBytes { digits in
       for place in 0..<5 {
         let eight = digits.loadUnaligned(
-          fromByteOffset: range.lowerBound + 8 * place, as: SIMD8<UInt8>.self)
-        let (digit, letter) = (eight &- 0x30, (eight | 0x20) &- 0x61)
-        isValid = isValid && all((digit .< 10) .| (letter .< 6))
-        let values = SIMD8<UInt32>(
-          truncatingIfNeeded: digit.replacing(with: letter &+ 10, where: letter .< 6))
-        words[place] = (values &<< SIMD8(28, 24, 20, 16, 12, 8, 4, 0)).wrappedSum()
+          fromByteOffset: range.lowerBound + 8 * place, as: UInt64.self
+        ).littleEndian
+        // Only letters have the bit 0x40, and those in lower case also 0x20.
+        let word = HexadecimalDigits.value(of: eight | (eight >> 1) & 0x2020_2020_2020_2020)
+        isValid = isValid && word != nil
+        words[place] = word ?? 0
       }
     }
     guard isValid else { return nil }

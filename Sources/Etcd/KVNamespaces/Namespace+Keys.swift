@@ -56,9 +56,14 @@ extension Namespace {
   /// Visits the keys of a range in their order, until `body` returns `false`.
   /// - Parameter earlier: see ``earlier(_:at:)``.
   func forEachKey(in span: KeySpan, earlier: [KeyRecord] = [], _ body: (KeyRecord) -> Bool) {
+    let (start, end): ([UInt8], [UInt8]) = bounds(of: span)
+    if earlier.isEmpty {
+      return forEachRow(from: start, below: end) {
+        $1.isEmpty || body(KeyRecord(key: $0, content: $1))
+      }
+    }
     var (waiting, goesOn): (ArraySlice<KeyRecord>, Bool) = (earlier[...], true)
     func visit(_ record: KeyRecord) { if goesOn, record.exists { goesOn = body(record) } }
-    let (start, end): ([UInt8], [UInt8]) = bounds(of: span)
     forEachRow(from: start, below: end) { key, content in
       while let old = waiting.first, case let order = compareKeys(old.key, key, from: 0), order <= 0
       {

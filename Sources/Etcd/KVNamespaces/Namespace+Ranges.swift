@@ -8,30 +8,46 @@ extension Namespace {
 
   /// - Parameters:
   ///   - present: the revision that the keys have now, which a transaction may have raised.
-  ///   - isPaged: whether a range in the order of its keys ends after ``pageBytes``.
   ///   - room: the bytes that the answer may still have.
-  /// - Returns: also the first key of the next page.
-  func range(_ request: RangeRequest, at present: Int64, isPaged: Bool, room: inout Int)
-    throws(EtcdError) -> (response: RangeResponse, next: [UInt8]?)
+  func range(_ request: RangeRequest, at present: Int64, room: inout Int) throws(EtcdError)
+    -> RangeResponse
   {
+    var (part, keys) = (RangePart(request, room: room, bytesMax: nil), [KeyValue]())
+    try read(&part, at: present) { keys.append($0.message(withValue: !request.isKeysOnly)) }
+    (room, part.response.keys) = (part.room, keys)
+    return part.response
+  }
+
+  /// The encoded answer to a range on its own. In the order of its keys, it ends after
+  /// ``pageBytes``.
+  func page(of request: RangeRequest, room: inout Int) throws(EtcdError) -> NamespaceResult.Outcome
+  {
+    var part = RangePart(request, room: room, bytesMax: request.isInKeyOrder ? Self.pageBytes : nil)
+    var (records, size) = ([KeyRecord](), 64)
+    try read(&part, at: revision) { record in
+      records.append(record)
+      size += record.encodedBytesMax(withValue: !request.isKeysOnly)
+    }
+    room = part.room
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(size)
+    for record in records { record.appendToRangeResponse(&bytes, withValue: !request.isKeysOnly) }
+    bytes += part.response.protobuf
+    return part.next.map { .page(bytes, next: $0) } ?? .response(bytes)
+  }
+
+  /// Calls `body` for each key of the answer, in its order.
+  private func read(_ part: inout RangePart, at present: Int64, _ body: (KeyRecord) -> Void)
+    throws(EtcdError)
+  {
+    let request: RangeRequest = part.request
     let span: KeySpan = KeySpan(request.key, request.rangeEnd)
     let earlier: [KeyRecord] =
       0 < request.revision && request.revision < present ? earlier(span, at: request.revision) : []
-    var response: RangeResponse = RangeResponse()
-    response.count = Int64(keyCount(in: span, earlier: earlier))
-    if request.isCountOnly || response.count == 0 { return (response, nil) }
-    var (left, next): (Int, [UInt8]?) = (room, nil)
-    let pageEnd: Int = isPaged && request.isInKeyOrder ? room - Self.pageBytes : .min
-    func add(_ record: KeyRecord) -> Bool {
-      response.hasMore = request.limit > 0 && response.keys.count >= request.limit
-      if !response.hasMore, left <= pageEnd { next = Array(record.key) }
-      guard !response.hasMore, next == nil else { return false }
-      left -= record.bytes(withValue: !request.isKeysOnly)
-      response.keys.append(record.message(withValue: !request.isKeysOnly))
-      return left >= 0
-    }
+    part.response.count = Int64(keyCount(in: span, earlier: earlier))
+    if request.isCountOnly || part.response.count == 0 { return }
     if request.isInKeyOrder {
-      forEachKey(in: span, earlier: earlier) { !request.admits($0) || add($0) }
+      forEachKey(in: span, earlier: earlier) { !request.admits($0) || part.add($0, body) }
     } else {
       var found: [KeyRecord] = []
       forEachKey(in: span, earlier: earlier) { record in
@@ -42,11 +58,9 @@ extension Namespace {
       found.sort {
         request.sortOrder == .descending ? request.precedes($1, $0) : request.precedes($0, $1)
       }
-      _ = found.allSatisfy(add)
+      _ = found.allSatisfy { part.add($0, body) }
     }
-    guard left >= 0 else { throw .answerTooLarge(limit: EtcdLimits.answerBytesMax) }
-    room = left
-    return (response, next)
+    guard part.room >= 0 else { throw .answerTooLarge(limit: EtcdLimits.answerBytesMax) }
   }
 
   /// For each operation, how many keys it may go through without returning them.

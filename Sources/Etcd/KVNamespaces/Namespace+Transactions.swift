@@ -20,9 +20,7 @@ extension Namespace {
     var progress: Progress = Progress()
     if let request = operation.range {
       try check(request)
-      let (response, next): (RangeResponse, [UInt8]?) = try range(
-        request, at: revision, isPaged: true, room: &progress.room)
-      return next.map { .page(response.protobuf, next: $0) } ?? .response(response.protobuf)
+      return try page(of: request, room: &progress.room)
     }
     // All comparisons see the state before the first change.
     plan(operation, &progress)
@@ -30,9 +28,7 @@ extension Namespace {
     for request in progress.steps.compactMap(\.range) { try check(request) }
     // These come first, because a large deletion leaves no history.
     for request in progress.steps.compactMap(\.range) where request.revision > 0 {
-      let found: RangeResponse = try range(
-        request, at: revision, isPaged: false, room: &progress.room
-      ).response
+      let found: RangeResponse = try range(request, at: revision, room: &progress.room)
       progress.earlierRanges.append(found)
     }
     // After that only a long answer can fail. A copy makes each change slower, so it is only kept
@@ -80,9 +76,7 @@ extension Namespace {
       response.range =
         request.revision > 0
         ? progress.earlierRanges.removeFirst()
-        : try range(
-          request, at: header.revision, isPaged: false, room: &progress.room
-        ).response
+        : try range(request, at: header.revision, room: &progress.room)
       response.range?.header = header
     } else if let request = operation.put {
       response.put = try put(request, &progress)

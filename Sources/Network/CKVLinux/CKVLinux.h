@@ -12,6 +12,8 @@ extern int linux_accept4(int descriptor, void *address, unsigned int *length, in
   __asm__("accept4");
 extern int linux_statx(int folder, const char *name, int flags, unsigned int mask,
                        struct statx *status) __asm__("statx");
+extern int linux_sync_file_range(int descriptor, long long offset, long long count,
+                                 unsigned int flags) __asm__("sync_file_range");
 
 // Glibc marks fork as unavailable. It is safe in a process with one thread.
 extern int linux_fork(void) __asm__("fork");

@@ -88,7 +88,7 @@ extension Clerk {
     timers.push(.greeting(connection), at: now.monotonic + timeout)
   }
 
-  /// Adds the request of an operation to the endpoint's buffer.
+  /// Adds the request of an operation to the buffer of an open endpoint.
   private mutating func send(_ ticket: Ticket, _ party: Party, on index: Int) {
     let id = ticket.operation
     guard let slot = operations.slot(of: id), operations.items[slot].token == ticket.token,
@@ -100,9 +100,8 @@ extension Clerk {
       if isStray(index, for: party) { retire(index, Reason("leads to another node")) }
       return waitAfterMismatch(id, problem, index)
     }
-    if let level = endpoints[index].welcome?.level, level < .newest,
-      let reason = work.obstacle(at: level)
-    {
+    let level = endpoints[index].level
+    if level < .newest, let reason = work.obstacle(at: level) {
       return refuseBeforeUpgrade(id, reason)
     }
     if operations.items[slot].attempts > 0, awaitsAnswer(to: id, on: index) {
@@ -141,7 +140,7 @@ extension Clerk {
     if let place = parties.index(forKey: party) {
       parties.values[place].pool.began(endpoints[index].backend)
     }
-    let takesBatches = min(settings.level, endpoints[index].welcome?.level ?? .zero).batchesRequests
+    let takesBatches = min(settings.level, level).batchesRequests
     endpoints[index].write(
       Request(id: request, body: body), isLarge: patience > 0, takesBatches: takesBatches,
       &effects.links)

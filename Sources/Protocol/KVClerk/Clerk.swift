@@ -144,16 +144,14 @@ package struct Clerk: Sendable {
   ) -> OperationID {
     self.now.monotonic = max(self.now.monotonic, now.monotonic)
     nextDeadline = self.now.monotonic
-    var pending = Pending(.user(operation), deadline: deadline)
-    pending.tag = tag
     if let error = refusal(of: operation) {
-      let key = operations.insert(pending)
+      let key = operations.insert(Pending(.user(operation), deadline: deadline))
       _ = operations.remove(key)
       effects.finished.append((OperationID(rawValue: key), .failed(error), tag))
       return OperationID(rawValue: key)
     }
     userCount += 1
-    let id = start(pending)
+    let id = start(Pending(.user(operation), deadline: deadline, tag: tag))
     if settings.awaitsLongReads, case .redisAt = operation { waitForBusyNodes(id) }
     return id
   }

@@ -79,7 +79,7 @@ struct Pending {
   /// From this time on, in monotonic nanoseconds, the work of a Redis client is not sent any more.
   var sendBy = UInt64.max
   /// The caller's mark, which comes back with the outcome.
-  var tag: UInt8 = 0
+  let tag: UInt8
   /// Consecutive hints without a pause.
   var hops = 0
   var pauses = 0
@@ -89,9 +89,10 @@ struct Pending {
   var lastProblem: Reason = "not sent yet"
   var lastEndpoint: String?
 
-  init(_ work: Work, deadline: UInt64) {
+  init(_ work: Work, deadline: UInt64, tag: UInt8 = 0) {
     self.work = work
     self.deadline = deadline
+    self.tag = tag
   }
 
   /// Changes the state and returns the new token.
@@ -192,7 +193,9 @@ struct ServerLink {
   /// Whether the last connection was relayed, so that the next one is direct.
   var hasRelayFailed = false
   /// The node's greeting; `nil`: not complete.
-  var welcome: Welcome?
+  var welcome: Welcome? { didSet { level = welcome?.level ?? .zero } }
+  /// That of the ``welcome``. Reading it there would copy the whole link for each request.
+  private(set) var level = FeatureLevel.zero
   /// Why the connection takes no more requests, and is about to be closed; `nil`: it stays.
   var retirement: Reason?
   var decoder = FrameDecoder(limits: .greeting)

@@ -1,3 +1,4 @@
+import CKVLinux
 import Glibc
 import KVBackup
 import KVBasics
@@ -42,6 +43,13 @@ enum BackupOutput {
 
 /// The folder of a new backup, locked against other programs.
 final class NewFolder {
+  /// Parts go to the disk in steps of this size. A node may share the disk, and its syncs would
+  /// wait behind a whole backup that is written at the end.
+  private static let stepBytes = 256 << 10
+  /// `SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE`: waits for the last step, and begins the
+  /// next.
+  private static let awaitAndWrite: UInt32 = 3
+
   let path: String
   /// The descriptor holds the lock.
   private let lock: Int32
@@ -85,8 +93,15 @@ final class NewFolder {
     let descriptor = open(file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
     guard descriptor >= 0 else { throw .file(file, "write") }
     defer { close(descriptor) }
-    if let code = Console.write(bytes, to: descriptor) { throw .file(file, "write", code) }
     if !names.contains(name) { names.append(name) }
+    for start in stride(from: 0, to: bytes.count, by: Self.stepBytes) {
+      let step = Array(bytes[start..<min(bytes.count, start + Self.stepBytes)])
+      if let code = Console.write(step, to: descriptor) { throw .file(file, "write", code) }
+      // An error that this call reports is not reported again by the final sync.
+      if linux_sync_file_range(descriptor, 0, 0, Self.awaitAndWrite) != 0, errno != ENOSYS {
+        throw .file(file, "write")
+      }
+    }
   }
 
   func finish(_ manifest: BackupManifest) throws(Failure) {

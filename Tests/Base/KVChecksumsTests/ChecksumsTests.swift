@@ -31,6 +31,24 @@ struct ChecksumsTests {
     #expect(CRC16.xmodem(Self.digits, in: 0..<100) == 0x31C3)
   }
 
+  @Test func crc16ByTableIsThatByBits() {
+    var generator = SeededGenerator(seed: 1)
+    for count in 0..<300 {
+      let bytes = (0..<count % 30).map { _ in UInt8(truncatingIfNeeded: generator.next()) }
+      let stop = bytes.randomElement(using: &generator) ?? 0
+      func byBits(_ bytes: some Sequence<UInt8>) -> UInt16 {
+        bytes.reduce(0) { state, byte in
+          (0..<8).reduce(state ^ UInt16(byte) << 8) { state, _ in
+            state >> 15 == 1 ? state << 1 ^ 0x1021 : state << 1
+          }
+        }
+      }
+      let before = bytes.withUnsafeBytes { CRC16.xmodem($0, before: stop) }
+      #expect(CRC16.xmodem(bytes) == byBits(bytes))
+      #expect(before == (byBits(bytes.prefix { $0 != stop }), bytes.isEmpty))
+    }
+  }
+
   @Test func crc32GivesTheCheckValuesOfItsCatalogue() {
     #expect(CRC32.checksum(Self.digits) == 0xCBF4_3926)
     #expect(CRC32.checksum([]) == 0)

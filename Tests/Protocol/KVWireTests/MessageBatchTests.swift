@@ -42,6 +42,16 @@ struct MessageBatchTests {
     #expect(batched([request], areRequests: true).frame == FrameCodec.encode(request))
   }
 
+  @Test func numbersOfEveryLengthAreWrittenInFull() {
+    var generator = SeededGenerator(seed: 1)
+    let powers = sequence(first: UInt64(1)) { $0 <= .max / 10 ? $0 * 10 : nil }
+    let random = (0..<2_000).map { generator.next() >> ($0 % 64) }
+    for id in powers.flatMap({ [$0 - 1, $0, $0 + 1] }) + random + [.max] {
+      let bytes = batched([.reply(Reply(id: id, body: .noKey))], areRequests: false).frame
+      #expect(String(decoding: bytes, as: UTF8.self).hasSuffix(#""id":"\(id)"}]}"#))
+    }
+  }
+
   @Test func anotherWritersFormIsRead() throws {
     let json = """
       { "messages": [{"key": "\\u0061", "id": "1", "type": "get", "new": 1},
