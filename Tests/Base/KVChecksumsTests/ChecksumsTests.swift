@@ -35,7 +35,7 @@ struct ChecksumsTests {
     var generator = SeededGenerator(seed: 1)
     for count in 0..<300 {
       let bytes = (0..<count % 30).map { _ in UInt8(truncatingIfNeeded: generator.next()) }
-      let stop = bytes.randomElement(using: &generator) ?? 0
+      let stop = bytes.isEmpty ? 0 : bytes[generator.next(in: 0..<bytes.count)]
       func byBits(_ bytes: some Sequence<UInt8>) -> UInt16 {
         bytes.reduce(0) { state, byte in
           (0..<8).reduce(state ^ UInt16(byte) << 8) { state, _ in
