@@ -58,8 +58,8 @@ extension OutputSpan where Element == UInt8 {
     }
   }
 
-  /// The digits of a number below 10⁸ as the bytes of one integer, of which the lowest is the first.
-  /// Each step divides all parts at once, by 100 and then by 10.
+  /// The digits of a number below 10⁸ as the bytes of one integer, of which the lowest is the
+  /// first. Each step divides all parts at once, by 100 and then by 10.
   private static func eightDigits(of value: UInt64) -> UInt64 {
     var word = value / 10_000 | (value % 10_000) << 32
     var high = ((word &* 10_486) >> 20) & 0x0000_007F_0000_007F

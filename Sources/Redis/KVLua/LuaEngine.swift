@@ -166,7 +166,7 @@ package final class LuaEngine: ScriptEngine {
     if compiled.flags.isReadOnly { stage.isReadOnly = true }
     let lua = state.library
     let main = state.main
-    let argumentCount = push(call, compiled, keepsLibrary: !stage.isPass)
+    let argumentCount = push(call, compiled)
     functions = ScriptFunctions(seed: stage.nextRandom())
     let limit = call.part == .functions ? Self.processorTime + Self.loadNanoseconds : nil
     let status = withUnsafeMutablePointer(to: &stage) { stage in
@@ -187,12 +187,6 @@ package final class LuaEngine: ScriptEngine {
     let isInterrupted = isVoid && !(state.isStopped && stop.isFor(batch))
     let end = isInterrupted ? .finished(.null) : self.end(status, call)
     lua.setTop(main, 0)
-    // The variables of a library must not keep what a run has left that does not count.
-    if call.part != .whole, !stage.isPass,
-      isVoid || state.isStopped || status == LuaLibrary.memoryError
-    {
-      forgetLibrary(compiled)
-    }
     if state.bytes > bytesMax / 4 || lacksMemory { freeMemory() }
     return end
   }
@@ -200,7 +194,7 @@ package final class LuaEngine: ScriptEngine {
   private func freeMemory() {
     state.collect()
     guard state.bytes > bytesMax / 4 else { return }
-    // Otherwise large variables of a library would make each call collect.
+    // Otherwise many kept libraries would make each call collect.
     for library in compiled.values { forgetLibrary(library) }
     state.collect()
     if state.bytes > bytesMax / 2 { startAgain() }
@@ -224,9 +218,8 @@ package final class LuaEngine: ScriptEngine {
   }
 
   /// Pushes the handler for errors, the function to call, and its arguments.
-  /// - Parameter keepsLibrary: whether a function may come from an earlier run of its library.
   /// - Returns: the number of arguments.
-  private func push(_ call: ScriptCall, _ compiled: Compiled, keepsLibrary: Bool) -> Int32 {
+  private func push(_ call: ScriptCall, _ compiled: Compiled) -> Int32 {
     let (lua, main) = (state.library, state.main)
     lua.rawGetIndex(main, LuaLibrary.registry, handler)
     if call.part != .whole { lua.rawGetIndex(main, LuaLibrary.registry, invoke) }
@@ -238,9 +231,6 @@ package final class LuaEngine: ScriptEngine {
       _ = lua.setEnvironment(main, -2)
     case .functions: lua.pushBoolean(main, 0)
     case .function(let name): state.push(name, main)
-    }
-    if call.part != .whole {
-      lua.pushBoolean(main, call.part != .functions && keepsLibrary ? 1 : 0)
     }
     for isKey in [true, false] {
       let count = isKey ? call.keyCount : call.argumentCount
@@ -255,7 +245,7 @@ package final class LuaEngine: ScriptEngine {
       lua.rawSet(main, -3)
       lua.setTop(main, call.part == .whole ? -3 : -2)
     }
-    return call.part == .whole ? 0 : 5
+    return call.part == .whole ? 0 : 4
   }
 
   private func end(_ status: Int32?, _ call: ScriptCall) -> ScriptEnd {

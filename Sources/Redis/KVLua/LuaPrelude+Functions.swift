@@ -1,8 +1,8 @@
 extension LuaPrelude {
   /// The part of the prelude that registers and calls the functions of libraries.
   static let functions = """
-    -- Functions. A library registers them when it runs, and `loaded` keeps them by its code.
-    local loaded, registered = {}, nil
+    -- Functions. A library registers them when it runs.
+    local registered
     local function deny(text) error({err = 'ERR ' .. text}, 0) end
     local function lack(name)
       deny("Script attempted to access nonexistent global variable '" .. name .. "'")
@@ -67,16 +67,14 @@ extension LuaPrelude {
       if not isWell then error(problem, 0) end
       return found
     end
+    \(keptLibraries)
     -- Without a name, it lists the functions.
-    local function invoke(chunk, name, keeps, keys, arguments)
+    local function invoke(chunk, name, keys, arguments)
       -- The last library may have been interrupted.
       registered = nil
-      local found = keeps and loaded[chunk] or load(chunk)
-      if keeps then loaded[chunk] = found end
-      if name then return found[name][1](keys, arguments) end
-      loaded[chunk] = nil
+      if name then return callKept(chunk, name, keys, arguments) end
       local list = {}
-      for name, item in next, found do list[#list + 1] = {name, item[2], item[3]} end
+      for name, item in next, load(chunk) do list[#list + 1] = {name, item[2], item[3]} end
       return list
     end
     """

@@ -360,7 +360,9 @@ enum LuaPrelude {
     -- The functions above, whose callers must stay known. A tail call forgets none of Lua's own.
     local written = {}
     for _, library in rawpairs(globals) do
+      provided[library] = true
       for name, value in rawpairs(library ~= environment and hidden[library] or {}) do
+        provided[value] = true
         if type(value) == 'function' and getinfo(value, 'S').what == 'Lua' then
           written[#written + 1] = name
         end

@@ -21,11 +21,19 @@ struct ClientPause: Sendable {
       && !(request.isWord("CLIENT", at: 0) && request.isWord("UNPAUSE", at: 1))
   }
 
-  /// Whether the next stage of a pipeline must wait. As in Redis, PUBLISH counts as a write, and
-  /// SCRIPT LOAD does not.
-  func holds(_ pipeline: Pipeline) -> Bool {
-    guard writesOnly else { return true }
-    return switch (pipeline.stage, pipeline.tail) {
+  /// Whether the requests before this one are answered first, because it may have to wait.
+  func beginsPipeline(with request: RESPRequest, of session: RedisSession) -> Bool {
+    if holds(request, of: session) { return true }
+    guard writesOnly, let command = CommandTable.standard.lookUp(request) else { return false }
+    return command.runsScript || Self.isWrite(command)
+  }
+
+  /// Whether the next stage of a pipeline must wait.
+  func holds(_ pipeline: Pipeline) -> Bool { !writesOnly || mayWrite(pipeline) }
+
+  /// As in Redis, PUBLISH and PFCOUNT count as writes, and SCRIPT LOAD does not.
+  func mayWrite(_ pipeline: Pipeline) -> Bool {
+    switch (pipeline.stage, pipeline.tail) {
     case (.commands, _): pipeline.run.contains { mayWrite(pipeline.commands[$0]) }
     case (.tail, .commit(let transaction)): transaction.commands.contains(where: mayWrite)
     case (.tail, .messages(.publish, _)): true
@@ -34,8 +42,12 @@ struct ClientPause: Sendable {
     }
   }
 
+  private static func isWrite(_ command: CommandDescription) -> Bool {
+    command.flags.contains(.write) || command.name == "pfcount"
+  }
+
   private func mayWrite(_ command: KeyedCommand) -> Bool {
-    guard command.runsScript else { return command.isWrite }
+    guard command.runsScript else { return command.isWrite || Self.isWrite(command.description) }
     let script = command.arguments[1]
     let text: [UInt8]?
     switch command.description.name {

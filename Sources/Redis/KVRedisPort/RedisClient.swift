@@ -43,6 +43,7 @@ final class RedisClient: PortClient, @unchecked Sendable {
   /// Whether it has closed the connection after waiting in vain for an answer.
   @exclusivity(unchecked) var hasGivenUp = false
   /// For how many changes of its requests the other replicas of the machine have yet to answer.
+  /// Its own port counts as one of them during a ``PauseDrain``.
   @exclusivity(unchecked) var awaitedSiblings = 0
   /// The answer to a request with details, until they have.
   @exclusivity(unchecked) var heldAnswer: [UInt8]?

@@ -63,7 +63,7 @@ extension RedisPort {
           last = nil
           client.pipeline.add(client.session.refuse(request, excess))
           right = Self.directRight(&client.session)
-        } else if hasPause, pause?.holds(request, of: client.session) == true {
+        } else if hasPause, pause?.beginsPipeline(with: request, of: client.session) == true {
           client.pipeline.bytes += request.cost
           client.pipeline.tail = .paused(request)
         } else if let right, monitors.isEmpty, !siblings.haveMonitor,
@@ -297,6 +297,7 @@ extension RedisPort {
       case .closeClients(let ids): everywhere(.close(ids))
       case .pause(let milliseconds, let writesOnly):
         everywhere(.pause(milliseconds: milliseconds, writesOnly: writesOnly))
+        awaitWritesBeforePause(client)
       case .unpause: everywhere(.unpause)
       case .resetStatistics: everywhere(.resetStatistics)
       case .forgetSlowRequests: everywhere(.forgetSlowRequests)

@@ -31,7 +31,9 @@ struct SiblingDetails: Sendable {
 /// choose which of them its next connection reaches.
 extension RedisPort {
   /// Instead of the number of a pipeline, in requests that none waits for.
-  private static let (changeRequest, invalidationRequest): (UInt64, UInt64) = (0, .max)
+  static let (changeRequest, invalidationRequest): (UInt64, UInt64) = (0, .max)
+  /// The answer to a pause while earlier writes are under way.
+  private static let stillWriting: [UInt8] = [1]
 
   /// The addresses of the machine's other data replicas. Clients with routing `redirect` choose
   /// their node, so there each one stands for itself.
@@ -114,6 +116,9 @@ extension RedisPort {
         return tellRedirectionIsBroken(client)
       }
       return siblings.retryInvalidations(of: client.connection, now: now.monotonic)
+    case Self.changeRequest where documents.contains(Self.stillWriting):
+      // A pause of no length leaves the present one as it is.
+      return siblings.send(.pause(milliseconds: 0, writesOnly: true), for: requester)
     case Self.changeRequest:
       client.awaitedSiblings -= 1
       guard client.awaitedSiblings == 0 else { return }
@@ -171,6 +176,7 @@ extension RedisPort {
       pause = ClientPause(
         until: max(pause?.until ?? 0, now.monotonic.addingClamped(span)),
         writesOnly: writesOnly && pause?.writesOnly ?? true)
+      return findWritesBeforePause() ? Self.stillWriting : []
     case .unpause: (pause, siblings.awaitsPause) = (nil, false)
     case .remainingPause: return remainingPause
     case .resetStatistics: counters = RedisCounters()

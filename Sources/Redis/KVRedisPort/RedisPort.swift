@@ -114,6 +114,7 @@ package struct RedisPort: Sendable {
   var pause: ClientPause? { didSet { hasPause = pause != nil } }
   /// Whether a CLIENT PAUSE is in force, which needs the scripts. Stored, since each request asks.
   package private(set) var hasPause = false
+  var pauseDrain = PauseDrain()
   /// Set while the node stops: until when commands may begin, in monotonic nanoseconds.
   var stopDeadline: UInt64?
   /// Where scans continue that a leader of the released version has answered.
@@ -245,7 +246,7 @@ package struct RedisPort: Sendable {
       settle(consume client)
       if let action { return action }
     }
-    return nil
+    return pauseDrain.isAwaited && answerPausers() ? next(replica) : nil
   }
 
   /// Checks waiting clients without a pause, because what they wait for may be available.

@@ -11,10 +11,6 @@ extension ScriptStage {
 
   func text(of digest: SHA1) -> [UInt8]? { machine.scripts.text(of: digest) }
 
-  /// Whether the present script is a pass of a transaction over several groups. Passes must not
-  /// affect each other, and may get replies that are wrong.
-  package var isPass: Bool { if case .none = planner { false } else { true } }
-
   /// Lets the group know a script or a library that a client has loaded.
   package mutating func add(_ text: [UInt8]) {
     guard machine.scripts.add(text) else { return }

@@ -48,7 +48,7 @@ struct MessageBatchTests {
     let random = (0..<2_000).map { generator.next() >> ($0 % 64) }
     for id in powers.flatMap({ [$0 - 1, $0, $0 + 1] }) + random + [.max] {
       let bytes = batched([.reply(Reply(id: id, body: .noKey))], areRequests: false).frame
-      #expect(String(decoding: bytes, as: UTF8.self).hasSuffix(#""id":"\(id)"}]}"#))
+      #expect(String(decoding: bytes, as: UTF8.self).hasSuffix(#""id":"\#(id)"}]}"#))
     }
   }
 

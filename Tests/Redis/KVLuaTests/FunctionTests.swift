@@ -41,32 +41,61 @@ struct FunctionTests {
     #expect(String(decoding: text, as: UTF8.self).contains(reason))
   }
 
-  @Test func aLibraryRunsOnceUntilItIsReplaced() throws {
+  /// `started` differs each time the library runs.
+  @Test func aLibraryRunsOnceWhileCallsLeaveItUnchanged() throws {
     var bench = try Bench()
-    let code =
-      "#!lua name=x\nlocal n = 0 redis.register_function('f', function() n = n + 1 return n end)"
-    _ = bench.loadLibrary(code)
-    #expect((1...3).map { _ in bench.ask("fcall", "f", "0") } == (1...3).map { .integer($0) })
-    _ = bench.loadLibrary(code.replacing("n = 0", with: "n = 10"), isReplacing: true)
-    #expect(bench.ask("fcall", "f", "0") == .integer(11))
-  }
-
-  @Test func aCallThatIsEndedLeavesNothingInVariables() throws {
-    var bench = try Bench(bytesMax: 4 << 20)
     let code = """
       #!lua name=x
-      local n = 0
-      redis.register_function('f', function(_, args)
-        n = n + 1
-        return args[1] and string.rep('x', 8e6) or n
-      end)
+      local started, M, n, format = math.random(1e9), {limits = {1, 2}}, 0, string.format
+      function M.show() return format('%d %d', started, M.limits[2]) end
+      redis.register_function('f', function() return M.show() end)
+      redis.register_function('count', function() n = n + 1 return n end)
       """
     _ = bench.loadLibrary(code)
-    #expect(bench.ask("fcall", "f", "0", "large").isError)
-    // The next stage does not have the library, but the engine knows its text.
-    _ = bench.ask("get", "k")
-    _ = bench.loadLibrary(code)
-    #expect(bench.ask("fcall", "f", "0") == .integer(1))
+    #expect(bench.ask("fcall", "count", "0") == .integer(1))
+    let first = bench.ask("fcall", "f", "0")
+    #expect(bench.ask("fcall", "count", "0") == .integer(1))
+    #expect(!first.isError && bench.ask("fcall", "f", "0") == first)
+    _ = bench.loadLibrary(code.replacing("1e9", with: "1"), isReplacing: true)
+    #expect(bench.ask("fcall", "f", "0") == .bulk(Array("1 2".utf8)))
+  }
+
+  /// A call may be repeated or discarded, so none may see what another has left.
+  @Test(arguments: [
+    ("local n = 0", "n = n + 1 return n"),
+    ("local n", "n = (n or 0) + 1 return n"),
+    ("local n = 0 local function add() n = n + 1 return n end", "return add()"),
+    ("local t = {}", "t[#t + 1] = 0 return #t"),
+    ("local t = {0, 0}", "table.remove(t) return #t"),
+    ("local t = {{n = 0}}", "t[1].n = t[1].n + 1 return t[1].n"),
+    ("local t = {[{n = 0}] = 0}", "local k = next(t) k.n = k.n + 1 return k.n"),
+    ("local t = {}", "local n = t.n or 1 setmetatable(t, {__index = {n = 2}}) return n"),
+    ("local t = setmetatable({}, {n = 0})", "local m = getmetatable(t) m.n = m.n + 1 return m.n"),
+    ("local t = {} for i = 1, 5000 do t[i] = 0 end", "t[5000] = t[5000] + 1 return t[5000]"),
+    ("local digits = string.gmatch('123', '.')", "return tonumber(digits())"),
+    ("local f = coroutine.wrap(function() coroutine.yield(1) return 2 end)", "return f()"),
+    (
+      "local c = coroutine.create(function() coroutine.yield(1) return 2 end)",
+      "return select(2, coroutine.resume(c))"
+    ),
+  ])
+  func eachCallFindsTheVariablesAsTheLibrarySetsThem(variables: String, body: String) throws {
+    var bench = try Bench()
+    _ = bench.loadLibrary(
+      """
+      #!lua name=x
+      \(variables)
+      local function run() \(body) end
+      redis.register_function('f', function(_, args)
+        if args[1] == 'nothing' then return 1 end
+        local result = run()
+        return args[1] == 'fail' and error('failed') or result
+      end)
+      """)
+    for step in ["nothing", "fail", "run", "run", "nothing", "run"] {
+      let reply = bench.ask("fcall", "f", "0", step)
+      #expect(step == "fail" ? reply.isError : reply == .integer(1))
+    }
   }
 
   @Test func aLibraryIsOnlyReplacedOnRequest() throws {

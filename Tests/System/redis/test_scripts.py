@@ -247,3 +247,33 @@ def test_a_pause_of_writes_heeds_the_flags_of_stored_scripts(shape):
   finally:
     client.ask("CLIENT", "UNPAUSE")
   assert answer(writer, ["FCALL"]).content == 3
+
+
+def test_a_pause_is_answered_after_the_writes_that_are_under_way(shape):
+  client, writer = shape.connect(), shape.connect()
+  script = "for _ = 1, 20000 do redis.call('incr', KEYS[1]) end return 0"
+  for _ in range(5):
+    writer.send(request("EVAL", script, 1, "drained"))
+    client.ask("CLIENT", "PAUSE", 600_000, "WRITE")
+    try:
+      before = client.ask("GET", "drained").content
+      time.sleep(0.3)
+      assert client.ask("GET", "drained").content == before
+    finally:
+      client.ask("CLIENT", "UNPAUSE")
+    assert answer(writer, ["EVAL"]).content == 0
+
+
+@pytest.mark.parametrize("write", [
+  ("DEL", "paused"), ("PFCOUNT", "paused"), ("EVAL", "return 0", 0)])
+def test_a_pause_of_writes_answers_the_reads_before_a_write(shape, write):
+  client, other = shape.connect(), shape.connect()
+  client.ask("CLIENT", "PAUSE", 600_000, "WRITE")
+  try:
+    other.send(request("STRLEN", "paused") + request(*write) + request("EXISTS", "paused"))
+    assert answer(other, ["STRLEN"]).content == 0
+    wait_for(lambda: b"blocked_clients:1\r\n" in client.ask("INFO", "clients").content, PATIENCE,
+             "the write does not wait")
+  finally:
+    client.ask("CLIENT", "UNPAUSE")
+  assert [answer(other, [name]).content for name in (write[0], "EXISTS")] == [0, 0]
