@@ -6,11 +6,12 @@ import os
 import pathlib
 import shutil
 import signal
+import time
 
 import pytest
 import redis
 
-from processes import CLIENT, PATIENCE, SERVER, wait_for
+from processes import CLIENT, LUA, PATIENCE, SERVER, wait_for
 
 
 class Machines:
@@ -189,6 +190,24 @@ def test_the_node_password_changes_in_place(machines):
     cli.wait_for("", "put", "key", number)
     assert machines.ask(number, "GET", "key") == b"%d" % number
   cli.wait_for("", "status", "--check")
+
+
+@pytest.mark.needs(LUA)
+def test_a_pause_waits_for_the_writes_at_all_replicas_of_a_machine(machines):
+  machines.start(1, "--groups=2", join=None)
+  script = "for _ = 1, 20000 do redis.call('incr', KEYS[1]) end"
+  machines.ask(1, "SET", "count", 0)
+  # Connections are spread over the replicas.
+  for _ in range(8):
+    client, writer = machines.client(1), machines.client(1).connection_pool.make_connection()
+    client.ping()
+    writer.send_command("EVAL", script, 1, "count")
+    client.client_pause(600_000, all=False)
+    before = client.get("count")
+    time.sleep(0.3)
+    assert client.get("count") == before
+    client.client_unpause()
+    assert writer.read_response() is None
 
 
 def test_a_wait_does_not_deny_the_change_when_the_controllers_fall_silent(start_store):
