@@ -194,7 +194,7 @@ def test_the_node_password_changes_in_place(machines):
 
 @pytest.mark.needs(LUA)
 def test_a_pause_waits_for_the_writes_at_all_replicas_of_a_machine(machines):
-  machines.start(1, "--groups=2", join=None)
+  machines.start(1, "--groups=2", "--cores=4", join=None)
   script = "for _ = 1, 20000 do redis.call('incr', KEYS[1]) end"
   machines.ask(1, "SET", "count", 0)
   # Connections are spread over the replicas.
