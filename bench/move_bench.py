@@ -123,6 +123,13 @@ class Loads:
     }
 
 
+def move_quietly(store: Store) -> Move:
+  """One process waits for the move. Starting one for each look would itself delay the clients."""
+  to, begin = 3 - store.owner(SHARD), clock()
+  store.cli("move", SHARD, to, "--wait")
+  return Move(SHARD, to, begin, clock())
+
+
 def measure(store: Store, options: argparse.Namespace, size: int) -> dict:
   """One size, in a cluster of its own."""
   store.start(shards=SHARDS)
@@ -134,8 +141,7 @@ def measure(store: Store, options: argparse.Namespace, size: int) -> dict:
   loads = Loads(store, options, tag, keys)
   try:
     for number in range(options.moves):
-      to = 3 - store.owner(SHARD)
-      move = store.move(SHARD, to)
+      move = move_quietly(store)
       begin = clock() + int(STRETCH_SECONDS * 0.5e9)
       rounds.append(Round(move, begin, begin + int(max(STRETCH_SECONDS, move.seconds) * 1e9)))
       if not options.idle:

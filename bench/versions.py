@@ -93,7 +93,7 @@ def commands(stores: dict[str, Store], options: argparse.Namespace) -> None:
   for pipeline, factor in ((1, 1), (16, 5)):
     results = new_results()
     for number in range(options.rounds):
-      for test in COMMANDS:
+      for test in options.commands:
         for folder in in_turn(list(stores), number):
           requests = options.requests * factor // (4 if test in ("mset", "lrange_100") else 1)
           results[test.upper()][folder].append(
@@ -169,6 +169,8 @@ if __name__ == "__main__":
   trial.add_argument("folders", metavar="FOLDER", nargs="+", help="programs of another version")
   trial.add_argument("--only", metavar="PART,…", type=names_of(*PARTS), default=PARTS,
                      help=f"some of {', '.join(PARTS)}")
+  trial.add_argument("--commands", metavar="TEST,…", type=names_of(*COMMANDS), default=COMMANDS,
+                     help=f"some of {', '.join(COMMANDS)}")
   trial.add_number("--rounds", 5, "number of rounds")
   trial.add_number("--requests", 20_000, "requests of a test; five times as many in pipelines")
   trial.add_argument("--size", type=size_in_bytes, default=128 << 20, help="of bulk data (128M)")
