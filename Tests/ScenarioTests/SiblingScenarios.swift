@@ -72,6 +72,25 @@ struct SiblingScenarios {
       try here.ask("CLIENT UNPAUSE") == .ok && lab.lab.wait(upToMilliseconds: 100) { isWritten })
   }
 
+  @Test(arguments: [1, 2]) func aPauseWaitsForAWriteThatIsUnderWay(at group: Int) throws {
+    let lab = try TransactionLab(groups: 3)
+    for group in [1, 2] { try Self.tellOfSibling(group, in: lab) }
+    let (pauser, writer) = try (lab.client(at: 1), lab.client(at: group))
+    let (key, owner) = try (lab.keys(of: 3)[0], lab.leader(3).host)
+    _ = try (pauser.ask("PING"), writer.ask("SET \(key) old"))
+    lab.lab.simulator.pause(owner)
+    writer.begin("SET \(key) new") { _ in }
+    try lab.lab.run(milliseconds: 50)
+    var isPaused = false
+    let before = try lab.requests(at: 2)
+    pauser.begin("CLIENT PAUSE 60000 WRITE") { _ in isPaused = true }
+    try lab.lab.run(milliseconds: 300)
+    #expect(try !isPaused && lab.requests(at: 2) < before + 40)
+    lab.lab.simulator.resume(owner)
+    try lab.lab.require("the answer") { isPaused }
+    #expect(text(try pauser.ask("GET \(key)")) == "new")
+  }
+
   @Test func aReplicaThatStartsDuringAPauseJoinsIt() throws {
     let lab = try TransactionLab(groups: 2)
     #expect(try lab.client(at: 1).ask("CLIENT PAUSE 3000 WRITE") == .ok)

@@ -24,7 +24,7 @@ extension RedisPort {
   /// Lets the answer to the client's CLIENT PAUSE wait for the writes that were found.
   mutating func awaitWritesBeforePause(_ client: RedisClient) {
     guard !pauseDrain.writers.isEmpty else { return }
-    client.awaitedSiblings += 1
+    client.awaitedConfirmations += 1
     pauseDrain.pausers.append(client.connection)
   }
 

@@ -42,9 +42,9 @@ final class RedisClient: PortClient, @unchecked Sendable {
   @exclusivity(unchecked) var unshown: [MonitoredCommand] = []
   /// Whether it has closed the connection after waiting in vain for an answer.
   @exclusivity(unchecked) var hasGivenUp = false
-  /// For how many changes of its requests the other replicas of the machine have yet to answer.
-  /// Its own port counts as one of them during a ``PauseDrain``.
-  @exclusivity(unchecked) var awaitedSiblings = 0
+  /// How many changes of its requests are not in force yet: at the other replicas of the machine,
+  /// or here during a ``PauseDrain``.
+  @exclusivity(unchecked) var awaitedConfirmations = 0
   /// The answer to a request with details, until they have.
   @exclusivity(unchecked) var heldAnswer: [UInt8]?
   @exclusivity(unchecked) var siblingDetails: SiblingDetails?

@@ -31,7 +31,7 @@ extension RedisPort {
     follow(step, of: client)
     if case .answer(let bytes) = step.action {
       // The answer says that the change is made, also at the siblings.
-      if client.awaitedSiblings > 0 {
+      if client.awaitedConfirmations > 0 {
         client.heldAnswer = bytes
       } else {
         finishTail(bytes, of: client)

@@ -71,7 +71,7 @@ extension RedisPort {
   mutating func tellMonitors(_ lines: [UInt8], besides sender: ConnectionID?) {
     for monitor in monitors where monitor != sender {
       // The user may have lost the right since. No line may overtake the answer to MONITOR.
-      guard let client = clients.client(of: monitor), client.awaitedSiblings == 0,
+      guard let client = clients.client(of: monitor), client.awaitedConfirmations == 0,
         client.session.login?.right == .administer
       else { continue }
       push(lines, to: client)

@@ -26,7 +26,9 @@ extension RedisPort {
         if client.pipeline.isEmpty { return nil }
         client.pipeline.stage = .commands
       }
-      if client.awaitedSiblings > 0 || awaitsRemoteChanges && holdForTracking(client) { return nil }
+      if client.awaitedConfirmations > 0 || awaitsRemoteChanges && holdForTracking(client) {
+        return nil
+      }
       writeAnswers(of: client)
       if client.pipeline.isIdle { continue }
       switch client.pipeline.phase {

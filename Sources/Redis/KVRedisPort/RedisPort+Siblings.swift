@@ -94,7 +94,7 @@ extension RedisPort {
   /// Repeats a change at the siblings. The client's answer waits for them.
   mutating func repeatAtSiblings(_ request: SiblingRequest, for client: RedisClient) {
     guard !siblings.addresses.isEmpty else { return }
-    client.awaitedSiblings += 1
+    client.awaitedConfirmations += 1
     siblings.send(request, for: Requester(.redis, client.connection, request: Self.changeRequest))
   }
 
@@ -117,11 +117,10 @@ extension RedisPort {
       }
       return siblings.retryInvalidations(of: client.connection, now: now.monotonic)
     case Self.changeRequest where documents.contains(Self.stillWriting):
-      // A pause of no length leaves the present one as it is.
-      return siblings.send(.pause(milliseconds: 0, writesOnly: true), for: requester)
+      return siblings.askAgainForWrites(for: requester, now: now.monotonic)
     case Self.changeRequest:
-      client.awaitedSiblings -= 1
-      guard client.awaitedSiblings == 0 else { return }
+      client.awaitedConfirmations -= 1
+      guard client.awaitedConfirmations == 0 else { return }
       if let answer = client.heldAnswer.take() { finishTail(answer, of: client) }
       writeAnswers(of: client)
       sendInvalidations(to: client)

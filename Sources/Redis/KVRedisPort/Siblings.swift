@@ -9,6 +9,7 @@ struct Siblings: Sendable {
   /// How often they hear that this port has a monitor. They believe it three times as long.
   private static let monitorPause = 2_000 * nanosecondsPerMillisecond
   private static let retryPause = 1_000 * nanosecondsPerMillisecond
+  private static let drainPause = 10 * nanosecondsPerMillisecond
   private static let linesBytesMax = 1 << 20
   /// No client has this connection.
   static let pauseRequester = Requester(
@@ -34,6 +35,8 @@ struct Siblings: Sendable {
   /// The tracking clients whose invalidations may not have arrived.
   private var unsure: Set<ConnectionID> = []
   private var nextRetry = UInt64.max
+  /// Those whose CLIENT PAUSE waits for writes at a sibling, and when to ask again.
+  private var pausers = Queue<(requester: Requester, askAt: UInt64)>()
 
   /// - Parameter requester: who gets the answers; `nil`: nobody.
   mutating func send(_ request: SiblingRequest, for requester: Requester?) {
@@ -46,6 +49,13 @@ struct Siblings: Sendable {
     guard !hasAskedForPause, !addresses.isEmpty else { return }
     (hasAskedForPause, awaitsPause) = (true, true)
     send(.remainingPause, for: Self.pauseRequester)
+  }
+
+  /// Asks soon whether the writes that began before a pause have ended. Not at once, because a
+  /// write may wait for an election.
+  mutating func askAgainForWrites(for requester: Requester, now: UInt64) {
+    pausers.append((requester, now + Self.drainPause))
+    deadline = 0
   }
 
   /// Takes lines for the monitors of this port.
@@ -103,7 +113,12 @@ struct Siblings: Sendable {
       if hasMonitor, !addresses.isEmpty { send(.monitor, for: nil) }
     }
     if let request = outbox.popFirst() { return request }
-    deadline = min(monitoredUntil, nextMonitorNotice, nextRetry, monitorBuffer.deadline)
+    let nextAsk = pausers.first?.askAt ?? .max
+    if now >= nextAsk, let pauser = pausers.popFirst() {
+      // A pause of no length leaves the present one as it is.
+      return (pauser.requester, .pause(milliseconds: 0, writesOnly: true))
+    }
+    deadline = min(monitoredUntil, nextMonitorNotice, nextRetry, nextAsk, monitorBuffer.deadline)
     return nil
   }
 }
