@@ -26,8 +26,11 @@ extension OutputSpan where Element == UInt8 {
 
   /// Appends a number that is not negative as ``ByteWriter/varint(_:)`` does, in at most 10 bytes.
   @inline(__always)
-  package mutating func append(varint value: Int) {
-    var rest = UInt64(value)
+  package mutating func append(varint value: Int) { append(varint: UInt64(value)) }
+
+  @inline(__always)
+  package mutating func append(varint value: UInt64) {
+    var rest = value
     while rest >= 0x80 {
       append(UInt8(truncatingIfNeeded: rest) | 0x80)
       rest >>= 7
