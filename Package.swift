@@ -277,7 +277,8 @@ let package = Package(
         tests(
           "KVStorageTests",
           [
-            "CKVSharedBlock", "KVBasics", "KVEventLoop", "KVJournal", "KVRaftMessages",
+            "CKVLargeBlocks", "CKVSharedBlock", "KVBasics", "KVEventLoop", "KVJournal",
+            "KVRaftMessages",
             "KVShardMap", "KVStorage", "Raft",
           ]),
       ]),

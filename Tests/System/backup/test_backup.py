@@ -15,7 +15,7 @@ import reader
 from client import Answered, Client, Lost, Refused
 from load import Load
 from loads import fill
-from processes import run
+from processes import Command, run
 from resp import address
 from store import tag_in
 
@@ -131,6 +131,15 @@ def test_an_unfinished_incremental_backup_is_named_and_replaced(store):
   store.cli("backup", "verify", "backup")
   for path in [pathlib.Path("backup"), *pathlib.Path("backup").rglob("*")]:
     assert path.stat().st_mode & 0o077 == 0, f"others can read {path}"
+
+
+@pytest.mark.needs("strace")
+def test_a_backup_fails_if_one_of_its_steps_cannot_be_written(store):
+  # Linux reports such an error only once, so the final sync would succeed.
+  strace = Command("strace", "-f", "-o", "calls", "-e", "trace=sync_file_range", "-e",
+                   "inject=sync_file_range:error=EIO:when=2", environment=store.cli.environment)
+  strace.expect(74, "Input/output error", *store.cli.words, "backup", "failed")
+  assert not os.path.exists("failed")
 
 
 def test_damage_and_a_dead_group_are_reported(store):
