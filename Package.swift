@@ -278,8 +278,7 @@ let package = Package(
           "KVStorageTests",
           [
             "CKVLargeBlocks", "CKVSharedBlock", "KVBasics", "KVEventLoop", "KVJournal",
-            "KVRaftMessages",
-            "KVShardMap", "KVStorage", "Raft",
+            "KVRaftMessages", "KVShardMap", "KVStorage", "Raft",
           ]),
       ]),
     // The Redis protocol, its files, its port and its scripts.
