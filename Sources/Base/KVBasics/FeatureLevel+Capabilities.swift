@@ -55,8 +55,9 @@ extension FeatureLevel {
   package var versionsSharedState: Bool { self >= .sharedState }
   /// Many members of a set or sorted set are added or removed run by run, which gives other runs.
   package var changesRunsInBulk: Bool { self >= .seven }
-  /// A member of a large sorted set keeps its place among the members when its score changes.
-  package var replacesScores: Bool { self >= .seven }
+  /// Elements of large collections are changed where their runs are stored, and a member of a
+  /// sorted set keeps its place among the members when its score changes.
+  package var editsRunsInPlace: Bool { self >= .seven }
 
   /// Short reads and writes of a clerk, and their replies, share frames. This depends on the
   /// programs at both ends of a connection, not on the level of a group.

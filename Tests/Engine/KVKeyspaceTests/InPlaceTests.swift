@@ -3,7 +3,7 @@ import Testing
 
 @testable import KVKeyspace
 
-/// Released programs change a copy of the run, and all replicas must end up with the same runs.
+/// Changes in place give the same runs as changes of a copy, which released programs make.
 struct InPlaceTests {
   private static func runs(_ value: CollectionValue) -> [[UInt8]] {
     var found: [[UInt8]] = []
@@ -16,7 +16,7 @@ struct InPlaceTests {
 
   @Test(arguments: 1...3 as ClosedRange<UInt64>) func aHashHasTheSameRuns(seed: UInt64) {
     var random = SeededGenerator(seed: seed)
-    var quick = CollectionValue(.hash, RunStore(), rules: .six)
+    var quick = CollectionValue(.hash, RunStore(), rules: .seven)
     var general = quick
     for step in 0..<12_000 {
       let name = Array("f\(random.next(in: 0..<2_000))".utf8)
@@ -39,6 +39,23 @@ struct InPlaceTests {
       guard step % 500 == 499 else { continue }
       let isSame = Self.runs(quick) == Self.runs(general) && quick.count == general.count
       #expect(isSame, "after step \(step)")
+    }
+  }
+
+  /// Groups of level 4 can give a sorted set the runs of a hash.
+  @Test func aMixedUpSetChangesAsInReleasedVersions() {
+    var set = CollectionValue(.sortedSet, RunStore(), rules: .six)
+    for number in 0..<200 { Array("m\(number)".utf8).withUnsafeBytes { set.set($0, to: 1) } }
+    Array("x".utf8).withUnsafeBytes { member in
+      for value in [[0x33], [0x34]] as [[UInt8]] {
+        let element = value.withUnsafeBytes { Run.element(member, value: $0) }
+        set.replace(set.find(member, .fields).spot, .fields, removing: 0, with: element, count: 1)
+      }
+      // Each insertion comes before the equal member, and each removal takes the first one.
+      #expect(set.score(of: member)?.bitPattern == ~0x34)
+      set.set(member, to: 5)
+      set.removeMember(member)
+      #expect(set.score(of: member)?.bitPattern == ~0x33)
     }
   }
 

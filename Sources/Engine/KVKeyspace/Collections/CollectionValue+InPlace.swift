@@ -58,9 +58,9 @@ extension CollectionValue {
 
   private mutating func apply(_ edit: RunEdit, to run: KeyEntry, _ order: ElementOrder) -> Bool {
     // A run that has shrunk much gets less memory.
-    guard edit.fits(least: Run.bytesMin), run.valueCapacity <= edit.newBytes * 3 / 2 else {
-      return false
-    }
+    guard rules.editsRunsInPlace, edit.fits(least: Run.bytesMin),
+      run.valueCapacity <= edit.newBytes * 3 / 2
+    else { return false }
     store.edit(run.key, edit, spareMax: Self.spareBytesMax)
     hasChanged = true
     if order == home { count = max(0, count + edit.countAdded) }

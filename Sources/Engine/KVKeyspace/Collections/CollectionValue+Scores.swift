@@ -42,7 +42,7 @@ extension CollectionValue {
 
   /// The same if the present score is known; `nil`: the member is new.
   package mutating func set(_ member: UnsafeRawBufferPointer, to score: Double, from old: Double?) {
-    if let old { remove(member, old, keepsField: rules.replacesScores) }
+    if let old { remove(member, old, keepsField: rules.editsRunsInPlace) }
     let wasLarge = isLarge
     Score.withBytes(score, before: member) { name in
       if !insertInPlace(name, .scores) {
@@ -50,7 +50,13 @@ extension CollectionValue {
       }
       // A set that has only just become large has all its members in both orders.
       guard wasLarge else { return }
-      _ = put(field: member, value: UnsafeRawBufferPointer(rebasing: name.prefix(Score.byteCount)))
+      let value = UnsafeRawBufferPointer(rebasing: name.prefix(Score.byteCount))
+      if rules.editsRunsInPlace {
+        _ = put(field: member, value: value)
+      } else {
+        let element = Run.element(member, value: value)
+        replace(find(member, .fields).spot, .fields, removing: 0, with: element, count: 1)
+      }
     }
     if member.count > Self.memberBytesMax || count > Self.membersMax { isConverted = true }
   }
@@ -67,10 +73,22 @@ extension CollectionValue {
   private mutating func remove(_ member: UnsafeRawBufferPointer, _ score: Double, keepsField: Bool)
   {
     guard isLarge else { return replace(findMember(member).spot, .scores, removing: 1) }
+    guard rules.editsRunsInPlace else { return removeAsReleased(member) }
     if !keepsField { _ = remove(named: member, .fields) }
     Score.withBytes(score, before: member) { name in
       if !removeInPlace(name, .scores) { replace(lowerBound(name, .scores), .scores, removing: 1) }
     }
+  }
+
+  /// Takes the same steps as released versions. A set that one of them has mixed up with another
+  /// collection can have a member twice, or a score of any length, and must still change alike on
+  /// all replicas.
+  private mutating func removeAsReleased(_ member: UnsafeRawBufferPointer) {
+    let (spot, element) = findMember(member)
+    guard let element else { return }
+    let name = Array(spot.run.value(element)) + member
+    replace(spot, .fields, removing: 1)
+    replace(lowerBound(name, .scores), .scores, removing: 1)
   }
 
   /// The rank of a member with this score, counted from the lowest.

@@ -30,7 +30,8 @@ package enum Score {
 
   /// The same, without a step for each byte.
   package static func value(_ bytes: UnsafeRawBufferPointer) -> Double {
-    value(ordered: keyWord(bytes, at: 0))
+    // Only a damaged set has shorter scores, and all versions must read them alike.
+    bytes.count < byteCount ? value(bytes[...]) : value(ordered: keyWord(bytes, at: 0))
   }
 
   package static func value(_ bytes: RunBytes) -> Double { bytes.withUnsafeBytes { value($0) } }
