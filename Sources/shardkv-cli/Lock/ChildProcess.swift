@@ -31,10 +31,14 @@ struct AwaitedSignals {
     signal(SIGCHLD, SIG_DFL)
     sigaddset(&awaited, SIGCHLD)
     for number in [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2] {
-      // What the caller ignores, as nohup does, stays ignored.
+      // What the caller ignores, as nohup does, stays ignored. Swift's runtime has a handler for
+      // SIGQUIT, which would report a crash.
       let handler: sig_t? = signal(number, SIG_DFL)
-      signal(number, handler)
-      if handler == nil { sigaddset(&awaited, number) }
+      if unsafeBitCast(handler, to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self) {
+        signal(number, SIG_IGN)
+      } else {
+        sigaddset(&awaited, number)
+      }
     }
     pthread_sigmask(SIG_BLOCK, &awaited, &before)
   }

@@ -125,6 +125,15 @@ def test_processes_have_time_to_clean_up_while_the_lock_is_held(store):
   assert holder.wait(PATIENCE) == 128 + signal.SIGTERM and os.path.exists("clean")
 
 
+def test_sigquit_goes_to_the_command(store):
+  holder = Command("env", "--default-signal=QUIT", *lock(store, "--ttl=10m").words,
+                   environment=store.environment).start(
+                     "sh", "-c", f"trap 'exit 9' QUIT; echo yes > held; {FOREVER} & wait")
+  written("held")
+  holder.send_signal(signal.SIGQUIT)
+  assert not holder.communicate(timeout=PATIENCE)[0] and holder.returncode == 9 and not keys(store)
+
+
 def test_a_loss_just_before_the_end_is_reported(store):
   lock(store, "--ttl=10m").expect(
     75, "was deleted", *etcdctl(store.http_address("c1")).words, "del", "--prefix", "job/")
