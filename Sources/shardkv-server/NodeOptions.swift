@@ -37,6 +37,8 @@ extension NodeSettings {
     http.hosts = Endpoint.items(typed: settings["http-hosts"] ?? "")
     http.address = settings["http-listen"].flatMap { Endpoint($0) }
     http.isEncrypted = settings["tls-cert"] != nil && settings["tls-http"] != "plain"
+    if let bytes = settings.integer("etcd-request-max") { http.etcd.bytesMax = bytes }
+    if let count = settings.integer("etcd-operations-max") { http.etcd.operationsMax = count }
     historyBytesMax = settings.integer("etcd-history-max") ?? historyBytesMax
     try http.readUsers(settings)
     httpPages.settings = Array(settings.json.text.utf8)

@@ -93,3 +93,17 @@ package struct AuthenticateResponse: ProtobufMessage {
     fields.bytes(2, "token", &token, as: .text)
   }
 }
+
+package struct AuthStatusResponse: ProtobufMessage {
+  package var header: ResponseHeader?
+  package var isEnabled: Bool = false
+  package var revision: UInt64 = 0
+
+  package init() {}
+
+  package mutating func code(_ fields: inout FieldCoder) {
+    fields.message(1, "header", &header)
+    fields.flag(2, "enabled", &isEnabled)
+    fields.unsigned(3, "authRevision", &revision)
+  }
+}

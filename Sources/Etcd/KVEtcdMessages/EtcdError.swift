@@ -3,6 +3,7 @@
 package struct EtcdError: Error, Hashable, Sendable {
   /// The status codes of gRPC.
   package enum Code: UInt8, Sendable {
+    case unknown = 2
     case invalidArgument = 3
     case notFound = 5
     case permissionDenied = 7
@@ -38,6 +39,8 @@ package struct EtcdError: Error, Hashable, Sendable {
     .invalidArgument, "shardkv: a key may have at most \(EtcdLimits.keyBytesMax) bytes")
   package static let notServed: Self = EtcdError(
     .unimplemented, "shardkv: this call of etcd's API is not served")
+  package static let noSnapshots: Self = EtcdError(
+    .unimplemented, "shardkv: there are no snapshots in etcd's format: use 'shardkv-cli backup'")
 
   package static func malformed(_ reason: String) -> EtcdError {
     EtcdError(.invalidArgument, "shardkv: the request is malformed: \(reason)")
@@ -74,6 +77,16 @@ package struct EtcdError: Error, Hashable, Sendable {
   package static let timedOut: Self = etcd(.unavailable, "request timed out")
   package static let stopped: Self = etcd(.unavailable, "server stopped")
 
+  package static let readsTooSlowly: Self = EtcdError(
+    .resourceExhausted, "shardkv: the client has not read its long answer, and others are waiting")
+
+  // Locks and elections, in etcd's words.
+  package static let sessionExpired: Self = EtcdError(.unknown, "mutex: session is expired")
+  package static let notElected: Self = EtcdError(.unknown, "election: not leader")
+  package static let nobodyElected: Self = EtcdError(.unknown, "election: no leader")
+  package static let leaderKeyMissing: Self = EtcdError(
+    .unknown, #""leader" field must be provided"#)
+
   // Logins.
   package static let loginNeeded: Self = etcd(.invalidArgument, "user name is empty")
   package static let wrongPassword: Self = etcd(
@@ -86,17 +99,12 @@ package struct EtcdError: Error, Hashable, Sendable {
 /// The limits of requests and answers. The state machine checks some of them, so they are constants
 /// of feature level 6.
 package enum EtcdLimits {
-  /// As in etcd: the size of a request, the operations or comparisons in one list of a transaction,
-  /// and a lease's time to live in seconds.
-  package static let requestBytesMax: Int = 3 << 19
-  package static let operationsMax: Int = 128
+  /// A lease's time to live, as in etcd.
   package static let leaseSeconds: ClosedRange<Int64> = 2...9_000_000_000
 
   package static let keyBytesMax: Int = 16 << 10
-  /// The nested messages of a request together. An operation of a transaction is two of them.
-  package static let partsMax: Int = 4_096
   /// An answer that is made in one step: a transaction, a sorted range, the events of a revision.
   package static let answerBytesMax: Int = 32 << 20
-  /// A range in the order of its keys, which is read in pages.
-  package static let rangeBytesMax: Int = 128 << 20
+  /// A range in the order of its keys, which is sent in pages: the longest message of gRPC.
+  package static let rangeBytesMax: Int = 1 << 31 - 1
 }

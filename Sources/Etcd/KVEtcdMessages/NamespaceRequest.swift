@@ -23,12 +23,25 @@ package enum NamespaceOperation: Sendable {
   case locks
   /// Fails unless this key of a lock, created at this revision, still proves it.
   indirect case held([UInt8], created: Int64)
+  /// The ``RangeSize`` of a range in the order of its keys; for many keys in pages.
+  indirect case size(RangeRequest)
+  /// Records how much of a lease's time has passed since the renewal with this number.
+  indirect case age(Int64, renewal: UInt64, milliseconds: Int64)
+
+  /// Whether programs of feature level 6 do not know its kind.
+  package var needsLargeNamespaces: Bool {
+    switch self {
+    case .size, .age: true
+    case .changes(let request): request.skipped != 0
+    default: false
+    }
+  }
 
   package var isWrite: Bool {
     switch self {
     case .keys(let operation): operation.isWrite
-    case .compact, .grant, .renew, .revoke, .expire: true
-    case .timeToLive, .leases, .changes, .revision, .status, .members, .locks, .held: false
+    case .compact, .grant, .renew, .revoke, .expire, .age: true
+    case .timeToLive, .leases, .changes, .revision, .status, .members, .locks, .held, .size: false
     }
   }
 
@@ -47,7 +60,7 @@ package enum NamespaceOperation: Sendable {
 }
 
 /// A request for the events of a range, from a revision on.
-package struct HistoryRequest: ProtobufMessage {
+package struct HistoryRequest: ProtobufMessage, Hashable {
   package var key: [UInt8] = []
   package var rangeEnd: [UInt8] = []
   package var start: Int64 = 0
@@ -55,6 +68,10 @@ package struct HistoryRequest: ProtobufMessage {
   /// Whether the leader waits up to half a second for an event. It does so only for the sole
   /// operation of a request.
   package var waits: Bool = false
+  /// Whether the answer may end within a revision. Below feature level 7 it never does.
+  package var mayDivide: Bool = false
+  /// How many changes of the first revision to leave out, after such an answer.
+  package var skipped: Int64 = 0
 
   package init() {}
 
@@ -64,6 +81,23 @@ package struct HistoryRequest: ProtobufMessage {
     fields.signed(3, "start", &start)
     fields.flag(4, "previous", &wantsPrevious)
     fields.flag(5, "waits", &waits)
+    fields.flag(6, "divide", &mayDivide)
+    fields.signed(7, "skipped", &skipped)
+  }
+}
+
+/// The keys of a ``RangeResponse``, their size in it, and whether its limit leaves some out.
+package struct RangeSize: ProtobufMessage {
+  package var keyCount: Int64 = 0
+  package var bytes: Int64 = 0
+  package var hasMore: Bool = false
+
+  package init() {}
+
+  package mutating func code(_ fields: inout FieldCoder) {
+    fields.signed(1, "keys", &keyCount)
+    fields.signed(2, "bytes", &bytes)
+    fields.flag(3, "more", &hasMore)
   }
 }
 
@@ -73,6 +107,8 @@ package struct NamespaceRequest: Equatable, Sendable {
   package var operations: [NamespaceOperation]
   /// The number of a write that is applied only once. A clerk appends it to ``encoded()``.
   package var id: WriteID?
+  /// Whether it was read from bytes that programs of feature level 6 refuse.
+  package private(set) var needsLargeNamespaces: Bool = false
 
   package static let operationsMax: Int = 256
   /// The first bytes between nodes: the dialect, and this kind of work.
@@ -133,12 +169,15 @@ package struct NamespaceRequest: Equatable, Sendable {
       case .expire(let id, let renewal): put(6, id, Int64(bitPattern: renewal))
       case .timeToLive(let id, let withKeys): put(7, id, withKeys ? 1 : 0)
       case .leases: put(8)
-      case .changes(let request): put(9, message: request.protobuf)
+      case .changes(let request): put(request.skipped == 0 ? 9 : 15, message: request.protobuf)
       case .revision: put(10)
       case .status: put(11)
       case .members: put(12)
       case .locks: put(13)
       case .held(let key, let created): put(14, created, message: key)
+      case .size(let request): put(16, message: request.protobuf)
+      case .age(let id, let renewal, let milliseconds):
+        put(17, id, Int64(bitPattern: renewal), milliseconds)
       }
     }
   }
@@ -150,20 +189,25 @@ package struct NamespaceRequest: Equatable, Sendable {
     }
     (self.name, operations) = (name, [])
     for _ in 0..<(try reader.count("number of operations", limit: Self.operationsMax)) {
-      guard let operation = try Self.operation(&reader) else {
+      guard let operation = try Self.operation(&reader, isLarge: &needsLargeNamespaces) else {
         throw .malformed(field: "operation", offset: reader.offset)
       }
+      if operation.needsLargeNamespaces { needsLargeNamespaces = true }
       operations.append(operation)
     }
   }
 
-  private static func operation(_ reader: inout ByteReader) throws(ByteError) -> NamespaceOperation?
+  /// - Parameter isLarge: is set if the operation exceeds the standard limits.
+  private static func operation(_ reader: inout ByteReader, isLarge: inout Bool) throws(ByteError)
+    -> NamespaceOperation?
   {
     func number() throws(ByteError) -> Int64 { Int64(bitPattern: try reader.varint("number")) }
     switch try reader.u8("kind of operation") {
     case 1:
       let bytes: [UInt8] = try reader.blob("request")
-      return (try? RequestOp(validating: bytes)).map { .keys($0) }
+      if let keys = try? RequestOp(validating: bytes) { return .keys(keys) }
+      isLarge = true
+      return (try? RequestOp(validating: bytes, .highest)).map { .keys($0) }
     case 2: return .compact(revision: try number())
     case 3:
       let (id, seconds): (Int64, Int64) = (try number(), try number())
@@ -173,7 +217,7 @@ package struct NamespaceRequest: Equatable, Sendable {
     case 6: return .expire(try number(), renewal: UInt64(bitPattern: try number()))
     case 7: return .timeToLive(try number(), withKeys: try number() != 0)
     case 8: return .leases
-    case 9:
+    case 9, 15:
       let bytes: [UInt8] = try reader.blob("request")
       return (try? HistoryRequest(protobuf: bytes)).map { .changes($0) }
     case 10: return .revision
@@ -183,6 +227,12 @@ package struct NamespaceRequest: Equatable, Sendable {
     case 14:
       let created: Int64 = try number()
       return .held(try reader.blob("key"), created: created)
+    case 16:
+      let bytes: [UInt8] = try reader.blob("request")
+      return (try? RangeRequest(protobuf: bytes)).map { .size($0) }
+    case 17:
+      return .age(
+        try number(), renewal: UInt64(bitPattern: try number()), milliseconds: try number())
     default: throw .newer(field: "kind of operation", offset: reader.offset - 1)
     }
   }

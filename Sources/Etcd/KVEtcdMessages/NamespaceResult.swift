@@ -9,6 +9,8 @@ package struct NamespaceResult: Hashable, Sendable {
     case page([UInt8], next: [UInt8])
     /// A ``WatchResponse`` with all requested events before this revision.
     case events([UInt8], next: Int64)
+    /// The same with those among the first `skipped` changes of that revision, which has more.
+    case fragment([UInt8], next: Int64, skipped: Int64)
     /// The requested events cannot be had; those from this revision on can.
     case compacted(Int64)
     case failure(EtcdError)
@@ -50,7 +52,9 @@ package struct NamespaceResult: Hashable, Sendable {
 
   private var messageBytes: Int {
     switch outcome {
-    case .response(let bytes), .page(let bytes, _), .events(let bytes, _): bytes.count
+    case .response(let bytes), .page(let bytes, _), .events(let bytes, _),
+      .fragment(let bytes, _, _):
+      bytes.count
     case .compacted, .failure, .later: 0
     }
   }
@@ -79,6 +83,11 @@ package struct NamespaceResult: Hashable, Sendable {
         writer.u8(error.code.rawValue)
         writer.text(error.message)
       case .later: writer.u8(6)
+      case .fragment(let bytes, let next, let skipped):
+        writer.u8(7)
+        writer.blob(bytes)
+        writer.varint(UInt64(bitPattern: next))
+        writer.varint(UInt64(bitPattern: skipped))
       }
     }
     return writer.bytes
@@ -100,6 +109,9 @@ package struct NamespaceResult: Hashable, Sendable {
         let code: EtcdError.Code = EtcdError.Code(rawValue: try reader.u8("code")) ?? .internal
         outcome = .failure(EtcdError(code, try reader.text("error")))
       case 6: outcome = .later
+      case 7:
+        outcome = .fragment(
+          try reader.blob("events"), next: try revision(), skipped: try revision())
       default: throw .newer(field: "kind of result", offset: reader.offset - 1)
       }
       results.append(NamespaceResult(outcome, at: present))

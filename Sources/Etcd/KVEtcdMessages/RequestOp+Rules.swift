@@ -17,11 +17,14 @@ extension RequestOp {
   }
 
   /// Throws if the operation can never succeed.
-  package init(validating bytes: [UInt8]) throws(EtcdError) {
+  package init(validating bytes: [UInt8], _ limits: EtcdRequestLimits = .standard) throws(EtcdError)
+  {
     // The operation adds a few bytes to its request.
-    guard bytes.count <= EtcdLimits.requestBytesMax + 4 else { throw .requestTooLarge }
-    try self.init(protobuf: bytes, partsMax: EtcdLimits.partsMax)
-    try validate(operationsMax: EtcdLimits.operationsMax)
+    guard bytes.count <= limits.bytesMax + (limits.bytesMax < 1 << 21 ? 4 : 5) else {
+      throw .requestTooLarge
+    }
+    try self.init(protobuf: bytes, partsMax: limits.partsMax)
+    try validate(operationsMax: limits.operationsMax)
     if txn != nil, isWrite { _ = try changes() }
   }
 
@@ -55,13 +58,34 @@ extension RequestOp {
     var puts: [[UInt8]] = []
     var deletions: [KeySpan] = []
 
-    func touches(_ key: [UInt8]) -> Bool {
-      puts.contains(key) || deletions.contains { $0.contains(key) }
-    }
-
-    mutating func add(_ other: Changes) {
-      puts += other.puts
-      deletions += other.deletions
+    /// Whether one of them puts a key that another one puts or deletes.
+    static func collide(_ all: [Changes]) -> Bool {
+      guard all.count > 1 else { return false }
+      let puts: [(key: [UInt8], owner: Int)] = all.indices
+        .flatMap { owner in all[owner].puts.map { (key: $0, owner: owner) } }
+        .sorted { $0.key.lexicographicallyPrecedes($1.key) }
+      // For each put, the next one of another owner.
+      var others: [Int] = Array(repeating: puts.count, count: puts.count)
+      for place in puts.indices.dropLast().reversed() {
+        let isOther: Bool = puts[place + 1].owner != puts[place].owner
+        if isOther, puts[place + 1].key == puts[place].key { return true }
+        others[place] = isOther ? place + 1 : others[place + 1]
+      }
+      return all.indices.contains { owner in
+        all[owner].deletions.contains { span in
+          var (first, end): (Int, Int) = (0, puts.count)
+          while first < end {
+            let middle: Int = (first + end) / 2
+            if puts[middle].key.lexicographicallyPrecedes(span.start) {
+              first = middle + 1
+            } else {
+              end = middle
+            }
+          }
+          if first < puts.count, puts[first].owner == owner { first = others[first] }
+          return first < puts.count && span.contains(puts[first].key)
+        }
+      }
     }
   }
 
@@ -73,16 +97,13 @@ extension RequestOp {
     }
     var all: Changes = Changes()
     for branch in txn.map({ [$0.success, $0.failure] }) ?? [] {
-      var earlier: Changes = Changes()
-      for operation in branch {
-        let next: Changes = try operation.changes()
-        let overwrites: Bool =
-          next.puts.contains(where: earlier.touches)
-          || !next.deletions.isEmpty && earlier.puts.contains(where: next.touches)
-        if overwrites { throw .duplicateKey }
-        earlier.add(next)
+      let each: [Changes] = try branch.map { operation throws(EtcdError) in try operation.changes()
       }
-      all.add(earlier)
+      if Changes.collide(each) { throw .duplicateKey }
+      for one in each {
+        all.puts += one.puts
+        all.deletions += one.deletions
+      }
     }
     return all
   }

@@ -31,6 +31,8 @@ package struct WatchCreateRequest: ProtobufMessage {
   package var wantsPrevious: Bool = false
   /// 0: the server chooses one.
   package var id: Int64 = 0
+  /// Whether a long response may come as several.
+  package var takesFragments: Bool = false
 
   package init() {}
 
@@ -42,6 +44,7 @@ package struct WatchCreateRequest: ProtobufMessage {
     fields.choices(5, "filters", &filters)
     fields.flag(6, "prev_kv", &wantsPrevious)
     fields.signed(7, "watch_id", &id)
+    fields.flag(8, "fragment", &takesFragments)
   }
 }
 
@@ -84,6 +87,8 @@ package struct WatchResponse: ProtobufMessage {
   package var isCanceled: Bool = false
   package var compacted: Int64 = 0
   package var reason: [UInt8] = []
+  /// Whether the next response of the stream continues this one.
+  package var isFragment: Bool = false
   package var events: [WatchEvent] = []
 
   package init() {}
@@ -95,6 +100,7 @@ package struct WatchResponse: ProtobufMessage {
     fields.flag(4, "canceled", &isCanceled)
     fields.signed(5, "compact_revision", &compacted)
     fields.bytes(6, "cancel_reason", &reason, as: .text)
+    fields.flag(7, "fragment", &isFragment)
     fields.messages(11, "events", &events)
   }
 }

@@ -9,7 +9,10 @@ struct EtcdCalls: Sendable {
   private var openEnded: [CallID: (login: Login, name: NamespaceName, certified: String?)] = [:]
   private(set) var isDraining: Bool = false
 
-  init(_ front: EtcdFront, _ access: EtcdAccess) { (self.front, self.access) = (front, access) }
+  init(_ front: EtcdFront, _ access: EtcdAccess) {
+    (self.front, self.access) = (front, access)
+    self.front.hasLogins = access.accounts.asksForLogin
+  }
 
   /// - Parameter certifiedName: the common name in the client's certificate, if that is its login.
   mutating func begin(
@@ -49,6 +52,7 @@ struct EtcdCalls: Sendable {
   mutating func change(_ access: EtcdAccess) {
     let old = self.access
     self.access = access
+    front.hasLogins = access.accounts.asksForLogin
     for (id, call) in openEnded.sorted(by: { $0.key < $1.key }) {
       let isValid =
         old.accounts.asksForLogin == access.accounts.asksForLogin && access.upholds(call.login)

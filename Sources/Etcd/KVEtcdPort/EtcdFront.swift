@@ -5,6 +5,9 @@ import KVEtcdMessages
 /// A call of one client, from its beginning to its end.
 package struct CallID: Hashable, Comparable, Sendable {
   fileprivate let number: UInt64
+  fileprivate static let firstInternal: UInt64 = 1 << 63
+  /// Whether it is a watch stream of the node itself.
+  var isInternal: Bool { number >= Self.firstInternal }
   package static func < (left: Self, right: Self) -> Bool { left.number < right.number }
 }
 
@@ -24,6 +27,7 @@ package struct EtcdFront: Sendable {
     package var member: UInt64 = 1
     /// How long it looks for a leader and waits for its answer, in nanoseconds.
     package var timeout: UInt64 = 5_000 * nanosecondsPerMillisecond
+    package var limits: EtcdRequestLimits = .standard
     package var bugs: PlantedBugs = []
 
     package init(tag: UInt8) { self.tag = tag }
@@ -31,40 +35,59 @@ package struct EtcdFront: Sendable {
 
   package enum Output: Sendable {
     case message(CallID, [UInt8])
+    /// The next fields of a long message. The first ones come with the length of all.
+    case part(CallID, [UInt8], length: Int?)
     /// The last output of a call that was not canceled; `nil`: it has succeeded.
     case end(CallID, EtcdError?)
+
+    var call: CallID {
+      switch self {
+      case .message(let id, _), .part(let id, _, _), .end(let id, _): id
+      }
+    }
   }
 
   /// The first version whose reports of progress Kubernetes trusts.
   package static let version: String = "3.5.13"
   package static let clusterVersion: String = "3.5.0"
-  /// Above so many operations in progress, or so many bytes of them and of unfinished answers,
-  /// requests are refused.
+  /// Above so many operations in progress, or so many bytes of them, requests are refused.
   package static let operationsMax: Int = 16_384
   package static let heldBytesMax: Int = 256 << 20
 
-  private struct Call: Sendable {
+  struct Call: Sendable {
     let method: EtcdMethod
     let name: NamespaceName
     let mayWrite: Bool
     var unanswered: Int = 0
     var hasAllRequests: Bool = false
-    var pages: PagedRange?
+    var isLongRange: Bool = false
+
+    /// Throws unless the client may do this. All that a call asks of a namespace comes here first,
+    /// and a watcher as a request for the history of its range.
+    func authorize(_ operation: NamespaceOperation) throws(EtcdError) {
+      guard mayWrite || !operation.isWrite else { throw .permissionDenied }
+    }
   }
 
-  private enum Purpose: Sendable {
+  enum Purpose: Sendable {
     case call(CallID)
     case watch(Watches.Question)
+    case recipe(CallID)
+    case withdrawal(attempt: Int)
   }
 
   private let settings: Settings
   private var random: SeededGenerator
-  private var calls: [CallID: Call] = [:]
+  private(set) var calls: [CallID: Call] = [:]
   private var batches: OperationBatches<Purpose> = OperationBatches()
-  private var pageBytes: Int = 0
-  private var outputs: Queue<Output> = Queue()
+  var ranges: LongRanges = LongRanges()
+  var recipes: Recipes = Recipes()
+  private var lastInternal: UInt64 = CallID.firstInternal
+  /// For the answer to AuthStatus.
+  var hasLogins: Bool = false
+  var outputs: Queue<Output> = Queue()
   /// Those of each namespace that has had watchers here.
-  private var watches: [Watches] = []
+  var watches: [Watches] = []
   /// Which of these comes next; 0 stands for ``outputs``.
   private var turn: Int = 0
   package private(set) var callCount: UInt64 = 0
@@ -73,12 +96,15 @@ package struct EtcdFront: Sendable {
     (self.settings, random) = (settings, SeededGenerator(seed: seed))
   }
 
+  var limits: EtcdRequestLimits { settings.limits }
   package var watcherCount: Int { watches.reduce(0) { $0 + $1.watcherCount } }
   /// About how many bytes of memory it holds for clients.
-  package var heldBytes: Int { watches.reduce(batches.bytes + pageBytes) { $0 + $1.bytes } }
+  package var heldBytes: Int {
+    watches.reduce(batches.bytes + ranges.bytes + recipes.bytes) { $0 + $1.bytes }
+  }
   /// Whether ``advance(_:now:)`` or ``next()`` has something to do.
   package var hasWork: Bool {
-    batches.hasUnsent || !outputs.isEmpty || watches.contains(where: \.hasWork)
+    batches.hasUnsent || !outputs.isEmpty || ranges.hasWork || watches.contains(where: \.hasWork)
   }
 
   /// The term is a constant: that of the group can fall when the namespace moves, and Patroni would
@@ -88,6 +114,13 @@ package struct EtcdFront: Sendable {
     (header.cluster, header.member) = (settings.cluster, settings.member)
     (header.revision, header.term) = (revision, 1)
     return header
+  }
+
+  /// The first field of a response.
+  func headerField(revision: Int64) -> [UInt8] {
+    var head: HeaderResponse = HeaderResponse()
+    head.header = header(revision: revision)
+    return head.protobuf
   }
 
   // Calls.
@@ -102,7 +135,19 @@ package struct EtcdFront: Sendable {
     return id
   }
 
-  private mutating func place(of name: NamespaceName) -> Int {
+  /// As in etcd, the members are no secret: `etcdctl --cluster` asks for them without its login.
+  /// Such calls leave room for those of users.
+  mutating func beginPublicMemberList() throws(EtcdError) -> CallID {
+    guard batches.count < Self.operationsMax / 2 else { throw .tooManyRequests }
+    return begin(.memberList, in: .standard, mayWrite: false)
+  }
+
+  mutating func makeInternalID() -> CallID {
+    lastInternal += 1
+    return CallID(number: lastInternal)
+  }
+
+  mutating func place(of name: NamespaceName) -> Int {
     if let place = watches.firstIndex(where: { $0.name == name }) { return place }
     watches.append(Watches(name, header: header(revision: 0), bugs: settings.bugs))
     return watches.count - 1
@@ -111,22 +156,32 @@ package struct EtcdFront: Sendable {
   package mutating func receive(_ message: [UInt8], for id: CallID) {
     guard let call = calls[id] else { return }
     do throws(EtcdError) {
-      guard message.count <= EtcdLimits.requestBytesMax else { throw .requestTooLarge }
-      guard batches.count < Self.operationsMax, batches.bytes + pageBytes < Self.heldBytesMax
+      guard message.count <= limits.bytesMax else { throw .requestTooLarge }
+      guard batches.count < Self.operationsMax, batches.bytes < Self.heldBytesMax
       else { throw .tooManyRequests }
       if call.method == .watch {
         let request: WatchRequest = try WatchRequest(protobuf: message)
-        return try watches[place(of: call.name)].take(request, bytes: message.count, of: id)
+        return try watch(request, bytes: message.count, on: id, for: call)
       }
-      let operation: NamespaceOperation = try call.method.operation(for: message) {
-        Int64(random.next() >> 1 | 1)
-      }
-      guard call.mayWrite || !operation.isWrite else { throw .permissionDenied }
+      func newLease() -> Int64 { Int64(random.next() >> 1 | 1) }
       calls[id]?.unanswered += 1
+      if let recipe = try call.method.recipe(for: message, newLease: newLease) {
+        return try start(recipe, requestBytes: message.count, in: call.name, for: id)
+      }
+      let operation: NamespaceOperation = try call.method.operation(
+        for: message, limits, newLease: newLease)
+      try call.authorize(operation)
       ask(operation, in: call.name, bytes: message.count, for: .call(id))
     } catch {
       end(id, with: error)
     }
+  }
+
+  mutating func watch(_ request: WatchRequest, bytes: Int, on stream: CallID, for call: Call)
+    throws(EtcdError)
+  {
+    if let creation = request.create { try call.authorize(.changes(HistoryRequest(creation))) }
+    try watches[place(of: call.name)].take(request, bytes: bytes, of: stream)
   }
 
   /// The client sends no more requests. The call ends when they are answered, and its watchers are
@@ -138,10 +193,13 @@ package struct EtcdFront: Sendable {
     if call.unanswered == 0 { end(id, with: nil) }
   }
 
-  /// Whether the client of a call reads too slowly. Its watchers get no events meanwhile.
+  /// Whether the client of a call reads too slowly. It gets no events or pages meanwhile.
   package mutating func setCongested(_ id: CallID, _ isCongested: Bool) {
-    guard let call = calls[id], call.method == .watch else { return }
-    watches[place(of: call.name)].setCongested(id, isCongested)
+    guard let call = calls[id] else { return }
+    if call.isLongRange { ranges.setCongested(id, isCongested) }
+    recipes.running[id]?.isCongested = isCongested
+    guard let stream = call.method == .watch ? id : recipes.running[id]?.stream else { return }
+    watches[place(of: call.name)].setCongested(stream, isCongested)
   }
 
   /// Ends a call with this result.
@@ -154,16 +212,23 @@ package struct EtcdFront: Sendable {
   @discardableResult
   package mutating func cancel(_ id: CallID) -> Bool {
     guard let call = calls.removeValue(forKey: id) else { return false }
-    pageBytes -= call.pages?.bytes ?? 0
+    if call.isLongRange { ranges.remove(id) }
+    if !recipes.running.isEmpty { endRecipe(of: id, withdraws: true) }
     if call.method == .watch { watches[place(of: call.name)].close(id) }
     return true
   }
 
   /// The next response or end of a call. Watchers and other calls take turns.
   package mutating func next() -> Output? {
-    for _ in 0...watches.count {
-      turn = (turn + 1) % (watches.count + 1)
+    var turnsLeft: Int = watches.count + 1
+    while turnsLeft > 0 {
+      (turn, turnsLeft) = ((turn + 1) % (watches.count + 1), turnsLeft - 1)
       guard let output = turn == 0 ? outputs.popFirst() : watches[turn - 1].next() else { continue }
+      if takeForRecipe(output) {
+        turnsLeft = watches.count + 1
+        continue
+      }
+      if case .part(let id, _, _) = output { ranges.proceed(id) }
       if turn > 0, case .end(let id, _) = output { calls[id] = nil }
       return output
     }
@@ -172,10 +237,20 @@ package struct EtcdFront: Sendable {
 
   // The leaders.
 
-  private mutating func ask(
+  mutating func ask(
     _ operation: NamespaceOperation, in name: NamespaceName, bytes: Int, for purpose: Purpose
   ) {
-    batches.add(.init(name: name, operation: operation, bytes: bytes + 256, purpose: purpose))
+    var mayBeUnknown: Bool = operation.needsLargeNamespaces
+    // A shorter request cannot exceed a standard limit.
+    if limits != .standard, bytes > EtcdRequestLimits.standard.operationsMax,
+      case .keys(let keys) = operation
+    {
+      mayBeUnknown = (try? RequestOp(validating: keys.protobuf)) == nil
+    }
+    batches.add(
+      .init(
+        name: name, operation: operation, bytes: bytes + 256, purpose: purpose,
+        mayBeUnknown: mayBeUnknown))
   }
 
   package mutating func advance(_ clerk: inout Clerk, now: Moment) {
@@ -183,6 +258,11 @@ package struct EtcdFront: Sendable {
       for (question, operation) in watches[place].advance(now: now.monotonic) {
         ask(operation, in: watches[place].name, bytes: 0, for: .watch(question))
       }
+    }
+    let (pages, stalled) = ranges.advance(now: now.monotonic)
+    for id in stalled { end(id, with: .readsTooSlowly) }
+    for (id, operation) in pages {
+      if let name = calls[id]?.name { ask(operation, in: name, bytes: 0, for: .call(id)) }
     }
     batches.send(settings, &clerk, now: now)
   }
@@ -197,6 +277,13 @@ package struct EtcdFront: Sendable {
     for (item, result) in ended {
       switch item.purpose {
       case .watch(let question): watches[place(of: item.name)].take(result, for: question)
+      case .recipe(let id): take(result, forRecipe: id)
+      case .withdrawal(let attempt):
+        guard case .failure(let error) = result.outcome, error.code == .unavailable,
+          attempt < Recipes.withdrawalsMax
+        else { continue }
+        ask(
+          item.operation, in: item.name, bytes: item.bytes, for: .withdrawal(attempt: attempt + 1))
       case .call(let id):
         do {
           try take(result, of: item.operation, for: id)
@@ -210,44 +297,46 @@ package struct EtcdFront: Sendable {
   private mutating func take(
     _ result: NamespaceResult, of operation: NamespaceOperation, for id: CallID
   ) throws(EtcdError) {
-    if case .page = result.outcome, calls[id]?.pages == nil, case .keys(let keys) = operation {
-      calls[id]?.pages = keys.range.map(PagedRange.init)
-    }
-    if var pages = calls[id]?.pages.take() { return try take(result, &pages, for: id) }
+    guard let call = calls[id] else { return }
+    if call.isLongRange { return try take(page: result, for: id) }
     switch (result.outcome, operation) {
+    case (.page, .keys(let keys)):
+      guard let request = keys.range else { throw .unexpectedAnswer }
+      calls[id]?.isLongRange = true
+      try ranges.add(request, as: id)
+      try take(page: result, for: id)
+    // As in etcd, this answer has no revision.
+    case (.response(let body), .members): respond(body, revision: 0, to: id)
+    case (.response, .revision) where call.method == .authStatus:
+      var status: AuthStatusResponse = AuthStatusResponse()
+      (status.isEnabled, status.revision) = (hasLogins, 1)
+      respond(status.protobuf, revision: result.revision, to: id)
     case (.response(let body), .status):
       var status: StatusResponse = try StatusResponse(protobuf: body)
       (status.version, status.term) = (Array(Self.version.utf8), header(revision: 0).term)
       respond(status.protobuf, revision: result.revision, to: id)
     case (.response(let body), _): respond(body, revision: result.revision, to: id)
     case (.failure(let error), _): throw error
-    default: throw EtcdError(.internal, "shardkv: the leader has answered another request")
+    default: throw .unexpectedAnswer
     }
   }
 
-  private mutating func take(_ result: NamespaceResult, _ pages: inout PagedRange, for id: CallID)
-    throws(EtcdError)
-  {
-    pageBytes -= pages.bytes
-    switch try pages.take(result) {
-    case .done(let body, let revision): respond(body, revision: revision, to: id)
-    case .ask(let request):
-      guard let name = calls[id]?.name, pageBytes + pages.bytes < Self.heldBytesMax else {
-        throw .tooManyRequests
-      }
-      var keys: RequestOp = RequestOp()
-      keys.range = request
-      ask(.keys(keys), in: name, bytes: request.key.count + request.rangeEnd.count, for: .call(id))
-      pageBytes += pages.bytes
-      calls[id]?.pages = pages
+  private mutating func take(page: NamespaceResult, for id: CallID) throws(EtcdError) {
+    guard case .send(let fields, let first, let isLast)? = try ranges.take(page, for: id) else {
+      return
     }
+    if let (revision, length) = first {
+      let head: [UInt8] = headerField(revision: revision)
+      outputs.append(.part(id, head + fields, length: head.count + length))
+    } else {
+      outputs.append(.part(id, fields, length: nil))
+    }
+    if isLast { end(id, with: nil) }
   }
 
-  private mutating func respond(_ body: [UInt8], revision: Int64, to id: CallID) {
+  mutating func respond(_ body: [UInt8], revision: Int64, to id: CallID) {
     guard let call = calls[id] else { return }
-    var head: HeaderResponse = HeaderResponse()
-    head.header = header(revision: revision)
-    outputs.append(.message(id, head.protobuf + body))
+    outputs.append(.message(id, headerField(revision: revision) + body))
     calls[id]?.unanswered -= 1
     if call.unanswered == 1, call.hasAllRequests { end(id, with: nil) }
   }

@@ -5,7 +5,8 @@ package enum EtcdMethod: CaseIterable, Sendable {
   case range, put, deleteRange, txn, compact
   case watch
   case leaseGrant, leaseRevoke, leaseKeepAlive, leaseTimeToLive, leaseLeases
-  case memberList, status, alarm
+  case memberList, status, alarm, defragment, snapshot, authStatus
+  case lock, unlock, campaign, proclaim, leader, observe, resign
   /// The port answers it, since it knows the users.
   case authenticate
   /// Not one of etcd: the keys of locks, for the dashboard.
@@ -34,45 +35,69 @@ package enum EtcdMethod: CaseIterable, Sendable {
     case .alarm: (["maintenance/alarm"], AlarmRequest.self, HeaderResponse.self)
     case .authenticate:
       (["auth/authenticate"], AuthenticateRequest.self, AuthenticateResponse.self)
+    case .defragment: (["maintenance/defragment"], EmptyMessage.self, HeaderResponse.self)
+    case .snapshot: (["maintenance/snapshot"], EmptyMessage.self, HeaderResponse.self)
+    case .authStatus: (["auth/status"], EmptyMessage.self, AuthStatusResponse.self)
+    case .lock: (["lock/lock"], EtcdLockRequest.self, EtcdLockResponse.self)
+    case .unlock: (["lock/unlock"], EtcdUnlockRequest.self, HeaderResponse.self)
+    case .campaign: (["election/campaign"], CampaignRequest.self, CampaignResponse.self)
+    case .proclaim: (["election/proclaim"], ProclaimRequest.self, HeaderResponse.self)
+    case .leader: (["election/leader"], ElectionName.self, ElectedResponse.self)
+    case .observe: (["election/observe"], ElectionName.self, ElectedResponse.self)
+    case .resign: (["election/resign"], ProclaimRequest.self, HeaderResponse.self)
     case .locks: (["shardkv/locks"], EmptyMessage.self, RangeResponse.self)
     }
   }
 
-  /// Its service and name in gRPC, after `/etcdserverpb.`; `nil`: it has none.
+  /// Its service and name in gRPC; `nil`: it has none.
   package var grpcName: String? {
     switch self {
-    case .range: "KV/Range"
-    case .put: "KV/Put"
-    case .deleteRange: "KV/DeleteRange"
-    case .txn: "KV/Txn"
-    case .compact: "KV/Compact"
-    case .watch: "Watch/Watch"
-    case .leaseGrant: "Lease/LeaseGrant"
-    case .leaseRevoke: "Lease/LeaseRevoke"
-    case .leaseKeepAlive: "Lease/LeaseKeepAlive"
-    case .leaseTimeToLive: "Lease/LeaseTimeToLive"
-    case .leaseLeases: "Lease/LeaseLeases"
-    case .memberList: "Cluster/MemberList"
-    case .status: "Maintenance/Status"
-    case .alarm: "Maintenance/Alarm"
-    case .authenticate: "Auth/Authenticate"
+    case .range: "etcdserverpb.KV/Range"
+    case .put: "etcdserverpb.KV/Put"
+    case .deleteRange: "etcdserverpb.KV/DeleteRange"
+    case .txn: "etcdserverpb.KV/Txn"
+    case .compact: "etcdserverpb.KV/Compact"
+    case .watch: "etcdserverpb.Watch/Watch"
+    case .leaseGrant: "etcdserverpb.Lease/LeaseGrant"
+    case .leaseRevoke: "etcdserverpb.Lease/LeaseRevoke"
+    case .leaseKeepAlive: "etcdserverpb.Lease/LeaseKeepAlive"
+    case .leaseTimeToLive: "etcdserverpb.Lease/LeaseTimeToLive"
+    case .leaseLeases: "etcdserverpb.Lease/LeaseLeases"
+    case .memberList: "etcdserverpb.Cluster/MemberList"
+    case .status: "etcdserverpb.Maintenance/Status"
+    case .alarm: "etcdserverpb.Maintenance/Alarm"
+    case .authenticate: "etcdserverpb.Auth/Authenticate"
+    case .defragment: "etcdserverpb.Maintenance/Defragment"
+    case .snapshot: "etcdserverpb.Maintenance/Snapshot"
+    case .authStatus: "etcdserverpb.Auth/AuthStatus"
+    case .lock: "v3lockpb.Lock/Lock"
+    case .unlock: "v3lockpb.Lock/Unlock"
+    case .campaign: "v3electionpb.Election/Campaign"
+    case .proclaim: "v3electionpb.Election/Proclaim"
+    case .leader: "v3electionpb.Election/Leader"
+    case .observe: "v3electionpb.Election/Observe"
+    case .resign: "v3electionpb.Election/Resign"
     case .locks: nil
     }
   }
 
   /// Whether it has any number of requests and responses, instead of one each.
   package var isStreaming: Bool { self == .watch || self == .leaseKeepAlive }
+  var hasManyResponses: Bool { isStreaming || self == .observe }
+  /// Whether it waits for what other clients do, for as long as that takes.
+  var waits: Bool { self == .watch || self == .lock || self == .campaign || self == .observe }
 
   /// What the leader must do for a request. Throws if that can never succeed.
   /// - Parameter newLease: the ID for a lease whose client has chosen none.
-  func operation(for message: [UInt8], newLease: () -> Int64) throws(EtcdError)
+  func operation(for message: [UInt8], _ limits: EtcdRequestLimits, newLease: () -> Int64)
+    throws(EtcdError)
     -> NamespaceOperation
   {
     switch self {
-    case .range: return try Self.keys(message, field: 1)
-    case .put: return try Self.keys(message, field: 2)
-    case .deleteRange: return try Self.keys(message, field: 3)
-    case .txn: return try Self.keys(message, field: 4)
+    case .range: return try Self.keys(message, limits, field: 1)
+    case .put: return try Self.keys(message, limits, field: 2)
+    case .deleteRange: return try Self.keys(message, limits, field: 3)
+    case .txn: return try Self.keys(message, limits, field: 4)
     case .compact: return .compact(revision: try CompactionRequest(protobuf: message).revision)
     case .leaseGrant:
       let request: LeaseGrantRequest = try LeaseGrantRequest(protobuf: message)
@@ -94,15 +119,21 @@ package enum EtcdMethod: CaseIterable, Sendable {
         throw EtcdError(.unimplemented, "shardkv: alarms cannot be activated")
       }
       return .revision
-    case .watch, .authenticate: throw EtcdError(.internal, "shardkv: \(self) is no operation")
+    // Memory is freed by compactions, and disk space by snapshots.
+    case .defragment, .authStatus: return .revision
+    case .snapshot: throw .noSnapshots
+    case .watch, .authenticate, .lock, .unlock, .campaign, .proclaim, .leader, .observe, .resign:
+      throw EtcdError(.internal, "shardkv: \(self) is no operation")
     }
   }
 
   /// Reads a request as that field of an operation, as the leader will. One that the leader could
   /// not read would fail all others of its batch.
-  private static func keys(_ message: [UInt8], field: Int) throws(EtcdError) -> NamespaceOperation {
+  private static func keys(_ message: [UInt8], _ limits: EtcdRequestLimits, field: Int)
+    throws(EtcdError) -> NamespaceOperation
+  {
     var writer: ProtobufWriter = ProtobufWriter()
     writer.delimited(field, message)
-    return .keys(try RequestOp(validating: writer.bytes))
+    return .keys(try RequestOp(validating: writer.bytes, limits))
   }
 }

@@ -9,11 +9,10 @@ package enum EtcdRoute: Sendable {
   case version
   case call(EtcdMethod, by: Login)
   case authenticate
+  /// The list of members for a client without a login.
+  case publicMemberList
   /// Clients of etcd understand only its own errors.
   case refused(EtcdError)
-
-  /// Base64 makes a request a third longer, and people may indent it.
-  package static let bodyBytesMax: Int = 2 * EtcdLimits.requestBytesMax
 
   private static let methods: [String: EtcdMethod] = Dictionary(
     uniqueKeysWithValues: EtcdMethod.allCases.flatMap { method in
@@ -37,14 +36,16 @@ package enum EtcdRoute: Sendable {
       guard method == "POST" else { throw EtcdError(.unimplemented, "Method Not Allowed") }
       self = .call(call, by: login)
     } catch {
-      self = .refused(error)
+      let isPublic: Bool =
+        error == .loginNeeded && Self.methods[name] == .memberList && method == "POST"
+      self = isPublic ? .publicMemberList : .refused(error)
     }
   }
 
   package var takesBody: Bool {
     switch self {
     case .call, .authenticate: true
-    case .version, .refused: false
+    case .version, .publicMemberList, .refused: false
     }
   }
 }
@@ -57,7 +58,7 @@ extension EtcdError {
     case .permissionDenied: 403
     case .notFound: 404
     case .resourceExhausted: 429
-    case .internal: 500
+    case .unknown, .internal: 500
     case .unimplemented: 501
     case .unavailable: 503
     }
@@ -76,6 +77,7 @@ extension EtcdError {
     let error: JSON = .fields([
       "code": number, "grpc_code": number, "http_code": .integer(status),
       "message": .string(message),
+      "http_status": .string(HTTPResponseHead.reason(status).description),
     ])
     return Array((JSON.fields(["error": error]).text + "\n").utf8)
   }

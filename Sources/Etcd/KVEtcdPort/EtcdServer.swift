@@ -15,6 +15,8 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
   private var calls: EtcdCalls
   private var json = JSONGateway<Resource>()
   private var grpc: GRPCGateway
+  /// Those of a node with plenty of memory.
+  private let limits: GRPCLimits
   /// What the port was told about the front's memory, in bytes.
   private var countedBytes: Int = 0
 
@@ -30,6 +32,7 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
   package init(
     _ front: EtcdFront, _ access: EtcdAccess, _ limits: GRPCLimits, clients: ClientLimits
   ) {
+    self.limits = limits
     calls = EtcdCalls(front, access)
     grpc = GRPCGateway(GRPCPort(limits, clients: clients))
   }
@@ -38,7 +41,9 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
     (calls.front.callCount, calls.front.watcherCount)
   }
   /// Whether a client of gRPC waits for an answer.
-  package var isBusy: Bool { grpc.port.callCount > 0 }
+  package var isBusy: Bool { grpc.port.isBusy }
+  /// Whether what the port sends may be for a stream of HTTP/2, which takes another turn.
+  package var hasPlainStreams: Bool { servesGRPC && !grpc.plain.isEmpty }
   /// About how many bytes of memory the clients of gRPC take.
   package var requestBytes: Int { servesGRPC ? grpc.port.heldBytes : 0 }
 
@@ -49,12 +54,15 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
       grpc.port.handle(link, now: now)
       hasWork = true
     } else if case .received(let connection, let bytes) = link,
-      let (state, all) = port.releaseHTTP2(connection, bytes)
+      let (state, all, isAtSharedPort, isSpare) = port.releaseHTTP2(connection, bytes)
     {
-      grpc.port.adopt(state, all, now: now)
+      var arrival: HTTP2Arrival = HTTP2Arrival()
+      (arrival.isAtSharedPort, arrival.isSpare) = (isAtSharedPort, isSpare)
+      grpc.port.adopt(state, all, arrival, now: now)
+      port.releasedCount = grpc.port.connectionCount
       (hasWork, servesGRPC) = (true, true)
     } else {
-      if servesGRPC { port.releasedCount = grpc.port.connectionCount }
+      port.releasedCount = grpc.port.connectionCount
       port.handle(link)
       if json.note(link, &calls, &port) { hasWork = true }
     }
@@ -75,11 +83,21 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
     hasWork = true
   }
 
+  /// Fits what may wait for slow readers to the node's memory.
+  package mutating func limitResponses(to allowance: RequestAllowance) {
+    let share: Int = min(allowance.inputMax, 32 << 20)
+    // The longest answer that is made in one step must fit.
+    let unsent: Int = min(limits.unsentBytesMax, max(36 << 20, 8 * share))
+    grpc.port.limits.unsentBytesMax = unsent
+    grpc.port.limits.congestionBytes.all = min(limits.congestionBytes.all, unsent / 8)
+    calls.front.ranges.activeMax = max(2, share >> 20)
+  }
+
   /// Sends clients to other nodes.
-  package mutating func drain() {
+  package mutating func drain(now: UInt64) {
     if calls.isDraining { return }
     calls.drain()
-    grpc.port.drain()
+    grpc.drain(now: now)
     hasWork = true
   }
 
@@ -87,14 +105,17 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
   /// from leaders.
   package mutating func advance(_ port: inout Port, _ clerk: inout Clerk) {
     grpc.receive(&calls, &port)
+    grpc.plain.respond(&grpc.port, now: port.now.monotonic)
+    for link in exchange(&grpc.plain.inputs, with: []) { handle(link, &port) }
+    while let connection = grpc.plain.shared.popLast() { port.markAsShared(connection) }
     while port.sendsMore, grpc.port.sendsMore, let output = calls.next() {
-      if !grpc.send(output, &calls) { json.send(output, &calls, &port) }
+      if !grpc.send(output, &calls, now: port.now.monotonic) { json.send(output, &calls, &port) }
     }
     grpc.port.write(now: port.now.monotonic)
     calls.front.advance(&clerk, now: port.now)
     let held: Int = min(calls.front.heldBytes, Self.countedBytesMax)
     port.heldBytes += held - countedBytes
-    (countedBytes, deadline) = (held, grpc.port.deadline)
+    (countedBytes, deadline) = (held, min(grpc.port.deadline, calls.front.ranges.deadline))
     hasWork = calls.front.hasWork || grpc.port.hasWork
   }
 
@@ -102,7 +123,8 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
   package mutating func flush(
     into links: inout [LinkEffect], _ events: inout [LogEvent], now: UInt64
   ) {
+    if grpc.plain.takeEffects(from: &links) { hasWork = true }
     grpc.port.flush(into: &links, &events, now: now)
-    servesGRPC = grpc.port.clientCount > 0
+    servesGRPC = grpc.port.clientCount > 0 || !grpc.plain.isEmpty
   }
 }

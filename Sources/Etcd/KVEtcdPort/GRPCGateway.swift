@@ -10,18 +10,23 @@ struct GRPCGateway: Sendable {
   private enum Purpose: Sendable {
     case call(CallID)
     case authenticate(from: String)
-    case health
+    case health(isWatch: Bool)
   }
 
   private static let methods: [[UInt8]: EtcdMethod] = Dictionary(
     uniqueKeysWithValues: EtcdMethod.allCases.compactMap { method in
-      method.grpcName.map { (Array("/etcdserverpb.\($0)".utf8), method) }
+      method.grpcName.map { (Array("/\($0)".utf8), method) }
     })
 
   /// The health check of gRPC itself, for load balancers. Like `/livez` it needs no login.
-  private static let healthPath: [UInt8] = Array("/grpc.health.v1.Health/Check".utf8)
-  /// The field `status` with the value SERVING. A node that stops takes no more calls.
-  private static let serving: [UInt8] = [0x08, 1]
+  private static let healthCalls: [[UInt8]: Purpose] = [
+    Array("/grpc.health.v1.Health/Check".utf8): .health(isWatch: false),
+    Array("/grpc.health.v1.Health/Watch".utf8): .health(isWatch: true),
+  ]
+  /// The field `status` with the values SERVING, NOT_SERVING and SERVICE_UNKNOWN.
+  private static let health: (serving: [UInt8], stopping: [UInt8], unknown: [UInt8]) = (
+    [8, 1], [8, 2], [8, 3]
+  )
   /// The only field of that request names a service. As in etcd, only the whole node has a state.
   private static let unknownService: GRPCStatus = GRPCStatus(code: 5, "unknown service")
   /// Go's client gives a watch up at etcd's own text, which etcd only sends to clients that ask for
@@ -30,6 +35,7 @@ struct GRPCGateway: Sendable {
     .unavailable, "shardkv: this node reaches no leader: watch again")
 
   var port: GRPCPort
+  var plain: PlainStreams = PlainStreams()
   private var purposes: [GRPCCallID: Purpose] = [:]
   private var calls: [CallID: (call: GRPCCallID, outlivesLeader: Bool)] = [:]
 
@@ -50,21 +56,41 @@ struct GRPCGateway: Sendable {
         switch purposes[call] {
         case .call(let id): etcd.front.receive(message, for: id)
         case .authenticate(let from): authenticate(message, for: call, from: from, etcd, &http)
-        case .health:
-          if message.isEmpty { _ = port.send(Self.serving, to: call) }
-          port.finish(call, message.isEmpty ? .ok : Self.unknownService)
-          purposes[call] = nil
+        case .health(let isWatch):
+          tellHealth(
+            to: call, isKnown: message.isEmpty, isWatch: isWatch, isDraining: etcd.isDraining)
         case nil: break
         }
       case .requestsEnded(let call):
         if case .call(let id) = purposes[call] { etcd.front.endRequests(of: id) }
+      case .plain, .content: plain.take(event, &port, now: http.now.monotonic)
       case .drained(let call):
+        plain.take(event, &port, now: http.now.monotonic)
         if case .call(let id) = purposes[call] { etcd.front.setCongested(id, false) }
       case .canceled(let call):
+        plain.take(event, &port, now: http.now.monotonic)
         guard case .call(let id) = purposes.removeValue(forKey: call) else { continue }
         etcd.cancel(id)
         calls[id] = nil
       }
+    }
+  }
+
+  private mutating func tellHealth(
+    to call: GRPCCallID, isKnown: Bool, isWatch: Bool, isDraining: Bool
+  ) {
+    let state: [UInt8] = isDraining ? Self.health.stopping : Self.health.serving
+    if isKnown || isWatch { _ = port.send(isKnown ? state : Self.health.unknown, to: call) }
+    if isWatch, !isDraining { return }
+    port.finish(call, isWatch ? EtcdError.stopped.grpcStatus : isKnown ? .ok : Self.unknownService)
+    purposes[call] = nil
+  }
+
+  /// Sends clients to other nodes.
+  mutating func drain(now: UInt64) {
+    port.drain(now: now)
+    for case (let call, .health(isWatch: true)) in purposes.sorted(by: { $0.key < $1.key }) {
+      tellHealth(to: call, isKnown: true, isWatch: true, isDraining: true)
     }
   }
 
@@ -73,18 +99,25 @@ struct GRPCGateway: Sendable {
     now: UInt64
   ) throws(EtcdError) {
     let method: EtcdMethod? = Self.methods[request.path]
-    if method == .authenticate || method == nil && request.path == Self.healthPath {
-      purposes[call] = method == nil ? .health : .authenticate(from: client.from)
+    if method == .authenticate || method == nil && Self.healthCalls[request.path] != nil {
+      purposes[call] = Self.healthCalls[request.path] ?? .authenticate(from: client.from)
       return
     }
     let token = request["token"] ?? request["authorization"]
+    if method == .memberList, token == nil, etcd.access.accounts.asksForLogin,
+      client.certifiedName.flatMap({ etcd.access.certifiedUsers[$0] }) == nil
+    {
+      let id: CallID = try etcd.front.beginPublicMemberList()
+      (purposes[call], calls[id]) = (.call(id), (call, false))
+      return
+    }
     let login: Login = try etcd.access.etcdLogin(
       token: token, certifiedName: client.certifiedName,
       isRemote: !isOfThisMachine(client.host), now: now)
     guard let method else { throw .notServed }
     let id: CallID = try etcd.begin(
       method, by: login, certifiedName: token == nil ? client.certifiedName : nil,
-      isOpenEnded: method.isStreaming)
+      isOpenEnded: method.isStreaming || method.waits)
     purposes[call] = .call(id)
     calls[id] = (call, method == .watch && request["hasleader"] != Array("true".utf8))
     port.admit(call, isStreaming: method.isStreaming)
@@ -112,14 +145,25 @@ struct GRPCGateway: Sendable {
   }
 
   /// - Returns: `false` if this is the output of another gateway's call.
-  mutating func send(_ output: EtcdFront.Output, _ etcd: inout EtcdCalls) -> Bool {
+  mutating func send(_ output: EtcdFront.Output, _ etcd: inout EtcdCalls, now: UInt64) -> Bool {
     switch output {
     case .message(let id, let message):
       guard let call = calls[id]?.call else { return false }
       if port.send(message, to: call) { etcd.front.setCongested(id, true) }
+    case .part(let id, let bytes, let length):
+      guard let call = calls[id]?.call else { return false }
+      if length == nil
+        ? port.send(more: bytes, to: call) : port.send(bytes, length: length, to: call)
+      {
+        etcd.front.setCongested(id, true)
+      }
     case .end(let id, let error):
       guard let (call, outlivesLeader) = calls.removeValue(forKey: id) else { return false }
       purposes[call] = nil
+      if error == .readsTooSlowly {
+        port.abort(call, HTTP2Error(.enhanceYourCalm, "it does not read a long answer"), now: now)
+        return true
+      }
       let reason: EtcdError? = outlivesLeader && error == .noLeader ? Self.watchAgain : error
       port.finish(call, reason?.grpcStatus ?? .ok)
     }

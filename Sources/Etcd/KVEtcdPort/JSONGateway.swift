@@ -15,6 +15,8 @@ struct JSONGateway<Resource: HTTPResource>: Sendable {
     let method: EtcdMethod
     /// Whether the head of its response was sent.
     var hasBegun: Bool = false
+    /// The last field so far of a response that comes in parts.
+    var lastField: FieldDescription?
   }
 
   private var calls: [CallID: Call] = [:]
@@ -34,15 +36,16 @@ struct JSONGateway<Resource: HTTPResource>: Sendable {
       case .refused(let error): throw error
       case .authenticate:
         let response: [UInt8] = try etcd.authenticate(
-          try Self.messages(of: .authenticate, request.body)[0], now: port.now.wall)
+          try Self.messages(of: .authenticate, request.body, etcd.front.limits)[0],
+          now: port.now.wall)
         try Self.respond(response, of: .authenticate, to: request.requester, &port)
       case .call(let method, let login):
-        let messages: [[UInt8]] = try Self.messages(of: method, request.body)
-        let id: CallID = try etcd.begin(method, by: login, isOpenEnded: method == .watch)
-        calls[id] = Call(requester: request.requester, method: method)
-        byConnection[request.requester.connection] = id
-        for message in messages { etcd.front.receive(message, for: id) }
-        etcd.front.endRequests(of: id)
+        let messages: [[UInt8]] = try Self.messages(of: method, request.body, etcd.front.limits)
+        let id: CallID = try etcd.begin(method, by: login, isOpenEnded: method.waits)
+        add(Call(requester: request.requester, method: method), as: id, messages, &etcd)
+      case .publicMemberList:
+        let id: CallID = try etcd.front.beginPublicMemberList()
+        add(Call(requester: request.requester, method: .memberList), as: id, [[]], &etcd)
       }
     } catch {
       if error.isWrongPassword { port.noteWrongPassword(request.from) }
@@ -50,11 +53,20 @@ struct JSONGateway<Resource: HTTPResource>: Sendable {
     }
   }
 
+  private mutating func add(
+    _ call: Call, as id: CallID, _ messages: [[UInt8]], _ etcd: inout EtcdCalls
+  ) {
+    (calls[id], byConnection[call.requester.connection]) = (call, id)
+    for message in messages { etcd.front.receive(message, for: id) }
+    etcd.front.endRequests(of: id)
+  }
+
   /// A call that is not streaming has exactly one.
-  private static func messages(of method: EtcdMethod, _ body: [UInt8]) throws(EtcdError)
+  private static func messages(of method: EtcdMethod, _ body: [UInt8], _ limits: EtcdRequestLimits)
+    throws(EtcdError)
     -> [[UInt8]]
   {
-    let messages: [[UInt8]] = try JSONRequests.messages(method.signature.request, in: body)
+    let messages: [[UInt8]] = try JSONRequests.messages(method.signature.request, in: body, limits)
     if method.isStreaming { return messages }
     guard messages.count <= 1 else { throw .malformed("the body has several documents") }
     return [messages.first ?? []]
@@ -67,7 +79,7 @@ struct JSONGateway<Resource: HTTPResource>: Sendable {
     switch link {
     case .congested(_, let isCongested): etcd.front.setCongested(id, isCongested)
     // That is all that shows when a client has closed its connection.
-    case .finished where call.method == .watch: port.abandon(call.requester)
+    case .finished where call.method.waits: port.abandon(call.requester)
     default: break
     }
     if !port.isWaiting(call.requester) {
@@ -94,12 +106,33 @@ struct JSONGateway<Resource: HTTPResource>: Sendable {
         etcd.cancel(id)
         send(.end(id, error), &etcd, &port)
       }
+    case .part(let id, let fields, _):
+      guard var call = calls[id] else { return }
+      do {
+        var text: [UInt8] = call.hasBegun ? [] : [0x7B]
+        try JSONResponses.append(
+          fields: ProtobufReader(fields), call.method.signature.response.schema,
+          after: &call.lastField, to: &text)
+        port.stream(text, to: call.requester)
+        call.hasBegun = true
+        calls[id] = call
+      } catch {
+        etcd.cancel(id)
+        send(.end(id, error), &etcd, &port)
+      }
     case .end(let id, let error):
       guard let call = calls[id] else { return }
       forget(id)
       if !call.hasBegun {
         port.respond(.success(error?.response ?? .json([])), to: call.requester)
-      } else if call.method.isStreaming {
+      } else if call.lastField != nil {
+        // Nothing else can tell the client that a part is missing.
+        if error != nil { return port.abandon(call.requester) }
+        var text: [UInt8] = []
+        JSONResponses.end(after: call.lastField, &text)
+        port.stream(text, to: call.requester)
+        port.endStream(to: call.requester)
+      } else if call.method.hasManyResponses {
         if let error { port.stream(error.line, to: call.requester) }
         port.endStream(to: call.requester)
       }
@@ -107,7 +140,7 @@ struct JSONGateway<Resource: HTTPResource>: Sendable {
   }
 
   private func send(_ message: [UInt8], of call: Call, _ port: inout Port) throws(EtcdError) {
-    guard call.method.isStreaming else {
+    guard call.method.hasManyResponses else {
       return try Self.respond(message, of: call.method, to: call.requester, &port)
     }
     var line: [UInt8] = Array("{\"result\":".utf8)

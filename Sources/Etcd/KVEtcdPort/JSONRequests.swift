@@ -8,17 +8,21 @@ import KVWire
 package struct JSONRequests {
   private var cursor: JSONCursor
   private var output: ProtobufWriter = ProtobufWriter()
-  private var partsLeft: Int = EtcdLimits.partsMax
+  private let partsMax: Int
+  private var partsLeft: Int = 0
 
   /// The messages of all documents in a body.
-  package static func messages(_ type: any ProtobufMessage.Type, in body: [UInt8])
+  package static func messages(
+    _ type: any ProtobufMessage.Type, in body: [UInt8], _ limits: EtcdRequestLimits = .standard
+  )
     throws(EtcdError) -> [[UInt8]]
   {
     let result: Result<[[UInt8]], EtcdError> = body.withUnsafeBytes { bytes in
       // Some editors and shells begin a file with a byte order mark.
       let start: Int = bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0
       var reader: JSONRequests = JSONRequests(
-        cursor: JSONCursor(UnsafeRawBufferPointer(rebasing: bytes[start...])))
+        cursor: JSONCursor(UnsafeRawBufferPointer(rebasing: bytes[start...])),
+        partsMax: limits.partsMax)
       return Result { () throws(EtcdError) in try reader.documents(type) }
     }
     return try result.get()
@@ -33,7 +37,7 @@ package struct JSONRequests {
       guard case .object = try read({ cursor throws(JSONError) in try cursor.next() }) else {
         throw .malformed("it is not a JSON object")
       }
-      (output, partsLeft) = (ProtobufWriter(), EtcdLimits.partsMax)
+      (output, partsLeft) = (ProtobufWriter(), partsMax)
       try members(type.schema, depth: 0)
       messages.append(output.bytes)
     }

@@ -14,11 +14,27 @@ package enum JSONResponses {
   private static func append(
     _ message: ProtobufReader, _ schema: [FieldDescription], to text: inout [UInt8]
   ) throws(EtcdError) {
-    var reader: ProtobufReader = message
     var last: FieldDescription?
+    text.append(0x7B)
+    try append(fields: message, schema, after: &last, to: &text)
+    end(after: last, &text)
+  }
+
+  /// Ends an object after its last field.
+  static func end(after last: FieldDescription?, _ text: inout [UInt8]) {
+    if last?.isRepeated == true { text.append(0x5D) }
+    text.append(0x7D)
+  }
+
+  /// Continues an object that has begun.
+  static func append(
+    fields: ProtobufReader, _ schema: [FieldDescription], after last: inout FieldDescription?,
+    to text: inout [UInt8]
+  ) throws(EtcdError) {
+    var reader: ProtobufReader = fields
     // The elements of a list follow each other, and share their schema.
     var inner: [FieldDescription] = []
-    text.append(0x7B)
+    if case .message(let type)? = last?.kind { inner = type.schema }
     while let (number, value) = try reader.next() {
       guard let field = schema.first(where: { $0.number == number }) else { continue }
       if last?.isRepeated == true, last?.number != number { text.append(0x5D) }
@@ -45,7 +61,5 @@ package enum JSONResponses {
       default: throw EtcdError(.internal, "shardkv: the field \(field.name) has another type")
       }
     }
-    if last?.isRepeated == true { text.append(0x5D) }
-    text.append(0x7D)
   }
 }

@@ -12,6 +12,8 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
     /// About the size of the operation.
     let bytes: Int
     let purpose: Purpose
+    /// Whether a group below feature level 7 refuses it, and with it all others of its request.
+    let mayBeUnknown: Bool
   }
 
   /// Operations share a request only if they can share its fate.
@@ -52,8 +54,10 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
   mutating func add(_ item: Item) {
     (count, bytes) = (count + 1, bytes + item.bytes)
     let lane: Lane = Lane(item.operation)
-    guard lane != .wait,
-      let last = unsent.lastIndex(where: { $0.lane == lane && $0.items[0].name == item.name }),
+    guard lane != .wait, !item.mayBeUnknown,
+      let last = unsent.lastIndex(where: {
+        $0.lane == lane && $0.items[0].name == item.name && !$0.items[0].mayBeUnknown
+      }),
       unsent[last].items.count < NamespaceRequest.operationsMax,
       unsent[last].bytes + item.bytes <= Self.batchBytes
     else { return unsent.append(Batch(lane: lane, items: [item], bytes: item.bytes)) }
@@ -84,7 +88,8 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
     guard case .reply(.redis(let encoded)) = outcome,
       let results = try? NamespaceResult.decoded(encoded), results.count == batch.items.count
     else {
-      let failure: NamespaceResult = NamespaceResult(.failure(Self.error(outcome)), at: 0)
+      let error: EtcdError = Self.error(outcome, mayBeUnknown: batch.items[0].mayBeUnknown)
+      let failure: NamespaceResult = NamespaceResult(.failure(error), at: 0)
       return batch.items.map { ($0, failure) }
     }
     var ended: [(Item, NamespaceResult)] = []
@@ -98,7 +103,7 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
     return ended
   }
 
-  private static func error(_ outcome: ClerkOutcome) -> EtcdError {
+  private static func error(_ outcome: ClerkOutcome, mayBeUnknown: Bool) -> EtcdError {
     guard case .failed(let error) = outcome else {
       return EtcdError(.internal, "shardkv: the answer of the group's leader cannot be read")
     }
@@ -106,6 +111,8 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
     case .outcomeUnknown: return .timedOut
     case .unavailable: return .noLeader
     case .noRoom: return .noSpace
+    case .invalid where mayBeUnknown && (error.needsUpgrade || error.reason == .unreadable):
+      return .needsLargeNamespaces
     case .invalid where error.needsUpgrade:
       return EtcdError(
         .failedPrecondition,
@@ -114,4 +121,17 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
     case .invalid: return EtcdError(.internal, "shardkv: \(error.message)")
     }
   }
+}
+
+extension EtcdError {
+  static let needsLargeNamespaces: Self = EtcdError(
+    .failedPrecondition,
+    "shardkv: such a large request needs feature level \(FeatureLevel.largeNamespaces): "
+      + "'shardkv-cli upgrade' shows what to do")
+  static let unexpectedAnswer: Self = EtcdError(
+    .internal, "shardkv: the leader has answered another request")
+}
+
+extension NamespaceOperation {
+  static func range(_ request: RangeRequest) -> Self { .keys(.reading(request)) }
 }

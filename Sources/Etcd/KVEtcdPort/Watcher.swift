@@ -16,6 +16,8 @@ struct Watcher: Sendable {
   let span: KeySpan
   /// It has all events before this revision. While it is current, it may have more.
   var next: Int64
+  /// How many changes of that revision it has passed, if that comes in fragments.
+  var skipped: Int64 = 0
   var state: State = .current
   /// Whether it was created, or has had events, since progress was last due.
   var hadEvents: Bool = true
@@ -46,6 +48,45 @@ struct Watcher: Sendable {
       bytes += field
     }
     return bytes.isEmpty ? nil : bytes
+  }
+
+  /// A longer response is divided for a watcher that takes fragments, like one of etcd.
+  static let fragmentBytes: Int = EtcdRequestLimits.standard.bytesMax
+
+  /// The same as fragments. There is at least one, even without events.
+  /// - Parameter isContinued: whether more follow the last one.
+  func fragments(_ header: [UInt8], _ events: [EncodedEvent], isContinued: Bool) -> [[UInt8]] {
+    var (groups, size): ([[EncodedEvent]], Int) = ([], Self.fragmentBytes)
+    for event in events {
+      let bytes: Int = (request.wantsPrevious ? event.withPrevious : event.alone).count
+      if size + bytes > Self.fragmentBytes {
+        groups.append([])
+        size = 0
+      }
+      groups[groups.count - 1].append(event)
+      size += bytes
+    }
+    var all: [[UInt8]] = groups.compactMap { response(header, $0) }
+    if all.isEmpty { all = [header + idField] }
+    var flag: WatchResponse = WatchResponse()
+    flag.isFragment = true
+    for place in all.indices.dropLast(isContinued ? 0 : 1) { all[place] += flag.protobuf }
+    return all
+  }
+
+  /// What it must read next while it is behind.
+  var history: HistoryRequest {
+    var history: HistoryRequest = HistoryRequest(request)
+    (history.start, history.skipped) = (next, skipped)
+    return history
+  }
+}
+
+extension HistoryRequest {
+  init(_ creation: WatchCreateRequest) {
+    self.init()
+    (key, rangeEnd, start) = (creation.key, creation.rangeEnd, creation.start)
+    (wantsPrevious, mayDivide) = (creation.wantsPrevious, creation.takesFragments)
   }
 }
 

@@ -20,13 +20,29 @@ extension Watches {
 
   mutating func setCongested(_ id: CallID, _ isCongested: Bool) {
     streams[id]?.isCongested = isCongested
-    guard !isCongested, let stream = streams[id] else { return }
+    if !isCongested { wakeReaders(of: id) }
+  }
+
+  /// Lets the other responses of a stream go on after the last fragment of one.
+  mutating func endFragments(on id: CallID) {
+    guard streams[id]?.divided.take() != nil else { return }
+    for response in streams[id]?.held ?? [] {
+      urgent.append(.message(id, response))
+      bytes -= response.count
+    }
+    streams[id]?.held = []
+    wakeReaders(of: id)
+  }
+
+  private mutating func wakeReaders(of id: CallID) {
+    guard let stream = streams[id] else { return }
     waitingReaders.append(
       contentsOf: stream.watchers.values.filter { watchers[$0]?.state == .behind }.sorted())
     hasNews = true
   }
 
   mutating func close(_ id: CallID) {
+    for response in streams[id]?.held ?? [] { bytes -= response.count }
     for number in streams.removeValue(forKey: id)?.watchers.values.sorted() ?? [] { remove(number) }
     progressRequests[id] = nil
   }
@@ -110,7 +126,12 @@ extension Watches {
     {
       ($0.isCanceled, $0.compacted) = (true, compacted)
     }
-    outbox.append(.output(response))
+    if streams[watcher.stream]?.divided == number {
+      urgent.append(response)
+      endFragments(on: watcher.stream)
+    } else {
+      outbox.append(.output(response))
+    }
     endIfDone(watcher.stream)
   }
 

@@ -5,14 +5,15 @@ import KVEtcdMessages
 ///
 /// The node follows all events of the namespace with one request at a time, the *feed*, and passes
 /// them to the watchers that are current. One that begins earlier, or whose client reads too
-/// slowly, reads the history for itself until it has caught up with the feed.
+/// slowly, reads the history until it has caught up with the feed, together with those that need
+/// the same.
 struct Watches: Sendable {
   /// What an operation is for.
   enum Question: Sendable {
     case feed
     /// The present revision, for so many of the oldest requests.
     case revision(requests: Int)
-    case history(watcher: UInt64)
+    case history(watchers: [UInt64])
   }
 
   struct Stream: Sendable {
@@ -23,17 +24,34 @@ struct Watches: Sendable {
     var unanswered: Int = 0
     var hasAllRequests: Bool = false
     var isCongested: Bool = false
+    /// The watcher whose last fragment is still to come. Clients take no other response before it.
+    var divided: UInt64?
+    /// The responses without events that wait for that.
+    var held: [[UInt8]] = []
+
+    func takesEvents(of watcher: UInt64) -> Bool { !isCongested && divided ?? watcher == watcher }
+  }
+
+  /// An answer from the history.
+  struct Page: Sendable {
+    let events: [EncodedEvent]
+    /// See ``Watcher/next`` and ``Watcher/skipped``.
+    let next: Int64
+    var skipped: Int64 = 0
   }
 
   enum Item: Sendable {
     case output(EtcdFront.Output)
     /// Events of the feed, which are copied only when it is their turn.
     case delivery(watcher: UInt64, [EncodedEvent])
+    /// The same from the history. Its first watcher gets it even if its stream has become
+    /// congested, so that no page is read in vain.
+    case page(watcher: UInt64, Page, isFirst: Bool)
   }
 
   /// The memory for watchers and waiting requests, which is enough for about 150,000 of them.
   static let bytesMax: Int = 64 << 20
-  /// How many watchers read the history at a time.
+  /// How many pages of the history are read at a time.
   private static let readersMax: Int = 64
   /// How often a watcher without events hears of progress, if it has asked for that.
   private static let progressInterval: UInt64 = 5_000 * nanosecondsPerMillisecond
@@ -58,7 +76,10 @@ struct Watches: Sendable {
   /// Watchers that are behind, and can take events.
   var waitingReaders: Queue<UInt64> = Queue()
   var outbox: Queue<Item> = Queue()
-  /// The deliveries in the outbox. The feed and reports of progress wait until there are none.
+  /// Responses that go before the outbox: fragments, and what has waited for them.
+  var urgent: Queue<EtcdFront.Output> = Queue()
+  /// The deliveries and pages in the outbox. Reads and reports of progress wait until there are
+  /// none.
   var deliveries: Int = 0
   /// The header of their responses.
   private var deliveryHeader: [UInt8] = []
@@ -74,7 +95,7 @@ struct Watches: Sendable {
   }
 
   var watcherCount: Int { watchers.count }
-  var hasWork: Bool { hasNews || !outbox.isEmpty }
+  var hasWork: Bool { hasNews || !outbox.isEmpty || !urgent.isEmpty }
 
   func output(
     to stream: CallID, id: Int64, revision: Int64,
@@ -98,36 +119,78 @@ struct Watches: Sendable {
   // What goes to clients.
 
   mutating func next() -> EtcdFront.Output? {
-    while let item = outbox.popFirst() {
+    while urgent.isEmpty, let item = outbox.popFirst() {
       hasNews = true
       switch item {
+      case .output(.message(let id, let response)) where streams[id]?.divided != nil:
+        streams[id]?.held.append(response)
+        bytes += response.count
       case .output(let output): return output
       case .delivery(let number, let events):
         deliveries -= 1
         if let output = deliver(events, to: number) { return output }
+      case .page(let number, let page, let isFirst):
+        deliveries -= 1
+        deliver(page, to: number, isFirst: isFirst)
       }
     }
-    return nil
+    return urgent.popFirst()
   }
 
   private mutating func deliver(_ events: [EncodedEvent], to number: UInt64) -> EtcdFront.Output? {
     guard let place = watchers.index(forKey: number) else { return nil }
-    return Self.deliver(events, deliveryHeader, to: &watchers.values[place], streams, bugs)
+    let output: EtcdFront.Output? = Self.deliver(
+      events, deliveryHeader, to: &watchers.values[place], number, streams, bugs)
+    guard case .message(let id, let response)? = output, response.count > Watcher.fragmentBytes,
+      watchers.values[place].request.takesFragments
+    else { return output }
+    let fragments: [[UInt8]] = watchers.values[place].fragments(
+      deliveryHeader, events, isContinued: false)
+    urgent.append(contentsOf: fragments.map { .message(id, $0) })
+    return nil
   }
 
   /// It takes the watcher in place, because a copy costs more than the rest.
   private static func deliver(
-    _ events: [EncodedEvent], _ header: [UInt8], to watcher: inout Watcher,
+    _ events: [EncodedEvent], _ header: [UInt8], to watcher: inout Watcher, _ number: UInt64,
     _ streams: [CallID: Stream], _ bugs: PlantedBugs
   ) -> EtcdFront.Output? {
     guard let response = watcher.response(header, events) else { return nil }
-    guard streams[watcher.stream]?.isCongested == false else {
+    guard streams[watcher.stream]?.takesEvents(of: number) == true else {
       if bugs.contains(.slowWatchersSkip) { return nil }
       (watcher.next, watcher.state) = (max(watcher.next, events[0].revision), .behind)
       return nil
     }
     watcher.hadEvents = true
     return .message(watcher.stream, response)
+  }
+
+  private mutating func deliver(_ page: Page, to number: UInt64, isFirst: Bool) {
+    guard var watcher = watchers[number], let stream = streams[watcher.stream], let feed else {
+      return
+    }
+    guard stream.divided ?? number == number, isFirst || !stream.isCongested else {
+      watchers[number]?.state = .behind
+      return
+    }
+    let isContinued: Bool = page.skipped > 0
+    let header: [UInt8] = headerField(revision: isContinued ? page.next : page.next &- 1)
+    let whole: [UInt8]? = watcher.response(header, page.events)
+    if watcher.request.takesFragments, whole != nil || stream.divided != nil && !isContinued {
+      let fragments: [[UInt8]] = watcher.fragments(header, page.events, isContinued: isContinued)
+      urgent.append(contentsOf: fragments.map { .message(watcher.stream, $0) })
+      if isContinued {
+        streams[watcher.stream]?.divided = number
+      } else {
+        endFragments(on: watcher.stream)
+      }
+    } else if let whole {
+      urgent.append(.message(watcher.stream, whole))
+    }
+    (watcher.next, watcher.skipped) = (page.next, page.skipped)
+    watcher.state = isContinued || page.next < feed ? .behind : .current
+    watchers[number] = watcher
+    if watcher.state == .behind { waitingReaders.append(number) }
   }
 
   /// Whether a watcher has all events before the feed's position, and no later ones.
@@ -149,7 +212,8 @@ struct Watches: Sendable {
     let asking: [UInt64: Watcher] = watchers.filter(\.value.request.wantsProgress)
     for (number, watcher) in asking.sorted(by: { $0.key < $1.key }) {
       watchers[number]?.hadEvents = false
-      guard !watcher.hadEvents, isAtFeed(number), streams[watcher.stream]?.isCongested == false
+      guard !watcher.hadEvents, isAtFeed(number),
+        streams[watcher.stream]?.takesEvents(of: number) == true
       else { continue }
       outbox.append(.output(output(to: watcher.stream, id: watcher.id, revision: revision)))
     }
@@ -177,20 +241,22 @@ struct Watches: Sendable {
       }
     }
     // Their answers would pile up while the port does not take them.
-    while asked.readers + outbox.count - deliveries < Self.readersMax,
-      let number = waitingReaders.popFirst()
-    {
+    return deliveries == 0 && !waitingReaders.isEmpty ? questions + takeReaders() : questions
+  }
+
+  private mutating func takeReaders() -> [(Question, NamespaceOperation)] {
+    var (wanted, readers): ([HistoryRequest], [HistoryRequest: [UInt64]]) = ([], [:])
+    while asked.readers + wanted.count < Self.readersMax, let number = waitingReaders.popFirst() {
       guard let watcher = watchers[number], watcher.state == .behind,
-        streams[watcher.stream]?.isCongested == false
+        streams[watcher.stream]?.takesEvents(of: number) == true
       else { continue }
-      var request: HistoryRequest = HistoryRequest()
-      (request.key, request.rangeEnd) = (watcher.request.key, watcher.request.rangeEnd)
-      (request.start, request.wantsPrevious) = (watcher.next, watcher.request.wantsPrevious)
+      let request: HistoryRequest = watcher.history
+      if readers[request] == nil { wanted.append(request) }
+      readers[request, default: []].append(number)
       watchers[number]?.state = .reading
-      asked.readers += 1
-      questions.append((.history(watcher: number), .changes(request)))
     }
-    return questions
+    asked.readers += wanted.count
+    return wanted.map { (.history(watchers: readers[$0] ?? []), .changes($0)) }
   }
 
   mutating func take(_ result: NamespaceResult, for question: Question) {
@@ -202,18 +268,20 @@ struct Watches: Sendable {
     case .feed:
       asked.feed = false
       takeFeed(result)
-    case .history(let number):
+    case .history(let numbers):
       asked.readers -= 1
-      takeHistory(result, for: number)
+      takeHistory(result, for: numbers)
     }
   }
 
-  private static func events(_ result: NamespaceResult) throws(EtcdError)
-    -> (events: [EncodedEvent], next: Int64)
-  {
+  private static func page(_ result: NamespaceResult) throws(EtcdError) -> Page {
+    func events(_ bytes: [UInt8]) throws(EtcdError) -> [EncodedEvent] {
+      try WatchResponse(protobuf: bytes).events.map(EncodedEvent.init)
+    }
     switch result.outcome {
-    case .events(let bytes, let next):
-      return (try WatchResponse(protobuf: bytes).events.map(EncodedEvent.init), next)
+    case .events(let bytes, let next): return Page(events: try events(bytes), next: next)
+    case .fragment(let bytes, let next, let skipped):
+      return Page(events: try events(bytes), next: next, skipped: skipped)
     case .failure(let error): throw error
     default: throw EtcdError(.internal, "shardkv: the leader has sent no events")
     }
@@ -222,9 +290,10 @@ struct Watches: Sendable {
   private mutating func takeFeed(_ result: NamespaceResult) {
     if case .compacted = result.outcome { return skipFeed(to: result.revision &+ 1) }
     do {
-      let (events, next): ([EncodedEvent], Int64) = try Self.events(result)
-      (feed, deliveryHeader) = (next, headerField(revision: next - 1))
-      for (number, events) in index.watchers(of: events) where watchers[number]?.state == .current {
+      let page: Page = try Self.page(result)
+      (feed, deliveryHeader) = (page.next, headerField(revision: page.next - 1))
+      for (number, events) in index.watchers(of: page.events)
+      where watchers[number]?.state == .current {
         outbox.append(.delivery(watcher: number, events))
         deliveries += 1
       }
@@ -249,21 +318,17 @@ struct Watches: Sendable {
     }
   }
 
-  private mutating func takeHistory(_ result: NamespaceResult, for number: UInt64) {
-    guard let watcher = watchers[number], let feed else { return }
+  private mutating func takeHistory(_ result: NamespaceResult, for numbers: [UInt64]) {
     if case .compacted(let oldest) = result.outcome {
-      return cancel(number, revision: result.revision, compacted: oldest)
+      for number in numbers { cancel(number, revision: result.revision, compacted: oldest) }
+      return
     }
     do {
-      let (events, next): ([EncodedEvent], Int64) = try Self.events(result)
-      if let response = watcher.response(headerField(revision: next - 1), events) {
-        outbox.append(.output(.message(watcher.stream, response)))
-      }
-      watchers[number]?.next = next
-      watchers[number]?.state = next < feed ? .behind : .current
-      if next < feed { waitingReaders.append(number) }
+      let page: Page = try Self.page(result)
+      outbox.append(contentsOf: numbers.map { .page(watcher: $0, page, isFirst: $0 == numbers[0]) })
+      deliveries += numbers.count
     } catch {
-      end(watcher.stream, with: error)
+      for stream in numbers.compactMap({ watchers[$0]?.stream }) { end(stream, with: error) }
     }
   }
 }

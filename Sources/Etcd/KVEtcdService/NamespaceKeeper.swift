@@ -12,6 +12,7 @@ package struct NamespaceKeeper: Sendable {
   private var leases: LeaseTimers = LeaseTimers()
   package var answers: RecentAnswers = RecentAnswers()
   private var held: HeldReads = HeldReads()
+  private var counts: RangeCounts = RangeCounts()
   /// The namespaces with compacted history that is not removed yet.
   private var untrimmed: Set<NamespaceName> = []
   /// Whether a snapshot, a move or a restore may have changed namespaces: call ``review(_:now:)``.
@@ -43,6 +44,11 @@ package struct NamespaceKeeper: Sendable {
   /// A script or a long turn has held up all writes for this time, until now.
   package mutating func writesWaited(for duration: UInt64, now: UInt64) {
     leases.renewalsWaited(for: duration, now: now)
+  }
+
+  /// The group had no leader for this time, until now, or this replica did not run.
+  package mutating func noteOutage(of duration: UInt64, now: UInt64) {
+    leases.noteOutage(of: duration, now: now)
   }
 
   package mutating func review(_ namespaces: [Namespace], now: UInt64) {
@@ -89,12 +95,15 @@ package struct NamespaceKeeper: Sendable {
 
   /// Answers a read at the leader `own`, which has applied the entries up to `applied`.
   /// - Parameter ownURL: its URL for clients, given its address for nodes.
-  package func results(
+  package mutating func results(
     of request: NamespaceRequest, in namespace: Namespace, at own: ReplicaID, applied: UInt64,
-    now: UInt64, ownURL: (String) -> String?
+    level: FeatureLevel, now: UInt64, ownURL: (String) -> String?
   ) -> [NamespaceResult] {
-    NamespaceResult.all(of: request, scans: namespace.scans(of: request)) { operation in
-      namespace.read(operation) { () throws(EtcdError) in
+    // The closure reads the other parts while this one is changed.
+    var known: RangeCounts = exchange(&counts, with: RangeCounts())
+    defer { counts = known }
+    return NamespaceResult.all(of: request, scans: namespace.scans(of: request)) { operation in
+      namespace.read(operation, level, counts: &known) { () throws(EtcdError) in
         switch operation {
         case .timeToLive(let id, let withKeys):
           try timeToLive(of: id, withKeys: withKeys, namespace, now: now).protobuf
@@ -131,12 +140,12 @@ package struct NamespaceKeeper: Sendable {
 
   // What the leader proposes by itself.
 
-  package mutating func proposals(now: UInt64) -> [NamespaceRequest] {
+  package mutating func proposals(now: UInt64, _ level: FeatureLevel) -> [NamespaceRequest] {
     var operations: [NamespaceName: [NamespaceOperation]] = [:]
     for name in untrimmed.sorted() { operations[name] = [] }
-    for (name, expiry) in leases.takeExpired(now: now, max: NamespaceRequest.operationsMax) {
-      operations[name, default: []].append(expiry)
-    }
+    let due = leases.takeDue(
+      now: now, max: NamespaceRequest.operationsMax, recordsAges: level.allowsLargeNamespaces)
+    for (name, operation) in due { operations[name, default: []] += operation.map { [$0] } ?? [] }
     noteDeadline()
     return operations.sorted { $0.key < $1.key }.map { NamespaceRequest($0.key, $0.value) }
   }

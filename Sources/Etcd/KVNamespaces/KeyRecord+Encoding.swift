@@ -7,9 +7,7 @@ extension KeyRecord {
   /// key and the value first.
   func appendToRangeResponse(_ bytes: inout [UInt8], withValue: Bool) {
     let value = withValue ? value : Self.missing
-    let length =
-      Self.size(of: key) + Self.size(of: created) + Self.size(of: modified)
-      + Self.size(of: version) + Self.size(of: value) + Self.size(of: lease)
+    let length = messageBytes(withValue: withValue)
     bytes.append(addingCapacity: 6 + length) { out in
       out.append(2 << 3 | 2)
       out.append(varint: length)
@@ -20,6 +18,18 @@ extension KeyRecord {
       out.append(field: 5, value)
       out.append(field: 6, lease)
     }
+  }
+
+  /// How many bytes ``appendToRangeResponse(_:withValue:)`` writes.
+  func encodedBytes(withValue: Bool) -> Int {
+    let length = messageBytes(withValue: withValue)
+    return Self.size(of: Int64(length)) + length
+  }
+
+  @inline(__always)
+  private func messageBytes(withValue: Bool) -> Int {
+    Self.size(of: key) + Self.size(of: created) + Self.size(of: modified)
+      + Self.size(of: version) + (withValue ? Self.size(of: value) : 0) + Self.size(of: lease)
   }
 
   /// The bytes of a field with its tag. Defaults are not written.

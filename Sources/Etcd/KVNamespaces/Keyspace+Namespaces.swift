@@ -23,10 +23,11 @@ extension Keyspace {
   /// - Returns: whether it has begun to replace the namespace.
   package mutating func restore(
     namespace name: NamespaceName, part: UnsafeRawBufferPointer, before: Int?,
-    isReplacing: Bool, clock: UInt64, bugs: PlantedBugs
+    isReplacing: Bool, clock: UInt64, rules: FeatureLevel, bugs: PlantedBugs
   ) -> Bool {
     var isStored: Bool = false
     change(namespace: name, bugs: bugs) { namespace in
+      namespace.recordsAges = rules.allowsLargeNamespaces
       if let before {
         _ = namespace.restore(part: part, before: before)
         return

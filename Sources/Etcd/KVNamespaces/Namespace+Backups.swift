@@ -42,7 +42,8 @@ extension Namespace {
   /// - Parameter clock: milliseconds since 1970.
   mutating func restore(firstPart value: UnsafeRawBufferPointer, clock: UInt64) {
     while let next = row(at: position(of: row(.keys))),
-      next.lexicographicallyPrecedes(end(of: .changes)), content(of: next) != nil,
+      next.lexicographicallyPrecedes(end(of: recordsAges ? .ages : .changes)),
+      content(of: next) != nil,
       !next.lexicographicallyPrecedes(row(.keys))
     {
       remove(next)

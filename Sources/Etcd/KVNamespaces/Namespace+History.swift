@@ -8,7 +8,33 @@ extension Namespace {
   private static let eventBytes: Int = 128 << 10
   private static let looksMax: Int = 10_000
 
-  func events(_ request: HistoryRequest) -> NamespaceResult.Outcome {
+  /// A revision that may be divided is divided after so many bytes.
+  private static let fragmentBytes: Int = 1 << 20
+  /// From so many changes on, a search begins with the history of its own keys. It gives that up if
+  /// they have more rows, or more changes since.
+  private static let byKey: (changesMin: Int, rowsMax: Int, foundMax: Int) = (64, 65_536, 1_024)
+
+  /// The events for a read. A quiet range costs little, however many other keys have changed.
+  func search(_ request: HistoryRequest, mayDivide: Bool) -> NamespaceResult.Outcome {
+    let (span, start): (KeySpan, Int64) = (
+      KeySpan(request.key, request.rangeEnd), max(0, request.start)
+    )
+    var later: [Int64]?
+    if span.end != nil || span.start != [0], request.skipped == 0, start <= revision,
+      case let count = changeCount(from: start), count >= Self.byKey.changesMin
+    {
+      later = revisions(
+        changing: span, after: start, countMax: Self.byKey.foundMax,
+        rowsMax: min(count, Self.byKey.rowsMax))
+    }
+    // The first revision may be the oldest, which has no rows in `past`.
+    return events(request, only: later.map { [start] + $0 }, mayDivide: mayDivide)
+  }
+
+  /// - Parameter only: all revisions that may have some, in their order; `nil`: any may.
+  func events(_ request: HistoryRequest, only: [Int64]? = nil, mayDivide: Bool = false)
+    -> NamespaceResult.Outcome
+  {
     guard request.start >= head.compacted || bugs.contains(.compactionUnnoticed) else {
       return .compacted(head.compacted)
     }
@@ -16,24 +42,41 @@ extension Namespace {
     guard request.start <= revision &+ 1 else { return .compacted(revision) }
     let span: KeySpan = KeySpan(request.key, request.rangeEnd)
     var response: WatchResponse = WatchResponse()
-    var (bytes, looks, last, next): (Int, Int, Int64, Int64) = (0, 0, 0, revision &+ 1)
-    let start: [UInt8] = row(.changes, max(0, request.start).orderedBytes)
-    forEachRow(from: start, below: end(of: .changes)) { place, key in
+    var (bytes, looks, last): (Int, Int, Int64) = (0, 0, 0)
+    // The first change that is left out.
+    var rest: (revision: Int64, number: Int64)?
+    func visit(_ place: UnsafeRawBufferPointer, _ key: UnsafeRawBufferPointer) -> Bool {
       let changed: Int64 = place.number(at: 0)
-      if changed != last, bytes >= Self.eventBytes || looks >= Self.looksMax {
-        next = changed
+      if changed != last,
+        bytes >= Self.eventBytes || looks >= Self.looksMax || request.skipped != 0 && looks > 0
+      {
+        rest = (changed, 0)
         return false
       }
       (last, looks) = (changed, looks + 1)
-      guard span.contains(key) else { return true }
+      guard span.contains(stored: key) else { return true }
+      if mayDivide, bytes >= Self.fragmentBytes {
+        rest = (changed, place.number(at: 8) >> 32)
+        return false
+      }
       let event: WatchEvent = event(of: key, at: changed, withPrevious: request.wantsPrevious)
       response.events.append(event)
       bytes += 2 * (key.count + 32) + (event.current?.value.count ?? 0)
       bytes += event.previous?.value.count ?? 0
       return bytes <= EtcdLimits.answerBytesMax
     }
-    guard bytes > EtcdLimits.answerBytesMax else { return .events(response.protobuf, next: next) }
-    // A revision is never divided, so watchers of this one must list their keys again.
+    for start in only ?? [max(0, request.start)]
+    where rest == nil && bytes <= EtcdLimits.answerBytesMax {
+      let end: [UInt8] = only == nil ? end(of: .changes) : changeRow(at: start &+ 1, number: 0)
+      forEachRow(from: changeRow(at: start, number: request.skipped), below: end, visit)
+    }
+    if let rest, rest.number > 0 {
+      return .fragment(response.protobuf, next: rest.revision, skipped: rest.number)
+    }
+    guard bytes > EtcdLimits.answerBytesMax else {
+      return .events(response.protobuf, next: rest?.revision ?? revision &+ 1)
+    }
+    // Watchers that take only whole revisions must list their keys again.
     response.events.removeAll { $0.current?.modified == last }
     return response.events.isEmpty ? .compacted(last &+ 1) : .events(response.protobuf, next: last)
   }

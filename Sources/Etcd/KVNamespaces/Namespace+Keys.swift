@@ -49,58 +49,27 @@ package struct KeyRecord {
 
 /// The keys of a namespace, now and at earlier revisions.
 extension Namespace {
-  private func bounds(of span: KeySpan) -> (start: [UInt8], end: [UInt8]) {
+  func bounds(of span: KeySpan) -> (start: [UInt8], end: [UInt8]) {
     (row(.keys, span.start), span.end.map { row(.keys, $0) } ?? end(of: .keys))
   }
 
   /// Visits the keys of a range in their order, until `body` returns `false`.
-  /// - Parameter earlier: see ``earlier(_:at:)``.
-  func forEachKey(in span: KeySpan, earlier: [KeyRecord] = [], _ body: (KeyRecord) -> Bool) {
+  /// - Parameter earlier: a revision before the present one.
+  func forEachKey(in span: KeySpan, at earlier: Int64? = nil, _ body: (KeyRecord) -> Bool) {
+    if let earlier { return forEachEarlierKey(in: span, at: earlier, body) }
     let (start, end): ([UInt8], [UInt8]) = bounds(of: span)
-    if earlier.isEmpty {
-      return forEachRow(from: start, below: end) {
-        $1.isEmpty || body(KeyRecord(key: $0, content: $1))
-      }
-    }
-    var (waiting, goesOn): (ArraySlice<KeyRecord>, Bool) = (earlier[...], true)
-    func visit(_ record: KeyRecord) { if goesOn, record.exists { goesOn = body(record) } }
-    forEachRow(from: start, below: end) { key, content in
-      while let old = waiting.first, case let order = compareKeys(old.key, key, from: 0), order <= 0
-      {
-        visit(waiting.removeFirst())
-        if order == 0 { return goesOn }
-      }
-      visit(KeyRecord(key: key, content: content))
-      return goesOn
-    }
-    for old in waiting { visit(old) }
+    forEachRow(from: start, below: end) { $1.isEmpty || body(KeyRecord(key: $0, content: $1)) }
   }
 
-  func keyCount(in span: KeySpan, earlier: [KeyRecord]) -> Int {
+  func keyCount(in span: KeySpan) -> Int {
     let (start, end): ([UInt8], [UInt8]) = bounds(of: span)
-    let present: Int =
-      span.isSingle
+    return span.isSingle
       ? (content(of: start) == nil ? 0 : 1) : max(0, position(of: end) - position(of: start))
-    return earlier.reduce(present) { count, old in
-      count + (old.exists ? 1 : 0) - (content(of: row(.keys, old.key)) == nil ? 0 : 1)
-    }
   }
 
-  /// The keys of a range that have changed after a revision, in their order, as they were at it.
-  func earlier(_ span: KeySpan, at revision: Int64) -> [KeyRecord] {
-    if span.isSingle {
-      return record(of: span.start, beforeChangeAfter: revision).map { [$0] } ?? []
-    }
-    var keys: [UnsafeRawBufferPointer] = []
-    forEachRow(from: row(.changes, (revision &+ 1).orderedBytes), below: end(of: .changes)) {
-      if span.contains($1) { keys.append($1) }
-      return true
-    }
-    keys.sort { compareKeys($0, $1, from: 0) < 0 }
-    return keys.indices.compactMap { place in
-      place > 0 && keys[place - 1].elementsEqual(keys[place])
-        ? nil : record(of: keys[place], beforeChangeAfter: revision)
-    }
+  /// The number of changes from a revision on, in logarithmic time.
+  func changeCount(from start: Int64) -> Int {
+    position(of: end(of: .changes)) - position(of: row(.changes, max(0, start).orderedBytes))
   }
 
   /// A row of the table `past`. The key's length comes first, so that its rows stand together.

@@ -97,5 +97,22 @@ extension Namespace {
       head.revision &+= 1
     }
     remove(row(.leases, id.orderedBytes))
+    if recordsAges { remove(row(.ages, id.orderedBytes)) }
+  }
+
+  /// At least how many milliseconds of a lease's time have passed since its last renewal.
+  package func age(of lease: Lease) -> Int64 {
+    guard let stored = content(of: row(.ages, lease.id.orderedBytes)),
+      UInt64(bitPattern: stored.number(at: 0)) == lease.renewal
+    else { return 0 }
+    return stored.number(at: 8)
+  }
+
+  /// Throws if the lease has ended, or was renewed again.
+  mutating func setAge(of id: Int64, renewal: UInt64, milliseconds: Int64) throws(EtcdError) {
+    guard recordsAges, lease(id)?.renewal == renewal else { throw .leaseNotFound }
+    set(
+      row(.ages, id.orderedBytes),
+      to: Int64(bitPattern: renewal).orderedBytes + milliseconds.orderedBytes)
   }
 }

@@ -25,11 +25,24 @@ package struct NamespaceOutput: Hashable, Sendable {
 }
 
 extension Namespace {
-  /// The result of an operation that only reads.
+  /// The result of an operation that only reads. It is not part of an entry, so it may take ways
+  /// that other versions do not know.
   /// - Parameter local: answers what only the leader knows: `timeToLive`, `status` and `members`.
   package func read(
-    _ operation: NamespaceOperation, local: () throws(EtcdError) -> [UInt8]
+    _ operation: NamespaceOperation, _ level: FeatureLevel, counts: inout RangeCounts,
+    local: () throws(EtcdError) -> [UInt8]
   ) -> NamespaceResult {
+    if !isUnfinished, case .changes(let request) = operation {
+      let mayDivide: Bool = request.mayDivide && level.allowsLargeNamespaces
+      return NamespaceResult(search(request, mayDivide: mayDivide), at: revision)
+    }
+    if !isUnfinished, case .keys(let keys) = operation, let request = keys.range {
+      do {
+        return NamespaceResult(try page(of: request, counts: &counts), at: revision)
+      } catch {
+        return NamespaceResult(.failure(error), at: revision)
+      }
+    }
     var copy: Namespace = self
     return copy.result(of: operation, local: local)
   }
@@ -57,6 +70,9 @@ extension Namespace {
     switch operation {
     case .keys(let request): return try perform(request)
     case .changes(let request): return events(request)
+    case .size(let request): return try size(of: request)
+    case .age(let id, let renewal, let milliseconds):
+      try setAge(of: id, renewal: renewal, milliseconds: milliseconds)
     case .compact(let revision): try compact(to: revision)
     case .grant(let id, let seconds):
       guard lease(id) == nil else { throw .leaseExists }

@@ -5,6 +5,8 @@ import KVKeyspace
 extension Namespace {
   /// A longer range is answered in pages, so that a turn stays short.
   static let pageBytes: Int = 1 << 20
+  /// How many keys are measured at a time.
+  private static let measuredKeysMax: Int = 32_768
 
   /// - Parameters:
   ///   - present: the revision that the keys have now, which a transaction may have raised.
@@ -20,37 +22,88 @@ extension Namespace {
 
   /// The encoded answer to a range on its own. In the order of its keys, it ends after
   /// ``pageBytes``.
-  func page(of request: RangeRequest, room: inout Int) throws(EtcdError) -> NamespaceResult.Outcome
+  /// - Parameter count: the number of keys in the range, if that is known.
+  /// - Returns: also where the rest of the range begins and how many keys it has, if that is known.
+  func page(of request: RangeRequest, count: Int?) throws(EtcdError)
+    -> (outcome: NamespaceResult.Outcome, rest: (start: [UInt8], count: Int)?)
   {
-    var part = RangePart(request, room: room, bytesMax: request.isInKeyOrder ? Self.pageBytes : nil)
+    var part = RangePart(
+      request, room: EtcdLimits.answerBytesMax,
+      bytesMax: request.isInKeyOrder ? Self.pageBytes : nil)
     var (records, size) = ([KeyRecord](), 64)
-    try read(&part, at: revision) { record in
+    try read(&part, at: revision, count: count) { record in
       records.append(record)
       size += record.encodedBytesMax(withValue: !request.isKeysOnly)
     }
-    room = part.room
     var bytes: [UInt8] = []
     bytes.reserveCapacity(size)
     for record in records { record.appendToRangeResponse(&bytes, withValue: !request.isKeysOnly) }
     bytes += part.response.protobuf
-    return part.next.map { .page(bytes, next: $0) } ?? .response(bytes)
+    let outcome: NamespaceResult.Outcome =
+      part.next.map { .page(bytes, next: $0) } ?? .response(bytes)
+    guard part.response.count > records.count, request.isInKeyOrder, !request.isFiltered,
+      let last = records.last
+    else { return (outcome, nil) }
+    // Clients continue with a zero byte after their last key.
+    return (outcome, (part.next ?? Array(last.key) + [0], Int(part.response.count) - records.count))
+  }
+
+  /// The same at a leader, which counts a range only once for all its pages.
+  func page(of request: RangeRequest, counts: inout RangeCounts) throws(EtcdError)
+    -> NamespaceResult.Outcome
+  {
+    try check(request)
+    let earlier: Int64? = request.revision(before: revision)
+    func question(from start: [UInt8]) -> RangeCounts.Question {
+      .init(name: name, revision: earlier ?? revision, span: KeySpan(start, request.rangeEnd))
+    }
+    var count: Int?
+    if let earlier, !request.rangeEnd.isEmpty {
+      let whole: RangeCounts.Question = question(from: request.key)
+      let found: Int = counts.count(of: whole) ?? keyCount(in: whole.span, at: earlier)
+      counts.note(found, of: whole)
+      count = found
+    }
+    let (outcome, rest) = try page(of: request, count: count)
+    if let rest { counts.note(rest.count, of: question(from: rest.start)) }
+    return outcome
+  }
+
+  /// See ``NamespaceOperation/size(_:)``.
+  func size(of request: RangeRequest) throws(EtcdError) -> NamespaceResult.Outcome {
+    try check(request)
+    var (size, looks, next): (RangeSize, Int, [UInt8]?) = (RangeSize(), 0, nil)
+    forEachKey(in: KeySpan(request.key, request.rangeEnd), at: request.revision(before: revision)) {
+      record in
+      looks += 1
+      guard request.admits(record) else { return true }
+      size.hasMore = request.limit > 0 && size.keyCount >= request.limit
+      if !size.hasMore, looks > Self.measuredKeysMax { next = Array(record.key) }
+      if size.hasMore || next != nil { return false }
+      size.keyCount += 1
+      size.bytes += Int64(record.encodedBytes(withValue: !request.isKeysOnly))
+      return true
+    }
+    return next.map { .page(size.protobuf, next: $0) } ?? .response(size.protobuf)
   }
 
   /// Calls `body` for each key of the answer, in its order.
-  private func read(_ part: inout RangePart, at present: Int64, _ body: (KeyRecord) -> Void)
+  private func read(
+    _ part: inout RangePart, at present: Int64, count: Int? = nil, _ body: (KeyRecord) -> Void
+  )
     throws(EtcdError)
   {
     let request: RangeRequest = part.request
     let span: KeySpan = KeySpan(request.key, request.rangeEnd)
-    let earlier: [KeyRecord] =
-      0 < request.revision && request.revision < present ? earlier(span, at: request.revision) : []
-    part.response.count = Int64(keyCount(in: span, earlier: earlier))
+    let earlier: Int64? = request.revision(before: present)
+    part.response.count = Int64(
+      count ?? earlier.map { keyCount(in: span, at: $0) } ?? keyCount(in: span))
     if request.isCountOnly || part.response.count == 0 { return }
     if request.isInKeyOrder {
-      forEachKey(in: span, earlier: earlier) { !request.admits($0) || part.add($0, body) }
+      forEachKey(in: span, at: earlier) { !request.admits($0) || part.add($0, body) }
     } else {
       var found: [KeyRecord] = []
-      forEachKey(in: span, earlier: earlier) { record in
+      forEachKey(in: span, at: earlier) { record in
         if request.admits(record) { found.append(record) }
         return true
       }
@@ -70,12 +123,10 @@ extension Namespace {
 
   private func scan(of operation: RequestOp) -> Int {
     func count(_ key: [UInt8], _ end: [UInt8]) -> Int {
-      end.isEmpty ? 0 : keyCount(in: KeySpan(key, end), earlier: [])
+      end.isEmpty ? 0 : keyCount(in: KeySpan(key, end))
     }
     if let range = operation.range {
-      let isFiltered: Bool =
-        range.modifiedMin | range.modifiedMax | range.createdMin | range.createdMax != 0
-      return range.isInKeyOrder && !isFiltered ? 0 : count(range.key, range.rangeEnd)
+      return range.isInKeyOrder && !range.isFiltered ? 0 : count(range.key, range.rangeEnd)
     }
     guard let txn = operation.txn else { return 0 }
     return txn.comparisons.reduce(0) { $0 + count($1.key, $1.rangeEnd) }
@@ -97,6 +148,12 @@ extension Namespace {
 
 extension RangeRequest {
   fileprivate var isInKeyOrder: Bool { sortTarget == .key && sortOrder != .descending }
+  fileprivate var isFiltered: Bool { modifiedMin | modifiedMax | createdMin | createdMax != 0 }
+
+  /// The revision that it names, unless that is the present one.
+  fileprivate func revision(before present: Int64) -> Int64? {
+    0 < revision && revision < present ? revision : nil
+  }
 
   fileprivate func admits(_ record: KeyRecord) -> Bool {
     (modifiedMin == 0 || record.modified >= modifiedMin)

@@ -20,7 +20,7 @@ extension Namespace {
     var progress: Progress = Progress()
     if let request = operation.range {
       try check(request)
-      return try page(of: request, room: &progress.room)
+      return try page(of: request, count: nil).outcome
     }
     // All comparisons see the state before the first change.
     plan(operation, &progress)
@@ -33,9 +33,14 @@ extension Namespace {
     }
     // After that only a long answer can fail. A copy makes each change slower, so it is only kept
     // if that is possible.
+    let putBytes: Int = progress.steps.reduce(0) {
+      $0 + ($1.put.map { $0.key.count + $0.value.count } ?? 0)
+    }
+    let limits: EtcdRequestLimits =
+      putBytes > EtcdRequestLimits.standard.bytesMax ? .highest : .standard
     let mayOutgrow: Bool =
       progress.steps.count > 1
-      && bytes > (EtcdLimits.answerBytesMax / progress.steps.count) - EtcdLimits.requestBytesMax
+      && bytes > (EtcdLimits.answerBytesMax / progress.steps.count) - limits.bytesMax
     let savepoint: Namespace? = mayOutgrow ? self : nil
     let response: ResponseOp
     do {
@@ -55,7 +60,7 @@ extension Namespace {
     for next in verdict ? txn.success : txn.failure { plan(next, &progress) }
   }
 
-  private func check(_ request: RangeRequest) throws(EtcdError) {
+  func check(_ request: RangeRequest) throws(EtcdError) {
     if request.revision > revision { throw .futureRevision }
     if request.revision > 0, request.revision < head.compacted { throw .compacted }
   }

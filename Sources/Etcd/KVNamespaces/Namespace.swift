@@ -22,6 +22,8 @@ package struct Namespace: Sendable {
     case past = 4
     /// By revision and the number of a change within it: the key.
     case changes = 5
+    /// By lease: the number of a renewal, and the milliseconds that are known to have passed since.
+    case ages = 6
   }
 
   /// About the memory that a row takes besides its bytes.
@@ -36,6 +38,8 @@ package struct Namespace: Sendable {
   package var historyRoom: Int = .max
   /// Whether the present revision has changes that are not in the history.
   var lacksHistory: Bool = false
+  /// Whether all replicas know the table `ages`, so that it may be changed. Not part of the state.
+  package var recordsAges: Bool = false
 
   /// A namespace that does not exist is empty.
   /// - Parameter changes: the change number of its shard.
@@ -125,7 +129,8 @@ package struct Namespace: Sendable {
       rows.remove(row)
     }
     let growth: Int64 = Int64(rows.map.bytes + Self.rowBytes * rows.map.count - before)
-    if row.dropFirst(prefix.count).first ?? 0 < Table.past.rawValue {
+    let table: UInt8 = row.dropFirst(prefix.count).first ?? 0
+    if table < Table.past.rawValue || table == Table.ages.rawValue {
       head.keyBytes &+= growth
     } else {
       head.historyBytes &+= growth

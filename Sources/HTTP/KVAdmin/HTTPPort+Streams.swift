@@ -35,9 +35,9 @@ extension HTTPPort {
     settle(client)
   }
 
-  /// Closes the connection of a client that waits for this answer.
+  /// Breaks off the connection of a client that waits for this answer.
   package mutating func abandon(_ requester: Requester) {
     guard isWaiting(requester), let client = clients.take(requester.connection) else { return }
-    clients.close(client)
+    if client.state.isCongested { clients.abort(client) } else { clients.close(client) }
   }
 }

@@ -111,14 +111,18 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
   /// Call this before ``handle(_:)``, and that only if the result is `nil`.
   /// - Returns: all bytes of the connection so far.
   package mutating func releaseHTTP2(_ connection: ConnectionID, _ bytes: [UInt8])
-    -> (state: ClientState, bytes: [UInt8])?
+    -> (state: ClientState, bytes: [UInt8], isAtSharedPort: Bool, isSpare: Bool)?
   {
-    guard let client = clients.client(of: connection), !client.isSpare,
+    guard let client = clients.client(of: connection),
+      !client.isSpare
+        || clients.count + releasedCount <= limits.table.clientsMax + HTTPClientLimits.spareCount,
       let before = client.firstBytes.take()
     else { return nil }
     // The method that is reserved for the preface (RFC 9113, section 3.4).
     let (first, method): ([UInt8], [UInt8]) = (before + bytes.prefix(4), Array("PRI ".utf8))
-    if first.starts(with: method) { return (clients.release(client), before + bytes) }
+    if first.starts(with: method) {
+      return (clients.release(client), before + bytes, client.isAtSharedPort, client.isSpare)
+    }
     if method.starts(with: first) { client.firstBytes = first }
     return nil
   }
@@ -192,6 +196,8 @@ package struct HTTPPort<Resource: HTTPResource>: Sendable {
     clients.limitRequests(to: allowance)
   }
   package mutating func take(_ verdicts: MemoryVerdicts) { clients.take(verdicts) }
+  /// Whether ``flush(into:_:)`` has something for a connection.
+  package var hasEffects: Bool { clients.hasEffects }
   package var isEmpty: Bool { clients.count == 0 }
   /// Whether a client is connected and waits for the answer to this request.
   package func isWaiting(_ requester: Requester) -> Bool {

@@ -2,9 +2,13 @@ import KVHTTP2
 import KVLinks
 
 /// A call of a client, from its request to its status.
-package struct GRPCCallID: Hashable, Sendable {
+package struct GRPCCallID: Hashable, Comparable, Sendable {
   let connection: ConnectionID
   let stream: Int
+
+  package static func < (left: Self, right: Self) -> Bool {
+    (left.connection, left.stream) < (right.connection, right.stream)
+  }
 
   /// Cheaper than the standard hash. The seed keeps clients from choosing streams that collide.
   package func _rawHashValue(seed: Int) -> Int {
@@ -64,6 +68,8 @@ struct GRPCCall: Sendable {
   var messageBytesMax: Int
   /// Whether it may have any number of requests. Otherwise its one is returned at its end.
   var isStreaming: Bool = false
+  /// Whether it is another request of HTTP, whose content has no messages.
+  var isPlain: Bool = false
   /// Whether the head of its response was sent.
   var hasBegun: Bool = false
   var isCongested: Bool = false

@@ -23,6 +23,16 @@ package struct GRPCLimits: Sendable {
   package init() {}
 }
 
+/// How a connection has come to its port.
+package struct HTTP2Arrival: Sendable {
+  /// Whether other processes listen at its socket, too.
+  package var isAtSharedPort: Bool = false
+  /// Whether it is above the limit of connections. It may send one request that is not gRPC.
+  package var isSpare: Bool = false
+
+  package init() {}
+}
+
 /// One connection of a client of gRPC.
 final class GRPCClient: PortClient, @unchecked Sendable {
   var state: ClientState
@@ -36,7 +46,11 @@ final class GRPCClient: PortClient, @unchecked Sendable {
   /// Whether it is in the port's list of clients with something to send.
   var isTouched: Bool = false
   /// Whether one of its calls was admitted. Only then may it be idle for long.
-  var isListening: Bool = false
+  var isAdmitted: Bool = false
+  /// How many of its calls are other requests of HTTP, which have time limits of their own.
+  var plainCount: Int = 0
+  var arrival: HTTP2Arrival = HTTP2Arrival()
+  var isListening: Bool { isAdmitted || plainCount > 0 }
 
   init(_ state: ClientState, _ limits: HTTP2Limits) {
     (self.state, http) = (state, HTTP2Connection(limits))
@@ -48,5 +62,5 @@ final class GRPCClient: PortClient, @unchecked Sendable {
   var memoryBytes: Int { 0 }
   /// Calls do not wait for each other.
   var isIdle: Bool { true }
-  var isLoggedIn: Bool { http.isOpen }
+  var isLoggedIn: Bool { http.isOpen && !arrival.isSpare }
 }

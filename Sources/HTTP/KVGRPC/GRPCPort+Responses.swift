@@ -1,3 +1,4 @@
+import KVBasics
 import KVHTTP2
 import KVLinks
 import KVPorts
@@ -11,16 +12,22 @@ extension GRPCPort {
 
   /// Sends a message, which waits if the client reads slowly.
   /// - Returns: whether the call has become congested: send no more until ``Event/drained(_:)``.
-  package mutating func send(_ message: [UInt8], to id: GRPCCallID) -> Bool {
+  /// - Parameter length: that of the whole message, if ``send(more:to:)`` continues it.
+  package mutating func send(_ message: [UInt8], length: Int? = nil, to id: GRPCCallID) -> Bool {
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(GRPCCall.prefixBytes + message.count)
+    bytes.append(bigEndian: length ?? message.count, count: GRPCCall.prefixBytes)
+    bytes += message
+    return send(more: bytes, to: id)
+  }
+
+  /// The same for the next bytes of a message, or of a response that is not gRPC.
+  package mutating func send(more bytes: [UInt8], to id: GRPCCallID) -> Bool {
     guard let client = clients.client(of: id.connection),
       let place = client.calls.index(forKey: id.stream)
     else { return false }
     if !client.calls.values[place].hasBegun { client.http.begin(GRPCStatus.head, on: id.stream) }
     client.calls.values[place].hasBegun = true
-    var bytes: [UInt8] = []
-    bytes.reserveCapacity(GRPCCall.prefixBytes + message.count)
-    bytes.append(bigEndian: message.count, count: GRPCCall.prefixBytes)
-    bytes += message
     let before: Int = client.http.unsentBytes
     let waiting: Int = client.http.send(bytes, on: id.stream)
     unsentBytes += client.http.unsentBytes - before
@@ -37,19 +44,67 @@ extension GRPCPort {
   package mutating func finish(_ id: GRPCCallID, _ status: GRPCStatus) {
     guard let client = clients.client(of: id.connection), let call = remove(id.stream, of: client)
     else { return }
-    client.http.end(id.stream, with: status.trailers(hasBegun: call.hasBegun))
+    client.http.end(
+      id.stream, with: call.isPlain ? HeaderBlock([]) : status.trailers(hasBegun: call.hasBegun))
+    touch(client)
+  }
+
+  /// Ends a call at once, and frees what waits of its response. If that has filled the socket, the
+  /// connection ends, too.
+  package mutating func abort(_ id: GRPCCallID, _ error: HTTP2Error, now: UInt64) {
+    guard let client = clients.client(of: id.connection), remove(id.stream, of: client) != nil
+    else { return }
+    if client.state.isCongested, let client = clients.take(id.connection) {
+      return close(client, error, now: now)
+    }
+    let before: Int = client.http.unsentBytes
+    client.http.abort(id.stream, error.code)
+    unsentBytes += client.http.unsentBytes - before
+    touch(client)
+  }
+
+  /// Sends the head of the response to ``Event/plain(_:_:from:_:isEnd:)``. ``send(more:to:)`` and
+  /// ``finish(_:_:)`` follow.
+  package mutating func respond(_ head: HeaderBlock, to id: GRPCCallID) {
+    guard let client = clients.client(of: id.connection), client.calls[id.stream] != nil else {
+      return
+    }
+    client.calls[id.stream]?.hasBegun = true
+    client.http.begin(head, on: id.stream)
+    touch(client)
+  }
+
+  /// Makes the client stop sending a request once its window is used, or lets it go on.
+  package mutating func hold(_ id: GRPCCallID, _ isHeld: Bool) {
+    guard let client = clients.client(of: id.connection) else { return }
+    client.http.hold(id.stream, isHeld)
     touch(client)
   }
 
   /// Tells all clients to make new calls elsewhere. Each connection ends with its last call.
-  package mutating func drain() {
-    isDraining = true
-    var all: [GRPCClient] = []
-    clients.forEach { all.append($0) }
-    for client in all where !client.http.isGoingAway {
+  package mutating func drain(now: UInt64) {
+    (isDraining, finalGoAwayAt) = (true, now + 500 * nanosecondsPerMillisecond)
+    for client in allClients where !client.http.isGoingAway {
+      client.http.announceEnd(Self.stopping)
+      touch(client)
+    }
+  }
+
+  mutating func sendFinalGoAways() {
+    finalGoAwayAt = .max
+    for client in allClients where client.http.announcedEnd != nil {
       client.http.goAway(Self.stopping)
       touch(client)
     }
+  }
+
+  /// Whether a client waits for an answer, or may still send a call to this port that stops.
+  package var isBusy: Bool { callCount > 0 || finalGoAwayAt < .max && clientCount > 0 }
+
+  private var allClients: [GRPCClient] {
+    var all: [GRPCClient] = []
+    clients.forEach { all.append($0) }
+    return all
   }
 
   mutating func touch(_ client: GRPCClient) {

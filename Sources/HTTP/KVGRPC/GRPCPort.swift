@@ -5,7 +5,7 @@ import KVPorts
 
 /// The clients of gRPC at one port, and their calls. It knows no service and no message.
 ///
-/// 1. ``adopt(_:_:now:)`` and ``handle(_:now:)`` take connections and their events.
+/// 1. ``adopt(_:_:_:now:)`` and ``handle(_:now:)`` take connections and their events.
 /// 2. ``next(now:)`` returns what happens to calls. After ``Event/began(_:_:_:)`` the owner calls
 ///    ``admit(_:isStreaming:)`` or ``finish(_:_:)``; otherwise the call can have one short request.
 /// 3. ``send(_:to:)`` and ``finish(_:_:)`` respond, at any time.
@@ -21,9 +21,12 @@ package struct GRPCPort: Sendable {
     case canceled(GRPCCallID)
     /// The client has read enough after ``GRPCPort/send(_:to:)`` has found it congested.
     case drained(GRPCCallID)
+    /// A request that is not gRPC, and its content. See ``GRPCPort/respond(_:to:)``.
+    case plain(GRPCCallID, HTTP2Request, from: String, HTTP2Arrival, isEnd: Bool)
+    case content(GRPCCallID, [UInt8], isEnd: Bool)
   }
 
-  let limits: GRPCLimits
+  package var limits: GRPCLimits
   var clients: ClientTable<GRPCClient>
   var events: Queue<Event> = Queue()
   /// The clients that may have something to send.
@@ -35,6 +38,8 @@ package struct GRPCPort: Sendable {
   var partialBytes: Int = 0
   var unsentBytes: Int = 0
   var isDraining: Bool = false
+  /// When clients that have not answered the first GOAWAY get the second one.
+  var finalGoAwayAt: UInt64 = .max
   package internal(set) var callCount: Int = 0
   var lines: [LogEvent] = []
   var disconnections: RareLine = RareLine()
@@ -57,8 +62,11 @@ package struct GRPCPort: Sendable {
   // Connections.
 
   /// Serves a connection that has sent these bytes so far.
-  package mutating func adopt(_ state: ClientState, _ bytes: [UInt8], now: UInt64) {
+  package mutating func adopt(
+    _ state: ClientState, _ bytes: [UInt8], _ arrival: HTTP2Arrival = HTTP2Arrival(), now: UInt64
+  ) {
     let client: GRPCClient = GRPCClient(state, limits.connection)
+    client.arrival = arrival
     if isDraining { client.http.goAway(Self.stopping) }
     clients.add(client)
     handle(.received(state.connection, bytes), now: now)
@@ -96,7 +104,7 @@ package struct GRPCPort: Sendable {
   mutating func close(_ client: GRPCClient, _ error: HTTP2Error, now: UInt64) {
     client.http.goAway(error)
     clients.send(client.http.takeOutput(), to: client.connection)
-    clients.close(client)
+    if client.state.isCongested { clients.abort(client) } else { clients.close(client) }
     forget(client)
     guard error.code != .noError, let omitted = disconnections.admit(at: now) else { return }
     lines.append(
@@ -158,21 +166,21 @@ package struct GRPCPort: Sendable {
   }
 
   private static let post: [UInt8] = Array("POST".utf8)
-  private static let otherProtocol: HeaderBlock = HeaderBlock([
-    HeaderField(":status", "415"), HeaderField("grpc-status", "13"),
-    HeaderField("grpc-message", "this port serves only gRPC by HTTP/2: use HTTP/1.1"),
-  ])
+  private static let tooManyCalls: HeaderBlock = HeaderBlock([HeaderField(":status", "503")])
+  private static let tooManyClients: HTTP2Error = HTTP2Error(
+    .noError, "too many HTTP connections are open")
 
   private mutating func begin(
     _ request: HTTP2Request, isEnd: Bool, on stream: Int, of client: GRPCClient, now: UInt64
   ) {
+    if client.arrival.isSpare { client.http.goAway(Self.tooManyClients) }
     // A browser adds an origin to each POST, so no web page can make a call.
     guard request.method == Self.post, request["origin"] == nil, let type = request["content-type"],
       type.prefix(while: { $0 != 0x2B && $0 != 0x3B }).elementsEqual("application/grpc".utf8)
-    else { return client.http.end(stream, with: Self.otherProtocol) }
+    else { return beginPlain(request, isEnd: isEnd, on: stream, of: client) }
     let timeout: UInt64?? = request["grpc-timeout"].map(GRPCCall.timeout)
     let refusal: GRPCStatus? =
-      callCount >= limits.callsMax
+      callCount >= limits.callsMax || client.arrival.isSpare
       ? .overloaded
       : timeout == .some(nil)
         ? .malformed("grpc-timeout is malformed") : isEnd ? .malformed("there is no request") : nil
@@ -185,13 +193,27 @@ package struct GRPCPort: Sendable {
       .began(GRPCCallID(connection: client.connection, stream: stream), request, client.state))
   }
 
+  private mutating func beginPlain(
+    _ request: HTTP2Request, isEnd: Bool, on stream: Int, of client: GRPCClient
+  ) {
+    guard callCount < limits.callsMax else {
+      return client.http.end(stream, with: Self.tooManyCalls)
+    }
+    client.calls[stream] = GRPCCall(deadline: .max, messageBytesMax: 0)
+    client.calls[stream]?.isPlain = true
+    (client.plainCount, callCount) = (client.plainCount + 1, callCount + 1)
+    client.state.noteRequest()
+    let id: GRPCCallID = GRPCCallID(connection: client.connection, stream: stream)
+    events.append(.plain(id, request, from: client.from, client.arrival, isEnd: isEnd))
+  }
+
   /// Lets a call have requests of the full size, and its client stay connected without calls.
   /// - Parameter isStreaming: whether it has any number of requests, instead of one.
   package mutating func admit(_ id: GRPCCallID, isStreaming: Bool) {
     guard let client = clients.client(of: id.connection),
       let place = client.calls.index(forKey: id.stream)
     else { return }
-    client.isListening = true
+    client.isAdmitted = true
     client.calls.values[place].isStreaming = isStreaming
     client.calls.values[place].messageBytesMax = limits.messageBytesMax
   }
@@ -201,6 +223,9 @@ package struct GRPCPort: Sendable {
   ) {
     guard let place = client.calls.index(forKey: stream) else { return }
     let id: GRPCCallID = GRPCCallID(connection: client.connection, stream: stream)
+    if client.calls.values[place].isPlain {
+      return events.append(.content(id, Array(bytes), isEnd: isEnd))
+    }
     let before: Int = client.calls.values[place].partial.count
     let result: Result<[[UInt8]], GRPCStatus> = Result { () throws(GRPCStatus) in
       try client.calls.values[place].take(bytes, isEnd: isEnd)
@@ -229,6 +254,9 @@ package struct GRPCPort: Sendable {
 
   mutating func remove(_ stream: Int, of client: GRPCClient) -> GRPCCall? {
     guard let call = client.calls.removeValue(forKey: stream) else { return nil }
+    if call.isPlain {
+      (client.plainCount, client.state.lastRequestAt) = (client.plainCount - 1, turn.now)
+    }
     client.partialBytes -= call.partial.count
     (partialBytes, callCount) = (partialBytes - call.partial.count, callCount - 1)
     return call
@@ -239,6 +267,7 @@ package struct GRPCPort: Sendable {
     for (client, reason) in clients.takeOverdue(now: now) {
       close(client, HTTP2Error(.noError, reason), now: now)
     }
+    if now >= finalGoAwayAt { sendFinalGoAways() }
     var late: [GRPCCallID] = []
     clients.forEach { client in
       guard client.deadline <= now else { return }

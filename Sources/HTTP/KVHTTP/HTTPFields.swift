@@ -70,6 +70,11 @@ package struct HTTPFields: Sendable {
     return value.isEmpty
   }
 
+  /// All lines, in order.
+  package var all: [(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>)] {
+    lines.map { (bytes[$0.name], bytes[$0.value]) }
+  }
+
   /// The values of all lines with this name, in order.
   package func values(of name: String) -> [ArraySlice<UInt8>] {
     var values: [ArraySlice<UInt8>] = []

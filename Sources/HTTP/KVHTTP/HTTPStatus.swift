@@ -8,7 +8,7 @@ extension HTTPResponseHead {
 
   /// The words after the status, for people who read along; empty for a status without.
   var reason: StaticString { Self.reason(status) }
-  static func reason(_ status: Int) -> StaticString {
+  package static func reason(_ status: Int) -> StaticString {
     switch status {
     case 100: "Continue"
     case 101: "Switching Protocols"

@@ -31,23 +31,40 @@ extension HTTP2Connection {
     return streams.values[place].unsent.count - streams.values[place].sent
   }
 
-  /// Ends a response after its content: with trailers, or with its head if it has not begun.
+  /// Ends a response after its content: with any trailers, or with its head if it has not begun.
   package mutating func end(_ id: Int, with fields: HeaderBlock) {
     guard let place = streams.index(forKey: id) else { return }
     guard streams.values[place].unsent.isEmpty else {
       streams.values[place].trailers = fields
       return
     }
-    write(fields, on: id, flags: [.endHeaders, .endStream])
+    if fields.bytes.isEmpty {
+      output.appendHead(.data, .endStream, stream: id, count: 0)
+    } else {
+      write(fields, on: id, flags: [.endHeaders, .endStream])
+    }
     // This tells the client to send no more (RFC 9113, section 8.1).
     if !streams.remove(at: place).value.hasAllInput { writeReset(id, .noError) }
   }
 
   /// Tells the client that no new stream is served, and why. It may repeat those that were not.
   package mutating func goAway(_ error: HTTP2Error) {
-    isGoingAway = true
+    (isGoingAway, announcedEnd) = (true, nil)
+    writeGoAway(error, last: lastAccepted)
+  }
+
+  /// Asks the client to begin no more streams, and serves those that are on their way. The final
+  /// GOAWAY follows after a round trip (RFC 9113, section 6.8).
+  package mutating func announceEnd(_ error: HTTP2Error) {
+    announcedEnd = error
+    writeGoAway(error, last: 1 << 31 - 1)
+    output.appendHead(.ping, count: 8)
+    output += "stopping".utf8
+  }
+
+  private mutating func writeGoAway(_ error: HTTP2Error, last: Int) {
     output.appendHead(.goAway, count: 8 + error.reason.utf8.count)
-    output.append(bigEndian: lastAccepted << 32 | Int(error.code.rawValue), count: 8)
+    output.append(bigEndian: last << 32 | Int(error.code.rawValue), count: 8)
     output += error.reason.utf8
   }
 

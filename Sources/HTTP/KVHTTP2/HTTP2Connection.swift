@@ -6,7 +6,8 @@ import KVBasics
 /// 2. ``begin(_:on:)``, ``send(_:on:)`` and ``end(_:with:)`` respond.
 /// 3. ``writeWaiting()`` and ``takeOutput()`` return the bytes to send.
 ///
-/// It never makes a client wait for a window: its owner limits what it keeps of requests.
+/// A client waits for a window only after ``hold(_:_:)``: the owner limits what it keeps of
+/// requests.
 package struct HTTP2Connection: Sendable {
   /// What a frame means. `isEnd`: nothing follows on its stream.
   package enum Event: Sendable {
@@ -25,6 +26,8 @@ package struct HTTP2Connection: Sendable {
     var consumed: Int = 0
     var hasAllInput: Bool
     var hasResponse: Bool = false
+    /// Whether its window for the request is not renewed.
+    var isHeld: Bool = false
     /// What waits for a window, without the first `sent` bytes, and the fields that follow it.
     var unsent: [UInt8] = []
     var sent: Int = 0
@@ -68,6 +71,8 @@ package struct HTTP2Connection: Sendable {
   var blocked: Set<Int> = []
   /// Whether the next header block must confirm that the client has changed its table's size.
   var owesTableSize: Bool = false
+  /// The reason for the GOAWAY that follows when the client has answered a PING.
+  package internal(set) var announcedEnd: HTTP2Error?
   /// Whether GOAWAY was sent, so that new streams are refused.
   package internal(set) var isGoingAway: Bool = false
   /// The bytes of all responses that wait.
@@ -138,8 +143,9 @@ package struct HTTP2Connection: Sendable {
     case .ping where !isAnswer:
       output.appendHead(.ping, .acknowledgment, count: 8)
       output += frame.payload
+    case .ping: if let announcedEnd { goAway(announcedEnd) }
     case .pushPromise: throw HTTP2Error(.violation, "a client cannot push")
-    case .settings, .ping, .priority, .goAway, nil: break
+    case .settings, .priority, .goAway, nil: break
     }
     return .control
   }
@@ -208,11 +214,22 @@ package struct HTTP2Connection: Sendable {
     guard !streams.values[place].hasAllInput else { return try reset(frame.stream, .streamClosed) }
     streams.values[place].hasAllInput = isEnd
     streams.values[place].consumed += frame.payload.count
-    if case let used = streams.values[place].consumed, used >= Self.receiveWindows.stream / 2 {
-      grant(used, on: frame.stream)
-      streams.values[place].consumed = 0
-    }
+    renewWindow(of: frame.stream, at: place)
     return .data(stream: frame.stream, bytes, isEnd: isEnd)
+  }
+
+  /// Makes the client stop sending on a stream once its window is used, or lets it go on.
+  package mutating func hold(_ id: Int, _ isHeld: Bool) {
+    guard let place = streams.index(forKey: id) else { return }
+    streams.values[place].isHeld = isHeld
+    renewWindow(of: id, at: place)
+  }
+
+  private mutating func renewWindow(of id: Int, at place: Dictionary<Int, Stream>.Index) {
+    let used: Int = streams.values[place].consumed
+    guard used >= Self.receiveWindows.stream / 2, !streams.values[place].isHeld else { return }
+    grant(used, on: id)
+    streams.values[place].consumed = 0
   }
 
   private mutating func grant(_ bytes: Int, on stream: Int) {
@@ -228,15 +245,25 @@ package struct HTTP2Connection: Sendable {
   }
 
   private mutating func drop(_ id: Int) throws(HTTP2Error) -> Event {
-    guard let stream = streams.removeValue(forKey: id) else { return .control }
+    guard let stream = remove(id) else { return .control }
+    if !stream.hasResponse { try countReset() }
+    return .reset(stream: id)
+  }
+
+  /// Breaks a stream off, without what still waits of its response.
+  package mutating func abort(_ id: Int, _ code: HTTP2Error.Code) {
+    if remove(id) != nil { writeReset(id, code) }
+  }
+
+  private mutating func remove(_ id: Int) -> Stream? {
+    guard let stream = streams.removeValue(forKey: id) else { return nil }
     unsentBytes -= stream.unsent.count - stream.sent
     blocked.remove(id)
     // Those that wait for the connection's window would otherwise pile up.
     if waiting.count > 2 * streams.count + 64 {
       waiting.append(contentsOf: waiting.removeAll().filter { [streams] in streams[$0] != nil })
     }
-    if !stream.hasResponse { try countReset() }
-    return .reset(stream: id)
+    return stream
   }
 
   /// Such a stream has caused work, and does not count as open (CVE-2023-44487).

@@ -4,6 +4,7 @@ package struct HTTP2Error: Error, Hashable, Sendable {
   package enum Code: UInt32, Sendable {
     case noError = 0
     case violation = 1
+    case internalError = 2
     case flowControl = 3
     case streamClosed = 5
     case frameSize = 6

@@ -105,7 +105,7 @@ extension NamespaceResult {
       do { return try Response(protobuf: bytes) } catch { throw KVClientError(error) }
     case .compacted: throw KVClientError(EtcdError.compacted)
     case .failure(let error): throw KVClientError(error)
-    case .later: throw KVClientError(.unavailable, "the server has left a request out")
+    case .later, .fragment: throw KVClientError(.unavailable, "the server has left a request out")
     }
   }
 }

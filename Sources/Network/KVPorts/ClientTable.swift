@@ -186,6 +186,12 @@ package struct ClientTable<Client: PortClient>: Sendable {
     remove(client)
   }
 
+  /// The same without sending what waits.
+  package mutating func abort(_ client: Client) {
+    links.append(.abort(client.connection))
+    remove(client)
+  }
+
   /// Removes a client that was taken out, whose connection another table serves from now on.
   package mutating func release(_ client: Client) -> ClientState {
     remove(client)
@@ -346,6 +352,9 @@ package struct ClientTable<Client: PortClient>: Sendable {
   package mutating func send(_ bytes: [UInt8], to connection: ConnectionID) {
     if !bytes.isEmpty { links.append(.send(connection, bytes)) }
   }
+
+  /// Whether ``flush(into:now:)`` has something to return.
+  package var hasEffects: Bool { !links.isEmpty }
 
   /// Returns what must be done on connections.
   @inline(__always)

@@ -9,8 +9,8 @@ package struct TLSSettings: Hashable, Sendable {
   /// The authorities that must have signed the other side's certificate. Without it, a client
   /// trusts the system's authorities, and a server requires no client certificate.
   package var authorities: String?
-  /// Whether a server answers ALPN (RFC 7301) with HTTP/1.1, or with HTTP/2 if a client offers
-  /// nothing else. Clients of gRPC need that answer.
+  /// Whether a server answers ALPN (RFC 7301) with HTTP/2, or else with HTTP/1.1. Clients of
+  /// gRPC need the first, also behind a proxy that offers both.
   package var servesHTTP2: Bool = false
 
   package init(certificate: String? = nil, key: String? = nil, authorities: String? = nil) {
@@ -68,7 +68,7 @@ package final class TLSContext: Sendable {
   private static let chooseHTTP: ContextFunctions.ProtocolAnswer = {
     _, choice, choiceLength, list, listLength, _ in
     let offers: UnsafeBufferPointer<UInt8> = .init(start: list, count: Int(listLength))
-    for wanted in ["http/1.1", "h2"] {
+    for wanted in ["h2", "http/1.1"] {
       var rest: Slice<UnsafeBufferPointer<UInt8>> = offers[...]
       while let length = rest.popFirst() {
         if rest.prefix(Int(length)).elementsEqual(wanted.utf8) {

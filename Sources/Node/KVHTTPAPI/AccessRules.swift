@@ -10,9 +10,12 @@ struct AccessRules: Sendable {
   private let origins: OriginRules
   private let accounts: Accounts
   let etcd: EtcdAccess
+  private let etcdBodyBytesMax: Int
 
   init(_ settings: HTTPSettings) {
     origins = OriginRules(hosts: settings.hosts, setting: "--http-hosts")
+    // Base64 makes a request a third longer, and people may indent it.
+    etcdBodyBytesMax = 2 * settings.etcd.bytesMax
     accounts = settings.accounts
     etcd = EtcdAccess(
       accounts, namespaces: settings.namespaces, certifiedUsers: settings.certifiedUsers)
@@ -27,10 +30,20 @@ struct AccessRules: Sendable {
     let wanted = Result { () throws(HTTPError) in try Resource(head) }
     // Load balancers and supervisors use host names of their own, and these answers are no secret.
     if case .success(let resource) = wanted, resource.isOpen { return resource }
-    try origins.check(head)
-    if case .failure = wanted, let route = etcd.route(head, isRemote: isRemote, now: now) {
-      return .etcd(route)
+    if case .success(.health) = wanted, accounts.asksForLogin,
+      !head.fields.contains("Authorization")
+    {
+      return .health(tellsReason: false)
     }
+    if case .failure = wanted, let route = etcd.route(head, isRemote: isRemote, now: now) {
+      let isOfProgram: Bool = if case .version = route { true } else { head.method == "POST" }
+      // As in etcd, logins make any host name safe. A browser adds an origin to each POST.
+      if !accounts.asksForLogin || head.fields.contains("Origin") || !isOfProgram {
+        try origins.check(head)
+      }
+      return .etcd(route, bodyBytesMax: etcdBodyBytesMax)
+    }
+    try origins.check(head)
     // Without a login, even the existence of a path is secret.
     guard
       let login = accounts.asksForLogin

@@ -1,7 +1,9 @@
 import KVAdmin
 import KVBasics
 import KVClerk
+import KVEtcdMessages
 import KVEtcdPort
+import KVGRPC
 import KVHTTP
 import KVJSON
 import KVLinks
@@ -68,13 +70,16 @@ package struct HTTPAPI: Sendable {
     var front: EtcdFront.Settings = .init(tag: OperationOwner.etcd.rawValue)
     (front.cluster, front.member) = (node.cluster.rawValue, node.replica.rawValue)
     front.timeout = settings.clients.answerMilliseconds * nanosecondsPerMillisecond
+    front.limits = settings.etcd
+    var grpc: GRPCLimits = settings.grpc
+    grpc.messageBytesMax += settings.etcd.bytesMax - EtcdRequestLimits.standard.bytesMax
     self.settings = settings
     self.layout = layout
     self.pages = pages
     access = AccessRules(settings)
     port = HTTPPort(settings.clients)
     etcd = EtcdServer(
-      EtcdFront(front, seed: seed), access.etcd, settings.grpc, clients: settings.clients.table)
+      EtcdFront(front, seed: seed), access.etcd, grpc, clients: settings.clients.table)
   }
 
   var now: Moment { port.now }
@@ -100,7 +105,7 @@ package struct HTTPAPI: Sendable {
   package mutating func next(_ replica: ReplicaState, _ clerk: inout Clerk) -> Action? {
     self.replica = replica
     port.isDraining = replica.isDraining
-    if replica.isDraining { etcd.drain() }
+    if replica.isDraining { etcd.drain(now: now.monotonic) }
     continueSurvey(&clerk)
     if machine.hasComplete, let action = machine.nextAction() { return action }
     let (access, sizes, wall) = (access, settings.sizes, now.wall)
@@ -127,6 +132,7 @@ package struct HTTPAPI: Sendable {
   package var requestBytes: Int { port.requestBytes + etcd.requestBytes }
   package mutating func limitRequests(to allowance: RequestAllowance) {
     port.limitRequests(to: allowance)
+    etcd.limitResponses(to: allowance)
   }
   package mutating func take(_ verdicts: MemoryVerdicts) { port.take(verdicts) }
 
@@ -139,6 +145,7 @@ package struct HTTPAPI: Sendable {
   /// Whether another turn must follow at once.
   package var wantsTurn: Bool {
     port.wantsTurn || surveyGoesOn || machine.hasComplete || etcd.hasWork
+      || etcd.hasPlainStreams && port.hasEffects
   }
   /// When a turn is needed even without an event, in monotonic nanoseconds.
   package var deadline: UInt64 { min(port.deadline, etcd.deadline) }
@@ -175,7 +182,7 @@ package struct HTTPAPI: Sendable {
     case .cluster: awaitSurvey(requester, knowing: clerk.lastKnownConfiguration)
     case .health: return .read(requester)
     case .key(let key): execute(key, request.body, for: requester, &clerk)
-    case .etcd(let route): etcd.execute(route, request, &port)
+    case .etcd(let route, _): etcd.execute(route, request, &port)
     case .transaction:
       do throws(HTTPError) {
         let transaction = try TransactionRequest.request(request.body)
@@ -318,10 +325,7 @@ extension HTTPAPI {
   }
 
   private mutating func answerHealth(_ requester: Requester, problem: String?) {
-    port.answer(requester) { resource in
-      guard case .health = resource else { return nil }
-      return .health(problem: problem)
-    }
+    port.answer(requester) { $0.healthAnswer(problem: problem) }
   }
 
   /// Takes the result of an operation of the clerk.

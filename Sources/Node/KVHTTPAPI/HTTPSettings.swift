@@ -34,6 +34,8 @@ package struct HTTPSettings: Sendable {
   }()
   /// The limits for clients of gRPC, besides those for connections in ``clients``.
   package var grpc: GRPCLimits = GRPCLimits()
+  /// The largest request of etcd's API.
+  package var etcd: EtcdRequestLimits = .standard
   /// The largest value and transaction.
   package var sizes = SizeLimits(at: .newest)
   /// How many requests for keys may be in progress, including those of clients that have left.

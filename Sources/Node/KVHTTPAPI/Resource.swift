@@ -8,7 +8,8 @@ import KVShardMap
 enum Resource: HTTPResource {
   case liveness
   case readiness(isVerbose: Bool)
-  case health
+  /// Without a login, the answer does not say what is wrong.
+  case health(tellsReason: Bool)
   case status(isPretty: Bool)
   case cluster(isPretty: Bool, withHistory: Bool)
   case settings(isPretty: Bool)
@@ -16,7 +17,7 @@ enum Resource: HTTPResource {
   case dashboard
   case key(KeyRequest)
   case transaction
-  case etcd(EtcdRoute)
+  case etcd(EtcdRoute, bodyBytesMax: Int)
 
   /// Throws 404 for an unknown path, and 405 for a method that its path does not have.
   init(_ head: HTTPRequestHead) throws(HTTPError) {
@@ -28,7 +29,7 @@ enum Resource: HTTPResource {
     switch try target.route() {
     case "/livez": self = .liveness
     case "/readyz": self = .readiness(isVerbose: try target.parameter("verbose") != nil)
-    case "/health": self = .health
+    case "/health": self = .health(tellsReason: true)
     case "/status": self = .status(isPretty: try target.parameter("pretty") != nil)
     case "/cluster":
       self = .cluster(
@@ -85,7 +86,7 @@ enum Resource: HTTPResource {
   /// Whether the body of the request is needed.
   var takesBody: Bool {
     if case .transaction = self { return true }
-    if case .etcd(let route) = self { return route.takesBody }
+    if case .etcd(let route, _) = self { return route.takesBody }
     guard case .key(let request) = self else { return false }
     return switch request.action {
     case .put, .change(_, isDelete: false): true
@@ -93,7 +94,7 @@ enum Resource: HTTPResource {
     }
   }
 
-  var bodyBytesMax: Int { if case .etcd = self { EtcdRoute.bodyBytesMax } else { .max } }
+  var bodyBytesMax: Int { if case .etcd(_, let limit) = self { limit } else { .max } }
 
   /// Throws 413 if the body is too long for this resource.
   func check(bodyBytes: some BinaryInteger, _ sizes: SizeLimits) throws(HTTPError) {
@@ -107,7 +108,12 @@ enum Resource: HTTPResource {
   }
 
   func lateAnswer(seconds: UInt64) -> Result<Response, HTTPError>? {
-    guard case .health = self else { return nil }
-    return .success(.health(problem: "no linearizable read within \(seconds) s"))
+    healthAnswer(problem: "no linearizable read within \(seconds) s").map { .success($0) }
+  }
+
+  /// `nil`: this is not `/health`.
+  func healthAnswer(problem: String?) -> Response? {
+    guard case .health(let tellsReason) = self else { return nil }
+    return .health(problem: problem.map { tellsReason ? $0 : "log in to see the reason" })
   }
 }

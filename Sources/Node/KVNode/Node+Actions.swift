@@ -1,3 +1,4 @@
+import KVHTTPAPI
 import KVAdmin
 import KVDiscovery
 import KVMetrics
@@ -17,15 +18,17 @@ extension Node {
     if let action = service.handle(event) { execute(action, replicaState) }
   }
 
+  private mutating func nextHTTPAction() -> HTTPAPI.Action? {
+    // This node's own knowledge, in case the controllers do not answer.
+    if service.configurationNumber > clerk.suggestedNumber { clerk.suggest(service.configuration) }
+    return http.next(replicaState, &clerk)
+  }
+
   /// Starts requests of their clients, as many as one turn allows.
   /// - Returns: whether anything was started that can continue at once.
   mutating func serveOwnClients() -> Bool {
     var hasBegun = false
     noteHistory()
-    // This node's own knowledge, in case the controllers do not answer.
-    if http.hasWork, service.configurationNumber > clerk.suggestedNumber {
-      clerk.suggest(service.configuration)
-    }
     // Actions change nothing else in it.
     var state = replicaState
     while let action = service.next(state, &clerk) {
@@ -34,7 +37,7 @@ extension Node {
       if capacity.memory.holdsWrites, awaitsMemory { state.room = .awaited }
       hasBegun = true
     }
-    while http.hasWork, let action = http.next(replicaState, &clerk) {
+    while http.hasWork, let action = nextHTTPAction() {
       switch action {
       case .report(let requester): http.informed(requester, status())
       case .measure(let requester, let format, let ofMachine):

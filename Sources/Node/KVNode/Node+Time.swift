@@ -9,6 +9,8 @@ struct Schedule: Sendable {
   var nextTick: UInt64
   /// The latest time for the next turn.
   var nextTurn: UInt64
+  /// Since when the replica has known no leader, or has not run; `nil`: it does both.
+  var outageBegin: UInt64?
 
   /// The turns in the tick that ends at `countedUntil`, and whether the tick before had many.
   private var turns = 0
@@ -122,6 +124,11 @@ extension Node {
   /// meantime may take several turns to read.
   mutating func passTicks() {
     guard schedule.nextTick <= now.monotonic else { return }
+    if schedule.outageBegin == nil,
+      now.monotonic > saturatingSum(schedule.nextTurn, Self.longDelayTicks)
+    {
+      schedule.outageBegin = schedule.nextTurn
+    }
     let due = (now.monotonic - schedule.nextTick) / Self.tickNanoseconds + 1
     let needed = raft.ticksUntilAction
     guard due >= needed else {
@@ -144,6 +151,11 @@ extension Node {
     if schedule.nextTick <= now.monotonic {
       raft.tick()
       schedule.nextTick += Self.tickNanoseconds
+    }
+    if raft.leader == nil {
+      schedule.outageBegin = schedule.outageBegin ?? now.monotonic
+    } else if let begin = schedule.outageBegin.take() {
+      tell(.outageEnded(duration: now.monotonic - begin))
     }
     expireHellos()
     connectPeers()

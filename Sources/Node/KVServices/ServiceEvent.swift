@@ -65,6 +65,8 @@ package enum ServiceEvent: Sendable {
   case idleTimeChanged(isLeft: Bool)
   /// The turn at this monotonic time has taken long; both in nanoseconds.
   indirect case wasBusy(since: UInt64, duration: UInt64)
+  /// For so many nanoseconds until now, this replica knew no leader or did not run.
+  indirect case outageEnded(duration: UInt64)
   /// A native write has waited for scripts or memory for too long, and needs an answer.
   indirect case writeTimedOut(Requester, ServiceRequest, sender: FeatureLevel)
 }

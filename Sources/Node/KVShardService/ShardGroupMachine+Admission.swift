@@ -88,7 +88,7 @@ extension ShardGroupMachine {
   func admit(_ request: NamespaceRequest, historyMax: Int, _ level: FeatureLevel) -> Admission {
     let shard = layout.shard(of: request.name.key)
     guard canServe(shard) else { return .reply(refusal(of: shard)) }
-    guard level.allowsNamespaces else {
+    guard request.needsLargeNamespaces ? level.allowsLargeNamespaces : level.allowsNamespaces else {
       return .reply(.refused(.invalid(Reason("this group is not upgraded", .upgradeNeeded))))
     }
     guard request.isWrite else { return .read }

@@ -29,12 +29,13 @@ extension ShardGroupService {
     return keys > 0 ? .scanned(bytes: 16 * keys, reply) : .reply(reply)
   }
 
-  private func answer(_ request: NamespaceRequest, applied: UInt64 = 0) -> Reply.Body {
+  private mutating func answer(_ request: NamespaceRequest, applied: UInt64 = 0) -> Reply.Body {
     guard let namespace = machine.namespace(request.name) else {
       return machine.refusal(of: identity.layout.shard(of: request.name.key))
     }
     let results = namespaces.results(
-      of: request, in: namespace, at: identity.replica, applied: applied, now: now.monotonic
+      of: request, in: namespace, at: identity.replica, applied: applied, level: level,
+      now: now.monotonic
     ) { settings.http.url(peer: $0) }
     return .redis(NamespaceResult.encoded(results))
   }
@@ -64,7 +65,7 @@ extension ShardGroupService {
     guard namespaces.deadline <= now.monotonic, level.allowsNamespaces else { return [] }
     // Running scripts would have to start again if their shards changed.
     if scripts.isRunning { return [] }
-    return namespaces.proposals(now: now.monotonic).map {
+    return namespaces.proposals(now: now.monotonic, level).map {
       ShardCommand.encode(.namespace($0, historyMax: historyBytesMax), rules: level)
     }
   }

@@ -156,6 +156,7 @@ package struct ShardGroupService: NodeService {
     case .idleTimeChanged(let isLeft):
       (migration.hasIdleTime, backups.hasIdleTime) = (isLeft, isLeft)
     case .scriptWrites(let areInParts): scripts.isInParts = areInParts
+    case .outageEnded(let duration): namespaces.noteOutage(of: duration, now: now.monotonic)
     case .wasBusy(let begin, let duration):
       scripts.wasBusy(since: begin, for: duration)
       namespaces.writesWaited(for: duration, now: now.monotonic)

@@ -42,6 +42,7 @@ extension ShardGroupMachine {
     let historyRoom: Int = rules.skipsLargeHistory ? max(historyMax, Self.historyRoomMin) : .max
     shards[shard.index].keys.change(namespace: request.name, bugs: bugs) { namespace in
       (previousChange, namespace.historyRoom) = (namespace.lastChange, historyRoom)
+      namespace.recordsAges = rules.allowsLargeNamespaces
       let (changes, compacted): (UInt64, Int64) = (namespace.rows.changes, namespace.head.compacted)
       // Unlike the rounded number, this one cannot repeat if the shard is lost again.
       if namespace.head.hasSkipped { namespace.head.revision = Int64(clamping: changes) }

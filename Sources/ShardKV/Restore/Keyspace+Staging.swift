@@ -55,7 +55,7 @@ extension Keyspace {
     if part.item.kind == .namespace, let name = NamespaceName(key: part.key) {
       let isStored = restore(
         namespace: name, part: part.value, before: nil, isReplacing: part.last > 0,
-        clock: part.clock, bugs: part.bugs)
+        clock: part.clock, rules: part.rules, bugs: part.bugs)
       return isStored ? Array(part.value) : []
     }
     guard obstacle(to: part) == nil else { return [] }

@@ -89,7 +89,7 @@ extension ShardGroupMachine {
         if item.kind == .namespace, let name = NamespaceName(key: bytes[item.key]) {
           let isStored: Bool = shards[shard.index].keys.restore(
             namespace: name, part: UnsafeRawBufferPointer(rebasing: bytes[item.value]),
-            before: item.before, isReplacing: keys.last > 0, clock: clock, bugs: bugs)
+            before: item.before, isReplacing: keys.last > 0, clock: clock, rules: rules, bugs: bugs)
           if isStored { counts.stored += 1 }
           continue
         }

@@ -91,6 +91,7 @@ struct EtcdFuzzer {
     var operations: [NamespaceOperation] = [
       .grant(lease, seconds: 5), .renew(lease), .revoke(lease), .compact(revision: revision),
       .leases, .locks, .held([0x61], created: revision),
+      .age(lease, renewal: UInt64(revision), milliseconds: revision),
     ].filter { _ in random.chance(0.2) }
     var history: HistoryRequest = HistoryRequest()
     (history.rangeEnd, history.start, history.wantsPrevious) = ([0], revision, true)

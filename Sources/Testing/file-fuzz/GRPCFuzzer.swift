@@ -79,6 +79,19 @@ struct GRPCFuzzer {
       open.remove(call)
       port.finish(call, random.chance(0.5) ? .ok : GRPCStatus(code: 5, "100 % missing"))
     case .canceled(let call): open.remove(call)
+    case .plain(let call, let request, _, _, let isEnd):
+      open.insert(call)
+      port.respond(HeaderBlock([HeaderField(":status", "200")]), to: call)
+      _ = port.send(more: request.asHTTP1(isChunked: !isEnd) ?? [], to: call)
+    case .content(let call, _, let isEnd):
+      port.hold(call, random.chance(0.5))
+      guard isEnd else { break }
+      open.remove(call)
+      if random.chance(0.5) {
+        port.finish(call, .ok)
+      } else {
+        port.abort(call, HTTP2Error(.internalError, ""), now: 0)
+      }
     case .drained: break
     }
   }

@@ -250,6 +250,12 @@ package enum ServerSettings {
       help:
         "In etcd's API: compact the older half of a namespace's history when it takes this much "
         + "memory, or an eighth of the node's limit."),
+    Setting(
+      "etcd-request-max", in: "http", .bytes(3 << 19...10 << 20), value: "N", default: "1572864",
+      help: "In etcd's API: the largest request, like etcd's max-request-bytes."),
+    Setting(
+      "etcd-operations-max", in: "http", .count(128...16_384), default: "128",
+      help: "In etcd's API: the most operations of a transaction, like etcd's max-txn-ops."),
   ]
 
   private static let level = Setting(

@@ -73,9 +73,7 @@ struct GRPCPortTests {
   }
 
   @Test(arguments: [
-    (Frame.request(1, type: "text/plain"), "use HTTP/1.1"),
-    (.request(1, HeaderField("origin", "http://evil.example")), "use HTTP/1.1"),
-    (.request(1, HeaderField("grpc-timeout", "5")), "grpc-timeout is malformed"),
+    (Frame.request(1, HeaderField("grpc-timeout", "5")), "grpc-timeout is malformed"),
     (.request(1, HeaderField("Upper", "case")), "\0\0\0\u{1}"),
     (.request(1, HeaderField(":path", "/late")), "\0\0\0\u{1}"),
   ])
@@ -157,11 +155,25 @@ struct GRPCPortTests {
     #expect(stage.send().text.contains("deadline exceeded") && stage.port.callCount == 1)
   }
 
-  @Test func aDrainingPortFinishesItsCallsAndTakesNoMore() {
+  @Test(arguments: [
+    Frame.request(1, type: "text/plain"), .request(1, HeaderField("origin", "http://evil.example")),
+  ])
+  func otherRequestsAndThoseOfWebPagesAreNoCalls(request: Frame) {
     var stage = GRPCStage()
-    stage.send([.request(1)])
-    stage.port.drain()
-    let answers = stage.send([.request(3)])
+    stage.send([request, .data(1, [1]), .reset(1)])
+    #expect(stage.events == ["plain", "[1]", "canceled"] && stage.calls.isEmpty)
+  }
+
+  @Test(arguments: [true, false])
+  func aDrainingPortTakesCallsForOneRoundTripAndFinishesThem(answersPing: Bool) {
+    var stage = GRPCStage()
+    stage.port.drain(now: stage.now)
+    let first = stage.send([.request(1)])
+    #expect(
+      first.map(\.kind) == [7, 6] && first[0].payload.starts(with: [0x7F, 0xFF, 0xFF, 0xFF]))
+    if !answersPing { stage.now += 1_000_000_000 }
+    let pong = answersPing ? [Frame(kind: 6, flags: 1, payload: first[1].payload)] : []
+    let answers = stage.send(pong + [.request(3)])
     #expect(answers[0].kind == 7 && answers[0].payload.starts(with: [0, 0, 0, 1, 0, 0, 0, 0]))
     #expect(answers[1] == .reset(3, code: 7) && !stage.isClosed)
     stage.port.finish(stage.calls[0], .ok)

@@ -96,6 +96,8 @@ struct GRPCStage {
         port.admit(call, isStreaming: isStreaming)
       case .message(_, let bytes): events.append("\(bytes)")
       case .requestsEnded: events.append("ended")
+      case .plain: events.append("plain")
+      case .content(_, let bytes, _): events.append("\(bytes)")
       case .canceled: events.append("canceled")
       case .drained: events.append("drained")
       }

@@ -74,7 +74,7 @@ struct AccessTests {
     for path in ["/livez", "/readyz", "/readyz?verbose"] {
       #expect(port.ask("GET \(path)").status == 200)
     }
-    for path in ["/", "/status", "/health", "/config", "/metrics", "/v1/kv/a", "/nothing"] {
+    for path in ["/", "/status", "/config", "/metrics", "/v1/kv/a", "/nothing"] {
       let answer = port.ask("GET \(path)")
       #expect(answer.status == 401 && answer.code == "unauthorized")
       #expect(answer["WWW-Authenticate"]?.hasPrefix("Basic realm=") == true)

@@ -115,6 +115,17 @@ struct EndpointTests {
     #expect(refused.status == 503 && refused.text.hasPrefix(#"{"health":"false","reason":"no "#))
   }
 
+  @Test(arguments: [("", "log in to see"), ("Authorization: Bearer a\r\n", "no leader")])
+  func healthNeedsALoginOnlyForItsReason(field: String, reason: String) throws {
+    var port = Port { $0.accounts.password = Array("a".utf8) }
+    let connection = port.connect()
+    port.send("GET /health HTTP/1.1\r\nHost: localhost\r\n\(field)\r\n", on: connection)
+    port.front.refused(try #require(port.reads.first), .refused(.noLeader))
+    port.turn()
+    let answer = try #require(port.responses(on: connection).first)
+    #expect(answer.status == 503 && answer.text.contains(reason))
+  }
+
   @Test func healthIsBadWhenNobodyAnswersTheRead() throws {
     var port = Port()
     let connection = port.connect()

@@ -42,13 +42,22 @@ struct EtcdRouteTests {
     #expect(port.ask("GET /version", "Host: evil.example").status == 421)
   }
 
-  @Test func withoutALoginOnlyTheVersionIsTold() {
+  @Test func withoutALoginTheVersionIsToldButNoState() {
     var port = Port { $0.accounts.password = Array("secret".utf8) }
     #expect(port.ask("GET /version").text == #"{"etcdserver":"3.5.13","etcdcluster":"3.5.0"}"#)
-    for path in ["kv/range", "maintenance/status", "cluster/member/list", "watch", "unknown"] {
+    for path in ["kv/range", "maintenance/status", "auth/status", "lock/lock", "watch", "unknown"] {
       #expect(port.ask("POST /v3/\(path)", body: "{}").text.contains("user name is empty"))
     }
     #expect(port.clerk.pendingCount == 0)
+  }
+
+  @Test func withLoginsProgramsMayUseAnyHostName() {
+    var port = Port { $0.accounts.password = Array("secret".utf8) }
+    let host = "Host: shardkv-clients.shop.svc"
+    #expect(port.ask("GET /version", host).status == 200)
+    #expect(port.ask("POST /v3/kv/put", host).text.contains("user name is empty"))
+    #expect(
+      port.ask("POST /v3/kv/put", host, "Origin: http://shardkv-clients.shop.svc").status == 421)
   }
 
   @Test func aLongBodyInChunksIsRefusedBeforeItsEnd() {

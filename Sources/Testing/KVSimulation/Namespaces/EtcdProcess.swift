@@ -45,10 +45,16 @@ final class EtcdProcess: SimulatedProcess {
     _ method: EtcdMethod, in name: NamespaceName, _ request: some ProtobufMessage,
     then: @escaping (Result<Response, EtcdError>) -> Void
   ) {
+    var (parts, length): ([UInt8], Int?) = ([], nil)
     let id: CallID = begin(method, in: name) { output in
       switch output {
       case .message(_, let bytes):
         then(Result { () throws(EtcdError) in try .init(protobuf: bytes) })
+      case .part(_, let bytes, let announced):
+        (parts, length) = (parts + bytes, length ?? announced)
+        if parts.count == length {
+          then(Result { () throws(EtcdError) in try .init(protobuf: parts) })
+        }
       case .end(_, let error?): then(.failure(error))
       case .end: break
       }
@@ -67,7 +73,7 @@ final class EtcdProcess: SimulatedProcess {
     for _ in 0..<3 {
       guard let output = front.next() else { break }
       switch output {
-      case .message(let id, _): receivers[id]?(output)
+      case .message(let id, _), .part(let id, _, _): receivers[id]?(output)
       case .end(let id, _): receivers.removeValue(forKey: id)?(output)
       }
     }

@@ -35,6 +35,7 @@ final class SwarmWatcher {
         if id == call, let response = try? WatchResponse(protobuf: bytes) {
           take(response, after: committed)
         }
+      case .part: run.fail("a watcher got a part of a range")
       case .end(let id, _):
         guard id == call else { return }
         call = nil

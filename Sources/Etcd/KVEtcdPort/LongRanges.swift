@@ -1,0 +1,109 @@
+import KVBasics
+import KVEtcdMessages
+
+/// The long ranges of one node. Each gets its next page when its client has taken the last one, and
+/// only a few are sent at a time, so that their memory is bounded. Times are monotonic nanoseconds.
+struct LongRanges: Sendable {
+  private struct Active: Sendable {
+    var pages: PagedRange
+    /// Whether it waits neither for the leader nor for the port to take a page.
+    var needsPage: Bool
+    var isCongested: Bool = false
+    var stalledAt: UInt64?
+  }
+
+  /// How long a client may take for a page while other ranges wait.
+  private static let patience: UInt64 = 3_000 * nanosecondsPerMillisecond
+  private static let waitingBytesMax: Int = 4 << 20
+
+  var activeMax: Int = 32
+  private var active: [CallID: Active] = [:]
+  /// They hold no page, and begin again.
+  private var waiting: [(id: CallID, request: RangeRequest)] = []
+  private var waitingBytes: Int = 0
+  private var tookOldest: Bool = false
+  /// Whether ``advance(now:)`` may have something to do, and when it has otherwise.
+  private(set) var hasWork: Bool = false
+  private(set) var deadline: UInt64 = .max
+
+  var bytes: Int { active.values.reduce(waitingBytes) { $0 + $1.pages.bytes } }
+
+  private static func bytes(of request: RangeRequest) -> Int {
+    request.key.count + request.rangeEnd.count + 512
+  }
+
+  mutating func add(_ request: RangeRequest, as id: CallID) throws(EtcdError) {
+    hasWork = true
+    if active.count < activeMax, waiting.isEmpty {
+      active[id] = Active(pages: PagedRange(request), needsPage: false)
+      return
+    }
+    guard waitingBytes < Self.waitingBytesMax else { throw .tooManyRequests }
+    waiting.append((id, request))
+    waitingBytes += Self.bytes(of: request)
+  }
+
+  /// - Returns: `nil` if it is not this range's turn.
+  mutating func take(_ result: NamespaceResult, for id: CallID) throws(EtcdError) -> PagedRange
+    .Step?
+  {
+    let step: PagedRange.Step? = try active[id]?.pages.take(result)
+    if case .ask? = step { proceed(id) }
+    return step
+  }
+
+  /// Call this when the port has taken a page.
+  mutating func proceed(_ id: CallID) {
+    active[id]?.needsPage = true
+    hasWork = true
+  }
+
+  mutating func setCongested(_ id: CallID, _ isCongested: Bool) {
+    active[id]?.isCongested = isCongested
+    active[id]?.stalledAt = nil
+    hasWork = true
+  }
+
+  mutating func remove(_ id: CallID) {
+    hasWork = true
+    guard active.removeValue(forKey: id) == nil,
+      let place = waiting.firstIndex(where: { $0.id == id })
+    else { return }
+    waitingBytes -= Self.bytes(of: waiting.remove(at: place).request)
+  }
+
+  /// What the leaders must be asked, and the calls that must end to make room for others.
+  mutating func advance(now: UInt64) -> (asks: [(CallID, NamespaceOperation)], stalled: [CallID]) {
+    guard hasWork || now >= deadline else { return ([], []) }
+    (hasWork, deadline) = (false, .max)
+    while active.count < activeMax, let (id, request) = takeWaiting() {
+      waitingBytes -= Self.bytes(of: request)
+      active[id] = Active(pages: PagedRange(request), needsPage: true)
+    }
+    var (asks, stalled): ([(CallID, NamespaceOperation)], [CallID]) = ([], [])
+    for (id, range) in active.sorted(by: { $0.key < $1.key }) where range.needsPage {
+      guard range.isCongested else {
+        active[id]?.needsPage = false
+        asks.append((id, range.pages.operation))
+        continue
+      }
+      let since: UInt64 = range.stalledAt ?? now
+      active[id]?.stalledAt = since
+      guard stalled.count < waiting.count else { continue }
+      if now >= since + Self.patience {
+        stalled.append(id)
+      } else {
+        deadline = min(deadline, since + Self.patience)
+      }
+    }
+    return (asks, stalled)
+  }
+
+  /// The oldest and the newest take turns: none waits for ever, and a crowd of stalled clients
+  /// holds up a later one only once.
+  private mutating func takeWaiting() -> (id: CallID, request: RangeRequest)? {
+    if waiting.isEmpty { return nil }
+    tookOldest.toggle()
+    return tookOldest ? waiting.removeFirst() : waiting.removeLast()
+  }
+}
