@@ -40,6 +40,9 @@ extension HTTP2Connection {
     }
     if fields.bytes.isEmpty {
       output.appendHead(.data, .endStream, stream: id, count: 0)
+      // At a reset, some versions of curl drop the response that they have got.
+      streams.values[place].isAnswered = true
+      if !streams.values[place].hasAllInput { return hold(id, false) }
     } else {
       write(fields, on: id, flags: [.endHeaders, .endStream])
     }

@@ -26,6 +26,8 @@ package struct HTTP2Connection: Sendable {
     var consumed: Int = 0
     var hasAllInput: Bool
     var hasResponse: Bool = false
+    /// Whether its response is complete, and it only waits for the end of its request.
+    var isAnswered: Bool = false
     /// Whether its window for the request is not renewed.
     var isHeld: Bool = false
     /// What waits for a window, without the first `sent` bytes, and the fields that follow it.
@@ -188,6 +190,7 @@ package struct HTTP2Connection: Sendable {
       guard let stream = streams[id] else { return .control }
       guard isEnd, !stream.hasAllInput else { return try reset(id, .violation) }
       streams[id]?.hasAllInput = true
+      if stream.isAnswered { streams[id] = nil }
       return .data(stream: id, [], isEnd: true)
     }
     lastBegun = id
@@ -215,6 +218,7 @@ package struct HTTP2Connection: Sendable {
     streams.values[place].hasAllInput = isEnd
     streams.values[place].consumed += frame.payload.count
     renewWindow(of: frame.stream, at: place)
+    if isEnd, streams.values[place].isAnswered { streams.remove(at: place) }
     return .data(stream: frame.stream, bytes, isEnd: isEnd)
   }
 
