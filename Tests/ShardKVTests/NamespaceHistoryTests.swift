@@ -9,8 +9,12 @@ import Testing
 struct NamespaceHistoryTests {
   private var random = SeededGenerator(seed: 1)
 
+  private mutating func one<Element>(of all: [Element]) -> Element {
+    all[random.next(in: all.indices)]
+  }
+
   private mutating func key() -> [UInt8] {
-    (0..<random.next(in: 1...6)).map { _ in random.element(of: [0, 1, 0x61, 0xFF]) }
+    (0..<random.next(in: 1...6)).map { _ in one(of: [0, 1, 0x61, 0xFF]) }
   }
 
   private mutating func write() -> RequestOp {
@@ -22,7 +26,8 @@ struct NamespaceHistoryTests {
   }
 
   @Test mutating func earlierPagesAreThoseOfThatTimeAndASearchFindsAllEvents() throws {
-    var (namespace, counts) = (Namespace(.standard, in: RunStore(), changes: 0), RangeCounts())
+    let name = try #require(NamespaceName("n".utf8))
+    var (namespace, counts) = (Namespace(name, in: RunStore(), changes: 0), RangeCounts())
     var states: [Namespace] = []
     for step in 0..<1_500 {
       _ = namespace.result(of: .keys(write()))
@@ -31,10 +36,10 @@ struct NamespaceHistoryTests {
     try namespace.compact(to: states[0].revision)
     namespace.trimHistory(removing: 10_000, bytesMax: .max)
     for _ in 0..<500 {
-      let then = random.element(of: states)
+      let then = one(of: states)
       var (range, history) = (RangeRequest(), HistoryRequest())
       let ends = [[], [0], key(), key()]
-      (range.key, range.rangeEnd) = (key(), random.element(of: ends))
+      (range.key, range.rangeEnd) = (key(), one(of: ends))
       (range.revision, range.limit) = (then.revision, Int64(random.next(in: 0...200)))
       (history.key, history.rangeEnd, history.start) = (range.key, range.rangeEnd, then.revision)
       var isSame = namespace.search(history, mayDivide: false) == namespace.events(history)

@@ -127,7 +127,11 @@ struct LeaseTimers: Sendable {
   /// changed them.
   mutating func note(_ namespaces: [Namespace], now: UInt64) {
     let names: Set<NamespaceName> = Set(namespaces.map(\.name))
-    known = known.filter { names.contains($0.key) }
+    if !names.isSuperset(of: known.keys) {
+      known = known.filter { names.contains($0.key) }
+      // A namespace that comes back would otherwise have each of its leases there twice.
+      if looks != nil { rebuildLooks(now: now) }
+    }
     for namespace in namespaces where known[namespace.name]?.lastChange != namespace.lastChange {
       find(in: namespace, now: now)
     }

@@ -157,15 +157,42 @@ extension Namespace {
       }
       return count
     }
-    forEachKey(in: span) { record in
-      if record.modified > revision { count -= 1 }
-      return true
-    }
+    let (start, end): ([UInt8], [UInt8]) = bounds(of: span)
+    let rowsMax: Int = Self.stepsMax * count
+    count = recordCount(in: position(of: start), position(of: end), at: revision, arePast: false)
     for var stretch in stretches(of: span) {
+      let (first, end): (Int, Int) = (
+        position(of: stretch.start ?? stretch.end), position(of: stretch.end)
+      )
+      if end - first <= rowsMax {
+        count += recordCount(in: first, end, at: revision, arePast: true)
+        continue
+      }
       walk(&stretch, at: revision) { record in
         if record.exists { count += 1 }
         return true
       }
+    }
+    return count
+  }
+
+  /// How many rows between two positions have what their key was at a revision. It compares no
+  /// keys, which would take most of the time.
+  private func recordCount(in first: Int, _ end: Int, at revision: Int64, arePast: Bool) -> Int {
+    guard first < end else { return 0 }
+    var (count, rowsLeft): (Int, Int) = (0, end - first)
+    let offset: Int = Run.headBytes + 8
+    rows.map.forEach(after: first > 0 ? row(at: first - 1) : nil) { row in
+      let (key, value): (UnsafeRawBufferPointer, UnsafeRawBufferPointer) = (row.key, row.value)
+      if value.count >= offset + 8, !arePast || key.count >= 8,
+        value.loadUnaligned(fromByteOffset: offset, as: Int64.self).bigEndian <= revision,
+        !arePast
+          || key.loadUnaligned(fromByteOffset: key.count - 8, as: Int64.self).bigEndian > revision
+      {
+        count += 1
+      }
+      rowsLeft -= 1
+      return rowsLeft > 0
     }
     return count
   }

@@ -26,6 +26,7 @@ final class SwarmWatcher {
     (creation.start, creation.wantsPrevious, creation.wantsProgress) = (
       position, wantsPrevious, true
     )
+    creation.takesFragments = position % 2 == 1
     var request: WatchRequest = WatchRequest()
     request.create = creation
     let committed: Int64 = run.model.revision
