@@ -121,25 +121,30 @@ class Namespace:
     self.store.move(self.shard, 3 - self.owner(), PATIENCE)
 
 
+def unpack_from_debian(folder, choose):
+  """Unpacks packages of Debian 13 below `folder`. `choose` gets apt-get, and names them."""
+  if not shutil.which("apt-get") or not os.path.exists(KEYRING):
+    pytest.skip("needs Debian's apt-get, to download etcd")
+  (folder / "lists/partial").mkdir(parents=True, exist_ok=True)
+  (folder / "sources.list").write_text(
+    f"deb [signed-by={KEYRING}] http://deb.debian.org/debian trixie main\n")
+  apt = Command(
+    "env", "-C", folder, "apt-get", f"-oDir::Etc::SourceList={folder}/sources.list",
+    "-oDir::Etc::SourceParts=-", f"-oDir::State::Lists={folder}/lists", f"-oDir::Cache={folder}",
+    "-oDir::State::status=/dev/null")
+  apt("update")
+  apt("download", *choose(apt))
+  for package in folder.glob("*.deb"):
+    Command("dpkg-deb", "--extract", package, folder / "unpacked")()
+
+
 def etcd_programs():
   """The folder of etcd and etcdctl 3.5. Debian 12 has only 3.4, but runs those of Debian 13."""
   folder = pathlib.Path(ROOT, ".build/etcd")
   with open(f"{folder}.lock", "w", encoding="utf-8") as lock:
     fcntl.flock(lock, fcntl.LOCK_EX)
     if not (folder / "programs").exists():
-      if not shutil.which("apt-get") or not os.path.exists(KEYRING):
-        pytest.skip("needs Debian's apt-get, to download etcd")
-      (folder / "lists/partial").mkdir(parents=True, exist_ok=True)
-      (folder / "sources.list").write_text(
-        f"deb [signed-by={KEYRING}] http://deb.debian.org/debian trixie main\n")
-      apt = Command(
-        "env", "-C", folder, "apt-get", f"-oDir::Etc::SourceList={folder}/sources.list",
-        "-oDir::Etc::SourceParts=-", f"-oDir::State::Lists={folder}/lists",
-        f"-oDir::Cache={folder}")
-      apt("update")
-      apt("download", "etcd-server", "etcd-client")
-      for package in folder.glob("*.deb"):
-        Command("dpkg-deb", "--extract", package, folder / "unpacked")()
+      unpack_from_debian(folder, lambda _: ["etcd-server", "etcd-client"])
       os.rename(folder / "unpacked/usr/bin", folder / "programs")
   return folder / "programs"
 
@@ -156,13 +161,13 @@ def recipes(address):
   return Command(built("../Tests/System/etcd/recipes/main.go"), "{}:{}".format(*address))
 
 
-def start_etcd(ports):
+def start_etcd(ports, *flags):
   port, peer = next(ports), f"http://127.0.0.1:{next(ports)}"
   own = f"http://127.0.0.1:{port}"
   Command(
     etcd_programs() / "etcd", "--data-dir=etcd", "--unsafe-no-fsync", f"--listen-client-urls={own}",
     f"--advertise-client-urls={own}", f"--listen-peer-urls={peer}",
-    f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=default={peer}",
+    f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=default={peer}", *flags,
   ).start(log="etcd.log")
   wait_for(lambda: "serving client traffic" in pathlib.Path("etcd.log").read_text(), PATIENCE,
            "etcd does not start")

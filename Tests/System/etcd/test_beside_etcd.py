@@ -62,6 +62,27 @@ def test_random_requests_and_watches(start_store, ports, size, seed, connect):
         watch.close()
 
 
+def test_random_calls_of_lock_and_election(start_store, ports, size, seed):
+  store, chance = start_store(groups=1, controllers=1, replicas=1), random.Random(seed)
+  both, leaders = (start_etcd(ports), Gateway(store.http_address("c1"))), [None, {"lease": 1}]
+  for step in range(size(400, 20_000)):
+    name, lease = chance.choice(["", "a", "a/b", "c"]), chance.choice([1, 26, -3])
+    own = {"name": text(name), "lease": lease, "value": text(step)}
+    known = {"leader": chance.choice(leaders[:2] + leaders[-4:]), "value": text(step)}
+    calls = [
+      ("lease/grant", {"ID": lease, "TTL": 9_000}), ("lease/revoke", {"ID": lease}),
+      ("lock/unlock", {"key": text(f"{name}/{lease:x}")}), ("election/leader", own),
+      ("election/proclaim", known), ("election/resign", known),
+      ("kv/range", {"key": "AA==", "range_end": "AA=="})]
+    # Calls that wait are compared in test_elections.py.
+    if "kv" not in both[0].post("election/leader", own):
+      calls += [("lock/lock", own), ("election/campaign", own)] * 2
+    path, body = chance.choice(calls)
+    theirs, ours = (plain(one.post(path, body)) for one in both)
+    assert ours == theirs, (step, path, body)
+    leaders += [ours["leader"]] if "leader" in ours else []
+
+
 def test_unusual_requests(start_store, ports, connect):
   store = start_store(groups=1, controllers=1, replicas=1)
   both = connect(start_etcd(ports).address), connect(store.http_address("g1n1"))
@@ -83,6 +104,7 @@ def test_unusual_requests(start_store, ports, connect):
     ("lease/grant", {"ID": 1, "TTL": -5}), ("lease/grant", {"TTL": 9_000_000_001}),
     ("kv/lease/timetolive", {"ID": 9}), ("kv/lease/revoke", {"ID": 9}),
     ("maintenance/alarm", {}), ("auth/authenticate", {"name": "a", "password": "b"}),
+    *[("auth/status", {}), ("lock/unlock", {})] * (connect is Gateway),
   ]:
     theirs, ours = (plain(one.post(path, body)) for one in both)
     assert ours == theirs, (path, str(body)[:200])

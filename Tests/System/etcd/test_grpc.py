@@ -19,7 +19,7 @@ import rpc
 import tls
 from by_hand import Cluster
 from frames import frame
-from gateway import Gateway, Refused, span, text
+from gateway import Gateway, Refused, etcdctl, span, text
 from load import Load
 from processes import PATIENCE, SERVER, Command, wait_for
 
@@ -57,13 +57,30 @@ def test_large_requests_and_answers_and_their_limits(single):
   for size, reason in ((1_600_000, "request is too large"), (2_100_000, "larger than max")):
     with pytest.raises(Refused, match=reason):
       client.put("large", "x" * size)
-  assert client.post("maintenance/defragment", {})["code"] == 12
 
 
-def test_other_clients_of_http2_and_malformed_messages_get_a_reason(single):
+def test_other_requests_by_http2_are_served_like_those_by_http1(single):
+  url = "http://{}:{}".format(*single.http_address("g1n1"))
+  curl, value = tls.curl.plus("--http2-prior-knowledge"), os.urandom(9 << 20)
+  pathlib.Path("value").write_bytes(value)
+  curl("--upload-file", "value", f"{url}/v1/kv/a")
+  curl("--output", "copy", f"{url}/v1/kv/a")
+  is_same = pathlib.Path("copy").read_bytes() == value
+  assert is_same and f"content-length: {len(value)}" in curl("--head", f"{url}/v1/kv/a")
+  curl.expect(0, "", "--upload-file", "-", f"{url}/v1/kv/b", given="of unknown length")
+  assert curl(f"{url}/v1/kv/b") == "of unknown length" and '"true"' in curl(f"{url}/health")
+  assert "foreignHost" in curl("-HHost: other.example", f"{url}/status")
+  assert "foreignOrigin" in curl("-HOrigin: http://other.example", "-d{}", f"{url}/v3/kv/put")
+  creation = '{"create_request": {"key": "YQ==", "start_revision": 1}}'
+  watch = curl.start("--no-buffer", "-d", creation, f"{url}/v3/watch")
+  Gateway(single.http_address("g1n1")).put("a")
+  assert "created" in watch.stdout.readline() and "events" in watch.stdout.readline()
+  watch.kill()
+  wait_for(lambda: single.metric("g1n1", "shardkv_etcd_watchers") == 0, PATIENCE, "it stays")
+
+
+def test_malformed_messages_get_a_reason(single):
   address = single.http_address("g1n1")
-  said = tls.curl("--http2-prior-knowledge", "--include", "http://{}:{}/status".format(*address))
-  assert "415" in said and "use HTTP/1.1" in said
   link = frames.Link(address)
   link.send(frames.call(1, frames.block("KV/Put"), b"\x0a\x05a"))
   assert "ends within a field" in dict(hpack.Decoder().decode(link.until(frames.HEADERS)))[
@@ -84,8 +101,15 @@ def test_a_slow_watcher_catches_up_and_holds_no_other_call_up(single):
 
 def test_a_node_that_stops_ends_its_streams(start_store):
   store = start_store(groups=1, controllers=1)
-  watch = rpc.Client(store.http_address("g1n1")).watch(key=text("a"))
+  client = rpc.Client(store.http_address("g1n1"))
+  watch = client.watch(key=text("a"))
+  link = frames.Link(store.http_address("g1n1"))
+  link.until(frames.SETTINGS)
+  health = client.channel.unary_stream("/grpc.health.v1.Health/Watch")(b"")
+  assert next(health) == b"\x08\x01"
   os.kill(store.process("g1n1"), signal.SIGTERM)
+  assert [int.from_bytes(link.until(frames.GOAWAY)[:4]) for _ in range(2)] == [2**31 - 1, 0]
+  assert next(health) == b"\x08\x02"
   with pytest.raises(Refused, match="etcdserver: server stopped"):
     watch.next()
 
@@ -221,6 +245,13 @@ def test_users_log_in_and_lose_their_streams_with_their_right(ports, secret):
     assert check(b"") == b"\x08\x01"
     with pytest.raises(Exception, match="unknown service"):
       check(b"\x0a\x04nope")
+    assert next(nobody.channel.unary_stream("/grpc.health.v1.Health/Watch")(b"")) == b"\x08\x01"
+    assert "revision" not in Gateway(address)("cluster/member/list")["header"]
+    control = etcdctl(address).plus("--user=ada:sesame")
+    control.expect(0, "is healthy", "endpoint", "health", "--cluster")
+    control.expect(0, "Status: true", "auth", "status")
+    control.expect(0, "Finished defragmenting", "defrag")
+    control.expect(5, "shardkv-cli backup", "snapshot", "save", "file")
     bob.put("a", "shared")
     assert ada.get("a") == "shared"
     for action, reason in [
@@ -259,7 +290,7 @@ def test_tls_has_alpn_and_a_certificate_is_a_login(ports, certificates, secret):
     assert client("foreign").post("kv/range", {"key": "YQ=="})["code"] == 14
     # curl offers both versions.
     said = tls.curl(*own, "--include", "-d{}", "https://{}:{}/v3/kv/range".format(*address))
-    assert said.startswith("HTTP/1.1 400") and "user name is empty" in said
+    assert said.startswith("HTTP/2 400") and "user name is empty" in said
     withdrawn = client("client")
     watch = withdrawn.watch(key=text("a"))
     cluster.nodes[1].write(TLS.replace('name = "client"', 'name = "second"') + USERS)
@@ -271,6 +302,20 @@ def test_tls_has_alpn_and_a_certificate_is_a_login(ports, certificates, secret):
     assert client("second").get("a") == "mine"
   pathlib.Path("open.toml").write_text(TLS.replace('http = "mutual"', ""))
   Command(*SERVER.words).expect(64, "--tls-http mutual", "run", "-c", "open.toml", "--test")
+
+
+@pytest.mark.needs("haproxy")
+def test_haproxy_may_offer_both_versions_of_http(ports, certificates):
+  with Cluster(ports, TLS.partition("client-ca")[0]) as cluster:
+    cluster.join(*tls.TRUST, "--cert", "server.pem", "--key", "server.key")
+    address = ("127.0.0.1", next(ports))
+    pathlib.Path("haproxy.cfg").write_text(
+      f"listen etcd\n mode http\n bind 127.0.0.1:{address[1]}\n server node "
+      f"127.0.0.1:{cluster.nodes[1].http} ssl ca-file authority.pem alpn h2,http/1.1\n")
+    Command("haproxy", "-f", "haproxy.cfg").start(log="haproxy.log")
+    etcdctl(address)("put", "a", "1")
+    for client in (Gateway(address), rpc.Client(address)):
+      assert len(client.watch(key=text("a")).events(client.put("a", "2"))) == 1
 
 
 def test_both_protocols_share_watchers_and_keys(single):

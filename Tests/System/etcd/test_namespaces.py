@@ -144,8 +144,9 @@ def test_streams_end_when_their_node_stops_or_finds_no_leader(start_store):
   watches = [at(store, node).watch(key=text("a")) for node in ("g1n1", "g1n2")]
   members = at(store, "g1n2")("cluster/member/list")["members"]
   os.kill(store.process("g1n1"), signal.SIGTERM)
-  with pytest.raises(Refused, match="etcdserver: server stopped"):
-    watches[0].next()
+  error = json.loads(watches[0].response.readline())["error"]
+  assert error["message"] == "etcdserver: server stopped"
+  assert error["http_status"] == "Service Unavailable"
   assert insist(lambda: at(store, "g1n2")("cluster/member/list"))["members"] == members
   store.kill("g1n3")
   with pytest.raises(Refused, match="etcdserver: no leader"):
@@ -170,7 +171,7 @@ def test_progress_is_reported_on_request_and_from_time_to_time(single):
 
 
 @pytest.mark.slow
-def test_long_ranges_show_one_revision_and_have_a_limit(single):
+def test_long_ranges_show_one_revision_and_sorted_ones_have_a_limit(single):
   client, other = at(single), at(single)
   for number in range(30):
     client.put(f"k/{number:02}", "x" * 300_000)
@@ -183,11 +184,10 @@ def test_long_ranges_show_one_revision_and_have_a_limit(single):
       assert (answer["count"], len(keys), "more" in answer) == ("30", limit or 30, 0 < limit < 30)
       assert int(keys[0]["mod_revision"]) == revision(answer)
       assert len(keys) < 30 or keys[-1]["mod_revision"] == keys[0]["mod_revision"]
-  for number in range(85):
+  for number in range(17):
     client.put(f"k/large{number}", "x" * 1_500_000)
-  for more, limit in (({}, 128), ({"sort_order": "DESCEND"}, 32)):
-    with pytest.raises(Refused, match=f"more than {limit} MiB"):
-      client("kv/range", **span("k/"), **more)
+  with pytest.raises(Refused, match="more than 32 MiB"):
+    client("kv/range", **span("k/"), sort_order="DESCEND")
   with pytest.raises(Refused, match="at most 16384 bytes"):
     client.put("k" * 16_385)
 
@@ -367,7 +367,8 @@ def test_users_log_in_and_have_their_rights_and_namespaces(ports):
     hidden = {"failure": [{"request_txn": {"success": [{"request_put": {"key": "YQ=="}}]}}]}
     leases = [(f"lease/{name}", {"ID": 1}) for name in ("grant", "revoke", "keepalive")]
     for path, body in [
-        ("kv/put", {"key": "YQ"}), ("kv/txn", hidden), ("kv/compaction", {}), *leases]:
+        ("kv/put", {"key": "YQ"}), ("kv/txn", hidden), ("kv/compaction", {}), *leases,
+        ("lock/lock", {"lease": 1}), ("lock/unlock", {"key": "YQ"}), ("election/campaign", {})]:
       assert ada.post(path, body)["message"] == "etcdserver: permission denied"
     with pytest.raises(Refused, match="authentication failed"):
       Gateway(first)("auth/authenticate", name="ada", password="wrong")

@@ -137,3 +137,23 @@ def test_kubernetes(troubled, ports, size, has_cache):
 
   use()
   troubled.repeat(size(1, 10), use)
+
+
+@pytest.mark.slow
+def test_kubernetes_restarts_with_many_secrets(start_store, ports, size):
+  """The long form has 1 GiB of them."""
+  store, count = start_store(groups=1, controllers=1, replicas=1), size(10, 1_075)
+  api = APIServer("http://{}:{}".format(*store.http_address("c1")), next(ports))
+  path, data = "/api/v1/namespaces/kube-system/secrets", {"a": text("x" * 1_000_000)}
+  for number in range(count):
+    metadata = {"name": f"s{number}", "labels": {"rest": str(count - number)}}
+    api.open("POST", path, {"metadata": metadata, "data": data}).read()
+  api.process.kill()
+  api.process.wait()
+  began = time.monotonic()
+  api.run()
+  assert len(json.load(api.open("GET", f"{path}?labelSelector=rest=1"))["items"]) == 1
+  status = pathlib.Path(f"/proc/{store.process('c1')}/status").read_text(encoding="utf-8")
+  peak = int(status.split("VmHWM:")[1].split()[0]) >> 10
+  print(f"ready after {time.monotonic() - began:.0f} s; the node that has served it: {peak} MiB")
+  assert peak < 150

@@ -5,6 +5,7 @@ import http.client
 import json
 import pathlib
 import ssl
+import subprocess
 import urllib.request
 
 import conda
@@ -19,8 +20,8 @@ def install() -> str:
   return conda.install("kubernetes", *PACKAGES)
 
 
-def start(program: str, *words: str) -> None:
-  Command(f"{install()}/{program}").start(*words, log=f"{program}.log")
+def start(program: str, *words: str) -> subprocess.Popen[str]:
+  return Command(f"{install()}/{program}").start(*words, log=f"{program}.log")
 
 
 def headers(method: str) -> dict[str, str]:
@@ -42,12 +43,17 @@ class APIServer:
       "clusters": [{"name": "test", "cluster": server}], "current-context": "test",
       "users": [{"name": "test", "user": {"token": TOKEN}}],
       "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}))
-    start(
-      "kube-apiserver", f"--etcd-servers={etcd}", "--bind-address=127.0.0.1",
+    self.words = (
+      f"--etcd-servers={etcd}", "--bind-address=127.0.0.1",
       "--advertise-address=127.0.0.1", f"--secure-port={port}", "--endpoint-reconciler-type=none",
       "--cert-dir=certificates", "--token-auth-file=tokens", "--service-account-key-file=key",
       "--service-account-signing-key-file=key", "--service-account-issuer=test",
       "--service-cluster-ip-range=10.96.0.0/24", *flags)
+    self.run()
+
+  def run(self) -> None:
+    """Starts it, also again after its `process` has ended."""
+    self.process = start("kube-apiserver", *self.words)
     wait_for(self.is_ready, PATIENCE, "the API server does not start", 0.5)
 
   def is_ready(self) -> bool:

@@ -2,6 +2,7 @@
 //
 //	recipes ADDRESS all               each recipe once
 //	recipes ADDRESS lock NAME N FILE  takes a mutex N times, and notes that in the file
+//	recipes ADDRESS services FILE     the same by the services Lock and Election, until FILE.end exists
 package main
 
 import (
@@ -16,6 +17,8 @@ import (
 	"go.etcd.io/etcd/clientv3"
 	"go.etcd.io/etcd/clientv3/concurrency"
 	recipe "go.etcd.io/etcd/contrib/recipes"
+	"go.etcd.io/etcd/etcdserver/api/v3election/v3electionpb"
+	"go.etcd.io/etcd/etcdserver/api/v3lock/v3lockpb"
 )
 
 var client *clientv3.Client
@@ -115,10 +118,60 @@ func lock(name string, times int, path string) {
 	})
 }
 
+// Repeats a call until it succeeds, as it may fail while there is no leader.
+func insist[T any](call func() (T, error)) T {
+	for attempt := 0; ; attempt++ {
+		if value, err := call(); err == nil || attempt == 20 {
+			return got(value, err)
+		}
+	}
+}
+
+func services(path string) {
+	file := got(os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644))
+	locks := v3lockpb.NewLockClient(client.ActiveConnection())
+	elections := v3electionpb.NewElectionClient(client.ActiveConnection())
+	name, lease := []byte("job"), int64(got(client.Grant(background, 600)).ID)
+	hold := func(how string, revision int64) {
+		got(fmt.Fprintln(file, how, revision))
+		time.Sleep(10 * time.Millisecond)
+		got(fmt.Fprintln(file, how, revision))
+	}
+	for _, err := os.Stat(path + ".end"); err != nil; _, err = os.Stat(path + ".end") {
+		held := insist(func() (*v3lockpb.LockResponse, error) {
+			return locks.Lock(background, &v3lockpb.LockRequest{Name: name, Lease: lease})
+		})
+		hold("go-lock", held.Header.Revision)
+		insist(func() (any, error) { return locks.Unlock(background, &v3lockpb.UnlockRequest{Key: held.Key}) })
+		won := insist(func() (*v3electionpb.CampaignResponse, error) {
+			return elections.Campaign(background, &v3electionpb.CampaignRequest{Name: name, Lease: lease})
+		})
+		hold("go-election", won.Leader.Rev)
+		insist(func() (any, error) {
+			return elections.Proclaim(background, &v3electionpb.ProclaimRequest{Leader: won.Leader, Value: name})
+		})
+		expect("the leader", insist(func() (string, error) {
+			once, cancel := context.WithCancel(background)
+			defer cancel()
+			stream := got(elections.Observe(once, &v3electionpb.LeaderRequest{Name: name}))
+			seen, err := stream.Recv()
+			if err != nil {
+				return "", err
+			}
+			return string(seen.Kv.Key) + string(seen.Kv.Value), nil
+		}), string(won.Leader.Key)+"job")
+		insist(func() (any, error) { return elections.Resign(background, &v3electionpb.ResignRequest{Leader: won.Leader}) })
+	}
+}
+
 func main() {
 	client = got(clientv3.New(clientv3.Config{Endpoints: os.Args[1:2]}))
 	if os.Args[2] == "lock" {
 		lock(os.Args[3], got(strconv.Atoi(os.Args[4])), os.Args[5])
+		return
+	}
+	if os.Args[2] == "services" {
+		services(os.Args[3])
 		return
 	}
 	prefix := fmt.Sprintf("/%d/", os.Getpid())

@@ -1,0 +1,123 @@
+"""Long ranges, large revisions, and raised limits."""
+
+import json
+import pathlib
+import re
+import socket
+import struct
+
+import pytest
+from aetcd.rpc import rpc_pb2
+
+import frames
+import rpc
+from gateway import Gateway, Namespace, Refused, revision, span, start_etcd, text
+from processes import PATIENCE
+from released import releases
+
+RAISED = {"etcd_request_max": "10MiB", "etcd_operations_max": "16384"}
+
+
+def puts(keys, value=""):
+  return [{"request_put": {"key": text(key), "value": text(value)}} for key in keys]
+
+
+def fill(client, count):
+  for number in range(count):
+    client.put(f"k/{number:03}", "x" * 1_000_000)
+
+
+def test_long_ranges_and_raised_limits_are_those_of_etcd(start_store, ports):
+  store = start_store(groups=1, controllers=1, replicas=1, etcd_operations_max="10000")
+  both = start_etcd(ports, "--max-txn-ops=10000"), Gateway(store.http_address("c1"))
+  for one in both:
+    for first in range(6):
+      one("kv/txn", success=puts(f"k/{number}" for number in range(first, 60_000, 6)))
+    one("kv/deleterange", **span("k/3"))
+    one("kv/txn", success=puts((f"k/{number}" for number in range(0, 70_000, 7)), "new"))
+    with pytest.raises(Refused, match="too many operations"):
+      one("kv/txn", success=puts(range(10_001)))
+  calls = [rpc.Client(one.address).channel.unary_unary("/etcdserverpb.KV/Range") for one in both]
+  for more in ({}, {"revision": 7}, {"revision": 7, "limit": 59_999}, {"keys_only": True},
+               {"revision": 8, "min_mod_revision": 3, "limit": 30_000}):
+    request = rpc_pb2.RangeRequest(key=b"k/", range_end=b"k0", **more).SerializeToString()
+    theirs, ours = (rpc_pb2.RangeResponse.FromString(call(request, PATIENCE)) for call in calls)
+    ours.header.CopyFrom(theirs.header)
+    is_same = ours == theirs
+    assert is_same, more
+
+
+def test_the_largest_request_outlasts_a_move_a_restart_and_a_backup(start_store):
+  store, value = start_store(controllers=1, replicas=1, **RAISED), "x" * ((10 << 20) - 8)
+  client = rpc.Client(store.http_address("c1"))
+  watch = client.watch(key=text("a"), prev_kv=True)
+  for one in (client, Gateway(client.address)):
+    assert len(watch.events(one.put("a", value))) == 1
+    with pytest.raises(Refused, match="request is too large"):
+      one.put("ab", value)
+  Namespace(store).move()
+  store.control("restart", f"g{Namespace(store).owner()}n1")
+  store.cli("backup", "saved")
+  client.put("a")
+  store.cli("restore", "saved", "--overwrite", "--only-namespace", "default")
+  assert len(client.get("a")) == len(value)
+
+
+@pytest.mark.parametrize("release", releases(since=6, below=7))
+def test_before_an_upgrade_only_large_requests_are_refused(start_store, old_programs):
+  store = start_store(groups=1, controllers=1, replicas=1, programs=old_programs)
+  store.environment["SHARDKV_ETCD_OPERATIONS_MAX"] = "200"
+  for node in ("c1", "g1n1"):
+    store.control("restart", node)
+    store.wait_leader(1)
+    client = rpc.Client(store.http_address("c1"))
+    fill(client, 5)
+    assert len(client("kv/range", **span("k/"))["kvs"]) == 5
+    assert client.watch(**span("k/"), start_revision=1, fragment=True).next()["events"]
+    assert Gateway(client.address)("lock/lock", name=text(node))["key"]
+    with pytest.raises(Refused, match="feature level 7"):
+      client("kv/txn", success=puts(range(200)))
+  store.cli.wait_for("", "upgrade", "--confirm")
+  assert client("kv/txn", success=puts(range(200)))["succeeded"]
+
+
+@pytest.mark.parametrize("count", [4, 35], ids=["4MB", "35MB"])
+def test_the_fragments_of_a_revision_follow_each_other(start_store, count):
+  client = rpc.Client(start_store(groups=1, controllers=1, replicas=1).http_address("g1n1"))
+  fill(client, count)
+  creation = {**span("k/"), "prev_kv": True, "fragment": True}
+  watch = client.watch({"create_request": creation}, {"create_request": span("k/")}, **creation)
+  assert watch.next()["created"] and watch.next()["created"]
+  deleted = revision(client("kv/deleterange", **span("k/")))
+  last, seen = client.put("k/last"), {"0": [], "1": [], "2": []}
+  while any(last not in revisions for revisions in seen.values()):
+    parts = [watch.next()]
+    while parts[-1].get("fragment"):
+      watch.requests.put({"create_request": {"key": text("other")}})
+      parts.append(watch.next())
+    watcher, = {part.get("watch_id", "0") for part in parts}
+    for part in parts * (watcher in seen):
+      assert sum("prev_kv" in event for event in part["events"]) <= 1
+      seen[watcher] += [int(event["kv"]["mod_revision"]) for event in part["events"]]
+    assert len(seen.get(watcher, [])) in (0, count, count + 1)
+  assert list(seen.values()) == [[deleted] * count + [last]] * 3
+
+
+def test_readers_that_stall_take_bounded_memory_and_others_are_served(start_store, size):
+  store = start_store(groups=1, controllers=1, replicas=1, memory_max="200MiB")
+  address, stalled, body = store.http_address("g1n1"), [], json.dumps(span("k/"))
+  client = rpc.Client(address)
+  fill(client, 30)
+  for _ in range(size(20, 200)):
+    for window in (0, 1 << 30):
+      stalled.append(link := frames.Link(address, struct.pack(">HI", 4, window)))
+      link.send(frames.frame(frames.WINDOW, payload=(1 << 30).to_bytes(4))
+                + frames.call(1, frames.block("KV/Range"), b"\x0a\x02k/\x12\x02k0"))
+    stalled.append(link := socket.create_connection(address))
+    link.sendall(
+      f"POST /v3/kv/range HTTP/1.0\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+  for _ in range(size(1, 10)):
+    assert client.put("a") and len(client("kv/range", **span("k/"))["kvs"]) == 30
+  status = pathlib.Path(f"/proc/{store.process('g1n1')}/status").read_text(encoding="utf-8")
+  print(len(stalled), "readers:", peak := int(re.search(r"VmHWM:\s+(\d+)", status)[1]) >> 10, "MiB")
+  assert peak < 200
