@@ -201,6 +201,7 @@ package struct GRPCPort: Sendable {
     }
     client.calls[stream] = GRPCCall(deadline: .max, messageBytesMax: 0)
     client.calls[stream]?.isPlain = true
+    client.http.hold(stream, false)
     (client.plainCount, callCount) = (client.plainCount + 1, callCount + 1)
     client.state.noteRequest()
     let id: GRPCCallID = GRPCCallID(connection: client.connection, stream: stream)

@@ -28,7 +28,10 @@ package struct HTTP2Connection: Sendable {
     var hasResponse: Bool = false
     /// Whether its response is complete, and it only waits for the end of its request.
     var isAnswered: Bool = false
-    /// Whether its window for the request is not renewed.
+    /// The size of its window for the request, whether that may grow, and whether it is not
+    /// renewed.
+    var receiveWindow: Int = HTTP2Connection.narrowWindow
+    var mayWiden: Bool = true
     var isHeld: Bool = false
     /// What waits for a window, without the first `sent` bytes, and the fields that follow it.
     var unsent: [UInt8] = []
@@ -49,6 +52,8 @@ package struct HTTP2Connection: Sendable {
   private static var windowMax: Int { 1 << 31 - 1 }
   /// The windows for requests, in bytes. They are renewed when half is used.
   private static var receiveWindows: (stream: Int, connection: Int) { (4 << 20, 16 << 20) }
+  /// That of a stream until its first renewal, and for ever if its owner may hold it.
+  private static var narrowWindow: Int { 128 << 10 }
 
   private let limits: HTTP2Limits
   private var input: [UInt8] = []
@@ -85,7 +90,7 @@ package struct HTTP2Connection: Sendable {
   package init(_ limits: HTTP2Limits) {
     self.limits = limits
     let settings: [(Int, Int)] = [
-      (3, limits.streamsMax), (4, Self.receiveWindows.stream), (6, limits.fieldBytesMax),
+      (3, limits.streamsMax), (4, Self.narrowWindow), (6, limits.fieldBytesMax),
     ]
     output.appendHead(.settings, count: 6 * settings.count)
     for (name, value) in settings { output.append(bigEndian: name << 32 | value, count: 6) }
@@ -222,17 +227,22 @@ package struct HTTP2Connection: Sendable {
     return .data(stream: frame.stream, bytes, isEnd: isEnd)
   }
 
-  /// Makes the client stop sending on a stream once its window is used, or lets it go on.
+  /// Makes the client stop sending on a stream once its window is used, or lets it go on. From
+  /// the first call on, that window does not grow.
   package mutating func hold(_ id: Int, _ isHeld: Bool) {
     guard let place = streams.index(forKey: id) else { return }
     streams.values[place].isHeld = isHeld
+    streams.values[place].mayWiden = false
     renewWindow(of: id, at: place)
   }
 
   private mutating func renewWindow(of id: Int, at place: Dictionary<Int, Stream>.Index) {
     let used: Int = streams.values[place].consumed
-    guard used >= Self.receiveWindows.stream / 2, !streams.values[place].isHeld else { return }
-    grant(used, on: id)
+    let size: Int = streams.values[place].receiveWindow
+    guard used >= size / 2, !streams.values[place].isHeld else { return }
+    let next: Int = streams.values[place].mayWiden ? Self.receiveWindows.stream : size
+    grant(used + next - size, on: id)
+    streams.values[place].receiveWindow = next
     streams.values[place].consumed = 0
   }
 

@@ -54,7 +54,8 @@ struct GRPCPortTests {
     var stage = GRPCStage()
     stage.isStreaming = true
     let message = Frame.data(1, [0] + Frame.number(16_379) + Array(repeating: 0, count: 16_379))
-    let answers = stage.send([.request(1)] + Array(repeating: message, count: 512))
+    let answers = stage.send([.request(1)] + Array(repeating: message, count: 516))
+    #expect(answers.first == .window(1, 4 << 20 - 64 << 10))
     #expect(answers.count { $0 == .window(1, 2 << 20) } == 4)
     #expect(answers.contains(.window(0, 8 << 20)))
   }

@@ -63,7 +63,9 @@ def test_other_requests_by_http2_are_served_like_those_by_http1(single):
   url = "http://{}:{}".format(*single.http_address("g1n1"))
   curl, value = tls.curl.plus("--http2-prior-knowledge"), os.urandom(9 << 20)
   pathlib.Path("value").write_bytes(value)
-  curl("--upload-file", "value", f"{url}/v1/kv/a")
+  # So many that some wait for memory.
+  uploads = [curl.start("--fail", "--upload-file", "value", f"{url}/v1/kv/a") for _ in range(20)]
+  assert not any(upload.wait(PATIENCE) for upload in uploads)
   curl("--output", "copy", f"{url}/v1/kv/a")
   is_same = pathlib.Path("copy").read_bytes() == value
   assert is_same and f"content-length: {len(value)}" in curl("--head", f"{url}/v1/kv/a")
