@@ -71,9 +71,9 @@ let package = Package(
       target(
         "ShardKV",
         [
-          "KVBasics", "KVDataCommands", "KVEtcdMessages", "KVKeyspace", "KVNamespaces", "KVRDB",
-          "KVRESP", "KVRedisCommands", "KVSavedShards", "KVSessions", "KVShardCommands",
-          "KVShardMap",
+          "KVACL", "KVAccess", "KVBasics", "KVDataCommands", "KVEtcdMessages", "KVKeyspace",
+          "KVNamespaces", "KVRDB", "KVRESP", "KVRedisCommands", "KVSavedShards", "KVSessions",
+          "KVShardCommands", "KVShardMap",
         ], .inlined),
       target(
         "KVClient",
@@ -84,10 +84,10 @@ let package = Package(
       program(
         "shardkv-server",
         [
-          "CKVLinux", "KVAccess", "KVAdmin", "KVArguments", "KVBasics", "KVClerk", "KVClient",
-          "KVClusterView", "KVControllerService", "KVDaemon", "KVEtcdMessages", "KVEventLoop",
-          "KVHTTPAPI", "KVJSON", "KVJournal", "KVLinks", "KVLocalCluster", "KVLua", "KVMachines",
-          "KVNode", "KVPorts", "KVRaftMessages", "KVRedisCommands", "KVRedisPort",
+          "CKVLinux", "KVACL", "KVAccess", "KVAdmin", "KVArguments", "KVBasics", "KVClerk",
+          "KVClient", "KVClusterView", "KVControllerService", "KVDaemon", "KVEtcdMessages",
+          "KVEventLoop", "KVHTTPAPI", "KVJSON", "KVJournal", "KVLinks", "KVLocalCluster", "KVLua",
+          "KVMachines", "KVNode", "KVPorts", "KVRaftMessages", "KVRedisCommands", "KVRedisPort",
           "KVReplicaRecovery", "KVScripts", "KVServices", "KVSettings", "KVShardMap",
           "KVShardService", "KVStorage", "KVSupervisor", "KVTLS", "KVWire", "Raft",
         ]),
@@ -285,6 +285,9 @@ let package = Package(
     folder(
       "Redis",
       [
+        target(
+          "KVACL",
+          ["KVAccess", "KVBasics", "KVEtcdMessages", "KVRESP", "KVRedisCommands", "KVShardMap"]),
         target("KVCommandList", ["KVRESP"], embedded: ["CommandList"]),
         target("KVLua", ["KVBasics", "KVRESP", "KVRedisCommands", "ShardKV"]),
         target("KVRDB", []),
@@ -295,22 +298,28 @@ let package = Package(
         target(
           "KVRedisPort",
           [
-            "KVAccess", "KVBasics", "KVDataCommands", "KVKeyspace", "KVLinks", "KVPorts", "KVRESP",
-            "KVRedisCommands", "KVRedisSessions", "KVServerReplies", "KVShardCommands",
+            "KVACL", "KVAccess", "KVBasics", "KVDataCommands", "KVKeyspace", "KVLinks", "KVPorts",
+            "KVRESP", "KVRedisCommands", "KVRedisSessions", "KVServerReplies", "KVShardCommands",
             "KVShardMap", "KVStoreRequests",
           ], .inlined),
         target(
           "KVRedisSessions",
-          ["KVAccess", "KVBasics", "KVRESP", "KVRedisCommands", "KVServerReplies", "KVShardMap"],
+          [
+            "KVACL", "KVAccess", "KVBasics", "KVRESP", "KVRedisCommands", "KVServerReplies",
+            "KVShardMap",
+          ],
           .inlined),
         target(
           "KVScripts",
           [
-            "KVBasics", "KVClerk", "KVDataCommands", "KVPorts", "KVRESP", "KVRaftMessages",
-            "KVRedisCommands", "KVShardCommands", "KVShardMap", "KVStoreRequests", "KVWire",
-            "ShardKV",
+            "KVAccess", "KVBasics", "KVClerk", "KVDataCommands", "KVPorts", "KVRESP",
+            "KVRaftMessages", "KVRedisCommands", "KVShardCommands", "KVShardMap", "KVStoreRequests",
+            "KVWire", "ShardKV",
           ], .inlined),
-        target("KVServerReplies", ["KVRESP", "KVRedisCommands", "KVShardMap"], .none),
+        target(
+          "KVServerReplies", ["KVAccess", "KVBasics", "KVRESP", "KVRedisCommands", "KVShardMap"],
+          .none),
+        tests("KVACLTests", ["KVACL", "KVAccess", "KVBasics", "KVRESP", "KVRedisCommands"]),
         tests(
           "KVLuaTests",
           [
@@ -361,8 +370,8 @@ let package = Package(
         target(
           "KVEtcdPort",
           [
-            "KVAccess", "KVAdmin", "KVBasics", "KVClerk", "KVEtcdMessages", "KVGRPC", "KVHTTP",
-            "KVHTTP2", "KVJSON", "KVLinks", "KVPorts", "KVWire",
+            "KVACL", "KVAccess", "KVAdmin", "KVBasics", "KVClerk", "KVEtcdMessages", "KVGRPC",
+            "KVHTTP", "KVHTTP2", "KVJSON", "KVLinks", "KVPorts", "KVWire",
           ], .inlined),
         target(
           "KVEtcdService",
@@ -456,9 +465,9 @@ let package = Package(
         target(
           "KVHTTPAPI",
           [
-            "KVAccess", "KVAdmin", "KVBasics", "KVClerk", "KVClusterView", "KVEtcdMessages",
-            "KVEtcdPort", "KVGRPC", "KVHTTP", "KVJSON", "KVLinks", "KVPorts", "KVRedisCommands",
-            "KVShardMap", "KVStoreRequests", "KVWire",
+            "KVACL", "KVAccess", "KVAdmin", "KVBasics", "KVClerk", "KVClusterView",
+            "KVEtcdMessages", "KVEtcdPort", "KVGRPC", "KVHTTP", "KVJSON", "KVLinks", "KVPorts",
+            "KVRedisCommands", "KVShardMap", "KVStoreRequests", "KVWire",
           ], embedded: ["Dashboard"]),
         target("KVMetrics", ["KVAdmin", "KVBasics", "KVRaftMessages", "KVShardMap", "KVWire"]),
         target(
@@ -491,10 +500,10 @@ let package = Package(
         target(
           "KVServices",
           [
-            "KVAccess", "KVBasics", "KVClerk", "KVDataCommands", "KVDiscovery", "KVHTTPAPI",
-            "KVJournal", "KVLinks", "KVMachines", "KVMetrics", "KVMigration", "KVPorts",
-            "KVRaftMessages", "KVRedisPort", "KVScripts", "KVShardMap", "KVStoreRequests", "KVWire",
-            "Raft", "ShardCtrler", "ShardKV",
+            "KVACL", "KVAccess", "KVBasics", "KVClerk", "KVDataCommands", "KVDiscovery",
+            "KVHTTPAPI", "KVJournal", "KVLinks", "KVMachines", "KVMetrics", "KVMigration",
+            "KVPorts", "KVRaftMessages", "KVRedisPort", "KVScripts", "KVShardMap",
+            "KVStoreRequests", "KVWire", "Raft", "ShardCtrler", "ShardKV",
           ], .inlined),
         target(
           "KVShardService",

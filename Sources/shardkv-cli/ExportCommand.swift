@@ -4,6 +4,7 @@ import KVBasics
 import KVClient
 import KVKeyFiles
 import KVRDB
+import KVRedisCommands
 import KVTransfers
 
 let formatFlag = Flag(
@@ -18,7 +19,12 @@ let exportCommand = Command(
   flags: [
     Flag(
       "format", value: "FORMAT", choices: exportFormats,
-      help: "jsonl (default): JSON lines; resp: for 'redis-cli --pipe'; rdb, rdb-valkey: dump.rdb.")
+      help: "jsonl (default): JSON lines; resp: for 'redis-cli --pipe'; rdb, rdb-valkey: dump.rdb."
+    ),
+    // Without variables, because one that is meant for another command would leave keys out.
+    Flag("prefix", value: "PREFIX", variable: "", help: "Only the keys with this prefix."),
+    Flag(
+      "database", value: "N", variable: "", help: "Only the keys of this database, from 1 to 15."),
   ],
   details: """
     Each line is a document such as {"key":"greeting","value":"hello"}. Bytes that are not UTF-8 are
@@ -31,8 +37,8 @@ let exportCommand = Command(
     The format rdb has all databases and functions at one moment. Redis 7.0 and Valkey load it. If
     fields of hashes have deadlines, only Redis 7.4 and later do, and Valkey 9 needs rdb-valkey.
     FILE appears when it is complete, and only its owner can read it. Clients may keep writing: FILE
-    shows one moment, or a warning says why not. Without FILE, each key in jsonl and resp has a
-    value that it had at some time during the export.
+    shows one moment, or a warning says why not. Without FILE, and with --prefix or --database, each
+    key in jsonl and resp has a value that it had at some time during the export.
     Examples: shardkv-cli export backup.jsonl
               shardkv-cli export --format resp | redis-cli --pipe
               shardkv-cli export --format rdb dump.rdb
@@ -48,6 +54,11 @@ extension App {
     guard format != nil || path != "-" || !Console.isTerminal else {
       throw Failure(.usage, "an RDB file is not for a terminal: name a FILE, such as dump.rdb")
     }
+    let database = try parsed.integer("database", in: 1...DatabaseNames.count - 1) ?? 0
+    let prefix = DatabaseNames.prefix(database) + (parsed["prefix"] ?? "").utf8
+    guard format != nil || prefix.isEmpty else {
+      throw Failure(.usage, "an RDB file has all keys: use jsonl or resp for a part of them")
+    }
     let line = ProgressLine(isWanted: path != "-" || !Console.isTerminal, isReported: format == nil)
     let host = CommandHost(clients, line)
     let client = try transferClient(host, patience: format == nil ? patience(seconds: 30) : nil)
@@ -60,7 +71,7 @@ extension App {
       defer { host.clear() }
       // The reader of a pipe may pause or leave, and the nodes would keep their states for nothing.
       if let format {
-        try job.run(format, prefersOneMoment: file != nil)
+        try job.run(format, prefix: prefix, prefersOneMoment: file != nil)
       } else {
         try job.run(name == "rdb" ? .redis : .valkey)
       }

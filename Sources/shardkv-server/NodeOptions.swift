@@ -33,7 +33,7 @@ extension NodeSettings {
     redis = try RedisSettings(settings)
     http.accounts = redis.accounts
     http.sizes = redis.sizes
-    access = try NodeAccess(settings)
+    access = try NodeAccess(settings, users: redis.accounts.users)
     http.hosts = Endpoint.items(typed: settings["http-hosts"] ?? "")
     http.address = settings["http-listen"].flatMap { Endpoint($0) }
     http.isEncrypted = settings["tls-cert"] != nil && settings["tls-http"] != "plain"
@@ -80,7 +80,7 @@ extension HTTPSettings {
 }
 
 extension NodeAccess {
-  fileprivate init(_ settings: EffectiveSettings) throws(UsageError) {
+  fileprivate init(_ settings: EffectiveSettings, users: [User]) throws(UsageError) {
     self.init()
     nodePassword = try settings.secret("node-password-file", or: "SHARDKV_NODE_PASSWORD")
     otherNodePassword = try settings.secret(
@@ -91,7 +91,7 @@ extension NodeAccess {
     {
       certifiedPorts = settings["tls-http"] == "mutual" ? [.node, .http] : [.node]
     }
-    readCertificateNames(settings)
+    readCertificateNames(settings, users)
     let allowed = settings.ranges("allow")
     isLimited = !allowed.isEmpty && !allowed.contains(where: \.isAll)
     guard !requiresLogin || nodePassword != nil else {
@@ -101,17 +101,16 @@ extension NodeAccess {
     }
   }
 
-  private mutating func readCertificateNames(_ settings: EffectiveSettings) {
+  private mutating func readCertificateNames(_ settings: EffectiveSettings, _ users: [User]) {
     // Nodes often share a certificate, with each other and with a client.
     let own = TLSSettings(certificate: settings["tls-cert"]).commonName
     if let own { unlimitedCertificates.insert(own) }
-    for user in settings.tables("users") {
-      guard let certified = user["certificate-name"], certified != own else { continue }
-      let right = user["right"].flatMap { Right(rawValue: $0) } ?? .read
-      if right == .administer {
+    for (table, user) in zip(settings.tables("users"), users) {
+      guard let certified = table["certificate-name"], certified != own else { continue }
+      if user.right == .administer {
         unlimitedCertificates.insert(certified)
       } else {
-        limitedCertificates[certified] = Login(name: Array((user["name"] ?? "").utf8), right: right)
+        limitedCertificates[certified] = user.login
       }
     }
   }

@@ -15,12 +15,7 @@ extension RedisSettings {
     routing = settings["redis-routing"].flatMap { Routing(rawValue: $0) } ?? routing
     pipelineOrder =
       settings["redis-pipeline-order"].flatMap { PipelineOrder(rawValue: $0) } ?? pipelineOrder
-    accounts.password = try settings.secret("redis-password-file", or: "SHARDKV_REDIS_PASSWORD")
-    accounts.users = try settings.users(
-      beside: accounts.password == nil ? nil : "redis-password-file", otherLogin: "certificate-name"
-    ) { file, setting throws(UsageError) in
-      try Secret.read(file, "password", of: setting, "shardkv-server")
-    }
+    accounts = try Accounts(settings)
     clients.clientsMax = settings.integer("redis-clients-max") ?? clients.clientsMax
     clients.perAddressMax = settings.integer("redis-clients-per-address-max")
     clients.idleMilliseconds =

@@ -1,3 +1,4 @@
+import KVBasics
 import KVRESP
 import Testing
 

@@ -22,29 +22,48 @@ package struct Credentials: Hashable, Sendable, CustomStringConvertible,
   package var debugDescription: String { description }
 }
 
-/// A user with passwords and a right.
+/// A user with passwords, and a right or rules.
 package struct User: Hashable, Sendable {
   package let name: [UInt8]
   /// Each of these passwords is accepted.
   package let passwords: [PasswordHash]
   package let right: Right
+  /// See ``Login/permissions``.
+  package let permissions: Permissions?
+  /// `false` after `off` in an ACL file.
+  package var isEnabled = true
+  /// `false` after `nopass` in an ACL file.
+  package var needsPassword = true
 
-  package init(name: [UInt8], passwords: [PasswordHash], right: Right) {
+  package init(
+    name: [UInt8], passwords: [PasswordHash], right: Right, permissions: Permissions? = nil
+  ) {
     self.name = name
     self.passwords = passwords
     self.right = right
+    self.permissions = permissions
   }
+
+  package var login: Login { Login(name: name, right: right, permissions: permissions) }
 }
 
 /// The identity of a client, and what it may do.
 package struct Login: Hashable, Sendable {
   package let name: [UInt8]
   package let right: Right
+  /// The user's rules; `nil`: it has none. They alone decide about Redis commands. Other requests
+  /// also need the ``right``, which is then that to write.
+  package let permissions: Permissions?
 
-  package init(name: [UInt8], right: Right) {
+  package init(name: [UInt8], right: Right, permissions: Permissions? = nil) {
     self.name = name
     self.right = right
+    self.permissions = permissions
   }
+
+  /// Whether the user has rules.
+  @inline(__always)
+  package var isLimited: Bool { if case .some = permissions { true } else { false } }
 
   /// The login of clients with the common password, and of all clients if none is required.
   package static let everybody = Login(name: Accounts.defaultName, right: .administer)
@@ -75,6 +94,13 @@ package struct Accounts: Hashable, Sendable {
   /// Whether clients must log in.
   package var asksForLogin: Bool { password != nil || !users.isEmpty }
 
+  /// The login of a Redis client that has sent no password; `nil`: it has none. As in Redis'
+  /// protected mode, a default user with `nopass` is only for clients on the node's own machine.
+  package func anonymousLogin(isLocal: Bool) -> Login? {
+    guard asksForLogin else { return .everybody }
+    return users.first { isLocal && $0.isEnabled && !$0.needsPassword && !$0.login.isNamed }?.login
+  }
+
   /// The login for this name and password; `nil`: they are wrong. The time that this takes reveals
   /// neither names nor passwords.
   ///
@@ -88,8 +114,9 @@ package struct Accounts: Hashable, Sendable {
     if !users.isEmpty {
       let hash = PasswordHash(of: given)
       for user in users {
-        let isRight = user.passwords.reduce(false) { $1.equals(hash) || $0 }
-        if user.name == name, isRight { found = Login(name: name, right: user.right) }
+        let takesAny = !user.needsPassword && name != Self.defaultName
+        let isRight = user.passwords.reduce(takesAny) { $1.equals(hash) || $0 }
+        if user.name == name, isRight, user.isEnabled { found = user.login }
       }
     }
     let isRight = password?.equalsInConstantTime(given) ?? false
@@ -106,7 +133,7 @@ package struct Accounts: Hashable, Sendable {
   /// longer valid.
   package func renewed(_ login: Login) -> Login? {
     if let user = users.first(where: { $0.name == login.name }) {
-      return Login(name: user.name, right: user.right)
+      return user.isEnabled ? user.login : nil
     }
     // A default user with fewer rights does not inherit those of a new common password.
     return login == .everybody && (password != nil || users.isEmpty) ? .everybody : nil

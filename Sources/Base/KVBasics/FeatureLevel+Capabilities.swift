@@ -89,6 +89,9 @@ extension FeatureLevel {
   /// Operations on a namespace that go through many keys do not share an entry.
   package var limitsRangeScans: Bool { self >= .seven }
 
+  /// Scripts of users with rules, which the leader must check.
+  package static let userRules = seven
+
   /// Revisions that never repeat.
   package static let uniqueRevisions = four
   package var hasUniqueRevisions: Bool { self >= .uniqueRevisions }

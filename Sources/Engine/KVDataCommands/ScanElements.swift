@@ -1,3 +1,4 @@
+import KVBasics
 import KVKeyspace
 import KVRESP
 import KVRedisCommands

@@ -27,11 +27,25 @@ package enum NamespaceOperation: Sendable {
   indirect case size(RangeRequest)
   /// Records how much of a lease's time has passed since the renewal with this number.
   indirect case age(Int64, renewal: UInt64, milliseconds: Int64)
+  /// Another operation, which fails if one of its ``usedLeases`` has a key outside of these ranges.
+  indirect case limited(NamespaceOperation, to: [KeySpan])
+
+  /// The operation without such a condition.
+  package var unlimited: Self { if case .limited(let inner, _) = self { inner } else { self } }
+
+  /// The leases through which it reaches keys that it does not name.
+  package var usedLeases: [Int64] {
+    switch self {
+    case .renew(let id), .revoke(let id), .timeToLive(let id, withKeys: true): [id]
+    case .keys(let operation): operation.leases
+    default: []
+    }
+  }
 
   /// Whether programs of feature level 6 do not know its kind.
   package var needsLargeNamespaces: Bool {
     switch self {
-    case .size, .age: true
+    case .size, .age, .limited: true
     case .changes(let request): request.skipped != 0
     default: false
     }
@@ -40,6 +54,7 @@ package enum NamespaceOperation: Sendable {
   package var isWrite: Bool {
     switch self {
     case .keys(let operation): operation.isWrite
+    case .limited(let inner, _): inner.isWrite
     case .compact, .grant, .renew, .revoke, .expire, .age: true
     case .timeToLive, .leases, .changes, .revision, .status, .members, .locks, .held, .size: false
     }
@@ -47,11 +62,11 @@ package enum NamespaceOperation: Sendable {
 
   /// Whether it must be applied only once. Repeating a renewal does no harm, and without a number
   /// it does not wait behind the other writes of its client.
-  package var needsNumber: Bool { if case .renew = self { false } else { isWrite } }
+  package var needsNumber: Bool { if case .renew = unlimited { false } else { isWrite } }
 
   /// Whether a full group refuses it.
   package var growsData: Bool {
-    switch self {
+    switch unlimited {
     case .keys(let operation): operation.hasPut
     case .grant: true
     default: false
@@ -124,7 +139,7 @@ package struct NamespaceRequest: Equatable, Sendable {
   /// Whether it may delete this key, or attach it to another lease and then end that.
   package func mayDelete(_ key: [UInt8], attachedTo lease: Int64) -> Bool {
     operations.contains { operation in
-      switch operation {
+      switch operation.unlimited {
       case .keys(let operation): operation.mayChange(key)
       case .revoke(let id), .expire(let id, _): id == lease
       default: false
@@ -154,31 +169,40 @@ package struct NamespaceRequest: Equatable, Sendable {
   package func write(into writer: inout ByteWriter) {
     writer.blob(name.bytes)
     writer.varint(operations.count)
-    for operation in operations {
-      func put(_ kind: UInt8, _ numbers: Int64..., message: [UInt8]? = nil) {
-        writer.u8(kind)
-        for number in numbers { writer.varint(UInt64(bitPattern: number)) }
-        if let message { writer.blob(message) }
+    for operation in operations { Self.write(operation, into: &writer) }
+  }
+
+  private static func write(_ operation: NamespaceOperation, into writer: inout ByteWriter) {
+    func put(_ kind: UInt8, _ numbers: Int64..., message: [UInt8]? = nil) {
+      writer.u8(kind)
+      for number in numbers { writer.varint(UInt64(bitPattern: number)) }
+      if let message { writer.blob(message) }
+    }
+    switch operation {
+    case .keys(let request): put(1, message: request.protobuf)
+    case .compact(let revision): put(2, revision)
+    case .grant(let id, let seconds): put(3, id, seconds)
+    case .renew(let id): put(4, id)
+    case .revoke(let id): put(5, id)
+    case .expire(let id, let renewal): put(6, id, Int64(bitPattern: renewal))
+    case .timeToLive(let id, let withKeys): put(7, id, withKeys ? 1 : 0)
+    case .leases: put(8)
+    case .changes(let request): put(request.skipped == 0 ? 9 : 15, message: request.protobuf)
+    case .revision: put(10)
+    case .status: put(11)
+    case .members: put(12)
+    case .locks: put(13)
+    case .held(let key, let created): put(14, created, message: key)
+    case .size(let request): put(16, message: request.protobuf)
+    case .age(let id, let renewal, let milliseconds):
+      put(17, id, Int64(bitPattern: renewal), milliseconds)
+    case .limited(let inner, let spans):
+      put(18, Int64(spans.count))
+      for span in spans {
+        writer.blob(span.start)
+        writer.blob(span.end ?? [0])
       }
-      switch operation {
-      case .keys(let request): put(1, message: request.protobuf)
-      case .compact(let revision): put(2, revision)
-      case .grant(let id, let seconds): put(3, id, seconds)
-      case .renew(let id): put(4, id)
-      case .revoke(let id): put(5, id)
-      case .expire(let id, let renewal): put(6, id, Int64(bitPattern: renewal))
-      case .timeToLive(let id, let withKeys): put(7, id, withKeys ? 1 : 0)
-      case .leases: put(8)
-      case .changes(let request): put(request.skipped == 0 ? 9 : 15, message: request.protobuf)
-      case .revision: put(10)
-      case .status: put(11)
-      case .members: put(12)
-      case .locks: put(13)
-      case .held(let key, let created): put(14, created, message: key)
-      case .size(let request): put(16, message: request.protobuf)
-      case .age(let id, let renewal, let milliseconds):
-        put(17, id, Int64(bitPattern: renewal), milliseconds)
-      }
+      write(inner, into: &writer)
     }
   }
 
@@ -198,7 +222,9 @@ package struct NamespaceRequest: Equatable, Sendable {
   }
 
   /// - Parameter isLarge: is set if the operation exceeds the standard limits.
-  private static func operation(_ reader: inout ByteReader, isLarge: inout Bool) throws(ByteError)
+  private static func operation(
+    _ reader: inout ByteReader, isLarge: inout Bool, isNested: Bool = false
+  ) throws(ByteError)
     -> NamespaceOperation?
   {
     func number() throws(ByteError) -> Int64 { Int64(bitPattern: try reader.varint("number")) }
@@ -233,6 +259,14 @@ package struct NamespaceRequest: Equatable, Sendable {
     case 17:
       return .age(
         try number(), renewal: UInt64(bitPattern: try number()), milliseconds: try number())
+    case 18 where !isNested:
+      var spans: [KeySpan] = []
+      for _ in 0..<(try reader.count("ranges", limit: 1 << 16)) {
+        spans.append(KeySpan(try reader.blob("key"), try reader.blob("key")))
+      }
+      return try operation(&reader, isLarge: &isLarge, isNested: true).map {
+        .limited($0, to: spans)
+      }
     default: throw .newer(field: "kind of operation", offset: reader.offset - 1)
     }
   }

@@ -4,6 +4,12 @@ extension RequestOp {
   /// Whether it may make the data grow.
   package var hasPut: Bool { has { $0.put != nil } }
 
+  /// The leases to which it may attach keys.
+  var leases: [Int64] {
+    if let txn { return (txn.success + txn.failure).flatMap(\.leases) }
+    return put.map { $0.lease == 0 ? [] : [$0.lease] } ?? []
+  }
+
   func mayChange(_ key: [UInt8]) -> Bool {
     has {
       $0.put?.key == key

@@ -60,7 +60,7 @@ package struct EtcdAccess: Sendable {
         .permissionDenied,
         "shardkv: log in, or give a user the certificate-name \(shown(Array(certifiedName.utf8)))")
     }
-    return Login(name: user.name, right: user.right)
+    return user.login
   }
 
   /// The answer to Authenticate: the credentials as in Basic authentication, so that every node
@@ -72,9 +72,11 @@ package struct EtcdAccess: Sendable {
     return token
   }
 
-  /// Whether a login under earlier rules still has its right.
+  /// Whether a login under earlier settings still has its right and its rules.
   func upholds(_ login: Login) -> Bool {
-    accounts.renewed(login).map { $0.right >= min(login.right, .write) } ?? false
+    accounts.renewed(login).map {
+      $0.right >= min(login.right, .write) && $0.permissions == login.permissions
+    } ?? false
   }
 
   func namespace(of login: Login) -> NamespaceName {

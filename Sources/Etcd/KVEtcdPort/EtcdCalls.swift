@@ -16,11 +16,12 @@ struct EtcdCalls: Sendable {
 
   /// - Parameter certifiedName: the common name in the client's certificate, if that is its login.
   mutating func begin(
-    _ method: EtcdMethod, by login: Login, certifiedName: String? = nil, isOpenEnded: Bool
+    _ method: EtcdMethod, by login: Login, from: String, certifiedName: String? = nil,
+    isOpenEnded: Bool
   ) throws(EtcdError) -> CallID {
     if isOpenEnded, isDraining { throw .stopped }
     let name: NamespaceName = access.namespace(of: login)
-    let id: CallID = front.begin(method, in: name, mayWrite: login.right >= .write)
+    let id: CallID = front.begin(method, in: name, by: login, from: from)
     if isOpenEnded { openEnded[id] = (login, name, certifiedName) }
     return id
   }
@@ -47,8 +48,8 @@ struct EtcdCalls: Sendable {
     return output
   }
 
-  /// Ends the streams of users who are gone, or have a lower right, another namespace or another
-  /// certificate. Ends all streams if logins are switched on or off.
+  /// Ends the streams of users who are gone, or have a lower right, other rules, another namespace
+  /// or another certificate. Ends all streams if logins are switched on or off.
   mutating func change(_ access: EtcdAccess) {
     let old = self.access
     self.access = access

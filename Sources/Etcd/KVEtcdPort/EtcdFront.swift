@@ -1,3 +1,4 @@
+import KVAccess
 import KVBasics
 import KVClerk
 import KVEtcdMessages
@@ -14,7 +15,7 @@ package struct CallID: Hashable, Comparable, Sendable {
 /// Serves etcd's API at one node, for all namespaces of the cluster. It knows messages of Protocol
 /// Buffers, but not how they travel.
 ///
-/// 1. ``begin(_:in:mayWrite:)``, ``receive(_:for:)`` and ``endRequests(of:)`` take a call.
+/// 1. ``begin(_:in:by:from:)``, ``receive(_:for:)`` and ``endRequests(of:)`` take a call.
 /// 2. ``advance(_:now:)`` sends what calls need through the clerk, and ``answered(_:_:)`` takes the
 ///    results.
 /// 3. ``next()`` returns the responses, as fast as the caller asks for them.
@@ -57,16 +58,12 @@ package struct EtcdFront: Sendable {
   struct Call: Sendable {
     let method: EtcdMethod
     let name: NamespaceName
-    let mayWrite: Bool
+    let login: Login
+    /// The address of the client.
+    let from: String
     var unanswered: Int = 0
     var hasAllRequests: Bool = false
     var isLongRange: Bool = false
-
-    /// Throws unless the client may do this. All that a call asks of a namespace comes here first,
-    /// and a watcher as a request for the history of its range.
-    func authorize(_ operation: NamespaceOperation) throws(EtcdError) {
-      guard mayWrite || !operation.isWrite else { throw .permissionDenied }
-    }
   }
 
   enum Purpose: Sendable {
@@ -85,6 +82,8 @@ package struct EtcdFront: Sendable {
   private var lastInternal: UInt64 = CallID.firstInternal
   /// For the answer to AuthStatus.
   var hasLogins: Bool = false
+  /// Refused requests and their clients' addresses, until the node takes them for its logs.
+  var denials: [(Denial, from: String)] = []
   var outputs: Queue<Output> = Queue()
   /// Those of each namespace that has had watchers here.
   var watches: [Watches] = []
@@ -125,12 +124,14 @@ package struct EtcdFront: Sendable {
 
   // Calls.
 
-  package mutating func begin(_ method: EtcdMethod, in name: NamespaceName, mayWrite: Bool)
+  package mutating func begin(
+    _ method: EtcdMethod, in name: NamespaceName, by login: Login = .everybody, from: String = ""
+  )
     -> CallID
   {
     callCount += 1
     let id: CallID = CallID(number: callCount)
-    calls[id] = Call(method: method, name: name, mayWrite: mayWrite)
+    calls[id] = Call(method: method, name: name, login: login, from: from)
     if method == .watch { watches[place(of: name)].open(id) }
     return id
   }
@@ -139,7 +140,7 @@ package struct EtcdFront: Sendable {
   /// Such calls leave room for those of users.
   mutating func beginPublicMemberList() throws(EtcdError) -> CallID {
     guard batches.count < Self.operationsMax / 2 else { throw .tooManyRequests }
-    return begin(.memberList, in: .standard, mayWrite: false)
+    return begin(.memberList, in: .standard)
   }
 
   mutating func makeInternalID() -> CallID {
@@ -170,8 +171,7 @@ package struct EtcdFront: Sendable {
       }
       let operation: NamespaceOperation = try call.method.operation(
         for: message, limits, newLease: newLease)
-      try call.authorize(operation)
-      ask(operation, in: call.name, bytes: message.count, for: .call(id))
+      ask(try authorize(operation, of: call), in: call.name, bytes: message.count, for: .call(id))
     } catch {
       end(id, with: error)
     }
@@ -180,8 +180,11 @@ package struct EtcdFront: Sendable {
   mutating func watch(_ request: WatchRequest, bytes: Int, on stream: CallID, for call: Call)
     throws(EtcdError)
   {
-    if let creation = request.create { try call.authorize(.changes(HistoryRequest(creation))) }
-    try watches[place(of: call.name)].take(request, bytes: bytes, of: stream)
+    // As in etcd, the other watchers of the stream go on.
+    let isDenied: Bool =
+      request.create.map { (try? authorize(.changes(HistoryRequest($0)), of: call)) == nil }
+      ?? false
+    try watches[place(of: call.name)].take(request, bytes: bytes, isDenied: isDenied, of: stream)
   }
 
   /// The client sends no more requests. The call ends when they are answered, and its watchers are
@@ -275,6 +278,7 @@ package struct EtcdFront: Sendable {
       if case .call(let id) = $0 { calls[id] != nil } else { true }
     }
     for (item, result) in ended {
+      if result.outcome == .failure(.permissionDenied) { noteForeignLease(for: item.purpose) }
       switch item.purpose {
       case .watch(let question): watches[place(of: item.name)].take(result, for: question)
       case .recipe(let id): take(result, forRecipe: id)

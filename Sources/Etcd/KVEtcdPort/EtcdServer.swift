@@ -1,3 +1,4 @@
+import KVAccess
 import KVAdmin
 import KVClerk
 import KVGRPC
@@ -81,6 +82,11 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
   package mutating func change(_ access: EtcdAccess) {
     calls.change(access)
     hasWork = true
+  }
+
+  /// The refused requests since the last call, with the addresses of their clients.
+  package mutating func takeDenials() -> [(Denial, from: String)] {
+    exchange(&calls.front.denials, with: [])
   }
 
   /// Fits what may wait for slow readers to the node's memory.

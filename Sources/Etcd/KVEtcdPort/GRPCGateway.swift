@@ -116,7 +116,8 @@ struct GRPCGateway: Sendable {
       isRemote: !isOfThisMachine(client.host), now: now)
     guard let method else { throw .notServed }
     let id: CallID = try etcd.begin(
-      method, by: login, certifiedName: token == nil ? client.certifiedName : nil,
+      method, by: login, from: client.from,
+      certifiedName: token == nil ? client.certifiedName : nil,
       isOpenEnded: method.isStreaming || method.waits)
     purposes[call] = .call(id)
     calls[id] = (call, method == .watch && request["hasleader"] != Array("true".utf8))

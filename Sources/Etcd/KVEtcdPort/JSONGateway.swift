@@ -41,7 +41,8 @@ struct JSONGateway<Resource: HTTPResource>: Sendable {
         try Self.respond(response, of: .authenticate, to: request.requester, &port)
       case .call(let method, let login):
         let messages: [[UInt8]] = try Self.messages(of: method, request.body, etcd.front.limits)
-        let id: CallID = try etcd.begin(method, by: login, isOpenEnded: method.waits)
+        let id: CallID = try etcd.begin(
+          method, by: login, from: request.from, isOpenEnded: method.waits)
         add(Call(requester: request.requester, method: method), as: id, messages, &etcd)
       case .publicMemberList:
         let id: CallID = try etcd.front.beginPublicMemberList()

@@ -27,7 +27,7 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
 
     init(_ operation: NamespaceOperation) {
       self =
-        switch operation {
+        switch operation.unlimited {
         case .changes(let request) where request.waits: .wait
         case .renew: .renewal
         default: operation.growsData ? .growth : operation.isWrite ? .cleanup : .read
@@ -54,9 +54,10 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
   mutating func add(_ item: Item) {
     (count, bytes) = (count + 1, bytes + item.bytes)
     let lane: Lane = Lane(item.operation)
-    guard lane != .wait, !item.mayBeUnknown,
+    guard lane != .wait,
       let last = unsent.lastIndex(where: {
-        $0.lane == lane && $0.items[0].name == item.name && !$0.items[0].mayBeUnknown
+        $0.lane == lane && $0.items[0].name == item.name
+          && $0.items[0].mayBeUnknown == item.mayBeUnknown
       }),
       unsent[last].items.count < NamespaceRequest.operationsMax,
       unsent[last].bytes + item.bytes <= Self.batchBytes
@@ -126,7 +127,8 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
 extension EtcdError {
   static let needsLargeNamespaces: Self = EtcdError(
     .failedPrecondition,
-    "shardkv: such a large request needs feature level \(FeatureLevel.largeNamespaces): "
+    "shardkv: so large a request, or the lease of a user with a prefix, "
+      + "needs feature level \(FeatureLevel.largeNamespaces): "
       + "'shardkv-cli upgrade' shows what to do")
   static let unexpectedAnswer: Self = EtcdError(
     .internal, "shardkv: the leader has answered another request")

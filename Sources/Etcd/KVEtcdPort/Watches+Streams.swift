@@ -5,10 +5,14 @@ import KVEtcdMessages
 extension Watches {
   mutating func open(_ id: CallID) { streams[id] = Stream() }
 
-  /// - Parameter size: that of the request, in bytes.
-  mutating func take(_ request: WatchRequest, bytes size: Int, of id: CallID) throws(EtcdError) {
+  /// - Parameters:
+  ///   - size: that of the request, in bytes.
+  ///   - isDenied: whether it would create a watcher that its user may not have.
+  mutating func take(_ request: WatchRequest, bytes size: Int, isDenied: Bool, of id: CallID)
+    throws(EtcdError)
+  {
     guard bytes + size < Self.bytesMax else { throw .tooManyRequests }
-    requests.append((id, request, size + 128))
+    requests.append((id, request, size + 128, isDenied))
     (bytes, hasNews) = (bytes + size + 128, true)
     streams[id]?.unanswered += 1
   }
@@ -63,11 +67,15 @@ extension Watches {
   /// Carries out the oldest requests, which arrived before the revision of this result was read.
   mutating func answerRequests(_ count: Int, _ result: NamespaceResult) {
     for _ in 0..<count {
-      guard let (id, request, size) = requests.popFirst() else { return }
+      guard let (id, request, size, isDenied) = requests.popFirst() else { return }
       bytes -= size
       if case .failure(let error) = result.outcome { end(id, with: error) }
       guard streams[id] != nil else { continue }
-      if let creation = request.create {
+      if isDenied {
+        let reason =
+          "rpc error: code = PermissionDenied desc = \(EtcdError.permissionDenied.message)"
+        refuseWatcher(in: id, revision: result.revision, because: reason)
+      } else if let creation = request.create {
         create(creation, in: id, revision: result.revision)
       } else if let number = request.cancel.flatMap({ streams[id]?.watchers[$0.id] }) {
         cancel(number, revision: result.revision)
@@ -90,12 +98,7 @@ extension Watches {
       : request.id != 0 && streams[id]?.watchers[request.id] != nil
         ? "mvcc: duplicate watch ID provided on the WatchStream"
         : bytes >= Self.bytesMax ? EtcdError.tooManyRequests.message : nil
-    if let refusal {
-      let response: EtcdFront.Output = output(to: id, id: -1, revision: revision) {
-        ($0.isCreated, $0.isCanceled, $0.reason) = (true, true, Array(refusal.utf8))
-      }
-      return outbox.append(.output(response))
-    }
+    if let refusal { return refuseWatcher(in: id, revision: revision, because: refusal) }
     var watcher: Watcher = Watcher(
       stream: id, id: request.id != 0 ? request.id : takeFreeID(of: id), request: request,
       span: span, next: request.start != 0 ? request.start : revision &+ 1)
@@ -110,6 +113,13 @@ extension Watches {
     index.insert(lastNumber, span)
     outbox.append(
       .output(output(to: id, id: watcher.id, revision: revision) { $0.isCreated = true }))
+  }
+
+  private mutating func refuseWatcher(in id: CallID, revision: Int64, because reason: String) {
+    let response: EtcdFront.Output = output(to: id, id: -1, revision: revision) {
+      ($0.isCreated, $0.isCanceled, $0.reason) = (true, true, Array(reason.utf8))
+    }
+    outbox.append(.output(response))
   }
 
   private mutating func takeFreeID(of id: CallID) -> Int64 {

@@ -67,7 +67,7 @@ struct Watches: Sendable {
   /// About the memory that watchers and ``requests`` take.
   var bytes: Int = 0
   /// Requests that need the present revision, in the order of their arrival.
-  var requests: Queue<(stream: CallID, request: WatchRequest, bytes: Int)> = Queue()
+  var requests: Queue<(stream: CallID, request: WatchRequest, bytes: Int, isDenied: Bool)> = Queue()
   /// The streams that have asked for progress, and the revision at that time.
   var progressRequests: [CallID: Int64] = [:]
 

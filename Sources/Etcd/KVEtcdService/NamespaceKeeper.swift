@@ -104,7 +104,7 @@ package struct NamespaceKeeper: Sendable {
     defer { counts = known }
     return NamespaceResult.all(of: request, scans: namespace.scans(of: request)) { operation in
       namespace.read(operation, level, counts: &known) { () throws(EtcdError) in
-        switch operation {
+        switch operation.unlimited {
         case .timeToLive(let id, let withKeys):
           try timeToLive(of: id, withKeys: withKeys, namespace, now: now).protobuf
         case .members: members.response(of: own, ownURL: ownURL).protobuf

@@ -38,8 +38,27 @@ extension Namespace {
     return keys
   }
 
-  private func forEachKey(ofLease id: Int64, _ body: (UnsafeRawBufferPointer) -> Bool) {
-    forEachRow(from: row(.attached, id.orderedBytes), below: end(of: .attached)) { place, _ in
+  /// Skips each range in one step, so the time does not grow with the keys of the lease.
+  func hasKey(ofLease id: Int64, outside spans: [KeySpan]) -> Bool {
+    var next: [UInt8]? = []
+    while let start = next {
+      var first: [UInt8]?
+      forEachKey(ofLease: id, from: start) { key in
+        first = Array(key)
+        return false
+      }
+      guard let first else { break }
+      guard let span = spans.first(where: { $0.contains(first) }) else { return true }
+      next = span.end
+    }
+    return false
+  }
+
+  private func forEachKey(
+    ofLease id: Int64, from start: [UInt8] = [], _ body: (UnsafeRawBufferPointer) -> Bool
+  ) {
+    forEachRow(from: row(.attached, id.orderedBytes + start), below: end(of: .attached)) {
+      place, _ in
       place.number(at: 0) == id && body(place.after(8))
     }
   }

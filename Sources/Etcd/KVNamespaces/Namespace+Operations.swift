@@ -69,6 +69,11 @@ extension Namespace {
     guard head.missingRows == 0 else { throw .beingRestored }
     switch operation {
     case .keys(let request): return try perform(request)
+    case .limited(let inner, let spans):
+      if inner.usedLeases.contains(where: { hasKey(ofLease: $0, outside: spans) }) {
+        throw .permissionDenied
+      }
+      return try outcome(of: inner, local)
     case .changes(let request): return events(request)
     case .size(let request): return try size(of: request)
     case .age(let id, let renewal, let milliseconds):

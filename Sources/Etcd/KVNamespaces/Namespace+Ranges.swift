@@ -118,7 +118,9 @@ extension Namespace {
 
   /// For each operation, how many keys it may go through without returning them.
   package func scans(of request: NamespaceRequest) -> [Int] {
-    request.operations.map { if case .keys(let operation) = $0 { scan(of: operation) } else { 0 } }
+    request.operations.map {
+      if case .keys(let operation) = $0.unlimited { scan(of: operation) } else { 0 }
+    }
   }
 
   private func scan(of operation: RequestOp) -> Int {

@@ -1,9 +1,12 @@
+import KVACL
 import KVAccess
 import KVAdmin
 import KVBasics
 import KVEtcdMessages
 import KVEtcdPort
 import KVHTTP
+import KVRedisCommands
+import KVShardMap
 
 /// Decides which requests are served, by their origin and login.
 struct AccessRules: Sendable {
@@ -56,14 +59,29 @@ struct AccessRules: Sendable {
         "WWW-Authenticate", "Basic realm=\"shardkv\", charset=\"UTF-8\"")
     }
     let resource = try wanted.get()
-    guard login.right >= resource.right else {
-      throw HTTPError(
-        status: 403, code: "notAllowed",
-        message: "this needs the right to \(resource.right), but \(login.text) may only "
-          + "\(login.right)")
-    }
+    if let denial = Self.denial(of: resource, for: login) { return .denied(denial) }
     if isRemote { try checkRemote(resource) }
+    if case .transaction = resource { return .transaction(login) }
     return resource
+  }
+
+  private static func denial(of resource: Resource, for login: Login) -> Denial? {
+    guard login.right < resource.right else { return login.permissions.flatMap(resource.denial) }
+    return Denial(
+      .command, resource.right.rawValue.utf8, user: login.name,
+      detail: "this needs the right to \(resource.right), but \(login.text) may only \(login.right)"
+    )
+  }
+
+  /// Checks a transaction whose body has arrived, by the rules that its user has now.
+  func denial(of transaction: TransactRequest, for login: Login) -> Denial? {
+    guard let login = accounts.renewed(login) else {
+      return Denial(.auth, "AUTH".utf8, user: login.name)
+    }
+    // The store refuses a transaction that has anything but commands on keys.
+    let commands = transaction.commands.lazy.compactMap { KeyedCommand($0) }
+    return Self.denial(of: .transaction(login), for: login)
+      ?? login.permissions?.denial(of: commands, if: transaction.conditions)
   }
 
   /// Throws 403 if a client on another machine wants data of a store without a password, as the

@@ -1,3 +1,4 @@
+import KVAccess
 import KVAdmin
 import KVBasics
 import KVClerk
@@ -21,7 +22,7 @@ import KVWire
 ///    ``answered(_:_:_:)`` take the results.
 /// 4. ``flush(into:_:)`` returns the responses.
 package struct HTTPAPI: Sendable {
-  /// What the node must do for a client. Each action has a result.
+  /// What the node must do for a client.
   package enum Action: Sendable {
     /// Report the state of this node with ``informed(_:_:)``.
     case report(Requester)
@@ -30,6 +31,8 @@ package struct HTTPAPI: Sendable {
     /// Carry out a linearizable read of the group, then call ``confirmed(_:_:leader:_:)`` or
     /// ``refused(_:_:)``.
     case read(Requester)
+    /// Record that the clients at these addresses were refused. They need no further answer.
+    case note([(Denial, from: String)])
   }
 
   /// An operation of the clerk for a client, which may have left by now.
@@ -116,8 +119,10 @@ package struct HTTPAPI: Sendable {
     }) {
       if let action = execute(request, &clerk) { return action }
     }
-    if etcd.hasWork || now.monotonic >= etcd.deadline { etcd.advance(&port, &clerk) }
-    return nil
+    guard etcd.hasWork || now.monotonic >= etcd.deadline else { return nil }
+    etcd.advance(&port, &clerk)
+    let denials = etcd.takeDenials()
+    return denials.isEmpty ? nil : .note(denials)
   }
 
   /// Returns what must be done on connections, and the new log lines.
@@ -183,9 +188,13 @@ package struct HTTPAPI: Sendable {
     case .health: return .read(requester)
     case .key(let key): execute(key, request.body, for: requester, &clerk)
     case .etcd(let route, _): etcd.execute(route, request, &port)
-    case .transaction:
+    case .denied(let denial): return refuse(request, denial)
+    case .transaction(let login):
       do throws(HTTPError) {
         let transaction = try TransactionRequest.request(request.body)
+        if let denial = access.denial(of: transaction, for: login) {
+          return refuse(request, denial)
+        }
         if let problem = transaction.size.problem(settings.sizes) {
           throw HTTPError(status: 400, code: "invalid", message: problem)
         }
@@ -200,6 +209,12 @@ package struct HTTPAPI: Sendable {
       }
     }
     return nil
+  }
+
+  private mutating func refuse(_ request: HTTPPort<Resource>.Request, _ denial: Denial) -> Action {
+    let error = HTTPError(status: 403, code: "notAllowed", message: denial.explanation)
+    port.respond(.failure(error), to: request.requester)
+    return .note([(denial.arriving(by: .http), request.from)])
   }
 
   /// When to give up a request for keys that starts now, in monotonic nanoseconds; `nil`: there are

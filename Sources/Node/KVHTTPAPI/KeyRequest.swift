@@ -1,3 +1,5 @@
+import KVACL
+import KVAccess
 import KVAdmin
 import KVBasics
 import KVClerk
@@ -78,6 +80,16 @@ package struct KeyRequest: Sendable {
           + "such as 500ms, 10s, 5m or 12h")
     }
     return number * unit
+  }
+
+  /// `nil`: the rules of a user allow it. A condition on the value reads the key.
+  func denial(by permissions: Permissions) -> Denial? {
+    switch action {
+    case .get: permissions.denial(of: "get", key: key, .read)
+    case .put: permissions.denial(of: "set", key: key, .write)
+    case .delete: permissions.denial(of: "del", key: key, .write)
+    case .change(_, let isDelete): permissions.denial(of: isDelete ? "del" : "set", key: key, .both)
+    }
   }
 
   /// The operation that carries out the request, unless it is a

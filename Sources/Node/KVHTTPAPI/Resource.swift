@@ -1,3 +1,4 @@
+import KVACL
 import KVAccess
 import KVAdmin
 import KVEtcdPort
@@ -16,7 +17,10 @@ enum Resource: HTTPResource {
   case metrics(MetricsPage.Format)
   case dashboard
   case key(KeyRequest)
-  case transaction
+  /// Its body decides whether the rules of this user allow it.
+  case transaction(Login = .everybody)
+  /// The user may not do what it asks.
+  case denied(Denial)
   case etcd(EtcdRoute, bodyBytesMax: Int)
 
   /// Throws 404 for an unknown path, and 405 for a method that its path does not have.
@@ -40,7 +44,7 @@ enum Resource: HTTPResource {
     case "/": self = .dashboard
     case TransactionRequest.path:
       guard head.method == "POST" else { throw .methodNotAllowed("POST") }
-      self = .transaction
+      self = .transaction()
       return
     default:
       throw HTTPError(
@@ -59,7 +63,8 @@ enum Resource: HTTPResource {
   var isOpen: Bool {
     switch self {
     case .liveness, .readiness: true
-    case .health, .status, .cluster, .settings, .metrics, .dashboard, .key, .transaction, .etcd:
+    case .health, .status, .cluster, .settings, .metrics, .dashboard, .key, .transaction, .etcd,
+      .denied:
       false
     }
   }
@@ -72,6 +77,21 @@ enum Resource: HTTPResource {
     case .transaction: .write
     case .key(let request): if case .get = request.action { .read } else { .write }
     default: .read
+    }
+  }
+
+  /// `nil`: the rules of a user allow it, as far as its head shows.
+  func denial(by permissions: Permissions) -> Denial? {
+    switch self {
+    case .key(let request): request.denial(by: permissions)
+    case .metrics: permissions.denial(of: "info")
+    case .status, .cluster, .settings, .dashboard:
+      permissions.showsAllKeys
+        ? permissions.denial(of: "info")
+        : Denial(
+          .key, "*".utf8, user: permissions.user,
+          detail: "this page names keys, so it needs a user who may read all of them")
+    case .liveness, .readiness, .health, .transaction, .etcd, .denied: nil
     }
   }
 

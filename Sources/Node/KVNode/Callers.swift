@@ -29,6 +29,8 @@ struct Callers: Sendable {
   private var batched: [AcceptedLink] = []
   /// Log lines about failed logins.
   var refusals = RareLine()
+  /// The same for requests that a user may not send.
+  var denials = RareLine()
   /// The last logged reason for refusing a hello, and when.
   private var helloRefusal = (reason: "", at: UInt64(0))
   /// How long a connection may stay open without a hello, or after its end.

@@ -36,15 +36,35 @@ extension Node {
     close(connection, nil)
   }
 
-  /// The refusal for a login without the right to this request; `nil`: it may be carried out.
-  func refusal(of request: ServiceRequest, for login: Login) -> Reply.Body? {
-    // A login with all rights needs no check.
-    guard login.right < .administer, login.right < request.right else { return nil }
-    return .refused(
-      .invalid(
-        Reason(
-          "\(login.text) only has the right to \(login.right): this needs the right to "
-            + "\(request.right)", .rightMissing)))
+  /// The request as it is carried out for a caller; `nil`: it was refused.
+  @inline(never)
+  mutating func authorize(_ request: ServiceRequest, of requester: Requester, _ link: AcceptedLink)
+    -> ServiceRequest?
+  {
+    let login = link.login
+    do throws(Denial) {
+      guard login.right >= request.right else {
+        let held = login.isLimited ? "is limited by rules" : "only has the right to \(login.right)"
+        throw Denial(
+          .command, request.right.rawValue.utf8, user: login.name,
+          detail: "\(login.text) \(held): this needs the right to \(request.right)")
+      }
+      guard let permissions = login.permissions else { return request }
+      return try request.limited(by: permissions)
+    } catch {
+      note(error.arriving(by: .native), from: link.from)
+      reply(requester, .refused(.invalid(Reason(error.explanation, .rightMissing))))
+      return nil
+    }
+  }
+
+  /// Records that the native or HTTP client at this address was refused.
+  @inline(never)
+  mutating func note(_ denial: Denial, from: String) {
+    tell(.denied(denial, from: from))
+    guard let omitted = callers.denials.admit(at: now.monotonic) else { return }
+    effects.events.append(
+      LogEvent(.warning, "refused \(from): \(denial.explanation)\(omitted)", audit: .refusal))
   }
 
   /// The hosts of all nodes that this one knows, as in their addresses.

@@ -39,6 +39,7 @@ extension Node {
     }
     while http.hasWork, let action = nextHTTPAction() {
       switch action {
+      case .note(let denials): for (denial, from) in denials { note(denial, from: from) }
       case .report(let requester): http.informed(requester, status())
       case .measure(let requester, let format, let ofMachine):
         http.measured(requester, MetricsPage(reading(), format, ofMachine: ofMachine).bytes)

@@ -51,18 +51,23 @@ struct Waiters: Sendable {
 extension Node {
   /// Takes a request of a client or another group.
   mutating func handle(_ message: Request, from link: AcceptedLink) {
-    let (connection, login) = (link.connection, link.login)
+    let connection = link.connection
     counters.requests += 1
     var requester = Requester(.native, connection, request: message.id)
     requester.operation = RequestOperation(message.body).rawValue
     requester.since = now.monotonic
     requester.isPatient = link.skipsQueue && link.level.confirmsPendingRequests
-    guard let request = ServiceRequest(message.body) else {
+    guard var request = ServiceRequest(message.body) else {
       return reply(requester, ServiceRequest.unreadable)
     }
-    if let refusal = refusal(of: request, for: login) { return reply(requester, refusal) }
+    // A login with all rights has no rules, and needs no check.
+    if link.login.right != .administer {
+      guard let allowed = authorize(request, of: requester, link) else { return }
+      request = allowed
+    }
     switch request {
-    case .native(.status): return reply(requester, .status(statusWithHistory()))
+    case .native(.status):
+      return reply(requester, .status(statusWithHistory().visible(to: link.login.permissions)))
     case .native(.membership(let command)): return handle(command, requester)
     case .native(.reach(let group, let record)): return reach(group, record, requester)
     case .peer(.withdrawal(let withdrawal), _, _):

@@ -81,9 +81,28 @@ package struct NodeAccess: Hashable, Sendable {
 }
 
 extension NodeSettings {
-  /// Warnings about logins at the port for nodes.
+  /// Warnings about logins.
   package var accessNotices: [NodeStatus.Notice] {
-    [certificateNotice, access.changeNotice].compactMap { $0 }
+    [certificateNotice, access.changeNotice, rulesNotice, passwordNotice].compactMap { $0 }
+  }
+
+  private var rulesNotice: NodeStatus.Notice? {
+    guard !access.requiresLogin, redis.accounts.users.contains(where: \.login.isLimited) else {
+      return nil
+    }
+    return NodeStatus.Notice(
+      "access",
+      "Users have rules, but the port for nodes gives native clients all keys without a login. Set "
+        + "--require-login.")
+  }
+
+  private var passwordNotice: NodeStatus.Notice? {
+    let names = redis.accounts.users.filter { $0.isEnabled && !$0.needsPassword }.map(\.login.text)
+    guard !names.isEmpty else { return nil }
+    return NodeStatus.Notice(
+      "access",
+      "The ACL file lets clients log in without a password as \(names.joined(separator: ", ")). "
+        + "Replace nopass with a password, or on with off.")
   }
 
   /// The warning that any certificate opens the port for nodes. There is none if only this machine

@@ -1,3 +1,4 @@
+import KVAccess
 import KVBasics
 import KVClerk
 import KVDiscovery
@@ -20,6 +21,8 @@ package enum ServiceEvent: Sendable {
   case levelChanged(FeatureLevel)
   /// Settings that only apply from the start keep their values.
   indirect case settingsChanged(NodeSettings)
+  /// Another port of the node has refused a request of the client at this address.
+  indirect case denied(Denial, from: String)
   /// `seed` is for the leader's random choices.
   case beganLeading(seed: UInt64)
   case endedLeading

@@ -339,6 +339,7 @@ extension ShardGroupService {
     evictor.check(machine, memory)
     takeScriptEffects()
     for (requester, script) in results.continued { transactions.resume(script, of: requester) }
+    for denial in results.denials { redis.note(scriptDenial: denial) }
     for line in results.lines {
       redis.log(LogEvent(line.isWarning ? .warning : .info, "a script: \(line.text)"))
     }

@@ -138,7 +138,7 @@ extension ShardGroupService {
     let inParts = reader.version != nil
     let reading: StateReader.Reading? =
       if case .keyspace(let question) = request {
-        read(question, inParts: inParts, now: now)
+        read(question, inParts: inParts && !reader.filtersKeys, now: now)
       } else {
         reads.read(request, inParts: inParts, &machine, &leadership, now: now, self.now)
       }

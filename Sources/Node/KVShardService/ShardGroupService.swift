@@ -127,6 +127,7 @@ package struct ShardGroupService: NodeService {
       migration.settings = Migration.Settings(new)
       redis.change(new.redis)
       sentinel.change(new.redis)
+    case .denied(let denial, let from): redis.record(denial, from: from)
     case .beganLeading(let seed): beginLeading(seed: seed)
     case .endedLeading: endLeading()
     case .mustCatchUp(let isCertain): migration.catchUp(isCertain: isCertain, now: now.monotonic)

@@ -7,7 +7,7 @@ import KVBasics
 package enum SiblingRequest: Hashable, Sendable {
   /// The counters of INFO.
   case counters
-  /// The Redis clients, and the slow log.
+  /// The Redis clients, the slow log and the denials.
   case clients
   /// The page of metrics.
   case metrics(isOpenMetrics: Bool)
@@ -23,6 +23,7 @@ package enum SiblingRequest: Hashable, Sendable {
   case unpause
   case resetStatistics
   case forgetSlowRequests
+  case forgetDenials
   /// A client of the sender has sent MONITOR. This is repeated for as long as there is one.
   case monitor
   /// Lines for those clients, with the sender's turn in monotonic nanoseconds.
@@ -60,6 +61,7 @@ package enum SiblingRequest: Hashable, Sendable {
     case .monitored(let lines, let time): add(12, [Int64(bitPattern: time)], [[lines]])
     case .invalidate(let id, let lists): add(13, [id], lists)
     case .remainingPause: add(14)
+    case .forgetDenials: add(15)
     }
   }
 
@@ -89,6 +91,7 @@ package enum SiblingRequest: Hashable, Sendable {
       self = .monitored(lists.first??.first ?? [], time: UInt64(bitPattern: time))
     case (13, let id?): self = .invalidate(id, lists)
     case (14, _): self = .remainingPause
+    case (15, _): self = .forgetDenials
     default: throw .malformed(field: "kind of request", offset: reader.offset)
     }
   }

@@ -17,9 +17,7 @@ extension StoreRequest {
       writer.kindOfWork(.transact)
       writer.numberedTransaction(request)
     case .commands, .multiExec, .restore:
-      // Every released program reads the form of level 0. The receiver chooses the form of its log.
-      let isUntouched = keyedCommands?.isTouching == false
-      var entry = entry(isUntouched ? .untouchedKeys : needsHigherLimits ? .largeValues : .zero)
+      var entry = entry(levelOfForm)
       writer.kindOfWork(keyedCommands?.isAtomic == true ? .atomicRun : .entry)
       writer.varint(entry.count)
       // A long entry has spare capacity, and moving it is faster than filling new memory.
@@ -41,6 +39,16 @@ extension StoreRequest {
       question.write(into: &writer)
     }
     return writer.bytes
+  }
+
+  /// The level that the receiver's program must know. Every released one reads the form of level 0,
+  /// and refuses that of a level above its own. The receiver chooses the form of its log.
+  private var levelOfForm: FeatureLevel {
+    if let commands = keyedCommands {
+      if commands.runsScript, commands.contains(where: \.hasRules) { return .userRules }
+      if !commands.isTouching { return .untouchedKeys }
+    }
+    return needsHigherLimits ? .largeValues : .zero
   }
 
   /// The request with the commands of several clients.
@@ -127,7 +135,7 @@ extension StoreRequest {
       return .unchanged(
         UnchangedKeys.Request(
           after: try reader.optionalBlob("key"), through: try reader.optionalBlob("key"),
-          since: try reader.varint("change")))
+          since: try reader.varint("change"), prefix: try reader.blob("prefix")))
     case 8:
       let least = try reader.varint("revision")
       guard least <= KeyspaceQuestion.leastRevisionMax else {
@@ -180,6 +188,7 @@ extension ByteWriter {
       optional(request.after)
       optional(request.through)
       varint(request.since)
+      blob(request.prefix)
     case .raiseRevisions(let least):
       u8(8)
       varint(least)

@@ -288,6 +288,15 @@ package struct KeyspaceQuestion: Equatable, Sendable {
   /// The numbers of the shards. The receiver must serve all of them.
   package var shards: Range<Int>
 
+  /// For a scan of one shard for the keys with a prefix: that prefix. The answer names no other
+  /// key, not even as the place to continue.
+  package var scannedPrefix: [UInt8]? {
+    guard shards.count == 1, case .scan(_, _, let pattern?) = topic,
+      let literal = GlobPattern.Literal(pattern), literal.isPrefix
+    else { return nil }
+    return literal.bytes
+  }
+
   package init(topic: Topic, shards: Range<Int>) {
     self.topic = topic
     self.shards = shards

@@ -194,7 +194,7 @@ struct ScriptFunctions {
       let arguments = LuaArguments(function: "acl_check_cmd", values: values)
       var request: [[UInt8]] = []
       for place in 1..<max(1, values.count + 1) { request.append(try arguments.text(place)) }
-      guard let isAllowed = ScriptStage.isAllowed(request) else {
+      guard let isAllowed = stage.pointee.isAllowed(request) else {
         throw LuaError("Invalid command passed to redis.acl_check_cmd()")
       }
       return [.boolean(isAllowed)]

@@ -42,8 +42,15 @@ extension ClientTable<RedisClient> {
   /// Gives all sessions the new accounts.
   /// - Returns: the clients that were taken out and must be closed, each with the reason.
   mutating func follow(_ accounts: Accounts) -> [(RedisClient, String)] {
-    var strangers: [ConnectionID] = []
-    forEach { if !$0.session.follow(accounts) { strangers.append($0.connection) } }
-    return strangers.compactMap { take($0) }.map { ($0, "its user may no longer log in") }
+    var closed: [(connection: ConnectionID, reason: String)] = []
+    forEach { client in
+      let before = client.permissions
+      if !client.session.follow(accounts) {
+        closed.append((client.connection, "its user may no longer log in"))
+      } else if client.permissions != before, !client.keepsPermissions {
+        closed.append((client.connection, "the new rules of its user forbid what it waits for"))
+      }
+    }
+    return closed.compactMap { connection, reason in take(connection).map { ($0, reason) } }
   }
 }

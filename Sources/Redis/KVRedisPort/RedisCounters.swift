@@ -1,3 +1,4 @@
+import KVAccess
 import KVDataCommands
 
 /// Counters since the start of the process or CONFIG RESETSTAT.
@@ -10,6 +11,7 @@ package struct RedisCounters: Sendable {
   package var protocolErrors: Int64 = 0
   package var dropped: Int64 = 0
   package var keys = KeyCounts()
+  var denials: [Denial.Cause: Int64] = [:]
   package var errors = ErrorCounts()
   var byCommand: CommandStatistics = CommandStatistics()
 }

@@ -46,6 +46,7 @@ extension RedisPort {
     var details = ServerDetails(
       information: adding(to: information, taken: client), link: client.link(at: now.monotonic),
       otherClients: others)
+    details.denials = denials
     var slowLog = server.slowLog
     client.siblingDetails.take()?.add(to: &details, &slowLog)
     details.slowRequests = slowLog.requests
@@ -76,6 +77,7 @@ extension RedisPort {
     information.expiredKeys = counters.keys.expired
     information.expiredFields = counters.keys.expiredFields
     information.evictedKeys = counters.keys.evicted
+    information.denials = counters.denials
     information.errorReplies = counters.errors.total
     information.errors = counters.errors.sorted.map { .init(word: $0.word, count: $0.count) }
     information.commands = counters.byCommand.sorted

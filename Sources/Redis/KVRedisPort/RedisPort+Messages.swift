@@ -1,3 +1,5 @@
+import KVACL
+import KVBasics
 import KVLinks
 import KVPorts
 import KVRESP
@@ -33,7 +35,7 @@ extension RedisPort {
     let own = execute(request)
     // Clients of a cluster ask each node, and add the answers.
     guard settings.routing == .proxy else {
-      finishTail(Self.reply(to: command, own), of: client)
+      finishTail(Self.reply(to: command, client.visible(own, to: command)), of: client)
       return .answered
     }
     return .action(.tellNodes(requester, request, own))
@@ -67,7 +69,7 @@ extension RedisPort {
     if case .publish = command, case .counts(let counts) = answer {
       finishTail(counts.flatMap { style.bytes(.integer(Int64($0))) }, of: client)
     } else {
-      finishTail(Self.reply(to: command, answer), of: client)
+      finishTail(Self.reply(to: command, client.visible(answer, to: command)), of: client)
     }
     leave(client)
   }
@@ -150,10 +152,10 @@ extension RedisPort {
       let answer = message.bytes(for: subscription)
       lazy var push = [UInt8(ascii: ">")] + answer.dropFirst()
       for subscriber in subscribers {
-        let version =
-          subscriber == publisher?.connection
-          ? publisher?.session.version : clients.client(of: subscriber)?.session.version
-        self.push(version == .three ? push : answer, to: subscriber)
+        let client =
+          subscriber == publisher?.connection ? publisher : clients.client(of: subscriber)
+        guard client?.permissions?.shows(message) ?? true else { continue }
+        self.push(client?.session.version == .three ? push : answer, to: subscriber)
       }
       count += subscribers.count
     }

@@ -1,4 +1,3 @@
-import KVAccess
 import KVLinks
 import KVRESP
 import KVRedisCommands
@@ -72,7 +71,7 @@ extension RedisPort {
     for monitor in monitors where monitor != sender {
       // The user may have lost the right since. No line may overtake the answer to MONITOR.
       guard let client = clients.client(of: monitor), client.awaitedConfirmations == 0,
-        client.session.login?.right == .administer
+        client.mayMonitor
       else { continue }
       push(lines, to: client)
     }

@@ -198,6 +198,7 @@ extension RedisPort {
       let (limit, time): (Int, UInt64) = (settings.wrongPasswordsMax, now.monotonic)
       events += wrongPasswords.note(of: client, limit: limit, now: time)
     }
+    if !client.session.denials.isEmpty { noteDenials(of: client) }
     execute(step.effects, of: client)
   }
 
@@ -303,6 +304,7 @@ extension RedisPort {
       case .unpause: everywhere(.unpause)
       case .resetStatistics: everywhere(.resetStatistics)
       case .forgetSlowRequests: everywhere(.forgetSlowRequests)
+      case .forgetDenials: everywhere(.forgetDenials)
       case .unblock(let id, let withError): everywhere(.unblock(id, withError: withError))
       case .track: followTracking(of: client)
       case .monitor: followMonitoring(of: client)

@@ -20,6 +20,9 @@ extension RedisPort {
 
     /// The version of the protocol for the next answer; `nil`: the client wants none.
     package var version: RESPVersion? { client.pipeline.nextVersion }
+
+    /// Whether the port must see the names in the answer to KEYS, so that it cannot be streamed.
+    package var filtersKeys: Bool { client.permissions != nil }
   }
 
   /// Takes out the client that waits for a read; `nil`: there is none any more.
@@ -212,7 +215,7 @@ extension RedisPort {
         client.pipeline.sweep?.question = nil
         stall(client)
       } else {
-        continueSweep(with: result, of: command, for: client)
+        continueSweep(with: client.visible(result), of: command, for: client)
       }
     default:
       fail(

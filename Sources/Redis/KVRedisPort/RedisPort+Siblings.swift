@@ -1,3 +1,4 @@
+import KVACL
 import KVBasics
 import KVLinks
 import KVPorts
@@ -18,7 +19,9 @@ struct SiblingDetails: Sendable {
     for bytes in counters { try? details.information.add(counters: bytes) }
     for bytes in clients {
       var reader = ByteReader(bytes)
-      guard let log = try? SlowLog(from: &reader) else { continue }
+      guard let log = try? SlowLog(from: &reader), let denials = try? DenialLog(from: &reader)
+      else { continue }
+      details.denials.add(denials)
       slowLog.add(log)
       while let client = try? ClientDescription(from: &reader) {
         details.otherClients.append(client)
@@ -87,7 +90,8 @@ extension RedisPort {
     if request.isWord("INFO", at: 0) { return [.counters] }
     let concernsOthers =
       request.isWord("CLIENT", at: 0)
-      ? !request.isWord("INFO", at: 1) : request.isWord("SLOWLOG", at: 0)
+      ? !request.isWord("INFO", at: 1)
+      : request.isWord("SLOWLOG", at: 0) || request.isWord("ACL", at: 0)
     return concernsOthers ? [.clients] : []
   }
 
@@ -166,6 +170,7 @@ extension RedisPort {
     case .clients:
       var writer = ByteWriter()
       server.slowLog.write(to: &writer)
+      denials.write(to: &writer)
       clients.forEach { $0.session.description($0.link(at: now.monotonic)).write(to: &writer) }
       return writer.bytes
     case .close(let ids): closeClients(Set(ids))
@@ -180,6 +185,7 @@ extension RedisPort {
     case .remainingPause: return remainingPause
     case .resetStatistics: counters = RedisCounters()
     case .forgetSlowRequests: server.slowLog.removeAll()
+    case .forgetDenials: denials.removeAll()
     case .monitor: siblings.noteMonitor(now: now.monotonic)
     case .monitored(let lines, let time):
       siblings.hold(.init(bytes: lines, time: time), now: now.monotonic)

@@ -89,7 +89,9 @@ extension RedisPort {
         changed[reader, default: []].append(key)
       }
     }
-    for connection in server.tracking.broadcasters { changed[connection] = keys }
+    for connection in server.tracking.broadcasters {
+      changed[connection] = clients.client(of: connection)?.visible(changes: keys)
+    }
     for (connection, keys) in changed.sorted(by: { $0.key < $1.key }) {
       guard let client = clients.take(connection) else { continue }
       if connection == writer, client.session.tracking?.ignoresOwn == true {

@@ -1,3 +1,4 @@
+import KVACL
 import KVBasics
 import KVDataCommands
 import KVLinks
@@ -126,6 +127,8 @@ package struct RedisPort: Sendable {
   var events: [LogEvent] = []
   var wrongPasswords: WrongPasswords = WrongPasswords(of: "Redis client")
   private var slowClients = RareLine()
+  var denials = DenialLog()
+  var denialLine = RareLine()
   /// Messages from transactions and scripts that other nodes must get.
   var outgoing: [ChannelMessage] = []
   /// The clients that have sent MONITOR.
@@ -331,7 +334,9 @@ package struct RedisPort: Sendable {
     if let line = settings.refusal(of: state.host, excess: clients.excess(from: state.host)) {
       return refuse(connection, line)
     }
-    let session = RedisSession(id: clientIDs.next(at: now.wall), settings: server.settings)
+    let session = RedisSession(
+      id: clientIDs.next(at: now.wall), settings: server.settings,
+      isLocal: isOfThisMachine(state.host))
     let limits = settings.requestLimits(isLoggedIn: session.isAuthenticated)
     clients.add(RedisClient(state, to: addressForClients, session: session, limits))
     siblings.askForPauseOnce()

@@ -1,3 +1,4 @@
+import KVBasics
 import KVLinks
 import KVRedisCommands
 

@@ -1,3 +1,4 @@
+import KVACL
 import KVAccess
 import KVRESP
 import KVRedisCommands
@@ -69,7 +70,7 @@ extension RedisSession {
   private mutating func reset(_ settings: RedisServerSettings) {
     discard()
     version = .two
-    login = settings.accounts.asksForLogin ? nil : .everybody
+    (login, isAnonymous) = (settings.accounts.anonymousLogin(isLocal: isLocal), true)
     name = []
     database = 0
     tracking = nil
@@ -170,7 +171,11 @@ extension RedisSession {
     case .track(let options):
       if var options {
         let target = options.redirection
-        if target != 0, !clients(facts).contains(where: { $0.id == target }) {
+        // Otherwise a user with rules could send messages to the clients of others.
+        let user = login?.permissions?.user
+        if target != 0,
+          !clients(facts).contains(where: { $0.id == target && (user == nil || $0.user == user) })
+        {
           throw CommandError("ERR The client ID you want redirect to does not exist")
         }
         try options.check(after: tracking)
@@ -260,7 +265,14 @@ extension RedisSession {
           InfoReply(details(facts).information, facts.settings, database: database)
             .bytes(sections)))
     case .access(let command):
-      return .answer(command.reply(login, facts.settings.accounts))
+      return .answer(command.reply(login, facts.settings.accounts, database: database))
+    case .denials(let count):
+      let now = UInt64(clamping: facts.wallMicroseconds / 1_000)
+      return .answer(details(facts).denials.reply(count: count, now: now))
+    case .forgetDenials:
+      var decided = Decided.answer(.ok)
+      decided.effects = [.forgetDenials]
+      return decided
     case .slowRequests(let most):
       return .answer(.array(details(facts).slowRequests.prefix(most).map(\.reply)))
     case .slowRequestCount: return .answer(.integer(Int64(details(facts).slowRequests.count)))
@@ -295,7 +307,7 @@ extension RedisRequest {
   func tellsDetails(inTransaction: Bool) -> Bool {
     switch self {
     case .server(.info), .server(.role), .server(.lastSave), .server(.memoryReport),
-      .server(.groupID), .server(.slowRequests), .server(.slowRequestCount):
+      .server(.groupID), .server(.slowRequests), .server(.slowRequestCount), .server(.denials):
       true
     // Otherwise the answer requires waiting.
     case .server(.wait): inTransaction

@@ -226,7 +226,7 @@ extension RedisSession {
       let keys = queued.description.keys(in: queued.arguments)
       let request = try RedisRequest(queued.description, keys)
       guard case .keyed(let command) = request else { return .local(request) }
-      commands.append(command)
+      commands.append(withRules(command))
       return .stored
     } catch {
       return .refused(error)

@@ -16,11 +16,19 @@ package struct RedisSession: Sendable {
   package let id: Int64
   package internal(set) var version = RESPVersion.two
   /// The client's login; `nil`: the client can only log in.
-  package internal(set) var login: Login?
+  package internal(set) var login: Login? { didSet { plainRight = login?.plainRight } }
+  /// Stored, because each request asks, and would copy the login.
+  private var plainRight: Right?
   /// Whether clients had to log in when this one connected.
-  private let isLoginRequired: Bool
+  let isLoginRequired: Bool
+  /// Whether the client is on the server's own machine.
+  let isLocal: Bool
+  /// Whether the client has proved no password.
+  var isAnonymous = true
+  /// The latest denial, until the server takes it for its logs.
+  package var denials: [Denial] = []
   /// The number of failed logins.
-  package private(set) var wrongPasswords = 0
+  package internal(set) var wrongPasswords = 0
   /// Whether replicas may answer (READONLY).
   package internal(set) var isReadOnly = false
   /// The setting of CLIENT NO-EVICT.
@@ -99,41 +107,20 @@ package struct RedisSession: Sendable {
     case refused(CommandError)
   }
 
-  package init(id: Int64, settings: RedisServerSettings) {
-    self.id = id
+  package init(id: Int64, settings: RedisServerSettings, isLocal: Bool = false) {
+    (self.id, self.isLocal) = (id, isLocal)
     isLoginRequired = settings.accounts.asksForLogin
-    login = isLoginRequired ? nil : .everybody
+    login = settings.accounts.anonymousLogin(isLocal: isLocal)
+    plainRight = login?.plainRight
   }
 
   /// The name that the client has given; empty: none.
   package var clientName: [UInt8] { name }
-  package var isAuthenticated: Bool { login != nil }
+  package var isAuthenticated: Bool { if case .some = login { true } else { false } }
   package var mayWrite: Bool { login.map { $0.right >= .write } ?? false }
 
   /// The name of the latest command if it changes or manages the server, for the audit log.
   package var administration: String? { isAdministration ? command : nil }
-
-  mutating func logIn(_ credentials: Credentials, _ facts: some ServerFacts)
-    throws(CommandError)
-  {
-    let now = UInt64(clamping: facts.wallMicroseconds / 1_000)
-    guard wrongPasswords < facts.settings.wrongPasswordsMax,
-      let login = facts.settings.accounts.logIn(credentials.user, credentials.password, at: now)
-    else {
-      wrongPasswords += 1
-      throw CommandError("WRONGPASS invalid username-password pair or user is disabled.")
-    }
-    self.login = login
-  }
-
-  /// New accounts are in force. Returns whether the client may stay connected.
-  package mutating func follow(_ accounts: Accounts) -> Bool {
-    // With logins a client is admitted for its password, and without them for its address.
-    guard accounts.asksForLogin == isLoginRequired else { return false }
-    guard let login else { return true }
-    self.login = accounts.renewed(login)
-    return self.login != nil
-  }
 
   /// The style of the next answer.
   @inline(__always)
@@ -157,7 +144,7 @@ package struct RedisSession: Sendable {
   /// The right with which the client can use ``KeyedCommand/init(_:right:)`` instead of
   /// ``receive(_:_:)`` for its next requests; `nil`: it cannot.
   @inline(__always)
-  package var directRight: Right? { isPlain ? login?.right : nil }
+  package var directRight: Right? { isPlain ? plainRight : nil }
 
   /// Notes the last of the commands that were taken with ``directRight``.
   package mutating func note(_ command: CommandFacts) {
@@ -295,12 +282,7 @@ package struct RedisSession: Sendable {
   {
     let description = try CommandTable.standard.command(for: arguments)
     command = description.name
-    if !description.flags.contains(.noAuth) {
-      guard let login else { throw CommandError("NOAUTH Authentication required.") }
-      guard login.right >= description.right else {
-        throw .noPermission(description.name)
-      }
-    }
+    if !description.flags.contains(.noAuth) { try authorize(description, arguments) }
     if description.name == "debug", !facts.settings.allowsDebug {
       throw CommandError("ERR DEBUG command not allowed: this server was started without it")
     }
@@ -366,7 +348,7 @@ package struct RedisSession: Sendable {
     switch request {
     case .keyed(let command):
       let mayBeStale = isReadOnly && description.mayBeStale
-      return Decided(.run(command, mayBeStale: mayBeStale))
+      return Decided(.run(withRules(command), mayBeStale: mayBeStale))
     case .keyspace(let command): return Decided(.runOnAll(command))
     case .transaction(let command): return try execute(command, facts)
     case .connection(let command): return try execute(command, facts)

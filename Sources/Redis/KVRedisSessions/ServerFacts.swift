@@ -1,3 +1,4 @@
+import KVACL
 import KVRESP
 import KVRedisCommands
 
@@ -33,6 +34,7 @@ package struct ServerDetails: Sendable {
   package var otherClients: [ClientDescription]
   /// The latest slow requests, the newest first.
   package var slowRequests: [SlowRequest] = []
+  package var denials = DenialLog()
 
   package init(
     information: InfoFacts, link: ClientDescription.Link, otherClients: [ClientDescription]

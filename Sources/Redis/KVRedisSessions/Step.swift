@@ -48,6 +48,7 @@ package enum SessionEffect: Hashable, Sendable {
   case unsubscribe
   case resetStatistics
   case forgetSlowRequests
+  case forgetDenials
   /// End the wait of this other connection in a blocking command.
   case unblock(Int64, withError: Bool)
   /// The connection's ``RedisSession/tracking`` has changed.

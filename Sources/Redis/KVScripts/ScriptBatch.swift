@@ -1,3 +1,4 @@
+import KVAccess
 import KVBasics
 import KVDataCommands
 import KVPorts
@@ -141,6 +142,7 @@ package struct ScriptBatch: Sendable {
       continued: continued,
       entry: isSlow ? nil : run.stage.entry, messages: run.stage.published, lines: run.stage.lines,
       counts: run.counts, keyCounts: run.stage.keyCounts, readKeys: run.stage.readKeys)
+    ran.denials = run.stage.denials
     (ran.hasFirstYielded, ran.postponed, ran.replyBytes) = (
       hasFirstYielded, postponed, run.replyBytes
     )
@@ -186,6 +188,7 @@ package struct ScriptResults: Sendable {
   let messages: [ChannelMessage]
   /// What the scripts have written to the log, also those that run again.
   package let lines: [ScriptStage.Line]
+  package var denials: [Denial] = []
   /// How many scripts have run to their end, and how many were ended.
   let counts: (finished: Int, ended: Int)
   let keyCounts: KeyCounts

@@ -1,3 +1,4 @@
+import KVAccess
 import KVRESP
 import KVRedisCommands
 
@@ -171,6 +172,11 @@ package struct InfoReply {
       ("latest_fork_usec", "0"),
       ("total_error_replies", "\(facts.errorReplies)"),
       ("unexpected_error_replies", "\(facts.protocolErrors)"),
+      ("acl_access_denied_auth", "\(facts[denied: .auth])"),
+      ("acl_access_denied_cmd", "\(facts[denied: .command])"),
+      ("acl_access_denied_key", "\(facts[denied: .key])"),
+      ("acl_access_denied_channel", "\(facts[denied: .channel])"),
+      ("acl_access_denied_db", "\(facts[denied: .database])"),
     ]
   }
 

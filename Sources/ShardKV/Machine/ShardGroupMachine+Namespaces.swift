@@ -60,7 +60,7 @@ extension ShardGroupMachine {
       }
     }
     let leases: [Int64] = request.operations.compactMap { operation in
-      switch operation {
+      switch operation.unlimited {
       case .grant(let id, _), .renew(let id), .revoke(let id), .expire(let id, _): id
       default: nil
       }

@@ -60,6 +60,7 @@ extension ScriptRun {
     let command = script.commands[place]
     var own = ScriptRun(stage.withoutKeys(time: script.time, seed: script.seed(at: place)))
     own.stage.wantKeys(for: script.commands)
+    own.stage.permissions = stage.permissions
     own.stage.mayYield = stage.mayYield || stage.onlyReads
     script.planner.beginScript(command)
     // With a second reference to the planner, each script would copy all steps.
@@ -68,6 +69,7 @@ extension ScriptRun {
     let outcome = own.runScript(command, &engine)
     if let planner = own.stage.planner.take() { script.planner = planner }
     script.planner.endScript()
+    stage.permissions = own.stage.permissions
     if own.stage.obstacle == .yielded {
       for text in own.stage.evaluated { stage.addEvaluated(text) }
       noteYield()
@@ -80,6 +82,7 @@ extension ScriptRun {
     counts = (counts.finished + own.counts.finished, counts.ended + own.counts.ended)
     for text in own.stage.texts + own.stage.evaluated { stage.addEvaluated(text) }
     for line in own.stage.lines { stage.log(Array(line.text.utf8), isWarning: line.isWarning) }
+    stage.note(own.stage.denials)
     if own.isOver, case .error(let text, _) = reply {
       script.failure = (CommandError(text: text), place)
       return false

@@ -31,7 +31,7 @@ package struct ScriptCall: Sendable {
   /// The call of EVAL or one of its variants.
   init(text: [UInt8], digest: SHA1, _ command: KeyedCommand) {
     (self.text, self.digest) = (text, digest)
-    (request, keyPlaces) = (command.arguments, 3..<3 + command.facts.keyPlaces.count)
+    (request, keyPlaces) = (command.argumentsWithoutRules, 3..<3 + command.facts.keyPlaces.count)
   }
 
   package var keys: ArraySlice<[UInt8]> { keyPlaces.map { Array(bytes[range(ofKey: $0)]) }[...] }

@@ -213,6 +213,11 @@ package struct ScriptRun: Sendable {
     let arguments = command.arguments
     let place = stage.place(of: command)
     guard case .served = place else { return place.outcome }
+    do throws(CommandError) {
+      try stage.permissions.begin(command)
+    } catch {
+      return .reply(.error(error.text))
+    }
     let mark = stage.mark
     stage.begin(
       isReadOnly: isReadOnly || command.description.flags.contains(.readOnly),

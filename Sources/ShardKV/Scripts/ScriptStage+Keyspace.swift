@@ -1,3 +1,5 @@
+import KVACL
+import KVBasics
 import KVRESP
 import KVRedisCommands
 
@@ -20,7 +22,7 @@ extension ScriptStage {
       let (found, next) = machine.scan(
         from: .init(), looks: .max, pattern: options.pattern.map { GlobPattern($0) },
         database: database, kind: options.type, now: time)
-      return next == nil ? .array([.bulk("0"), .array(found.map { .bulk($0) })]) : Self.tooMany
+      return next == nil ? .array([.bulk("0"), .array(visible(found))]) : Self.tooMany
     case .flush, .swap, .countInSlot, .inSlot, .statistics, .scripts, .functionCounts,
       .notify:
       return .error(Self.notAllowed)
@@ -31,7 +33,13 @@ extension ScriptStage {
     machine.keys(
       matching: GlobPattern(pattern), database: database, now: time,
       bytesMax: machine.replyBytesMax
-    ).map { $0.map { .bulk($0) } }
+    ).map(visible)
+  }
+
+  private func visible(_ keys: [[UInt8]]) -> [RESPReply] {
+    keys.filter { permissions.current?.shows(key: $0, database: database) ?? true }.map {
+      .bulk($0)
+    }
   }
 
   private static let tooMany = RESPReply.error("ERR the names of all keys are too long together")

@@ -1,3 +1,5 @@
+import KVACL
+import KVAccess
 import KVBasics
 import KVDataCommands
 import KVKeyspace
@@ -42,6 +44,7 @@ package struct ScriptStage: Sendable {
   var evaluated: [[UInt8]] = []
   private var messages: [ChannelMessage] = []
 
+  var permissions = ScriptPermissions()
   /// Whether the present script may only read.
   package var isReadOnly = false
   /// The database that the present script has selected.
@@ -186,7 +189,9 @@ package struct ScriptStage: Sendable {
   }
 
   package private(set) var lines: [Line] = []
-  private static let linesMax = 100
+  /// The first calls that the rules of their users have refused.
+  package internal(set) var denials: [Denial] = []
+  static let linesMax = 100
   private static let lineBytesMax = 1_024
 
   /// Adds a line to the server's log; a stage has room for a few.
@@ -201,11 +206,6 @@ package struct ScriptStage: Sendable {
 
   // Commands.
 
-  /// Whether scripts may use a command; `nil`: there is none.
-  package static func isAllowed(_ arguments: [[UInt8]]) -> Bool? {
-    CommandTable.standard.lookUp(RESPRequest(arguments)).map { $0.right < .administer }
-  }
-
   /// Carries out a command of a script.
   package mutating func call(_ words: [[UInt8]]) -> RESPReply { call(request: RESPRequest(words)) }
 
@@ -218,6 +218,7 @@ package struct ScriptStage: Sendable {
     if let refusal = refusal(of: description, argumentCount: arguments.count) {
       return .error(refusal)
     }
+    if case .some = permissions.current, let error = deny(description, arguments) { return error }
     if refusesGrowth, description.flags.contains(.denyOOM) {
       // Clients retry after this error, so the earlier writes, such as a pop, must not stay.
       if hasWritten { refusal = CommandError("\(Self.outOfMemory) Nothing was changed") }

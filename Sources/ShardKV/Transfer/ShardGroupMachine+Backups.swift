@@ -23,6 +23,9 @@ extension ShardGroupMachine {
     let soon = now + 10_000
     shards[shard.index].keys.map.forEach(after: request.after) { element in
       if request.through?.lexicographicallyPrecedes(element.key) == true { return false }
+      guard element.key.starts(with: request.prefix) else {
+        return element.key.lexicographicallyPrecedes(request.prefix)
+      }
       let (marks, value) = (element.marks, element.value)
       if marks.modified <= request.since, marks.isAlive(at: soon),
         marks.kind != .hash || CollectionValue.firstDeadline(ofHash: value) >= soon,

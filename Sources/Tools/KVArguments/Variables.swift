@@ -26,7 +26,7 @@ extension CommandLineTable {
 /// What the programs and the project's scripts read, without `SHARDKV_`: each program sees the
 /// variables of all the others. A test compares it with what they do read.
 private let knownVariables = """
-  ADOPT CORES GROUPS REPLICAS ZONE
+  ACL_FILE ADOPT CORES GROUPS REPLICAS ZONE
   ABSENT ACCEPT_COPY ADVERTISE CHECK CLIENTS CLOCK_DRIFT_MAX CLUSTER CLUSTER_ID COMMAND_MAX
   CONFIG CONFIRM CREATE
   CONTROLLERS DATA DATA_SIZE DETAILS DISK_RESERVE DRY_RUN ELECTION_TIMEOUT ENDPOINTS

@@ -12,6 +12,16 @@ package enum Secret {
   package static func read(
     _ file: String, _ name: String, of flag: String, _ program: String
   ) throws(UsageError) -> [UInt8] {
+    // UTF-16 takes twice as many bytes, and a byte order mark.
+    let saved = try contents(of: file, max: 2 * bytesMax + 4, name, of: flag, program)
+    return try checked(
+      firstLine(ofSaved: saved), name, in: "\(file) (--\(flag))", shown: file, program)
+  }
+
+  /// The first bytes of a file with secrets, with the same checks of who can read it.
+  package static func contents(
+    of file: String, max count: Int, _ name: String, of flag: String, _ program: String
+  ) throws(UsageError) -> [UInt8] {
     let descriptor = open(file, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else {
       throw UsageError("cannot read \(file) (--\(flag)): \(String(cString: strerror(errno)))")
@@ -30,9 +40,7 @@ package enum Secret {
         "\(program): warning: every user of this machine can read the \(name) in \(file)\n",
         on: STDERR_FILENO)
     }
-    // UTF-16 takes twice as many bytes, and a byte order mark.
-    let line = firstLine(ofSaved: Files.bytes(of: descriptor, max: 2 * bytesMax + 4) ?? [])
-    return try checked(line, name, in: "\(file) (--\(flag))", shown: file, program)
+    return Files.bytes(of: descriptor, max: count) ?? []
   }
 
   /// Reads a secret from the first line of an environment variable; `nil`: it is not set.

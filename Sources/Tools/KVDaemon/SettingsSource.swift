@@ -11,6 +11,8 @@ package struct SettingsSource {
   private let table: SettingsTable
   private var file = WatchedFiles()
   private var secrets = WatchedFiles()
+  /// Which of the secrets is the ACL file.
+  private var aclFile: String?
   private var certificates = WatchedFiles()
   /// A change that was noticed, and is reported when the files have come to rest.
   private var pendingChange: String?
@@ -34,7 +36,7 @@ package struct SettingsSource {
   private mutating func noteChanges() -> Bool {
     let changes = [
       file.haveChanged() ? "the settings file" : nil,
-      secrets.haveChanged() ? "a password file" : nil,
+      secrets.haveChanged() ? (aclFile == nil ? "a password file" : "a password or ACL file") : nil,
       certificates.haveChanged() ? "a certificate or key" : nil,
     ]
     guard let first = changes.compactMap(\.self).first else { return false }
@@ -60,9 +62,10 @@ package struct SettingsSource {
     hasEndMark = content?.hasEndMark ?? true
     let reading = table.reading(command, file: content)
     secrets = WatchedFiles(reading.settings.secretFiles)
+    aclFile = reading.settings.has("acl-file") ? reading.settings["acl-file"] : nil
     certificates = WatchedFiles(reading.settings.tlsFiles)
     for path in secrets.paths where knownSecrets[path] == nil {
-      knownSecrets[path] = SavedSecret(at: path)
+      knownSecrets[path] = SavedSecret(at: path, isACLFile: path == aclFile)
     }
     return reading
   }
@@ -83,11 +86,12 @@ package struct SettingsSource {
     }
     var saved: [String: SavedSecret] = [:]
     for path in secrets.paths {
-      let secret = SavedSecret(at: path)
+      let secret = SavedSecret(at: path, isACLFile: path == aclFile)
       if let former = knownSecrets[path], secret.mayBeCut(after: former) {
+        let part = secret.isACLFile ? "last line" : "short password"
         throw Failure(
           .configuration,
-          "the short password in \(path) may be incomplete. If it is whole, end it with a newline")
+          "the \(part) in \(path) may be incomplete. If it is whole, end it with a newline")
       }
       saved[path] = secret
     }

@@ -12,18 +12,18 @@ extension EffectiveSettings {
   package func protections(missingFrom new: EffectiveSettings) -> [String] {
     let mutual = ["tls-redis", "tls-http"].filter { has($0) && self[$0] == "mutual" }
     var names = (Self.protections.filter(isInUse) + mutual).filter { !new.isGiven($0) }
-    let logins = ["users", "redis-password-file", "password-file"]
+    let logins = ["users", "acl-file", "redis-password-file", "password-file"]
     if !logins.contains(where: new.isInUse) { names += logins.filter(isInUse) }
     if has("routes"), Self.isCut(new.tables("routes"), from: tables("routes")) {
       names.append("the end of the routes")
     }
     // Only the last user can be incomplete.
-    if has("users"), let last = new.tables("users").last, last.has("namespace"),
-      !last.isGiven("namespace"), let name = last["name"],
-      tables("users").contains(where: { $0["name"] == name && $0["namespace"] != last["namespace"] }
-      )
+    if has("users"), let last = new.tables("users").last, let name = last["name"],
+      let old = tables("users").first(where: { $0["name"] == name })
     {
-      names.append("the namespace of \(name)")
+      names += ["namespace", "rules"]
+        .filter { last.has($0) && !last.isGiven($0) && old[$0] != last[$0] }
+        .map { "the \($0) of \(name)" }
     }
     return names
   }

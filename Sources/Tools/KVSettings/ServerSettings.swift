@@ -150,6 +150,11 @@ package enum ServerSettings {
         + "that this one knows are not counted."),
     AccessSettings.users(with: [
       Setting(
+        "rules", in: "users", .text, value: "RULES", example: "~shop:* &shop:* +@all -@dangerous",
+        help:
+          "Instead of a right: the keys, channels, commands and databases that the user may use, "
+          + "as in Redis' ACL SETUSER. etcd~PREFIX* allows keys of its namespace."),
+      Setting(
         "namespace", in: "users", .text, value: "NAME", default: "default",
         help: "The keys, revisions and leases that the user has in etcd's API."),
       Setting(
@@ -159,6 +164,11 @@ package enum ServerSettings {
           + "password. Without require-login, so are native clients. "
           + "It requires tls-http = \"mutual\"."),
     ]),
+    Setting(
+      "acl-file", in: "access", .secretFile, example: "/etc/shardkv/users.acl", isReloadable: true,
+      help:
+        "File with further users and their rules, as Redis' ACL SAVE writes it. Only its owner may "
+        + "be able to read it, unless it belongs to root."),
     Setting(
       "node-password-file", in: "access", .secretFile, example: "/etc/shardkv/node-password",
       help:

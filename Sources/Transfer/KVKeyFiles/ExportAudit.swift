@@ -8,16 +8,24 @@ import KVShardMap
 struct ExportAudit {
   /// What to ask when the batch is read; `nil`: nothing. The first request only learns the shard's
   /// change number.
-  private(set) var request: UnchangedKeys.Request? = .init(after: nil, through: [], since: 0)
+  private(set) var request: UnchangedKeys.Request?
+  private let prefix: [UInt8]
   private var since: UInt64?
   private var read: Set<UInt64> = []
   /// Keys of the batch that the export reports as left out.
   private var leftOut = 0
 
+  /// - Parameter prefix: that of all keys of the walk.
+  init(prefix: [UInt8]) {
+    self.prefix = prefix
+    begin(after: nil, through: [])
+  }
+
   /// A batch has been listed. `nil` stands for the beginning or the end of the shard.
   mutating func begin(after: [UInt8]?, through: [UInt8]?) {
     (read, leftOut) = ([], 0)
-    request = UnchangedKeys.Request(after: after, through: through, since: since ?? 0)
+    request = UnchangedKeys.Request(
+      after: after, through: through, since: since ?? 0, prefix: prefix)
   }
 
   mutating func add(_ entry: StoredKey) {

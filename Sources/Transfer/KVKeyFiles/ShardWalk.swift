@@ -45,12 +45,12 @@ package struct ShardWalk {
 
   /// - Parameters:
   ///   - valueCount: a good start value, from another shard.
-  ///   - isAudited: whether to prove that no key is missing. Only for all keys with their values.
+  ///   - isAudited: whether to prove that no key is missing. Only for keys with their values.
   package init(
     _ shard: ShardID, prefix: [UInt8], detail: Detail, valueCount: Int = Self.valuesMin,
     isAudited: Bool = false
   ) {
-    audit = isAudited ? ExportAudit() : nil
+    audit = isAudited ? ExportAudit(prefix: prefix) : nil
     self.shard = shard
     self.prefix = prefix
     self.detail = detail

@@ -12,9 +12,11 @@ package struct UnchangedKeys: Hashable, Sendable {
     package var through: [UInt8]?
     /// The shard's change number when the export began.
     package var since: UInt64
+    /// Only keys that begin like this count.
+    package var prefix: [UInt8]
 
-    package init(after: [UInt8]?, through: [UInt8]?, since: UInt64) {
-      (self.after, self.through, self.since) = (after, through, since)
+    package init(after: [UInt8]?, through: [UInt8]?, since: UInt64, prefix: [UInt8] = []) {
+      (self.after, self.through, self.since, self.prefix) = (after, through, since, prefix)
     }
   }
 

@@ -1,3 +1,4 @@
+import KVBasics
 import Testing
 
 @testable import KVRESP

@@ -92,9 +92,9 @@ extension EtcdFront {
       closeWatch(of: id)
       let operation: NamespaceOperation = running.recipe.operation
       if case .keys(let keys) = operation { _ = try RequestOp(validating: keys.protobuf, limits) }
-      try call.authorize(operation)
+      let allowed: NamespaceOperation = try authorize(operation, of: call)
       recipes.running[id]?.isAsking = true
-      ask(operation, in: call.name, bytes: running.bytes, for: .recipe(id))
+      ask(allowed, in: call.name, bytes: running.bytes, for: .recipe(id))
     case .watch(let key, let rangeEnd, let revision):
       closeWatch(of: id)
       var (creation, request): (WatchCreateRequest, WatchRequest) = (.init(), .init())

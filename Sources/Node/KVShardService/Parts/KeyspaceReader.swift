@@ -35,8 +35,13 @@ struct KeyspaceReader: Sendable {
       guard let place = place(of: cursor, machine) else { return .cursorLost }
       return result(scan(place, looks, pattern), shards, machine)
     case .scan(let after, let looks, let pattern):
-      let (found, next) = scan(Place(shard: shards.lowerBound, after: after), looks, pattern)
-      return .scanned(found, next: next)
+      var place = Place(shard: shards.lowerBound, after: after)
+      let prefix = question.scannedPrefix ?? []
+      if (after ?? []).lexicographicallyPrecedes(prefix) {
+        (place.after, place.isIncluded) = (prefix, true)
+      }
+      let (found, next) = scan(place, looks, pattern)
+      return .scanned(found, next: next?.after?.starts(with: prefix) == false ? nil : next)
     case .anyKey:
       return .keys(machine.randomKey(in: shards, now: now, random: &random).map { [$0] } ?? [])
     case .scripts(let command): return .scripts(Self.answer(command, machine))

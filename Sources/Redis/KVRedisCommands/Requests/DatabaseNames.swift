@@ -137,6 +137,7 @@ extension KeyedCommand {
   /// - Parameter limit: how many are wanted; at least 8.
   /// - Returns: these, and the number of all.
   func argumentsAsSent(limit: Int) -> (first: [ArraySlice<UInt8>], count: Int) {
+    let arguments = argumentsWithoutRules
     var words = arguments.indices.prefix(limit).map { arguments.bytes[arguments.range($0)] }
     let omitted = arguments.count - words.count
     let databases = words.map { DatabaseNames.split(Array($0.prefix(8))).database }
@@ -146,7 +147,7 @@ extension KeyedCommand {
     for place in places where place < words.count {
       words[place].removeFirst(DatabaseNames.prefix(databases[place]).count)
     }
-    if runsScript, ScriptCommand.database(of: arguments) != 0 {
+    if hasRules || runsScript && ScriptCommand.database(of: arguments) != 0 {
       words[2] = ArraySlice(String(keys.count).utf8)
     }
     if description.name == "copy", databases[1] != databases[2] {

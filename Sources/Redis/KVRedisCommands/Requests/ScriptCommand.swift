@@ -116,7 +116,8 @@ package enum ScriptCommand: Hashable, Sendable {
   /// The database in which a stored request with a script runs.
   package static func database(of request: RESPRequest) -> Int {
     guard request.count > 2 else { return 0 }
-    return strictInteger(request.bytes, in: request.range(2)).flatMap(database(ofCount:)) ?? 0
+    let count = strictInteger(request.bytes, in: request.range(2)) ?? 0
+    return database(ofCount: count & ~KeyedCommand.rulesBit) ?? 0
   }
 
   /// Checks the number of keys of EVAL or one of its variants.

@@ -23,6 +23,10 @@ package enum ServerCommand: Equatable, Sendable {
   case groupID
   case wait(ReplicaWait)
   case access(AccessCommand)
+  /// ACL LOG with at most so many entries.
+  case denials(Int)
+  /// ACL LOG RESET.
+  case forgetDenials
   /// SLOWLOG GET with at most so many requests.
   case slowRequests(Int)
   /// SLOWLOG LEN.

@@ -1,3 +1,4 @@
+import KVAccess
 import KVBasics
 
 /// The counters that are added up over the replicas of a machine. Memory and replication stay those
@@ -19,7 +20,13 @@ extension InfoFacts {
       \.connectionsReceived, \.connectionsRejected, \.commandsProcessed, \.commandsPerSecond,
       \.bytesIn, \.bytesOut, \.expiredKeys, \.expiredFields, \.evictedKeys, \.keyHits, \.keyMisses,
       \.errorReplies, \.protocolErrors,
-    ]
+    ] + Denial.Cause.allCases.map { \.[denied: $0] }
+  }
+
+  /// How many requests were refused for this cause.
+  package subscript(denied cause: Denial.Cause) -> Int64 {
+    get { denials[cause] ?? 0 }
+    set { denials[cause] = newValue == 0 ? nil : newValue }
   }
 
   private static var fractions: [WritableKeyPath<Self, Double>] {

@@ -1,3 +1,5 @@
+import KVAccess
+
 /// The data for INFO, measured by the server. Counters begin at its start or at CONFIG RESETSTAT.
 package struct InfoFacts: Hashable, Sendable {
   package var program = ProgramFacts()
@@ -53,6 +55,7 @@ package struct InfoFacts: Hashable, Sendable {
   package var keyHits: Int64 = 0
   package var keyMisses: Int64 = 0
   package var errorReplies: Int64 = 0
+  package var denials: [Denial.Cause: Int64] = [:]
   package var protocolErrors: Int64 = 0
 
   /// Commands that were appended to the log since the last snapshot, and the time of that snapshot

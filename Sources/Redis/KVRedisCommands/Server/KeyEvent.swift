@@ -80,6 +80,17 @@ package struct KeyNotifications: Hashable, Sendable {
     return messages
   }
 
+  /// The key that a notification is about; `nil`: the message is no notification.
+  package static func subject(of message: ChannelMessage) -> (database: Int, key: [UInt8])? {
+    let channel = message.channel.name
+    let namesKey = channel.starts(with: "__keyspace@".utf8)
+    guard namesKey || channel.starts(with: "__keyevent@".utf8) else { return nil }
+    let digits = channel.dropFirst("__keyspace@".utf8.count).prefix { $0 != UInt8(ascii: "_") }
+    return Int(String(decoding: digits, as: UTF8.self)).map { database in
+      (database, namesKey ? Array(channel[digits.endIndex...].dropFirst(3)) : message.text)
+    }
+  }
+
   private static func message(
     _ kind: String, _ database: Int, _ subject: [UInt8], _ text: [UInt8]
   ) -> ChannelMessage {

@@ -244,7 +244,7 @@ package final class CommandDescription: Sendable {
     package static let transaction = Categories(rawValue: 1 << 19)
     package static let scripting = Categories(rawValue: 1 << 20)
 
-    static let names = [
+    package static let names = [
       "keyspace", "read", "write", "set", "sortedset", "list", "hash", "string", "bitmap",
       "hyperloglog", "geo", "stream", "pubsub", "admin", "fast", "slow", "blocking", "dangerous",
       "connection", "transaction", "scripting",
@@ -252,7 +252,7 @@ package final class CommandDescription: Sendable {
     package var names: [String] { Self.names.indices.filter(has).map { Self.names[$0] } }
 
     /// The categories with these names; unknown names are ignored.
-    init(names: [String]) {
+    package init(names: [String]) {
       rawValue = Self.names.indices.reduce(0) {
         names.contains(Self.names[$1]) ? $0 | 1 << UInt32($1) : $0
       }

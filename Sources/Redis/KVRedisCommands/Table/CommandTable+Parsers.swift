@@ -71,7 +71,8 @@ extension CommandTable {
     case "acl|dryrun": return { .access(.tryOut(user: $0[2], request: RESPRequest($0.rest(3)))) }
     case "acl|getuser": return { .access(.user($0[2])) }
     case "acl|list": return { _ in .access(.rules) }
-    case "acl|log": return { request throws(CommandError) in .access(try .log(request)) }
+    case "acl|log":
+      return { request throws(CommandError) in .server(try AccessCommand.log(request)) }
     case "acl|users": return { _ in .access(.users) }
     case "acl|whoami": return { _ in .access(.whoAmI) }
     case "subscribe": return { .messages(.subscribe(.channel, $0.rest(1))) }

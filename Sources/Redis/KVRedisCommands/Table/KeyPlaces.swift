@@ -64,7 +64,7 @@ extension CommandDescription {
     // Of several words that name a key, the last one counts.
     var found = KeyRule.none
     for rule in movableRules {
-      let places = rule.movablePlaces(in: request)
+      let places = rule.movablePlaces(in: request, ignoring: runsScript ? KeyedCommand.rulesBit : 0)
       if places.first(where: { _ in true }) ?? -1 > found.first(where: { _ in true }) ?? -1 {
         found = places
       }
@@ -77,7 +77,8 @@ extension KeyRule {
   fileprivate static let none = stride(from: 0, to: 0, by: 1)
 
   /// The positions of the keys, which depend on the content of the arguments.
-  fileprivate func movablePlaces(in request: RESPRequest) -> StrideTo<Int> {
+  /// - Parameter bits: those of a number of keys that have another meaning.
+  fileprivate func movablePlaces(in request: RESPRequest, ignoring bits: Int64) -> StrideTo<Int> {
     let count = request.count
     var first = 0
     switch begin {
@@ -99,7 +100,8 @@ extension KeyRule {
     case .counted(let step):
       // The upper bits can name a database: see ``ScriptCommand``.
       guard let number = strictInteger(request.bytes, in: request.range(first)),
-        case let keys = number & 0xFFFF_FFFF, number >> 32 < DatabaseNames.count, keys > 0,
+        case let keys = number & 0xFFFF_FFFF, (number & ~bits) >> 32 < DatabaseNames.count,
+        keys > 0,
         keys <= (count - first - 1) / step
       else { return Self.none }
       return stride(from: first + 1, to: first + 1 + Int(keys) * step, by: step)

@@ -42,21 +42,21 @@ package struct KeySpec: Hashable, Sendable {
   /// The names of the flags, as COMMAND lists them.
   package var names: [String] { [access.rawValue] + use.names }
 
-  /// The names of the flags for one request: SET reads the key only with the option GET, and
-  /// BITFIELD writes it only if it has other operations than GET.
   func names(in request: RESPRequest) -> [String] {
-    guard use.contains(.variable) else { return names }
-    let access: Access
-    let use: Use
-    if option(request[0]) == "bitfield" {
-      (access, use) =
-        Self.onlyGets(request)
-        ? (.readsOnly, [.access]) : (.readsAndWrites, [.access, .update])
-    } else {
-      let reads = request.dropFirst(3).contains { option($0) == "get" }
-      (access, use) = reads ? (.readsAndWrites, [.access, .update]) : (.overwrites, [.update])
-    }
+    let (access, use) = flags(in: request)
     return [access.rawValue] + use.names
+  }
+
+  /// The flags for one request: SET reads the key only with the options GET and IFEQ, and
+  /// BITFIELD writes it only if it has other operations than GET.
+  package func flags(in request: RESPRequest) -> (access: Access, use: Use) {
+    guard use.contains(.variable) else { return (access, use) }
+    if option(request[0]) == "bitfield" {
+      return Self.onlyGets(request)
+        ? (.readsOnly, [.access]) : (.readsAndWrites, [.access, .update])
+    }
+    let reads = request.dropFirst(3).contains { option($0) == "get" || option($0) == "ifeq" }
+    return reads ? (.readsAndWrites, [.access, .update]) : (.overwrites, [.update])
   }
 
   /// Whether a BITFIELD has only complete GETs and OVERFLOWs.

@@ -29,7 +29,7 @@ final class EtcdProcess: SimulatedProcess {
   func begin(
     _ method: EtcdMethod, in name: NamespaceName, _ receiver: @escaping (EtcdFront.Output) -> Void
   ) -> CallID {
-    let id: CallID = front.begin(method, in: name, mayWrite: true)
+    let id: CallID = front.begin(method, in: name)
     receivers[id] = receiver
     return id
   }

@@ -175,6 +175,9 @@ package struct CutStream: Sendable {
       }
     } catch {
       (stage, releases) = (.cut(nil), releases + attempt.releases)
+      if case .refused(let reason) = error, reason.code?.isDenial == true {
+        throw Failure(.usage, "\(reason)")
+      }
       if failingSince == nil {
         (failingSince, policy) = (now, CutPolicy(patience: patience, isPartial: false, now: now))
       }

@@ -217,6 +217,8 @@ struct BackupRun {
         choice.failed(address, now: now)
         startOver(place, "\(address) is already sending as many shards as it can", now: now)
       }
+    case .reply(.refused(.invalid(let reason))) where reason.code?.isDenial == true:
+      throw Failure(.usage, "\(address) refuses: \(reason)")
     case .reply(.refused(.invalid(let reason))):
       throw Failure(
         .no,

@@ -23,19 +23,26 @@ package struct ExportJob {
   }
 
   /// Writes lines or commands.
-  /// - Parameter prefersOneMoment: whether the nodes keep their states for this export. Otherwise,
-  ///   and with a warning if they cannot, each key is as it is when its turn comes.
-  package mutating func run(_ format: DumpFormat, prefersOneMoment: Bool) throws(Failure) {
-    let (client, done) = (client, prefersOneMoment ? try writeCut(format) : Progress())
+  /// - Parameters:
+  ///   - prefix: unless it is empty, only the keys whose stored names begin so, and no functions.
+  ///   - prefersOneMoment: whether the nodes keep their states for an export of all keys.
+  ///     Otherwise, and with a warning if they cannot, each key is as it is when its turn comes.
+  package mutating func run(_ format: DumpFormat, prefix: [UInt8] = [], prefersOneMoment: Bool)
+    throws(Failure)
+  {
+    let (client, done) = (
+      client, prefersOneMoment && prefix.isEmpty ? try writeCut(format) : Progress()
+    )
     var walk = ClusterWalk(
-      shardCount: client.shards.count, from: done.shards, detail: .lifetimes, isAudited: true)
+      shardCount: client.shards.count, from: done.shards, prefix: prefix, detail: .lifetimes,
+      isAudited: true)
     try walk.run(client) { found, share throws(Failure) in
       try add(found.filter { !done.contains($0.key, client.configuration.layout) }, format)
       show(share)
       try client.checkInterruption()
       return true
     }
-    let libraries = try client.libraries()
+    let libraries = prefix.isEmpty ? try client.libraries() : []
     if let bytes = format.bytes(libraries: libraries) {
       try write(bytes)
     } else {

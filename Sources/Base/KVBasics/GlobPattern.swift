@@ -1,11 +1,10 @@
-/// A pattern for KEYS, SCAN and Pub/Sub, with Redis' rules (stringmatchlen in util.c): `*`, `?`,
-/// `[a-z]`,
-/// `[^…]`, and `\` before a byte that means itself. A closing bracket may be missing.
+/// A pattern for KEYS, SCAN, Pub/Sub and ACLs, with Redis' rules (stringmatchlen in util.c): `*`,
+/// `?`, `[a-z]`, `[^…]`, and `\` before a byte that means itself. A closing bracket may be missing.
 ///
 /// A match costs at most key length × pattern length, because only the last of several `*` is tried
 /// again.
-package struct GlobPattern: Sendable {
-  private enum Part: Sendable {
+package struct GlobPattern: Hashable, Sendable {
+  private enum Part: Hashable, Sendable {
     case star
     case any
     case byte(UInt8)
@@ -101,6 +100,30 @@ package struct GlobPattern: Sendable {
     case .any: true
     case .byte(let wanted): wanted == byte
     case .set(let index): sets[index][Int(byte)]
+    }
+  }
+}
+
+extension GlobPattern {
+  /// A pattern without wildcards, except for a `*` at its end.
+  package struct Literal: Hashable, Sendable {
+    /// Without escapes and the star.
+    package private(set) var bytes: [UInt8] = []
+    /// Whether it has the star.
+    package private(set) var isPrefix = false
+
+    /// `nil`: the pattern has other wildcards.
+    package init?(_ pattern: [UInt8]) {
+      var rest = pattern[...]
+      bytes.reserveCapacity(pattern.count)
+      while let byte = rest.popFirst() {
+        switch Unicode.Scalar(byte) {
+        case "*" where rest.isEmpty: isPrefix = true
+        case "*", "?", "[": return nil
+        case "\\": bytes.append(rest.popFirst() ?? byte)
+        default: bytes.append(byte)
+        }
+      }
     }
   }
 }

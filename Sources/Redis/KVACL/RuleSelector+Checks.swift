@@ -1,0 +1,94 @@
+import KVAccess
+import KVRESP
+import KVRedisCommands
+
+/// What one selector allows.
+extension RuleSelector {
+  /// The rule that decides about a command; `nil`: none names it.
+  private func rule(for command: CommandDescription, _ request: RESPRequest) -> CommandRule? {
+    commands.last { rule in
+      switch rule.target {
+      case .category(let bit): command.categories.rawValue & bit != 0
+      case .commands(let numbers): numbers.contains(command.number)
+      case .call(let number, let argument):
+        number == command.number && request.count > 1 && request[1].map(asciiLowercased) == argument
+      }
+    }
+  }
+
+  func allows(_ command: CommandDescription, _ request: RESPRequest) -> Bool {
+    command.flags.contains(.noAuth) || rule(for: command, request)?.allows ?? allowsOtherCommands
+  }
+
+  /// - Parameter database: `nil`: all.
+  func has(database: Int?) -> Bool {
+    guard let databases else { return true }
+    return database.map(databases.contains) ?? (databases.count == DatabaseNames.count)
+  }
+
+  func has(key: [UInt8], _ access: KeyAccess) -> Bool {
+    keys.contains { $0.access.isSuperset(of: access) && $0.pattern.matches(key) }
+  }
+
+  func hasAllKeys(_ access: KeyAccess, withPrefix prefix: [UInt8] = []) -> Bool {
+    keys.contains { $0.access.isSuperset(of: access) && $0.pattern.covers(prefix: prefix) }
+  }
+
+  /// As in Redis, a pattern is only allowed if a rule has the same one.
+  func has(_ subscription: Subscription) -> Bool {
+    channels.contains {
+      subscription.kind == .pattern
+        ? $0.isAll || $0.text == subscription.name : $0.matches(subscription.name)
+    }
+  }
+
+  /// Whether all stored names that begin with these bytes are in allowed databases.
+  private func hasDatabases(ofPrefix prefix: [UInt8]) -> Bool {
+    let database = DatabaseNames.split(prefix).database
+    return has(database: database == 0 && prefix.first ?? 0 == 0 ? nil : database)
+  }
+
+  /// `nil`: the requirement of this command is met.
+  func denial(of requirement: Requirement, _ command: CommandDescription, user: [UInt8]) -> Denial?
+  {
+    func lacks(_ what: String) -> Denial {
+      let usual = Denial(.command, command.name.utf8, user: user).explanation
+      return Denial(.command, command.name.utf8, user: user, detail: "\(usual): it needs \(what)")
+    }
+    switch requirement {
+    case .key(let stored, let access):
+      let (database, name) = DatabaseNames.split(stored)
+      guard has(database: database) else {
+        return Denial(.database, "\(database)".utf8, user: user)
+      }
+      // SWAPDB or MOVE could turn a reserved name into a key of a third database.
+      let isOrdinary =
+        stored.first != 0
+        || stored.starts(with: DatabaseNames.prefix(database)) && !DatabaseNames.isReserved(name)
+      return isOrdinary && has(key: name, access) ? nil : Denial(.key, name, user: user)
+    case .prefix(let stored):
+      let name = DatabaseNames.split(stored).name
+      if hasDatabases(ofPrefix: stored), hasAllKeys(.read, withPrefix: name) { return nil }
+      return lacks("a prefix of which the user may read all keys")
+    case .database(let number):
+      return has(database: number) ? nil : Denial(.database, "\(number)".utf8, user: user)
+    case .allKeys(let database, let access):
+      if has(database: database), hasAllKeys(access) { return nil }
+      return lacks("all keys of \(database.map { "database \($0)" } ?? "all databases")")
+    case .sortPattern(let option, let pattern):
+      let prefix = pattern.firstIndex(of: UInt8(ascii: "*")).map { Array(pattern[..<$0]) }
+      if hasAllKeys(.read), prefix.map(hasDatabases) ?? true { return nil }
+      return Denial(
+        .key, DatabaseNames.split(pattern).name, user: user,
+        detail: "\(option) option of SORT denied due to insufficient ACL permissions.")
+    case .subscription(let subscription):
+      return has(subscription) ? nil : Denial(.channel, subscription.name, user: user)
+    case .functions:
+      if has(database: nil), hasAllKeys(.both) { return nil }
+      let isNamed = commands.contains {
+        $0.allows && Array(command.name.utf8).starts(with: $0.name)
+      }
+      return isNamed ? nil : lacks("all keys, or the rule +\(command.name)")
+    }
+  }
+}
