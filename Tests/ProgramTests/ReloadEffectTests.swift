@@ -40,7 +40,7 @@ struct ReloadEffectTests {
       case .choice(let choices): choices
       case .count(let range), .bytes(let range), .rate(let range): ["\(range.lowerBound + 1)"]
       case .duration(let range): ["\(max(range.lowerBound, 1_234))ms"]
-      case .path, .secretFile: ["@/two"]
+      case .path, .secretFile: [Self.texts[setting.name] ?? "@/two"]
       default: [Self.texts[setting.name] ?? setting.example ?? "other"]
       }
     return values.map { "--\(setting.name)=\($0)" }
@@ -48,7 +48,7 @@ struct ReloadEffectTests {
 
   private static let texts = [
     "backends": "127.0.0.1:2", "cluster-nodes": "127.0.0.1:2", "hash-key": "target",
-    "health-path": "/up",
+    "health-path": "/up", "acl-file": "@/users", "rules": "~a +get",
   ]
 
   private static let node = """

@@ -15,6 +15,7 @@ final class SettingsFolder {
       String(cString: try #require($0.baseAddress.flatMap { mkdtemp($0) }))
     }
     for name in ["one", "two"] { write("password \(name)\n", to: name) }
+    write("user b on >word ~b +get\n", to: "users")
   }
 
   deinit {

@@ -50,7 +50,16 @@ enum Requirement {
       default: request[0..<0]
       }
     let kind: Subscription.Kind = command.name == "psubscribe" ? .pattern : .channel
-    return names.map { .subscription(Subscription(kind: kind, name: $0)) }
+    let channels = names.map { Subscription(kind: kind, name: $0) }
+    var needed = channels.map(Self.subscription)
+    // Otherwise a user who listens to notifications could fake those about the keys of others.
+    if command.name == "publish", channels[0].name.first == UInt8(ascii: "_"),
+      let (database, key) = KeyNotifications.subject(
+        of: ChannelMessage(channel: channels[0], text: request[2]))
+    {
+      needed.append(.key(DatabaseNames.prefix(database) + key, .write))
+    }
+    return needed
   }
 
   /// The table finds some keys after a word such as STORE, which can also be the value of another

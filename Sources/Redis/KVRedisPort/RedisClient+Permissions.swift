@@ -23,7 +23,10 @@ extension RedisClient {
   func visible(_ answer: MessageAnswer, to command: MessageCommand) -> MessageAnswer {
     guard let permissions else { return answer }
     func shows(_ name: [UInt8]) -> Bool {
-      permissions.allows(Subscription(kind: .channel, name: name))
+      let channel = Subscription(kind: .channel, name: name)
+      let namesKey = name.starts(with: "__keyspace@".utf8)
+      return permissions.allows(channel)
+        && (!namesKey || permissions.shows(ChannelMessage(channel: channel, text: [])))
     }
     return switch (command, answer) {
     case (.names, .names(let names)): .names(names?.filter(shows))

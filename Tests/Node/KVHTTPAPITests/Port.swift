@@ -77,6 +77,7 @@ struct Port {
     for input in inputs { front.handle(input) }
     while let order = front.next(replica, &clerk) {
       switch order {
+      case .note: break
       case .report(let requester): front.informed(requester, status)
       case .measure(let requester, let format, _):
         front.measured(requester, Array("\(format)".utf8))

@@ -34,6 +34,7 @@ struct RuleTests {
     ("~* db=0", "SORT a GET *", "*"), ("~* db=0", "SORT a BY w:* GET #", ""),
     ("~a*", "FLUSHDB", "flushdb"), ("~* db=0", "FLUSHDB", ""), ("~a*", "MONITOR", "monitor"),
     ("~a* +function|load", "FUNCTION FLUSH", "function|flush"),
+    ("~a &*", "PUBLISH __keyevent@0__:expired b", "b"),
     ("~a* +function", "FUNCTION FLUSH", ""),
   ])
   func hiddenWaysToKeysAreChecked(rules: String, line: String, refused: String) throws {

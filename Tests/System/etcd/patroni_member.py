@@ -25,7 +25,8 @@ class Member:
   def start(self, store_address):
     name, address, folder = self.name, f"127.0.0.1:{self.port}", pathlib.Path.cwd()
     pathlib.Path(f"{name}.yml").write_text(json.dumps({
-      "scope": "shop", "name": name, "etcd3": {"hosts": "{}:{}".format(*store_address)} | self.login,
+      "scope": "shop", "name": name,
+      "etcd3": {"hosts": "{}:{}".format(*store_address)} | self.login,
       "restapi": {"listen": self.api, "connect_address": self.api}, "watchdog": {"mode": "off"},
       "bootstrap": {"dcs": {"ttl": LEASE, "loop_wait": 1, "retry_timeout": 9},
                     "initdb": ["no-sync", {"locale": "C"}]},

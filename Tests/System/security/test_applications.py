@@ -42,7 +42,8 @@ def test_three_applications_work_and_reach_only_their_own_data(ports):
     member = Member("first", ("127.0.0.1", node.http), ports, username="patroni", password=PASSWORD)
     pathlib.Path("jobs.rb").write_text(JOBS)
     jobs = Command("env", f"REDIS_URL=redis://sidekiq:{PASSWORD}@127.0.0.1:{node.redis}/1")
-    jobs("ruby", "-r./jobs.rb", "-e", "20.times { Note.perform_async(_1) }; Note.perform_in(999, 20)")
+    jobs("ruby", "-r./jobs.rb", "-e",
+         "20.times { Note.perform_async(_1) }; Note.perform_in(999, 20)")
     member.become("primary")
     Command(sys.executable, "-c", CACHE)(f"redis://django:{PASSWORD}@127.0.0.1:{node.redis}/2")
     jobs.start("sidekiq", "-r", "./jobs.rb", "-c", 4, log="sidekiq.log")

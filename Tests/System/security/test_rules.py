@@ -16,10 +16,11 @@ from resp import OK, Connection, request
 from tenants import PASSWORD, Tenants, log_in, save, user
 
 SHOP = "~shop:* %R~shared:* &shop:* &__key* +@all -@admin db=0 etcd~/shop/* etcd%R~/shared/*"
-BANK = user("bank", rules="~bank:* &bank:* +@all etcd~/bank/*")
+BANK = user("bank", rules="~bank:* &* +@all etcd~/bank/*")
 # In the values of the bank, and in the names of some of its keys.
 SECRET = b"s3cret"
-LIBRARY = "#!lua name=bank\nredis.register_function('get', function(_, a) return redis.call('get', a[1]) end)"
+LIBRARY = """#!lua name=bank
+redis.register_function('get', function(_, a) return redis.call('get', a[1]) end)"""
 
 pytestmark = pytest.mark.needs(LUA)
 
@@ -102,7 +103,7 @@ def test_notifications_and_invalidations_name_no_foreign_key(cluster):
   cache.ask_all([("HELLO", 3), ("CLIENT", "TRACKING", "ON", "BCAST"), ("GET", "shop:a")])
   other = bank.ask("CLIENT", "ID").content
   assert cluster.redis("shop").ask("CLIENT", "TRACKING", "ON", "REDIRECT", other).kind == "-"
-  bank.ask("SUBSCRIBE", b"bank:" + SECRET)
+  bank.ask("SUBSCRIBE", b"bank:" + SECRET, b"__keyspace@0__:bank:" + SECRET)
   assert cache.ask("PUBSUB", "CHANNELS").content == []
   own = [b"shop:{%d}" % number for number in range(10)]
   for key in own:
@@ -175,7 +176,8 @@ def test_no_call_of_etcd_reaches_foreign_keys(cluster):
   leader = {"leader": named | theirs | {"rev": 2}}
   refused = {
     "kv/range": [theirs, span("/"), {"key": text("/shop/"), "range_end": text("\0")}],
-    "kv/put": [theirs, {"key": text("/shared/a")}, {"key": text("/shop/b"), "lease": cluster.lease}],
+    "kv/put": [theirs, {"key": text("/shared/a")},
+               {"key": text("/shop/b"), "lease": cluster.lease}],
     "kv/deleterange": [theirs, span("/sh")],
     "kv/txn": [{"compare": [theirs]},
                {"failure": [{"request_txn": {"success": [{"request_range": theirs}]}}]}],

@@ -24,7 +24,8 @@ STRICTER = {
   b"flushall", b"flushdb", b"swapdb", b"randomkey", b"monitor", b"sync", b"slowlog|get",
   b"cluster|getkeysinslot", b"function|load", b"function|delete", b"function|flush",
   b"function|restore", b"xreadgroup"}
-CALL = "local reply = redis.pcall(unpack(ARGV)) return type(reply) == 'table' and reply.err and reply"
+CALL = """local reply = redis.pcall(unpack(ARGV))
+return type(reply) == 'table' and reply.err and reply"""
 
 
 def selector(chooser, commands, categories):
@@ -132,9 +133,9 @@ def test_databases_are_limited_as_in_valkey(ports, start_redis):
   rules = "~* +@all db=1,2 (%R~* +@read +select db=3)"
   valkey = start_redis(package=conda.VALKEY_9)
   assert valkey.ask("ACL", "SETUSER", "app", "on", f">{PASSWORD}", *rules.split()) == OK
-  lines = """PING; GET a; DBSIZE; SELECT 4; SELECT 1; SET a 1; COPY a b DB 2; COPY a b DB 0; MOVE a 3;
-    MOVE a 2; SWAPDB 1 2; SWAPDB 1 3; FLUSHALL; FLUSHDB; KEYS *; SELECT 3; GET a; SET a 1; FLUSHDB;
-    MULTI; SELECT 1; SET a 1; SELECT 0; DISCARD"""
+  lines = """PING; GET a; DBSIZE; SELECT 4; SELECT 1; SET a 1; COPY a b DB 2; COPY a b DB 0;
+    MOVE a 3; MOVE a 2; SWAPDB 1 2; SWAPDB 1 3; FLUSHALL; FLUSHDB; KEYS *; SELECT 3; GET a;
+    SET a 1; FLUSHDB; MULTI; SELECT 1; SET a 1; SELECT 0; DISCARD"""
   with Tenants(ports, user("app", rules=rules)) as cluster:
     ours, theirs = (
       [(line, refusal(side.ask(*line.split())) is None) for line in lines.split(";")]

@@ -127,9 +127,10 @@ struct TypedInputTests {
         names.formUnion(text.matches(of: #/SHARDKV_[A-Z][A-Z_]*[A-Z]/#).map { String($0.0) })
         // Those of the proxy name their variables themselves.
         if folder == "Sources/shardkv-proxy" { continue }
-        // A flag without a variable reads none, so the warning is right for it.
+        // A flag without a variable reads none, nor does a setting of a user: the warning is right.
         names.formUnion(
-          text.matches(of: #/(?:Flag|Setting)\(\s*"([a-z-]+)"(?!.*variable: "")/#).map {
+          text.matches(of: #/(?:Flag|Setting)\(\s*"([a-z-]+)"(?!.*variable: ""|, in: "users")/#).map
+          {
             Flag(String($0.1), help: "").environmentName
           })
       }
