@@ -11,6 +11,9 @@ let formatFlag = Flag(
   "format", value: "jsonl|resp", choices: DumpFormat.allCases.map(\.rawValue),
   help: "jsonl: one JSON document per line; resp: commands for 'redis-cli --pipe'.")
 
+let databaseFlag = Flag(
+  "database", value: "N", variable: "", help: "Only the keys of this database.")
+
 private let exportFormats: [String] = DumpFormat.allCases.map(\.rawValue) + ["rdb", "rdb-valkey"]
 
 let exportCommand = Command(
@@ -23,8 +26,7 @@ let exportCommand = Command(
     ),
     // Without variables, because one that is meant for another command would leave keys out.
     Flag("prefix", value: "PREFIX", variable: "", help: "Only the keys with this prefix."),
-    Flag(
-      "database", value: "N", variable: "", help: "Only the keys of this database, from 1 to 15."),
+    databaseFlag,
   ],
   details: """
     Each line is a document such as {"key":"greeting","value":"hello"}. Bytes that are not UTF-8 are
@@ -54,9 +56,9 @@ extension App {
     guard format != nil || path != "-" || !Console.isTerminal else {
       throw Failure(.usage, "an RDB file is not for a terminal: name a FILE, such as dump.rdb")
     }
-    let database = try parsed.integer("database", in: 1...DatabaseNames.count - 1) ?? 0
-    let prefix = DatabaseNames.prefix(database) + (parsed["prefix"] ?? "").utf8
-    guard format != nil || prefix.isEmpty else {
+    let database = try database()
+    let prefix = Array((parsed["prefix"] ?? "").utf8)
+    guard format != nil || prefix.isEmpty && database == nil else {
       throw Failure(.usage, "an RDB file has all keys: use jsonl or resp for a part of them")
     }
     let line = ProgressLine(isWanted: path != "-" || !Console.isTerminal, isReported: format == nil)
@@ -71,7 +73,7 @@ extension App {
       defer { host.clear() }
       // The reader of a pipe may pause or leave, and the nodes would keep their states for nothing.
       if let format {
-        try job.run(format, prefix: prefix, prefersOneMoment: file != nil)
+        try job.run(format, prefix: prefix, database: database, prefersOneMoment: file != nil)
       } else {
         try job.run(name == "rdb" ? .redis : .valkey)
       }
@@ -102,6 +104,9 @@ extension App {
         + "'backup' save them")
     return .no
   }
+
+  /// The value of ``databaseFlag``.
+  func database() throws -> Int? { try parsed.integer("database", in: 0...DatabaseNames.count - 1) }
 
   func dumpFormat() throws -> DumpFormat? {
     let names = DumpFormat.allCases.map(\.rawValue)

@@ -11,6 +11,7 @@ let bulkCommands = [
     flags: [
       Flag("limit", value: "N", help: "Stop after N keys."),
       Flag("keys-only", help: "Print only the keys."),
+      databaseFlag,
     ],
     details: """
       Each line has the key, a tab and the value. Text with special characters is printed as a JSON
@@ -32,7 +33,7 @@ extension App {
     if left == 0 { return .done }
     let client = try transferClient(CommandHost(clients))
     var walk = ClusterWalk(
-      shardCount: client.configuration.layout.shardCount, prefix: prefix,
+      shardCount: client.configuration.layout.shardCount, prefix: prefix, database: try database(),
       detail: isWithValues ? .values : .keys)
     try walk.run(client) { found, _ in
       var text = ""

@@ -76,7 +76,9 @@ extension Permissions {
     switch question.topic {
     // A scan is refused and not filtered, so that an export cannot lack keys and succeed.
     case .scan: denial(ofScan: question.scannedPrefix ?? [])
-    case .unchanged(let request): denial(ofScan: request.prefix)
+    case .unchanged(let request):
+      denial(ofScan: request.prefix, inDatabaseZero: request.isOfDatabaseZero)
+    case .scanDatabaseZero: denial(ofScan: [], inDatabaseZero: true)
     case .restoreAudit: denial(of: "set")
     case .count: denial(of: "dbsize")
     case .scripts(.libraries), .scripts(.dumpLibraries): denial(of: "function|list")

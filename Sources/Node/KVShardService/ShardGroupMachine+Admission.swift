@@ -146,7 +146,7 @@ extension ShardGroupMachine {
       return .reply(.refused(.needsHigherLimits))
     }
     if case .nativeTransaction(let native) = request,
-      let problem = native.transaction.size.problem(sizes)
+      let problem = native.transaction.problemOfNativeClient(sizes)
     {
       return .reply(.refused(.invalid(Reason(problem))))
     }
@@ -335,7 +335,8 @@ extension [CommandOutcome] {
 extension KeyspaceQuestion.Topic {
   fileprivate var readsKeys: Bool {
     switch self {
-    case .count, .matching, .scan, .scanFrom, .anyKey, .database, .restoreTicket, .restoreAudit,
+    case .count, .matching, .scan, .scanDatabaseZero, .scanFrom, .anyKey, .database, .restoreTicket,
+      .restoreAudit,
       .unchanged:
       true
     case .flush, .flushEverywhere, .raiseRevisions, .scripts, .notify, .supply, .census,

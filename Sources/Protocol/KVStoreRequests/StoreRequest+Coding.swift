@@ -123,6 +123,9 @@ extension StoreRequest {
       let after = try reader.optionalBlob("key")
       let looks = try reader.count("looks")
       return .scan(after: after, looks: looks, pattern: try reader.optionalBlob("pattern"))
+    case 23:
+      return .scanDatabaseZero(
+        after: try reader.optionalBlob("key"), looks: try reader.count("looks"))
     case 4: return .anyKey
     case 5: return .flush
     case 6:
@@ -135,7 +138,8 @@ extension StoreRequest {
       return .unchanged(
         UnchangedKeys.Request(
           after: try reader.optionalBlob("key"), through: try reader.optionalBlob("key"),
-          since: try reader.varint("change"), prefix: try reader.blob("prefix")))
+          since: try reader.varint("change"), prefix: try reader.blob("prefix"),
+          isOfDatabaseZero: try reader.u8("database") != 0))
     case 8:
       let least = try reader.varint("revision")
       guard least <= KeyspaceQuestion.leastRevisionMax else {
@@ -189,6 +193,11 @@ extension ByteWriter {
       optional(request.through)
       varint(request.since)
       blob(request.prefix)
+      u8(request.isOfDatabaseZero ? 1 : 0)
+    case .scanDatabaseZero(let after, let looks):
+      u8(23)
+      optional(after)
+      varint(looks)
     case .raiseRevisions(let least):
       u8(8)
       varint(least)

@@ -195,6 +195,8 @@ package struct KeyspaceQuestion: Equatable, Sendable {
     /// `after`: the key of the first shard after which the scan continues. `shardkv-cli` and the
     /// released version scan in this way.
     case scan(after: [UInt8]?, looks: Int, pattern: [UInt8]?)
+    /// The same for all keys of database 0. Programs below feature level 7 cannot read this.
+    case scanDatabaseZero(after: [UInt8]?, looks: Int)
     /// Continues at a cursor in the first shard (``ScanCursors``).
     case scanFrom(cursor: UInt64, looks: Int, pattern: [UInt8]?)
     case anyKey

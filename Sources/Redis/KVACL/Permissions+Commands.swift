@@ -14,27 +14,25 @@ extension Permissions {
     // The stored form of MOVE is a COPY, which needs less.
     if command.name == "move" {
       let databases = [database, try? DatabaseNames.number(request[2])].compactMap(\.self)
-      return denial(
-        of: command, request, databases.map { .key(DatabaseNames.prefix($0) + request[1], .both) })
+      let keys = databases.map { Requirement.key(DatabaseNames.prefix($0) + request[1], .both) }
+      return denial(of: command, request, keys) { databases.contains($0) }
     }
-    guard let stored = try? command.stored(request, in: database) else {
+    guard let stored = try? command.stored(request, in: database).arguments else {
       return Denial(.command, command.name.utf8, user: user)
     }
-    return denial(of: command, stored: stored.arguments, sent: request, database: database)
+    if command.isStoredMove(stored) { return denial(of: command, stored: stored) }
+    let requirements = Requirement.all(for: command, stored, database: database)
+    // As in Redis, the option DB of COPY needs no SELECT.
+    return denial(of: command, request, requirements) {
+      $0 == database || command.name == "copy" && request[1].first != 0 && request[2].first != 0
+    }
   }
 
   /// Checks a request that has the stored names of its keys.
   package func denial(of command: CommandDescription, stored request: RESPRequest) -> Denial? {
-    denial(of: command, stored: request, sent: request, database: 0)
-  }
-
-  private func denial(
-    of command: CommandDescription, stored: RESPRequest, sent: RESPRequest, database: Int
-  ) -> Denial? {
-    if command.name == "copy", stored.last == CommandDescription.moveOption {
-      return denial(ofNamed: "move", [.key(stored[1], .both), .key(stored[2], .both)])
-    }
-    return denial(of: command, sent, Requirement.all(for: command, stored, database: database))
+    command.isStoredMove(request)
+      ? denial(ofNamed: "move", [.key(request[1], .both), .key(request[2], .both)])
+      : denial(of: command, request, Requirement.all(for: command, request, database: 0))
   }
 
   /// Checks what is like this command on one key, which has its stored name.
@@ -45,9 +43,10 @@ extension Permissions {
   /// Checks a command apart from its arguments.
   package func denial(of name: String) -> Denial? { denial(ofNamed: name, []) }
 
-  /// Checks a scan of all stored names that begin with these bytes.
-  package func denial(ofScan prefix: [UInt8]) -> Denial? {
-    denial(ofNamed: "scan", [.prefix(prefix)])
+  /// Checks a scan of all stored names that begin with these bytes, or only of those in
+  /// database 0.
+  package func denial(ofScan prefix: [UInt8], inDatabaseZero: Bool = false) -> Denial? {
+    denial(ofNamed: "scan", [inDatabaseZero ? .allKeys(in: 0, .read) : .prefix(prefix)])
   }
 
   /// Checks the commands of a native or HTTP client, and the conditions of its transaction.
@@ -84,19 +83,38 @@ extension Permissions {
   }
 
   /// Of several selectors, the one that allows the most gives the reason.
+  /// - Parameter isNamed: whether the client has selected a database, or named it by its number.
+  ///   The stored name of a key in another one must be no way around a rule against SELECT.
   private func denial(
-    of command: CommandDescription, _ request: RESPRequest, _ requirements: [Requirement]
+    of command: CommandDescription, _ request: RESPRequest, _ requirements: [Requirement],
+    isNamed: (Int) -> Bool = { _ in false }
   ) -> Denial? {
     var furthest: (place: Int, denial: Denial)?
     selectors: for selector in selectors where selector.allows(command, request) {
       for (place, requirement) in requirements.enumerated() {
-        guard let denial = selector.denial(of: requirement, command, user: user) else { continue }
+        guard
+          let denial = selector.denial(
+            of: requirement, command, user: user,
+            reaches: { $0 == 0 || isNamed($0) || maySelect($0) })
+        else { continue }
         if place > furthest?.place ?? -1 { furthest = (place, denial) }
         continue selectors
       }
       return nil
     }
     return furthest?.denial ?? Denial(.command, command.name.utf8, user: user)
+  }
+
+  private func maySelect(_ database: Int) -> Bool {
+    let request: RESPRequest = [Array("select".utf8), Array("\(database)".utf8)]
+    guard let select = CommandTable.standard.lookUp(request) else { return false }
+    return selectors.contains { $0.allows(select, request) && $0.has(database: database) }
+  }
+}
+
+extension CommandDescription {
+  fileprivate func isStoredMove(_ request: RESPRequest) -> Bool {
+    name == "copy" && request.last == Self.moveOption
   }
 }
 

@@ -17,6 +17,26 @@ enum Requirement {
   /// To change functions, which run with the rights of whoever calls them.
   case functions
 
+  /// The databases that its stored names may be in.
+  var databases: Range<Int> {
+    switch self {
+    case .key(let stored, _): Self.only(DatabaseNames.split(stored).database)
+    case .prefix(let stored): Self.databases(ofPrefix: stored)
+    case .sortPattern(_, let pattern):
+      pattern.firstIndex(of: UInt8(ascii: "*")).map {
+        Self.databases(ofPrefix: Array(pattern[..<$0]))
+      } ?? 0..<0
+    case .database, .allKeys, .subscription, .functions: 0..<0
+    }
+  }
+
+  private static func only(_ database: Int) -> Range<Int> { database..<database + 1 }
+
+  private static func databases(ofPrefix prefix: [UInt8]) -> Range<Int> {
+    let database = DatabaseNames.split(prefix).database
+    return database == 0 && prefix.first ?? 0 == 0 ? 0..<DatabaseNames.count : only(database)
+  }
+
   /// All that a request needs.
   /// - Parameters:
   ///   - request: with a valid number of arguments, and the stored names of its keys.

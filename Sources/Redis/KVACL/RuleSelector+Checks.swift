@@ -42,23 +42,21 @@ extension RuleSelector {
     }
   }
 
-  /// Whether all stored names that begin with these bytes are in allowed databases.
-  private func hasDatabases(ofPrefix prefix: [UInt8]) -> Bool {
-    let database = DatabaseNames.split(prefix).database
-    return has(database: database == 0 && prefix.first ?? 0 == 0 ? nil : database)
-  }
-
   /// `nil`: the requirement of this command is met.
-  func denial(of requirement: Requirement, _ command: CommandDescription, user: [UInt8]) -> Denial?
-  {
+  /// - Parameter reaches: whether the request may have stored names of a database.
+  func denial(
+    of requirement: Requirement, _ command: CommandDescription, user: [UInt8],
+    reaches: (Int) -> Bool
+  ) -> Denial? {
     func lacks(_ what: String) -> Denial {
       let usual = Denial(.command, command.name.utf8, user: user).explanation
       return Denial(.command, command.name.utf8, user: user, detail: "\(usual): it needs \(what)")
     }
+    var hasDatabases: Bool { requirement.databases.allSatisfy { has(database: $0) && reaches($0) } }
     switch requirement {
     case .key(let stored, let access):
       let (database, name) = DatabaseNames.split(stored)
-      guard has(database: database) else {
+      guard hasDatabases else {
         return Denial(.database, "\(database)".utf8, user: user)
       }
       // SWAPDB or MOVE could turn a reserved name into a key of a third database.
@@ -68,16 +66,15 @@ extension RuleSelector {
       return isOrdinary && has(key: name, access) ? nil : Denial(.key, name, user: user)
     case .prefix(let stored):
       let name = DatabaseNames.split(stored).name
-      if hasDatabases(ofPrefix: stored), hasAllKeys(.read, withPrefix: name) { return nil }
-      return lacks("a prefix of which the user may read all keys")
+      if hasDatabases, hasAllKeys(.read, withPrefix: name) { return nil }
+      return lacks("a prefix or a database of which the user may read all keys")
     case .database(let number):
       return has(database: number) ? nil : Denial(.database, "\(number)".utf8, user: user)
     case .allKeys(let database, let access):
       if has(database: database), hasAllKeys(access) { return nil }
       return lacks("all keys of \(database.map { "database \($0)" } ?? "all databases")")
     case .sortPattern(let option, let pattern):
-      let prefix = pattern.firstIndex(of: UInt8(ascii: "*")).map { Array(pattern[..<$0]) }
-      if hasAllKeys(.read), prefix.map(hasDatabases) ?? true { return nil }
+      if hasAllKeys(.read), hasDatabases { return nil }
       return Denial(
         .key, DatabaseNames.split(pattern).name, user: user,
         detail: "\(option) option of SORT denied due to insufficient ACL permissions.")

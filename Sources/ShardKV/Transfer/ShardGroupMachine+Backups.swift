@@ -21,7 +21,8 @@ extension ShardGroupMachine {
     var looksLeft = 4_096
     // What expires soon may already have expired by the clock of the leader that was read.
     let soon = now + 10_000
-    shards[shard.index].keys.map.forEach(after: request.after) { element in
+    _ = visit(shard.index, database: request.isOfDatabaseZero ? 0 : nil, after: request.after) {
+      element in
       if request.through?.lexicographicallyPrecedes(element.key) == true { return false }
       guard element.key.starts(with: request.prefix) else {
         return element.key.lexicographicallyPrecedes(request.prefix)

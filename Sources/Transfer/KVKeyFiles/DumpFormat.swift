@@ -10,9 +10,16 @@ package enum DumpFormat: String, CaseIterable {
   /// Redis commands for `redis-cli --pipe`.
   case resp
 
-  /// The part of a file with these keys. Commands begin and end in database 0, so that parts can
-  /// follow each other; lines have the stored names of the keys.
-  package func bytes(_ entries: [StoredKey]) -> [UInt8] {
+  /// The beginning of a file whose parts have this database as their base.
+  package func bytes(selecting database: Int) -> [UInt8] {
+    var writer = ReplyWriter()
+    if self == .resp, database != 0 { writer.request(["SELECT", "\(database)"]) }
+    return writer.bytes
+  }
+
+  /// The part of a file with these keys. Commands begin and end in the database `base`, so that
+  /// parts can follow each other; lines have the stored names of the keys.
+  package func bytes(_ entries: [StoredKey], base: Int = 0) -> [UInt8] {
     switch self {
     case .jsonl:
       var text = ""
@@ -20,7 +27,7 @@ package enum DumpFormat: String, CaseIterable {
       return Array(text.utf8)
     case .resp:
       var writer = ReplyWriter()
-      var selected = 0
+      var selected = base
       func select(_ database: Int) {
         if database != selected { writer.request(["SELECT", "\(database)"]) }
         selected = database
@@ -31,7 +38,7 @@ package enum DumpFormat: String, CaseIterable {
         entry.key.removeFirst(DatabaseNames.prefix(database).count)
         writer.request([], Self.command(entry))
       }
-      select(0)
+      select(base)
       return writer.bytes
     }
   }

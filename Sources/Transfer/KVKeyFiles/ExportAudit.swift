@@ -10,14 +10,15 @@ struct ExportAudit {
   /// change number.
   private(set) var request: UnchangedKeys.Request?
   private let prefix: [UInt8]
+  private let isOfDatabaseZero: Bool
   private var since: UInt64?
   private var read: Set<UInt64> = []
   /// Keys of the batch that the export reports as left out.
   private var leftOut = 0
 
-  /// - Parameter prefix: that of all keys of the walk.
-  init(prefix: [UInt8]) {
-    self.prefix = prefix
+  /// The parameters say which keys the walk reads.
+  init(prefix: [UInt8], isOfDatabaseZero: Bool) {
+    (self.prefix, self.isOfDatabaseZero) = (prefix, isOfDatabaseZero)
     begin(after: nil, through: [])
   }
 
@@ -25,7 +26,8 @@ struct ExportAudit {
   mutating func begin(after: [UInt8]?, through: [UInt8]?) {
     (read, leftOut) = ([], 0)
     request = UnchangedKeys.Request(
-      after: after, through: through, since: since ?? 0, prefix: prefix)
+      after: after, through: through, since: since ?? 0, prefix: prefix,
+      isOfDatabaseZero: isOfDatabaseZero)
   }
 
   mutating func add(_ entry: StoredKey) {

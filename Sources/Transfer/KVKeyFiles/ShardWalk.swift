@@ -25,6 +25,8 @@ package struct ShardWalk {
 
   package let shard: ShardID
   private let prefix: [UInt8]
+  /// Whether it reads all of database 0, whose stored names have no common prefix.
+  private let isOfDatabaseZero: Bool
   private let pattern: [UInt8]?
   private let detail: Detail
   private var after: [UInt8]?
@@ -44,13 +46,17 @@ package struct ShardWalk {
   package private(set) var foundBytes = 0
 
   /// - Parameters:
+  ///   - database: only the keys of this one, whose names there have the prefix; `nil`: of all.
   ///   - valueCount: a good start value, from another shard.
   ///   - isAudited: whether to prove that no key is missing. Only for keys with their values.
   package init(
-    _ shard: ShardID, prefix: [UInt8], detail: Detail, valueCount: Int = Self.valuesMin,
+    _ shard: ShardID, prefix: [UInt8], database: Int? = nil, detail: Detail,
+    valueCount: Int = Self.valuesMin,
     isAudited: Bool = false
   ) {
-    audit = isAudited ? ExportAudit(prefix: prefix) : nil
+    isOfDatabaseZero = database == 0 && prefix.isEmpty
+    let prefix = DatabaseNames.prefix(database ?? 0) + prefix
+    audit = isAudited ? ExportAudit(prefix: prefix, isOfDatabaseZero: isOfDatabaseZero) : nil
     self.shard = shard
     self.prefix = prefix
     self.detail = detail
@@ -83,9 +89,11 @@ package struct ShardWalk {
       return .keyspace(KeyspaceQuestion(topic: .unchanged(request), shards: shards))
     }
     if isListed { return nil }
-    return .keyspace(
-      KeyspaceQuestion(
-        topic: .scan(after: after, looks: Self.looksMax, pattern: pattern), shards: shards))
+    let topic: KeyspaceQuestion.Topic =
+      isOfDatabaseZero
+      ? .scanDatabaseZero(after: after, looks: Self.looksMax)
+      : .scan(after: after, looks: Self.looksMax, pattern: pattern)
+    return .keyspace(KeyspaceQuestion(topic: topic, shards: shards))
   }
 
   /// Processes the answer to ``question``. Ignores a refusal because the shard has moved.

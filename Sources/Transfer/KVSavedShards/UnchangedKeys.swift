@@ -14,9 +14,15 @@ package struct UnchangedKeys: Hashable, Sendable {
     package var since: UInt64
     /// Only keys that begin like this count.
     package var prefix: [UInt8]
+    /// Whether only those of database 0 count.
+    package var isOfDatabaseZero: Bool
 
-    package init(after: [UInt8]?, through: [UInt8]?, since: UInt64, prefix: [UInt8] = []) {
+    package init(
+      after: [UInt8]?, through: [UInt8]?, since: UInt64, prefix: [UInt8] = [],
+      isOfDatabaseZero: Bool = false
+    ) {
       (self.after, self.through, self.since, self.prefix) = (after, through, since, prefix)
+      self.isOfDatabaseZero = isOfDatabaseZero
     }
   }
 

@@ -35,6 +35,8 @@ struct RuleTests {
     ("~a*", "FLUSHDB", "flushdb"), ("~* db=0", "FLUSHDB", ""), ("~a*", "MONITOR", "monitor"),
     ("~a* +function|load", "FUNCTION FLUSH", "function|flush"),
     ("~a &*", "PUBLISH __keyevent@0__:expired b", "b"),
+    ("~* -select +select|1", "MGET \0db1\0a \0db3\0a", "3"), ("~* -select", "SORT a GET *", "*"),
+    ("~* -select", "COPY \0db3\0a b", "3"), ("~* -select", "COPY a b DB 3", ""),
     ("~a* +function", "FUNCTION FLUSH", ""),
   ])
   func hiddenWaysToKeysAreChecked(rules: String, line: String, refused: String) throws {

@@ -136,6 +136,7 @@ def test_no_http_route_reaches_foreign_keys(cluster):
       (403, {"if": [{"key": "bank:S0", "absent": True}], "do": [own]}),
       (403, {"do": [own, ["COPY", "bank:S0", "shop:b"]]}),
       (403, {"do": [own, ["EVAL", "redis.call('del', 'bank:S0')", "0"]]}),
+      (400, {"do": [own, ["COPY", "shop:a", "shop:b", "DB", "1"]]}),
       (400, {"do": [own, ["FLUSHALL"]]})):
     assert cluster.http("shop", "POST", "/v1/transactions", json.dumps(body))[0] == status, body
 
@@ -165,6 +166,21 @@ def test_no_native_request_reaches_foreign_keys(cluster):
 
   wait_for(is_hot, PATIENCE, "the key does not become hot")
   assert SECRET.decode() not in shop("status", "--json")
+
+
+def test_a_user_exports_its_database_and_loads_it_again(ports):
+  users = "".join(user(f"db{number}", rules=f"db={number} ~* +@all") for number in (0, 1))
+  with Tenants(ports, users) as cluster:
+    clients = [cluster.redis(f"db{number}") for number in (0, 1)]
+    for number, client in enumerate(clients):
+      client.ask_all([("SELECT", number), ("SET", "a", number), ("SET", "\0a", number)])
+    for number, client in enumerate(clients):
+      cli = cluster.native(f"db{number}")
+      cli.expect(64, "no permissions", "scan", "--database", 1 - number)
+      cli.expect(0, "2 keys exported", "export", "--database", number, "--format", "resp", "keys")
+      client.send(request("FLUSHDB") + pathlib.Path("keys").read_bytes())
+      assert b"-" not in heard(client)
+      assert [one.content for one in client.ask("MGET", "a", "\0a").content] == [b"%d" % number] * 2
 
 
 def test_no_call_of_etcd_reaches_foreign_keys(cluster):

@@ -42,6 +42,11 @@ struct KeyspaceReader: Sendable {
       }
       let (found, next) = scan(place, looks, pattern)
       return .scanned(found, next: next?.after?.starts(with: prefix) == false ? nil : next)
+    case .scanDatabaseZero(let after, let looks):
+      let (found, next) = machine.scan(
+        from: Place(shard: shards.lowerBound, after: after), before: shards.upperBound,
+        looks: looks, pattern: nil, database: 0, now: now)
+      return .scanned(found, next: next)
     case .anyKey:
       return .keys(machine.randomKey(in: shards, now: now, random: &random).map { [$0] } ?? [])
     case .scripts(let command): return .scripts(Self.answer(command, machine))

@@ -132,6 +132,19 @@ extension CommandDescription {
 }
 
 extension KeyedCommand {
+  /// Whether it names a database by a number that only the Redis port turns into stored names. The
+  /// store itself would ignore the number.
+  package var hasUnresolvedDatabase: Bool {
+    guard description.namesDatabase else { return false }
+    return description.name == "move"
+      || (4..<max(4, arguments.count)).contains { place in
+        guard option(arguments[place - 1]) == "db",
+          let number = try? DatabaseNames.number(arguments[place])
+        else { return false }
+        return number != DatabaseNames.split(arguments[2]).database
+      }
+  }
+
   /// The first arguments with the names that the client has used: the reverse of
   /// ``CommandDescription/stored(_:in:)``. It copies no value, for which no memory is reserved.
   /// - Parameter limit: how many are wanted; at least 8.

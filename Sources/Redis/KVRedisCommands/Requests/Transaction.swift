@@ -26,6 +26,13 @@ package struct Transaction: Equatable, Sendable {
     return size
   }
 
+  /// Why it is refused if it comes from a native or HTTP client; `nil`: it is not.
+  package func problemOfNativeClient(_ limits: SizeLimits) -> String? {
+    guard commands.contains(where: \.hasUnresolvedDatabase) else { return size.problem(limits) }
+    return "MOVE, and COPY with DB, need a Redis client: name a key of another database by its "
+      + "stored name, such as \\0db3\\0name"
+  }
+
   /// All keys, including those of conditions, possibly with duplicates.
   package var keys: [[UInt8]] { conditions.map(\.key) + commands.flatMap(\.keys) }
 

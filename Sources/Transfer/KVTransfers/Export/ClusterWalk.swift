@@ -15,6 +15,7 @@ package struct ClusterWalk {
 
   let shardCount: Int
   private let prefix: [UInt8]
+  private let database: Int?
   private let detail: ShardWalk.Detail
   private var walks: [ShardWalk] = []
   /// Shards with an open request.
@@ -27,13 +28,14 @@ package struct ClusterWalk {
 
   /// Begins with the shard `first`. See ``ShardWalk`` for the other parameters.
   package init(
-    shardCount: Int, from first: Int = 0, prefix: [UInt8] = [], detail: ShardWalk.Detail,
+    shardCount: Int, from first: Int = 0, prefix: [UInt8] = [], database: Int? = nil,
+    detail: ShardWalk.Detail,
     isAudited: Bool = false
   ) {
     nextShard = first
     self.isAudited = isAudited
     self.shardCount = shardCount
-    self.prefix = prefix
+    (self.prefix, self.database) = (prefix, database)
     self.detail = detail
   }
 
@@ -47,7 +49,8 @@ package struct ClusterWalk {
     while walks.count < Self.widthMax, nextShard < shardCount {
       walks.append(
         ShardWalk(
-          ShardID(nextShard), prefix: prefix, detail: detail, valueCount: valueCount,
+          ShardID(nextShard), prefix: prefix, database: database, detail: detail,
+          valueCount: valueCount,
           isAudited: isAudited))
       nextShard += 1
     }
@@ -114,6 +117,8 @@ extension ClusterWalk {
           try take(.elsewhere, of: shard)
         case .failure where end.outcome.isUnreadable && waiveAudit(of: shard):
           try take(.elsewhere, of: shard)
+        case .failure(let error) where error.reason?.isDenial == true:
+          throw Failure(.usage, error.message)
         case .failure(let error):
           throw Failure(
             .unavailable,

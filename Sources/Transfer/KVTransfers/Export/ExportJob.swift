@@ -24,25 +24,32 @@ package struct ExportJob {
 
   /// Writes lines or commands.
   /// - Parameters:
-  ///   - prefix: unless it is empty, only the keys whose stored names begin so, and no functions.
+  ///   - prefix, database: see ``ShardWalk``. With either, no functions are written.
   ///   - prefersOneMoment: whether the nodes keep their states for an export of all keys.
   ///     Otherwise, and with a warning if they cannot, each key is as it is when its turn comes.
-  package mutating func run(_ format: DumpFormat, prefix: [UInt8] = [], prefersOneMoment: Bool)
+  package mutating func run(
+    _ format: DumpFormat, prefix: [UInt8] = [], database: Int? = nil, prefersOneMoment: Bool
+  )
     throws(Failure)
   {
+    let isWhole = prefix.isEmpty && database == nil
+    if let database { try write(format.bytes(selecting: database)) }
     let (client, done) = (
-      client, prefersOneMoment && prefix.isEmpty ? try writeCut(format) : Progress()
+      client, prefersOneMoment && isWhole ? try writeCut(format) : Progress()
     )
     var walk = ClusterWalk(
-      shardCount: client.shards.count, from: done.shards, prefix: prefix, detail: .lifetimes,
+      shardCount: client.shards.count, from: done.shards, prefix: prefix, database: database,
+      detail: .lifetimes,
       isAudited: true)
     try walk.run(client) { found, share throws(Failure) in
-      try add(found.filter { !done.contains($0.key, client.configuration.layout) }, format)
+      try add(
+        found.filter { !done.contains($0.key, client.configuration.layout) }, format,
+        base: database ?? 0)
       show(share)
       try client.checkInterruption()
       return true
     }
-    let libraries = prefix.isEmpty ? try client.libraries() : []
+    let libraries = isWhole ? try client.libraries() : []
     if let bytes = format.bytes(libraries: libraries) {
       try write(bytes)
     } else {
@@ -123,12 +130,14 @@ package struct ExportJob {
     return try client.outcomes(of: round, timeout: CutStream.timeout)
   }
 
-  private mutating func add(_ found: [StoredKey], _ format: DumpFormat) throws(Failure) {
+  private mutating func add(_ found: [StoredKey], _ format: DumpFormat, base: Int = 0)
+    throws(Failure)
+  {
     let whole = found.filter { !$0.isTooLarge }
     keys += whole.count
     leftOut.keys += found.count - whole.count
     if format == .resp { lastDatabase = whole.reduce(lastDatabase) { max($0, $1.database) } }
-    try write(format.bytes(whole))
+    try write(format.bytes(whole, base: base))
   }
 
   private func show(_ share: Double) {
