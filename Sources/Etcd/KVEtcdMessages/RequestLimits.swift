@@ -8,9 +8,9 @@ package struct EtcdRequestLimits: Hashable, Sendable {
   package var operationsMax: Int
 
   /// etcd's defaults, and the limits of feature level 6.
-  package static let standard: Self = Self(bytesMax: 3 << 19, operationsMax: 128)
+  package static let standard = Self(bytesMax: 3 << 19, operationsMax: 128)
   /// The limits of feature level 7.
-  package static let highest: Self = Self(bytesMax: 10 << 20, operationsMax: 16_384)
+  package static let highest = Self(bytesMax: 10 << 20, operationsMax: 16_384)
 
   /// The nested messages of a request together. An operation of a transaction is two of them.
   package var partsMax: Int { max(4_096, 8 * operationsMax) }

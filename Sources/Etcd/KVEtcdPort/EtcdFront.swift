@@ -77,8 +77,8 @@ package struct EtcdFront: Sendable {
   private var random: SeededGenerator
   private(set) var calls: [CallID: Call] = [:]
   private var batches: OperationBatches<Purpose> = OperationBatches()
-  var ranges: LongRanges = LongRanges()
-  var recipes: Recipes = Recipes()
+  var ranges = LongRanges()
+  var recipes = Recipes()
   private var lastInternal: UInt64 = CallID.firstInternal
   /// For the answer to AuthStatus.
   var hasLogins: Bool = false
@@ -117,7 +117,7 @@ package struct EtcdFront: Sendable {
 
   /// The first field of a response.
   func headerField(revision: Int64) -> [UInt8] {
-    var head: HeaderResponse = HeaderResponse()
+    var head = HeaderResponse()
     head.header = header(revision: revision)
     return head.protobuf
   }
@@ -312,7 +312,7 @@ package struct EtcdFront: Sendable {
     // As in etcd, this answer has no revision.
     case (.response(let body), .members): respond(body, revision: 0, to: id)
     case (.response, .revision) where call.method == .authStatus:
-      var status: AuthStatusResponse = AuthStatusResponse()
+      var status = AuthStatusResponse()
       (status.isEnabled, status.revision) = (hasLogins, 1)
       respond(status.protobuf, revision: result.revision, to: id)
     case (.response(let body), .status):

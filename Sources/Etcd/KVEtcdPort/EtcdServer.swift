@@ -57,7 +57,7 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
     } else if case .received(let connection, let bytes) = link,
       let (state, all, isAtSharedPort, isSpare) = port.releaseHTTP2(connection, bytes)
     {
-      var arrival: HTTP2Arrival = HTTP2Arrival()
+      var arrival = HTTP2Arrival()
       (arrival.isAtSharedPort, arrival.isSpare) = (isAtSharedPort, isSpare)
       grpc.port.adopt(state, all, arrival, now: now)
       port.releasedCount = grpc.port.connectionCount

@@ -35,7 +35,7 @@ struct GRPCGateway: Sendable {
     .unavailable, "shardkv: this node reaches no leader: watch again")
 
   var port: GRPCPort
-  var plain: PlainStreams = PlainStreams()
+  var plain = PlainStreams()
   private var purposes: [GRPCCallID: Purpose] = [:]
   private var calls: [CallID: (call: GRPCCallID, outlivesLeader: Bool)] = [:]
 

@@ -90,7 +90,7 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
       let results = try? NamespaceResult.decoded(encoded), results.count == batch.items.count
     else {
       let error: EtcdError = Self.error(outcome, mayBeUnknown: batch.items[0].mayBeUnknown)
-      let failure: NamespaceResult = NamespaceResult(.failure(error), at: 0)
+      let failure = NamespaceResult(.failure(error), at: 0)
       return batch.items.map { ($0, failure) }
     }
     var ended: [(Item, NamespaceResult)] = []

@@ -29,7 +29,7 @@ struct PagedRange: Sendable {
   private var firstPage: [UInt8] = []
   private var revision: Int64 = 0
   /// The fields after the keys.
-  private var tail: RangeResponse = RangeResponse()
+  private var tail = RangeResponse()
   /// The bytes of the keys after the first page that are measured and not sent.
   private var bytesLeft: Int = 0
 
@@ -95,7 +95,7 @@ struct PagedRange: Sendable {
     while case (2, .delimited(let key))? = try reader.next() {
       (size.keyCount, size.bytes) = (size.keyCount + 1, Int64(key.upperBound))
     }
-    let tail: RangeResponse = try RangeResponse(protobuf: Array(page.dropFirst(Int(size.bytes))))
+    let tail = try RangeResponse(protobuf: Array(page.dropFirst(Int(size.bytes))))
     size.hasMore = tail.hasMore
     return (size, tail.count)
   }

@@ -9,7 +9,7 @@ struct PlainStreams: Sendable {
   private struct Stream: Sendable {
     let call: GRPCCallID
     let isChunked: Bool
-    var response: HTTPResponseParser = HTTPResponseParser()
+    var response = HTTPResponseParser()
     /// What has arrived since the port has paused it; `nil`: it has not.
     var excessBytes: Int?
   }
@@ -35,13 +35,13 @@ struct PlainStreams: Sendable {
   mutating func take(_ event: GRPCPort.Event, _ port: inout GRPCPort, now: UInt64) {
     switch event {
     case .plain(let call, let request, let from, let arrival, let isEnd):
-      var stream: Stream = Stream(call: call, isChunked: !isEnd && request["content-length"] == nil)
+      var stream = Stream(call: call, isChunked: !isEnd && request["content-length"] == nil)
       guard let head = request.asHTTP1(isChunked: stream.isChunked) else {
         return port.abort(call, HTTP2Error(.violation, "a request is malformed"), now: now)
       }
       stream.response.isForHEAD = request.method.elementsEqual("HEAD".utf8)
       lastNumber += 1
-      let connection: ConnectionID = ConnectionID(.http, lastNumber)
+      let connection = ConnectionID(.http, lastNumber)
       (streams[connection], connections[call]) = (stream, connection)
       inputs += [.accepted(connection, from: from), .received(connection, head)]
       if arrival.isAtSharedPort { shared.append(connection) }

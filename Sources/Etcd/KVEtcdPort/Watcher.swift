@@ -68,7 +68,7 @@ struct Watcher: Sendable {
     }
     var all: [[UInt8]] = groups.compactMap { response(header, $0) }
     if all.isEmpty { all = [header + idField] }
-    var flag: WatchResponse = WatchResponse()
+    var flag = WatchResponse()
     flag.isFragment = true
     for place in all.indices.dropLast(isContinued ? 0 : 1) { all[place] += flag.protobuf }
     return all
@@ -76,7 +76,7 @@ struct Watcher: Sendable {
 
   /// What it must read next while it is behind.
   var history: HistoryRequest {
-    var history: HistoryRequest = HistoryRequest(request)
+    var history = HistoryRequest(request)
     (history.start, history.skipped) = (next, skipped)
     return history
   }

@@ -154,7 +154,7 @@ struct LeaseTimers: Sendable {
     let milliseconds: UInt64 =
       UInt64(clamping: min(lease.seconds, EtcdLimits.leaseSeconds.upperBound)) * 1_000
     let left: UInt64 = milliseconds - min(milliseconds, UInt64(clamping: foundAge ?? 0))
-    var timer: Timer = Timer(
+    var timer = Timer(
       renewal: lease.renewal, life: milliseconds * nanosecondsPerMillisecond,
       end: now + left * nanosecondsPerMillisecond, foundAt: foundAge.map { _ in now })
     if let old, old.renewal == lease.renewal { timer = old }

@@ -12,7 +12,7 @@ package struct NamespaceKeeper: Sendable {
   private var leases: LeaseTimers = LeaseTimers()
   package var answers: RecentAnswers = RecentAnswers()
   private var held: HeldReads = HeldReads()
-  private var counts: RangeCounts = RangeCounts()
+  private var counts = RangeCounts()
   /// The namespaces with compacted history that is not removed yet.
   private var untrimmed: Set<NamespaceName> = []
   /// Whether a snapshot, a move or a restore may have changed namespaces: call ``review(_:now:)``.

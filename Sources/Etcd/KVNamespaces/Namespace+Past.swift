@@ -58,7 +58,7 @@ extension Namespace {
       forEachRow(from: start, below: stretch.end) { place, content in
         let key = UnsafeRawBufferPointer(rebasing: place.after(2).dropLast(8))
         let isLater: Bool = place.number(at: 2 + key.count) > revision
-        let old: KeyRecord = KeyRecord(key: key, content: content)
+        let old = KeyRecord(key: key, content: content)
         (last, steps) = (key, steps > 0 && compareKeys(key, last, from: 0) == 0 ? steps + 1 : 1)
         if isLater, old.exists, old.modified <= revision {
           goesOn = body(old)

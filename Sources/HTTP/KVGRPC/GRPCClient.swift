@@ -49,7 +49,7 @@ final class GRPCClient: PortClient, @unchecked Sendable {
   var isAdmitted: Bool = false
   /// How many of its calls are other requests of HTTP, which have time limits of their own.
   var plainCount: Int = 0
-  var arrival: HTTP2Arrival = HTTP2Arrival()
+  var arrival = HTTP2Arrival()
   var isListening: Bool { isAdmitted || plainCount > 0 }
 
   init(_ state: ClientState, _ limits: HTTP2Limits) {

@@ -166,8 +166,8 @@ package struct GRPCPort: Sendable {
   }
 
   private static let post: [UInt8] = Array("POST".utf8)
-  private static let tooManyCalls: HeaderBlock = HeaderBlock([HeaderField(":status", "503")])
-  private static let tooManyClients: HTTP2Error = HTTP2Error(
+  private static let tooManyCalls = HeaderBlock([HeaderField(":status", "503")])
+  private static let tooManyClients = HTTP2Error(
     .noError, "too many HTTP connections are open")
 
   private mutating func begin(
@@ -204,7 +204,7 @@ package struct GRPCPort: Sendable {
     client.http.hold(stream, false)
     (client.plainCount, callCount) = (client.plainCount + 1, callCount + 1)
     client.state.noteRequest()
-    let id: GRPCCallID = GRPCCallID(connection: client.connection, stream: stream)
+    let id = GRPCCallID(connection: client.connection, stream: stream)
     events.append(.plain(id, request, from: client.from, client.arrival, isEnd: isEnd))
   }
 

@@ -89,7 +89,7 @@ package struct SentinelPort: Sendable {
       return clients.refuse(state.connection, with: line)
     }
     lastID += 1
-    let session: RedisSession = RedisSession(
+    let session = RedisSession(
       id: lastID, settings: server.settings, isLocal: isOfThisMachine(state.host))
     let limits: RequestLimits = session.isAuthenticated ? Self.requestLimits : .stranger
     clients.add(RedisClient(state, to: "", session: session, limits))

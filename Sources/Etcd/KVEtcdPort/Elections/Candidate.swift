@@ -15,7 +15,7 @@ struct Candidate: Recipe {
 
   private let isLock: Bool
   private let value: [UInt8]
-  private var own: ElectedKey = ElectedKey()
+  private var own = ElectedKey()
   private var stage: Stage
   /// The revision at which this call has written the key.
   private var written: Int64 = 0

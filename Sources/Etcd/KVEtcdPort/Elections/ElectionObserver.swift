@@ -42,7 +42,7 @@ struct ElectionObserver: Recipe {
   private mutating func tell(_ leader: KeyValue, at revision: Int64) -> [RecipeStep] {
     if told == (leader.key, leader.modified) { return [] }
     told = (leader.key, leader.modified)
-    var response: ElectedResponse = ElectedResponse()
+    var response = ElectedResponse()
     response.key = leader
     return [.respond(response.protobuf, revision: revision)]
   }

@@ -53,9 +53,9 @@ extension EtcdMethod {
       return try ElectionObserver(
         try ElectionName(protobuf: message).name, follows: self == .observe)
     case .proclaim, .resign:
-      let request: ProclaimRequest = try ProclaimRequest(protobuf: message)
+      let request = try ProclaimRequest(protobuf: message)
       guard let leader = request.leader else { throw .leaderKeyMissing }
-      var put: PutRequest = PutRequest()
+      var put = PutRequest()
       (put.key, put.value, put.lease, put.keepsLease) = (
         leader.key, request.value, leader.lease, leader.lease == 0
       )
@@ -71,7 +71,7 @@ extension EtcdMethod {
 extension RangeRequest {
   /// The oldest key of a lock or an election.
   static func holder(of name: [UInt8]) -> Self {
-    var request: Self = Self()
+    var request = Self()
     (request.key, request.rangeEnd) = KeySpan.fields(ofPrefix: LockKey.prefix(of: name))
     (request.sortTarget, request.sortOrder, request.limit) = (.created, .ascending, 1)
     return request
@@ -80,19 +80,19 @@ extension RangeRequest {
 
 extension RequestOp {
   static func reading(_ request: RangeRequest) -> Self {
-    var operation: Self = Self()
+    var operation = Self()
     operation.range = request
     return operation
   }
 
   static func putting(_ request: PutRequest) -> Self {
-    var operation: Self = Self()
+    var operation = Self()
     operation.put = request
     return operation
   }
 
   static func deleting(_ key: [UInt8]) -> Self {
-    var operation: Self = Self()
+    var operation = Self()
     operation.deleteRange = DeleteRangeRequest()
     operation.deleteRange?.key = key
     return operation
