@@ -171,7 +171,9 @@ package struct EtcdFront: Sendable {
       }
       let operation: NamespaceOperation = try call.method.operation(
         for: message, limits, newLease: newLease)
-      ask(try authorize(operation, of: call), in: call.name, bytes: message.count, for: .call(id))
+      let allowed = try authorize(operation, of: call)
+      if try queueIfLong(allowed, in: call.name, for: id) { return }
+      ask(allowed, in: call.name, bytes: message.count, for: .call(id))
     } catch {
       end(id, with: error)
     }
@@ -272,12 +274,11 @@ package struct EtcdFront: Sendable {
 
   /// Takes the outcome of an operation of the clerk.
   package mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) {
-    let ended: [(OperationBatches<Purpose>.Item, NamespaceResult)] = batches.answered(
-      operation, outcome
-    ) { [calls] in
-      if case .call(let id) = $0 { calls[id] != nil } else { true }
-    }
-    for (item, result) in ended {
+    for (item, result) in batches.answered(operation, outcome) {
+      if result.outcome == .later {
+        askAgain(item)
+        continue
+      }
       if result.outcome == .failure(.permissionDenied) { noteForeignLease(for: item.purpose) }
       switch item.purpose {
       case .watch(let question): watches[place(of: item.name)].take(result, for: question)
@@ -298,6 +299,31 @@ package struct EtcdFront: Sendable {
     }
   }
 
+  /// Repeats an operation that was not carried out, unless its client has left.
+  private mutating func askAgain(_ item: OperationBatches<Purpose>.Item) {
+    if case .call(let id) = item.purpose {
+      guard let call = calls[id] else { return }
+      do {
+        if !call.isLongRange, try queueIfLong(item.operation, in: item.name, for: id) { return }
+      } catch {
+        return end(id, with: error)
+      }
+    }
+    batches.add(item)
+  }
+
+  /// - Returns: whether the operation is a range that now waits among the long ones.
+  private mutating func queueIfLong(
+    _ operation: NamespaceOperation, in name: NamespaceName, for id: CallID
+  ) throws(EtcdError) -> Bool {
+    guard case .keys(let keys) = operation, let request = keys.range,
+      ranges.wouldWait(request, in: name)
+    else { return false }
+    calls[id]?.isLongRange = true
+    try ranges.add(request, in: name, as: id)
+    return true
+  }
+
   private mutating func take(
     _ result: NamespaceResult, of operation: NamespaceOperation, for id: CallID
   ) throws(EtcdError) {
@@ -307,7 +333,7 @@ package struct EtcdFront: Sendable {
     case (.page, .keys(let keys)):
       guard let request = keys.range else { throw .unexpectedAnswer }
       calls[id]?.isLongRange = true
-      try ranges.add(request, as: id)
+      try ranges.add(request, in: call.name, as: id)
       try take(page: result, for: id)
     // As in etcd, this answer has no revision.
     case (.response(let body), .members): respond(body, revision: 0, to: id)

@@ -14,6 +14,7 @@ struct LongRanges: Sendable {
 
   /// How long a client may take for a page while other ranges wait.
   private static let patience: UInt64 = 3_000 * nanosecondsPerMillisecond
+  private static let kindsMax = 4_096
   private static let waitingBytesMax: Int = 4 << 20
 
   var activeMax: Int = 32
@@ -21,6 +22,8 @@ struct LongRanges: Sendable {
   /// They hold no page, and begin again.
   private var waiting: [(id: CallID, request: RangeRequest)] = []
   private var waitingBytes: Int = 0
+  /// Hashes of the kinds of ranges that have been long since all were last answered.
+  private var kinds: Set<UInt64> = []
   private var tookOldest: Bool = false
   /// Whether ``advance(now:)`` may have something to do, and when it has otherwise.
   private(set) var hasWork: Bool = false
@@ -32,9 +35,29 @@ struct LongRanges: Sendable {
     request.key.count + request.rangeEnd.count + 512
   }
 
-  mutating func add(_ request: RangeRequest, as id: CallID) throws(EtcdError) {
+  /// The pages that a client asks for one by one differ only in their first keys.
+  private static func kind(of request: RangeRequest, in name: NamespaceName) -> UInt64 {
+    var (request, hash) = (request, StableHash())
+    (request.key, request.revision) = ([], 0)
+    hash.add(name.bytes + request.protobuf)
+    return hash.value
+  }
+
+  private var isFull: Bool { active.count >= activeMax || !waiting.isEmpty }
+
+  /// Whether a range will probably be long and wait. Its first page would then be read for nothing,
+  /// and those of a crowd would leave the leader no time to finish any range.
+  func wouldWait(_ request: RangeRequest, in name: NamespaceName) -> Bool {
+    isFull && !request.rangeEnd.isEmpty && kinds.contains(Self.kind(of: request, in: name))
+  }
+
+  mutating func add(_ request: RangeRequest, in name: NamespaceName, as id: CallID)
+    throws(EtcdError)
+  {
     hasWork = true
-    if active.count < activeMax, waiting.isEmpty {
+    if active.isEmpty && waiting.isEmpty || kinds.count == Self.kindsMax { kinds = [] }
+    kinds.insert(Self.kind(of: request, in: name))
+    if !isFull {
       active[id] = Active(pages: PagedRange(request), needsPage: false)
       return
     }

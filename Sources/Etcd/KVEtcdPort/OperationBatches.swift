@@ -79,9 +79,8 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
     unsent.removeAll(keepingCapacity: true)
   }
 
-  /// Takes an outcome of the clerk, and returns the operations that have ended.
-  /// - Parameter isWanted: whether an operation that was not carried out should be sent again.
-  mutating func answered(_ id: OperationID, _ outcome: ClerkOutcome, isWanted: (Purpose) -> Bool)
+  /// Takes an outcome of the clerk, and returns its operations with their results.
+  mutating func answered(_ id: OperationID, _ outcome: ClerkOutcome)
     -> [(Item, NamespaceResult)]
   {
     guard let batch = sent.removeValue(forKey: id) else { return [] }
@@ -93,15 +92,7 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
       let failure = NamespaceResult(.failure(error), at: 0)
       return batch.items.map { ($0, failure) }
     }
-    var ended: [(Item, NamespaceResult)] = []
-    for (item, result) in zip(batch.items, results) {
-      if result.outcome != .later {
-        ended.append((item, result))
-      } else if isWanted(item.purpose) {
-        add(item)
-      }
-    }
-    return ended
+    return Array(zip(batch.items, results))
   }
 
   private static func error(_ outcome: ClerkOutcome, mayBeUnknown: Bool) -> EtcdError {

@@ -107,9 +107,15 @@ extension Namespace {
         if request.admits(record) { found.append(record) }
         return true
       }
-      // The sort is stable, so equal ones stay in the order of their keys.
-      found.sort {
-        request.sortOrder == .descending ? request.precedes($1, $0) : request.precedes($0, $1)
+      func precedes(_ one: KeyRecord, _ other: KeyRecord) -> Bool {
+        request.sortOrder == .descending
+          ? request.precedes(other, one) : request.precedes(one, other)
+      }
+      // Each waiter of a lock asks for only the first. Equal ones stay in the order of their keys.
+      if request.limit == 1, let first = found.min(by: precedes) {
+        found[0] = first
+      } else {
+        found.sort(by: precedes)
       }
       _ = found.allSatisfy { part.add($0, body) }
     }

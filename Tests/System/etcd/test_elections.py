@@ -107,13 +107,15 @@ def test_waiters_and_observers_are_served_as_in_etcd(client, ports):
   assert list(story(client)) == list(story(start_etcd(ports)))
 
 
-def test_a_call_that_was_given_up_does_not_take_the_key_of_its_repetition(client):
+@pytest.mark.parametrize("order", [1, -1], ids=["arrives-first", "arrives-last"])
+def test_a_call_that_was_given_up_does_not_take_the_key_of_its_repetition(client, order):
   held, lease = client("lock/lock", name=JOB)["key"], client.grant(600)
-  given_up, repeated = (begin(client, "lock/lock", lease=lease) for _ in range(2))
+  given_up, repeated = [begin(client, "lock/lock", lease=lease) for _ in range(2)][::order]
   last = begin(client, "lock/lock", lease=client.grant(600))
   given_up.close()
   last.close()
-  wait_for(lambda: len(keys(client)) < 3, PATIENCE, "the last key stays")
+  wait_for(lambda: len(keys(client)) == (2 if order == 1 else 1), PATIENCE,
+           "a key stays")
   client("lock/unlock", key=held)
   assert [json.load(repeated.getresponse())["key"]] == [key["key"] for key in keys(client)]
 

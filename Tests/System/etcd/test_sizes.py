@@ -103,6 +103,20 @@ def test_the_fragments_of_a_revision_follow_each_other(start_store, count):
   assert list(seen.values()) == [[deleted] * count + [last]] * 3
 
 
+def test_long_ranges_that_wait_cost_the_leader_nothing(start_store):
+  store = start_store(groups=1, controllers=1, replicas=1, memory_max="200MiB")
+  client = rpc.Client(address := store.http_address("g1n1"))
+  fill(client, 4)
+  link = frames.Link(address, struct.pack(">HI", 4, 0))
+  link.send(b"".join(frames.call(stream, frames.block("KV/Range"), b"\x0a\x02k/\x12\x02k0")
+                     for stream in range(1, 600, 2)))
+  for _ in range(100):
+    assert client("kv/range", count_only=True, **span("k/"))["count"] == "4"
+  traffic = f'shardkv_shard_traffic_bytes_total.*"{Namespace(store).shard}"'
+  # The first pages of all would have 600 MB.
+  assert 8e6 < store.metric("g1n1", traffic) < 100e6
+
+
 def test_readers_that_stall_take_bounded_memory_and_others_are_served(start_store, size):
   store = start_store(groups=1, controllers=1, replicas=1, memory_max="200MiB")
   address, stalled, body = store.http_address("g1n1"), [], json.dumps(span("k/"))

@@ -4,7 +4,8 @@ import KVEtcdMessages
 ///
 /// A client that gives a call up may repeat it with the same lease at another node, before this one
 /// has withdrawn the key. So a call succeeds only if it is the last one to have written the key,
-/// and withdraws it only then.
+/// and withdraws it only then. If the earlier call arrives later and withdraws the key, the repeated
+/// one queues again.
 struct Candidate: Recipe {
   private enum Stage: Sendable {
     case granting, joining, waiting
@@ -53,6 +54,10 @@ struct Candidate: Recipe {
     mayWithdraw ? .keys(.when(own.key, .modified, is: written, then: [.deleting(own.key)])) : nil
   }
 
+  func error(after failure: EtcdError) -> EtcdError {
+    failure == .leaseNotFound && written > 0 ? .sessionExpired : failure
+  }
+
   mutating func take(_ response: [UInt8], at revision: Int64) throws(EtcdError) -> [RecipeStep] {
     if stage == .granting {
       stage = .joining
@@ -61,7 +66,10 @@ struct Candidate: Recipe {
     let found: [KeyValue] = try TxnResponse(protobuf: response).responses.compactMap {
       $0.range?.keys.first
     }
-    guard let mine = found.first else { throw .sessionExpired }
+    guard let mine = found.first else {
+      stage = .joining
+      return [.ask]
+    }
     let older: KeyValue? = found.first { $0.created < mine.created }
     if stage == .joining {
       (stage, own.created, written) = (.waiting, mine.created, mine.modified)

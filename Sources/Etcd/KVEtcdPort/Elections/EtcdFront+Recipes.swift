@@ -42,7 +42,9 @@ extension EtcdFront {
   mutating func take(_ result: NamespaceResult, forRecipe id: CallID) {
     recipes.running[id]?.isAsking = false
     do throws(EtcdError) {
-      if case .failure(let error) = result.outcome { throw error }
+      if case .failure(let error) = result.outcome {
+        throw recipes.running[id]?.recipe.error(after: error) ?? error
+      }
       guard case .response(let body) = result.outcome else { throw .unexpectedAnswer }
       let steps: [RecipeStep] =
         try recipes.running[id]?.recipe.take(body, at: result.revision) ?? []
