@@ -525,9 +525,10 @@ let package = Package(
         tests(
           "KVHTTPAPITests",
           [
-            "KVAccess", "KVAdmin", "KVBasics", "KVClerk", "KVHTTP", "KVHTTP2", "KVHTTPAPI",
-            "KVJSON", "KVLinks", "KVPorts", "KVRaftMessages", "KVRedisCommands", "KVShardCommands",
-            "KVShardMap", "KVStoreRequests", "KVWire", "Raft", "ShardKV",
+            "KVAccess", "KVAdmin", "KVBasics", "KVClerk", "KVEtcdMessages", "KVEtcdPort", "KVHTTP",
+            "KVHTTP2", "KVHTTPAPI", "KVJSON", "KVLinks", "KVPorts", "KVRaftMessages",
+            "KVRedisCommands", "KVShardCommands", "KVShardMap", "KVStoreRequests", "KVWire", "Raft",
+            "ShardKV",
           ]),
         tests(
           "KVMetricsTests",

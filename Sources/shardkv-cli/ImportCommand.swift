@@ -61,8 +61,9 @@ extension App {
     } catch {
       throw Failure(
         error.code,
-        "\(error.message)\nStored so far: \(counted(run.queue.doneCount)). Fix the problem, then "
-          + "import the file again: that does no harm to keys that are already stored.")
+        "\(error.message)\nStored so far: \(counted(run.queue.doneCount)). Those that were under "
+          + "way may be stored, too. Fix the problem, then import the file again: that does no "
+          + "harm to keys that are already stored.")
     }
     let areLoaded = try client.load(
       run.parser.libraries.map { .loadLibrary($0, isReplacing: true) })

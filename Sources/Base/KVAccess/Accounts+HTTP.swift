@@ -22,6 +22,12 @@ extension Accounts {
     guard let pair = Base64.decode(encoded), let colon = pair.firstIndex(of: 0x3A) else {
       return nil
     }
+    // Names from an ACL file can have colons themselves.
+    for user in users where user.name.count > colon && pair.starts(with: user.name + [0x3A]) {
+      if let login = logIn(user.name, Array(pair[(user.name.count + 1)...]), at: now) {
+        return login
+      }
+    }
     let password = Array(pair[(colon + 1)...])
     // The password for Redis clients without a user works with any user name.
     return logIn(Array(pair[..<colon]), password, at: now)

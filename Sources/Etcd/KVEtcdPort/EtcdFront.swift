@@ -87,6 +87,10 @@ package struct EtcdFront: Sendable {
   var outputs: Queue<Output> = Queue()
   /// Those of each namespace that has had watchers here.
   var watches: [Watches] = []
+  /// While it is set, ``next()`` returns nothing for watchers.
+  var holdsEvents = false
+  /// Above so many bytes of operations in progress, requests are refused.
+  var operationBytesMax = EtcdFront.heldBytesMax
   /// Which of these comes next; 0 stands for ``outputs``.
   private var turn: Int = 0
   package private(set) var callCount: UInt64 = 0
@@ -96,6 +100,8 @@ package struct EtcdFront: Sendable {
   }
 
   var limits: EtcdRequestLimits { settings.limits }
+  /// The size of the operations in progress.
+  var operationBytes: Int { batches.bytes }
   package var watcherCount: Int { watches.reduce(0) { $0 + $1.watcherCount } }
   /// About how many bytes of memory it holds for clients.
   package var heldBytes: Int {
@@ -103,7 +109,8 @@ package struct EtcdFront: Sendable {
   }
   /// Whether ``advance(_:now:)`` or ``next()`` has something to do.
   package var hasWork: Bool {
-    batches.hasUnsent || !outputs.isEmpty || ranges.hasWork || watches.contains(where: \.hasWork)
+    batches.hasUnsent || !outputs.isEmpty || ranges.hasWork
+      || watches.contains { holdsEvents ? $0.hasNews : $0.hasWork }
   }
 
   /// The term is a constant: that of the group can fall when the namespace moves, and Patroni would
@@ -158,7 +165,7 @@ package struct EtcdFront: Sendable {
     guard let call = calls[id] else { return }
     do throws(EtcdError) {
       guard message.count <= limits.bytesMax else { throw .requestTooLarge }
-      guard batches.count < Self.operationsMax, batches.bytes < Self.heldBytesMax
+      guard batches.count < Self.operationsMax, batches.bytes < operationBytesMax
       else { throw .tooManyRequests }
       if call.method == .watch {
         let request: WatchRequest = try WatchRequest(protobuf: message)
@@ -228,6 +235,7 @@ package struct EtcdFront: Sendable {
     var turnsLeft: Int = watches.count + 1
     while turnsLeft > 0 {
       (turn, turnsLeft) = ((turn + 1) % (watches.count + 1), turnsLeft - 1)
+      if turn > 0, holdsEvents { continue }
       guard let output = turn == 0 ? outputs.popFirst() : watches[turn - 1].next() else { continue }
       if takeForRecipe(output) {
         turnsLeft = watches.count + 1

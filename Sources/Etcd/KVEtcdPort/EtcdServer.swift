@@ -18,6 +18,8 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
   private var grpc: GRPCGateway
   /// Those of a node with plenty of memory.
   private let limits: GRPCLimits
+  /// Long requests wait for their windows while so many bytes of requests are in progress.
+  private var uploadBytesMax = 32 << 20
   /// What the port was told about the front's memory, in bytes.
   private var countedBytes: Int = 0
 
@@ -89,13 +91,17 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
     exchange(&calls.front.denials, with: [])
   }
 
-  /// Fits what may wait for slow readers to the node's memory.
-  package mutating func limitResponses(to allowance: RequestAllowance) {
+  /// Fits requests in progress, and what may wait for slow readers, to the node's memory.
+  package mutating func limitMemory(to allowance: RequestAllowance) {
     let share: Int = min(allowance.inputMax, 32 << 20)
     // The longest answer that is made in one step must fit.
     let unsent: Int = min(limits.unsentBytesMax, max(36 << 20, 8 * share))
     grpc.port.limits.unsentBytesMax = unsent
     grpc.port.limits.congestionBytes.all = min(limits.congestionBytes.all, unsent / 8)
+    uploadBytesMax = max(1 << 20, share)
+    let requests = max(8 * uploadBytesMax, 3 * limits.messageBytesMax)
+    grpc.port.limits.partialBytesMax = min(limits.partialBytesMax, requests)
+    calls.front.operationBytesMax = requests
     calls.front.ranges.activeMax = max(2, share >> 20)
   }
 
@@ -117,11 +123,15 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
     while port.sendsMore, grpc.port.sendsMore, let output = calls.next() {
       if !grpc.send(output, &calls, now: port.now.monotonic) { json.send(output, &calls, &port) }
     }
-    grpc.port.write(now: port.now.monotonic)
+    let now = port.now.monotonic
+    grpc.port.admitUploads(room: uploadBytesMax - calls.front.operationBytes, now: now)
+    grpc.port.write(now: now)
+    if calls.front.holdsEvents { grpc.pace(&calls, now: now) }
     calls.front.advance(&clerk, now: port.now)
     let held: Int = min(calls.front.heldBytes, Self.countedBytesMax)
     port.heldBytes += held - countedBytes
-    (countedBytes, deadline) = (held, min(grpc.port.deadline, calls.front.ranges.deadline))
+    countedBytes = held
+    deadline = min(min(grpc.port.deadline, grpc.pacing.deadline), calls.front.ranges.deadline)
     hasWork = calls.front.hasWork || grpc.port.hasWork
   }
 

@@ -36,6 +36,7 @@ struct GRPCGateway: Sendable {
 
   var port: GRPCPort
   var plain = PlainStreams()
+  private(set) var pacing = EventPacing()
   private var purposes: [GRPCCallID: Purpose] = [:]
   private var calls: [CallID: (call: GRPCCallID, outlivesLeader: Bool)] = [:]
 
@@ -145,12 +146,21 @@ struct GRPCGateway: Sendable {
     port.finish(call, error.grpcStatus)
   }
 
+  /// Tells the front whether its events must wait.
+  mutating func pace(_ etcd: inout EtcdCalls, now: UInt64) {
+    etcd.front.holdsEvents = pacing.holds(port, now: now)
+  }
+
   /// - Returns: `false` if this is the output of another gateway's call.
   mutating func send(_ output: EtcdFront.Output, _ etcd: inout EtcdCalls, now: UInt64) -> Bool {
     switch output {
     case .message(let id, let message):
       guard let call = calls[id]?.call else { return false }
       if port.send(message, to: call) { etcd.front.setCongested(id, true) }
+      if message.count >= EventPacing.bytesMin {
+        pacing.note(call, now: now)
+        pace(&etcd, now: now)
+      }
     case .part(let id, let bytes, let length):
       guard let call = calls[id]?.call else { return false }
       if length == nil

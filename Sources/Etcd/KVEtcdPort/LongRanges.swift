@@ -12,12 +12,14 @@ struct LongRanges: Sendable {
     var stalledAt: UInt64?
   }
 
-  /// How long a client may take for a page while other ranges wait.
+  /// A client that takes longer for a page gives its place to a range that waits.
   private static let patience: UInt64 = 3_000 * nanosecondsPerMillisecond
   private static let kindsMax = 4_096
   private static let waitingBytesMax: Int = 4 << 20
 
   var activeMax: Int = 32
+  /// The most ranges including those of slow clients. Above it, the slowest ones are broken off.
+  private var openMax: Int { 3 * activeMax }
   private var active: [CallID: Active] = [:]
   /// They hold no page, and begin again.
   private var waiting: [(id: CallID, request: RangeRequest)] = []
@@ -99,27 +101,35 @@ struct LongRanges: Sendable {
   mutating func advance(now: UInt64) -> (asks: [(CallID, NamespaceOperation)], stalled: [CallID]) {
     guard hasWork || now >= deadline else { return ([], []) }
     (hasWork, deadline) = (false, .max)
-    while active.count < activeMax, let (id, request) = takeWaiting() {
+    let slow = findSlow(now: now)
+    while active.count < min(activeMax + slow.count, openMax), let (id, request) = takeWaiting() {
       waitingBytes -= Self.bytes(of: request)
       active[id] = Active(pages: PagedRange(request), needsPage: true)
     }
-    var (asks, stalled): ([(CallID, NamespaceOperation)], [CallID]) = ([], [])
-    for (id, range) in active.sorted(by: { $0.key < $1.key }) where range.needsPage {
-      guard range.isCongested else {
-        active[id]?.needsPage = false
-        asks.append((id, range.pages.operation))
-        continue
-      }
-      let since: UInt64 = range.stalledAt ?? now
+    var asks: [(CallID, NamespaceOperation)] = []
+    for (id, range) in active.sorted(by: { $0.key < $1.key })
+    where range.needsPage && !range.isCongested {
+      active[id]?.needsPage = false
+      asks.append((id, range.pages.operation))
+    }
+    let freePlaces = max(0, activeMax + slow.count - active.count)
+    return (asks, Array(slow.prefix(min(waiting.count, freePlaces))))
+  }
+
+  /// The ranges whose clients have not taken their page in time, the slowest first.
+  private mutating func findSlow(now: UInt64) -> [CallID] {
+    var slow: [(since: UInt64, id: CallID)] = []
+    for (id, range) in active.sorted(by: { $0.key < $1.key })
+    where range.needsPage && range.isCongested {
+      let since = range.stalledAt ?? now
       active[id]?.stalledAt = since
-      guard stalled.count < waiting.count else { continue }
       if now >= since + Self.patience {
-        stalled.append(id)
-      } else {
+        slow.append((since, id))
+      } else if !waiting.isEmpty {
         deadline = min(deadline, since + Self.patience)
       }
     }
-    return (asks, stalled)
+    return slow.sorted { $0 < $1 }.map(\.id)
   }
 
   /// The oldest and the newest take turns: none waits for ever, and a crowd of stalled clients

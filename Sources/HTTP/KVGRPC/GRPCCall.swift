@@ -73,11 +73,18 @@ struct GRPCCall: Sendable {
   /// Whether the head of its response was sent.
   var hasBegun: Bool = false
   var isCongested: Bool = false
+  /// Whether it is among the port's ``Uploads``.
+  var isUpload = false
   /// The beginning of the next message.
   private(set) var partial: [UInt8] = []
 
   init(deadline: UInt64, messageBytesMax: Int) {
     (self.deadline, self.messageBytesMax) = (deadline, messageBytesMax)
+  }
+
+  /// The length of the message that is arriving; 0: unknown.
+  var announcedBytes: Int {
+    partial.count < Self.prefixBytes ? 0 : partial[...].bigEndian(at: 1, count: 4)
   }
 
   /// Takes content of the request, and returns the messages that are complete.

@@ -40,6 +40,12 @@ extension GRPCPort {
     return true
   }
 
+  /// Whether responses of this call wait, while those of all have a third of their memory.
+  package func isBacklogged(_ id: GRPCCallID) -> Bool {
+    unsentBytes > limits.unsentBytesMax / 3
+      && clients.client(of: id.connection)?.calls[id.stream]?.isCongested == true
+  }
+
   /// Ends a call after its messages.
   package mutating func finish(_ id: GRPCCallID, _ status: GRPCStatus) {
     guard let client = clients.client(of: id.connection), let call = remove(id.stream, of: client)

@@ -37,6 +37,7 @@ package struct GRPCPort: Sendable {
   var bytesLeft: Int = 0
   var partialBytes: Int = 0
   var unsentBytes: Int = 0
+  private var uploads = Uploads()
   var isDraining: Bool = false
   /// When clients that have not answered the first GOAWAY get the second one.
   var finalGoAwayAt: UInt64 = .max
@@ -57,7 +58,7 @@ package struct GRPCPort: Sendable {
     !events.isEmpty || !touched.isEmpty || reading != nil || clients.hasReady
   }
   /// When a turn is needed even without an event.
-  package var deadline: UInt64 { clients.deadline }
+  package var deadline: UInt64 { min(clients.deadline, uploads.deadline) }
 
   // Connections.
 
@@ -235,7 +236,9 @@ package struct GRPCPort: Sendable {
     (client.partialBytes, partialBytes) = (client.partialBytes + growth, partialBytes + growth)
     do throws(GRPCStatus) {
       guard growth <= 0 || partialBytes <= limits.partialBytesMax else { throw .overloaded }
-      for message in try result.get() {
+      let messages = try result.get()
+      if growth != 0 { noteUpload(id, of: client, at: place) }
+      for message in messages {
         client.state.noteRequest()
         events.append(.message(id, message))
         // A frame can have thousands of them.
@@ -245,6 +248,29 @@ package struct GRPCPort: Sendable {
     } catch {
       finish(id, error)
       events.append(.canceled(id))
+    }
+  }
+
+  /// Holds a long message that has begun, or forgets one that is complete.
+  private mutating func noteUpload(
+    _ id: GRPCCallID, of client: GRPCClient, at place: Dictionary<Int, GRPCCall>.Index
+  ) {
+    let bytes = client.calls.values[place].announcedBytes
+    let isUpload = bytes >= Uploads.bytesMin
+    guard isUpload != client.calls.values[place].isUpload else { return }
+    client.calls.values[place].isUpload = isUpload
+    client.http.hold(id.stream, isUpload, mayWiden: true)
+    if isUpload { uploads.add(id, bytes: bytes) } else { uploads.remove(id) }
+  }
+
+  /// Lets clients send the rest of their long messages. Call this before ``write(now:)``.
+  /// - Parameter room: how many more bytes of requests the owner can take.
+  package mutating func admitUploads(room: Int, now: UInt64) {
+    guard uploads.hasWaiting else { return }
+    for id in uploads.admit(room: room, now: now) {
+      guard let client = clients.client(of: id.connection) else { continue }
+      client.http.hold(id.stream, false, mayWiden: true)
+      touch(client)
     }
   }
 
@@ -258,6 +284,7 @@ package struct GRPCPort: Sendable {
     if call.isPlain {
       (client.plainCount, client.state.lastRequestAt) = (client.plainCount - 1, turn.now)
     }
+    if call.isUpload { uploads.remove(GRPCCallID(connection: client.connection, stream: stream)) }
     client.partialBytes -= call.partial.count
     (partialBytes, callCount) = (partialBytes - call.partial.count, callCount - 1)
     return call

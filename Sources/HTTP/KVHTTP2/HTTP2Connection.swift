@@ -6,8 +6,8 @@ import KVBasics
 /// 2. ``begin(_:on:)``, ``send(_:on:)`` and ``end(_:with:)`` respond.
 /// 3. ``writeWaiting()`` and ``takeOutput()`` return the bytes to send.
 ///
-/// A client waits for a window only after ``hold(_:_:)``: the owner limits what it keeps of
-/// requests.
+/// A client waits for a window only after ``hold(_:_:mayWiden:)``: the owner limits what it keeps
+/// of requests.
 package struct HTTP2Connection: Sendable {
   /// What a frame means. `isEnd`: nothing follows on its stream.
   package enum Event: Sendable {
@@ -227,12 +227,12 @@ package struct HTTP2Connection: Sendable {
     return .data(stream: frame.stream, bytes, isEnd: isEnd)
   }
 
-  /// Makes the client stop sending on a stream once its window is used, or lets it go on. From
-  /// the first call on, that window does not grow.
-  package mutating func hold(_ id: Int, _ isHeld: Bool) {
+  /// Makes the client stop sending on a stream once its window is used, or lets it go on.
+  /// - Parameter mayWiden: whether that window may grow from now on.
+  package mutating func hold(_ id: Int, _ isHeld: Bool, mayWiden: Bool = false) {
     guard let place = streams.index(forKey: id) else { return }
     streams.values[place].isHeld = isHeld
-    streams.values[place].mayWiden = false
+    streams.values[place].mayWiden = mayWiden
     renewWindow(of: id, at: place)
   }
 

@@ -137,7 +137,7 @@ package struct HTTPAPI: Sendable {
   package var requestBytes: Int { port.requestBytes + etcd.requestBytes }
   package mutating func limitRequests(to allowance: RequestAllowance) {
     port.limitRequests(to: allowance)
-    etcd.limitResponses(to: allowance)
+    etcd.limitMemory(to: allowance)
   }
   package mutating func take(_ verdicts: MemoryVerdicts) { port.take(verdicts) }
 

@@ -64,7 +64,7 @@ struct RuleTests {
     let lines = [
       "USER a  ON\t>x >y <x sanitize-payload ~Shop:* +GET ( %r~b +@Read )", "user b off >y",
       "user c on nopass allkeys allchannels allcommands", "user d on >y reset",
-      "user default on nopass +ping",
+      "user default on nopass +ping", "user e:f on >g:h",
     ]
     let accounts = Accounts(users: try users(lines.joined(separator: end)))
     func logIn(_ name: String, _ password: String) -> Login? {
@@ -73,6 +73,8 @@ struct RuleTests {
     #expect(
       logIn("a", "y")?.permissions?.text
         == Array("~Shop:* resetchannels -@all +get (%R~b resetchannels -@all +@read)".utf8))
+    let basic = Array(Base64.text(Array("e:f:g:h".utf8)).utf8)
+    #expect(accounts.logIn(basic: basic, now: 0)?.text == "e:f")
     #expect(logIn("c", "any")?.right == .administer)
     #expect(logIn("a", "x") ?? logIn("b", "y") ?? logIn("d", "y") ?? logIn("default", "") == nil)
     #expect([true, false].map { accounts.anonymousLogin(isLocal: $0) != nil } == [true, false])

@@ -1,13 +1,15 @@
 """Long ranges, large revisions, and raised limits."""
 
+import concurrent.futures
 import json
 import pathlib
 import re
 import socket
 import struct
 
+import grpc
 import pytest
-from aetcd.rpc import rpc_pb2
+from aetcd.rpc import rpc_pb2, rpc_pb2_grpc
 
 import frames
 import rpc
@@ -117,6 +119,32 @@ def test_long_ranges_that_wait_cost_the_leader_nothing(start_store):
   assert 8e6 < store.metric("g1n1", traffic) < 100e6
 
 
+def peak_mib(store):
+  status = pathlib.Path(f"/proc/{store.process('g1n1')}/status").read_text(encoding="utf-8")
+  return int(re.search(r"VmHWM:\s+(\d+)", status)[1]) >> 10
+
+
+def test_many_large_puts_wait_for_memory(start_store):
+  store = start_store(groups=1, controllers=1, replicas=1, memory_max="256MiB")
+  with grpc.insecure_channel("{}:{}".format(*store.http_address("g1n1"))) as channel:
+    put = rpc_pb2_grpc.KVStub(channel).Put
+    request = rpc_pb2.PutRequest(key=b"k", value=b"x" * 10**6)
+    calls = [put.future(request, timeout=PATIENCE) for _ in range(150)]
+    assert len({call.result().header.revision for call in calls}) == 150
+  assert peak_mib(store) < 256
+
+
+@pytest.mark.quiet
+def test_all_watchers_get_an_event_whose_copies_exceed_the_memory_for_responses(start_store):
+  store = start_store(groups=1, controllers=1, replicas=1, memory_max="256MiB", **RAISED)
+  client, value = rpc.Client(store.http_address("g1n1")), "x" * 8_000_000
+  watches = [client.watch(key=text("k")) for _ in range(12)]
+  with concurrent.futures.ThreadPoolExecutor(len(watches)) as pool:
+    seen = pool.map(lambda watch: watch.next()["events"][0]["kv"]["value"] == text(value), watches)
+    client.put("k", value)
+    assert all(seen)
+
+
 def test_readers_that_stall_take_bounded_memory_and_others_are_served(start_store, size):
   store = start_store(groups=1, controllers=1, replicas=1, memory_max="200MiB")
   address, stalled, body = store.http_address("g1n1"), [], json.dumps(span("k/"))
@@ -132,6 +160,5 @@ def test_readers_that_stall_take_bounded_memory_and_others_are_served(start_stor
       f"POST /v3/kv/range HTTP/1.0\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
   for _ in range(size(1, 10)):
     assert client.put("a") and len(client("kv/range", **span("k/"))["kvs"]) == 30
-  status = pathlib.Path(f"/proc/{store.process('g1n1')}/status").read_text(encoding="utf-8")
-  print(len(stalled), "readers:", peak := int(re.search(r"VmHWM:\s+(\d+)", status)[1]) >> 10, "MiB")
+  print(len(stalled), "readers:", peak := peak_mib(store), "MiB")
   assert peak < 200

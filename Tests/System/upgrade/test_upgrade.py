@@ -16,7 +16,8 @@ def test_an_upgrade_is_rolled_back_repeated_and_confirmed(start_store, old_progr
   clients = bench.append(store.cli, "--timeout", "120s", rate=size(300, None))
   store.control("restart", "g1n1")
   for node in store.nodes(1):
-    store.patient("group", "transfer", 1, store.peer(node))
+    # The leader may not have heard from the restarted node yet.
+    store.patient.wait_for("", "group", "transfer", 1, store.peer(node))
     time.sleep(0.5)
   # If the released version knows the same features, nothing has to be refused.
   said = store.patient("upgrade", "--json")

@@ -1,0 +1,22 @@
+import KVEtcdMessages
+import Testing
+
+@testable import KVEtcdPort
+
+struct LongRangesTests {
+  @Test func slowReadersGiveUpTheirPlacesAndOnlyTheSlowestOfManyIsBrokenOff() throws {
+    var (front, ranges) = (EtcdFront(EtcdFront.Settings(tag: 0), seed: 1), LongRanges())
+    ranges.activeMax = 1
+    let calls = (0..<4).map { _ in front.begin(.range, in: .standard) }
+    for (number, id) in calls.enumerated() {
+      let now = UInt64(number) * 4_000_000_000
+      try ranges.add(RangeRequest(), in: .standard, as: id)
+      let (asks, stalled) = ranges.advance(now: now)
+      #expect(asks.map(\.0) == (1...2 ~= number ? [id] : []))
+      #expect(stalled == (number == 3 ? [calls[0]] : []))
+      ranges.proceed(id)
+      ranges.setCongested(id, true)
+      _ = ranges.advance(now: now)
+    }
+  }
+}
