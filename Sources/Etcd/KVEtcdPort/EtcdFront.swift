@@ -328,7 +328,7 @@ package struct EtcdFront: Sendable {
       ranges.wouldWait(request, in: name)
     else { return false }
     calls[id]?.isLongRange = true
-    try ranges.add(request, in: name, as: id)
+    try ranges.add(request, in: name, from: calls[id]?.from ?? "", as: id)
     return true
   }
 
@@ -341,7 +341,7 @@ package struct EtcdFront: Sendable {
     case (.page, .keys(let keys)):
       guard let request = keys.range else { throw .unexpectedAnswer }
       calls[id]?.isLongRange = true
-      try ranges.add(request, in: call.name, as: id)
+      try ranges.add(request, in: call.name, from: call.from, as: id)
       try take(page: result, for: id)
     // As in etcd, this answer has no revision.
     case (.response(let body), .members): respond(body, revision: 0, to: id)

@@ -6,12 +6,18 @@ import KVEtcdMessages
 struct LongRanges: Sendable {
   private struct Active: Sendable {
     var pages: PagedRange
+    /// A hash of the address and port of its connection.
+    let client: UInt64
     /// Whether it waits neither for the leader nor for the port to take a page.
     var needsPage: Bool
     var isCongested: Bool = false
     var stalledAt: UInt64?
   }
 
+  private typealias Waiting = (id: CallID, request: RangeRequest, client: UInt64)
+
+  /// More ranges would share the speed of one connection, and each would look slow.
+  private static let perClientMax = 4
   /// A client that takes longer for a page gives its place to a range that waits.
   private static let patience: UInt64 = 3_000 * nanosecondsPerMillisecond
   private static let kindsMax = 4_096
@@ -22,7 +28,7 @@ struct LongRanges: Sendable {
   private var openMax: Int { 3 * activeMax }
   private var active: [CallID: Active] = [:]
   /// They hold no page, and begin again.
-  private var waiting: [(id: CallID, request: RangeRequest)] = []
+  private var waiting: [Waiting] = []
   private var waitingBytes: Int = 0
   /// Hashes of the kinds of ranges that have been long since all were last answered.
   private var kinds: Set<UInt64> = []
@@ -53,18 +59,21 @@ struct LongRanges: Sendable {
     isFull && !request.rangeEnd.isEmpty && kinds.contains(Self.kind(of: request, in: name))
   }
 
-  mutating func add(_ request: RangeRequest, in name: NamespaceName, as id: CallID)
+  mutating func add(_ request: RangeRequest, in name: NamespaceName, from: String, as id: CallID)
     throws(EtcdError)
   {
     hasWork = true
     if active.isEmpty && waiting.isEmpty || kinds.count == Self.kindsMax { kinds = [] }
     kinds.insert(Self.kind(of: request, in: name))
-    if !isFull {
-      active[id] = Active(pages: PagedRange(request), needsPage: false)
+    var hash = StableHash()
+    hash.add(Array(from.utf8))
+    let client = hash.value
+    if !isFull, !busyClients.contains(client) {
+      active[id] = Active(pages: PagedRange(request), client: client, needsPage: false)
       return
     }
     guard waitingBytes < Self.waitingBytesMax else { throw .tooManyRequests }
-    waiting.append((id, request))
+    waiting.append((id, request, client))
     waitingBytes += Self.bytes(of: request)
   }
 
@@ -102,9 +111,11 @@ struct LongRanges: Sendable {
     guard hasWork || now >= deadline else { return ([], []) }
     (hasWork, deadline) = (false, .max)
     let slow = findSlow(now: now)
-    while active.count < min(activeMax + slow.count, openMax), let (id, request) = takeWaiting() {
+    while active.count < min(activeMax + slow.count, openMax),
+      let (id, request, client) = takeWaiting()
+    {
       waitingBytes -= Self.bytes(of: request)
-      active[id] = Active(pages: PagedRange(request), needsPage: true)
+      active[id] = Active(pages: PagedRange(request), client: client, needsPage: true)
     }
     var asks: [(CallID, NamespaceOperation)] = []
     for (id, range) in active.sorted(by: { $0.key < $1.key })
@@ -113,7 +124,10 @@ struct LongRanges: Sendable {
       asks.append((id, range.pages.operation))
     }
     let freePlaces = max(0, activeMax + slow.count - active.count)
-    return (asks, Array(slow.prefix(min(waiting.count, freePlaces))))
+    guard active.count >= openMax else { return (asks, []) }
+    let busy = busyClients
+    let wanted = waiting.count { !busy.contains($0.client) }
+    return (asks, Array(slow.prefix(min(wanted, freePlaces))))
   }
 
   /// The ranges whose clients have not taken their page in time, the slowest first.
@@ -134,9 +148,20 @@ struct LongRanges: Sendable {
 
   /// The oldest and the newest take turns: none waits for ever, and a crowd of stalled clients
   /// holds up a later one only once.
-  private mutating func takeWaiting() -> (id: CallID, request: RangeRequest)? {
-    if waiting.isEmpty { return nil }
+  private mutating func takeWaiting() -> Waiting? {
+    let busy = busyClients
+    func mayBegin(_ range: Waiting) -> Bool { !busy.contains(range.client) }
+    guard
+      let place = tookOldest
+        ? waiting.lastIndex(where: mayBegin) : waiting.firstIndex(where: mayBegin)
+    else { return nil }
     tookOldest.toggle()
-    return tookOldest ? waiting.removeFirst() : waiting.removeLast()
+    return waiting.remove(at: place)
+  }
+
+  /// The connections that have as many ranges as one may.
+  private var busyClients: [UInt64] {
+    Dictionary(active.values.map { ($0.client, 1) }, uniquingKeysWith: +)
+      .filter { $0.value >= Self.perClientMax }.keys.sorted()
   }
 }

@@ -126,11 +126,12 @@ def peak_mib(store):
 
 def test_many_large_puts_wait_for_memory(start_store):
   store = start_store(groups=1, controllers=1, replicas=1, memory_max="256MiB")
-  with grpc.insecure_channel("{}:{}".format(*store.http_address("g1n1"))) as channel:
-    put = rpc_pb2_grpc.KVStub(channel).Put
-    request = rpc_pb2.PutRequest(key=b"k", value=b"x" * 10**6)
-    calls = [put.future(request, timeout=PATIENCE) for _ in range(150)]
-    assert len({call.result().header.revision for call in calls}) == 150
+  target = "{}:{}".format(*store.http_address("g1n1"))
+  channels = [grpc.insecure_channel(target, [("grpc.use_local_subchannel_pool", 1)])
+              for _ in range(150)]
+  request = rpc_pb2.PutRequest(key=b"k", value=b"x" * 1_400_000)
+  calls = [rpc_pb2_grpc.KVStub(one).Put.future(request, timeout=PATIENCE) for one in channels]
+  assert len({call.result().header.revision for call in calls}) == 150
   assert peak_mib(store) < 256
 
 
