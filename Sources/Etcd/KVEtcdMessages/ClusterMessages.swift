@@ -96,7 +96,7 @@ package struct AuthenticateResponse: ProtobufMessage {
 
 package struct AuthStatusResponse: ProtobufMessage {
   package var header: ResponseHeader?
-  package var isEnabled: Bool = false
+  package var isEnabled = false
   package var revision: UInt64 = 0
 
   package init() {}

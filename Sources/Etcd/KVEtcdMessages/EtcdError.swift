@@ -106,5 +106,5 @@ package enum EtcdLimits {
   /// An answer that is made in one step: a transaction, a sorted range, the events of a revision.
   package static let answerBytesMax: Int = 32 << 20
   /// A range in the order of its keys, which is sent in pages: the longest message of gRPC.
-  package static let rangeBytesMax: Int = 1 << 31 - 1
+  package static let rangeBytesMax = 1 << 31 - 1
 }

@@ -84,7 +84,7 @@ package struct HistoryRequest: ProtobufMessage, Hashable {
   /// operation of a request.
   package var waits: Bool = false
   /// Whether the answer may end within a revision. Below feature level 7 it never does.
-  package var mayDivide: Bool = false
+  package var mayDivide = false
   /// How many changes of the first revision to leave out, after such an answer.
   package var skipped: Int64 = 0
 
@@ -105,7 +105,7 @@ package struct HistoryRequest: ProtobufMessage, Hashable {
 package struct RangeSize: ProtobufMessage {
   package var keyCount: Int64 = 0
   package var bytes: Int64 = 0
-  package var hasMore: Bool = false
+  package var hasMore = false
 
   package init() {}
 
@@ -123,7 +123,7 @@ package struct NamespaceRequest: Equatable, Sendable {
   /// The number of a write that is applied only once. A clerk appends it to ``encoded()``.
   package var id: WriteID?
   /// Whether it was read from bytes that programs of feature level 6 refuse.
-  package private(set) var needsLargeNamespaces: Bool = false
+  package private(set) var needsLargeNamespaces = false
 
   package static let operationsMax: Int = 256
   /// The first bytes between nodes: the dialect, and this kind of work.
@@ -224,9 +224,7 @@ package struct NamespaceRequest: Equatable, Sendable {
   /// - Parameter isLarge: is set if the operation exceeds the standard limits.
   private static func operation(
     _ reader: inout ByteReader, isLarge: inout Bool, isNested: Bool = false
-  ) throws(ByteError)
-    -> NamespaceOperation?
-  {
+  ) throws(ByteError) -> NamespaceOperation? {
     func number() throws(ByteError) -> Int64 { Int64(bitPattern: try reader.varint("number")) }
     switch try reader.u8("kind of operation") {
     case 1:

@@ -103,8 +103,7 @@ extension RequestOp {
     }
     var all: Changes = Changes()
     for branch in txn.map({ [$0.success, $0.failure] }) ?? [] {
-      let each: [Changes] = try branch.map { operation throws(EtcdError) in try operation.changes()
-      }
+      let each = try branch.map { operation throws(EtcdError) in try operation.changes() }
       if Changes.collide(each) { throw .duplicateKey }
       for one in each {
         all.puts += one.puts

@@ -32,7 +32,7 @@ package struct WatchCreateRequest: ProtobufMessage {
   /// 0: the server chooses one.
   package var id: Int64 = 0
   /// Whether a long response may come as several.
-  package var takesFragments: Bool = false
+  package var takesFragments = false
 
   package init() {}
 
@@ -88,7 +88,7 @@ package struct WatchResponse: ProtobufMessage {
   package var compacted: Int64 = 0
   package var reason: [UInt8] = []
   /// Whether the next response of the stream continues this one.
-  package var isFragment: Bool = false
+  package var isFragment = false
   package var events: [WatchEvent] = []
 
   package init() {}

@@ -63,7 +63,7 @@ package struct EtcdFront: Sendable {
     let from: String
     var unanswered: Int = 0
     var hasAllRequests: Bool = false
-    var isLongRange: Bool = false
+    var isLongRange = false
   }
 
   enum Purpose: Sendable {
@@ -81,7 +81,7 @@ package struct EtcdFront: Sendable {
   var recipes = Recipes()
   private var lastInternal: UInt64 = CallID.firstInternal
   /// For the answer to AuthStatus.
-  var hasLogins: Bool = false
+  var hasLogins = false
   /// Refused requests and their clients' addresses, until the node takes them for its logs.
   var denials: [(Denial, from: String)] = []
   var outputs: Queue<Output> = Queue()
@@ -133,9 +133,7 @@ package struct EtcdFront: Sendable {
 
   package mutating func begin(
     _ method: EtcdMethod, in name: NamespaceName, by login: Login = .everybody, from: String = ""
-  )
-    -> CallID
-  {
+  ) -> CallID {
     callCount += 1
     let id: CallID = CallID(number: callCount)
     calls[id] = Call(method: method, name: name, login: login, from: from)

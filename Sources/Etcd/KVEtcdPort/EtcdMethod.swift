@@ -90,8 +90,7 @@ package enum EtcdMethod: CaseIterable, Sendable {
   /// What the leader must do for a request. Throws if that can never succeed.
   /// - Parameter newLease: the ID for a lease whose client has chosen none.
   func operation(for message: [UInt8], _ limits: EtcdRequestLimits, newLease: () -> Int64)
-    throws(EtcdError)
-    -> NamespaceOperation
+    throws(EtcdError) -> NamespaceOperation
   {
     switch self {
     case .range: return try Self.keys(message, limits, field: 1)

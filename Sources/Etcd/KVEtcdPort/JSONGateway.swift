@@ -64,8 +64,7 @@ struct JSONGateway<Resource: HTTPResource>: Sendable {
 
   /// A call that is not streaming has exactly one.
   private static func messages(of method: EtcdMethod, _ body: [UInt8], _ limits: EtcdRequestLimits)
-    throws(EtcdError)
-    -> [[UInt8]]
+    throws(EtcdError) -> [[UInt8]]
   {
     let messages: [[UInt8]] = try JSONRequests.messages(method.signature.request, in: body, limits)
     if method.isStreaming { return messages }

@@ -9,14 +9,12 @@ package struct JSONRequests {
   private var cursor: JSONCursor
   private var output: ProtobufWriter = ProtobufWriter()
   private let partsMax: Int
-  private var partsLeft: Int = 0
+  private var partsLeft = 0
 
   /// The messages of all documents in a body.
   package static func messages(
     _ type: any ProtobufMessage.Type, in body: [UInt8], _ limits: EtcdRequestLimits = .standard
-  )
-    throws(EtcdError) -> [[UInt8]]
-  {
+  ) throws(EtcdError) -> [[UInt8]] {
     let result: Result<[[UInt8]], EtcdError> = body.withUnsafeBytes { bytes in
       // Some editors and shells begin a file with a byte order mark.
       let start: Int = bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0

@@ -10,7 +10,7 @@ struct LongRanges: Sendable {
     let client: UInt64
     /// Whether it waits neither for the leader nor for the port to take a page.
     var needsPage: Bool
-    var isCongested: Bool = false
+    var isCongested = false
     var stalledAt: UInt64?
   }
 
@@ -21,20 +21,20 @@ struct LongRanges: Sendable {
   /// A client that takes longer for a page gives its place to a range that waits.
   private static let patience: UInt64 = 3_000 * nanosecondsPerMillisecond
   private static let kindsMax = 4_096
-  private static let waitingBytesMax: Int = 4 << 20
+  private static let waitingBytesMax = 4 << 20
 
-  var activeMax: Int = 32
+  var activeMax = 32
   /// The most ranges including those of slow clients. Above it, the slowest ones are broken off.
   private var openMax: Int { 3 * activeMax }
   private var active: [CallID: Active] = [:]
   /// They hold no page, and begin again.
   private var waiting: [Waiting] = []
-  private var waitingBytes: Int = 0
+  private var waitingBytes = 0
   /// Hashes of the kinds of ranges that have been long since all were last answered.
   private var kinds: Set<UInt64> = []
-  private var tookOldest: Bool = false
+  private var tookOldest = false
   /// Whether ``advance(now:)`` may have something to do, and when it has otherwise.
-  private(set) var hasWork: Bool = false
+  private(set) var hasWork = false
   private(set) var deadline: UInt64 = .max
 
   var bytes: Int { active.values.reduce(waitingBytes) { $0 + $1.pages.bytes } }
@@ -78,8 +78,8 @@ struct LongRanges: Sendable {
   }
 
   /// - Returns: `nil` if it is not this range's turn.
-  mutating func take(_ result: NamespaceResult, for id: CallID) throws(EtcdError) -> PagedRange
-    .Step?
+  mutating func take(_ result: NamespaceResult, for id: CallID) throws(EtcdError)
+    -> PagedRange.Step?
   {
     let step: PagedRange.Step? = try active[id]?.pages.take(result)
     if case .ask? = step { proceed(id) }

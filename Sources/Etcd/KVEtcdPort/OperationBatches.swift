@@ -80,9 +80,7 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
   }
 
   /// Takes an outcome of the clerk, and returns its operations with their results.
-  mutating func answered(_ id: OperationID, _ outcome: ClerkOutcome)
-    -> [(Item, NamespaceResult)]
-  {
+  mutating func answered(_ id: OperationID, _ outcome: ClerkOutcome) -> [(Item, NamespaceResult)] {
     guard let batch = sent.removeValue(forKey: id) else { return [] }
     (count, bytes) = (count - batch.items.count, bytes - batch.bytes)
     guard case .reply(.redis(let encoded)) = outcome,

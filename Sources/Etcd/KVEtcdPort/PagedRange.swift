@@ -22,7 +22,7 @@ struct PagedRange: Sendable {
   private var stage: Stage = .first
   private var restarts: Int = 0
   /// A leader below feature level 7 cannot measure, so the pages are read twice.
-  private var readsTwice: Bool = false
+  private var readsTwice = false
   /// What is left to measure or to send, and all that follows the first page.
   private var rest: RangeRequest
   private var afterFirst: RangeRequest
@@ -31,7 +31,7 @@ struct PagedRange: Sendable {
   /// The fields after the keys.
   private var tail = RangeResponse()
   /// The bytes of the keys after the first page that are measured and not sent.
-  private var bytesLeft: Int = 0
+  private var bytesLeft = 0
 
   init(_ request: RangeRequest) { (self.request, rest, afterFirst) = (request, request, request) }
 

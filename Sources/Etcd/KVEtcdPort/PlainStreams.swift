@@ -17,12 +17,12 @@ struct PlainStreams: Sendable {
   /// No socket gets such a number.
   private static let firstNumber: UInt64 = 1 << 62
   /// A paused stream can still use its window. Above so many such bytes of all, it is reset.
-  private static let excessBytesMax: Int = 32 << 20
+  private static let excessBytesMax = 32 << 20
 
   private var streams: [ConnectionID: Stream] = [:]
   private var connections: [GRPCCallID: ConnectionID] = [:]
   private var lastNumber: UInt64 = firstNumber
-  private var excessBytes: Int = 0
+  private var excessBytes = 0
   private var effects: [LinkEffect] = []
   /// What the HTTP port must be told next.
   var inputs: [LinkInput] = []

@@ -16,7 +16,7 @@ struct LeaseTimers: Sendable {
     var foundAt: UInt64?
     /// Whether it has started again after an outage. Further ones only stop it, so that leases also
     /// end in a group that fails often.
-    var isRestarted: Bool = false
+    var isRestarted = false
     /// Whether its expiry has waited for a renewal that was held up. That happens only once, so
     /// that leases also end if one script follows the other.
     var isPostponed: Bool = false
@@ -166,9 +166,9 @@ struct LeaseTimers: Sendable {
 
   /// Up to `count` operations that end leases or record their ages; `nil` stands for an empty
   /// entry.
-  mutating func takeDue(now: UInt64, max count: Int, recordsAges: Bool) -> [(
-    NamespaceName, NamespaceOperation?
-  )] {
+  mutating func takeDue(now: UInt64, max count: Int, recordsAges: Bool)
+    -> [(NamespaceName, NamespaceOperation?)]
+  {
     var due: [(NamespaceName, NamespaceOperation?)] = []
     if deadline <= now { probedAt = nil }
     while deadline <= now, due.count < count, let (name, id) = looks?.popFirst()?.kind {

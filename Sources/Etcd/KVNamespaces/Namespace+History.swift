@@ -9,7 +9,7 @@ extension Namespace {
   private static let looksMax: Int = 10_000
 
   /// A revision that may be divided is divided after so many bytes.
-  private static let fragmentBytes: Int = 1 << 20
+  private static let fragmentBytes = 1 << 20
   /// From so many changes on, a search begins with the history of its own keys. It gives that up if
   /// they have more rows, or more changes since.
   private static let byKey: (changesMin: Int, rowsMax: Int, foundMax: Int) = (64, 65_536, 1_024)

@@ -34,7 +34,7 @@ extension Namespace {
     var (found, least): ([Stretch], Int) = ([], 0)
     let last: [UInt8] = end(of: .past)
     while true {
-      var length: Int = -1
+      var length = -1
       forEachRow(from: border(least, span.start), below: last) { place, _ in
         length = Int(keyWord(place, at: 0) >> 48)
         return false
@@ -51,7 +51,7 @@ extension Namespace {
   /// - Parameter body: gets what the key was at the revision if this row has it, and otherwise a
   ///   record that does not exist.
   private func walk(_ stretch: inout Stretch, at revision: Int64, _ body: (KeyRecord) -> Bool) {
-    var goesOn: Bool = true
+    var goesOn = true
     while goesOn, let start = stretch.start.take() {
       var (last, steps): (UnsafeRawBufferPointer, Int) = (KeyRecord.missing, 0)
       var rest: [UInt8]?
@@ -80,7 +80,7 @@ extension Namespace {
     var stretch: Stretch
     let isPresent: Bool
     var records: [KeyRecord] = []
-    var next: Int = 0
+    var next = 0
   }
 
   /// Reads the next keys, more each time; `false`: there are none.

@@ -6,7 +6,7 @@ extension Namespace {
   /// A longer range is answered in pages, so that a turn stays short.
   static let pageBytes: Int = 1 << 20
   /// How many keys are measured at a time.
-  private static let measuredKeysMax: Int = 32_768
+  private static let measuredKeysMax = 32_768
 
   /// - Parameters:
   ///   - present: the revision that the keys have now, which a transaction may have raised.
@@ -90,9 +90,7 @@ extension Namespace {
   /// Calls `body` for each key of the answer, in its order.
   private func read(
     _ part: inout RangePart, at present: Int64, count: Int? = nil, _ body: (KeyRecord) -> Void
-  )
-    throws(EtcdError)
-  {
+  ) throws(EtcdError) {
     let request: RangeRequest = part.request
     let span: KeySpan = KeySpan(request.key, request.rangeEnd)
     let earlier: Int64? = request.revision(before: present)

@@ -39,7 +39,7 @@ package struct Namespace: Sendable {
   /// Whether the present revision has changes that are not in the history.
   var lacksHistory: Bool = false
   /// Whether all replicas know the table `ages`, so that it may be changed. Not part of the state.
-  package var recordsAges: Bool = false
+  package var recordsAges = false
 
   /// A namespace that does not exist is empty.
   /// - Parameter changes: the change number of its shard.

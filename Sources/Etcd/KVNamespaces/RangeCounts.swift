@@ -10,11 +10,11 @@ package struct RangeCounts: Sendable {
   }
 
   /// Enough for about 1,000 ranges. It keeps one to two times as much.
-  private static let bytesMax: Int = 256 << 10
+  private static let bytesMax = 256 << 10
 
   private var older: [Question: Int] = [:]
   private var newer: [Question: Int] = [:]
-  private var newerBytes: Int = 0
+  private var newerBytes = 0
 
   package init() {}
 

@@ -69,7 +69,7 @@ struct GRPCCall: Sendable {
   /// Whether it may have any number of requests. Otherwise its one is returned at its end.
   var isStreaming: Bool = false
   /// Whether it is another request of HTTP, whose content has no messages.
-  var isPlain: Bool = false
+  var isPlain = false
   /// Whether the head of its response was sent.
   var hasBegun: Bool = false
   var isCongested: Bool = false

@@ -26,9 +26,9 @@ package struct GRPCLimits: Sendable {
 /// How a connection has come to its port.
 package struct HTTP2Arrival: Sendable {
   /// Whether other processes listen at its socket, too.
-  package var isAtSharedPort: Bool = false
+  package var isAtSharedPort = false
   /// Whether it is above the limit of connections. It may send one request that is not gRPC.
-  package var isSpare: Bool = false
+  package var isSpare = false
 
   package init() {}
 }
@@ -46,9 +46,9 @@ final class GRPCClient: PortClient, @unchecked Sendable {
   /// Whether it is in the port's list of clients with something to send.
   var isTouched: Bool = false
   /// Whether one of its calls was admitted. Only then may it be idle for long.
-  var isAdmitted: Bool = false
+  var isAdmitted = false
   /// How many of its calls are other requests of HTTP, which have time limits of their own.
-  var plainCount: Int = 0
+  var plainCount = 0
   var arrival = HTTP2Arrival()
   var isListening: Bool { isAdmitted || plainCount > 0 }
 

@@ -27,12 +27,12 @@ package struct HTTP2Connection: Sendable {
     var hasAllInput: Bool
     var hasResponse: Bool = false
     /// Whether its response is complete, and it only waits for the end of its request.
-    var isAnswered: Bool = false
+    var isAnswered = false
     /// The size of its window for the request, whether that may grow, and whether it is not
     /// renewed.
     var receiveWindow: Int = HTTP2Connection.narrowWindow
-    var mayWiden: Bool = true
-    var isHeld: Bool = false
+    var mayWiden = true
+    var isHeld = false
     /// What waits for a window, without the first `sent` bytes, and the fields that follow it.
     var unsent: [UInt8] = []
     var sent: Int = 0

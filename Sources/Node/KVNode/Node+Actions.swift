@@ -1,6 +1,6 @@
-import KVHTTPAPI
 import KVAdmin
 import KVDiscovery
+import KVHTTPAPI
 import KVMetrics
 import KVPorts
 import KVReports

@@ -336,8 +336,7 @@ extension KeyspaceQuestion.Topic {
   fileprivate var readsKeys: Bool {
     switch self {
     case .count, .matching, .scan, .scanDatabaseZero, .scanFrom, .anyKey, .database, .restoreTicket,
-      .restoreAudit,
-      .unchanged:
+      .restoreAudit, .unchanged:
       true
     case .flush, .flushEverywhere, .raiseRevisions, .scripts, .notify, .supply, .census,
       .suspendExpiry, .shared:

@@ -78,8 +78,7 @@ extension Permissions {
     }
     let empty = RESPRequest([], [], 0..<0)
     let own = command.keys.isEmpty ? Requirement.all(for: command, empty, database: 0) : []
-    return denial(
-      of: command, empty, requirements.isEmpty ? own : requirements)
+    return denial(of: command, empty, requirements.isEmpty ? own : requirements)
   }
 
   /// Of several selectors, the one that allows the most gives the reason.

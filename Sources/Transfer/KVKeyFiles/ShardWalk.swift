@@ -51,8 +51,7 @@ package struct ShardWalk {
   ///   - isAudited: whether to prove that no key is missing. Only for keys with their values.
   package init(
     _ shard: ShardID, prefix: [UInt8], database: Int? = nil, detail: Detail,
-    valueCount: Int = Self.valuesMin,
-    isAudited: Bool = false
+    valueCount: Int = Self.valuesMin, isAudited: Bool = false
   ) {
     isOfDatabaseZero = database == 0 && prefix.isEmpty
     let prefix = DatabaseNames.prefix(database ?? 0) + prefix

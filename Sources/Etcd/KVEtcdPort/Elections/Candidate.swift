@@ -21,7 +21,7 @@ struct Candidate: Recipe {
   /// The revision at which this call has written the key.
   private var written: Int64 = 0
   /// Not if the key held the lock before this call: its client may rely on that.
-  private var mayWithdraw: Bool = false
+  private var mayWithdraw = false
 
   init(_ request: CampaignRequest, isLock: Bool, newLease: () -> Int64) throws(EtcdError) {
     (self.isLock, value) = (isLock, isLock ? [] : request.value)

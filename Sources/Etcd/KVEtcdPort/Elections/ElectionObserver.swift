@@ -5,7 +5,7 @@ struct ElectionObserver: Recipe {
   private let request: RangeRequest
   private let follows: Bool
   /// Whether it watches the leader's key, and not all for the first candidate.
-  private var hasLeader: Bool = false
+  private var hasLeader = false
   private var told: (key: [UInt8], modified: Int64) = ([], 0)
 
   init(_ name: [UInt8], follows: Bool) throws(EtcdError) {

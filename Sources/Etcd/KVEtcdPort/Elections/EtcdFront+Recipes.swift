@@ -10,19 +10,19 @@ struct Recipes: Sendable {
     /// The stream of its watch.
     var stream: CallID?
     /// Whether it waits for a result. Then it outlives its call, since it may have to be withdrawn.
-    var isAsking: Bool = false
-    var isCongested: Bool = false
+    var isAsking = false
+    var isCongested = false
   }
 
   /// Enough for about 60,000 calls with short names.
-  static let bytesMax: Int = 64 << 20
+  static let bytesMax = 64 << 20
   /// How often a withdrawal is sent while no leader answers: for about a minute.
-  static let withdrawalsMax: Int = 12
+  static let withdrawalsMax = 12
 
   var running: [CallID: Running] = [:]
   /// Their calls, by the streams of their watches.
   var owners: [CallID: CallID] = [:]
-  var bytes: Int = 0
+  var bytes = 0
 }
 
 /// Carries out the steps of recipes.

@@ -29,8 +29,7 @@ package struct ClusterWalk {
   /// Begins with the shard `first`. See ``ShardWalk`` for the other parameters.
   package init(
     shardCount: Int, from first: Int = 0, prefix: [UInt8] = [], database: Int? = nil,
-    detail: ShardWalk.Detail,
-    isAudited: Bool = false
+    detail: ShardWalk.Detail, isAudited: Bool = false
   ) {
     nextShard = first
     self.isAudited = isAudited
@@ -50,8 +49,7 @@ package struct ClusterWalk {
       walks.append(
         ShardWalk(
           ShardID(nextShard), prefix: prefix, database: database, detail: detail,
-          valueCount: valueCount,
-          isAudited: isAudited))
+          valueCount: valueCount, isAudited: isAudited))
       nextShard += 1
     }
     var questions: [(ShardID, StoreRequest)] = []

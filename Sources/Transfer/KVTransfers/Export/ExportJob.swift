@@ -29,9 +29,7 @@ package struct ExportJob {
   ///     Otherwise, and with a warning if they cannot, each key is as it is when its turn comes.
   package mutating func run(
     _ format: DumpFormat, prefix: [UInt8] = [], database: Int? = nil, prefersOneMoment: Bool
-  )
-    throws(Failure)
-  {
+  ) throws(Failure) {
     let isWhole = prefix.isEmpty && database == nil
     if let database { try write(format.bytes(selecting: database)) }
     let (client, done) = (
@@ -39,8 +37,7 @@ package struct ExportJob {
     )
     var walk = ClusterWalk(
       shardCount: client.shards.count, from: done.shards, prefix: prefix, database: database,
-      detail: .lifetimes,
-      isAudited: true)
+      detail: .lifetimes, isAudited: true)
     try walk.run(client) { found, share throws(Failure) in
       try add(
         found.filter { !done.contains($0.key, client.configuration.layout) }, format,
