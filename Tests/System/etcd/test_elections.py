@@ -2,9 +2,11 @@
 
 import collections
 import json
+import os
 import pathlib
 import re
 import shutil
+import signal
 import sys
 
 import pytest
@@ -107,17 +109,27 @@ def test_waiters_and_observers_are_served_as_in_etcd(client, ports):
   assert list(story(client)) == list(story(start_etcd(ports)))
 
 
-@pytest.mark.parametrize("order", [1, -1], ids=["arrives-first", "arrives-last"])
-def test_a_call_that_was_given_up_does_not_take_the_key_of_its_repetition(client, order):
+def test_a_call_that_was_given_up_does_not_take_the_key_of_its_repetition(client):
   held, lease = client("lock/lock", name=JOB)["key"], client.grant(600)
-  given_up, repeated = [begin(client, "lock/lock", lease=lease) for _ in range(2)][::order]
+  given_up, repeated = (begin(client, "lock/lock", lease=lease) for _ in range(2))
   last = begin(client, "lock/lock", lease=client.grant(600))
   given_up.close()
   last.close()
-  wait_for(lambda: len(keys(client)) == (2 if order == 1 else 1), PATIENCE,
-           "a key stays")
+  wait_for(lambda: len(keys(client)) == 2, PATIENCE, "a key stays")
   client("lock/unlock", key=held)
   assert [json.load(repeated.getresponse())["key"]] == [key["key"] for key in keys(client)]
+
+
+def test_a_call_does_not_lock_again_what_its_repetition_has_released(start_store):
+  store = start_store(groups=1, controllers=1, replicas=1)
+  client = Gateway(store.http_address("g1n1"))
+  held, lease = client("lock/lock", name=JOB)["key"], client.grant(600)
+  earlier = begin(Gateway(store.http_address("c1")), "lock/lock", lease=lease)
+  os.kill(store.process("c1"), signal.SIGSTOP)
+  client("lock/unlock", key=held)
+  client("lock/unlock", key=client("lock/lock", name=JOB, lease=lease)["key"])
+  os.kill(store.process("c1"), signal.SIGCONT)
+  assert "session is expired" in json.load(earlier.getresponse())["message"] and not keys(client)
 
 
 def test_a_candidate_whose_lease_has_ended_is_not_elected(client):

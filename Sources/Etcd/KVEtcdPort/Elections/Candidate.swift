@@ -4,11 +4,13 @@ import KVEtcdMessages
 ///
 /// A client that gives a call up may repeat it with the same lease at another node, before this one
 /// has withdrawn the key. So a call succeeds only if it is the last one to have written the key,
-/// and withdraws it only then. If the earlier call arrives later and withdraws the key, the repeated
-/// one queues again.
+/// and withdraws it only then. A call whose key is gone fails. If it queued again, one that was given
+/// up could take the lock after its repetition has released it.
 struct Candidate: Recipe {
   private enum Stage: Sendable {
     case granting, joining, waiting
+    /// It writes its key again, because another call has done so since.
+    case reclaiming
   }
 
   /// The time to live of the lease for a client that has none, as in etcd.
@@ -35,14 +37,17 @@ struct Candidate: Recipe {
   var operation: NamespaceOperation {
     var (mine, other): (RangeRequest, RangeRequest) = (RangeRequest(), .holder(of: own.name))
     (mine.key, mine.isKeysOnly, other.isKeysOnly) = (own.key, true, true)
+    var put = PutRequest()
+    (put.key, put.value, put.lease) = (own.key, value, own.lease)
+    let writing: [RequestOp] = [.putting(put), .reading(mine), .reading(other)]
     switch stage {
     case .granting: return .grant(own.lease, seconds: Self.leaseSeconds)
     case .joining:
-      var (put, join): (PutRequest, RequestOp) = (PutRequest(), RequestOp())
-      (put.key, put.value, put.lease) = (own.key, value, own.lease)
+      var join = RequestOp()
       join.txn = TxnRequest()
-      join.txn?.success = [.putting(put), .reading(mine), .reading(other)]
+      join.txn?.success = writing
       return .keys(join)
+    case .reclaiming: return .keys(.when(own.key, .created, is: own.created, then: writing))
     case .waiting:
       (other.sortOrder, other.createdMax) = (.descending, own.created &- 1)
       return .keys(
@@ -54,10 +59,6 @@ struct Candidate: Recipe {
     mayWithdraw ? .keys(.when(own.key, .modified, is: written, then: [.deleting(own.key)])) : nil
   }
 
-  func error(after failure: EtcdError) -> EtcdError {
-    failure == .leaseNotFound && written > 0 ? .sessionExpired : failure
-  }
-
   mutating func take(_ response: [UInt8], at revision: Int64) throws(EtcdError) -> [RecipeStep] {
     if stage == .granting {
       stage = .joining
@@ -66,19 +67,16 @@ struct Candidate: Recipe {
     let found: [KeyValue] = try TxnResponse(protobuf: response).responses.compactMap {
       $0.range?.keys.first
     }
-    guard let mine = found.first else {
-      stage = .joining
-      return [.ask]
-    }
+    guard let mine = found.first else { throw .sessionExpired }
     let older: KeyValue? = found.first { $0.created < mine.created }
-    if stage == .joining {
+    if stage != .waiting {
       (stage, own.created, written) = (.waiting, mine.created, mine.modified)
       mayWithdraw = mine.version == 1 || older != nil
       if older != nil { return [.ask] }
     }
     if let older { return [.watch(key: older.key, rangeEnd: [], after: revision)] }
     guard mine.modified == written else {
-      stage = .joining
+      stage = .reclaiming
       return [.ask]
     }
     var (locked, elected): (EtcdLockResponse, CampaignResponse) = (.init(), .init())

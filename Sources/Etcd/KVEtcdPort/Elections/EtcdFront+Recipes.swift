@@ -42,9 +42,7 @@ extension EtcdFront {
   mutating func take(_ result: NamespaceResult, forRecipe id: CallID) {
     recipes.running[id]?.isAsking = false
     do throws(EtcdError) {
-      if case .failure(let error) = result.outcome {
-        throw recipes.running[id]?.recipe.error(after: error) ?? error
-      }
+      if case .failure(let error) = result.outcome { throw error }
       guard case .response(let body) = result.outcome else { throw .unexpectedAnswer }
       let steps: [RecipeStep] =
         try recipes.running[id]?.recipe.take(body, at: result.revision) ?? []

@@ -8,8 +8,6 @@ protocol Recipe: Sendable {
   var operation: NamespaceOperation { get }
   /// What undoes it if it fails, or its client leaves.
   var withdrawal: NamespaceOperation? { get }
-  /// What its client is told if an operation has failed.
-  func error(after failure: EtcdError) -> EtcdError
   mutating func take(_ response: [UInt8], at revision: Int64) throws(EtcdError) -> [RecipeStep]
   mutating func take(_ events: [WatchEvent]) -> [RecipeStep]
 }
@@ -25,7 +23,6 @@ enum RecipeStep {
 
 extension Recipe {
   var withdrawal: NamespaceOperation? { nil }
-  func error(after failure: EtcdError) -> EtcdError { failure }
   mutating func take(_: [WatchEvent]) -> [RecipeStep] { [.ask] }
 }
 
