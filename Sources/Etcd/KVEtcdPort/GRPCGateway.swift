@@ -82,7 +82,7 @@ struct GRPCGateway: Sendable {
   ) {
     let state: [UInt8] = isDraining ? Self.health.stopping : Self.health.serving
     if isKnown || isWatch { _ = port.send(isKnown ? state : Self.health.unknown, to: call) }
-    if isWatch, !isDraining { return }
+    if isWatch, !isDraining { return port.keepOpen(call) }
     port.finish(call, isWatch ? EtcdError.stopped.grpcStatus : isKnown ? .ok : Self.unknownService)
     purposes[call] = nil
   }

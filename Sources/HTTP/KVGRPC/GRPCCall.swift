@@ -70,6 +70,8 @@ struct GRPCCall: Sendable {
   var isStreaming: Bool = false
   /// Whether it is another request of HTTP, whose content has no messages.
   var isPlain = false
+  /// Whether it is a call of gRPC that was not admitted.
+  var isStranger = false
   /// Whether the head of its response was sent.
   var hasBegun: Bool = false
   var isCongested: Bool = false

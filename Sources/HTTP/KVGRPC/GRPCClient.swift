@@ -6,6 +6,8 @@ package struct GRPCLimits: Sendable {
   package var connection: HTTP2Limits = HTTP2Limits()
   /// Calls in progress, including streams. More are refused.
   package var callsMax: Int = 100_000
+  /// Those among them that were not admitted. Above it, the client with the most is disconnected.
+  package var strangerCallsMax = 30_000
   /// A message of a request, and one of a call that was not admitted.
   package var messageBytesMax: Int = 2 << 20
   package var strangerMessageBytesMax: Int = 16 << 10
@@ -45,12 +47,14 @@ final class GRPCClient: PortClient, @unchecked Sendable {
   var deadline: UInt64 = .max
   /// Whether it is in the port's list of clients with something to send.
   var isTouched: Bool = false
-  /// Whether one of its calls was admitted. Only then may it be idle for long.
-  var isAdmitted = false
+  /// Whether it may stay connected without requests.
+  var mayBeIdle = false
   /// How many of its calls are other requests of HTTP, which have time limits of their own.
   var plainCount = 0
+  /// How many of its calls of gRPC were not admitted.
+  var strangerCount = 0
   var arrival = HTTP2Arrival()
-  var isListening: Bool { isAdmitted || plainCount > 0 }
+  var isListening: Bool { mayBeIdle || plainCount > 0 }
 
   init(_ state: ClientState, _ limits: HTTP2Limits) {
     (self.state, http) = (state, HTTP2Connection(limits))

@@ -136,16 +136,20 @@ extension GRPCPort {
       client.state.isClosing = client.http.isGoingAway && client.http.streamCount == 0
       settle(client, now: now)
     }
-    while unsentBytes > limits.unsentBytesMax, let client = takeSlowest() {
+    while unsentBytes > limits.unsentBytesMax, let client = take(most: \.http.unsentBytes) {
       let reason: String = "it does not read its responses, which use too much memory"
       close(client, HTTP2Error(.enhanceYourCalm, reason), now: now)
     }
+    // Refusing further ones would also keep users from logging in.
+    while strangerCount > limits.strangerCallsMax, let client = take(most: \.strangerCount) {
+      close(client, HTTP2Error(.enhanceYourCalm, "it has too many calls without a login"), now: now)
+    }
   }
 
-  private mutating func takeSlowest() -> GRPCClient? {
-    var slowest: GRPCClient?
-    clients.forEach { if $0.http.unsentBytes > slowest?.http.unsentBytes ?? 0 { slowest = $0 } }
-    return slowest.flatMap { clients.take($0.connection) }
+  private mutating func take(most amount: (GRPCClient) -> Int) -> GRPCClient? {
+    var found: GRPCClient?
+    clients.forEach { if amount($0) > found.map(amount) ?? 0 { found = $0 } }
+    return found.flatMap { clients.take($0.connection) }
   }
 
   /// Returns what must be done on connections, and the new log lines.

@@ -42,6 +42,7 @@ package struct GRPCPort: Sendable {
   /// When clients that have not answered the first GOAWAY get the second one.
   var finalGoAwayAt: UInt64 = .max
   package internal(set) var callCount: Int = 0
+  var strangerCount = 0
   var lines: [LogEvent] = []
   var disconnections: RareLine = RareLine()
 
@@ -189,7 +190,9 @@ package struct GRPCPort: Sendable {
     let deadline: UInt64 = timeout?.map { now + $0 } ?? .max
     client.calls[stream] = GRPCCall(
       deadline: deadline, messageBytesMax: limits.strangerMessageBytesMax)
+    client.calls[stream]?.isStranger = true
     (client.deadline, callCount) = (min(client.deadline, deadline), callCount + 1)
+    (client.strangerCount, strangerCount) = (client.strangerCount + 1, strangerCount + 1)
     events.append(
       .began(GRPCCallID(connection: client.connection, stream: stream), request, client.state))
   }
@@ -215,9 +218,15 @@ package struct GRPCPort: Sendable {
     guard let client = clients.client(of: id.connection),
       let place = client.calls.index(forKey: id.stream)
     else { return }
-    client.isAdmitted = true
+    client.mayBeIdle = true
+    if exchange(&client.calls.values[place].isStranger, with: false) { forgetStranger(of: client) }
     client.calls.values[place].isStreaming = isStreaming
     client.calls.values[place].messageBytesMax = limits.messageBytesMax
+  }
+
+  /// Lets the client of a call that was not admitted stay connected without further requests.
+  package mutating func keepOpen(_ id: GRPCCallID) {
+    clients.client(of: id.connection)?.mayBeIdle = true
   }
 
   private mutating func take(
@@ -284,10 +293,15 @@ package struct GRPCPort: Sendable {
     if call.isPlain {
       (client.plainCount, client.state.lastRequestAt) = (client.plainCount - 1, turn.now)
     }
+    if call.isStranger { forgetStranger(of: client) }
     if call.isUpload { uploads.remove(GRPCCallID(connection: client.connection, stream: stream)) }
     client.partialBytes -= call.partial.count
     (partialBytes, callCount) = (partialBytes - call.partial.count, callCount - 1)
     return call
+  }
+
+  private mutating func forgetStranger(of client: GRPCClient) {
+    (client.strangerCount, strangerCount) = (client.strangerCount - 1, strangerCount - 1)
   }
 
   /// Ends connections that are too slow or idle, and calls whose time is over.

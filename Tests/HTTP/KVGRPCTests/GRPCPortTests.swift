@@ -128,6 +128,26 @@ struct GRPCPortTests {
     #expect(busy.send([.request(1), .request(3)]).text.contains("too many requests"))
   }
 
+  @Test func callsWithoutALoginLeaveRoomForOthers() {
+    var stage = GRPCStage { $0.strangerCallsMax = 2 }
+    stage.send([.request(1), .request(3), .request(5)])
+    stage.admitsCalls = false
+    stage.send([.request(7), .request(9), .reset(7), .request(11)])
+    #expect(!stage.isClosed)
+    #expect(stage.send([.request(13)]).text.contains("without a login") && stage.isClosed)
+  }
+
+  @Test(arguments: [false, true])
+  func aClientWithoutALoginIsIdleUnlessItIsKeptOpen(isKeptOpen: Bool) {
+    var stage = GRPCStage()
+    stage.admitsCalls = false
+    stage.send([.request(1), .data(1, [0, 0, 0, 0, 0], isEnd: true)])
+    if isKeptOpen { stage.port.keepOpen(stage.calls[0]) }
+    stage.now += 100_000_000_000
+    stage.send()
+    #expect(stage.isClosed != isKeptOpen)
+  }
+
   @Test func aClientThatDoesNotReadIsDisconnectedAtTheLimit() {
     var stage = GRPCStage { $0.unsentBytesMax = 100 }
     stage.send([.setting(4, 0), .request(1)])

@@ -3,7 +3,7 @@ import KVHTTP2
 import KVLinks
 import KVPorts
 
-/// A port in simulated time with one client, whose calls are all admitted.
+/// A port in simulated time with one client, whose calls are admitted by default.
 struct GRPCStage {
   struct Frame: Equatable {
     var kind: UInt8
@@ -54,6 +54,7 @@ struct GRPCStage {
   var port: GRPCPort
   var now: UInt64 = 1
   var isStreaming = false
+  var admitsCalls = true
   private(set) var calls: [GRPCCallID] = []
   /// The events after `began`, by their names, and messages as their bytes.
   private(set) var events: [String] = []
@@ -63,7 +64,9 @@ struct GRPCStage {
   init(_ change: (inout GRPCLimits) -> Void = { _ in }) {
     var limits = GRPCLimits()
     change(&limits)
-    port = GRPCPort(limits, clients: ClientLimits())
+    var clients = ClientLimits()
+    clients.idleMilliseconds = 75_000
+    port = GRPCPort(limits, clients: clients)
     port.adopt(
       ClientState(Self.connection, from: "127.0.0.1:1", openedAt: 0), HTTP2Connection.preface,
       now: now)
@@ -93,7 +96,7 @@ struct GRPCStage {
       switch event {
       case .began(let call, _, _):
         calls.append(call)
-        port.admit(call, isStreaming: isStreaming)
+        if admitsCalls { port.admit(call, isStreaming: isStreaming) }
       case .message(_, let bytes): events.append("\(bytes)")
       case .requestsEnded: events.append("ended")
       case .plain: events.append("plain")
