@@ -294,7 +294,7 @@ struct Server: ~Copyable {
     // Clients that read are slowed down long before any connection is closed.
     loop.limits.outputSoftMax = max(
       64 << 10, min(LoopLimits.store.outputSoftMax, node.answerRoom / 16))
-    loop.limits.outputTotalMax = 2 * space.outputMax
+    loop.limits.outputTotalMax = space.outputHardMax
     if now >= checkReadersAt, node.awaitsReaders {
       checkReadersAt = now + Self.stalledReaderNanoseconds / 10
       loop.closeStalledReaders(bytesMin: 64 << 10, duration: Self.stalledReaderNanoseconds)

@@ -20,6 +20,7 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
   private let limits: GRPCLimits
   /// Long requests wait for their windows while so many bytes of requests are in progress.
   private var uploadBytesMax = 32 << 20
+  private var hasExcessOutput = false
   /// What the port was told about the front's memory, in bytes.
   private var countedBytes: Int = 0
 
@@ -103,6 +104,7 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
     grpc.port.limits.partialBytesMax = min(limits.partialBytesMax, requests)
     calls.front.operationBytesMax = requests
     calls.front.ranges.activeMax = max(2, share >> 20)
+    hasExcessOutput = allowance.hasExcessOutput
   }
 
   /// Sends clients to other nodes.
@@ -120,6 +122,7 @@ package struct EtcdServer<Resource: HTTPResource>: Sendable {
     grpc.plain.respond(&grpc.port, now: port.now.monotonic)
     for link in exchange(&grpc.plain.inputs, with: []) { handle(link, &port) }
     while let connection = grpc.plain.shared.popLast() { port.markAsShared(connection) }
+    if hasExcessOutput { json.closeCongestedStreams(&calls, &port) }
     while port.sendsMore, grpc.port.sendsMore, let output = calls.next() {
       if !grpc.send(output, &calls, now: port.now.monotonic) { json.send(output, &calls, &port) }
     }

@@ -21,6 +21,8 @@ struct JSONGateway<Resource: HTTPResource>: Sendable {
 
   private var calls: [CallID: Call] = [:]
   private var byConnection: [ConnectionID: CallID] = [:]
+  /// The streaming calls whose clients have not read their responses.
+  private var congested: Set<CallID> = []
 
   mutating func execute(
     _ route: EtcdRoute, _ request: Port.Request, _ etcd: inout EtcdCalls, _ port: inout Port
@@ -77,7 +79,13 @@ struct JSONGateway<Resource: HTTPResource>: Sendable {
   mutating func note(_ link: LinkInput, _ etcd: inout EtcdCalls, _ port: inout Port) -> Bool {
     guard let id = byConnection[link.connection], let call = calls[id] else { return false }
     switch link {
-    case .congested(_, let isCongested): etcd.front.setCongested(id, isCongested)
+    case .congested(_, let isCongested):
+      etcd.front.setCongested(id, isCongested)
+      if isCongested, call.method.hasManyResponses {
+        congested.insert(id)
+      } else {
+        congested.remove(id)
+      }
     // That is all that shows when a client has closed its connection.
     case .finished where call.method.waits: port.abandon(call.requester)
     default: break
@@ -89,7 +97,18 @@ struct JSONGateway<Resource: HTTPResource>: Sendable {
     return true
   }
 
+  /// Frees the responses that wait for slow clients of streams. Each gets only one more after its
+  /// socket is full, but that can be a large event for each of thousands.
+  mutating func closeCongestedStreams(_ etcd: inout EtcdCalls, _ port: inout Port) {
+    for id in congested.sorted() {
+      if let call = calls[id] { port.abandon(call.requester) }
+      etcd.cancel(id)
+      forget(id)
+    }
+  }
+
   private mutating func forget(_ id: CallID) {
+    if !congested.isEmpty { congested.remove(id) }
     guard let connection = calls.removeValue(forKey: id)?.requester.connection else { return }
     if byConnection[connection] == id { byConnection[connection] = nil }
   }

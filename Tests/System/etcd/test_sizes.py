@@ -146,6 +146,31 @@ def test_all_watchers_get_an_event_whose_copies_exceed_the_memory_for_responses(
     assert all(seen)
 
 
+def post(link, path, body):
+  content = json.dumps(body)
+  head = f"POST /v3/{path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(content)}"
+  link.sendall(f"{head}\r\n\r\n{content}".encode())
+
+
+def test_clients_in_json_that_stall_take_bounded_memory(start_store):
+  store = start_store(groups=1, controllers=1, replicas=1, memory_max="256MiB")
+  client, key = Gateway(store.http_address("g1n1")), {"key": text("k")}
+  watchers, readers = (
+    [socket.create_connection(client.address) for _ in range(120)] for _ in range(2))
+  for link in watchers:
+    post(link, "watch", {"create_request": key})
+  for _ in range(8):
+    client.put("k", "x" * 900_000)
+    assert len(client.get("k")) == 900_000
+  for link in watchers:
+    link.close()
+  for link in readers * 8:
+    post(link, "kv/range", key)
+  for _ in range(20):
+    assert client("kv/range", count_only=True, **key)["count"] == "1"
+  assert peak_mib(store) < 256
+
+
 def test_readers_that_stall_take_bounded_memory_and_others_are_served(start_store, size):
   store = start_store(groups=1, controllers=1, replicas=1, memory_max="200MiB")
   address, stalled, body = store.http_address("g1n1"), [], json.dumps(span("k/"))
