@@ -56,6 +56,7 @@ extension App {
     guard format != nil || path != "-" || !Console.isTerminal else {
       throw Failure(.usage, "an RDB file is not for a terminal: name a FILE, such as dump.rdb")
     }
+    try parsed.refuseRepeated("prefix")
     let database = try database()
     let prefix = Array((parsed["prefix"] ?? "").utf8)
     guard format != nil || prefix.isEmpty && database == nil else {
@@ -80,10 +81,11 @@ extension App {
       try file?.finish()
     } catch {
       file?.discard()
+      let advice = error.code == .usage ? "" : ": run 'export' again"
       let rest =
         file == nil
         ? "The output is incomplete: \(counted(job.keys)) written before that."
-        : "\(path) was not written: run 'export' again."
+        : "\(path) was not written\(advice)."
       throw Failure(error.code, "\(error.message)\n\(rest)")
     }
     if file != nil { Console.message("\(counted(job.keys)) exported to \(path)") }
@@ -106,7 +108,10 @@ extension App {
   }
 
   /// The value of ``databaseFlag``.
-  func database() throws -> Int? { try parsed.integer("database", in: 0...DatabaseNames.count - 1) }
+  func database() throws -> Int? {
+    try parsed.refuseRepeated("database")
+    return try parsed.integer("database", in: 0...DatabaseNames.count - 1)
+  }
 
   func dumpFormat() throws -> DumpFormat? {
     let names = DumpFormat.allCases.map(\.rawValue)

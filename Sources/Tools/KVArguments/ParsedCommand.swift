@@ -41,6 +41,14 @@ package struct ParsedCommand: Sendable {
   /// Whether the command line or the environment has the flag.
   package func isGiven(_ name: String) -> Bool { given.contains(name) }
 
+  /// Throws if one of these flags is repeated. Usually its last value applies, but of a filter
+  /// people expect that both do.
+  package func refuseRepeated(_ names: String...) throws(UsageError) {
+    for name in names where flags.count(where: { $0.name == name }) > 1 {
+      throw UsageError("--\(name) can only be given once: run the command for each value")
+    }
+  }
+
   /// Throws if the flag has no value.
   package func required(_ name: String) throws(UsageError) -> String {
     guard let value = values[name] else {

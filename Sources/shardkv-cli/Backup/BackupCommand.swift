@@ -102,8 +102,9 @@ extension App {
     } catch {
       if case .folder(let folder) = output {
         folder.discard()
+        let advice = error.code == .usage ? "" : ": try again"
         throw Failure(
-          error.code, "\(error.message)\nNo backup was written to \(folder.path): try again.")
+          error.code, "\(error.message)\nNo backup was written to \(folder.path)\(advice).")
       }
       throw Failure(error.code, "\(error.message)\nThe archive is incomplete: delete it.")
     }

@@ -56,6 +56,7 @@ let restoreCommand = Command(
 
 extension App {
   func restore() throws -> ExitCode {
+    try parsed.refuseRepeated("prefix", "only-shards", "only-namespace")
     let rate = try parsed.integer("rate") ?? 0
     let shards = try parsed["only-shards"].map { try Self.shardNumbers($0) }
     let namespace = try onlyNamespace()

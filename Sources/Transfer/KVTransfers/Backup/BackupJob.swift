@@ -65,6 +65,8 @@ package struct BackupJob {
     while true {
       let decision: CutPolicy.Decision
       switch try makeCut(pauseMilliseconds: policy.pauseMilliseconds) {
+      case .failure(.refused(let reason)) where reason.code?.isDenial == true:
+        throw Failure(.usage, "\(reason)")
       case .failure(let failure): decision = policy.decide(after: failure, now: client.now)
       case .success(let cut):
         let result = Result { () throws(Failure) in try read(cut) }
