@@ -59,7 +59,7 @@ extension User {
     } catch {
       throw UsageError("\(subject): \(error)")
     }
-    guard !table.isGiven("namespace") || !permissions.etcdKeys.isEmpty else {
+    guard !table.isGiven("namespace") || !permissions.etcdKeys.all.isEmpty else {
       throw UsageError("\(subject) has a namespace, but no rule for its keys: add etcd~* for all")
     }
     return User(permissions, passwords: passwords)

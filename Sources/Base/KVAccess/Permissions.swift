@@ -9,7 +9,7 @@ package struct Permissions: Hashable, Sendable {
   /// The only namespace of etcd's API that the user can reach.
   package let namespace: [UInt8]
   /// The keys in that namespace. Each pattern is one key or a prefix.
-  package let etcdKeys: [KeyPermission]
+  package let etcdKeys: KeyPermissions
   /// The rules in their normal form, as ACL LIST shows them.
   package let text: [UInt8]
 
@@ -17,7 +17,7 @@ package struct Permissions: Hashable, Sendable {
     user: [UInt8], selectors: [RuleSelector], namespace: [UInt8], etcdKeys: [KeyPermission]
   ) {
     (self.user, self.selectors) = (user, selectors)
-    (self.namespace, self.etcdKeys) = (namespace, etcdKeys)
+    (self.namespace, self.etcdKeys) = (namespace, KeyPermissions(etcdKeys))
     let parts = selectors.enumerated().map { $0 == 0 ? $1.text : "(".utf8 + $1.text + ")".utf8 }
     text = spaced(parts + etcdKeys.map { "etcd".utf8 + $0.text })
   }
@@ -29,7 +29,7 @@ package struct RuleSelector: Hashable, Sendable {
   package var allowsOtherCommands = false
   /// The last rule that names a command decides.
   package var commands: [CommandRule] = []
-  package var keys: [KeyPermission] = []
+  package var keys = KeyPermissions()
   package var channels: [NamePattern] = []
   /// In ascending order; `nil`: all.
   package var databases: [Int]?
@@ -40,7 +40,7 @@ package struct RuleSelector: Hashable, Sendable {
     spaced([Array((allowsOtherCommands ? "+@all" : "-@all").utf8)] + commands.map(\.text))
   }
 
-  package var keysText: [UInt8] { spaced(keys.map(\.text)) }
+  package var keysText: [UInt8] { spaced(keys.all.map(\.text)) }
   package var channelsText: [UInt8] { spaced(channels.map { "&".utf8 + $0.text }) }
 
   /// Empty if all databases are allowed.

@@ -30,6 +30,10 @@ extension Node {
     }
     status.openPorts = settings.openPorts
     status.notices = counters.notices + settings.accessNotices
+    // A replica that catches up has not reached its group's level.
+    if applied > .zero, applied >= raft.commitIndex, let notice = settings.rulesNotice(at: level) {
+      status.notices.append(notice)
+    }
     if let obstacle = roster.copyCheck.obstacle ?? roster.search.obstacle {
       status.notices.append(NodeStatus.Notice("membership", obstacle))
     }

@@ -83,13 +83,22 @@ package struct NodeAccess: Hashable, Sendable {
 extension NodeSettings {
   /// Warnings about logins.
   package var accessNotices: [NodeStatus.Notice] {
-    [certificateNotice, access.changeNotice, rulesNotice, passwordNotice].compactMap { $0 }
+    [certificateNotice, access.changeNotice, loginNotice, passwordNotice].compactMap { $0 }
   }
 
-  private var rulesNotice: NodeStatus.Notice? {
-    guard !access.requiresLogin, redis.accounts.users.contains(where: \.login.isLimited) else {
-      return nil
-    }
+  private var hasRules: Bool { redis.accounts.users.contains(where: \.login.isLimited) }
+
+  /// The warning for a group that may have replicas of a version without rules.
+  package func rulesNotice(at level: FeatureLevel) -> NodeStatus.Notice? {
+    guard level < .userRules, hasRules else { return nil }
+    return NodeStatus.Notice(
+      "access",
+      "Users have rules, but nodes of older versions do not apply them. Remove these users there, "
+        + "or finish the upgrade: see 'shardkv-cli upgrade'.")
+  }
+
+  private var loginNotice: NodeStatus.Notice? {
+    guard !access.requiresLogin, hasRules else { return nil }
     return NodeStatus.Notice(
       "access",
       "Users have rules, but the port for nodes gives native clients all keys without a login. Set "

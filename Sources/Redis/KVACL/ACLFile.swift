@@ -39,15 +39,15 @@ package enum ACLFile {
       throw RuleError("the name of the user has a control character")
     }
     var line = UserLine()
-    for (previous, word) in zip(words.dropFirst(), words.dropFirst(2)) {
+    for (place, word) in words.enumerated().dropFirst(2) {
       do throws(RuleError) {
         try line.take(word)
       } catch {
-        // The word may be the rest of a password with a space.
-        guard previous.first == UInt8(ascii: ">"), !"+-~%&(".utf8.contains(word[0]) else {
-          throw error
-        }
-        throw RuleError("the word after the password is not a valid rule")
+        // The word may be a password without its sign, or the rest of one with a space.
+        guard error.isUnknownWord else { throw error }
+        throw RuleError(
+          "word \(place + 1) is no rule: keys need ~ before them, channels &, commands + or -, and "
+            + "a password > and no space")
       }
     }
     var user = User(

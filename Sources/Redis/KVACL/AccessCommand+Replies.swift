@@ -68,8 +68,8 @@ extension User {
     ]
     fields += selectors[0]
     fields.append(("selectors", .array(selectors.dropFirst().map { .fields($0) })))
-    if let permissions, !permissions.etcdKeys.isEmpty {
-      let keys = Array(permissions.etcdKeys.map(\.text).joined(separator: [0x20]))
+    if let permissions, !permissions.etcdKeys.all.isEmpty {
+      let keys = Array(permissions.etcdKeys.all.map(\.text).joined(separator: [0x20]))
       fields += [("etcd-namespace", .bulk(permissions.namespace)), ("etcd-keys", .bulk(keys))]
     }
     return .fields(fields)

@@ -119,19 +119,25 @@ extension CommandDescription {
 
 /// What a user may hear of, although it has not named it.
 extension Permissions {
-  /// Whether lists, notifications and invalidations may have this key.
+  /// Whether a list of the keys in the selected database may have this one.
   package func shows(key: [UInt8], database: Int) -> Bool {
-    selectors.contains { $0.has(database: database) && $0.has(key: key, .read) }
+    selectors.contains { $0.has(database: database) && $0.keys.allows(key, .read) }
   }
 
-  /// Whether they may have every key of every database.
+  /// Whether notifications and invalidations, which come from all databases, may name this key.
+  package func announces(key: [UInt8], database: Int) -> Bool {
+    shows(key: key, database: database) && (database == 0 || maySelect(database))
+  }
+
+  /// Whether the user may read every key of every database.
   package var showsAllKeys: Bool {
     selectors.contains { $0.has(database: nil) && $0.hasAllKeys(.read) }
   }
 
   /// Whether a subscriber gets this message: not if it is a notification about another's key.
   package func shows(_ message: ChannelMessage) -> Bool {
-    KeyNotifications.subject(of: message).map { shows(key: $0.key, database: $0.database) } ?? true
+    KeyNotifications.subject(of: message).map { announces(key: $0.key, database: $0.database) }
+      ?? true
   }
 
   package func allows(_ subscription: Subscription) -> Bool {

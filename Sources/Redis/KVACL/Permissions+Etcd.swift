@@ -5,7 +5,7 @@ import KVEtcdMessages
 extension Permissions {
   /// `nil`: the operation is allowed as far as it names its keys. Carry it out ``limited(_:)``.
   package func denial(of operation: NamespaceOperation, in name: NamespaceName) -> Denial? {
-    guard name.bytes == namespace, !etcdKeys.isEmpty else {
+    guard name.bytes == namespace, !etcdKeys.all.isEmpty else {
       let user = String(decoding: user, as: UTF8.self)
       return Denial(
         .database, name.bytes, user: self.user,
@@ -19,7 +19,8 @@ extension Permissions {
     case .locks: return has(.all, .read) ? nil : Denial(.command, "locks".utf8, user: user)
     case .compact: return has(.all, .write) ? nil : Denial(.command, "compact".utf8, user: user)
     case .grant, .renew, .revoke:
-      return spans(.write).isEmpty ? Denial(.command, "lease".utf8, user: user) : nil
+      let mayWrite = etcdKeys.all.contains { $0.access.contains(.write) }
+      return mayWrite ? nil : Denial(.command, "lease".utf8, user: user)
     // Only nodes send these.
     case .expire, .age, .limited: return Denial(.command, "lease".utf8, user: user)
     case .timeToLive, .leases, .revision, .status, .members: return nil
@@ -31,7 +32,8 @@ extension Permissions {
   package func limited(_ operation: NamespaceOperation) -> NamespaceOperation {
     let access: KeyAccess = operation.isWrite ? .write : .read
     if operation.usedLeases.isEmpty || has(.all, access) { return operation }
-    return .limited(operation, to: spans(access))
+    return .limited(
+      operation, to: etcdKeys.all.filter { $0.access.contains(access) }.compactMap(\.span))
   }
 
   /// As in etcd, both branches of a transaction must be allowed.
@@ -60,18 +62,22 @@ extension Permissions {
 
   /// Whether the rules together cover a range.
   private func has(_ span: KeySpan, _ access: KeyAccess) -> Bool {
-    let allowed = spans(access)
     // No key is empty.
     var next = span.start.isEmpty ? [0] : span.start
-    while let covering = allowed.first(where: { $0.contains(next) }) {
+    while let rule = etcdKeys.position(ofRuleFor: next, access),
+      let covering = etcdKeys.all[rule].span
+    {
       guard let end = covering.end, span.contains(end) else { return true }
       next = end
     }
     return false
   }
+}
 
-  private func spans(_ access: KeyAccess) -> [KeySpan] {
-    etcdKeys.filter { $0.access.contains(access) }.compactMap(\.pattern.literal).map { literal in
+extension KeyPermission {
+  /// `nil`: it names neither one key nor a prefix.
+  fileprivate var span: KeySpan? {
+    pattern.literal.map { literal in
       guard literal.isPrefix else { return KeySpan(literal.bytes, []) }
       let (key, rangeEnd) = KeySpan.fields(ofPrefix: literal.bytes)
       return KeySpan(key, rangeEnd)

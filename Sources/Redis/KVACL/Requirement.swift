@@ -88,7 +88,8 @@ enum Requirement {
     if command.flags.contains(.readsPatterns) { return sorting(request) }
     guard command.hasMovableKeys else {
       return command.keys.flatMap { spec in
-        let access = KeyAccess(spec.flags(in: request).use)
+        let access =
+          returnsContent(command, request) ? .both : KeyAccess(spec.flags(in: request).use)
         return spec.rule.places(in: request).map { Self.key(request[$0], access) }
       }
     }
@@ -105,6 +106,15 @@ enum Requirement {
     return places.enumerated().map { index, place in
       .key(request[place], KeyAccess(command.keys[min(index, command.keys.count - 1)].use))
     }
+  }
+
+  /// Whether a write returns entries or a score, although Redis lets those send it who cannot read.
+  private static func returnsContent(_ command: CommandDescription, _ request: RESPRequest) -> Bool
+  {
+    if command.group == .stream { return command.returnsValues }
+    guard command.name == "zadd" else { return false }
+    let options = request.dropFirst(2).lazy.map(option)
+    return options.first { !["nx", "xx", "gt", "lt", "ch"].contains($0) } == "incr"
   }
 
   private static func sorting(_ request: RESPRequest) -> [Self] {

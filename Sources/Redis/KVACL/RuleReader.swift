@@ -5,6 +5,8 @@ import KVRedisCommands
 /// Why rules or an ACL file are invalid. The text contains no password.
 package struct RuleError: Error, Equatable, Sendable, CustomStringConvertible {
   package let description: String
+  /// Whether it quotes a word that has the form of no rule.
+  var isUnknownWord = false
 
   init(_ description: String) { self.description = description }
 
@@ -65,7 +67,7 @@ struct RuleReader {
       others = []
     } else if lower.starts(with: "etcd~".utf8) || lower.starts(with: "etcd%".utf8) {
       try etcd.take(Array(rule.dropFirst(4)))
-      guard let last = etcd.selector.keys.last?.pattern, last.literal != nil, !last.text.isEmpty
+      guard let last = etcd.keys.last?.pattern, last.literal != nil, !last.text.isEmpty
       else {
         throw RuleError(rule, "must name one key, or a prefix with * at its end")
       }
@@ -78,7 +80,7 @@ struct RuleReader {
     if isInSelector { throw RuleError("a selector lacks its closing parenthesis") }
     let permissions = Permissions(
       user: user, selectors: [root.selector] + others, namespace: namespace,
-      etcdKeys: etcd.selector.keys)
+      etcdKeys: etcd.keys)
     guard permissions.text.count <= Self.bytesMax else {
       throw RuleError("the rules of a user can have at most \(Self.bytesMax) bytes in ACL LIST")
     }
@@ -98,7 +100,7 @@ extension Permissions {
 
   /// Whether the rules forbid nothing, as `~* &* +@all`.
   var isUnlimited: Bool {
-    etcdKeys.isEmpty
+    etcdKeys.all.isEmpty
       && selectors.contains {
         $0.allowsOtherCommands && $0.commands.allSatisfy(\.allows) && $0.databases == nil
           && $0.hasAllKeys(.both) && $0.channels.contains(where: \.isAll)

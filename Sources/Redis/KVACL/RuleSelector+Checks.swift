@@ -26,12 +26,8 @@ extension RuleSelector {
     return database.map(databases.contains) ?? (databases.count == DatabaseNames.count)
   }
 
-  func has(key: [UInt8], _ access: KeyAccess) -> Bool {
-    keys.contains { $0.access.isSuperset(of: access) && $0.pattern.matches(key) }
-  }
-
   func hasAllKeys(_ access: KeyAccess, withPrefix prefix: [UInt8] = []) -> Bool {
-    keys.contains { $0.access.isSuperset(of: access) && $0.pattern.covers(prefix: prefix) }
+    keys.all.contains { $0.access.isSuperset(of: access) && $0.pattern.covers(prefix: prefix) }
   }
 
   /// As in Redis, a pattern is only allowed if a rule has the same one.
@@ -63,7 +59,7 @@ extension RuleSelector {
       let isOrdinary =
         stored.first != 0
         || stored.starts(with: DatabaseNames.prefix(database)) && !DatabaseNames.isReserved(name)
-      return isOrdinary && has(key: name, access) ? nil : Denial(.key, name, user: user)
+      return isOrdinary && keys.allows(name, access) ? nil : Denial(.key, name, user: user)
     case .prefix(let stored):
       let name = DatabaseNames.split(stored).name
       if hasDatabases, hasAllKeys(.read, withPrefix: name) { return nil }

@@ -4,9 +4,17 @@ import KVRedisCommands
 
 /// Reads the rules for commands, keys, channels and databases.
 struct SelectorReader {
-  private(set) var selector = RuleSelector()
-  /// The position of each pattern in the selector's keys.
+  private(set) var keys: [KeyPermission] = []
+  /// The position of each pattern in ``keys``.
   private var keyPlaces: [[UInt8]: Int] = [:]
+  /// All rules but those for keys.
+  private var others = RuleSelector()
+
+  var selector: RuleSelector {
+    var selector = others
+    selector.keys = KeyPermissions(keys)
+    return selector
+  }
 
   mutating func take(_ rule: [UInt8]) throws(RuleError) {
     switch rule.first.map(Unicode.Scalar.init) {
@@ -27,24 +35,26 @@ struct SelectorReader {
     case "allchannels": try take(Array("&*".utf8))
     case "allcommands": try take(Array("+@all".utf8))
     case "nocommands": try take(Array("-@all".utf8))
-    case "resetkeys": (selector.keys, keyPlaces) = ([], [:])
-    case "resetchannels": selector.channels = []
-    case "alldbs": selector.databases = nil
-    case "resetdbs": selector.databases = []
+    case "resetkeys": (keys, keyPlaces) = ([], [:])
+    case "resetchannels": others.channels = []
+    case "alldbs": others.databases = nil
+    case "resetdbs": others.databases = []
     case let word where word.hasPrefix("db="):
       let items = word.dropFirst(3).split(separator: ",", omittingEmptySubsequences: false)
       let numbers = items.compactMap { try? DatabaseNames.number(Array($0.utf8)) }
       guard numbers.count == items.count else {
         throw RuleError(rule, "needs numbers from 0 to \(DatabaseNames.count - 1), as in db=0,3")
       }
-      selector.databases = Set(numbers).sorted()
+      others.databases = Set(numbers).sorted()
     case "on", "off", "nopass", "resetpass", "reset", "user":
       throw RuleError(rule, "can only stand in an ACL file, outside of parentheses")
     default:
-      throw RuleError(
+      var error = RuleError(
         rule,
         "is unknown: use ~keys, %R~keys, %W~keys, &channels, +command, -@category, db=0,1, or "
           + "outside of parentheses etcd~prefix*")
+      error.isUnknownWord = !rule.starts(with: "etcd~".utf8)
+      throw error
     }
   }
 
@@ -58,18 +68,18 @@ struct SelectorReader {
     }
     guard head.count < rule.count, !access.isEmpty else { throw Self.wrongAccess(rule) }
     let pattern = try Self.pattern(of: rule, after: head.count + 1)
-    if selector.keys.first.map({ $0.pattern.isAll && $0.access == .both }) == true, !pattern.isAll {
+    if keys.first.map({ $0.pattern.isAll && $0.access == .both }) == true, !pattern.isAll {
       throw RuleError(rule, "has no effect after ~* or allkeys: remove one of them")
     }
     if let place = keyPlaces[pattern.text] {
-      access.formUnion(selector.keys[place].access)
-      selector.keys[place].access = access
+      access.formUnion(keys[place].access)
+      keys[place].access = access
     } else {
-      keyPlaces[pattern.text] = selector.keys.count
-      selector.keys.append(KeyPermission(pattern, access))
+      keyPlaces[pattern.text] = keys.count
+      keys.append(KeyPermission(pattern, access))
     }
     if pattern.isAll, access == .both {
-      (selector.keys, keyPlaces) = ([KeyPermission(pattern, access)], [pattern.text: 0])
+      (keys, keyPlaces) = ([KeyPermission(pattern, access)], [pattern.text: 0])
     }
   }
 
@@ -85,18 +95,18 @@ struct SelectorReader {
   private mutating func takeChannels(_ rule: [UInt8]) throws(RuleError) {
     let pattern = try Self.pattern(of: rule, after: 1)
     if pattern.isAll {
-      selector.channels = [pattern]
-    } else if selector.channels.first?.isAll == true {
+      others.channels = [pattern]
+    } else if others.channels.first?.isAll == true {
       throw RuleError(rule, "has no effect after &* or allchannels: remove one of them")
-    } else if !selector.channels.contains(where: { $0.text == pattern.text }) {
-      selector.channels.append(pattern)
+    } else if !others.channels.contains(where: { $0.text == pattern.text }) {
+      others.channels.append(pattern)
     }
   }
 
   private mutating func takeCommands(_ rule: [UInt8]) throws(RuleError) {
     let (allows, name) = (rule[0] == UInt8(ascii: "+"), rule.dropFirst().map(asciiLowercased))
     if name.elementsEqual("@all".utf8) {
-      (selector.allowsOtherCommands, selector.commands) = (allows, [])
+      (others.allowsOtherCommands, others.commands) = (allows, [])
       return
     }
     guard let target = Self.target(name) else {
@@ -106,8 +116,8 @@ struct SelectorReader {
       throw RuleError(rule, "forbids a first argument, which can only be allowed")
     }
     let container = name + "|".utf8
-    selector.commands.removeAll { $0.name == name || $0.name.starts(with: container) }
-    selector.commands.append(CommandRule(allows: allows, name: name, target: target))
+    others.commands.removeAll { $0.name == name || $0.name.starts(with: container) }
+    others.commands.append(CommandRule(allows: allows, name: name, target: target))
   }
 
   private static func target(_ name: [UInt8]) -> CommandRule.Target? {

@@ -41,7 +41,7 @@ extension RedisClient {
     guard let permissions else { return keys }
     return keys.filter { stored in
       let (database, key) = DatabaseNames.split(stored)
-      return permissions.shows(key: key, database: database)
+      return permissions.announces(key: key, database: database)
     }
   }
 
@@ -49,10 +49,11 @@ extension RedisClient {
     permissions.map { $0.denial(of: "monitor") == nil } ?? (session.login?.right == .administer)
   }
 
-  /// Whether new rules allow what the client may go on with for any time: its subscriptions, and a
-  /// blocking command with the requests behind it.
+  /// Whether new rules allow what the client may go on with for any time: MONITOR, its
+  /// subscriptions, and a blocking command with the requests behind it.
   var keepsPermissions: Bool {
     guard let permissions else { return true }
+    if session.isMonitor, !mayMonitor { return false }
     guard subscriptions?.names.all.allSatisfy(permissions.allows) ?? true else { return false }
     return !pipeline.commands.isBlocking
       || pipeline.tail == nil && permissions.denial(of: pipeline.commands, if: []) == nil

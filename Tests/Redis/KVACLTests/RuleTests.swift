@@ -27,6 +27,9 @@ struct RuleTests {
     ("~a* ~STREAMS", "XREADGROUP COUNT 1 GROUP STREAMS a STREAMS b >", "b"),
     ("%R~a", "XREADGROUP GROUP g c STREAMS a >", "a"), ("%W~a", "SET a 1 IFEQ 2", "a"),
     ("%R~b ~a", "COPY b a MOVE\0", "b"), ("~a*", "MSETEX 2 a 1 b 2", "b"),
+    // Writes that return what is stored.
+    ("%W~a", "XCLAIM a g c 0 1-1 FORCE", "a"), ("%W~a", "XAUTOCLAIM a g c 0 0", "a"),
+    ("%W~a", "ZADD a XX Incr 0 m", "a"), ("%W~a", "ZADD a 1 incr", ""),
     // Stored names of other databases.
     ("~* db=0", "GET \0db1\0a", "1"), ("~* db=1", "GET \0db+1\0a", "a"),
     ("~* db=0,1", "SET \0db1\0\0db2\0a 1", "\0db2\0a"),
@@ -50,13 +53,15 @@ struct RuleTests {
     ("-select|1", "first argument"), ("%X~a", "must begin"), ("%~a", "must begin"),
     ("%RR~a", "must begin"), ("~* ~a", "no effect"), ("&* &a", "no effect"),
     ("db=16", "0 to 15"), ("db=0, 1", "0 to 15"), ("(+get", "parenthesis"), ("(on)", "outside"),
-    ("(etcd~a)", "outside"), ("etcd~a*b", "prefix"), ("etcd~", "prefix"), ("shop:*", "unknown"),
+    ("(etcd~a)", "outside"), ("etcd~a*b", "prefix"), ("etcd~", "prefix"),
+    ("secret", "word 4 is no"),
     ("~a\u{A0}-@dangerous", "U+00A0"), ("#abc", "64 hexadecimal"), ("<x", "does not have"),
-    (">two words", "after the password"), ("\nuser app", "already"), ("\nport 1", "begin with"),
+    (">two secret", "word 5 is no"), ("\nuser app", "already"), ("\nport 1", "begin with"),
   ])
   func whatIsNotUnderstoodIsAnError(rules: String, cause: String) {
     let error = #expect(throws: RuleError.self) { try users("\nuser app on \(rules)") }
     #expect(error?.description.contains(cause) == true)
+    #expect(error?.description.contains("secret") == false)
   }
 
   @Test(arguments: ["\n", "\r\n", "\r", " \t\n\n  # comment\n"])
@@ -78,6 +83,30 @@ struct RuleTests {
     #expect(logIn("c", "any")?.right == .administer)
     #expect(logIn("a", "x") ?? logIn("b", "y") ?? logIn("d", "y") ?? logIn("default", "") == nil)
     #expect([true, false].map { accounts.anonymousLogin(isLocal: $0) != nil } == [true, false])
+  }
+
+  @Test func onlyKeysOfDatabasesThatTheUserMaySelectAreAnnounced() throws {
+    let rules = try read("~* +@all -select +select|1")
+    #expect((0...2).map { rules.announces(key: [0x61], database: $0) } == [true, true, false])
+  }
+
+  @Test func theSearchAmongPatternsFindsWhatTryingAllFinds() {
+    var random = SeededGenerator(seed: 1)
+    func any(below count: Int) -> Int { Int(random.next() % UInt64(count)) }
+    func word(of letters: String) -> [UInt8] {
+      (0..<any(below: 5)).map { _ in Array(letters.utf8)[any(below: letters.count)] }
+    }
+    var allowed = 0
+    for _ in 0..<5_000 {
+      let rules = (0..<any(below: 12)).map { _ in
+        KeyPermission(NamePattern(word(of: "aaabbb**?[]\\")), any(below: 2) == 0 ? .write : .both)
+      }
+      let key = word(of: "aaabbb*")
+      let isAllowed = rules.contains { $0.access == .both && $0.pattern.matches(key) }
+      #expect(KeyPermissions(rules).allows(key, .read) == isAllowed)
+      if isAllowed { allowed += 1 }
+    }
+    #expect((500..<4_500).contains(allowed))
   }
 
   /// The fuzzer of the reader. Scripts are checked by the normal form, so it must mean the same.

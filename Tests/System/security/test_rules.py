@@ -153,9 +153,13 @@ def test_no_native_request_reaches_foreign_keys(cluster):
   shop.expect(0, "1 key exported", "export", "--prefix", "shop:", "own.jsonl")
   root.expect(0, "3 keys exported", "export", "--database", 1, "--prefix", "shop:L", "own.jsonl")
   root("backup", "saved")
+  for words in ("export --prefix a --prefix b", "scan --database 1 --database 2",
+                "restore saved --prefix a --prefix b"):
+    root.expect(64, "only be given once", *words.split())
   for words in ("scan", "export all.jsonl", "export all.rdb", "backup mine", "export --database 1",
                 "move 0 1", "restore saved --prefix bank:", "eviction allkeys-lru"):
-    assert re.search("rules|permissions", shop.expect(64, "", *words.split())), words
+    said = shop.expect(64, "", *words.split())
+    assert re.search("rules|permissions", said) and "Warning" not in said, words
   shop("lock", "/shop/job", "--", "true")
   for words in ("/bank/job", "--namespace other /shop/job"):
     shop.expect(64, "no permissions", "lock", *words.split(), "--", "true")
@@ -247,11 +251,12 @@ def test_refusals_at_all_ports_are_recorded(cluster):
 
 def test_a_changed_acl_file_applies_to_connected_clients(ports):
   line = f"user app on >{PASSWORD} +@all &a ~a"
-  save("users.acl", f"# Windows\r\nuser default on nopass ~* +get\r\n{line} ~b &b".encode("utf-16"))
+  more = "~b &b (%R~* +monitor)"
+  save("users.acl", f"# DOS\r\nuser default on nopass ~* +get\r\n{line} {more}".encode("utf-16"))
   with Tenants(ports, 'acl-file = "users.acl"\n') as cluster:
-    app, queued, *waiting = (cluster.redis("app") for _ in range(6))
-    for client, words in zip(waiting, ("SUBSCRIBE a", "BLPOP a 0", "SUBSCRIBE b", "BLPOP b 0"),
-                             strict=True):
+    app, queued, *waiting = (cluster.redis("app") for _ in range(7))
+    waits = "SUBSCRIBE a", "BLPOP a 0", "SUBSCRIBE b", "BLPOP b 0", "MONITOR"
+    for client, words in zip(waiting, waits, strict=True):
       client.send(request(*words.split()))
     queued.ask_all([("MULTI",), ("SET", "b", 1)])
     anonymous = Connection(("127.0.0.1", cluster.servers[0].redis), PATIENCE)
@@ -300,3 +305,5 @@ def test_an_older_leader_runs_no_script_of_a_user_with_rules(start_store, old_pr
   shop.ask_all([("MULTI",), script])
   assert b"upgrade" in shop.ask("EXEC").content
   assert [key.content for key in shop.ask("KEYS", "*").content] == [b"shop:a"]
+  wait_for(lambda: "older versions do not" in " ".join(store.patient("status").split()), PATIENCE,
+           "status does not warn")

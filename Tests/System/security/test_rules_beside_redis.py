@@ -19,11 +19,11 @@ from tenants import PASSWORD, Tenants, log_in, user
 KEYS = ("*", "{a}*", "{b}*", "{[ab]}*", "*0", "*[12]", "{?}[SLH]*", "{a}[^Z]?", "{b}S1", r"\{c*")
 CHANNELS = ("news", "news.*", "n?ws", "*.eu", "[a-m]*")
 NAMES = ("news", "news.eu", "jobs", "news.*", "*")
-# These need all keys here, and XREADGROUP the permission to write.
+# These need all keys here, or both permissions for their stream.
 STRICTER = {
   b"flushall", b"flushdb", b"swapdb", b"randomkey", b"monitor", b"sync", b"slowlog|get",
   b"cluster|getkeysinslot", b"function|load", b"function|delete", b"function|flush",
-  b"function|restore", b"xreadgroup"}
+  b"function|restore", b"xreadgroup", b"xclaim", b"xautoclaim"}
 CALL = """local reply = redis.pcall(unpack(ARGV))
 return type(reply) == 'table' and reply.err and reply"""
 
@@ -53,7 +53,9 @@ def is_stricter(command, words, ours, reply):
   """Whether the manual lists this refusal, to which Redis has another reply."""
   is_invalid = reply.kind == "-" and reply.content.startswith(b"ERR") and b"store" in command
   lacks_source = words[-2] in (b"pfmerge", b"PFMERGE")
-  return command in STRICTER or b"option of SORT" in ours or is_invalid or lacks_source
+  reads_score = command == b"zadd" and (b"incr" in words or b"INCR" in words)
+  return (command in STRICTER or b"option of SORT" in ours or is_invalid or lacks_source
+          or reads_score)
 
 
 def answers(connection, requests):
