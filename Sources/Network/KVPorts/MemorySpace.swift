@@ -32,10 +32,11 @@ package struct MemorySpace: Hashable, Sendable {
   package var outputMax: Int { Int(clamping: max(128 << 20, limit / 8)) }
 
   /// The ``output`` above which connections are closed: twice ``outputMax``, as far as the process
-  /// has room. Buffers take up to twice the memory of their bytes.
+  /// has room. A long message keeps all its memory until its last byte is sent.
   package var outputHardMax: Int {
     let room = Int(clamping: limit - reserve / 2) - Int(clamping: used)
-    return max(outputMax, min(2 * outputMax, output + room / 2))
+    let least = min(outputMax, Int(clamping: 2 * reserve))
+    return max(least, min(2 * outputMax, output + room / 2))
   }
 
   /// The most ``input``: a quarter of the limit, as far as the process still leaves 5/8 of the

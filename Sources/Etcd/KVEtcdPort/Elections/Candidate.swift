@@ -4,8 +4,8 @@ import KVEtcdMessages
 ///
 /// A client that gives a call up may repeat it with the same lease at another node, before this one
 /// has withdrawn the key. So a call succeeds only if it is the last one to have written the key,
-/// and withdraws it only then. A call whose key is gone fails. If it queued again, one that was given
-/// up could take the lock after its repetition has released it.
+/// and withdraws it only then. A call whose key is gone fails. If it queued again, one that was
+/// given up could take the lock after its repetition has released it.
 struct Candidate: Recipe {
   private enum Stage: Sendable {
     case granting, joining, waiting
