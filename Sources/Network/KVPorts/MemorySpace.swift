@@ -34,7 +34,7 @@ package struct MemorySpace: Hashable, Sendable {
   /// The ``output`` above which connections are closed: twice ``outputMax``, as far as the process
   /// has room. A long message keeps all its memory until its last byte is sent.
   package var outputHardMax: Int {
-    let room = Int(clamping: limit - reserve / 2) - Int(clamping: used)
+    let room = Int(clamping: limit - reserve) - Int(clamping: used)
     let least = min(outputMax, Int(clamping: 2 * reserve))
     return max(least, min(2 * outputMax, output + room / 2))
   }

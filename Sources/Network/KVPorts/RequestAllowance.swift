@@ -6,7 +6,7 @@ package struct RequestAllowance: Hashable, Sendable {
   package var inputMax: Int = .max / 2
   /// Whether the process must not grow.
   package var isFull: Bool = false
-  /// Whether unsent answers have used up their memory, and take more than the node's reserve.
+  /// Whether unsent answers take more than the node's reserve, and have less than that left.
   package var hasExcessOutput = false
 
   package init() {}

@@ -179,7 +179,7 @@ struct MemoryAccount: Sendable {
     var allowance = RequestAllowance()
     (allowance.spare, allowance.inputMax) = (spareBytes, reserve / 8)
     allowance.isFull = isProcessFull
-    allowance.hasExcessOutput = answerRoom <= 0 && space?.output ?? 0 > reserve
+    allowance.hasExcessOutput = answerRoom < reserve && space?.output ?? 0 > reserve
     return allowance
   }
 
