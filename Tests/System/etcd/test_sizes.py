@@ -119,9 +119,11 @@ def test_long_ranges_that_wait_cost_the_leader_nothing(start_store):
   assert 8e6 < store.metric("g1n1", traffic) < 100e6
 
 
-def peak_mib(store):
+def peak_mib(store, without_files=False):
+  """The limit of a node does not count the pages of its program and libraries."""
   status = pathlib.Path(f"/proc/{store.process('g1n1')}/status").read_text(encoding="utf-8")
-  return int(re.search(r"VmHWM:\s+(\d+)", status)[1]) >> 10
+  peak, files = (int(re.search(rf"{name}:\s+(\d+)", status)[1]) for name in ("VmHWM", "RssFile"))
+  return (peak - files if without_files else peak) >> 10
 
 
 def test_many_large_puts_wait_for_memory(start_store):
@@ -168,7 +170,8 @@ def test_clients_in_json_that_stall_take_bounded_memory(start_store):
     post(link, "kv/range", key)
   for _ in range(20):
     assert client("kv/range", count_only=True, **key)["count"] == "1"
-  assert peak_mib(store) < 256
+  print(peak := peak_mib(store, without_files=True), "MiB")
+  assert peak < 256
 
 
 def test_readers_that_stall_take_bounded_memory_and_others_are_served(start_store, size):
