@@ -171,7 +171,8 @@ def test_clients_in_json_that_stall_take_bounded_memory(start_store):
   for _ in range(20):
     assert client("kv/range", count_only=True, **key)["count"] == "1"
   print(peak := peak_mib(store, without_files=True), "MiB")
-  assert peak < 256
+  # Work that has begun needs 3/8 of the reserve.
+  assert peak < 256 - 12
 
 
 def test_readers_that_stall_take_bounded_memory_and_others_are_served(start_store, size):
