@@ -35,12 +35,9 @@ struct KeyspaceReader: Sendable {
       guard let place = place(of: cursor, machine) else { return .cursorLost }
       return result(scan(place, looks, pattern), shards, machine)
     case .scan(let after, let looks, let pattern):
-      var place = Place(shard: shards.lowerBound, after: after)
       let prefix = question.scannedPrefix ?? []
-      if (after ?? []).lexicographicallyPrecedes(prefix) {
-        (place.after, place.isIncluded) = (prefix, true)
-      }
-      let (found, next) = scan(place, looks, pattern)
+      let start = Self.start(in: shards.lowerBound, after: after, prefix: prefix)
+      let (found, next) = scan(start, looks, pattern)
       return .scanned(found, next: next?.after?.starts(with: prefix) == false ? nil : next)
     case .scanDatabaseZero(let after, let looks):
       let (found, next) = machine.scan(
@@ -85,10 +82,18 @@ struct KeyspaceReader: Sendable {
     case .shared(.library(let name)): return .shared(machine.sharedLibrary(withFunction: name))
     // These are no reads.
     case .flush, .flushEverywhere, .raiseRevisions, .suspendExpiry, .notify, .supply,
-      .database(_, .flush), .shared(.merge),
-      .database(_, .swap):
+      .database(_, .flush), .shared(.merge), .database(_, .swap):
       return .elsewhere
     }
+  }
+
+  /// Where a scan continues after a key, but not before the keys with its prefix.
+  private static func start(in shard: Int, after: [UInt8]?, prefix: [UInt8]) -> Place {
+    var place = Place(shard: shard, after: after)
+    if (after ?? []).lexicographicallyPrecedes(prefix) {
+      (place.after, place.isIncluded) = (prefix, true)
+    }
+    return place
   }
 
   /// The answer to KEYS in parts; `nil`: this is another question, or not one for all shards.
