@@ -15,6 +15,8 @@ package struct LargeRequests: Sendable {
   private static let sharedBytesMax = 64 << 20
   /// The oldest is always read up to this size, so that a full node can still delete many keys.
   package static let certainBytes = 4 << 20
+  /// The others keep waiting as long as the oldest gains so many bytes within their timeout.
+  private static let progressBytes = 256 << 10
   /// Further clients do not wait, since each has its first bytes in memory.
   private static let countMax = 256
 
@@ -41,7 +43,7 @@ package struct LargeRequests: Sendable {
   private var capacity = Int.max
   private var copies = 1
   private var readsOldest = false
-  /// How many requests have been read to their end.
+  /// Grows when a request has been read to its end, and while the oldest one arrives.
   private var progress: UInt64 = 0
   /// Since when others have waited for the client of the oldest request, and whether that is so
   /// long that they need memory of their own.
@@ -108,9 +110,12 @@ package struct LargeRequests: Sendable {
     }
     total += (isLarge ? bytes : 0) - requests[place].bytes
     if isLarge {
+      if place == 0, bytes / Self.progressBytes > requests[0].bytes / Self.progressBytes {
+        progress += 1
+      }
       (requests[place].bytes, requests[place].isComplete) = (bytes, isComplete)
     } else {
-      if !requests.remove(at: place).isHeld { progress += 1 }
+      if !requests.remove(at: place).isWaiting { progress += 1 }
       if place == 0 { delay = nil }
     }
     return isLarge

@@ -53,6 +53,22 @@ struct LargeRequestsTests {
     #expect(changes(second: 2) == [2, 3] && large.lackingBytes == 0)
   }
 
+  /// Otherwise a slow link would get all uploads but one refused, however much memory is free.
+  @Test mutating func theOthersWaitWhileTheOldestArrivesUnlessItTrickles() {
+    for (number, size) in [2, 40, 40].enumerated() {
+      large.note(size << 20, of: Self.client(UInt64(number + 1)))
+    }
+    #expect(changes() == [-2, -3])
+    large.note(2 << 20 + 1_000, of: Self.client(1))
+    large.note(41 << 20, of: Self.client(2))
+    #expect(large.reservations.map(\.progress) == [0, 0])
+    large.note(2 << 20 + 256 << 10, of: Self.client(1))
+    #expect(large.reservations.map(\.progress) == [1, 1])
+    large.note(42 << 20, of: Self.client(2), isComplete: true)
+    large.note(0, of: Self.client(2))
+    #expect(large.reservations.map(\.progress) == [2])
+  }
+
   @Test mutating func aRequestThatEndsIsProgressForTheOthers() {
     large.measured(spare: 8 << 20)
     for number: UInt64 in 1...3 { large.note(3 << 20, of: Self.client(number)) }

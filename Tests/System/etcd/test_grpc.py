@@ -65,7 +65,7 @@ def test_other_requests_by_http2_are_served_like_those_by_http1(single):
   pathlib.Path("value").write_bytes(value)
   # So many that some wait for memory.
   uploads = [curl.start("--fail", "--upload-file", "value", f"{url}/v1/kv/a") for _ in range(20)]
-  assert not any(upload.wait(PATIENCE) for upload in uploads)
+  assert {(one.communicate()[0], one.returncode) for one in uploads} == {("", 0)}
   curl("--output", "copy", f"{url}/v1/kv/a")
   is_same = pathlib.Path("copy").read_bytes() == value
   assert is_same and f"content-length: {len(value)}" in curl("--head", f"{url}/v1/kv/a")
@@ -318,6 +318,17 @@ def test_haproxy_may_offer_both_versions_of_http(ports, certificates):
     etcdctl(address)("put", "a", "1")
     for client in (Gateway(address), rpc.Client(address)):
       assert len(client.watch(key=text("a")).events(client.put("a", "2"))) == 1
+
+
+def test_haproxy_may_use_only_http2(single, ports):
+  address = ("127.0.0.1", next(ports))
+  pathlib.Path("haproxy.cfg").write_text(
+    f"listen etcd\n mode http\n bind 127.0.0.1:{address[1]}\n server node "
+    f"127.0.0.1:{single.http_address('g1n1')[1]} proto h2\n")
+  Command("haproxy", "-f", "haproxy.cfg").start(log="haproxy.log")
+  etcdctl(address)("put", "a", "1")
+  for client in (Gateway(address), rpc.Client(address)):
+    assert len(client.watch(key=text("a")).events(client.put("a", "2"))) == 1
 
 
 def test_both_protocols_share_watchers_and_keys(single):
