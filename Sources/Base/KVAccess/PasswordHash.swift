@@ -2,7 +2,7 @@ import KVBasics
 
 /// The SHA-256 of a password, in the same form as in Redis' ACL files.
 package struct PasswordHash: Hashable, Sendable {
-  private let bytes: [UInt8]
+  let bytes: [UInt8]
 
   package init(of password: [UInt8]) { bytes = SHA256.hash(of: password) }
 

@@ -88,6 +88,15 @@ extension NodeSettings {
 
   private var hasRules: Bool { redis.accounts.users.contains(where: \.login.isLimited) }
 
+  /// The hash for the cursors of SCAN if users have rules. Its key consists of the passwords, which
+  /// all nodes share and no user knows in full.
+  package var cursorHash: KeyedHash? {
+    guard hasRules else { return nil }
+    let others = [access.nodePassword, redis.accounts.password].compactMap { $0 }
+    return KeyedHash(
+      passwords: redis.accounts.users.flatMap(\.passwords) + others.map(PasswordHash.init(of:)))
+  }
+
   /// The warning for a group that may have replicas of a version without rules.
   package func rulesNotice(at level: FeatureLevel) -> NodeStatus.Notice? {
     guard level < .userRules, hasRules else { return nil }

@@ -92,6 +92,7 @@ package struct ShardGroupService: NodeService {
       bugs: settings.bugs)
     migration = Migration(identity, Migration.Settings(settings))
     backups = BackupSource(identity, pieceBytesMax: settings.backupPieceBytes, bugs: settings.bugs)
+    keyspace.cursors.keyedHash = settings.cursorHash
   }
 
   var isLeading: Bool { if case .some = leadership { true } else { false } }
@@ -124,6 +125,7 @@ package struct ShardGroupService: NodeService {
       (level, migration.level, reads.level) = (new, new, new)
     case .settingsChanged(let new):
       settings = new
+      keyspace.cursors.keyedHash = new.cursorHash
       migration.settings = Migration.Settings(new)
       redis.change(new.redis)
       sentinel.change(new.redis)

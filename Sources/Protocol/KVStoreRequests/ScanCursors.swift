@@ -1,3 +1,4 @@
+import KVAccess
 import KVBasics
 
 /// The cursors of SCAN. A cursor contains the number of a shard, and the hash of the key in it at
@@ -19,6 +20,8 @@ package struct ScanCursors: Sendable {
   package static let searchMax = 1 << 20
   package static let lost = "this cursor is no longer known: start again with SCAN 0"
 
+  /// Replaces the public hash, with which a user could test guesses at the names of foreign keys.
+  package var keyedHash: KeyedHash?
   private var kept: [UInt64: [UInt8]] = [:]
   /// The remembered cursors in the order of their creation; those before `head` are deleted.
   private var order: [UInt64] = []
@@ -39,11 +42,16 @@ package struct ScanCursors: Sendable {
   }
 
   /// The cursor with which a scan continues at this key.
-  package static func cursor(shard: Int, key: [UInt8]) -> UInt64 {
+  package func cursor(shard: Int, key: [UInt8]) -> UInt64 {
+    let hash = keyedHash?.value(of: key) ?? Self.publicHash(of: key)
+    let folded = (hash ^ hash >> Self.hashBits) & (1 << Self.hashBits - 1)
+    return max(folded, 1) << Self.shardBits | Self.beginning(of: shard)
+  }
+
+  private static func publicHash(of key: [UInt8]) -> UInt64 {
     var hash = StableHash()
     hash.add(key)
-    let folded = (hash.value ^ hash.value >> hashBits) & (1 << hashBits - 1)
-    return max(folded, 1) << shardBits | beginning(of: shard)
+    return hash.value
   }
 
   /// A key directly before another, with hardly any between them; `nil` if there is none.

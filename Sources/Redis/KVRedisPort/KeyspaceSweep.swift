@@ -325,7 +325,7 @@ extension RedisPort {
   /// knows such a cursor.
   private mutating func cursor(behind place: ScanPlace) -> UInt64 {
     guard let after = place.after else { return ScanCursors.beginning(of: place.shard) }
-    let cursor = ScanCursors.cursor(shard: place.shard, key: after)
+    let cursor = cursors.cursor(shard: place.shard, key: after)
     cursors.remember(after + [0], of: cursor)
     return cursor
   }

@@ -87,7 +87,7 @@ struct ScanCursorTests {
     let cursor: UInt64 = 1 << 52 | 77 << 12 | 3
     #expect(ScanCursors.isBeginning(cursor) && ScanCursors.shard(of: cursor) == 3)
     #expect(ScanCursors.isBeginning(3) && ScanCursors.shard(of: 3) == 3)
-    let own = ScanCursors.cursor(shard: 4_095, key: [1, 2])
+    let own = ScanCursors().cursor(shard: 4_095, key: [1, 2])
     #expect(!ScanCursors.isBeginning(own) && ScanCursors.shard(of: own) == 4_095 && own < 1 << 52)
   }
 

@@ -97,6 +97,30 @@ def test_no_redis_command_reaches_foreign_keys(cluster, size, seed):
     assert shop.ask("EVAL", "return redis.call('get', 'shop:S0')", count, "x ~* +@all").kind == "-"
 
 
+def public_cursor(shard, key):
+  """The cursor at this key in a cluster without rules, which uses FNV-1a."""
+  value = 0xCBF29CE484222325
+  for byte in key:
+    value = (value ^ byte) * 0x100000001B3 % 2**64
+  return (value ^ value >> 40) % 2**40 << 12 | shard
+
+
+@pytest.mark.parametrize("has_rules", [False, True])
+def test_cursors_confirm_no_guess_at_a_foreign_key(ports, has_rules):
+  limits = {"rules": SHOP} if has_rules else {"right": "write"}
+  with Tenants(ports, user("shop", **limits), groups=1) as store:
+    names = [b"bank:{a}1", b"bank:{a}2", b"shop:{a}1", b"shop:{a}2"]
+    store.redis("root").ask_all([("SET", name, 1) for name in names])
+    shop = store.redis("shop")
+    cursor = int(shop.ask("SCAN", 0, "COUNT", 1).content[0].content)
+    guess = public_cursor(cursor % 4096, names[1])
+    assert (cursor == guess) != has_rules
+    assert ("no longer known" in str(shop.ask("SCAN", guess))) == has_rules
+    for node in range(len(store.servers)):
+      rest = store.redis("shop", node).ask("SCAN", cursor, "COUNT", 1000).content[1].content
+      assert [name.content for name in rest] == names[1 + has_rules:]
+
+
 def test_notifications_and_invalidations_name_no_foreign_key(cluster):
   listener, cache, bank = cluster.redis("shop"), cluster.redis("shop"), cluster.redis("bank")
   assert listener.ask("PSUBSCRIBE", "__key*").kind == "*"

@@ -14,7 +14,7 @@ import ShardKV
 struct KeyspaceReader: Sendable {
   private typealias Place = ScanPlace
 
-  private var cursors = ScanCursors()
+  var cursors = ScanCursors()
 
   mutating func answer(
     _ question: KeyspaceQuestion, _ machine: ShardGroupMachine, now: UInt64, bytesMax: Int,
@@ -150,7 +150,7 @@ struct KeyspaceReader: Sendable {
     let key =
       cursors.key(of: cursor)
       ?? machine.key(behind: place, looks: ScanCursors.searchMax) {
-        ScanCursors.cursor(shard: shard, key: $0) == cursor
+        cursors.cursor(shard: shard, key: $0) == cursor
       }
     guard let key else { return nil }
     place.after = key
@@ -168,7 +168,7 @@ struct KeyspaceReader: Sendable {
       return .scannedFrom(
         found.keys, next: shard < shards.upperBound ? ScanCursors.beginning(of: shard) : nil)
     }
-    let cursor = ScanCursors.cursor(shard: place.shard, key: key)
+    let cursor = cursors.cursor(shard: place.shard, key: key)
     cursors.remember(key, of: cursor)
     return .scannedFrom(found.keys, next: cursor)
   }
