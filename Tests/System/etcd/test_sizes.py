@@ -1,6 +1,7 @@
 """Long ranges, large revisions, and raised limits."""
 
 import concurrent.futures
+import contextlib
 import json
 import pathlib
 import re
@@ -167,7 +168,9 @@ def test_clients_in_json_that_stall_take_bounded_memory(start_store):
   for link in watchers:
     link.close()
   for link in readers * 8:
-    post(link, "kv/range", key)
+    # The node disconnects readers whose memory it needs.
+    with contextlib.suppress(ConnectionError):
+      post(link, "kv/range", key)
   for _ in range(20):
     assert client("kv/range", count_only=True, **key)["count"] == "1"
   print(peak := peak_mib(store, without_files=True), "MiB")
