@@ -255,6 +255,10 @@ def test_a_cache_shrinks_to_a_lower_limit(start_store):
   cache.store.control("down")
   cache.store.environment["SHARDKV_MEMORY_MAX"] = "128MiB"
   cache.store.control("up", "--detach")
+  # A follower is also small while it has replayed only a part of its log.
+  wait_for(lambda: cache.client().dbsize() < 128 * MIB / 100_000, 60, "too little is evicted")
+  for node in NODES:
+    cache.await_catch_up(node)
   wait_for(lambda: all(
     cache.store.metric(node, "shardkv_memory_used_bytes") < 128 * MIB for node in NODES), 60,
     "a replica stays above its limit")
