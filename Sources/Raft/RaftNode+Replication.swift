@@ -209,11 +209,9 @@ extension RaftNode {
   }
 
   mutating func handle(_ reply: AppendReply, from follower: ReplicaID) {
-    guard standing == .leader,
-      let position = leadership.position(of: follower)
-    else { return }
-    if hasForgotten(reply, at: position) { return tellOfDoubt(position) }
-    guard note(reply.trust, at: position) else { return }
+    guard standing == .leader, let former = leadership.position(of: follower) else { return }
+    if hasForgotten(reply, at: former) { return tellOfDoubt(former) }
+    guard let position = note(reply.trust, at: former) else { return }
     leadership.peers[position].hasRoom = reply.hasRoom
     if reply.hasRoom { leadership.peers[position].roomTick = ticks }
     hear(

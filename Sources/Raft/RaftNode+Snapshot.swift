@@ -83,10 +83,9 @@ extension RaftNode {
   }
 
   mutating func handle(_ reply: SnapshotReply, from follower: ReplicaID) {
-    guard standing == .leader,
-      let position = leadership.position(of: follower)
+    guard standing == .leader, let former = leadership.position(of: follower),
+      let position = note(reply.trust, at: former)
     else { return }
-    guard note(reply.trust, at: position) else { return }
     hear(position, round: reply.round, wall: reply.wall, trust: reply.trust)
     guard var sending = leadership.peers[position].sending,
       sending.metadata.last == reply.snapshot, (0..<Int(Int32.max)).contains(reply.nextSection)

@@ -88,11 +88,13 @@ extension RaftNode {
   }
 
   /// Takes a follower's report about its disk.
-  /// - Returns: whether to handle the rest of the message: it was not sent before a restart of the
-  ///   follower, and this replica still leads.
-  mutating func note(_ report: TrustReport, at position: Int) -> Bool {
+  /// - Returns: the follower's position from now on, because a report can commit a change of the
+  ///   membership. `nil`: ignore the rest of the message. It was sent before a restart of the
+  ///   follower, or the follower is removed, or this replica no longer leads.
+  mutating func note(_ report: TrustReport, at position: Int) -> Int? {
+    let follower = leadership.peers[position].id
     let known = leadership.peers[position].trust
-    guard report.doubts >= known.doubts, report.doubts <= raftNumberMax else { return false }
+    guard report.doubts >= known.doubts, report.doubts <= raftNumberMax else { return nil }
     if report.doubts > known.doubts {
       leadership.peers[position].trust = report
       forget(position)
@@ -100,15 +102,16 @@ extension RaftNode {
       leadership.peers[position].trust = report
       leadership.peers[position].settlesAt = nil
       advanceCommit()
-      return standing == .leader
+      return standing == .leader ? leadership.position(of: follower) : nil
     }
     let peer = leadership.peers[position]
     // During a transfer of leadership nothing is added to the log; another reply will come.
     if peer.trust.isInDoubt, peer.settlesAt == nil, leadership.transfer == nil {
       leadership.peers[position].settlesAt = log.last.index.next
       appendOwn([], kind: .empty)
+      return standing == .leader ? leadership.position(of: follower) : nil
     }
-    return standing == .leader
+    return position
   }
 
   /// Whether a follower lacks data that it acknowledged to this leader without knowing it, because

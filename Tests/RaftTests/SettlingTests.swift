@@ -31,6 +31,22 @@ struct SettlingTests {
     #expect(bench.reports == [TrustReport(doubts: 2, isInDoubt: false)])
   }
 
+  /// The end of its doubt commits the removal of a replica before it in the leader's list.
+  @Test(arguments: [3, 5]) func itsReplyCountsForNoOtherFollower(voters: Int) {
+    var bench = Bench(voters: voters)
+    bench.win()
+    for voter in 2...voters { bench.acknowledge(voter, 1) }
+    _ = bench.node.propose(.remove(Bench.ids[1]))
+    bench.drain()
+    if voters == 5 { bench.acknowledge(4, 2) }
+    bench.acknowledge(3, 2, trust: TrustReport(doubts: 1, isInDoubt: true))
+    #expect(bench.node.commitIndex == LogIndex(1))
+    for _ in 0..<2 { bench.acknowledge(3, 3, trust: TrustReport(doubts: 1, isInDoubt: false)) }
+    #expect(!bench.node.membership.includes(Bench.ids[1]))
+    // Only replicas 1 and 3 have the third entry.
+    #expect(bench.node.commitIndex == LogIndex(voters == 3 ? 3 : 2))
+  }
+
   @Test func whatItRemembersToHaveVotedStands() {
     var bench = doubtful(vote: Bench.ids[2])
     bench.append(
