@@ -53,6 +53,8 @@ def test_it_moves_from_etcd_switches_over_and_fails_over(start_store, ports, siz
            "a setting does not reach both", 0.2)
   assert first.is_a("primary") and "demot" not in pathlib.Path("first.log").read_text().lower()
 
+  # A new replica counts as ready before it streams. A switchover then would lose the table.
+  wait_for(lambda: second.sql("select n from t") == "1", PATIENCE, "no replication", 0.2)
   control("switchover", "--force", "--candidate", "second")
   second.become("primary")
   first.become("replica")
