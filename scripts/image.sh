@@ -11,7 +11,7 @@ Makes an image for `docker load`, `podman load` and `kind load image-archive`, a
 file: FILE, or .build/packages/shardkv-VERSION-image-ARCH.tar. PACKAGE is a package from scripts/package.sh;
 by default this script builds one, with the same variables.
 
-The image is tagged shardkv:0.4.0 and shardkv:0.4, for example. It has no shell. Its programs run as user
+The image is tagged shardkv:0.5.0 and shardkv:0.5, for example. It has no shell. Its programs run as user
 65532 and keep their data in the volume /data. The libraries in it are those of this machine, so make the
 image where the package was made. Exit code 69: this machine lacks a library.
 HELP

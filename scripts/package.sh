@@ -13,8 +13,8 @@ packages in DIR or .build/packages:
   shardkv-VERSION-linux-ARCH.tar.gz   to unpack in /usr/local
   shardkv_VERSION_ARCH.deb            for Debian, Ubuntu and similar systems
 
-VERSION is the version of the programs with the time of the commit, such as 0.4.0+20261220.133000. It is
-higher than that of all earlier packages, and lower than the next release. With --release it is only 0.4.0:
+VERSION is the version of the programs with the time of the commit, such as 0.5.0+20261220.133000. It is
+higher than that of all earlier packages, and lower than the next release. With --release it is only 0.5.0:
 use this for the commit that changes the version in Sources/Base/KVBasics/Version.swift.
 
 Environment
@@ -86,7 +86,7 @@ for program in "${PROGRAMS[@]}"; do
   check_libraries "$SHARDKV_BIN/$program"
 done
 
-# As in: shardkv-server 0.4.0 (495c0cf4aecd)
+# As in: shardkv-server 0.5.0 (495c0cf4aecd)
 read -r _ version commit < <("$SHARDKV_BIN/shardkv-server" --version)
 commit=${commit//[()]/}
 # of_commit FORMAT ELSE: what git says of the last commit; a tarball of the sources has none.

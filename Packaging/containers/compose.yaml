@@ -6,7 +6,7 @@ secrets: # From these variables, or from the file .env.
   node-password: { environment: SHARDKV_NODE_PASSWORD }
 
 x-machine: &machine
-  image: shardkv:0.4
+  image: shardkv:0.5
   restart: unless-stopped
   mem_limit: 1280m # Leaves 992 MiB to the replica, which holds all data.
   environment: # Options of shardkv-server and shardkv-cli.

@@ -29,7 +29,7 @@ spec:
             seccompProfile: { type: RuntimeDefault }
           containers:
             - name: backup
-              image: shardkv:0.4
+              image: shardkv:0.5
               command: [shardkv-cli, backup]
               args:
                 - /data/$(POD_NAME)

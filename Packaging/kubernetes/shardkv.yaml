@@ -87,7 +87,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: shardkv }
       containers:
         - name: machine
-          image: shardkv:0.4
+          image: shardkv:0.5
           args:
             - start
             - --data=/data/machine

@@ -15,7 +15,7 @@ spec:
     seccompProfile: { type: RuntimeDefault }
   containers:
     - name: client
-      image: shardkv:0.4
+      image: shardkv:0.5
       command: [shardkv-cli, watch, --interval=60, status]
       envFrom:
         - configMapRef: { name: shardkv-settings }

@@ -16,7 +16,7 @@ spec:
     seccompProfile: { type: RuntimeDefault }
   containers:
     - name: recover
-      image: shardkv:0.4
+      image: shardkv:0.5
       args: [recover, --data=FOLDER, --yes]
       envFrom:
         - configMapRef: { name: shardkv-settings }

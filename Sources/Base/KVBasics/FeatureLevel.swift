@@ -20,8 +20,9 @@ package struct FeatureLevel: RawRepresentable, Hashable, Comparable, Sendable,
   package static let five = FeatureLevel(rawValue: 5)
   package static let six = FeatureLevel(rawValue: 6)
   package static let seven = FeatureLevel(rawValue: 7)
+  package static let eight = FeatureLevel(rawValue: 8)
   /// The highest level that this program supports.
-  package static let newest = seven
+  package static let newest = eight
 
   package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 

@@ -8,7 +8,7 @@ import pytest
 from processes import ROOT, run
 
 # The feature level of each release, oldest first.
-LEVELS = {"d2b411b": 0, "b348f7b": 3, "758e96c": 4, "da224f8": 5, "9da9dc6": 6}
+LEVELS = {"d2b411b": 0, "b348f7b": 3, "758e96c": 4, "da224f8": 5, "9da9dc6": 6, "9107b20": 7}
 
 
 def releases(since: int = 0, below: int | None = None) -> list[str]:
