@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
+_Thread_local uint64_t shardkv_visits;
+
 // What a block is when nobody has it any more. The count keeps its place.
 typedef struct Block {
   uint32_t count;

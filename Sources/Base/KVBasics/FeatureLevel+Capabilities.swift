@@ -208,6 +208,19 @@ extension FeatureLevel {
   package static let stopAnnouncements = six
   package var announcesStops: Bool { self >= .stopAnnouncements }
 
+  /// An entry of FLUSHDB deletes more keys if they are cheap to delete.
+  package var flushesRanges: Bool { self >= .eight }
+  /// Many members of a sorted set are removed in slices, which gives other runs.
+  package var removesMembersInSlices: Bool { self >= .eight }
+  /// A stream has an index of its pending entries by consumer.
+  package var indexesConsumers: Bool { self >= .eight }
+  /// DELEX, DELIFEQ, XACKDEL, XDELEX, and IDs of streams with leading zeros.
+  package var hasConditionalDeletes: Bool { self >= .eight }
+  /// Shards remember the latest time that TIME has given to a script.
+  package var ordersScriptTimes: Bool { self >= .eight }
+  /// FLUSHDB and FLUSHALL can be among the writes of a transaction or script.
+  package var allowsFlushesInScripts: Bool { self >= .eight }
+
   /// The namespaces of etcd's API.
   package static let namespaces: FeatureLevel = six
   package var allowsNamespaces: Bool { self >= .namespaces }

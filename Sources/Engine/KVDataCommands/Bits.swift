@@ -134,7 +134,7 @@ extension CommandCall {
   }
 
   /// Whether the unit of a range, if there is one at this place, is bits instead of bytes.
-  private func isBits(_ place: Int) throws(CommandError) -> Bool {
+  func isBits(_ place: Int) throws(CommandError) -> Bool {
     guard count > place else { return false }
     let unit = option(place)
     guard unit == "byte" || unit == "bit" else { throw .syntax }
@@ -142,7 +142,7 @@ extension CommandCall {
   }
 
   /// The bits between two ends, which count bits or bytes; negative ones count from the end.
-  private static func bits(_ start: Int64, _ end: Int64, isBits: Bool, _ size: Int64)
+  static func bits(_ start: Int64, _ end: Int64, isBits: Bool, _ size: Int64)
     -> ClosedRange<Int64>?
   {
     isBits ? clamped(start, end, size << 3) : clamped(start, end, size).map(bits(ofBytes:))

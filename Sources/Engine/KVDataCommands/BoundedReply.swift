@@ -5,8 +5,13 @@ import KVRESP
 struct BoundedReply {
   private(set) var parts: [RESPReply] = []
   private var room: Int
+  /// Gets the size of the parts instead of ``parts``; see ``CommandCall/meter``.
+  private let meter: UnsafeMutablePointer<Weight>?
 
-  init(_ call: CommandCall) { room = call.replyBytesMax - MachineLimits.replyUpkeepBytes }
+  init(_ call: CommandCall) {
+    room = call.replyBytesMax - MachineLimits.replyUpkeepBytes
+    meter = call.meter
+  }
 
   var isExcessive: Bool { room < 0 }
 
@@ -20,14 +25,18 @@ struct BoundedReply {
   @discardableResult
   mutating func add(_ text: some Collection<UInt8>) -> Bool {
     room -= text.count + MachineLimits.replyUpkeepBytes
-    if !isExcessive { parts.append(.bulk(Array(text))) }
+    if let meter {
+      meter.pointee += Weight(elements: 1, bytes: text.count)
+    } else if !isExcessive {
+      parts.append(.bulk(Array(text)))
+    }
     return !isExcessive
   }
 
   @discardableResult
   mutating func add(_ reply: RESPReply, bytes: Int = 0) -> Bool {
     room -= bytes + MachineLimits.replyUpkeepBytes
-    if !isExcessive { parts.append(reply) }
+    if let meter { meter.pointee += Weight(reply) } else if !isExcessive { parts.append(reply) }
     return !isExcessive
   }
 
@@ -38,6 +47,9 @@ struct BoundedReply {
 }
 
 extension CommandCall {
+  /// Whether so many parts cannot fit into the reply, however short they are.
+  func isTooMany(_ parts: Int) -> Bool { parts > replyBytesMax / MachineLimits.replyUpkeepBytes }
+
   /// An element was not taken, because the earlier replies of a transaction leave no room for it.
   /// - Parameter reply: what lower feature levels answer.
   mutating func refuseElement(instead reply: RESPReply) -> RESPReply {
@@ -56,8 +68,12 @@ extension CommandCall {
 /// The bytes that are left for entries of streams in a reply.
 struct EntryRoom {
   private var left: Int
+  private let meter: UnsafeMutablePointer<Weight>?
 
-  init(_ bytes: Int) { left = bytes }
+  /// - Parameter meter: see ``CommandCall/meter``.
+  init(_ bytes: Int, meter: UnsafeMutablePointer<Weight>? = nil) {
+    (left, self.meter) = (bytes, meter)
+  }
 
   var isExceeded: Bool { left < 0 }
 
@@ -68,7 +84,7 @@ struct EntryRoom {
   ) -> Bool {
     let entry = CommandFunction.entry(id, fields)
     left -= ReplyBudget.bytes(of: entry)
-    replies.append(entry)
+    if let meter { meter.pointee += Weight(entry) } else { replies.append(entry) }
     return !isExceeded
   }
 }

@@ -57,6 +57,10 @@ extension CommandCall {
   /// Answers with one element, which is only copied if the reply has room for it.
   mutating func answer(withElement element: RunBytes?) -> RESPReply {
     guard let element else { return .null }
+    if let meter {
+      meter.pointee += Weight(elements: 1, bytes: element.count)
+      return .null
+    }
     return element.count > replyBytesMax ? refuseReply() : .bulk(Array(element))
   }
 

@@ -55,8 +55,10 @@ package struct CommandCall {
   package var buffer: Unmanaged<KeptBuffer>?
   /// Collects the keys that SORT finds by patterns; `nil`: nobody wants to know.
   package var patternKeys: UnsafeMutablePointer<[[UInt8]]>?
-  /// Whether SORT only answers how much memory it would need for their values.
-  package var measuresPatterns = false
+  /// For a trial of a read: gets the size of the reply's parts, which are then not kept.
+  var meter: UnsafeMutablePointer<Weight>?
+  /// For reads outside of the log: the most memory that one may need besides its reply, in bytes.
+  private(set) var temporaryBytesMax = Int.max
   /// For reads outside of the log: a bit for each database that counts the uses of its keys.
   package var countingDatabases = 0
   /// Whether the only key exists, if the command has noted that.
@@ -77,11 +79,11 @@ package struct CommandCall {
   /// from another module would copy the whole value.
   package init(
     reading shards: [Shard], _ layout: ShardLayout, _ limits: MachineLimits, now: UInt64,
-    ownsAll: Bool, salt: UInt64, countingDatabases: Int
+    ownsAll: Bool, salt: UInt64, countingDatabases: Int, temporaryBytesMax: Int
   ) {
     (self.layout, self.limits, clock, self.now, rules) = (layout, limits, now, now, .newest)
     (self.shards, self.ownsAll, self.salt) = (shards, ownsAll, salt)
-    self.countingDatabases = countingDatabases
+    (self.countingDatabases, self.temporaryBytesMax) = (countingDatabases, temporaryBytesMax)
   }
 
   /// Carries a command out. The reply is Redis' error if that is impossible.
@@ -96,6 +98,21 @@ package struct CommandCall {
   package mutating func execute(
     _ facts: CommandFacts, _ arguments: CallArguments, in home: Int?, replyBytesMax: Int
   ) -> RESPReply {
+    begin(facts, arguments, in: home, replyBytesMax: replyBytesMax)
+    guard description.countsKeys else { return answer() }
+    isFound = nil
+    let before = facts.flags.contains(.readOnly) ? nil : keyCounts
+    let reply = answer()
+    if isExcessive { return reply }
+    if let isFound { counts.note(isFound: isFound) } else { counts += before ?? keyCounts }
+    return reply
+  }
+
+  /// Makes a command the present one.
+  @inline(__always)
+  mutating func begin(
+    _ facts: CommandFacts, _ arguments: CallArguments, in home: Int?, replyBytesMax: Int
+  ) {
     description = facts.description
     number = Int(facts.number)
     self.arguments = arguments
@@ -104,13 +121,6 @@ package struct CommandCall {
     self.replyBytesMax = replyBytesMax
     isExcessive = false
     changed = nil
-    guard description.countsKeys else { return answer() }
-    isFound = nil
-    let before = facts.flags.contains(.readOnly) ? nil : keyCounts
-    let reply = answer()
-    if isExcessive { return reply }
-    if let isFound { counts.note(isFound: isFound) } else { counts += before ?? keyCounts }
-    return reply
   }
 
   private mutating func answer() -> RESPReply {
@@ -168,7 +178,7 @@ package struct CommandCall {
   private(set) var keys = KeyPlaces.none
 
   @inline(__always)
-  private func shard(_ key: Int) -> Int {
+  func shard(_ key: Int) -> Int {
     // Read in advance, because a call that needs `self` makes mutating callers copy all of it.
     let (home, layout, name) = (home, layout, arguments[key])
     return home ?? layout.shard(of: name).index

@@ -32,8 +32,14 @@ struct CommandFunction: Sendable {
       for name in function.names { found[name] = function }
     }
     return CommandTable.standard.all.map { row in
-      if let function = found[row.name] { return Step(run: function.run) }
-      return Step { _ in throw CommandError("ERR '\(row.name)' has no keys") }
+      guard let run = found[row.name]?.run else {
+        return Step { _ in throw CommandError("ERR '\(row.name)' has no keys") }
+      }
+      guard row.flags.contains(.scansKeys) else { return Step(run: run) }
+      return Step { call in
+        try call.checkTemporaryMemory()
+        return try run(&call)
+      }
     }
   }()
 }

@@ -80,10 +80,8 @@ extension CommandFunction {
       try call.checkSamples()
       let keys = call.keyspace(2)
       let bytes = call.read(2) { element in
-        let number =
-          element.marks.kind == .string ? nil : CollectionValue.number(ofLarge: element.value)
-        return element.key.count + element.value.count + upkeepBytes
-          + (number.map { keys.runs.bytes(of: $0) } ?? 0)
+        element.key.count + element.value.count + upkeepBytes
+          + (element.collectionNumber.map(keys.runs.bytes) ?? 0)
       }
       return bytes.map { .integer(Int64($0)) } ?? .null
     },

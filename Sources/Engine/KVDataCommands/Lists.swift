@@ -57,7 +57,7 @@ extension CommandFunction {
       return call.answer(
         with: list.map { ElementRange($0, .list, positions(start, end, $0.count)) })
     },
-    CommandFunction("lpos") { call in try ElementSearch(call).reply(call) },
+    CommandFunction("lpos") { call in try ElementSearch(call).reply(&call) },
   ]
 }
 
@@ -248,32 +248,30 @@ extension CommandCall {
 
   fileprivate mutating func removeEqualElements() throws(CommandError) -> RESPReply {
     let wanted = try integer(2)
-    var positions: [Int] = []
+    let sought = self[3]
+    var (found, span) = (0, 0..<0)
     if let list = try collection(1, .list) {
       let most = wanted == 0 || wanted == .min ? Int64.max : abs(wanted)
       var current = wanted < 0 ? list.count - 1 : 0
-      let sought = self[3]
       list.forEachElement(0..<list.count, isReversed: wanted < 0) { element in
-        if element.elementsEqual(sought) { positions.append(current) }
+        if element.elementsEqual(sought) {
+          if found == 0 { span = current..<current }
+          span = min(span.lowerBound, current)..<max(span.upperBound, current + 1)
+          found += 1
+        }
         current += wanted < 0 ? -1 : 1
-        return positions.count < most
+        return found < most
       }
     }
-    if positions.isEmpty { return .integer(0) }
-    return try removeElements(at: positions.sorted())
-  }
-
-  private mutating func removeElements(at positions: [Int]) throws(CommandError) -> RESPReply {
-    try change(1, .list) { list in
-      for position in positions.reversed() { list.removeElements(position..<position + 1) }
-    }
-    noteRemoval(of: positions.count, "lrem")
-    return .integer(Int64(positions.count))
+    if found == 0 { return .integer(0) }
+    try change(1, .list) { [span] in $0.removeElements(equalTo: sought, in: span) }
+    noteRemoval(of: found, "lrem")
+    return .integer(Int64(found))
   }
 }
 
 /// The options of LPOS.
-private struct ElementSearch {
+struct ElementSearch {
   private var rank: Int64 = 1
   /// How many positions are returned; `nil`: one, and not in a list. 0: all.
   private var count: Int64?
@@ -314,23 +312,35 @@ private struct ElementSearch {
     return number
   }
 
-  func reply(_ call: CommandCall) throws(CommandError) -> RESPReply {
-    var found: [RESPReply] = []
-    if let list = try call.collection(1, .list) {
-      let sought = call[2]
-      let isReversed = rank < 0
-      var position = isReversed ? list.count - 1 : 0
-      var (skipped, looksLeft) = (abs(rank) - 1, looks == 0 ? Int64.max : looks)
-      let most = count == 0 ? Int64.max : count ?? 1
-      list.forEachElement(0..<list.count, isReversed: isReversed) { element in
-        if element.elementsEqual(sought) {
-          if skipped == 0 { found.append(.integer(Int64(position))) } else { skipped -= 1 }
-        }
-        position += isReversed ? -1 : 1
-        looksLeft -= 1
-        return found.count < most && looksLeft > 0
-      }
+  func reply(_ call: inout CommandCall) throws(CommandError) -> RESPReply {
+    var (found, first) = (BoundedReply(call), RESPReply.null)
+    _ = try search(call, bytesMax: .max) { position in
+      first = .integer(Int64(position))
+      return count == nil || found.add(first)
     }
-    return count == nil ? found.first ?? .null : .array(found)
+    return count == nil ? first : call.finish(found)
+  }
+
+  /// Reports the wanted positions until `take` returns `false`.
+  /// - Returns: the size of the elements that were compared; `nil`: they have more than `bytesMax`
+  ///   bytes, and the search was given up.
+  func search(_ call: CommandCall, bytesMax: Int, _ take: (Int) -> Bool) throws(CommandError)
+    -> Int?
+  {
+    guard let list = try call.collection(1, .list) else { return 0 }
+    let (sought, isReversed) = (call[2], rank < 0)
+    var position = isReversed ? list.count - 1 : 0
+    var (skipped, looksLeft) = (abs(rank) - 1, looks == 0 ? Int64.max : looks)
+    var (wanted, bytes) = (count == 0 ? Int64.max : count ?? 1, 0)
+    list.forEachElement(0..<list.count, isReversed: isReversed) { element in
+      if element.elementsEqual(sought) {
+        if skipped > 0 { skipped -= 1 } else { wanted = take(position) ? wanted - 1 : 0 }
+      }
+      position += isReversed ? -1 : 1
+      looksLeft -= 1
+      bytes += element.count + 1
+      return wanted > 0 && looksLeft > 0 && bytes <= bytesMax
+    }
+    return bytes <= bytesMax ? bytes : nil
   }
 }

@@ -41,6 +41,7 @@ extension CommandCall {
     else {
       return .array([])
     }
+    if wanted > 0, isTooMany(Int(min(wanted, Int64(collection.count)))) { return refuseReply() }
     var reply = BoundedReply(self)
     for place in places(wanted, of: collection.count, reply) {
       guard let element = collection.chosenElement(place), reply.add(element.name),

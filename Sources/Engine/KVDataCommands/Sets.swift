@@ -87,6 +87,7 @@ extension CommandCall {
     let size = try elementCount(1, .set)
     guard size > 0, wanted != 0 else { return wanted == nil ? .null : .set([]) }
     let popped = min(size, Int(wanted ?? 1))
+    if isTooMany(popped) { return refuseReply() }
     var random = generator(1)
     let places = random.different(popped, below: size)
     var reply = BoundedReply(self)

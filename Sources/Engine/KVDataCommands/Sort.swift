@@ -6,7 +6,6 @@ extension CommandFunction {
   static let sorting = [
     CommandFunction("sort", "sort_ro") { call in
       let options = try SortOptions(call)
-      if call.measuresPatterns { return .integer(Int64(try options.patternBytes(call))) }
       let elements = try options.ordered(call)
       if call.patternKeys != nil {
         // Only the names are wanted, and the values could take much memory together.
@@ -63,13 +62,13 @@ extension CommandCall {
 }
 
 /// The arguments of SORT.
-private struct SortOptions {
+struct SortOptions {
   private var isDescending = false
   private var isAlphabetic = false
   private var start: Int64 = 0
   private var count: Int64 = -1
   private var by: [UInt8]?
-  private var gets: [[UInt8]] = []
+  private(set) var gets: [[UInt8]] = []
   /// The position of the key that gets the result; `nil`: the client does.
   private(set) var target: Int?
 
@@ -100,42 +99,38 @@ private struct SortOptions {
     }
   }
 
-  /// The most bytes of the values that the patterns find, without keeping any of them.
-  func patternBytes(_ call: CommandCall) throws(CommandError) -> Int {
-    guard by != nil || !gets.isEmpty else { return 0 }
+  /// How many of so many elements are in the output.
+  func outputCount(of elements: Int) -> Int {
+    count < 0 ? elements : Int(min(count, Int64(elements)))
+  }
+
+  /// The most bytes of the values that BY finds, and of those in the output that GET finds.
+  func patternBytes(_ call: CommandCall) throws(CommandError) -> (by: Int, get: Int) {
+    guard by != nil || !gets.isEmpty else { return (0, 0) }
     var (weights, outputs) = (0, [Int]())
-    for element in try elements(call, of: call.read(1) { $0.marks.kind } ?? .list) {
-      if let by { weights += try call.value(by, element)?.count ?? 0 }
-      var bytes = 0
-      for pattern in gets { bytes += try call.value(pattern, element)?.count ?? 0 }
-      outputs.append(bytes)
+    var failure: CommandError?
+    try call.sortable(call.read(1) { $0.marks.kind } ?? .list)?.forEachName { name in
+      do throws(CommandError) {
+        let element = Array(name)
+        if let by { weights += try call.value(by, element)?.count ?? 0 }
+        var bytes = 0
+        for pattern in gets { bytes += try call.value(pattern, element)?.count ?? 0 }
+        if bytes > 0 { outputs.append(bytes) }
+      } catch {
+        failure = error
+      }
+      return failure == nil
     }
-    if (0..<Int64(outputs.count)).contains(count) {
-      outputs = Array(outputs.sorted().suffix(Int(count)))
-    }
-    // The output is collected, and then stored or written.
-    return weights + 2 * outputs.reduce(0, +)
+    if let failure { throw failure }
+    if outputCount(of: outputs.count) < outputs.count { outputs.sort() }
+    return (weights, outputs.suffix(outputCount(of: outputs.count)).reduce(0, +))
   }
 
   private func elements(_ call: CommandCall, of kind: ValueKind) throws(CommandError) -> [[UInt8]] {
-    guard let value = try call.sortable(kind) else { return [] }
     var elements: [[UInt8]] = []
-    switch kind {
-    case .list:
-      value.forEachElement(0..<value.count) {
-        elements.append(Array($0))
-        return true
-      }
-    case .sortedSet:
-      value.forEachMember(0..<value.count) { member, _ in
-        elements.append(Array(member))
-        return true
-      }
-    default:
-      value.forEach { member, _ in
-        elements.append(Array(member))
-        return true
-      }
+    try call.sortable(kind)?.forEachName {
+      elements.append(Array($0))
+      return true
     }
     return elements
   }
@@ -238,5 +233,16 @@ extension CommandCall {
   fileprivate func sortable(_ kind: ValueKind) throws(CommandError) -> CollectionValue? {
     guard [.list, .set, .sortedSet].contains(kind) else { throw .wrongType }
     return try collection(1, kind)
+  }
+}
+
+extension CollectionValue {
+  /// Visits the elements of a list, set or sorted set until `body` returns `false`.
+  fileprivate func forEachName(_ body: (RunBytes) -> Bool) {
+    switch kind {
+    case .list: forEachElement(0..<count, body)
+    case .sortedSet: forEachMember(0..<count) { member, _ in body(member) }
+    default: forEach { member, _ in body(member) }
+    }
   }
 }

@@ -70,7 +70,7 @@ extension CommandCall {
 }
 
 /// The arguments of ZRANGE and its variants.
-private struct RangeQuestion {
+struct RangeQuestion {
   private let range: MemberRange
   private(set) var isReversed: Bool
   private(set) var withScores = false

@@ -49,15 +49,68 @@ extension CommandCall {
   }
 
   mutating func claimOldest() throws(CommandError) -> RESPReply {
-    guard let idle = strictInteger(self[4]) else {
+    let claim = try OldestClaim(self)
+    guard let group = try collection(1, .stream)?.group(Array(self[2])) else {
+      throw missing(1, 2)
+    }
+    let (now, name) = (clock, Array(self[3]))
+    var room = deliveryRoom
+    let isNew = try collection(1, .stream)?.consumer(name, of: group) == nil
+    defer { if isNew { noteConsumer(name, of: group, 1) } }
+    return try change(1, .stream) { stream in
+      if stream.rules.hasNewerRedis { stream.see(name, of: group, at: now) }
+      var (replies, deleted, looked) = ([RESPReply](), [RESPReply](), 0)
+      var next = StreamID.zero
+      let before = stream
+      before.forEachDelivery(of: group, from: claim.start) { delivery in
+        guard replies.count + deleted.count < claim.most, looked < claim.looksMax, !room.isExceeded
+        else {
+          next = delivery.id
+          return false
+        }
+        looked += 1
+        guard let fields = stream.fields(of: delivery.id) else {
+          _ = stream.removeDelivery(delivery.id, of: group)
+          deleted.append(delivery.id.reply)
+          return true
+        }
+        guard claim.isDue(delivery, now: now) else { return true }
+        stream.see(name, of: group, at: now, isServed: true)
+        let count = delivery.count + (claim.onlyIDs ? 0 : 1)
+        stream.set(.init(id: delivery.id, consumer: name, time: now, count: count), of: group)
+        if claim.onlyIDs {
+          replies.append(delivery.id.reply)
+        } else {
+          room.add(delivery.id, RunBytes(fields), to: &replies)
+        }
+        return true
+      }
+      return .array([next.reply, .array(replies), .array(deleted)])
+    }
+  }
+}
+
+/// The arguments of XAUTOCLAIM.
+struct OldestClaim {
+  private let idle: Int64
+  let start: StreamID
+  private(set) var most: Int64 = 100
+  private(set) var onlyIDs = false
+
+  /// How many pending entries it looks at, as in Redis.
+  var looksMax: Int64 { most * 10 }
+
+  init(_ call: CommandCall) throws(CommandError) {
+    guard let idle = strictInteger(call[4]) else {
       throw CommandError("ERR Invalid min-idle-time argument for XAUTOCLAIM")
     }
-    let start = try idRange(5, 5).lowerBound
-    var (most, onlyIDs, place) = (Int64(100), false, 6)
-    while place < count {
-      switch option(place) {
-      case "count" where place + 1 < count:
-        guard let number = strictInteger(self[place + 1]), number > 0, number <= Int64.max / 16
+    self.idle = idle
+    start = try call.idRange(5, 5).lowerBound
+    var place = 6
+    while place < call.count {
+      switch call.option(place) {
+      case "count" where place + 1 < call.count:
+        guard let number = strictInteger(call[place + 1]), number > 0, number <= Int64.max / 16
         else { throw CommandError("ERR COUNT must be > 0") }
         most = number
         place += 1
@@ -66,48 +119,11 @@ extension CommandCall {
       }
       place += 1
     }
-    guard let group = try collection(1, .stream)?.group(Array(self[2])) else {
-      throw missing(1, 2)
-    }
-    let (now, name, limit, withoutFields) = (clock, Array(self[3]), most, onlyIDs)
-    var room = deliveryRoom
-    let isNew = try collection(1, .stream)?.consumer(name, of: group) == nil
-    defer { if isNew { noteConsumer(name, of: group, 1) } }
-    return try change(1, .stream) { stream in
-      if stream.rules.hasNewerRedis { stream.see(name, of: group, at: now) }
-      var deliveries: [CollectionValue.Delivery] = []
-      // As many as Redis looks at, and the next one.
-      let looks = limit &* 10 + 1
-      stream.forEachDelivery(of: group, from: start) { delivery in
-        deliveries.append(delivery)
-        return deliveries.count < looks
-      }
-      var (replies, deleted, looked) = ([RESPReply](), [RESPReply](), 0)
-      for delivery in deliveries where replies.count + deleted.count < limit && looked < limit * 10
-      {
-        if room.isExceeded { break }
-        looked += 1
-        guard let fields = stream.fields(of: delivery.id) else {
-          _ = stream.removeDelivery(delivery.id, of: group)
-          deleted.append(delivery.id.reply)
-          continue
-        }
-        if idle > 0, Int64(now) - Int64(delivery.time) < idle { continue }
-        var delivery = delivery
-        stream.see(name, of: group, at: now, isServed: true)
-        delivery.consumer = name
-        delivery.time = now
-        if !withoutFields { delivery.count += 1 }
-        stream.set(delivery, of: group)
-        if withoutFields {
-          replies.append(delivery.id.reply)
-        } else {
-          room.add(delivery.id, RunBytes(fields), to: &replies)
-        }
-      }
-      let next = looked < deliveries.count ? deliveries[looked].id : .zero
-      return .array([next.reply, .array(replies), .array(deleted)])
-    }
+  }
+
+  /// Whether a delivery has been idle for long enough.
+  func isDue(_ delivery: CollectionValue.Delivery, now: UInt64) -> Bool {
+    idle <= 0 || Int64(now) - Int64(delivery.time) >= idle
   }
 }
 

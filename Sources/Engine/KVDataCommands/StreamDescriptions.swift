@@ -3,30 +3,27 @@ import KVRESP
 
 /// What XINFO and XPENDING say.
 extension CollectionValue {
-  /// How many entries each consumer has not acknowledged.
-  func pendingCounts(of group: Group) -> [[UInt8]: Int64] {
-    var counts: [[UInt8]: Int64] = [:]
-    forEachDelivery(of: group) { delivery in
-      counts[delivery.consumer, default: 0] += 1
-      return true
+  func summary(ofPending group: Group) -> RESPReply {
+    let pending = numbers(ofGroup: group, .pending)
+    guard !pending.isEmpty else { return .array([.integer(0), .null, .null, .nullArray]) }
+    let ends = [pending.prefix(1), pending.suffix(1)].map { end in
+      firstDeliveries(1) { forEachDelivery(end, of: group, $0) }.first?.id.reply ?? .null
     }
-    return counts
+    let names = consumers(of: group).map(\.name)
+    let consumers = zip(names, pendingCounts(of: names, in: group)).filter { $1 > 0 }.map {
+      RESPReply.array([.bulk($0), .bulk("\($1)")])
+    }
+    return .array([.integer(Int64(pending.count))] + ends + [.array(consumers)])
   }
 
-  func summary(ofPending group: Group) -> RESPReply {
-    var (first, last) = (StreamID?.none, StreamID.zero)
-    forEachDelivery(of: group) { delivery in
-      first = first ?? delivery.id
-      last = delivery.id
-      return true
+  /// The first `most` deliveries that `visit` finds.
+  private func firstDeliveries(_ most: Int, _ visit: ((Delivery) -> Bool) -> Void) -> [Delivery] {
+    var found: [Delivery] = []
+    visit { delivery in
+      found.append(delivery)
+      return found.count < most
     }
-    guard let first else { return .array([.integer(0), .null, .null, .nullArray]) }
-    let counts = pendingCounts(of: group)
-    let consumers = consumers(of: group).compactMap { consumer in
-      counts[consumer.name].map { RESPReply.array([.bulk(consumer.name), .bulk("\($0)")]) }
-    }
-    let total = counts.values.reduce(0, +)
-    return .array([.integer(total), first.reply, last.reply, .array(consumers)])
+    return found
   }
 
   private static func map(_ pairs: [(String, RESPReply)]) -> RESPReply {
@@ -80,31 +77,28 @@ extension CollectionValue {
   }
 
   private func fullDescription(of group: Group, most: Int) -> RESPReply {
-    var all: [Delivery] = []
-    forEachDelivery(of: group) { delivery in
-      all.append(delivery)
-      return true
-    }
+    let first = firstDeliveries(most) { forEachDelivery(of: group, $0) }
     func times(_ delivery: Delivery) -> [RESPReply] {
       [.integer(Int64(delivery.time)), .integer(Int64(delivery.count))]
     }
-    let consumers = consumers(of: group).map { consumer in
-      let own = all.filter { $0.consumer == consumer.name }
+    let all = consumers(of: group)
+    let consumers = zip(all, pendingCounts(of: all.map(\.name), in: group)).map { consumer, count in
+      let own = firstDeliveries(most) { forEachDelivery(to: consumer.name, of: group, $0) }
       return Self.map([
         ("name", .bulk(consumer.name)), ("seen-time", .integer(Int64(consumer.seen))),
         ("active-time", .integer(consumer.active == 0 ? -1 : Int64(consumer.active))),
-        ("pel-count", .integer(Int64(own.count))),
-        ("pending", .array(own.prefix(most).map { .array([$0.id.reply] + times($0)) })),
+        ("pel-count", .integer(Int64(count))),
+        ("pending", .array(own.map { .array([$0.id.reply] + times($0)) })),
       ])
     }
     return Self.map([
       ("name", .bulk(group.name)), ("last-delivered-id", group.last.reply),
       ("entries-read", group.read.map { .integer(Int64($0)) } ?? .null),
       ("lag", lag(of: group).map { .integer($0) } ?? .null),
-      ("pel-count", .integer(Int64(all.count))),
+      ("pel-count", .integer(Int64(numbers(ofGroup: group, .pending).count))),
       (
         "pending",
-        .array(all.prefix(most).map { .array([$0.id.reply, .bulk($0.consumer)] + times($0)) })
+        .array(first.map { .array([$0.id.reply, .bulk($0.consumer)] + times($0)) })
       ), ("consumers", .array(consumers)),
     ])
   }

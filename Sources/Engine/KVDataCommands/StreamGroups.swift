@@ -53,12 +53,13 @@ extension CommandFunction {
     CommandFunction("xinfo|consumers") { call in
       guard let stream = try call.collection(2, .stream) else { throw CommandError.noSuchKey }
       let group = try call.group(2, 3)
-      let pending = stream.pendingCounts(of: group)
+      let consumers = stream.consumers(of: group)
       return .array(
-        stream.consumers(of: group).map { consumer in
+        zip(consumers, stream.pendingCounts(of: consumers.map(\.name), in: group)).map {
+          consumer, pending in
           .map([
             .init(.bulk("name"), .bulk(consumer.name)),
-            .init(.bulk("pending"), .integer(pending[consumer.name] ?? 0)),
+            .init(.bulk("pending"), .integer(Int64(pending))),
             .init(.bulk("idle"), .integer(Int64(call.clock - min(call.clock, consumer.seen)))),
             .init(
               .bulk("inactive"),
@@ -170,8 +171,8 @@ extension CommandCall {
     guard try collection(2, .stream)?.consumer(name, of: group) != nil else { return .integer(0) }
     let pending = try change(2, .stream) { stream in
       var ids: [StreamID] = []
-      stream.forEachDelivery(of: group) { delivery in
-        if delivery.consumer == name { ids.append(delivery.id) }
+      stream.forEachDelivery(to: name, of: group) { delivery in
+        ids.append(delivery.id)
         return true
       }
       for id in ids { _ = stream.removeDelivery(id, of: group) }
@@ -182,7 +183,7 @@ extension CommandCall {
     return .integer(Int64(pending))
   }
 
-  fileprivate func listPending() throws(CommandError) -> RESPReply {
+  fileprivate mutating func listPending() throws(CommandError) -> RESPReply {
     guard count == 3 || 6...9 ~= count else { throw .syntax }
     var (idle, first) = (Int64(0), 3)
     var range = (lowerBound: StreamID.zero, upperBound: StreamID.most)
@@ -200,23 +201,27 @@ extension CommandCall {
       throw missing(1, 2)
     }
     if count == 3 { return stream.summary(ofPending: group) }
-    let consumer = first + 3 < count ? Array(self[first + 3]) : nil
-    var replies: [RESPReply] = []
     if most == 0 { return .array([]) }
-    stream.forEachDelivery(of: group, from: range.lowerBound) { delivery in
+    var reply = BoundedReply(self)
+    let now = Int64(clock)
+    func list(_ delivery: CollectionValue.Delivery) -> Bool {
       guard delivery.id <= range.upperBound else { return false }
-      let age = Int64(clock) - Int64(delivery.time)
-      guard consumer == nil || delivery.consumer == consumer, idle == 0 || age >= idle else {
-        return true
-      }
-      replies.append(
-        .array([
-          delivery.id.reply, .bulk(delivery.consumer), .integer(max(0, age)),
-          .integer(Int64(delivery.count)),
-        ]))
-      return replies.count < most
+      let age = now - Int64(delivery.time)
+      guard idle == 0 || age >= idle else { return true }
+      let row = RESPReply.array([
+        delivery.id.reply, .bulk(delivery.consumer), .integer(max(0, age)),
+        .integer(Int64(delivery.count)),
+      ])
+      most -= 1
+      return reply.add(row, bytes: ReplyBudget.bytes(of: row) - MachineLimits.replyUpkeepBytes)
+        && most > 0
     }
-    return .array(replies)
+    if first + 3 < count {
+      stream.forEachDelivery(to: Array(self[first + 3]), of: group, from: range.lowerBound, list)
+    } else {
+      stream.forEachDelivery(of: group, from: range.lowerBound, list)
+    }
+    return finish(reply)
   }
 
   /// Notes a consumer that a command has created, if it has.
@@ -229,16 +234,18 @@ extension CommandCall {
 
   fileprivate func describeStream() throws(CommandError) -> RESPReply {
     guard let stream = try collection(2, .stream) else { throw .noSuchKey }
-    var most: Int?
-    if count > 3 {
-      guard option(3) == "full", count == 4 || count == 6 && option(4) == "count" else {
-        throw CommandError(
-          "ERR unknown subcommand or wrong number of arguments for '", bytes: Array(self[1])
-        )
-        .followed(by: "'. Try XINFO HELP.", [])
-      }
-      most = count == 6 ? Int(max(0, try integer(5))) : 10
+    return stream.description(entries: try describedCount())
+  }
+
+  /// The COUNT of XINFO STREAM with FULL, where 0 is all; `nil` without FULL.
+  func describedCount() throws(CommandError) -> Int? {
+    guard count > 3 else { return nil }
+    guard option(3) == "full", count == 4 || count == 6 && option(4) == "count" else {
+      throw CommandError(
+        "ERR unknown subcommand or wrong number of arguments for '", bytes: Array(self[1])
+      )
+      .followed(by: "'. Try XINFO HELP.", [])
     }
-    return stream.description(entries: most)
+    return count == 6 ? Int(max(0, try integer(5))) : 10
   }
 }

@@ -24,7 +24,7 @@ extension CommandCall {
       default: starts.append(try StreamID(text: self[question.id(key)]))
       }
     }
-    var (found, room) = ([RESPReply.Pair](), EntryRoom(replyBytesMax))
+    var (found, room) = ([RESPReply.Pair](), EntryRoom(replyBytesMax, meter: meter))
     for (key, start) in zip(question.keys, starts) {
       guard let stream = try collection(key, .stream), let next = start.next else { continue }
       var range = stream.entries(next, .most)
@@ -131,8 +131,7 @@ extension CollectionValue {
   ) -> [RESPReply] {
     guard let next = start.next else { return [] }
     var (replies, again) = ([RESPReply](), [Delivery]())
-    forEachDelivery(of: group, from: next) { delivery in
-      guard delivery.consumer == consumer else { return true }
+    forEachDelivery(to: consumer, of: group, from: next) { delivery in
       if let fields = fields(of: delivery.id) {
         room.add(delivery.id, RunBytes(fields), to: &replies)
         again.append(delivery)

@@ -44,17 +44,8 @@ package struct FieldDeadlines: Sendable {
     return least
   }
 
-  /// The number of hashes, or of those whose stored names are in a range.
-  package func count(from start: [UInt8]? = nil, below end: [UInt8] = []) -> Int {
-    guard let start else { return map.count / 2 }
-    var count: Int = 0
-    map.forEach(after: [Self.byKey] + start.dropLast()) { element in
-      guard element.key.dropFirst().lexicographicallyPrecedes(end) else { return false }
-      if !element.key.dropFirst().lexicographicallyPrecedes(start) { count += 1 }
-      return true
-    }
-    return count
-  }
+  /// The number of hashes.
+  package var count: Int { map.count / 2 }
 
   /// Visits the hashes in the order of their deadlines until `body` returns `false`.
   package func forEach(_ body: (_ deadline: UInt64, _ key: [UInt8]) -> Bool) {

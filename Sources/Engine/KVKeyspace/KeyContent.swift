@@ -1,15 +1,23 @@
 import KVBasics
 
-/// Everything about a key, for another one.
+/// Everything about a key, for another one. It refers to the stored value instead of copying it.
 package struct KeyContent {
-  package let value: [UInt8]
+  package let value: RunBytes
   package let marks: EntryMarks
-  /// The runs of a large collection, with their keys behind its number.
-  package let runs: [(place: [UInt8], run: Run)]
+  /// The number of a large collection, and the runs of its shard.
+  fileprivate let source: (number: UInt64, runs: ByteMap)?
 
   /// Whether this is a collection with runs of its own, or a stream, which may have none yet.
-  package var isLarge: Bool {
-    marks.kind != .string && value.withUnsafeBytes { CollectionValue.number(ofLarge: $0) } != nil
+  package var isLarge: Bool { source != nil }
+
+  /// Whether the collection has at least one run.
+  package var hasRuns: Bool {
+    var hasRuns = false
+    source?.runs.forEachRun(of: source?.number ?? 0) { _, _ in
+      hasRuns = true
+      return false
+    }
+    return hasRuns
   }
 }
 
@@ -18,9 +26,8 @@ extension Keyspace {
   package func content(of key: UnsafeRawBufferPointer, now: UInt64) -> KeyContent? {
     read(key, now: now) { element in
       KeyContent(
-        value: Array(element.value), marks: element.marks,
-        runs: element.marks.kind == .string
-          ? [] : CollectionValue.number(ofLarge: element.value).map(runs.runs) ?? [])
+        value: RunBytes(retaining: element), marks: element.marks,
+        source: element.collectionNumber.map { ($0, runs.map) })
     }
   }
 
@@ -31,12 +38,15 @@ extension Keyspace {
   ) {
     var value = content.value
     // A stream without entries has no runs yet, but a number under which it will have them.
-    if !content.runs.isEmpty || content.isLarge && rules.correctsCommands {
+    if let source = content.source, rules.correctsCommands || content.hasRuns {
       let number = changes + 1
       changeRuns { store in
-        for (place, run) in content.runs { store.put(RunStore.key(number) + place, run) }
+        source.runs.forEachRun(of: source.number) { place, run in
+          store.put(RunStore.key(number) + place, run)
+          return true
+        }
       }
-      value = CollectionValue.head(value, withNumber: number)
+      value = RunBytes(CollectionValue.head(value.asArray, withNumber: number))
     }
     value.withUnsafeBytes {
       _ = put(key, $0, deadline: content.marks.deadline, kind: content.marks.kind, now: now)
@@ -47,7 +57,7 @@ extension Keyspace {
   package mutating func rename(
     _ old: UnsafeRawBufferPointer, to new: UnsafeRawBufferPointer, now: UInt64
   ) {
-    let found = read(old, now: now) { (Array($0.value), $0.marks) }
+    let found = read(old, now: now) { (RunBytes(retaining: $0), $0.marks) }
     guard let (value, marks) = found else { return }
     value.withUnsafeBytes {
       _ = put(new, $0, deadline: marks.deadline, kind: marks.kind, now: now)
@@ -78,27 +88,37 @@ extension Keyspace {
   }
 }
 
-extension RunStore {
-  /// All runs of a collection, with their keys behind its number.
-  func runs(_ number: UInt64) -> [(place: [UInt8], run: Run)] {
-    let prefix = Self.key(number)
-    var found: [(place: [UInt8], run: Run)] = []
-    map.forEach(after: prefix) { element in
-      guard element.key.starts(with: prefix) else { return false }
+extension ByteMap {
+  /// Visits the runs of a collection, with their keys behind its number, until `body` returns
+  /// `false`.
+  func forEachRun(of number: UInt64, _ body: (_ place: UnsafeRawBufferPointer, Run) -> Bool) {
+    let prefix = RunStore.key(number)
+    forEach(after: prefix) { element in
       // Runs are copied as they are, whatever their elements look like.
-      found.append(
-        (Array(element.key.dropFirst(prefix.count)), Run(stored: element, hasValues: false)))
-      return true
+      element.key.starts(with: prefix)
+        && body(element.key.after(prefix.count), Run(stored: element, hasValues: false))
     }
-    return found
   }
 }
 
+extension KeyEntry {
+  /// The number under which the key's collection has its runs; `nil`: it has none of its own.
+  var collectionNumber: UInt64? {
+    marks.kind == .string ? nil : CollectionValue.number(ofLarge: value)
+  }
+}
+
+extension ByteMap.Element {
+  /// See ``KeyEntry/collectionNumber``.
+  package var collectionNumber: UInt64? { entry.collectionNumber }
+}
+
 extension Keyspace {
-  /// The size of an entry's value in bytes, with the elements that are stored apart from it.
-  /// These are counted one run after the other, and only until there are more than `max`.
-  package func valueBytes(of entry: KeyEntry, max: Int = .max) -> Int {
-    let number = entry.marks.kind == .string ? nil : CollectionValue.number(ofLarge: entry.value)
-    return entry.value.count + (number.map { runs.bytes(of: $0, max: max) } ?? 0)
+  /// The size of an entry's value, with the elements that are stored apart from it. A string has no
+  /// elements.
+  package func weight(of entry: KeyEntry) -> Weight {
+    Weight(
+      elements: entry.marks.kind == .string ? 0 : CollectionValue.count(entry.value),
+      bytes: entry.value.count + (entry.collectionNumber.map(runs.bytes) ?? 0))
   }
 }

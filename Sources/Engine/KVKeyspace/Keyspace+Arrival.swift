@@ -3,7 +3,8 @@ extension Keyspace {
   /// Sets a key with all its marks.
   package mutating func restore(_ key: [UInt8], _ value: [UInt8], _ marks: EntryMarks) {
     raiseChanges(to: marks.modified)
-    note(map.put(key, value, ByteMap.Update(marks)), of: key)
+    let changed = map.put(key, value, ByteMap.Update(marks))
+    key.withUnsafeBytes { note(changed, of: $0) }
     if marks.kind == .hash { value.withUnsafeBytes { noteFields(of: key, in: $0) } }
   }
 
@@ -22,7 +23,8 @@ extension Keyspace {
     if key.isRun {
       noteRun(runs.append(key.bytes, part, ByteMap.Update(first)), key)
     } else {
-      note(map.append(key.bytes, part, ByteMap.Update(first)), of: key.bytes)
+      let changed = map.append(key.bytes, part, ByteMap.Update(first))
+      key.bytes.withUnsafeBytes { note(changed, of: $0) }
     }
     return true
   }
@@ -46,8 +48,7 @@ extension Keyspace {
   package mutating func restoreRemoval(of key: EntryKey, _ number: UInt64) {
     raiseChanges(to: number)
     guard key.isRun else {
-      return noteRemoval(
-        of: key.bytes, number, after: map.remove(key.bytes) ?? EntryMarks(version: 0))
+      return key.bytes.withUnsafeBytes { noteRemoval(of: $0, number, after: map.remove($0)) }
     }
     let old = runs.take(key.bytes)
     if key.bytes.first == RestoreRecord.mark { noteRestores() }

@@ -19,6 +19,8 @@ package struct Keyspace: Sendable {
   package private(set) var index = ByteMap()
   /// The hashes with fields that expire. It is derived from `map`, too.
   package private(set) var fields: FieldDeadlines = FieldDeadlines()
+  /// The numbers of keys in each database and slot. They are derived from `map`, too.
+  package private(set) var counters = KeyCounters()
   /// Whether keys and fields outlive their deadlines for writes, and are not removed or evicted.
   /// That is so during a live copy, whose source decides what expires.
   package var isExpirySuspended: Bool = false {
@@ -53,10 +55,10 @@ package struct Keyspace: Sendable {
     return map.bytes + runs.map.bytes + index.bytes + fields.map.bytes + count * Self.entryBytes
   }
 
-  /// The part of ``memoryBytes`` that one key takes. Of a collection, about 4 MiB count at most.
+  /// The part of ``memoryBytes`` that one key takes.
   package func memoryBytes(of entry: KeyEntry) -> Int {
     let named = entry.key.count + Self.entryBytes
-    return named + valueBytes(of: entry, max: 4 << 20)
+    return named + weight(of: entry).bytes
       + (entry.marks.deadline == 0 ? 0 : named + Self.deadlineBytes)
   }
 
@@ -120,7 +122,7 @@ package struct Keyspace: Sendable {
       key, value,
       ByteMap.Update(
         version: version, modified: changes, deadline: deadline, kind: kind, now: now))
-    note(changed, of: Array(key))
+    note(changed, of: key)
     if kind == .hash { noteFields(of: Array(key), in: value) }
     return changed.marks.version
   }
@@ -143,7 +145,7 @@ package struct Keyspace: Sendable {
     changes += 1
     let update = ByteMap.Update(modified: changes, deadline: nil, kind: nil, now: now)
     let changed = map.append(key, suffix, update)
-    note(changed, of: Array(key))
+    note(changed, of: key)
     return changed.marks.version
   }
 
@@ -157,7 +159,7 @@ package struct Keyspace: Sendable {
     changes += 1
     let update = ByteMap.Update(modified: changes, deadline: deadline, kind: nil, now: now)
     let (changed, result) = map.edit(key, countMin: countMin, update, body)
-    note(changed, of: Array(key))
+    note(changed, of: key)
     return result
   }
 
@@ -202,12 +204,12 @@ package struct Keyspace: Sendable {
       let head = CollectionValue.head(Array(value), withNumber: changes)
       let update = ByteMap.Update(
         version: version, modified: changes, deadline: deadline, kind: kind, now: now)
-      head.withUnsafeBytes { note(map.put(key, $0, update), of: Array(key)) }
+      head.withUnsafeBytes { note(map.put(key, $0, update), of: key) }
       return .stored
     }
     let update = ByteMap.Update(
       version: version, modified: changes, deadline: deadline, kind: kind, now: now)
-    note(map.put(key, value, update), of: Array(key))
+    note(map.put(key, value, update), of: key)
     return .stored
   }
 
@@ -252,7 +254,7 @@ package struct Keyspace: Sendable {
     defer {
       map = ByteMap()
       index = ByteMap()
-      fields = FieldDeadlines()
+      (fields, counters) = (FieldDeadlines(), KeyCounters())
       runs = RunStore()
       hasWaste = false
       (firstDeadline, firstRestoreDeadline) = (.max, .max)
@@ -284,26 +286,31 @@ package struct Keyspace: Sendable {
   mutating func removeEntry(_ key: [UInt8]) {
     guard let old = map.remove(key) else { return }
     changes += 1
-    noteRemoval(of: key, changes, after: old)
+    key.withUnsafeBytes { noteRemoval(of: $0, changes, after: old) }
   }
 
-  package mutating func noteRemoval(of key: [UInt8], _ number: UInt64, after old: EntryMarks) {
-    newestRemoved = max(newestRemoved, old.modified)
-    note(ByteMap.Changed(oldDeadline: old.deadline), of: key)
-    lending?.note(key, number, after: old.modified, isRemoval: true)
+  /// - Parameter old: the marks of the entry that has left the map; `nil`: there was none.
+  mutating func noteRemoval(
+    of key: UnsafeRawBufferPointer, _ number: UInt64, after old: EntryMarks?
+  ) {
+    let modified = old?.modified ?? 0
+    newestRemoved = max(newestRemoved, modified)
+    note(ByteMap.Changed(oldDeadline: old?.deadline ?? 0, countAdded: old == nil ? 0 : -1), of: key)
+    lending?.note(Array(key), number, after: modified, isRemoval: true)
   }
 
-  /// Updates the index and the lending after a change of a key. Most changes do not need the key.
-  package mutating func note(_ changed: ByteMap.Changed, of key: @autoclosure () -> [UInt8]) {
+  /// Updates the index, the counters and the lending after a change of a key.
+  mutating func note(_ changed: ByteMap.Changed, of key: UnsafeRawBufferPointer) {
     if changed.marks.kind != .string { level = max(level, .collections) }
-    if !fields.map.isEmpty { reviseFields(of: key()) }
+    if changed.countAdded != 0 { counters.add(changed.countAdded, keysLike: key) }
+    if !fields.map.isEmpty { reviseFields(of: Array(key)) }
     if changed.marks.modified > 0, lending != nil {
       lending?.note(
-        key(), changed.marks.modified, after: changed.oldModified, isRemoval: false)
+        Array(key), changed.marks.modified, after: changed.oldModified, isRemoval: false)
     }
     let (old, new) = (changed.oldDeadline, changed.marks.deadline)
     guard old != new else { return }
-    let key = key()
+    if old == 0 || new == 0 { counters.add(.init(withDeadline: new == 0 ? -1 : 1), of: key) }
     if new != 0 { index.put(Self.place(of: key, deadline: new), []) }
     if old != 0 {
       let isIndexed = index.remove(Self.place(of: key, deadline: old)) != nil
@@ -325,7 +332,7 @@ package struct Keyspace: Sendable {
   ) {
     let first: UInt64 = CollectionValue.firstDeadline(ofHash: value)
     guard first != .max else { return }
-    fields.set(key(), to: first)
+    setFirstField(of: key(), to: first)
     level = max(level, .newerRedis)
   }
 
@@ -336,7 +343,14 @@ package struct Keyspace: Sendable {
     let first: UInt64? = map.withElement(of: key) { element in
       element.marks.kind == .hash ? CollectionValue.firstDeadline(ofHash: element.value) : .max
     }
-    fields.set(key, to: first ?? .max)
+    setFirstField(of: key, to: first ?? .max)
+  }
+
+  private mutating func setFirstField(of key: [UInt8], to deadline: UInt64) {
+    let before = fields.count
+    fields.set(key, to: deadline)
+    let added = KeyCounters.Database(withFieldDeadlines: fields.count - before)
+    key.withUnsafeBytes { counters.add(added, of: $0) }
   }
 
   /// The earliest deadline, without those before `now` whose keys are kept.
@@ -357,7 +371,7 @@ extension Keyspace {
   static let deadlineBytes = 8
 
   /// A key of the index: the deadline with its highest byte first, then the key.
-  private static func place(of key: [UInt8], deadline: UInt64) -> [UInt8] {
+  private static func place(of key: UnsafeRawBufferPointer, deadline: UInt64) -> [UInt8] {
     var place: [UInt8] = []
     place.reserveCapacity(deadlineBytes + key.count)
     withUnsafeBytes(of: deadline.bigEndian) { place.append(contentsOf: $0) }

@@ -65,6 +65,8 @@ package struct MemoryAllowance: Hashable, Sendable {
   package var output = 0
   /// The longest answer to a read that is made as a whole.
   package var answerBytesMax = Int.max
+  /// The most memory that one read may need for a moment, such as SUNION for its members.
+  package var temporaryBytesMax = Int.max
   /// Whether a copy of the state keeps old values, so that changing a value may copy it.
   package var isRetaining = false
 

@@ -19,9 +19,11 @@ struct LongProposals: Sendable {
     let growth: Int
     /// The bytes of the long answers to reads in it.
     var answerBytes = 0
+    /// How many more bytes it needs while it is applied.
+    var temporaryBytes = 0
 
     /// About how many bytes it goes through when it is applied.
-    var work: Int { growth + answerBytes }
+    var work: Int { growth + answerBytes + temporaryBytes }
 
     init(_ entry: LongEntry, _ proposal: Proposal, growth: Int = 0) {
       (count, rest, isKeptAsValue) = (entry.bytes.count, entry.bytes, entry.isKeptAsValue)

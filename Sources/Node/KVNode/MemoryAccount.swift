@@ -137,6 +137,13 @@ struct MemoryAccount: Sendable {
     bytes <= (facts.evicts ? limit - reserve - overhead : dataRoom)
   }
 
+  /// The same for a command that stores `growth` bytes, and needs more for a moment, for which it
+  /// may use the reserve.
+  func mayEverFit(_ growth: Int, temporary: Int) -> Bool {
+    (growth == 0 || mayEverFit(growth))
+      && (temporary == 0 || mayEverFit(growth + temporary - reserve))
+  }
+
   /// How much large requests can still take. A cache lends them half of its reserve.
   var spareBytes: Int { -lackingBytes(lasting: 0, atOnce: 0) }
 
@@ -191,6 +198,7 @@ struct MemoryAccount: Sendable {
     (allowance.data, allowance.lacking) = (facts.data, max(facts.lacking, excess))
     // An answer is in memory up to three times while it is made. Any single value can be read.
     allowance.answerBytesMax = max(Limits.valueBytesMax + (1 << 20), (limit - lasting) / 3)
+    if space != nil { allowance.temporaryBytesMax = max(reserve / 2, limit - lasting) }
     return allowance
   }
 

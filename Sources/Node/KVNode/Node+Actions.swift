@@ -83,8 +83,9 @@ extension Node {
     }
     begin(&write.requester)
     for index in write.others.indices { begin(&write.others[index].requester) }
+    let work = write.growth + write.answerBytes + write.temporaryBytes
     let isTaken =
-      write.long == nil && write.growth + write.answerBytes < GrowthEstimate.bytesMin
+      write.long == nil && work < GrowthEstimate.bytesMin
       ? propose(write.payload, for: write.requester, others: write.others) : enqueue(write)
     if isTaken { return }
     for requester in write.requesters { reply(requester, .refused(.notReady)) }

@@ -32,7 +32,7 @@ extension Node {
       term: raft.term, since: now.monotonic, requester: write.requester, others: write.others)
     var command = LongProposals.Command(
       write.long ?? LongEntry(write.payload), proposal, growth: write.growth)
-    command.answerBytes = write.answerBytes
+    (command.answerBytes, command.temporaryBytes) = (write.answerBytes, write.temporaryBytes)
     // Long commands count against the limits of the lanes.
     guard command.work >= GrowthEstimate.bytesMin, command.count <= GrowthEstimate.bytesMin,
       write.others.isEmpty,
@@ -115,7 +115,8 @@ extension Node {
     waiters.long.proposed(
       bytes: part.count, of: lane, at: id.index, applied: applied, now: now.monotonic)
     let copied = command.isKeptAsValue ? 0 : count
-    capacity.memory.reserve(part.isEmpty ? copied + command.growth : part.count)
+    capacity.memory.reserve(
+      part.isEmpty ? copied + command.growth + command.temporaryBytes : part.count)
     if part.isEmpty {
       if needsParts(count) { effects.rarePaths.insert(.proposedInParts) }
       command.proposal.since = now.monotonic
@@ -134,7 +135,8 @@ extension Node {
     {
       return .notReady
     }
-    return capacity.memory.mayEverFit(command.growth) || command.growth == 0 ? nil : .noRoom
+    return capacity.memory.mayEverFit(command.growth, temporary: command.temporaryBytes)
+      ? nil : .noRoom
   }
 
   /// - Returns: `nil` if the command must wait for its memory.
@@ -148,13 +150,17 @@ extension Node {
       count > LargeRequests.certainBytes && !LockStep.isResolution(Array(command.rest.prefix(3)))
     let (size, growth) = (isChecked ? count : 0, command.growth)
     let (lasting, atOnce) = command.isKeptAsValue ? (size, size) : (2 * size, 3 * size)
-    guard size + growth > 0 else { return .granted }
+    guard size + growth + command.temporaryBytes > 0 else { return .granted }
     // All writes would wait together with scripts.
     if lane == .scripts {
       return capacity.memory.lackingBytes(lasting: lasting + growth, atOnce: atOnce + growth) > 0
         ? .refused : .granted
     }
-    let key = waiters.long.reserve(.bytes(lasting: lasting + growth, peak: atOnce + growth))
+    // What only needs memory for a moment can run at a full node, whose data it may free.
+    let key = waiters.long.reserve(
+      .bytes(
+        lasting: size + growth > 0 ? lasting + growth : .min / 2,
+        peak: atOnce + growth + command.temporaryBytes))
     serveMemoryQueue()
     return capacity.memory.queue.verdicts[key]
   }

@@ -31,15 +31,13 @@ extension ShardGroupMachine {
   /// The databases that have keys in the shards which this group serves.
   /// - Parameter withFields: whether to count the hashes with deadlines of fields.
   package func census(withFields: Bool) -> [InfoFacts.Database] {
-    let used = databases()
-    let (keys, life) = deadlineCounts()
-    let others = used.reduce(0) { $0 + $1.withDeadline }
-    return used.map { database in
-      .init(
-        number: database.number, keys: database.keys,
-        withDeadline: database.number == 0 ? keys - others : database.withDeadline,
-        meanLifeMilliseconds: database.number == 0 ? life : 0,
-        withFieldDeadlines: withFields ? countOfHashesWithDeadlines(in: database.number) : 0)
+    (0..<DatabaseNames.count).compactMap { number in
+      let counts = counts(of: number)
+      guard counts.keys > 0 else { return nil }
+      return .init(
+        number: number, keys: counts.keys, withDeadline: counts.withDeadline,
+        meanLifeMilliseconds: number == 0 ? deadlineCounts().meanLife : 0,
+        withFieldDeadlines: withFields ? counts.withFieldDeadlines : 0)
     }
   }
 }

@@ -79,6 +79,7 @@ extension ShardGroupService {
   mutating func measured(_ allowance: MemoryAllowance) {
     memory = allowance
     reads.measured(allowance)
+    machine.temporaryBytesMax = allowance.temporaryBytesMax
     // A follower has a request as it has arrived, as it is forwarded, and as it comes back.
     redis.limitRequests(to: allowance.requests, copies: isLeading ? 1 : 2)
     redis.lacksMemoryForAnswers = allowance.answerRoom <= 0

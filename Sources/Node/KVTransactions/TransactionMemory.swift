@@ -19,13 +19,15 @@ struct TransactionMemory: Sendable {
   /// What a transaction must reserve; 0: it is small enough for the reserve of the node.
   static func bytes(of preparation: Preparation, _ machine: ShardGroupMachine) -> Int {
     var growth = GrowthEstimate(isRetaining: true)
-    for commands in [preparation.writes, preparation.commands] where commands.createsData {
+    for commands in [preparation.writes, preparation.commands]
+    where commands.createsData || commands.scansKeys {
       for command in commands { growth.add(command, machine) }
     }
+    let created = growth.bytes + growth.temporaryBytes
     let isLarge =
-      preparation.bytes > LargeRequests.certainBytes || growth.bytes > GrowthEstimate.bytesMin
+      preparation.bytes > LargeRequests.certainBytes || created > GrowthEstimate.bytesMin
     // What the commands create besides their arguments is in memory once, on trial or for good.
-    return isLarge ? copies * preparation.bytes + growth.bytes : 0
+    return isLarge ? copies * preparation.bytes + created : 0
   }
 
   /// - Returns: `nil` if the transaction must wait, and ask again after the next verdicts.

@@ -41,6 +41,8 @@ package struct ProposedWrite: Sendable {
   package var growth = 0
   /// The bytes of the long answers to reads among its commands.
   package var answerBytes = 0
+  /// How many more bytes one of its commands needs while it is applied.
+  package var temporaryBytes = 0
   /// In place of ``payload``, which is then empty.
   package var long: LongEntry?
 

@@ -94,6 +94,30 @@ package enum RDBPayload {
     return sum
   }
 
+  /// About how many texts the value in a payload has, counted without keeping them; 0 for a string.
+  package static func textCount(_ bytes: [UInt8]) -> Int {
+    guard bytes.count > footBytes, bytes[0] != 0 else { return 0 }
+    var input = RDBInput(bytes, expandedBytesMax: expandedBytesMax)
+    input.isOfValkey = version(of: bytes) == RDBInput.valkeyVersion
+    // In a value of one piece, a text has at least two bytes.
+    let most = (bytes.count + expandedBytes(bytes[...])) / 2
+    guard let type = try? input.byte(), var rest = try? input.beginElements(of: type) else {
+      return most
+    }
+    // The items of these types are the elements.
+    if 1...5 ~= type { return min(most, rest.left * (type == 4 ? 2 : 1)) }
+    var count = 0
+    while rest.left > 0, let slice = try? input.slice(&rest, bytesMax: RDBSlices.bytesMax) {
+      switch slice {
+      case .list(let elements): count += elements.count
+      case .hash(let fields): count += 2 * fields.count
+      case .stream(let stream): count += stream.entries.reduce(0) { $0 + 1 + $1.fields.count }
+      case .string, .set, .sortedSet: break
+      }
+    }
+    return count
+  }
+
   private static let compressedMark: UInt8 = 0xC3
 
   /// The value in a payload that ``isWhole(_:)``.

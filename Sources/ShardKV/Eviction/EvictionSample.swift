@@ -35,7 +35,7 @@ extension ShardGroupMachine {
   /// Whether a database with an eviction policy has keys here.
   package var hasCachedKeys: Bool {
     eviction.policies.keys.contains { database in
-      served(in: nil).contains { shards[$0].keys.map.estimatedCount(of: database) > 0 }
+      served(in: nil).contains { shards[$0].keys.counts(of: database).keys > 0 }
     } && !suspendsExpiry
   }
 
@@ -48,7 +48,7 @@ extension ShardGroupMachine {
   package func keysToEvict(bytes: Int, random: inout SeededGenerator) -> [EvictedKey] {
     if suspendsExpiry { return [] }
     let databases = eviction.policies.sorted { $0.key < $1.key }.map { database, policy in
-      let counts = served(in: nil).map { ($0, shards[$0].keys.map.estimatedCount(of: database)) }
+      let counts = served(in: nil).map { ($0, shards[$0].keys.counts(of: database).keys) }
       return (
         number: database, policy: policy, counts: counts, keys: counts.reduce(0) { $0 + $1.1 }
       )

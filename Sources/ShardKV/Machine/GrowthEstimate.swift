@@ -1,65 +1,79 @@
 import KVDataCommands
 import KVKeyspace
-import KVRDB
 import KVRESP
 import KVRedisCommands
 import KVShardMap
 
 /// How much memory commands may allocate besides their arguments, if they run one after the other
 /// on a state. A leader needs that before it proposes them, because replicas apply every entry.
+/// Sizes are bytes.
 package struct GrowthEstimate: Sendable {
   /// Less than this is covered by what each write reserves.
-  package static let bytesMin = 64 << 10
+  package static let bytesMin = Workload.bytesMin
 
-  /// The sum for all commands so far, in bytes.
+  /// What all commands so far store.
   package private(set) var bytes = 0
-  private let isRetaining: Bool
-  /// The sizes that these commands have given to keys.
-  private var sizes: [[UInt8]: Int] = [:]
-  /// Other writes, whose effects on ``sizes`` are only computed if a later command depends on them.
-  private var otherWrites: [KeyedCommand] = []
+  /// The size of their long answers, and of the large values that their reads go through.
+  package private(set) var answerBytes = 0
+  /// What they need besides for a moment; 0 if a node's reserve has room for that.
+  package var temporaryBytes: Int { peak + moved > Workload.freeTemporaryBytes ? peak + moved : 0 }
 
-  /// - Parameter isRetaining: whether a copy of the state exists, so that the first change of a
-  ///   value copies it.
-  package init(isRetaining: Bool) { self.isRetaining = isRetaining }
+  private var peak = 0
+  private var moved = 0
+  private let isRetaining: Bool
+  private var sizes = ExpectedSizes()
+  /// Other writes, whose effects on ``sizes`` are only computed if a later command depends on them;
+  /// `nil`: they are ignored.
+  private var otherWrites: [KeyedCommand]?
+
+  /// - Parameters:
+  ///   - isRetaining: whether a copy of the state exists, so that the first change of a value
+  ///     copies it.
+  ///   - followsWrites: whether later commands may copy what any write adds to a key.
+  package init(isRetaining: Bool, followsWrites: Bool = true) {
+    self.isRetaining = isRetaining
+    otherWrites = followsWrites ? [] : nil
+  }
 
   /// Adds the next command. One with invalid arguments allocates nothing.
   package mutating func add(_ command: KeyedCommand, _ machine: ShardGroupMachine) {
-    switch command.description.creation {
-    case nil: if command.isWrite { otherWrites.append(command) }
-    case .payload?:
-      let arguments = command.arguments
-      guard arguments.count > 3 else { return }
-      let size = RDBPayload.expandedBytes(arguments.bytes[arguments.range(3)])
-      // It is expanded, and then stored.
-      bytes += 2 * size
-      sizes[arguments[1]] = size + arguments.argumentBytes
-    case let creation? where creation.extendsString:
-      command.withArguments { extend($0, $1, creation, machine) }
-    case let creation?:
-      for write in otherWrites { note(write, machine) }
-      otherWrites = []
-      store(Array(command.keys), creation, machine)
-      guard command.facts.flags.contains(.readsPatterns) else { return }
-      let found = machine.patternBytes(of: command)
-      bytes += found
-      if let target = Array(command.keys).dropFirst().last {
-        sizes[target, default: 0] += found / 2
-      }
+    if let creation = command.description.creation, creation.extendsString {
+      return command.withArguments { extend($0, $1, creation, machine) }
+    }
+    if command.description.creation != nil {
+      for write in otherWrites ?? [] { note(write, machine) }
+      otherWrites?.removeAll()
+    } else if otherWrites != nil, command.isWrite {
+      otherWrites?.append(command)
+    }
+    let workload = machine.workload(of: command, after: sizes)
+    bytes += workload.stored
+    (peak, moved) = (max(peak, workload.temporary), moved + workload.moved)
+    if workload.scanned >= Self.bytesMin { answerBytes += workload.scanned }
+    if let result = workload.result {
+      (sizes.replaced[result.key], sizes.added[result.key]) = (result.size, nil)
     }
   }
 
-  /// A write adds at most its arguments to a key, or moves what its first key has to the second.
+  /// The estimate for a state on which the commands have run, and which therefore shows the sizes
+  /// of the collections that they have made.
+  package var forgettingCollections: GrowthEstimate {
+    var estimate = self
+    estimate.sizes.replaced = sizes.replaced.filter { $0.value.elements == 0 }
+    return estimate
+  }
+
+  /// A write adds at most its arguments to each key, or moves what its first key has to the second.
   private mutating func note(_ write: KeyedCommand, _ machine: ShardGroupMachine) {
     let (keys, name) = (Array(write.keys), write.description.name)
-    let moves =
-      keys.count == 2
-      && (name.hasPrefix("rename") || name.hasSuffix("move") || name.hasSuffix("poplpush"))
-    guard moves || write.growsData else { return }
-    let added =
-      moves ? sizes[keys[0]] ?? machine.memoryBytes(of: keys[0]) : write.arguments.argumentBytes
-    for key in keys.dropFirst(moves ? 1 : 0) {
-      sizes[key] = (sizes[key] ?? machine.memoryBytes(of: key)) + added
+    if keys.count == 2, name.hasSuffix("move") || name.hasSuffix("poplpush") {
+      let stored = keys[0].withUnsafeBytes(machine.weight)
+      sizes.added[keys[1], default: .zero] += sizes.replaced[keys[0]] ?? stored
+    } else if write.growsData {
+      let isString = [.string, .bitmap, .hyperloglog].contains(write.description.group)
+      let added = Weight(
+        elements: isString ? 0 : write.arguments.count, bytes: write.arguments.argumentBytes)
+      for key in keys { sizes.added[key, default: .zero] += added }
     }
   }
 
@@ -71,7 +85,7 @@ package struct GrowthEstimate: Sendable {
     guard case .served(let shard?) = machine.place(of: facts, arguments, spansShards: false) else {
       return
     }
-    let given = sizes.isEmpty ? nil : sizes[Array(arguments[1])]
+    let given = sizes.replaced.isEmpty ? nil : sizes.replaced[Array(arguments[1])]?.bytes
     let entry = machine.shards[shard].keys.map.find(arguments[1])
     let known = given ?? entry?.value.count ?? 0
     let length =
@@ -84,28 +98,7 @@ package struct GrowthEstimate: Sendable {
     // A value that grows is copied into a larger block, with room for a quarter more.
     let size = length <= known ? known : known == 0 ? length : length + length / 4
     bytes += size
-    sizes[Array(arguments[1])] = size
-  }
-
-  private mutating func store(
-    _ keys: [[UInt8]], _ creation: CommandDescription.Creation, _ machine: ShardGroupMachine
-  ) {
-    guard keys.count > 1 else {
-      // SORT without STORE copies the elements.
-      return bytes += keys.reduce(0) { $0 + (sizes[$1] ?? machine.memoryBytes(of: $1)) }
-    }
-    let sources = (creation == .first ? keys.prefix(1) : keys.dropFirst()).lazy.map {
-      [sizes] in sizes[$0] ?? machine.memoryBytes(of: $0)
-    }
-    let size: Int? =
-      switch creation {
-      case .sum: sources.reduce(0, +)
-      case .largest: sources.max()
-      case .smallest: sources.min()
-      case .first, .second, .range, .bit, .fields, .suffix, .payload: sources.first
-      }
-    bytes += size ?? 0
-    sizes[keys[creation == .first ? keys.count - 1 : 0]] = size
+    sizes.replaced[Array(arguments[1])] = Weight(elements: 0, bytes: size)
   }
 
   /// The length in bytes up to which a command extends its string.
@@ -141,41 +134,31 @@ extension ShardGroupMachine {
 
   /// The size of the values that reads go through, in bytes. Their time follows from it.
   package func scannedBytes(of commands: KeyedCommands) -> Int {
-    commands.lazy.filter { $0.facts.flags.contains(.scansKeys) }.reduce(0) { sum, command in
-      let sizes = command.keys.map(memoryBytes(of:))
-      // An intersection only goes through the smallest.
-      let isIntersection = command.description.name.dropFirst().hasPrefix("inter")
-      return sum + (isIntersection ? sizes.count * (sizes.min() ?? 0) : sizes.reduce(0, +))
+    commands.lazy.filter { $0.facts.flags.contains(.scansKeys) }.reduce(0) {
+      $0 + workload(of: $1, after: ExpectedSizes()).scanned
     }
   }
 
-  /// About how many bytes the answer has that a command would get now, or else how many it would go
-  /// through; 0: few, or it frees what it answers with.
-  package func longAnswerBytes(of command: KeyedCommand) -> Int {
-    if command.isWrite {
-      return command.readsOfKeptValues.reduce(0) { $0 + longAnswerBytes(of: $1) }
+  /// What a command would cost now, if earlier ones have given keys these sizes.
+  func workload(of command: KeyedCommand, after sizes: ExpectedSizes) -> Workload {
+    if command.isWrite, !command.hasWorkloadRule {
+      guard !command.runsScript, let read = command.readOfKeptValue else { return .none }
+      return workload(of: read, after: sizes)
     }
-    let flags = command.facts.flags
-    if command.runsScript || !flags.contains(.readOnly) { return 0 }
-    let size = command.withArguments { facts, arguments in
-      facts.keyPlaces.reduce(0) { $0 + memoryBytes(ofKey: arguments[$1]) }
+    if sizes.isEmpty, !command.hasWorkloadRule {
+      let bytes = command.withArguments { facts, arguments in
+        facts.keyPlaces.reduce(0) { $0 + weight(of: arguments[$1]).bytes }
+      }
+      if bytes < Workload.bytesMin { return .none }
     }
-    guard size >= GrowthEstimate.bytesMin else { return 0 }
-    if flags.contains(.scansKeys) { return size }
-    // Most reads of a large collection are short.
     var call = makeReadingCall(now: clock)
-    let reply = call.execute(command, in: nil, replyBytesMax: GrowthEstimate.bytesMin)
-    return call.isExcessive || ReplyBudget.bytes(of: reply) >= GrowthEstimate.bytesMin ? size : 0
+    return call.workload(of: command, after: sizes)
   }
 
-  /// The size of a key's value in bytes; 0 if it is not here.
-  fileprivate func memoryBytes(of key: [UInt8]) -> Int {
-    key.withUnsafeBytes { memoryBytes(ofKey: $0) }
-  }
-
-  private func memoryBytes(ofKey key: UnsafeRawBufferPointer) -> Int {
+  /// The size of a key's value; zero if it is not here.
+  fileprivate func weight(of key: UnsafeRawBufferPointer) -> Weight {
     let shard = layout.shard(of: key).index
-    return shards[shard].keys.map.find(key).map { shards[shard].keys.valueBytes(of: $0) } ?? 0
+    return shards[shard].keys.map.find(key).map { shards[shard].keys.weight(of: $0) } ?? .zero
   }
 }
 
@@ -192,14 +175,5 @@ extension ShardGroupMachine {
       _ = call.execute(command, in: nil, replyBytesMax: replyBytesMax)
     }
     return keys
-  }
-
-  /// How many bytes SORT may allocate for the values that its patterns find.
-  func patternBytes(of command: KeyedCommand) -> Int {
-    var call = makeReadingCall(now: clock)
-    call.measuresPatterns = true
-    guard case .integer(let bytes) = call.execute(command, in: nil, replyBytesMax: replyBytesMax)
-    else { return 0 }
-    return Int(bytes)
   }
 }

@@ -315,7 +315,7 @@ extension ShardGroupMachine {
   func makeReadingCall(now: UInt64) -> CommandCall {
     CommandCall(
       reading: shards, layout, limits, now: now, ownsAll: ownsAll, salt: salt,
-      countingDatabases: eviction.countingDatabases)
+      countingDatabases: eviction.countingDatabases, temporaryBytesMax: temporaryBytesMax)
   }
 
   /// - Returns: `nil` if there is no space for the reply now; then nothing was changed.

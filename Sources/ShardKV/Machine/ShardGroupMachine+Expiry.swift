@@ -29,16 +29,6 @@ extension ShardGroupMachine {
     return count
   }
 
-  /// For INFO: how many hashes of a database have fields with deadlines.
-  package func countOfHashesWithDeadlines(in database: Int) -> Int {
-    let names: NameRange = database == 0 ? DatabaseNames.others : DatabaseNames.names(of: database)
-    return served(in: nil).reduce(0) { sum, shard in
-      let fields: FieldDeadlines = shards[shard].keys.fields
-      let inRange: Int = fields.count(from: names.start, below: names.end)
-      return sum + (database == 0 ? fields.count() - inRange : inRange)
-    }
-  }
-
   /// Whether a live copy has suspended the expiry in a shard that this group serves.
   package var suspendsExpiry: Bool {
     maySuspendExpiry && served(in: nil).contains { shards[$0].keys.isExpirySuspended }

@@ -48,14 +48,9 @@ extension ShardGroupMachine {
     range.upperBound <= shards.count && range.allSatisfy(isServed)
   }
 
-  /// The number of keys in one slot. Looks at all keys of its shard.
+  /// The number of keys in one slot.
   package func keyCount(slot: Int) -> Int {
-    var count = 0
-    visit(slot: slot) { _ in
-      count += 1
-      return true
-    }
-    return count
+    holders(of: slot).reduce(0) { $0 + shards[$1].keys.counters.count(inSlot: slot) }
   }
 
   /// At most `max` keys of a slot.
@@ -204,17 +199,9 @@ extension ShardGroupMachine {
   private static var randomTriesMax: Int { 100 }
 
   /// The number of keys in each slot of the shards that this group serves, in ascending order.
-  /// Looks at all keys.
   package func slotFigures() -> [SlotFigures] {
-    var counts = [Int64](repeating: 0, count: ShardLayout.slotCount)
-    for shard in served {
-      shards[shard].keys.map.forEach { element in
-        counts[ShardLayout.slot(of: Array(element.key))] += 1
-        return true
-      }
-    }
-    return served.flatMap { layout.slots(of: ShardID($0)) }.map { slot in
-      SlotFigures(slot: slot, keys: counts[slot])
+    served.flatMap { layout.slots(of: ShardID($0)) }.map { slot in
+      SlotFigures(slot: slot, keys: Int64(keyCount(slot: slot)))
     }
   }
 
@@ -249,18 +236,26 @@ extension ShardGroupMachine {
     return range.clamped(to: shards.indices).filter(isServed)
   }
 
-  /// Visits the keys of a slot in order until `body` returns `false`.
-  private func visit(slot: Int, _ body: (ByteMap.Element) -> Bool) {
-    guard 0..<ShardLayout.slotCount ~= slot else { return }
+  /// The served shards that can have keys of a slot.
+  private func holders(of slot: Int) -> [Int] {
+    guard 0..<ShardLayout.slotCount ~= slot else { return [] }
     // With other mappings, the keys of a slot are in all shards.
-    let owner = layout.mapping == .slots ? layout.shard(ofSlot: slot).index : nil
-    for shard in served where owner == nil || shard == owner {
-      var goesOn = true
+    return layout.mapping == .slots ? [layout.shard(ofSlot: slot).index].filter(isServed) : served
+  }
+
+  /// Visits the keys of a slot in order until `body` returns `false`. It passes those of the
+  /// shard's other slots that lie between them.
+  private func visit(slot: Int, _ body: (ByteMap.Element) -> Bool) {
+    var goesOn = true
+    for shard in holders(of: slot) where goesOn {
+      var left = shards[shard].keys.counters.count(inSlot: slot)
       shards[shard].keys.map.forEach { element in
-        if ShardLayout.slot(of: Array(element.key)) == slot { goesOn = body(element) }
-        return goesOn
+        if left > 0, ShardLayout.slot(of: element.key) == slot {
+          goesOn = body(element)
+          left -= 1
+        }
+        return goesOn && left > 0
       }
-      guard goesOn else { return }
     }
   }
 }

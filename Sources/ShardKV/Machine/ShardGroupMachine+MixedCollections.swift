@@ -16,7 +16,7 @@ extension ShardGroupMachine {
     let content = key.withUnsafeBytes { keys.content(of: $0, now: time) }
     guard let content, content.isLarge else { return nil }
     if content.marks.kind == .stream {
-      return content.runs.isEmpty ? .error(CommandError.needsUpgrade.text) : nil
+      return content.hasRuns ? nil : .error(CommandError.needsUpgrade.text)
     }
     guard content.marks.kind == .list, content.value.withUnsafeBytes(CollectionValue.count) == 1,
       command.keys.allSatisfy({ $0 == key })

@@ -65,6 +65,8 @@ package struct ShardGroupMachine: Sendable {
   var keyCounts = KeyCounts()
   /// Makes random answers of reads differ. Not part of the state.
   package var salt: UInt64 = 0
+  /// The most memory that a read may need besides its answer, in bytes. Not part of the state.
+  package var temporaryBytesMax = Int.max
   /// The feature level whose rules commands follow now. An entry keeps the result that it had when
   /// it was written, also where later levels correct it. Not part of the state.
   package var rules = FeatureLevel.zero

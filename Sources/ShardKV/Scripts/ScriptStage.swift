@@ -21,7 +21,7 @@ package struct ScriptStage: Sendable {
   private let refusesGrowth: Bool
   /// How many bytes the commands of all scripts may allocate besides their arguments.
   package var growthMax = Int.max
-  private var growth = GrowthEstimate(isRetaining: true)
+  private var growth = GrowthEstimate(isRetaining: true, followsWrites: false)
   package var budget: ScriptWriteBudget = ScriptWriteBudget()
   /// The keys that scripts have only read, if a database evicts by that.
   package private(set) var readKeys: [[UInt8]] = []
@@ -303,11 +303,16 @@ package struct ScriptStage: Sendable {
   /// Reserves the memory for a command. Without it the script ends, as its earlier writes must not
   /// stay.
   private mutating func fits(_ command: KeyedCommand) -> Bool {
-    guard command.description.creation != nil else { return true }
-    let before = growth
-    growth.add(command, machine)
-    if growth.bytes <= max(growthMax, GrowthEstimate.bytesMin) { return true }
-    growth = before
+    guard command.description.creation != nil || command.hasWorkloadRule else { return true }
+    var estimate = growth
+    estimate.add(command, machine)
+    let fits =
+      estimate.bytes <= max(growthMax, GrowthEstimate.bytesMin)
+      && estimate.temporaryBytes <= max(0, machine.temporaryBytesMax / 2 - estimate.bytes)
+    if fits {
+      growth = estimate.forgettingCollections
+      return true
+    }
     refusal = CommandError("\(Self.outOfMemory) Nothing was changed")
     return false
   }

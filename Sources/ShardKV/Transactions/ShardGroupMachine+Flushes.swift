@@ -31,7 +31,7 @@ extension ShardGroupMachine {
 
   /// - Returns: how many keys are left.
   private mutating func deleteKeys(of database: Int?, in held: [Int]) -> Int {
-    if let database { return flush(database, held, max: Self.deletedMax) }
+    if let database { return flush(database, held, budget: Self.deletionBudget) }
     flush(shards: held)
     return 0
   }

@@ -62,3 +62,11 @@ void shardkv_prefer_huge_pages(const void *_Nullable memory, size_t size);
 static inline void shardkv_block_prefetch(const void *_Nonnull block) {
   __builtin_prefetch(block);
 }
+
+// How many nodes and entries of maps this thread has visited. Tests compare it at two sizes of the
+// data. With this model of access, counting takes one or two instructions.
+extern _Thread_local uint64_t shardkv_visits __attribute__((tls_model("initial-exec")));
+
+static inline void shardkv_count_visit(void) { shardkv_visits += 1; }
+
+static inline uint64_t shardkv_visit_count(void) { return shardkv_visits; }

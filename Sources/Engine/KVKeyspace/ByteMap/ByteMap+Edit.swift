@@ -21,6 +21,8 @@ extension ByteMap {
     var oldDeadline: UInt64 = 0
     /// The number of the old entry's last change; 0: there was no entry.
     package var oldModified: UInt64 = 0
+    /// How many more entries the map has: 1, 0 or -1.
+    var countAdded = 0
   }
 
   /// Sets a value.
@@ -79,40 +81,12 @@ extension ByteMap {
     let none = UnsafeRawBufferPointer(start: nil, count: 0)
     var change = Change(
       key, none, update, keepsValue: true, countMin: count, isWeighted: isWeighted)
-    (change.weightAdded, change.spareMax) = (weight, spareMax)
+    (change.weightAdded, change.spareMax, change.mayShrink) = (weight, spareMax, true)
     let done = self.change(change)
     let entry = done.entry.unsafelyUnwrapped
     body(entry.mutableValue)
-    let surplus = entry.value.count - count
-    if surplus > 0 {
-      entry.truncate(to: count)
-      bytes -= surplus
-    }
+    if entry.value.count > count { entry.truncate(to: count) }
     return done.changed
-  }
-
-  /// Removes a key and returns its marks; `nil`: the key does not exist.
-  package mutating func remove(_ key: [UInt8]) -> EntryMarks? { key.withUnsafeBytes { remove($0) } }
-
-  /// Removes a key and returns its marks; `nil`: the key does not exist.
-  mutating func remove(_ key: UnsafeRawBufferPointer) -> EntryMarks? {
-    let isWeighted = isWeighted
-    guard
-      let (size, marks, weight) = withElement(
-        of: key,
-        { ($0.key.count + $0.value.count, $0.marks, isWeighted ? Run.count($0.value) : 0) })
-    else { return nil }
-    let root = uniqueRoot()
-    Self.remove(key, from: root.view, weight: isWeighted ? weight : nil)
-    count -= 1
-    bytes -= size
-    let view = root.view
-    if view.count == 0 {
-      self.root = nil
-    } else if !view.isLeaf, view.count == 1 {
-      self.root = view.child(0).takeUnretainedValue()
-    }
-    return marks
   }
 
   private struct Change {
@@ -126,11 +100,12 @@ extension ByteMap {
     var changed = Changed()
     /// The entry after the change.
     var entry: KeyEntry?
-    var countAdded = 0
     var bytesAdded = 0
     let isWeighted: Bool
     var weightAdded = 0
     var spareMax = Int.max
+    /// Whether the caller cuts a longer value to `countMin` bytes.
+    var mayShrink = false
     /// Whether the key is higher than all others, which probably means that keys arrive in
     /// ascending order.
     var isAtEnd = true
@@ -164,15 +139,15 @@ extension ByteMap {
     let root = uniqueRoot()
     var done = change
     Self.apply(&done, to: root.view)
-    count += done.countAdded
+    count += done.changed.countAdded
     bytes += done.bytesAdded
     if root.view.count == TreeNode.capacity {
-      let top = TreeNode.make(isLeaf: false)
+      let top = TreeNode.make(isLeaf: false, isWeighted: isWeighted)
       let none = UnsafeRawBufferPointer(start: nil, count: 0)
       top.view.insert(
         KeyEntry.make(key: none, marks: Self.boundMarks, value: none), child: .passRetained(root),
         at: 0)
-      Self.splitChild(of: top.view, at: 0, isAtEnd: done.isAtEnd, isWeighted: isWeighted)
+      Self.splitChild(of: top.view, at: 0, isAtEnd: done.isAtEnd)
       self.root = top
     }
     return done
@@ -182,7 +157,7 @@ extension ByteMap {
   private static var boundMarks: EntryMarks { EntryMarks(version: 1) }
 
   /// The root, after it was copied if another map shares it.
-  private mutating func uniqueRoot() -> TreeNode {
+  mutating func uniqueRoot() -> TreeNode {
     if !isKnownUniquelyReferenced(&root) {
       root = root?.copy(borrowing: isTemporary) ?? TreeNode.make(isLeaf: true)
     }
@@ -190,7 +165,7 @@ extension ByteMap {
   }
 
   /// A child of a node that only this map uses, after it was copied if another map shares it.
-  private static func uniqueChild(of view: NodeView, at index: Int) -> NodeView {
+  static func uniqueChild(of view: NodeView, at index: Int) -> NodeView {
     if !view.ownsChild(index) { _ = view.child(index).retain() }
     var child = view.child(index).takeRetainedValue()
     if !isKnownUniquelyReferenced(&child) { child = child.copy(borrowing: view.isBorrowing) }
@@ -207,10 +182,11 @@ extension ByteMap {
     if index + 1 < view.count { change.isAtEnd = false }
     let child = uniqueChild(of: view, at: index)
     apply(&change, to: child)
-    if change.isWeighted { view.setWeight(index, view.weight(index) + change.weightAdded) }
-    if child.count == TreeNode.capacity {
-      splitChild(of: view, at: index, isAtEnd: change.isAtEnd, isWeighted: change.isWeighted)
+    if view.hasWeights {
+      let added = Weight(elements: change.weightAdded, bytes: change.bytesAdded)
+      view.setWeight(index, view.weight(index) + added)
     }
+    if child.count == TreeNode.capacity { splitChild(of: view, at: index, isAtEnd: change.isAtEnd) }
   }
 
   @inline(__always)
@@ -223,7 +199,7 @@ extension ByteMap {
         key: change.key, marks: change.settle(after: nil), value: change.value, zeros: zeros)
       view.insert(entry, at: place.index)
       change.entry = entry
-      change.countAdded = 1
+      change.changed.countAdded = 1
       change.bytesAdded = change.key.count + change.value.count + zeros
       if change.isWeighted { change.weightAdded = Run.count(change.value) }
       return
@@ -267,14 +243,15 @@ extension ByteMap {
     _ entry: KeyEntry, at index: Int, _ view: NodeView, _ marks: EntryMarks, _ change: inout Change
   ) -> KeyEntry {
     let zeros = max(0, change.countMin - entry.value.count - change.value.count)
-    change.bytesAdded = change.value.count + zeros
+    let added = change.value.count + zeros
+    change.bytesAdded = change.mayShrink ? change.countMin - entry.value.count : added
     if view.ownsKey(index), entry.isUnique,
       entry.extendValue(by: change.value, zeros: zeros, marks: marks)
     {
       return entry
     }
     // A value that has grown will probably grow again.
-    let spare = change.bytesAdded == 0 ? 0 : (entry.value.count + change.bytesAdded) / 4
+    let spare = added == 0 ? 0 : (entry.value.count + added) / 4
     let next = KeyEntry.make(
       key: entry.key, marks: marks, value: entry.value, suffix: change.value, zeros: zeros,
       spare: min(spare, change.spareMax))
@@ -285,9 +262,7 @@ extension ByteMap {
   }
 
   /// Splits a full child into two.
-  private static func splitChild(
-    of parent: NodeView, at index: Int, isAtEnd: Bool, isWeighted: Bool
-  ) {
+  private static func splitChild(of parent: NodeView, at index: Int, isAtEnd: Bool) {
     let left = uniqueChild(of: parent, at: index)
     // Keys in ascending order leave full leaves behind. An inner node keeps at least `countMin`
     // children on both sides, so that each of its leaves has a neighbour for merging.
@@ -297,18 +272,18 @@ extension ByteMap {
       case (false, true): left.count - TreeNode.countMin
       default: left.count / 2
       }
-    let right = TreeNode.make(isLeaf: left.isLeaf)
+    let right = TreeNode.make(isLeaf: left.isLeaf, isWeighted: left.hasWeights)
     right.view.append(from: left, cut..<left.count)
     left.truncate(to: cut)
     parent.insert(
       bound(between: left, and: right.view), child: .passRetained(right), at: index + 1)
     left.fit(fence: parent.fence(ofChild: index))
     right.view.fit(fence: parent.fence(ofChild: index + 1))
-    if isWeighted { weigh(childrenOf: parent, at: index) }
+    if parent.hasWeights { weigh(childrenOf: parent, at: index) }
   }
 
   /// Counts the elements of two neighbouring children again.
-  private static func weigh(childrenOf parent: NodeView, at index: Int) {
+  static func weigh(childrenOf parent: NodeView, at index: Int) {
     for place in index...index + 1 where place < parent.count {
       parent.setWeight(
         place, parent.child(place)._withUnsafeGuaranteedRef { $0.view.totalWeight })
@@ -316,63 +291,12 @@ extension ByteMap {
   }
 
   /// The shortest key that is above all keys of `left` and not above any key of `right`.
-  private static func bound(between left: NodeView, and right: NodeView) -> KeyEntry {
+  static func bound(between left: NodeView, and right: NodeView) -> KeyEntry {
     let next = right.key(0)
     guard left.isLeaf else { return next.retain() }
     let shared = left.count > 0 ? commonPrefix(left.key(left.count - 1).key, next.key) : 0
     let key = UnsafeRawBufferPointer(rebasing: next.key.prefix(shared + 1))
     let none = UnsafeRawBufferPointer(start: nil, count: 0)
     return KeyEntry.make(key: key, marks: boundMarks, value: none)
-  }
-
-  /// Removes a key that exists.
-  /// - Parameter weight: the number of its elements; `nil`: the map has no weights.
-  private static func remove(
-    _ key: UnsafeRawBufferPointer, from view: NodeView, weight: Int?
-  ) {
-    guard !view.isLeaf else {
-      let place = view.locate(key)
-      invariant(place.isFound, "the key was not found in its leaf")
-      view.remove(at: place.index)
-      return
-    }
-    let index = view.childIndex(key)
-    let child = uniqueChild(of: view, at: index)
-    remove(key, from: child, weight: weight)
-    if let weight { view.setWeight(index, view.weight(index) - weight) }
-    if child.count < TreeNode.countMin {
-      let first = max(0, min(index, view.count - 2))
-      join(childrenOf: view, at: first)
-      if weight != nil { weigh(childrenOf: view, at: first) }
-    }
-  }
-
-  /// Merges two neighbouring children of which one has become small, or distributes their entries
-  /// evenly.
-  private static func join(childrenOf parent: NodeView, at index: Int) {
-    invariant(
-      index + 1 < parent.count,
-      "a child is too small in a node with \(parent.count) children")
-    let left = uniqueChild(of: parent, at: index)
-    let right = uniqueChild(of: parent, at: index + 1)
-    let total = left.count + right.count
-    if total <= TreeNode.capacity * 3 / 4 {
-      left.append(from: right, 0..<right.count)
-      parent.remove(at: index + 1)
-      left.fit(fence: parent.fence(ofChild: index))
-      return
-    }
-    let half = total / 2
-    if left.count < half {
-      let moved = half - left.count
-      left.append(from: right, 0..<moved)
-      right.removeFirst(moved)
-    } else {
-      right.prepend(from: left, half..<left.count)
-      left.truncate(to: half)
-    }
-    parent.replaceKey(at: index + 1, with: bound(between: left, and: right))
-    left.fit(fence: parent.fence(ofChild: index))
-    right.fit(fence: parent.fence(ofChild: index + 1))
   }
 }

@@ -1,3 +1,4 @@
+import CKVSharedBlock
 import KVBasics
 import KVRedisCommands
 
@@ -8,7 +9,7 @@ extension ByteMap {
     of database: Int, _ random: inout SeededGenerator, _ body: (KeyEntry) -> Void
   ) {
     guard let root else { return }
-    let ranges = Self.ranges(of: database)
+    let ranges = Keyspace.ranges(of: database)
     let counts = ranges.count == 1 ? [1] : ranges.map { estimatedCount(from: $0.start, to: $0.end) }
     let isFirst = random.next(in: 0..<max(1, counts.reduce(0, +))) < counts[0]
     var (start, end) = ranges[isFirst ? 0 : ranges.count - 1]
@@ -24,28 +25,12 @@ extension ByteMap {
     for place in Self.places(in: view, from: start, to: end) { body(view.key(place)) }
   }
 
-  /// About how many keys a database has, from a few of its leaves; 0 only if it has none.
-  package func estimatedCount(of database: Int) -> Int {
-    let others = DatabaseNames.others
-    if database == 0, estimatedCount(from: others.start, to: others.end) == 0 { return count }
-    return Self.ranges(of: database).reduce(0) { $0 + estimatedCount(from: $1.start, to: $1.end) }
-  }
-
-  /// The ranges of stored names that only belong to one database; `nil`: no bound. Database 0 has
-  /// two, before and after those of the others.
-  private static func ranges(of database: Int) -> [(start: [UInt8]?, end: [UInt8]?)] {
-    if database == 0 {
-      return [(nil, DatabaseNames.others.start), (DatabaseNames.others.end, nil)]
-    }
-    let names = DatabaseNames.names(of: database)
-    return [(names.start, names.end)]
-  }
-
   private func estimatedCount(from start: [UInt8]?, to end: [UInt8]?) -> Int {
     root.map { root in withExtendedLifetime(root) { Self.estimate(root.view, start, end) } } ?? 0
   }
 
   private static func estimate(_ view: NodeView, _ start: [UInt8]?, _ end: [UInt8]?) -> Int {
+    shardkv_count_visit()
     if view.isLeaf { return places(in: view, from: start, to: end).count }
     func count(_ index: Int, _ start: [UInt8]?, _ end: [UInt8]?) -> Int {
       estimate(view.child(index)._withUnsafeGuaranteedRef { $0.view }, start, end)

@@ -1,18 +1,52 @@
-// The entries of a weighted map are runs of elements. Each inner node stores how many elements each
-// of its children has, so that an element can be found by its number.
+import CKVSharedBlock
+
+/// The size of some runs, or of a key's value. The entries of a weighted map are runs, and each
+/// inner node stores the weight of each child. So the element with a number, and the size of any
+/// range, are found in logarithmic time.
+package struct Weight: Equatable, Sendable, AdditiveArithmetic {
+  package var elements: Int
+  package var bytes: Int
+
+  package static let zero = Weight(elements: 0, bytes: 0)
+
+  @inline(__always)
+  package init(elements: Int, bytes: Int) { (self.elements, self.bytes) = (elements, bytes) }
+
+  /// That of one run, including its key.
+  @inline(__always)
+  init(_ run: KeyEntry) {
+    self.init(elements: Run.count(run.value), bytes: run.key.count &+ run.value.count)
+  }
+
+  @inline(__always)
+  package static func + (left: Weight, right: Weight) -> Weight {
+    Weight(elements: left.elements &+ right.elements, bytes: left.bytes &+ right.bytes)
+  }
+
+  @inline(__always)
+  package static func - (left: Weight, right: Weight) -> Weight {
+    Weight(elements: left.elements &- right.elements, bytes: left.bytes &- right.bytes)
+  }
+}
 
 extension ByteMap {
   /// The number of elements in all entries below `key`.
-  package func weight(below key: UnsafeRawBufferPointer) -> Int {
-    guard let root else { return 0 }
+  package func weight(below key: UnsafeRawBufferPointer) -> Int { sum(below: key).elements }
+
+  /// The size of all entries below `key`, with their keys, in bytes.
+  package func bytes(below key: UnsafeRawBufferPointer) -> Int { sum(below: key).bytes }
+
+  @inline(__always)
+  private func sum(below key: UnsafeRawBufferPointer) -> Weight {
+    guard let root else { return .zero }
     var view = root.view
-    var sum = 0
+    var sum = Weight.zero
     while !view.isLeaf {
       let index = view.childIndex(key)
-      for place in 0..<index { sum += view.weight(place) }
+      for place in 0..<index { sum = sum + view.weight(place) }
       view = view.child(index)._withUnsafeGuaranteedRef { $0.view }
     }
-    for place in 0..<view.locate(key).index { sum += Run.count(view.key(place).value) }
+    for place in 0..<view.locate(key).index { sum = sum + Weight(view.key(place)) }
     return sum
   }
 
@@ -25,14 +59,16 @@ extension ByteMap {
     var view = root.view
     var first = 0
     while !view.isLeaf {
+      shardkv_count_visit()
       var place = 0
-      while place < view.count, first + view.weight(place) <= number {
-        first += view.weight(place)
+      while place < view.count, first + view.weight(place).elements <= number {
+        first += view.weight(place).elements
         place += 1
       }
       guard place < view.count else { return nil }
       view = view.child(place)._withUnsafeGuaranteedRef { $0.view }
     }
+    shardkv_count_visit()
     for place in 0..<view.count {
       let count = Run.count(view.key(place).value)
       if first + count > number { return body(Element(view.key(place)), first) }
@@ -43,14 +79,8 @@ extension ByteMap {
 }
 
 extension NodeView {
-  /// The number of elements in all entries of this node.
-  var totalWeight: Int {
-    var sum = 0
-    if isLeaf {
-      for place in 0..<count { sum += Run.count(key(place).value) }
-    } else {
-      for place in 0..<count { sum += weight(place) }
-    }
-    return sum
+  /// The weight of all entries of this node.
+  var totalWeight: Weight {
+    (0..<count).reduce(.zero) { $0 + (isLeaf ? Weight(key($1)) : weight($1)) }
   }
 }

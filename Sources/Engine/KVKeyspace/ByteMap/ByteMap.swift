@@ -1,3 +1,4 @@
+import CKVSharedBlock
 import KVBasics
 
 /// A map from bytes to bytes, with a version and other marks for each key, in ascending order of
@@ -14,7 +15,7 @@ package struct ByteMap: @unchecked Sendable {
   package internal(set) var count = 0
   /// The size of all keys and values in bytes.
   package internal(set) var bytes = 0
-  /// Whether the nodes know how many elements their entries have: see ``Run``.
+  /// Whether the nodes know the ``Weight`` of their entries.
   let isWeighted: Bool
   /// Whether this is a copy that will soon be dropped. Its first changes then cost a fraction, but
   /// what they replace stays in memory for as long as it exists.
@@ -25,6 +26,10 @@ package struct ByteMap: @unchecked Sendable {
   init(isWeighted: Bool) { self.isWeighted = isWeighted }
 
   package var isEmpty: Bool { count == 0 }
+
+  /// How many nodes and entries of any maps this thread has visited or freed. Only tests read it,
+  /// to show that the work for a request does not grow with the data.
+  package static var visitCount: UInt64 { shardkv_visit_count() }
 
   /// An entry that is being read. Its bytes are valid only until the call that provides it returns.
   package struct Element {
@@ -108,6 +113,7 @@ package struct ByteMap: @unchecked Sendable {
     guard !view.isLeaf else {
       let place = cursor.map { view.locate($0) } ?? (index: 0, isFound: false)
       for index in (place.isFound ? place.index + 1 : place.index)..<view.count {
+        shardkv_count_visit()
         guard body(Element(view.key(index))) else { return false }
         // Neighbouring entries are far apart in memory.
         view.key(min(index &+ 4, view.count &- 1)).prefetch()
@@ -132,6 +138,7 @@ package struct ByteMap: @unchecked Sendable {
   ) -> Result? {
     guard let root else { return nil }
     while true {
+      shardkv_count_visit()
       var view = root.view
       var index = random.next(in: 0..<view.count)
       while !view.isLeaf, index < view.count {

@@ -54,7 +54,7 @@ extension Keyspace {
     changes += 1
     let update = ByteMap.Update(modified: changes, deadline: deadline, now: now)
     let changed = map.put(key, keeping: value, update)
-    note(changed, of: Array(key))
+    note(changed, of: key)
     return changed.marks.version
   }
 

@@ -20,10 +20,14 @@ extension NodeView {
   }
 
   /// Removes a key, and in an inner node its child, and releases their references.
-  func remove(at index: Int) {
-    release(index..<index + 1)
-    shift(from: index + 1, by: -1)
-    shrink(to: count - 1)
+  func remove(at index: Int) { remove(index..<index + 1) }
+
+  /// The same for a range of keys.
+  @inline(__always)
+  func remove(_ range: Range<Int>) {
+    release(range)
+    shift(from: range.upperBound, by: -range.count)
+    shrink(to: count - range.count)
   }
 
   /// Replaces the key at `index` by another that fits in the same place.
@@ -39,7 +43,7 @@ extension NodeView {
     if !isLeaf {
       for index in range { _ = source.child(index).retain() }
     }
-    for column in 0..<TreeNode.columnCount(isLeaf) {
+    for column in 0..<columnCount {
       let offset = column * TreeNode.capacity * 8
       (base + offset + count * 8).copyMemory(
         from: source.base + offset + range.lowerBound * 8, byteCount: range.count * 8)
@@ -55,13 +59,6 @@ extension NodeView {
     count = 0
     append(from: source, range)
     count += behind
-  }
-
-  /// Removes everything before `index`.
-  func removeFirst(_ index: Int) {
-    release(0..<index)
-    shift(from: index, by: -index)
-    shrink(to: count - index)
   }
 
   /// Removes everything from `index` on.
@@ -102,7 +99,7 @@ extension NodeView {
 
   /// Moves everything from `index` on, in all columns.
   private func shift(from index: Int, by distance: Int) {
-    for column in 0..<TreeNode.columnCount(isLeaf) {
+    for column in 0..<columnCount {
       let source = base + column * TreeNode.capacity * 8 + index * 8
       (source + distance * 8).copyMemory(from: source, byteCount: (count - index) * 8)
     }

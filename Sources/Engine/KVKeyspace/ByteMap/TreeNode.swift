@@ -1,7 +1,11 @@
+import CKVSharedBlock
+
 struct TreeNodeHeader {
   /// The number of entries in a leaf, or of children in an inner node.
   var count: UInt16
   var isLeaf: Bool
+  /// The number of the node's arrays.
+  var columnCount: UInt8
   /// All keys that can be in this node, judged by the nodes above it, share their first `fence`
   /// bytes.
   var fence: UInt32
@@ -13,7 +17,7 @@ struct TreeNodeHeader {
 }
 
 /// A node of the tree, with its arrays in one allocation: words, keys and, in an inner node,
-/// children and their weights, which only a weighted map uses.
+/// children. Inner nodes of a weighted map also have the ``Weight`` of each child, in two arrays.
 ///
 /// The keys of a leaf are its entries. In an inner node, key `i` is the lower bound of child `i`;
 /// key 0 is the lower bound of the node itself, and is never compared. A word is the eight bytes of
@@ -30,11 +34,10 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
   /// A node with fewer keys is merged with a neighbour, unless it is the root.
   static let countMin = 16
 
-  static func columnCount(_ isLeaf: Bool) -> Int { isLeaf ? 2 : 4 }
-
-  static func make(isLeaf: Bool) -> TreeNode {
-    let buffer = TreeNode.create(minimumCapacity: columnCount(isLeaf) * capacity) { _ in
-      TreeNodeHeader(count: 0, isLeaf: isLeaf, fence: 0, skip: 0)
+  static func make(isLeaf: Bool, isWeighted: Bool = false) -> TreeNode {
+    let columnCount = isLeaf ? 2 : isWeighted ? 5 : 3
+    let buffer = TreeNode.create(minimumCapacity: columnCount * capacity) { _ in
+      TreeNodeHeader(count: 0, isLeaf: isLeaf, columnCount: UInt8(columnCount), fence: 0, skip: 0)
     }
     buffer.withUnsafeMutablePointerToElements {
       $0.initialize(repeating: UInt64.max, count: capacity)
@@ -43,6 +46,7 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
   }
 
   deinit {
+    shardkv_count_visit()
     let view = self.view
     view.release(0..<view.count)
     view.header.pointee.lender?.release()
@@ -57,11 +61,10 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
   /// A copy of the node that shares its entries or children.
   func copy(borrowing: Bool) -> TreeNode {
     let source = view
-    let other = TreeNode.make(isLeaf: source.isLeaf)
+    let other = TreeNode.make(isLeaf: source.isLeaf, isWeighted: source.hasWeights)
     let target = other.view
     target.header.pointee = source.header.pointee
-    target.base.copyMemory(
-      from: source.base, byteCount: Self.columnCount(source.isLeaf) * Self.capacity * 8)
+    target.base.copyMemory(from: source.base, byteCount: source.columnCount * Self.capacity * 8)
     if borrowing, !source.isBorrowing {
       target.header.pointee.lender = .passRetained(self)
       target.mark(0..<target.count, asBorrowed: true)
@@ -92,6 +95,10 @@ struct NodeView {
   }
   @inline(__always)
   var isLeaf: Bool { header.pointee.isLeaf }
+  @inline(__always)
+  var columnCount: Int { Int(header.pointee.columnCount) }
+  @inline(__always)
+  var hasWeights: Bool { columnCount > 3 }
   @inline(__always)
   var skip: Int { Int(header.pointee.skip) }
   @inline(__always)
@@ -163,17 +170,23 @@ struct NodeView {
     }
   }
 
-  func weight(_ index: Int) -> Int {
-    base.load(fromByteOffset: 3 &* Self.column &+ index &* 8, as: Int.self)
+  @inline(__always)
+  func weight(_ index: Int) -> Weight {
+    Weight(
+      elements: base.load(fromByteOffset: 3 &* Self.column &+ index &* 8, as: Int.self),
+      bytes: base.load(fromByteOffset: 4 &* Self.column &+ index &* 8, as: Int.self))
   }
 
-  func setWeight(_ index: Int, _ weight: Int) {
-    base.storeBytes(of: weight, toByteOffset: 3 &* Self.column &+ index &* 8, as: Int.self)
+  @inline(__always)
+  func setWeight(_ index: Int, _ weight: Weight) {
+    base.storeBytes(of: weight.elements, toByteOffset: 3 &* Self.column &+ index &* 8, as: Int.self)
+    base.storeBytes(of: weight.bytes, toByteOffset: 4 &* Self.column &+ index &* 8, as: Int.self)
   }
 
   /// The number of keys below `key`, including those that are not compared, and whether the next
   /// one equals it.
   func locate(_ key: UnsafeRawBufferPointer) -> (index: Int, isFound: Bool) {
+    shardkv_count_visit()
     let start = first
     let end = count
     let skip = self.skip

@@ -7,6 +7,8 @@ extension CollectionValue {
   /// Longer members could make the keys of runs too long, and gain little.
   private static let filledBytesMax = 200
   private static let removedMin = 8
+  /// Members are copied before they are removed, at most so many and so many bytes at a time.
+  private static let sliceMax = (members: 16_384, bytes: 1 << 20)
 
   /// Adds members to an empty set.
   package mutating func fill(members: [[UInt8]]) {
@@ -81,11 +83,22 @@ extension CollectionValue {
   /// Removes the members with these ranks from a sorted set.
   package mutating func removeMembers(_ range: Range<Int>) {
     guard isLarge else { return remove(range, .scores) }
-    var members: [[UInt8]] = []
-    forEachMember(range) { member, _ in
-      members.append(Array(member))
-      return true
+    var left = range.count
+    while left > 0 {
+      var (members, bytes) = ([[UInt8]](), 0)
+      forEachMember(range.prefix(left)) { member, _ in
+        members.append(Array(member))
+        bytes += member.count
+        return !rules.removesMembersInSlices
+          || members.count < Self.sliceMax.members && bytes < Self.sliceMax.bytes
+      }
+      let isLast = !rules.removesMembersInSlices || members.isEmpty
+      remove(members, ranks: range.prefix(isLast ? left : members.count))
+      left = isLast ? 0 : left - members.count
     }
+  }
+
+  private mutating func remove(_ members: [[UInt8]], ranks range: Range<Int>) {
     guard rules.changesRunsInBulk, members.count >= Self.removedMin else {
       for member in members { _ = member.withUnsafeBytes { removeMember($0) } }
       return

@@ -34,6 +34,24 @@ extension CollectionValue {
 
   package mutating func removeElements(_ positions: Range<Int>) { remove(positions, .list) }
 
+  /// Removes the equal elements among those at these positions, the last one first.
+  package mutating func removeElements(equalTo sought: UnsafeRawBufferPointer, in span: Range<Int>)
+  {
+    var rest = span
+    while !rest.isEmpty {
+      // The positions of all at once could take more memory than the list.
+      let slice = rest.suffix(4_096)
+      var (positions, current) = ([Int](), slice.lowerBound)
+      forEachElement(slice) { element in
+        if element.elementsEqual(sought) { positions.append(current) }
+        current += 1
+        return true
+      }
+      for position in positions.reversed() { removeElements(position..<position + 1) }
+      rest = rest.dropLast(slice.count)
+    }
+  }
+
   /// Visits the elements at these positions until `body` returns `false`.
   package func forEachElement(
     _ positions: Range<Int>, isReversed: Bool = false, _ body: (RunBytes) -> Bool

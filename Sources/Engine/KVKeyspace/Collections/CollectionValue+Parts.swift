@@ -41,7 +41,7 @@ extension CollectionValue {
   private func streamPart(from first: Int, bytesMax: Int) -> (value: [UInt8], next: Int?) {
     guard first > 0 else {
       var empty = self
-      empty.count = 0
+      (empty.count, empty.hasConsumerIndex) = (0, false)
       return (empty.takeHead(), streamPlace(0, 0))
     }
     let (index, start) = ((first - 1) >> Self.placeBits, (first - 1) & (1 << Self.placeBits - 1))
@@ -125,7 +125,11 @@ extension CollectionValue {
         return
       }
       for element in run.elements {
-        set(Array(run.name(element)), to: Array(run.value(element)), order)
+        if order == .pending {
+          restoreDelivery(run.name(element), run.value(element))
+        } else {
+          set(Array(run.name(element)), to: Array(run.value(element)), order)
+        }
       }
       return
     }

@@ -130,22 +130,27 @@ extension CollectionValue {
 
   package mutating func removeGroup(_ group: Group) {
     remove(group.name, .groups)
-    for order in [ElementOrder.consumers, .pending] {
+    for order in [ElementOrder.consumers, .pending] + (hasConsumerIndex ? [.assigned] : []) {
       remove(numbers(ofGroup: group, order), order)
     }
   }
 
   /// The consumers or pending entries of a group.
   package func numbers(ofGroup group: Group, _ order: ElementOrder) -> Range<Int> {
-    // The next prefix of all is that of the same length and the next name.
-    var end = group.prefix
+    numbers(withPrefix: group.prefix, order)
+  }
+
+  /// The numbers of the elements whose names begin with a prefix.
+  func numbers(withPrefix prefix: [UInt8], _ order: ElementOrder) -> Range<Int> {
+    // The lowest name that is above all of them.
+    var end = prefix
     while let last = end.popLast() {
       if last < .max {
         end.append(last + 1)
         break
       }
     }
-    return numbers(from: group.prefix, below: end, order)
+    return numbers(from: prefix, below: end, order)
   }
 
   // Consumers.
@@ -192,60 +197,5 @@ extension CollectionValue {
       return true
     }
     return found
-  }
-
-  // Pending entries.
-
-  /// A delivery that was not acknowledged.
-  package struct Delivery {
-    package let id: StreamID
-    package var consumer: [UInt8]
-    /// In milliseconds since 1970.
-    package var time: UInt64
-    package var count: UInt64
-
-    package init(id: StreamID, consumer: [UInt8], time: UInt64, count: UInt64) {
-      self.id = id
-      self.consumer = consumer
-      self.time = time
-      self.count = count
-    }
-  }
-
-  package func delivery(_ id: StreamID, of group: Group) -> Delivery? {
-    value(of: group.prefix + id.bytes, .pending).map { Self.delivery(id, RunBytes($0)) }
-  }
-
-  private static func delivery(_ id: StreamID, _ value: RunBytes) -> Delivery {
-    Delivery(
-      id: id, consumer: Array(value.dropFirst(16)), time: StreamState.number(value),
-      count: StreamState.number(value.dropFirst(8)))
-  }
-
-  package mutating func set(_ delivery: Delivery, of group: Group) {
-    let times = withUnsafeBytes(of: (delivery.time.bigEndian, delivery.count.bigEndian)) {
-      Array($0)
-    }
-    set(group.prefix + delivery.id.bytes, to: times + delivery.consumer, .pending)
-  }
-
-  package mutating func removeDelivery(_ id: StreamID, of group: Group) -> Bool {
-    remove(group.prefix + id.bytes, .pending)
-  }
-
-  /// Visits the deliveries of a group from an ID on until `body` returns `false`.
-  package func forEachDelivery(
-    of group: Group, from id: StreamID = .zero, _ body: (Delivery) -> Bool
-  ) {
-    let range = numbers(ofGroup: group, .pending)
-    let first = numbers(from: group.prefix + id.bytes, below: nil, .pending).lowerBound
-    forEachDelivery(max(first, range.lowerBound)..<max(first, range.upperBound), of: group, body)
-  }
-
-  /// The same for those with these numbers among all pending entries.
-  package func forEachDelivery(_ numbers: Range<Int>, of group: Group, _ body: (Delivery) -> Bool) {
-    forEach(numbers, .pending) { name, value in
-      body(Self.delivery(StreamID(name.dropFirst(group.prefix.count)), value))
-    }
   }
 }

@@ -10,6 +10,7 @@ package struct CollectionValue: Sendable {
     /// Redis would have changed the encoding; it never changes back.
     static let isConverted: UInt8 = 1
     static let isLarge: UInt8 = 2
+    static let hasConsumerIndex: UInt8 = 4
   }
 
   package let kind: ValueKind
@@ -28,6 +29,8 @@ package struct CollectionValue: Sendable {
   package var stream = StreamState() {
     didSet { hasChanged = true }
   }
+  /// Whether the order ``ElementOrder/assigned`` of a stream agrees with its pending entries.
+  var hasConsumerIndex = false
   /// The earliest deadline of a field; `UInt64.max`: there is none.
   package var firstDeadline: UInt64 = .max {
     didSet { hasChanged = true }
@@ -73,7 +76,10 @@ package struct CollectionValue: Sendable {
     isConverted = (value.first ?? 0) & Flag.isConverted != 0
     if let large = Self.number(ofLarge: value) {
       number = large
-      if kind == .stream { stream = StreamState(value.dropFirst(Self.headBytes)) }
+      if kind == .stream {
+        stream = StreamState(value.dropFirst(Self.headBytes))
+        hasConsumerIndex = rules.indexesConsumers && value[0] & Flag.hasConsumerIndex != 0
+      }
       if kind == .hash { firstDeadline = Self.firstDeadline(ofHash: value) }
       count = Self.count(value)
     } else {
@@ -92,7 +98,7 @@ package struct CollectionValue: Sendable {
     }
     var bytes: [UInt8] = []
     bytes.reserveCapacity(Self.headBytes + 8)
-    bytes.append(flags | Flag.isLarge)
+    bytes.append(flags | Flag.isLarge | (hasConsumerIndex ? Flag.hasConsumerIndex : 0))
     withUnsafeBytes(of: UInt64(count).littleEndian) { bytes.append(contentsOf: $0) }
     withUnsafeBytes(of: number.littleEndian) { bytes.append(contentsOf: $0) }
     if hasDeadlines { withUnsafeBytes(of: firstDeadline.littleEndian) { bytes += $0 } }
@@ -237,6 +243,14 @@ package struct CollectionValue: Sendable {
     }
   }
 
+  /// About how many bytes the elements with these numbers have: those of the runs that they are in.
+  package func bytes(of range: Range<Int>, _ order: ElementOrder) -> Int {
+    guard !range.isEmpty else { return 0 }
+    let (first, last) = (spot(range.lowerBound, order), spot(range.upperBound - 1, order))
+    guard let start = first.key, let end = last.key else { return first.run.bytes.count }
+    return store.bytes(below: end) - store.bytes(below: start) + last.run.bytes.count
+  }
+
   // Changes.
 
   /// Replaces `removed` elements from a position on, which must be in the same run.
@@ -283,13 +297,17 @@ package struct CollectionValue: Sendable {
 
   /// Gives the runs of a large list new places, with as much room before as behind them.
   mutating func spreadRuns() {
+    // Each run is in memory only once: in the store, or here.
     var runs: [Run] = []
-    for (place, run) in store.runs(number) where place.first == ElementOrder.list.number {
-      store.remove(RunStore.key(number) + place)
+    var found = store.map.withElement(of: prefix(.list)) { run($0, .list) }
+    while let (key, run) = found.take() ?? next(after: prefix(.list), .list) {
+      store.remove(key)
       runs.append(run)
     }
-    for (index, run) in runs.enumerated() {
-      store.put(prefix(.list) + ListPlace.place(index, of: runs.count), run)
+    let count = runs.count
+    runs.reverse()
+    while let run = runs.popLast() {
+      store.put(prefix(.list) + ListPlace.place(count - 1 - runs.count, of: count), run)
     }
   }
 

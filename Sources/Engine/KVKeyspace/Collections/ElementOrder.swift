@@ -29,6 +29,8 @@ package struct ElementOrder: Equatable, Sendable {
   package static let deadlines: ElementOrder = ElementOrder(
     number: 8, kind: .sorted, hasValues: true)
   static let expiring: ElementOrder = ElementOrder(number: 9, kind: .sorted, hasValues: false)
+  /// The IDs of a stream's pending entries by group and consumer; it is derived from ``pending``.
+  static let assigned = ElementOrder(number: 10, kind: .sorted, hasValues: true)
 
   package static let ofStream = [entries, groups, consumers, pending]
 

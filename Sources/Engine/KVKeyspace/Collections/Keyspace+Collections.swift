@@ -65,10 +65,12 @@ extension Keyspace {
   /// Gives up the runs of a key whose value is replaced or removed.
   package mutating func discardRuns(of key: UnsafeRawBufferPointer) {
     if runs.map.isEmpty { return }
-    let number = map.withElement(of: key) { element in
-      element.marks.kind == .string ? nil : CollectionValue.number(ofLarge: element.value)
-    }
-    guard case .some(.some(let number)) = number else { return }
+    discardRuns(of: map.find(key))
+  }
+
+  /// The same for the entry of such a key.
+  mutating func discardRuns(of entry: KeyEntry?) {
+    guard !runs.map.isEmpty, let number = entry?.collectionNumber else { return }
     changeRuns { $0.discard(number) }
     hasWaste = true
   }

@@ -26,7 +26,7 @@ extension Keyspace {
     guard edit.fits(least: Run.headBytes + 1) else { return nil }
     changes += 1
     let update = ByteMap.Update(modified: changes, deadline: nil, kind: nil, now: now)
-    note(map.resize(key, to: edit.newBytes, update) { edit.apply(to: $0) }, of: Array(key))
+    note(map.resize(key, to: edit.newBytes, update) { edit.apply(to: $0) }, of: key)
     return result
   }
 
@@ -60,7 +60,7 @@ extension Keyspace {
     let changed = map.resize(key, to: CollectionValue.headBytes, update) {
       $0.storeBytes(of: UInt64(newCount).littleEndian, toByteOffset: 1, as: UInt64.self)
     }
-    note(changed, of: Array(key))
+    note(changed, of: key)
     return (result, newCount)
   }
 

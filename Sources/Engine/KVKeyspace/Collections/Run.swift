@@ -64,6 +64,15 @@ package struct Run: Sendable {
     run.count >= headBytes ? Int(run[1]) | Int(run[2]) << 8 : 0
   }
 
+  /// The number of texts in bytes that have each after its length, like the fields of an entry.
+  package static func count(ofTexts texts: RunBytes) -> Int {
+    texts.withUnsafeBytes { bytes in
+      var (count, place) = (0, 0)
+      while place < bytes.count { (count, place) = (count + 1, part(bytes, at: place).upperBound) }
+      return count
+    }
+  }
+
   @inline(__always)
   package var count: Int { bytes.withUnsafeBytes { Self.count($0) } }
   package var flags: UInt8 {

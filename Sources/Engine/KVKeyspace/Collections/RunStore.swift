@@ -72,15 +72,13 @@ package struct RunStore: Sendable {
   /// Removes a run, and returns the number of its last change; 0: there was none.
   package mutating func take(_ key: [UInt8]) -> UInt64 { map.remove(key)?.modified ?? 0 }
 
-  /// The size of all runs of a collection in bytes; once it is above `max`, no more are counted.
-  package func bytes(of number: UInt64, max: Int = .max) -> Int {
-    var bytes = 0
-    _ = map.forEach(in: NameRange(start: Self.key(number), end: Self.key(number + 1)), after: nil) {
-      bytes += $0.key.count + $0.value.count
-      return bytes <= max
-    }
-    return bytes
+  /// The size of all runs of a collection in bytes.
+  package func bytes(of number: UInt64) -> Int {
+    max(0, bytes(below: Self.key(number &+ 1)) - bytes(below: Self.key(number)))
   }
+
+  /// The size of all runs whose keys are lower, in bytes.
+  func bytes(below key: [UInt8]) -> Int { key.withUnsafeBytes { map.bytes(below: $0) } }
 
   /// The key of a run. Number 0 is that of ``waste``.
   static func key(_ number: UInt64, _ order: UInt8? = nil, _ place: [UInt8] = []) -> [UInt8] {

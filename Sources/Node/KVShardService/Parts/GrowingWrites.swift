@@ -15,27 +15,35 @@ extension ProposedWrite {
     growing request: StoreRequest, of requester: Requester, _ machine: ShardGroupMachine,
     _ level: FeatureLevel, isRetaining: Bool
   ) {
+    if case .keyspace(let question) = request,
+      case .database(let one, .swap(let other)) = question.topic
+    {
+      self.init(request, for: requester, level)
+      growth = machine.growth(ofSwapping: one, other)
+      return
+    }
     guard let commands = request.keyedCommands, commands.mayAllocateMuch else { return nil }
-    var estimate = GrowthEstimate(isRetaining: isRetaining)
+    var estimate = GrowthEstimate(isRetaining: isRetaining, followsWrites: commands.createsData)
     var (request, requester) = (request, requester)
-    var (growth, answerBytes) = (0, 0)
+    var (growth, answerBytes, temporaryBytes) = (0, 0, 0)
     for (place, command) in commands.enumerated() {
-      if commands.createsData { estimate.add(command, machine) }
-      let answers = answerBytes + machine.longAnswerBytes(of: command)
+      estimate.add(command, machine)
+      let total = estimate.bytes + estimate.answerBytes + estimate.temporaryBytes
       if case .commands = request, place > 0,
-        estimate.bytes + answers > max(growth + answerBytes, Self.sharedGrowthMax)
+        total > max(growth + answerBytes + temporaryBytes, Self.sharedGrowthMax)
       {
         request = .commands(KeyedCommands(commands.prefix(place)))
         if !commands.isTouching { request = request.untouched }
         requester.omitted = UInt32(clamping: commands.count - place)
         break
       }
-      (growth, answerBytes) = (estimate.bytes, answers)
+      (growth, answerBytes) = (estimate.bytes, estimate.answerBytes)
+      temporaryBytes = estimate.temporaryBytes
     }
-    guard growth >= GrowthEstimate.bytesMin || answerBytes > 0 || requester.omitted > 0 else {
-      return nil
-    }
+    guard
+      growth >= GrowthEstimate.bytesMin || answerBytes + temporaryBytes > 0 || requester.omitted > 0
+    else { return nil }
     self.init(request, for: requester, level)
-    (self.growth, self.answerBytes) = (growth, answerBytes)
+    (self.growth, self.answerBytes, self.temporaryBytes) = (growth, answerBytes, temporaryBytes)
   }
 }

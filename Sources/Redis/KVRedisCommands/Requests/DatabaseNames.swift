@@ -36,6 +36,18 @@ package enum DatabaseNames {
     return (number, Array(name[(end + 1)...]))
   }
 
+  /// For a stored name in ``others``, the database whose ``names(of:)`` contain it, or 0 if those
+  /// of none do. `nil` for all other names.
+  package static func database(amongOthers name: UnsafeRawBufferPointer) -> Int? {
+    func digit(_ index: Int) -> Int? {
+      index < name.count && name[index] &- UInt8(ascii: "0") < 10 ? Int(name[index] & 15) : nil
+    }
+    guard name.starts(with: mark), let first = digit(mark.count) else { return nil }
+    let second = digit(mark.count + 1)
+    let (number, end) = second.map { (10 * first + $0, mark.count + 2) } ?? (first, mark.count + 1)
+    return first > 0 && number < count && end < name.count && name[end] == 0 ? number : 0
+  }
+
   /// Whether a key of database 0 with this name would be taken for one of another database, or for
   /// one of shardkv's own.
   package static func isReserved(_ name: [UInt8]) -> Bool {

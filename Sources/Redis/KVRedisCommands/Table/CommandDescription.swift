@@ -128,12 +128,10 @@ package final class CommandDescription: Sendable {
     case range, bit, fields
     /// The string that APPEND extends.
     case suffix
-    /// What the compressed strings in the payload of RESTORE expand to.
+    /// What the payload of RESTORE expands to.
     case payload
-    /// The size of that key.
-    case first, second
-    /// The sizes of all keys after the first.
-    case sum, largest, smallest
+    /// What the command takes from its other keys.
+    case copy
   }
 
   package struct Deprecation: Hashable, Sendable {

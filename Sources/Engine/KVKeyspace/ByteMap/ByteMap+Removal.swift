@@ -1,0 +1,105 @@
+import KVBasics
+
+extension ByteMap {
+  /// Removes a key and returns its marks; `nil`: the key does not exist.
+  package mutating func remove(_ key: [UInt8]) -> EntryMarks? { key.withUnsafeBytes { remove($0) } }
+
+  /// Removes a key and returns its marks; `nil`: the key does not exist.
+  mutating func remove(_ key: UnsafeRawBufferPointer) -> EntryMarks? {
+    guard let (marks, weight) = find(key).map({ ($0.marks, isWeighted ? Weight($0) : .zero) })
+    else { return nil }
+    remove(1, from: key, weight: weight)
+    return marks
+  }
+
+  /// Removes consecutive keys of a map without weights, a leaf at a time.
+  /// - Parameters:
+  ///   - first: a key of the map, in memory that stays valid.
+  ///   - count: how many keys are removed; the map must have so many from `first` on.
+  mutating func remove(_ count: Int, from first: UnsafeRawBufferPointer) {
+    let before = self
+    var left = count - remove(count, from: first, weight: .zero)
+    // How many of the next keys in the copy are gone already.
+    var skipped = count - left - 1
+    before.forEach(after: Array(first)) { element in
+      if skipped == 0, left > 0 {
+        skipped = remove(left, from: element.key, weight: .zero)
+        left -= skipped
+      }
+      skipped -= 1
+      return left > 0
+    }
+  }
+
+  /// Removes a key that exists, and those behind it in its leaf, up to `max` in all.
+  /// - Parameter weight: that of the removed entries.
+  /// - Returns: their number.
+  @discardableResult
+  @inline(__always)
+  private mutating func remove(_ max: Int, from key: UnsafeRawBufferPointer, weight: Weight) -> Int
+  {
+    let root = uniqueRoot()
+    let removed = Self.remove(max, from: key, in: root.view, weight: weight)
+    count -= removed.count
+    bytes -= removed.bytes
+    let view = root.view
+    if view.count == 0 {
+      self.root = nil
+    } else if !view.isLeaf, view.count == 1 {
+      self.root = view.child(0).takeUnretainedValue()
+    }
+    return removed.count
+  }
+
+  private static func remove(
+    _ max: Int, from key: UnsafeRawBufferPointer, in view: NodeView, weight: Weight
+  ) -> (count: Int, bytes: Int) {
+    guard !view.isLeaf else {
+      let place = view.locate(key)
+      invariant(place.isFound, "the key was not found in its leaf")
+      let range = place.index..<place.index + min(max, view.count - place.index)
+      let bytes = range.reduce(0) { $0 + view.key($1).key.count + view.key($1).value.count }
+      view.remove(range)
+      return (range.count, bytes)
+    }
+    let index = view.childIndex(key)
+    let child = uniqueChild(of: view, at: index)
+    let removed = remove(max, from: key, in: child, weight: weight)
+    if view.hasWeights { view.setWeight(index, view.weight(index) - weight) }
+    if child.count < TreeNode.countMin {
+      let first = Swift.max(0, min(index, view.count - 2))
+      join(childrenOf: view, at: first)
+      if view.hasWeights { weigh(childrenOf: view, at: first) }
+    }
+    return removed
+  }
+
+  /// Merges two neighbouring children of which one has become small, or distributes their entries
+  /// evenly.
+  private static func join(childrenOf parent: NodeView, at index: Int) {
+    invariant(
+      index + 1 < parent.count,
+      "a child is too small in a node with \(parent.count) children")
+    let left = uniqueChild(of: parent, at: index)
+    let right = uniqueChild(of: parent, at: index + 1)
+    let total = left.count + right.count
+    if total <= TreeNode.capacity * 3 / 4 {
+      left.append(from: right, 0..<right.count)
+      parent.remove(at: index + 1)
+      left.fit(fence: parent.fence(ofChild: index))
+      return
+    }
+    let half = total / 2
+    if left.count < half {
+      let moved = half - left.count
+      left.append(from: right, 0..<moved)
+      right.remove(0..<moved)
+    } else {
+      right.prepend(from: left, half..<left.count)
+      left.truncate(to: half)
+    }
+    parent.replaceKey(at: index + 1, with: bound(between: left, and: right))
+    left.fit(fence: parent.fence(ofChild: index))
+    right.fit(fence: parent.fence(ofChild: index + 1))
+  }
+}
