@@ -27,7 +27,7 @@ struct GRPCGateway: Sendable {
   private static let health: (serving: [UInt8], stopping: [UInt8], unknown: [UInt8]) = (
     [8, 1], [8, 2], [8, 3]
   )
-  /// The only field of that request names a service. As in etcd, only the whole node has a state.
+  /// As in etcd, only the whole node has a state.
   private static let unknownService: GRPCStatus = GRPCStatus(code: 5, "unknown service")
   /// Go's client gives a watch up at etcd's own text, which etcd only sends to clients that ask for
   /// it with `hasleader`. At this one it continues, perhaps at another node.
@@ -58,8 +58,7 @@ struct GRPCGateway: Sendable {
         case .call(let id): etcd.front.receive(message, for: id)
         case .authenticate(let from): authenticate(message, for: call, from: from, etcd, &http)
         case .health(let isWatch):
-          tellHealth(
-            to: call, isKnown: message.isEmpty, isWatch: isWatch, isDraining: etcd.isDraining)
+          checkHealth(message, for: call, isWatch: isWatch, isDraining: etcd.isDraining)
         case nil: break
         }
       case .requestsEnded(let call):
@@ -74,6 +73,18 @@ struct GRPCGateway: Sendable {
         etcd.cancel(id)
         calls[id] = nil
       }
+    }
+  }
+
+  private mutating func checkHealth(
+    _ message: [UInt8], for call: GRPCCallID, isWatch: Bool, isDraining: Bool
+  ) {
+    do {
+      let isKnown = try HealthCheckRequest(protobuf: message).service.isEmpty
+      tellHealth(to: call, isKnown: isKnown, isWatch: isWatch, isDraining: isDraining)
+    } catch {
+      purposes[call] = nil
+      port.finish(call, error.grpcStatus)
     }
   }
 
@@ -180,6 +191,14 @@ struct GRPCGateway: Sendable {
     }
     return true
   }
+}
+
+/// The request of both calls of gRPC's health service.
+private struct HealthCheckRequest: ProtobufMessage {
+  /// Empty: the whole node. Some clients send the empty name instead of leaving the field out.
+  var service: [UInt8] = []
+
+  mutating func code(_ fields: inout FieldCoder) { fields.bytes(1, "service", &service, as: .text) }
 }
 
 extension EtcdError {

@@ -244,10 +244,15 @@ def test_users_log_in_and_lose_their_streams_with_their_right(ports, secret):
       rpc.Client(address, nobody("auth/authenticate", name=name, password="sesame")["token"])
       for name in ("ada", "bob"))
     check = nobody.channel.unary_unary("/grpc.health.v1.Health/Check")
-    assert check(b"") == b"\x08\x01"
+    # No name, an empty one, and a field that a later version may have.
+    for message in (b"", b"\x0a\x00", b"\x10\x01", b"\x0a\x00\x1a\x02ab"):
+      assert check(message) == b"\x08\x01"
+    with pytest.raises(Exception, match="INVALID_ARGUMENT"):
+      check(b"\x0a\x04no")
     with pytest.raises(Exception, match="unknown service"):
       check(b"\x0a\x04nope")
-    assert next(nobody.channel.unary_stream("/grpc.health.v1.Health/Watch")(b"")) == b"\x08\x01"
+    watch = nobody.channel.unary_stream("/grpc.health.v1.Health/Watch")
+    assert next(watch(b"")) == next(watch(b"\x0a\x00\x10\x01")) == b"\x08\x01"
     assert "revision" not in Gateway(address)("cluster/member/list")["header"]
     control = etcdctl(address).plus("--user=ada:sesame")
     control.expect(0, "is healthy", "endpoint", "health", "--cluster")
