@@ -287,7 +287,10 @@ let package = Package(
       [
         target(
           "KVACL",
-          ["KVAccess", "KVBasics", "KVEtcdMessages", "KVRESP", "KVRedisCommands", "KVShardMap"]),
+          [
+            "KVAccess", "KVBasics", "KVEtcdMessages", "KVRDB", "KVRESP", "KVRedisCommands",
+            "KVShardMap",
+          ]),
         target("KVCommandList", ["KVRESP"], embedded: ["CommandList"]),
         target("KVLua", ["KVBasics", "KVRESP", "KVRedisCommands", "ShardKV"]),
         target("KVRDB", []),

@@ -58,7 +58,7 @@ extension Permissions {
 
   fileprivate func denial(of request: StoreRequest) -> Denial? {
     switch request {
-    case .commands(let commands): denial(of: commands, if: [])
+    case .commands(let commands): denial(ofImport: commands)
     case .multiExec(let transaction): denial(of: transaction.commands, if: transaction.conditions)
     case .nativeTransaction(let native):
       denial(of: native.transaction.commands, if: native.transaction.conditions)

@@ -48,6 +48,28 @@ struct RuleTests {
     #expect(denial?.object ?? [] == Array(refused.utf8))
   }
 
+  /// The first byte of a payload is its type: 1 a list, 4 a hash, 7 a module's value, 19 a stream,
+  /// and 24 a hash with deadlines.
+  @Test(arguments: [
+    ("-@dangerous", "RESTORE a 9 \u{1}", ""), ("-@dangerous", "RESTORE a 0 \u{13}", ""),
+    ("-@dangerous", "RESTORE b 0 \u{1}", "b"), ("-@dangerous %R~b", "RESTORE b 0 \u{1}", "b"),
+    ("-@dangerous db=0", "RESTORE \0db1\0a 0 \u{1}", "1"),
+    ("-@dangerous", "RESTORE a 0 \u{7}", "restore"), ("-@dangerous", "SORT a", "sort"),
+    ("-restore -@list", "RESTORE a 0 \u{1}", "rpush"), ("-restore -@list", "RESTORE a 0 \u{4}", ""),
+    ("-restore -del", "RESTORE a 0 \u{1}", "del"), ("-del", "RESTORE a 0 \u{1}", ""),
+    ("-restore -pexpireat", "RESTORE a 9 \u{1}", "pexpireat"),
+    ("-restore -pexpireat", "RESTORE a 0 \u{1}", ""),
+    ("-restore -hpexpireat", "RESTORE a 0 \u{18}", "hpexpireat"),
+    ("-restore -xgroup", "RESTORE a 0 \u{13}", "xgroup|create"),
+  ])
+  func anImportNeedsTheCommandsThatBuildItsValues(rules: String, line: String, refused: String)
+    throws
+  {
+    let command = try #require(KeyedCommand(Array(request(line))))
+    let denial = try read("+@all ~a \(rules)").denial(ofImport: [command])
+    #expect(denial?.object ?? [] == Array(refused.utf8))
+  }
+
   @Test(arguments: [
     ("+gte", "no command"), ("-@Danger", "no command"), ("+config|sett", "no command"),
     ("-select|1", "first argument"), ("%X~a", "must begin"), ("%~a", "must begin"),

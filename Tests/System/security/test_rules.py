@@ -211,6 +211,26 @@ def test_a_user_exports_its_database_and_loads_it_again(ports):
       assert [one.content for one in client.ask("MGET", "a", "\0a").content] == [b"%d" % number] * 2
 
 
+def test_a_user_imports_its_export_without_the_right_to_restore(ports):
+  users = (user("app", rules="db=1 ~* +@all -@dangerous")
+           + user("strings", rules="db=1 ~* +@all -@dangerous -@list"))
+  with Tenants(ports, users) as cluster:
+    client, cli = cluster.redis("app"), cluster.native("app")
+    client.ask_all([
+      ("SELECT", 1), ("SET", "S", 1), ("RPUSH", "L", 1, 2), ("PEXPIREAT", "L", 9 * 10**12),
+      ("SADD", "E", 1), ("ZADD", "Z", 1, 2), ("HSET", "H", 1, 2), ("HSET", "F", 1, 2),
+      ("HPEXPIREAT", "F", 9 * 10**12, "FIELDS", 1, 1), ("XADD", "X", 1, 1, 2),
+      ("XGROUP", "CREATE", "X", "group", 0)])
+    saved = cli("export", "--database", 1)
+    for form in ("jsonl", "resp"):
+      cli("export", "--database", 1, "--format", form, "keys")
+      assert client.ask("DEL", *"SLEZHFX").content == 7
+      cli.expect(0, "7 keys imported", "import", "keys")
+      assert cli("export", "--database", 1) == saved
+    cluster.native("strings").expect(64, "'rpush'", "import", "keys")
+    assert b"NOPERM" in client.ask("RESTORE", "copy", 0, client.ask("DUMP", "L").content).content
+
+
 def test_no_call_of_etcd_reaches_foreign_keys(cluster):
   shop, theirs = cluster.etcd("shop"), {"key": text("/bank/a")}
   lease = shop.grant(1000)
