@@ -444,8 +444,8 @@ let package = Package(
           [
             "KVBackup", "KVBasics", "KVClerk", "KVDataCommands", "KVJSON", "KVKeyFiles",
             "KVKeyspace", "KVRDB", "KVRESP", "KVRedisCommands", "KVRedisPort", "KVSessions",
-            "KVShardCommands", "KVShardMap", "KVSimulation", "KVStoreRequests", "KVTransfers",
-            "ShardKV", "shardkv-cli",
+            "KVShardCommands", "KVShardMap", "KVSimulation", "KVStoreRequests",
+            "KVTransferSimulation", "KVTransfers", "ShardKV", "shardkv-cli",
           ]),
       ]),
     // A node of the store as a value, with its services.

@@ -78,6 +78,9 @@ package final class Clients {
   /// These signals end a wait instead of the process.
   package func catchSignals(_ numbers: [Int32]) { host.catchSignals(numbers) }
 
+  /// Lets another thread end a wait.
+  package func watch(_ wakeup: Wakeup) { host.watch(wakeup) }
+
   /// The signals since the last call.
   package func takeSignals() -> [Int32] { host.takeSignals() }
 

@@ -8,9 +8,11 @@ import KVTransfers
 final class CommandHost: TransferHost {
   private let clients: Clients
   private var line: ProgressLine
+  private var output = BackgroundOutput()
 
   init(_ clients: Clients, _ line: ProgressLine = ProgressLine()) {
     (self.clients, self.line) = (clients, line)
+    clients.watch(output.wakeup)
   }
 
   var now: Moment { Loop.now() }
@@ -22,6 +24,13 @@ final class CommandHost: TransferHost {
   func turn(until deadline: UInt64) -> [Finished] {
     clients.turn(until: deadline).map { ($0.operation, $0.outcome) }
   }
+
+  func beginOutput(_ write: @escaping () throws(Failure) -> Void) { output.begin(write) }
+
+  func takeOutputResult() -> Result<Void, Failure>? { output.takeResult() }
+
+  /// Waits for an output that an interruption has left running.
+  func joinOutput() { output.join() }
 
   func takeInterruption() -> Bool { !clients.takeSignals().isEmpty }
 

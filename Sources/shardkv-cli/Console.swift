@@ -6,6 +6,12 @@ enum Console {
   static var isTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
   static var messagesAreOnTerminal: Bool { isatty(STDERR_FILENO) == 1 }
 
+  /// Whether a message would block, as after Ctrl-S or behind a pager.
+  static var messagesAreStalled: Bool {
+    var ready = pollfd(fd: STDERR_FILENO, events: Int16(POLLOUT), revents: 0)
+    return poll(&ready, 1, 0) == 0
+  }
+
   /// Ends the program if the output cannot be written.
   /// - Parameter effect: the change that the command has made, for the error message.
   static func data(_ bytes: [UInt8], after effect: String? = nil) {

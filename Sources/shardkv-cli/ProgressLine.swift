@@ -18,15 +18,16 @@ struct ProgressLine {
     self.isReported = isReported && !Console.messagesAreOnTerminal
   }
 
-  /// `now` is monotonic.
+  /// `now` is monotonic. Skips an update that would block, because open requests would time out.
   mutating func show(_ now: UInt64, _ text: () -> String) {
     if isRenewed, now >= next ?? 0 {
       next = now + Self.renewal
+      if Console.messagesAreStalled { return }
       isThere = true
       Console.progress(text())
     } else if isReported, now >= next ?? .max {
       next = now + Self.reportInterval
-      Console.message(text())
+      if !Console.messagesAreStalled { Console.message(text()) }
     } else if next == nil {
       next = now + Self.reportInterval
     }

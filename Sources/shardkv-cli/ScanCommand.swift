@@ -35,14 +35,14 @@ extension App {
     var walk = ClusterWalk(
       shardCount: client.configuration.layout.shardCount, prefix: prefix, database: try database(),
       detail: isWithValues ? .values : .keys)
-    try walk.run(client) { found, _ in
+    try walk.run(client) { found, _ throws(Failure) in
       var text = ""
       for entry in found.prefix(left) {
         text += isJSON ? entry.document.text : Self.line(entry)
         text += "\n"
       }
       left -= min(left, found.count)
-      if !text.isEmpty { Console.data(Array(text.utf8)) }
+      if !text.isEmpty { try client.write { [text] in Console.data(Array(text.utf8)) } }
       return left > 0
     }
     return .done

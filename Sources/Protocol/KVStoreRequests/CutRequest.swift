@@ -12,7 +12,8 @@ package struct CutRequest: Equatable, Sendable {
     case capture(pause: UInt64)
     /// To the node with the state: add these writes. Then it answers ``BackupQuestion``s.
     case complete([PendingWrites])
-    /// To that node: the backup still needs the state.
+    /// To that node: the backup still needs the state. Without a cut, the ticket is that of a
+    /// ``BackupQuestion``, and a released node ignores it.
     case keep
     /// End the pause, and drop the state.
     case release

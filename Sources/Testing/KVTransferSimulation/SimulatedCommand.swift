@@ -9,15 +9,21 @@ import KVTransfers
 final class SimulatedCommand: TransferHost {
   /// Runs before each wait.
   var disturb: (SimulatedCommand) -> Void = { _ in }
+  /// The milliseconds that the reader of its output needs for the next write.
+  var outputDelay: () -> Int = { 0 }
   var isInterrupted = false
   private(set) var isKilled = false
   private(set) var messages: [String] = []
+  /// How often a node has answered that it no longer holds a shard.
+  private(set) var lostShards = 0
 
   private let world: TransferWorld
   private let client: SimulatedCluster.Client
   private var finished: [Finished] = []
   private var count: UInt64 = 0
   private var writes: Set<OperationID> = []
+  /// The result of the running output, and the simulator's time at which it ends.
+  private var output: (result: Result<Void, Failure>, endsAt: UInt64)?
 
   init(_ world: TransferWorld) { (self.world, client) = (world, world.lab.cluster.addClient()) }
 
@@ -53,10 +59,22 @@ final class SimulatedCommand: TransferHost {
       if simulator.now > limit { simulator.fail(.noProgress, "a command waits for nothing") }
       guard !isKilled, simulator.failure == nil else { throw Failure(.interrupted, "killed") }
       simulator.run(until: simulator.now + 500_000)
-    } while finished.isEmpty && !isInterrupted && now.monotonic < deadline
+    } while finished.isEmpty && !isInterrupted && !hasOutputEnded && now.monotonic < deadline
     defer { finished = [] }
     writes.subtract(finished.map(\.operation))
+    lostShards += finished.count { (try? $0.outcome.storeResult().get()) == .backup(.lost) }
     return finished
+  }
+
+  private var hasOutputEnded: Bool { output.map { simulator.now >= $0.endsAt } ?? false }
+
+  func beginOutput(_ write: @escaping () throws(Failure) -> Void) {
+    let delay = UInt64(outputDelay()) * nanosecondsPerMillisecond
+    output = (Result(catching: write), simulator.now + delay)
+  }
+
+  func takeOutputResult() -> Result<Void, Failure>? {
+    hasOutputEnded ? output.take()?.result : nil
   }
 
   func takeInterruption() -> Bool {

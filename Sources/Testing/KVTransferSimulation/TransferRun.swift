@@ -35,6 +35,10 @@ package final class TransferRun {
         return ["MSET"] + Self.counters.flatMap { [$0, "\(number)"] }
       }
       try source.change(keys: 60)
+      // Only some seeds, because a minute of a cluster takes long.
+      if seed % 3 == 0 {
+        try SlowCopy.allCases[Int(seed / 3 % UInt64(SlowCopy.allCases.count))].run(in: source)
+      }
       try exportAndImport(source)
       try backUpAndRestore(source)
     } catch {

@@ -23,10 +23,7 @@ extension TransferWorld {
     var problem = "interrupted"
     for attempt in 0..<Self.attempts.all {
       lab.simulator.trace("\(name) begins")
-      let command = SimulatedCommand(self)
-      let client = TransferClient(
-        command, try lab.query(), timeout: 5_000 * nanosecondsPerMillisecond,
-        patience: 20_000 * nanosecondsPerMillisecond, bugs: lab.settings.bugs)
+      let (client, command) = try startCommand()
       let isDisturbed = attempt < Self.attempts.disturbed
       if isDisturbed { plan(for: command, flushes) }
       var value: Value?
@@ -48,10 +45,23 @@ extension TransferWorld {
     throw LabFailure("\(name) does not succeed without faults: \(problem)")
   }
 
+  func startCommand() throws -> (TransferClient, SimulatedCommand) {
+    let command = SimulatedCommand(self)
+    let client = TransferClient(
+      command, try lab.query(), timeout: 5_000 * nanosecondsPerMillisecond,
+      patience: 20_000 * nanosecondsPerMillisecond, bugs: lab.settings.bugs)
+    return (client, command)
+  }
+
   /// Besides the faults at random times, some hit the command at random steps, however fast it is.
   private func plan(for command: SimulatedCommand, _ flushes: Flushes) {
     beginFaults()
     let steps = [20, 60, 300][random.next(in: 0..<3)]
+    if random.chance(0.3) {
+      var reader = SlowReader(
+        seed: random.next(), pauseMilliseconds: random.next(in: 1_000...12_000))
+      command.outputDelay = { reader.nextDelay() }
+    }
     var budget = 4
     command.disturb = { [unowned self] command in
       if command.isStoring, random.chance(0.1) { writeOnce() }

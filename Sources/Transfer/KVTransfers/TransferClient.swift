@@ -1,3 +1,4 @@
+import KVBackup
 import KVBasics
 import KVClerk
 import KVShardMap
@@ -10,9 +11,14 @@ package protocol TransferHost: AnyObject {
 
   var now: Moment { get }
   func submit(_ operation: ClerkOperation, timeout: UInt64) -> OperationID
-  /// Waits for outcomes or an interruption, at most until the deadline. Throws if the simulator
-  /// has killed the process.
+  /// Waits for outcomes, the end of an output or an interruption, at most until the deadline.
+  /// Throws if the simulator has killed the process.
   func turn(until deadline: UInt64) throws(Failure) -> [Finished]
+  /// Begins to write to a file or a pipe, which may block for any time. Turns go on meanwhile.
+  /// There is one such output at a time.
+  func beginOutput(_ write: @escaping () throws(Failure) -> Void)
+  /// How that output has ended; `nil`: it has not ended yet.
+  func takeOutputResult() -> Result<Void, Failure>?
   /// Whether the user has interrupted the command since the last call.
   func takeInterruption() -> Bool
   /// A number that no other call has returned, in any process.
@@ -38,6 +44,9 @@ package final class TransferClient {
   package private(set) var configuration: Configuration
   /// Outcomes that have arrived while others were awaited.
   private var unclaimed: [TransferHost.Finished] = []
+  private var keepTimer: KeepTimer
+  /// Open requests of ``keep(_:)``, whose outcomes are discarded.
+  private var keeps: Set<OperationID> = []
 
   package init(
     _ host: any TransferHost, _ configuration: Configuration, timeout: UInt64, patience: UInt64,
@@ -45,6 +54,7 @@ package final class TransferClient {
   ) {
     (self.host, self.configuration) = (host, configuration)
     (self.timeout, self.patience, self.bugs) = (timeout, patience, bugs)
+    keepTimer = KeepTimer(now: host.now.monotonic)
   }
 
   var now: UInt64 { host.now.monotonic }
@@ -53,7 +63,39 @@ package final class TransferClient {
   /// See ``TransferHost/turn(until:)``.
   func turn(until deadline: UInt64) throws(Failure) -> [TransferHost.Finished] {
     defer { unclaimed = [] }
-    return unclaimed.isEmpty ? try host.turn(until: deadline) : unclaimed
+    return unclaimed.isEmpty ? try newOutcomes(until: deadline) : unclaimed
+  }
+
+  private func newOutcomes(until deadline: UInt64) throws(Failure) -> [TransferHost.Finished] {
+    try host.turn(until: deadline).filter { keeps.remove($0.operation) == nil }
+  }
+
+  /// Sends the requests that let nodes keep their states, if these are due.
+  /// - Returns: when they are due again.
+  @discardableResult
+  func keep(_ operations: () -> [ClerkOperation]) -> UInt64 {
+    if keepTimer.fire(now: now) {
+      for operation in operations() {
+        keeps.insert(host.submit(operation, timeout: Self.roundTimeout))
+      }
+    }
+    return keepTimer.deadline
+  }
+
+  /// Writes to a file or a pipe, however long that takes. Meanwhile open requests get their
+  /// replies, so that a slow reader does not look like a silent node.
+  /// - Parameter operations: see ``keep(_:)``.
+  /// - Throws: the error of `output`. If the user interrupts, `output` may still be running.
+  package func write(
+    keeping operations: () -> [ClerkOperation] = { [] },
+    _ output: @escaping () throws(Failure) -> Void
+  ) throws(Failure) {
+    host.beginOutput(output)
+    while true {
+      if let result = host.takeOutputResult() { return try result.get() }
+      try checkInterruption()
+      unclaimed += try newOutcomes(until: keep(operations))
+    }
   }
 
   func checkInterruption() throws(Failure) {
@@ -63,7 +105,7 @@ package final class TransferClient {
   /// Waits until this time. Throws if the user interrupts.
   package func pause(until deadline: UInt64) throws(Failure) {
     repeat {
-      unclaimed += try host.turn(until: deadline)
+      unclaimed += try newOutcomes(until: deadline)
       try checkInterruption()
     } while now < deadline
   }
@@ -76,7 +118,7 @@ package final class TransferClient {
     var open = Set(ids)
     var found: [OperationID: ClerkOutcome] = [:]
     while !open.isEmpty {
-      for end in try host.turn(until: .max) {
+      for end in try newOutcomes(until: .max) {
         if open.remove(end.operation) == nil {
           unclaimed.append(end)
         } else {

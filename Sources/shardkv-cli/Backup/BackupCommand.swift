@@ -51,7 +51,7 @@ let backupCommand = Command(
     and names damaged files. 'backup list' shows the backups in a folder, the newest last.
     Examples: shardkv-cli backup /backups/monday
               shardkv-cli backup /backups/monday --incremental
-              shardkv-cli backup - | ssh store 'cat > monday.tar'
+              shardkv-cli backup - --one-moment | ssh store 'cat > monday.tar'
               shardkv-cli backup verify /backups/monday --compare
               shardkv-cli backup list /backups
     More: docs/guides/backups.md
@@ -101,6 +101,7 @@ extension App {
       }
     } catch {
       if case .folder(let folder) = output {
+        host.joinOutput()
         folder.discard()
         let advice = error.code == .usage ? "" : ": try again"
         throw Failure(

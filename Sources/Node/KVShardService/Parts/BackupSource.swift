@@ -121,7 +121,9 @@ struct BackupSource: Sendable {
     case .complete(let pending):
       let isIgnored = bugs.contains(.cutsWithoutDecisions)
       return cuts.complete(ticket, with: isIgnored ? [] : pending, now: now)
-    case .keep: return cuts.keep(ticket, now: now)
+    case .keep:
+      shards.keep(ticket, now: now)
+      return cuts.keep(ticket, now: now)
     case .release:
       pause?.end(ticket, now: now)
       cuts.release(ticket)

@@ -17,6 +17,7 @@ struct ClientTransfer: Sendable {
     /// Stands before and after the file, whose length is not known in advance.
     let mark: [UInt8]
     var file: CutStream
+    var keepTimer: KeepTimer
     var hasBegun: Bool = false
     /// The operations of the present round, and their outcomes so far.
     var round: [OperationID] = []
@@ -44,7 +45,7 @@ struct ClientTransfer: Sendable {
     }
     let file: CutStream = CutStream(
       .redis, hasKeys: options.wantsKeys, patience: Self.patience, seed: random.next(), now: now)
-    active = [Active(requester: requester, mark: mark, file: file)]
+    active = [Active(requester: requester, mark: mark, file: file, keepTimer: KeepTimer(now: now))]
     return nil
   }
 
@@ -69,7 +70,8 @@ struct ClientTransfer: Sendable {
     }
     let isOver = takesPart == nil || warning != nil || one.file.isDone
     let deadline = now.monotonic + CutStream.timeout
-    for operation in one.file.takeReleases(isOver: isOver) {
+    let keeps = !isOver && one.keepTimer.fire(now: now.monotonic) ? one.file.keeps : []
+    for operation in one.file.takeReleases(isOver: isOver) + keeps {
       clerk.submit(operation, for: .nobody, deadline: deadline, now: now)
     }
     if !isOver, takesPart == true {

@@ -13,8 +13,8 @@ struct HeldShards: Sendable {
   /// The most shards at a time. Few, because everything that changes in the meantime is in memory
   /// twice. Each cut may have as many besides, since it keeps its shards anyway.
   static let countMax = 4
-  /// A shard is dropped after so long without a request. The time is long, because a backup that
-  /// writes over a slow network asks rarely.
+  /// A shard is dropped after so long without a request for a piece or to ``keep(_:now:)`` it. The
+  /// time is long, because released command lines send nothing while they write.
   static let idleNanoseconds = 60_000 * nanosecondsPerMillisecond
   /// While memory is low, a shard is held only as long as that costs little: for so many entries,
   /// and so long without a request.
@@ -122,6 +122,14 @@ struct HeldShards: Sendable {
         question: question, shard: shard, state: state, census: census, head: head,
         entryCount: entryCount, usedAt: now))
     return answer(question, of: shard, now: now) ?? .lost
+  }
+
+  /// Postpones the expiry of the shard with this ticket, or of all shards of the cut with it.
+  mutating func keep(_ ticket: UInt64, now: UInt64) {
+    for index in held.indices
+    where held[index].question.ticket == ticket || held[index].question.cut == ticket {
+      held[index].usedAt = now
+    }
   }
 
   /// Drops the shards of a cut that its backup has given up.

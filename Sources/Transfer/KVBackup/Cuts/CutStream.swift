@@ -13,8 +13,6 @@ import KVStoreRequests
 package struct CutStream: Sendable {
   /// The time limit for the requests of a round, which is enough for an election.
   package static let timeout: UInt64 = 3_000 * nanosecondsPerMillisecond
-  /// How often nodes are told that their states are still needed.
-  private static let keepInterval: UInt64 = 10_000 * nanosecondsPerMillisecond
   private static let retryPause: UInt64 = 100 * nanosecondsPerMillisecond
 
   private enum Stage: Sendable {
@@ -38,7 +36,6 @@ package struct CutStream: Sendable {
   /// The first failure since the last progress. The time before it does not count, because the
   /// caller itself may have been paused.
   private var failingSince: UInt64?
-  private var keptAt: UInt64
   /// When the next round may begin.
   package private(set) var notBefore: UInt64 = 0
   /// The number of keys so far.
@@ -60,7 +57,7 @@ package struct CutStream: Sendable {
   package init(
     _ dialect: RDBDialect?, hasKeys: Bool = true, patience: UInt64, seed: UInt64, now: UInt64
   ) {
-    (self.dialect, self.patience, keptAt) = (dialect, patience, now)
+    (self.dialect, self.patience) = (dialect, patience)
     random = SeededGenerator(seed: seed)
     policy = CutPolicy(patience: patience, isPartial: false, now: now)
     stage = hasKeys ? .cut(nil) : .functions
@@ -100,14 +97,15 @@ package struct CutStream: Sendable {
       guard let cut else { return [] }
       var question: BackupQuestion = BackupQuestion(ticket: ticket, after: after, cut: cut.ticket)
       (question.dialect, question.wantsProof) = (dialect, unchecked.last != shard.index)
-      let piece: ClerkOperation = .redisAt(
-        address: cut.holders[shard.index], shard, work: StoreRequest.backup(question).encoded())
-      guard now >= keptAt + Self.keepInterval else { return [piece] }
-      keptAt = now
-      return [piece] + cut.operations(.keep)
+      let work = StoreRequest.backup(question).encoded()
+      return [.redisAt(address: cut.holders[shard.index], shard, work: work)]
     case .done: return []
     }
   }
+
+  /// Requests that let nodes keep their states. The caller sends them whenever a ``KeepTimer``
+  /// fires, also while its reader takes no bytes. Nobody needs their outcomes.
+  package var keeps: [ClerkOperation] { isDone ? [] : cut?.operations(.keep) ?? [] }
 
   /// Requests that let nodes drop states. Nobody needs their outcomes.
   /// - Parameter isOver: whether the transfer is done or given up.

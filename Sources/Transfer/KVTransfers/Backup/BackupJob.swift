@@ -8,11 +8,9 @@ import KVWire
 package struct BackupJob {
   package enum Consistency { case oneMoment, oneMomentIfPossible, shardByShard }
 
-  /// Stores a file of the backup, in the place of an earlier one with the same name.
+  /// Stores a file of the backup, in the place of an earlier one with the same name. It may
+  /// run in another thread.
   package typealias Writer = (_ name: String, _ bytes: [UInt8]) throws(Failure) -> Void
-
-  /// How often the nodes are told that a cut is still needed, in nanoseconds.
-  private static let reminderPause = 5_000 * nanosecondsPerMillisecond
 
   package var consistency = Consistency.oneMomentIfPossible
   /// The backups that this one continues; `nil`: it is a full one.
@@ -123,14 +121,8 @@ package struct BackupJob {
     }
     var waiting: [OperationID: ShardID] = [:]
     var refresh: OperationID?
-    var remindAt = client.now + Self.reminderPause
     while !run.isDone, run.lossOfCut == nil {
-      if client.now >= remindAt {
-        remindAt = client.now + Self.reminderPause
-        for operation in cut?.operations(.keep) ?? [] {
-          _ = host.submit(operation, timeout: BackupRun.questionNanoseconds)
-        }
-      }
+      let keepAt = client.keep { run.keeps }
       for question in try run.takeQuestions(now: client.now) {
         let operation = ClerkOperation.redisAt(
           address: question.address, question.shard, work: question.request.encoded())
@@ -141,19 +133,25 @@ package struct BackupJob {
       if run.wantsConfiguration, refresh == nil {
         refresh = host.submit(.query(nil), timeout: client.timeout)
       }
-      for end in try client.turn(until: run.deadline) {
+      for end in try client.turn(until: min(run.deadline, keepAt)) {
         if end.operation == refresh {
           refresh = nil
           client.learn(end.outcome)
           run.learn(client.configuration)
         } else if let shard = waiting.removeValue(forKey: end.operation) {
           let parts = try run.take(end.outcome, of: shard, now: client.now)
-          for (name, bytes) in parts { try write(name, bytes) }
+          for (name, bytes) in parts { try store(name, bytes, of: &run) }
         }
       }
       try client.checkInterruption()
       host.show { "\(sized(run.bytes)) read, \(fixed(run.share * 100, 0)) % of the shards" }
     }
     return run
+  }
+
+  private func store(_ name: String, _ bytes: [UInt8], of run: inout BackupRun) throws(Failure) {
+    let began = client.now
+    try client.write(keeping: { run.keeps }, { () throws(Failure) in try write(name, bytes) })
+    run.excuse(nanoseconds: client.now - began)
   }
 }

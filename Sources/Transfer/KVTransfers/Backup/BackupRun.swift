@@ -97,6 +97,14 @@ struct BackupRun {
     return max(paidUntil, next)
   }
 
+  /// The requests that let replicas keep the states that are not read yet.
+  var keeps: [ClerkOperation] { cut?.operations(.keep) ?? fetches.compactMap(\.fetch.keep) }
+
+  /// Does not count this time against failing shards, because they were not asked during it.
+  mutating func excuse(nanoseconds: UInt64) {
+    for index in fetches.indices { fetches[index].failingSince? += nanoseconds }
+  }
+
   mutating func note(_ address: String, leads: Bool, applied: UInt64) {
     choice.note(address, leads: leads)
     choice.note(address, applied: applied)

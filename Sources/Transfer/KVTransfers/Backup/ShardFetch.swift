@@ -1,5 +1,6 @@
 import KVBackup
 import KVBasics
+import KVClerk
 import KVShardMap
 import KVStoreRequests
 
@@ -74,6 +75,13 @@ struct ShardFetch {
   }
 
   var request: StoreRequest? { question.map { .backup($0) } }
+
+  /// The request that lets the replica keep the shard; `nil`: no replica is in use.
+  var keep: ClerkOperation? {
+    guard let replica, let question else { return nil }
+    let work = CutRequest(ticket: question.ticket, .keep).encoded()
+    return .redisAt(address: replica, shard, work: work)
+  }
 
   /// Throws if the piece cannot be read, or if it is the last and the shard differs from its proof.
   mutating func take(_ piece: BackupPiece) throws(Failure) -> Progress {

@@ -16,10 +16,11 @@ package struct ExportJob {
   package private(set) var lastDatabase = 0
 
   private let client: TransferClient
-  private let write: ([UInt8]) throws(Failure) -> Void
+  private let output: ([UInt8]) throws(Failure) -> Void
 
+  /// - Parameter write: appends bytes to the file. It may run in another thread.
   package init(_ client: TransferClient, write: @escaping ([UInt8]) throws(Failure) -> Void) {
-    (self.client, self.write) = (client, write)
+    (self.client, output) = (client, write)
   }
 
   /// Writes lines or commands.
@@ -60,7 +61,8 @@ package struct ExportJob {
     var stream = makeStream(dialect)
     defer { try? client.release(stream.takeReleases(isOver: true)) }
     while !stream.isDone {
-      try write(stream.take(nextRound(&stream), now: client.now))
+      let bytes = try stream.take(nextRound(&stream), now: client.now)
+      try write(bytes, of: stream)
       keys = stream.keys
       show(stream.share)
     }
@@ -101,7 +103,7 @@ package struct ExportJob {
       }
       let isLast = stream.doneCount > done.shards
       let found = try records.take(piece, isLast: isLast, clock: stream.clock)
-      try add(found, format)
+      try add(found, format, of: stream)
       if isLast {
         done = Progress(shards: stream.doneCount, unchecked: stream.unchecked)
       } else {
@@ -123,18 +125,25 @@ package struct ExportJob {
       try client.refreshConfiguration()
       try client.pause(until: stream.notBefore)
     }
+    client.keep { stream.keeps }
     let round = stream.nextRound(client.configuration, now: client.now)
     return try client.outcomes(of: round, timeout: CutStream.timeout)
   }
 
-  private mutating func add(_ found: [StoredKey], _ format: DumpFormat, base: Int = 0)
-    throws(Failure)
-  {
+  private mutating func add(
+    _ found: [StoredKey], _ format: DumpFormat, base: Int = 0, of stream: CutStream? = nil
+  ) throws(Failure) {
     let whole = found.filter { !$0.isTooLarge }
     keys += whole.count
     leftOut.keys += found.count - whole.count
     if format == .resp { lastDatabase = whole.reduce(lastDatabase) { max($0, $1.database) } }
-    try write(format.bytes(whole, base: base))
+    try write(format.bytes(whole, base: base), of: stream)
+  }
+
+  /// - Parameter stream: the one whose states the nodes must keep meanwhile.
+  private func write(_ bytes: [UInt8], of stream: CutStream? = nil) throws(Failure) {
+    if bytes.isEmpty { return }
+    try client.write(keeping: { stream?.keeps ?? [] }, { () throws(Failure) in try output(bytes) })
   }
 
   private func show(_ share: Double) {
