@@ -40,7 +40,8 @@ let exportCommand = Command(
     fields of hashes have deadlines, only Redis 7.4 and later do, and Valkey 9 needs rdb-valkey.
     FILE appears when it is complete, and only its owner can read it. Clients may keep writing: FILE
     shows one moment, or a warning says why not. Without FILE, and with --prefix or --database, each
-    key in jsonl and resp has a value that it had at some time during the export.
+    key in jsonl and resp has a value that it had at some time during the export, and a message says
+    so. A warning says if no key matches these two options.
     Examples: shardkv-cli export backup.jsonl
               shardkv-cli export --format resp | redis-cli --pipe
               shardkv-cli export --format rdb dump.rdb
@@ -90,6 +91,15 @@ extension App {
     }
     if file != nil { Console.message("\(counted(job.keys)) exported to \(path)") }
     let (leftOut, librariesLeftOut) = job.leftOut
+    let filter = KeyFilter(prefix: prefix, database: database)
+    if job.keys + leftOut == 0, !filter.isEmpty {
+      let advice = database == nil ? " For another database, add --database." : ""
+      Console.message("Warning: the cluster has no key \(filter).\(advice)")
+    } else if job.keys > 1, format != nil, file == nil || !filter.isEmpty {
+      Console.message(
+        "This export does not show one moment, so it can contain a part of a transaction. Only an "
+          + "export of all keys to a FILE, an RDB file and a backup do.")
+    }
     if case let last = job.lastDatabase, last > 0 {
       Console.message(
         "The commands select databases up to \(last). A server without them, such as a Redis "

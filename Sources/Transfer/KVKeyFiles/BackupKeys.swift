@@ -1,4 +1,5 @@
 import KVBackup
+import KVRedisCommands
 import KVShardMap
 
 /// A source of keys. The order is always the same, so that an interrupted restore can continue.
@@ -73,5 +74,16 @@ package struct BackupKeys: RestoreSource {
     guard !lanes.isEmpty, let part = try lanes[turn].entries?.nextPart() else { return nil }
     bytesRead += part.count
     return part
+  }
+
+  /// Reads all remaining keys, and returns the sorted numbers of the databases in which a name has
+  /// this prefix.
+  package mutating func databases(withPrefix prefix: [UInt8]) throws(BackupFault) -> [Int] {
+    var found: Set<Int> = []
+    while let key = try next()?.key {
+      let (database, name) = DatabaseNames.split(key)
+      if name.starts(with: prefix), !DatabaseNames.isReserved(name) { found.insert(database) }
+    }
+    return found.sorted()
   }
 }

@@ -39,6 +39,11 @@ extension App {
         "The last changes of \(shards(older.map(\.shard))) may be missing, because their group has "
           + "no leader. They are as of \(time) or later.")
     }
+    if !backup.isOfOneMoment {
+      lines.append(
+        "This backup does not show one moment: its shards were saved one after the other, so it "
+          + "can contain a part of a transaction.")
+    }
     if backup.mixesMoments {
       lines.append(
         "This backup started again and mixes two moments, so it can contain a part of a "

@@ -6,6 +6,7 @@ import KVClient
 import KVEtcdMessages
 import KVJSON
 import KVKeyFiles
+import KVRedisCommands
 import KVShardMap
 import KVTransfers
 
@@ -16,8 +17,11 @@ let restoreCommand = Command(
     Flag(
       "prefix", value: "PREFIX",
       help:
-        "Restore only keys with this prefix ('': all keys). The cluster may have keys, and "
-        + "keeps them."),
+        "Restore only keys with this prefix, of database 0 or of --database ('' alone: all keys of "
+        + "all databases). The cluster may have keys, and keeps them."),
+    Flag(
+      "database", value: "N", variable: "",
+      help: "Restore only keys of this database. The cluster may have keys, and keeps them."),
     Flag(
       "only-shards", value: "NUMBERS",
       help:
@@ -33,8 +37,8 @@ let restoreCommand = Command(
     Flag(
       "overwrite",
       help:
-        "With --prefix, --only-shards or --only-namespace: replace existing keys, except those "
-        + "that clients change meanwhile."),
+        "With --prefix, --database, --only-shards or --only-namespace: replace existing keys, "
+        + "except those that clients change meanwhile."),
     Flag("rate", value: "BYTES", help: "Store at most this much per second, such as 50MiB."),
     Flag(
       "progress", value: "DIR",
@@ -46,10 +50,12 @@ let restoreCommand = Command(
     input. Keys get back their values, versions and deadlines. Expired keys are skipped. The cluster
     may have other groups and another number of shards. Unless only a part is restored, it must be
     empty. The whole backup is checked before the first key is stored. The folder of an incremental
-    backup restores the state at that backup.
+    backup restores the state at that backup. The command says if the backup does not show one
+    moment, and warns if none of its keys matches --prefix, --database and --only-shards.
     If the restore is interrupted, run the same command again: it continues where it stopped.
     Examples: shardkv-cli restore /backups/monday
               shardkv-cli restore /backups/week --until 2026-12-20T14:02Z
+              shardkv-cli restore /backups/monday --database 3
               shardkv-cli restore monday.tar --prefix user: --overwrite --rate 20MiB
     More: docs/guides/backups.md
     """)
@@ -60,13 +66,14 @@ extension App {
     let rate = try parsed.integer("rate") ?? 0
     let shards = try parsed["only-shards"].map { try Self.shardNumbers($0) }
     let namespace = try onlyNamespace()
-    let isPartial = parsed.isGiven("prefix") || shards != nil || namespace != nil
-    let prefix = isPartial ? Array((parsed["prefix"] ?? "").utf8) : nil
+    let filter = KeyFilter(prefix: Array((parsed["prefix"] ?? "").utf8), database: try database())
+    let isPartial = parsed.isGiven("prefix") || !filter.isEmpty || shards != nil || namespace != nil
+    let prefix = isPartial ? DatabaseNames.prefix(filter.database ?? 0) + filter.prefix : nil
     let isReplacing = parsed.isOn("overwrite")
     if isReplacing, prefix == nil {
       throw UsageError(
-        "--overwrite needs --prefix, --only-shards or --only-namespace: without them the cluster "
-          + "must be empty")
+        "--overwrite needs --prefix, --database, --only-shards or --only-namespace: without them "
+          + "the cluster must be empty")
     }
     let chain = try backupToRestore(parsed.operands[0])
     let host = CommandHost(clients, ProgressLine(isReported: true))
@@ -83,7 +90,7 @@ extension App {
 
     var name = RestoreName(
       backup: chain.newest.backup, cluster: cluster, prefix: prefix, isReplacing: isReplacing)
-    (name.shards, name.only) = (shards, namespace?.key)
+    (name.shards, name.only, name.isOfDatabaseZero) = (shards, namespace?.key, filter.database == 0)
     name.damagedShards = check.faults.map(\.shard)
     name.skippedKeys = isReplacing ? check.unfinishedNamespaces : []
     var job = RestoreJob(client, name, try ProgressFile(name, in: parsed["progress"]))
@@ -95,15 +102,33 @@ extension App {
     {
       Console.message(remark)
     }
+    if result.totals.keys == 0, !result.isInterrupted, !filter.isEmpty || shards != nil {
+      try warnOfNoMatch(filter, in: BackupKeys(chain, without: name.damagedShards))
+    }
     if namespace != nil, result.totals.kept > 0 {
       throw Failure(.no, "the cluster already has this namespace: add --overwrite to replace it")
     }
     return report(result)
   }
 
+  /// Names the databases in which the prefix would match, because a wrong one is the usual cause.
+  private func warnOfNoMatch(_ filter: KeyFilter, in backup: BackupKeys) throws(Failure) {
+    let shards = parsed["only-shards"].map { " in the shards \($0)" } ?? ""
+    Console.message("Warning: the backup has no key\(filter.isEmpty ? "" : " \(filter)")\(shards).")
+    if filter.isEmpty { return }
+    var keys = backup
+    let others = try Self.reading { () throws(BackupFault) in
+      try keys.databases(withPrefix: filter.prefix).filter { $0 != filter.database ?? 0 }
+    }
+    if others.isEmpty { return }
+    Console.message(
+      "These databases have \(filter.prefix.isEmpty ? "keys" : "keys with that prefix"): "
+        + "\(others.map { "\($0)" }.joined(separator: ", ")). Choose one with --database.")
+  }
+
   private func onlyNamespace() throws(UsageError) -> NamespaceName? {
     guard let text = parsed["only-namespace"] else { return nil }
-    for flag in ["prefix", "only-shards"] where parsed.isGiven(flag) {
+    for flag in ["prefix", "database", "only-shards"] where parsed.isGiven(flag) {
       throw UsageError("--only-namespace and --\(flag) exclude each other")
     }
     guard let name = NamespaceName(trimmed(text).utf8) else {
@@ -175,8 +200,8 @@ extension App {
     let omitted =
       scripts == 1
       ? "1 script or library of functions was" : "\(grouped(scripts)) scripts and libraries were"
-    return "\(omitted) not restored, because --prefix and --only-shards restore only keys. Load "
-      + "what the cluster lacks with SCRIPT LOAD and FUNCTION LOAD."
+    return "\(omitted) not restored, because --prefix, --database and --only-shards restore only "
+      + "keys. Load what the cluster lacks with SCRIPT LOAD and FUNCTION LOAD."
   }
 
   static func reading<Result>(_ body: () throws(BackupFault) -> Result) throws(Failure) -> Result {

@@ -56,6 +56,58 @@ def test_the_state_before_a_flush_is_restored(store):
     assert client.keys() == [b"monday"]
 
 
+def test_one_database_is_restored(store):
+  clients = [ours(store, db=number) for number in (0, 1, 10)]
+  for client in clients:
+    client.mset({"job:1": "old", "other": "old"})
+  put_etcd_keys(store, {"/key": b"old"})
+  store.patient("backup", "backup")
+  put_etcd_keys(store, {"/key": b"new"})
+  clients[0].flushall()
+  namespace = etcd_keys(store)
+  command = restore(store).plus("backup")
+  for words, counts in (("--database 1 --prefix job:", [0, 1, 0]), ("--database 1", [0, 2, 0]),
+                        ("--database 0 --overwrite", [2, 2, 0])):
+    assert "Warning" not in command.expect(0, "restored in", *words.split())
+    assert [client.dbsize() for client in clients] == counts
+  assert etcd_keys(store) == namespace
+  clients[1].set("other", "new")
+  command.expect(0, "2 existing keys kept", "--database", 1)
+  command("--database", 1, "--overwrite")
+  assert clients[1].get("other") == b"old"
+  for words in ("--database 16", "--database 1 --database 2", "--database 1 --only-namespace a"):
+    command.expect(64, "database", *words.split())
+
+
+def test_a_filter_that_matches_nothing_is_reported(store):
+  ours(store, db=3).set("job:1", 1)
+  store.patient("backup", "backup")
+  command = restore(store).plus("backup")
+  said = command.expect(0, 'no key with the prefix "job:" in database 0', "--prefix", "job:")
+  assert "keys with that prefix: 3. Choose one with --database" in said
+  assert "have keys: 3." in command.expect(0, "no key in database 2", "--database", 2)
+  assert "Choose" not in command.expect(0, "no key with", "--database", 3, "--prefix", "none")
+  shards = json.loads(pathlib.Path("backup/manifest.json").read_text())["shards"]
+  empty = [shard["keys"] for shard in shards].index(0)
+  command.expect(0, f"no key in the shards {empty}", "--only-shards", empty)
+  store.patient.expect(0, 'no key with the prefix "job:"', "export", "--prefix", "job:", "keys")
+  store.patient.expect(0, "no key in database 2", "export", "--database", 2)
+
+
+def test_data_of_several_moments_is_named(store):
+  ours(store).mset({"a:1": 1, "a:2": 1})
+  store.patient("backup", "whole")
+  store.patient("backup", "torn", "--shard-by-shard")
+  for is_named, words in (
+      (True, "backup verify torn"), (False, "backup verify whole"),
+      (True, "restore torn --prefix a --progress=state"),
+      (False, "restore whole --prefix a --progress=state"),
+      (True, "export --prefix a keys"), (True, "export --database 0 keys"), (True, "export"),
+      (False, "export keys"), (False, "export keys.rdb")):
+    said = store.patient.expect(0, "", *words.split())
+    assert ("does not show one moment" in said) == is_named, words
+
+
 def test_two_exports_do_not_share_a_file(store):
   with open("dump.rdb.partial", "wb") as first:
     fcntl.flock(first, fcntl.LOCK_EX)
@@ -181,7 +233,9 @@ def test_the_recipes_for_s3_work_and_hide_no_failure(store, ports, folder):
   for day in ("monday", "tuesday"):
     ours(store).set(day, os.urandom(3 << 20))
     shell(weekly)
-  shell(upload)
+  # rclone tells the largest stream that fits into the 10,000 parts of an upload.
+  shell.expect(0, "maximum file size of 625Gi", upload)
+  assert all("--one-moment" in recipe for recipe in (upload, weekly))
   ours(store).flushall()
   shell(download)
   shutil.rmtree("week")

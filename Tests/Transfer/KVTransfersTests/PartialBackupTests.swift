@@ -55,7 +55,9 @@ struct PartialBackupTests {
     let names = App.shards(stage.shards)
     #expect(
       App.gaps(of: volume.manifest) == [
-        "This backup is incomplete: it lacks \(names), which could not be read."
+        "This backup is incomplete: it lacks \(names), which could not be read.",
+        "This backup does not show one moment: its shards were saved one after the other, so it "
+          + "can contain a part of a transaction.",
       ])
     // An incremental backup would have nothing to build on.
     #expect(throws: Failure.self) {

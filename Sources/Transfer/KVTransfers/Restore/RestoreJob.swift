@@ -132,8 +132,9 @@ package struct RestoreJob {
       throw Failure(
         .no,
         "the cluster already has \(counted(count)), but a full restore needs an empty cluster. Add "
-          + "--prefix PREFIX to restore only keys with that prefix, or --prefix '' for all keys. "
-          + "Existing keys stay unless you add --overwrite.")
+          + "--database N to restore only that database, --prefix PREFIX for only the keys with "
+          + "that prefix, or --prefix '' for all keys. Existing keys stay unless you add "
+          + "--overwrite.")
     }
     if let revisionsAbove {
       try raiseRevisions(above: revisionsAbove)

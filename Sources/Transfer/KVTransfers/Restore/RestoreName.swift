@@ -13,6 +13,8 @@ package struct RestoreName: Hashable {
   package let isReplacing: Bool
   /// The shards of the cluster that get keys; `nil`: all.
   package var shards: Set<Int>?
+  /// Whether only keys of database 0 are restored. Those of another one have a common ``prefix``.
+  package var isOfDatabaseZero = false
   /// The key of the only namespace to restore; `nil`: there is no such limit.
   package var only: [UInt8]?
   /// Keys that are left out.
@@ -29,7 +31,7 @@ package struct RestoreName: Hashable {
   package func includes(_ key: [UInt8], in layout: ShardLayout) -> Bool {
     key.starts(with: prefix ?? []) && shards?.contains(layout.shard(of: key).index) ?? true
       && only.map { $0 == key } ?? true && !skippedKeys.contains(key)
-      && key != DatabaseNames.liveCopy
+      && key != DatabaseNames.liveCopy && !(isOfDatabaseZero && DatabaseNames.isReserved(key))
   }
 
   /// The name of the progress file.
@@ -42,6 +44,7 @@ package struct RestoreName: Hashable {
     for shard in (shards ?? []).sorted() { hash.add(UInt64(shard)) }
     for shard in damagedShards { hash.add(~UInt64(shard.index)) }
     for key in [only ?? []] + skippedKeys { hash.add(key) }
+    if isOfDatabaseZero { hash.add(Array("database 0".utf8)) }
     return "restore-" + String(hash.value, radix: 16)
   }
 }
