@@ -25,7 +25,7 @@ def in_turn(choices: list[str]) -> list[str]:
 
 
 def unpack(release: str, name: str, folder: pathlib.Path) -> pathlib.Path:
-  """Unpacks the `cluster` or the `backup` of a release."""
+  """Unpacks the `cluster`, the `machine` or the `backup` of a release."""
   folder.mkdir(exist_ok=True)
   archive = f"{ROOT}/Tests/System/upgrade/released/{release}/{name}.tar.xz"
   run("tar", "-xJf", archive, "-C", str(folder))

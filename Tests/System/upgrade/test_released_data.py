@@ -1,6 +1,7 @@
 """What released programs have stored is read whole. For each release, the folder `released` has the
 files of a cluster, and from feature level 3 on a full and an incremental backup with an export of
-the same keys. They contain what the checks below look for, as far as the release could store it."""
+the same keys. From level 7 on it also has the folder of a machine. They contain what the checks
+below look for, as far as the release could store it."""
 
 import base64
 import json
@@ -12,7 +13,7 @@ import pytest
 import redis
 
 from ports import RELEASED_BASE
-from processes import LUA, PATIENCE
+from processes import LUA, PATIENCE, SERVER
 from released import LEVELS, releases, unpack
 from store import Store
 
@@ -118,6 +119,31 @@ def check_etcd_keys(address, prefix):
     assert b"compacted" in error.read()
 
 
+def split_fields(payload):
+  """The head of the DUMP payload of a hash with deadlines, and its fields in order. Each has a byte
+  for its deadline, and a name and a value of less than 64 bytes. A checksum follows them."""
+  start = 11 if payload[9] >= 0x40 else 10
+  head, fields = payload[:start], []
+  while start < len(payload) - 10:
+    value = start + 2 + payload[start + 1]
+    end = value + 1 + payload[value]
+    fields.append(payload[start:end])
+    start = end
+  assert start == len(payload) - 10
+  return head, sorted(fields)
+
+
+def read_export(export):
+  """Its lines, with the fields of hashes sorted, because a restore may change their order."""
+  lines = [json.loads(line) for line in export.splitlines()]
+  for line in lines:
+    if line.get("type") == "hash":
+      line["value"] = sorted(zip(line["value"][::2], line["value"][1::2], strict=True), key=repr)
+    elif line.get("type") == "hash-with-deadlines":
+      line["value"] = split_fields(base64.b64decode(line["value"]["b64"]))
+  return sorted(map(repr, lines))
+
+
 def check_all(store, level, export):
   prefix = re.search(r'"key":"([a-z]+):plain:0"', export)[1]
   for number in range(0, 400, 8):
@@ -144,11 +170,26 @@ def test_a_released_folder_opens_whole(release, folder, ports):
   check_all(store, LEVELS[release], store.find().patient("export"))
 
 
+@pytest.mark.parametrize("release", releases(since=7))
+@pytest.mark.xdist_group("released-ports")
+def test_a_released_machine_opens_whole(release, folder, ports):
+  base = ports.block(RELEASED_BASE)
+  data = unpack(release, "machine", folder / "machine")
+  SERVER.start("start", "--data", data, "--cores", 4, "--listen", f"127.0.0.1:{base}",
+               "--redis-routing", "redirect", "--redis-listen", f"127.0.0.1:{base + 399}",
+               log="machine.log")
+  # Its replicas have the same ports as the nodes of a local cluster.
+  store = Store.at(data, base)
+  store.environment["SHARDKV_ENDPOINTS"] = f"127.0.0.1:{base}"
+  store.cli.wait_for("", "status", "--check")
+  check_all(store, LEVELS[release], store.patient("export"))
+
+
 @pytest.mark.parametrize("release", releases(since=3))
 def test_a_released_backup_is_restored(release, folder, start_store):
   export = (unpack(release, "backup", folder) / "export.jsonl").read_text()
   store = start_store(groups=1, controllers=1)
   store.patient("backup", "verify", "backup")
   store.patient("restore", "backup", "--progress", ".")
-  assert sorted(store.patient("export").splitlines()) == sorted(export.splitlines())
+  assert read_export(store.patient("export")) == read_export(export)
   check_all(store, LEVELS[release], export)
