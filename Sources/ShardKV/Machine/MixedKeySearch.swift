@@ -15,6 +15,8 @@ package struct MixedKeySearch: Sendable {
   /// The keys that are mixed up, with the numbers of their collections.
   private var found: [[UInt8]: UInt64] = [:]
   package private(set) var isDone = false
+  /// How many keys it has looked at.
+  package private(set) var lookCount = 0
 
   package init() {}
 
@@ -34,6 +36,7 @@ package struct MixedKeySearch: Sendable {
           return false
         }
         looksLeft -= 1
+        lookCount += 1
         last = Array(element.key)
         look(at: element, keys)
         return true

@@ -5,19 +5,22 @@ import ShardKV
 /// start, and again when the group has no leader any more that could mix up others.
 struct MixedKeys: Sendable {
   private static let namesMax = 10
+  /// The pause for each key of a step: 25,000 keys a second take about half a percent of a core.
+  private static let nanosecondsPerKey: UInt64 = 40_000
 
   private var search = MixedKeySearch()
-  /// The turn of the last step, in monotonic nanoseconds.
-  private var lookedAt: UInt64 = 0
+  /// The end of the pause after the last step, in monotonic nanoseconds.
+  private var restsUntil: UInt64 = 0
 
   var isDone: Bool { search.isDone }
 
-  /// Goes on with the search, one step in each turn.
+  /// Goes on with the search, one step in a turn at most.
   /// - Returns: the ``notice(_:)`` if the search has ended.
   mutating func advance(_ machine: ShardGroupMachine, now: UInt64) -> String? {
-    guard now > lookedAt else { return nil }
-    lookedAt = now
+    guard now > restsUntil else { return nil }
+    let before = search.lookCount
     search.advance(machine)
+    restsUntil = now + UInt64(search.lookCount - before) * Self.nanosecondsPerKey
     return search.isDone ? notice(machine) : nil
   }
 
