@@ -141,15 +141,55 @@ struct StateAgreementScenarios {
     #expect(lab.simulator.rebuilds == 1)
   }
 
+  /// Each range has one part of the state. A pass over them takes longer than any leader stays.
+  @Test(arguments: [0, 1, 2, 3])
+  func aFlippedBitIsFoundInAnyRange(shard: Int) throws {
+    let lab = try LabCluster.with { $0.comparisonBytes = 1 }
+    let client = try Self.write(lab)
+    let servers = lab.servers(of: Self.group)
+    let keys = (0..<40).map { Array("key \($0)".utf8) }
+    let key = try #require(keys.first { lab.settings.layout.shard(of: $0).index == shard })
+    #expect(lab.cluster.flipBit(1, ofValueOf: key, in: servers[0]))
+    let record = try lab.query().groups[Self.group]
+    for round in 0..<6 where lab.simulator.rebuilds == 0 {
+      let next = servers[1 + round % 2].member.id
+      _ = try client.outcome(of: .membership(Self.group, record, .transfer(to: next)))
+      try lab.run(milliseconds: 20_000)
+    }
+    #expect(lab.simulator.rebuilds == 1)
+    try Self.rebuilt(servers[0], lab)
+    try Self.check(client)
+  }
+
+  /// Until the upgrade is confirmed, old and new programs compare even a large state as a whole.
+  @Test(arguments: [0, 1])
+  func aFlippedBitIsFoundInAMixedGroup(victim: Int) throws {
+    let lab = try LabCluster.with { ($0.comparisonBytes, $0.programLevel) = (1, .seven) }
+    let client = try Self.write(lab)
+    let servers = lab.servers(of: Self.group)
+    lab.upgrade(servers[0])
+    try lab.run(milliseconds: 5_000)
+    #expect(lab.cluster.flipBit(1, ofValueOf: Array("key 7".utf8), in: servers[victim]))
+    try lab.run(milliseconds: 21_000)
+    #expect(lab.simulator.rebuilds == 1)
+    try Self.rebuilt(servers[victim], lab)
+    try Self.check(client)
+  }
+
   /// Two different states of two: nobody can tell which is right, so nobody gives up its own.
-  @Test func twoThatDifferSaySoAndGoOn() throws {
-    let lab = try LabCluster.with { $0.groups = [(Self.group, 2)] }
+  @Test(arguments: [nil, 1_500])
+  func twoThatDifferSaySoAndGoOn(_ rangeBytes: Int?) throws {
+    let lab = try LabCluster.with {
+      ($0.groups, $0.comparisonBytes) = ([(Self.group, 2)], rangeBytes)
+    }
     let client = try Self.write(lab)
     let servers = lab.servers(of: Self.group)
     #expect(lab.cluster.flipBit(1, ofValueOf: Array("key 7".utf8), in: servers[0]))
     try lab.require("both to say so", within: Self.secondsMax) {
       servers.allSatisfy { $0.node?.status().agreement?.isSplit == true }
     }
+    try lab.run(milliseconds: 25_000)
+    #expect(servers.allSatisfy { $0.node?.status().agreement?.isSplit == true })
     try client.put("key 7", "value 7")
     try lab.require("both to agree again", within: Self.secondsMax) {
       servers.allSatisfy { server in

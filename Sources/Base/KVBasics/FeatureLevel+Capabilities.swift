@@ -72,6 +72,8 @@ extension FeatureLevel {
 
   /// A leader tells callers which of their requests wait in its queues or run.
   package var confirmsPendingRequests: Bool { self >= .seven }
+  /// Large states are compared range by range, which clock entries name.
+  package var comparesStatesInRanges: Bool { self >= .eight }
   /// Replicas tell each other that they run, and relay connections to each other.
   package var watchesLinks: Bool { self >= .seven }
   /// Leaders report their members to the controllers, which spread leaders and manage machines.

@@ -19,7 +19,7 @@ package enum BackgroundOrder: Sendable {
   /// Changes the folder. Result: ``BackgroundResult/performed(_:isDone:)``.
   case perform(BackgroundChore, [FileEffect])
   /// Hashes a captured state. Abandons the hashing of an earlier state. Result:
-  /// ``BackgroundResult/digested(_:)``.
+  /// ``BackgroundResult/digested(_:rest:)``.
   case digest(LogIndex, format: Int, any DigestCapture)
   /// Reads files back and checks them while there is nothing else to do. Results:
   /// ``BackgroundResult/damaged(_:)`` for each damaged file, and ``BackgroundResult/scrubbed`` at
@@ -51,8 +51,8 @@ package enum BackgroundResult: Sendable {
   /// A section of the received snapshot is invalid. The file of the snapshot is removed.
   case unreadable(EntryID, section: Int, reason: String)
   case read(FileRead, bytes: [UInt8])
-  /// The digest of the captured state.
-  case digested(StateDigest)
+  /// The digest of the captured state, and its ``DigestCapture/rest``.
+  case digested(StateDigest, rest: [UInt8])
   /// A file differs from what was written.
   case damaged(FileDamage)
   /// All files of the ``BackgroundOrder/scrub(_:bytesPerSecond:)`` were checked.

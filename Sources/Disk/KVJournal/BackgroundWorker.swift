@@ -139,7 +139,7 @@ extension BackgroundWorker {
       return false
     }
     if let done = digest?.advance(now) {
-      results.append(.digested(done))
+      results.append(done)
       digest = nil
     }
     return true

@@ -6,6 +6,9 @@ package protocol DigestCapture: Sendable {
   /// Returns the next piece and the number of its part; `nil` after the last piece. The numbers of
   /// parts never decrease.
   mutating func nextPiece() -> (part: Int, bytes: [UInt8])?
+  /// After the last piece of a range of the state: the cursor of the next range. It is empty at the
+  /// end of the state.
+  var rest: [UInt8] { get }
 }
 
 /// Hashes one state for a ``BackgroundWorker``.
@@ -29,13 +32,14 @@ struct DigestTask: Sendable {
     self.capture = capture
   }
 
-  /// Hashes the next pieces. Returns the digest after the last piece.
-  mutating func advance(_ now: UInt64) -> StateDigest? {
+  /// Hashes the next pieces. Returns the result after the last piece.
+  mutating func advance(_ now: UInt64) -> BackgroundResult? {
     startedAt = now
     var room = Self.stepBytes
     while room > 0 {
       guard let piece = capture.nextPiece() else {
-        return StateDigest(index: index, format: format, parts: parts)
+        return .digested(
+          StateDigest(index: index, format: format, parts: parts), rest: capture.rest)
       }
       if parts.last?.number != piece.part {
         (checksum, byteCount) = (0, 0)

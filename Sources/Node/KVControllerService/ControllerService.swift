@@ -246,6 +246,10 @@ package struct ControllerService: NodeService {
     (ControllerMachine.piecesFormat, machine.pieces())
   }
 
+  package func pieces(from cursor: [UInt8], bytesMax: Int) -> (format: Int, any DigestCapture)? {
+    nil
+  }
+
   package mutating func flipBit(_ bit: Int, ofValueOf key: [UInt8]) -> Bool {
     machine.flipBit(bit)
   }

@@ -10,6 +10,9 @@ import KVWire
 /// first after a multiple of ``NodeSettings/comparisonMilliseconds``. So the log alone determines
 /// these entries. At each of them the state is captured in O(1) and hashed in the background, and
 /// the hashes are sent to all members. Each replica judges only itself.
+///
+/// A state above ``NodeSettings/comparisonBytes`` is not captured there. Instead the leader
+/// proposes a clock entry that names one range of it, and the replicas capture that.
 extension Node {
   private var period: UInt64 { settings.comparisonMilliseconds }
 
@@ -25,9 +28,41 @@ extension Node {
     guard compares, later / period > clock / period, comparison.hashing == nil else {
       return
     }
+    beginComparison()
+  }
+
+  @inline(never)
+  private mutating func beginComparison() {
+    guard level.comparesStatesInRanges, service.usage.dataBytes > settings.comparisonBytes else {
+      return hash(service.pieces())
+    }
+    // A new leader may still apply the entries of many past periods.
+    guard raft.role == .leader, raft.isReadyToServe, !refusesWrites,
+      raft.clock / period == service.clock / period
+    else { return }
+    var range = ByteWriter()
+    range.varint(settings.comparisonBytes)
+    range.raw(comparison.cursor)
+    _ = raft.propose(range.bytes, kind: .clock)
+  }
+
+  /// Called after a clock entry with this payload was applied. Captures the range that it names,
+  /// unless the last one is still being hashed.
+  /// - Returns: whether the payload could be read.
+  @inline(never)
+  mutating func captureRange(_ payload: [UInt8]) -> Bool {
+    var range = ByteReader(payload)
+    guard let bytesMax = try? range.count("size of the range"),
+      let cursor = try? range.raw(count: range.remaining, "cursor"),
+      let pieces = service.pieces(from: cursor, bytesMax: bytesMax)
+    else { return false }
+    if compares, comparison.hashing == nil { hash(pieces) }
+    return true
+  }
+
+  private mutating func hash(_ pieces: (format: Int, any DigestCapture)) {
     comparison.hashing = applied
-    let (format, pieces) = service.pieces()
-    effects.background.append(.digest(applied, format: format, pieces))
+    effects.background.append(.digest(applied, format: pieces.format, pieces.1))
     noteRetaining()
   }
 
@@ -57,10 +92,10 @@ extension Node {
   // The digests.
 
   /// The captured state was hashed.
-  mutating func digested(_ digest: StateDigest) {
+  mutating func digested(_ digest: StateDigest, rest: [UInt8]) {
     guard comparison.hashing == digest.index else { return }
     comparison.hashing = nil
-    comparison.add(own: digest)
+    comparison.add(own: digest, rest: rest)
     tell(of: digest)
     compare()
   }

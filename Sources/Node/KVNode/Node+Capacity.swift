@@ -16,6 +16,7 @@ extension Node {
       snapshotReserve: snapshotReserve(free: space.free), settings, now: now.monotonic)
     noteCapacity(after: before)
     retrySmallerSnapshot(free: space.free)
+    noteStateSize()
   }
 
   /// The data folder was deleted or replaced. What this replica has acknowledged so far is only in

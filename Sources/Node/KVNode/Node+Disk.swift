@@ -63,7 +63,7 @@ extension Node {
     case .noRoom(let id): snapshotWithoutRoom(id)
     case .damaged(let damage): found(damage)
     case .scrubbed: scrubbed()
-    case .digested(let digest): digested(digest)
+    case .digested(let digest, let rest): digested(digest, rest: rest)
     case .unreadable(_, let section, let reason):
       stop("section \(section) of the leader's snapshot \(reason)")
     case .read(let read, let bytes): if !segmentRead(read, bytes) { sectionRead(read, bytes) }
@@ -108,7 +108,8 @@ extension Node {
 
   private var wantsSnapshot: Bool {
     now.monotonic >= disk.retryAt
-      && ((isSnapshotWorthIt || now.monotonic >= quietDeadline) && !waitsForFollower || makesRoom)
+      && ((isSnapshotWorthIt || hasStateHalved || now.monotonic >= quietDeadline)
+        && !waitsForFollower || makesRoom)
   }
 
   /// Whether the next snapshot is put off for a follower that is catching up. It would have to
@@ -122,8 +123,9 @@ extension Node {
   }
 
   /// Whether a snapshot is worth its cost while there is little to do: the next start is faster.
+  /// With a shorter log, each burst of writes would rewrite many times its bytes.
   private var isLittleWorthIt: Bool {
-    isLogAtLeast(settings.snapshotBytes / 16, factor: settings.snapshotFactor / 50)
+    isLogAtLeast(settings.snapshotBytes / 16, factor: settings.snapshotFactor * 4 / 15)
   }
 
   /// Whether the log after the last snapshot is long enough for a new one.
@@ -157,11 +159,14 @@ extension Node {
   /// When a snapshot begins because there is little to do, in monotonic nanoseconds; never if the
   /// log is too short for one.
   var quietDeadline: UInt64 {
-    guard case .none = disk.writing, isLittleWorthIt else {
-      return .max
-    }
-    let end = disk.quiet.since + settings.quietMilliseconds * nanosecondsPerMillisecond
-    return max(end, disk.retryAt)
+    guard case .none = disk.writing,
+      isLogAtLeast(settings.snapshotBytes / 16, factor: settings.snapshotFactor / 50)
+    else { return .max }
+    let quiet = disk.quiet.since + settings.quietMilliseconds * nanosecondsPerMillisecond
+    let end = max(quiet, disk.retryAt)
+    if isLittleWorthIt { return end }
+    let last = max(disk.snapshotSpace.begunAt, schedule.startedAt)
+    return max(end, last + settings.shortLogMilliseconds * nanosecondsPerMillisecond)
   }
 
   /// The snapshot may have been abandoned for one of a leader, but too late.

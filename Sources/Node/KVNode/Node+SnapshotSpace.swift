@@ -12,6 +12,11 @@ struct SnapshotSpace: Sendable {
   var failedBytes: UInt64 = 0
   /// The snapshot that is being written.
   var underWay: UnderWay?
+  /// When the last snapshot began, in monotonic nanoseconds; 0: before this process.
+  var begunAt: UInt64 = 0
+  /// Whether the state had at most half the size of the newest snapshot when the disk was last
+  /// measured. Its size takes too long to add up in each turn.
+  var isHalved = false
 
   /// The snapshot that was being written is complete.
   mutating func end() {
@@ -43,10 +48,30 @@ extension Node {
   /// How many bytes the disk would gain by a snapshot of the present state, which replaces the last
   /// one and the log since then.
   private var snapshotGain: UInt64 {
-    let last = disk.snapshotSpace.newestBytes ?? disk.journal.newestSnapshotBytes
-    let replaced = last + disk.journal.bytesSinceSnapshot
+    let replaced = newestSnapshotEstimate + disk.journal.bytesSinceSnapshot
     return replaced - min(replaced, snapshotBytes)
   }
+
+  /// The size of the newest snapshot, if possible by the same estimate as ``snapshotBytes``.
+  private var newestSnapshotEstimate: UInt64 {
+    disk.snapshotSpace.newestBytes ?? disk.journal.newestSnapshotBytes
+  }
+
+  /// Whether so much was deleted that a snapshot is worth its cost, however short the log is: it
+  /// frees the disk, and the next start does not load the deleted keys.
+  var hasStateHalved: Bool { disk.snapshotSpace.isHalved && isLogApplied }
+
+  /// Compares the size of the state with that of the newest snapshot.
+  mutating func noteStateSize() {
+    let newest = newestSnapshotEstimate
+    disk.snapshotSpace.isHalved =
+      disk.snapshotSpace.underWay == nil
+      && newest >= max(Self.halvedBytesMin, settings.snapshotBytes / 8)
+      && snapshotBytes <= newest / 2
+  }
+
+  /// A smaller snapshot costs neither the disk nor a start anything worth saving.
+  private static var halvedBytesMin: UInt64 { 2 << 20 }
 
   /// How many of the free bytes the next snapshot needs, with the log that is written before it is
   /// complete. The older of two snapshots counts as free, because it is removed when necessary.
@@ -85,13 +110,14 @@ extension Node {
 
   /// A snapshot begins.
   mutating func beginSnapshotSpace() {
+    (disk.snapshotSpace.begunAt, disk.snapshotSpace.isHalved) = (now.monotonic, false)
     disk.snapshotSpace.underWay = SnapshotSpace.UnderWay(
       expectedBytes: snapshotBytes, free: capacity.disk.space?.free ?? 0,
       journalBytes: disk.journal.journalFileBytes)
   }
 
-  /// Keeps one snapshot instead of two if the folder would become too large, or if the disk lacks
-  /// space for the next one.
+  /// Keeps one snapshot instead of two if the folder would become too large, if the older one is
+  /// mostly deleted data, or if the disk lacks space for the next one.
   mutating func dropOlderSnapshot(expecting coming: UInt64) {
     let newest = disk.journal.newestSnapshotBytes
     guard disk.journal.snapshotBytes > newest, disk.damaged.isEmpty else { return }
@@ -99,10 +125,11 @@ extension Node {
     let isLarge =
       bytes > settings.snapshotBytes.multipliedClamped(by: settings.folderBytesFactor)
       && Double(bytes) > Double(newest) * settings.folderFactor
+    let isOutdated = disk.journal.snapshotBytes - newest >= max(Self.halvedBytesMin, 2 * newest)
     let isNeeded = capacity.disk.space.map { space in
       space.free < capacity.disk.fixedReserve(settings) + coming
     }
-    guard isLarge || isNeeded == true,
+    guard isLarge || isOutdated || isNeeded == true,
       disk.journal.dropOlderSnapshots(retainLogFrom: raft.firstIndex)
     else { return }
     effects.rarePaths.insert(.olderSnapshotDropped)

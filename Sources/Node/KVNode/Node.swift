@@ -235,6 +235,9 @@ package struct Node: Sendable {
       if entry.kind == .membership { noteMembership(entry) }
       service.advanceClock(to: entry.stamp)
       applied = entry.index
+      if entry.kind == .clock, !entry.payload.isEmpty, !captureRange(entry.payload) {
+        stop(at: entry, "it names an unknown range of the state")
+      }
     }
     if let proposal {
       if isOverwritten { effects.rarePaths.insert(.proposalOverwritten) }

@@ -32,6 +32,8 @@ struct StateComparison: Sendable {
 
   private struct Own: Sendable {
     var digest: StateDigest
+    /// The cursor after the range that the digest covers.
+    var rest: [UInt8]
     var isAgreed = false
     var isSplit = false
     /// The replicas that were already reported as different.
@@ -45,6 +47,9 @@ struct StateComparison: Sendable {
   /// When to check that again, in monotonic nanoseconds.
   var nextLook: UInt64 = 0
   private(set) var last: Last?
+  /// Where the next range of a large state begins: after the last one on which a quorum agreed. So
+  /// a range is repeated until that happens, and a split stays visible.
+  private(set) var cursor: [UInt8] = []
   /// This replica's digests, oldest first.
   private var own: [Own] = []
   private var others: [ReplicaID: [StateReport]] = [:]
@@ -52,8 +57,8 @@ struct StateComparison: Sendable {
   /// The newest digest of this replica.
   var newest: StateDigest? { own.last?.digest }
 
-  mutating func add(own digest: StateDigest) {
-    own.append(Own(digest: digest))
+  mutating func add(own digest: StateDigest, rest: [UInt8] = []) {
+    own.append(Own(digest: digest, rest: rest))
     if own.count > Self.keptMax { own.removeFirst() }
   }
 
@@ -127,6 +132,7 @@ struct StateComparison: Sendable {
     var findings: [Finding] = []
     if !own[place].isAgreed {
       own[place].isAgreed = true
+      if last?.index == digest.index { cursor = own[place].rest }
       findings.append(.agreed(digest.index))
     }
     for other in differing where !own[place].told.contains(other.replica) {

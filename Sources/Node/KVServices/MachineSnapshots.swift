@@ -4,7 +4,10 @@ import ShardKV
 
 extension ControllerMachine.Capture: SnapshotCapture {}
 extension ControllerMachine.Restorer: SnapshotRestorer {}
-extension ControllerMachine.Pieces: DigestCapture {}
+extension ControllerMachine.Pieces: DigestCapture {
+  /// The controllers' state is always compared as a whole.
+  package var rest: [UInt8] { [] }
+}
 
 extension ShardGroupMachine.Capture: SnapshotCapture {}
 extension ShardGroupMachine.Restorer: SnapshotRestorer {}

@@ -43,6 +43,9 @@ package protocol NodeService: Sendable {
   /// Captures the present state for hashing in O(1). Pieces of different formats cannot be
   /// compared.
   func pieces() -> (format: Int, any DigestCapture)
+  /// The same for about `bytesMax` bytes of memory from a ``DigestCapture/rest`` on; `nil` if the
+  /// state has no such range.
+  func pieces(from cursor: [UInt8], bytesMax: Int) -> (format: Int, any DigestCapture)?
   /// The name of a part of the state.
   func name(ofPart part: Int) -> String
   /// A hash that is equal on all replicas that have applied the same entries.

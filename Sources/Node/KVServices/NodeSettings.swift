@@ -40,9 +40,12 @@ package struct NodeSettings: Sendable {
   /// …and at least this many times the size of the newest snapshot; a fifth of that while the disk
   /// is nearly full.
   package var snapshotFactor = 1.25
-  /// If almost nothing was written for so long, a sixteenth of these bytes and a fiftieth of that
-  /// factor are enough, so that the next start has little to apply.
+  /// If almost nothing was written for so long, a sixteenth of these bytes and a third of the
+  /// snapshot's size are enough, so that the next start has little to apply…
   package var quietMilliseconds: UInt64 = 10_000
+  /// …and a fortieth of its size, if neither a snapshot nor the node has begun for so long. Both
+  /// shares are in proportion to ``snapshotFactor``.
+  package var shortLogMilliseconds: UInt64 = 3_600_000
   /// For a follower that is behind, a leader keeps the log before its snapshot, or puts the next
   /// snapshot off, until that log has this many times the size of the snapshot…
   package var catchUpFactor: UInt64 = 4
@@ -65,6 +68,8 @@ package struct NodeSettings: Sendable {
   /// so many milliseconds; 0: never. Replicas with different values compare only at common
   /// multiples.
   package var comparisonMilliseconds: UInt64 = 20_000
+  /// Data that takes more memory is compared in ranges of this size, one at each of those times.
+  package var comparisonBytes = 80 << 20
   /// How many sections of a leader's snapshot may wait to be written. Above that, the next one is
   /// not requested.
   package var receivedSectionsMax = 8

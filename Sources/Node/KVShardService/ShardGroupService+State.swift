@@ -192,6 +192,11 @@ extension ShardGroupService {
     (ShardGroupMachine.piecesFormat, machine.pieces())
   }
 
+  package func pieces(from cursor: [UInt8], bytesMax: Int) -> (format: Int, any DigestCapture)? {
+    guard let pieces = machine.pieces(from: cursor, bytesMax: bytesMax) else { return nil }
+    return (ShardGroupMachine.rangePiecesFormat, pieces)
+  }
+
   package func name(ofPart part: Int) -> String {
     part == 0 ? "its configuration, its scripts or its locks" : "shard \(part - 1)"
   }

@@ -7,7 +7,8 @@ package struct Entry: Hashable, Sendable {
     case command = 1
     /// A ``Membership``, which is in force as soon as it is in the log.
     case membership = 2
-    /// Only a stamp, which advances the replicated clock without a command.
+    /// A stamp, which advances the replicated clock without a command. A payload names a range of
+    /// the state that the replicas compare.
     case clock = 3
   }
 

@@ -4,15 +4,24 @@ import KVShardCommands
 import KVShardMap
 
 extension ShardGroupMachine {
-  /// Increase this number whenever equal states result in other pieces than before.
+  /// The formats of the whole state and of a range. Take a new number whenever equal states result
+  /// in other pieces than before.
   package static let piecesFormat = 1
+  package static let rangePiecesFormat = 2
 
   /// Captures the present state in O(1), in pieces that are equal on all replicas, to be hashed
   /// while the machine continues.
-  package func pieces() -> Pieces {
-    var machine = self
-    machine.discarded = []
-    return Pieces(machine: machine)
+  package func pieces() -> Pieces { Pieces(self, from: nil, bytesMax: .max) }
+
+  /// Like ``pieces()``, for a range of the state; `nil` if the cursor is not valid.
+  /// - Parameters:
+  ///   - cursor: the ``Pieces/rest`` of an earlier range, also of an earlier state.
+  ///   - bytesMax: the range ends with the piece that reaches about so many bytes of memory, or
+  ///     with the last shard. Part 0 is never divided.
+  package func pieces(from cursor: [UInt8], bytesMax: Int) -> Pieces? {
+    if cursor.isEmpty { return Pieces(self, from: nil, bytesMax: bytesMax) }
+    guard let start = PieceCursor(encoded: cursor), start.shard < shards.count else { return nil }
+    return Pieces(self, from: start.resumed(in: shards[start.shard]), bytesMax: bytesMax)
   }
 
   /// Returns a captured state piece by piece. Part 0 is everything outside of the shards, and part
@@ -22,21 +31,27 @@ extension ShardGroupMachine {
     /// affects the hashes.
     private static let pieceBytes = Limits.keyBytesMax + (64 << 10)
 
+    /// Where the next range begins, once the last piece was returned; empty for the beginning of
+    /// the state.
+    package private(set) var rest: [UInt8] = []
     /// The state without the shards that have been returned.
     private var machine: ShardGroupMachine
     /// `nil`: the head was not returned yet.
-    private var shard: Int?
+    private var cursor: PieceCursor?
     /// How many bytes of incomplete commands were returned.
     private var partBytes = 0
-    /// The position in the present shard.
-    private var position = ShardPosition.start
+    private var bytesLeft: Int
 
-    fileprivate init(machine: ShardGroupMachine) { self.machine = machine }
+    fileprivate init(_ state: ShardGroupMachine, from start: PieceCursor?, bytesMax: Int) {
+      (machine, cursor, bytesLeft) = (state, start, bytesMax)
+      machine.discarded = []
+      if start != nil { machine.parts = CommandParts() }
+    }
 
     /// The next piece and the number of its part; `nil` after the last one.
     package mutating func nextPiece() -> (part: Int, bytes: [UInt8])? {
-      guard let first = shard else {
-        shard = 0
+      guard let start = cursor else {
+        cursor = PieceCursor(shard: 0)
         var writer = ByteWriter()
         machine.encodeHead(into: &writer)
         if let letters = machine.notifications { writer.text(letters) }
@@ -47,31 +62,46 @@ extension ShardGroupMachine {
         if !machine.scripts.isEmpty { writer.blob(machine.scripts.encoded()) }
         if !machine.shared.isBlank { writer.blob(machine.encodedVersions()) }
         if !machine.locks.isBlank { writer.blob(machine.locks.encoded()) }
+        bytesLeft -= writer.count
         return (0, writer.bytes)
       }
       if partBytes < machine.parts.bytes {
         var writer = ByteWriter()
         partBytes = machine.parts.encode(from: partBytes, bytesMax: Self.pieceBytes, into: &writer)
+        bytesLeft -= writer.count
         return (0, writer.bytes)
       }
       machine.parts = CommandParts()
-      guard let next = machine.shards[first...].firstIndex(where: { !$0.isBlank }) else {
+      guard let shard = machine.shards[start.shard...].firstIndex(where: { !$0.isBlank }) else {
         return nil
       }
-      let state = machine.shards[next]
-      var writer = ByteWriter(reserving: 1 << 10)
-      if position == .start { state.encodeHead(of: ShardID(next), into: &writer) }
-      position = state.encodePiece(
-        from: position, into: &writer, sizes: (Self.pieceBytes, Self.pieceBytes),
-        withLending: true, isForHash: true)
-      if position == .end {
-        machine.forget(next)
-        shard = next + 1
-        position = .start
-      } else {
-        shard = next
+      let next = shard == start.shard ? start : PieceCursor(shard: shard)
+      guard bytesLeft > 0 else {
+        rest = next.encoded()
+        return nil
       }
-      return (next + 1, writer.bytes)
+      return (shard + 1, piece(at: next))
+    }
+
+    private mutating func piece(at start: PieceCursor) -> [UInt8] {
+      let state = machine.shards[start.shard]
+      var writer = ByteWriter(reserving: 1 << 10)
+      if start.position == .start { state.encodeHead(of: ShardID(start.shard), into: &writer) }
+      let end = state.encodePiece(
+        from: start.position, into: &writer, sizes: (Self.pieceBytes, Self.pieceBytes),
+        withLending: true, isForHash: true)
+      bytesLeft -= Self.memoryBytes(ofPiece: writer.count, in: state.keys)
+      cursor = start.advanced(to: end, by: writer.count, in: state)
+      if end == .end { machine.forget(start.shard) }
+      return writer.bytes
+    }
+
+    /// About how much memory a piece stands for. Small keys take much longer to visit than their
+    /// bytes suggest. The numbers are part of ``ShardGroupMachine/rangePiecesFormat``.
+    private static func memoryBytes(ofPiece bytes: Int, in keys: Keyspace) -> Int {
+      let entries = keys.map.count + keys.runs.map.count + 1
+      let percent = 100 * (keys.bytes + 64 * entries) / (keys.bytes + 8 * entries)
+      return bytes * percent / 100
     }
   }
 }

@@ -309,13 +309,14 @@ struct BackgroundTests {
   /// Pieces that were thought of before, each of so many bytes.
   private struct Pieces: DigestCapture {
     var left: [(part: Int, bytes: [UInt8])]
+    var rest: [UInt8] { [] }
     mutating func nextPiece() -> (part: Int, bytes: [UInt8])? {
       left.isEmpty ? nil : left.removeFirst()
     }
   }
 
   private static func digests(_ results: [BackgroundResult]) -> [StateDigest] {
-    results.compactMap { if case .digested(let digest) = $0 { digest } else { nil } }
+    results.compactMap { if case .digested(let digest, _) = $0 { digest } else { nil } }
   }
 
   /// The hash of a part is that of all its bytes, wherever they are cut, and each bit counts.

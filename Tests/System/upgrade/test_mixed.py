@@ -63,7 +63,8 @@ def send_commands(store, count, seed, flushes):
 
 
 def expect_agreement(store):
-  """Replicas compare their states every 20 s. The second comparison begins after all commands."""
+  """Until the upgrade is confirmed, replicas compare their whole states every 20 s, however large
+  these are. The second comparison begins after all commands."""
 
   def comparisons():
     return store.metric("g1n1", 'shardkv_raft_state_comparisons_total.*"equal"')

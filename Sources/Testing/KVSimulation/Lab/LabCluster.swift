@@ -32,6 +32,8 @@ package final class LabCluster {
     package var diskReserveBytes: UInt64?
     /// See ``NodeSettings/backupPieceBytes``.
     package var backupPieceBytes: Int?
+    /// See ``NodeSettings/comparisonBytes``.
+    package var comparisonBytes: Int?
     /// How the Redis ports of the groups' replicas route requests; `nil`: the replicas have no such
     /// ports.
     package var redis: RedisSettings.Routing?
@@ -72,6 +74,7 @@ package final class LabCluster {
     node.snapshotFactor = 0
     node.diskReserveBytes = settings.diskReserveBytes
     node.backupPieceBytes = settings.backupPieceBytes ?? node.backupPieceBytes
+    node.comparisonBytes = settings.comparisonBytes ?? node.comparisonBytes
     node.raft.retainedEntries = settings.retainedEntries
     // The labs expect that a follower that was away needs a snapshot.
     node.raft.absenceTicksMax = 0

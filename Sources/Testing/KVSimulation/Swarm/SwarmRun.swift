@@ -124,7 +124,7 @@ package final class SwarmRun {
       }
     }
     settings.receivedSectionsMax = options.receivedSectionsMax
-    settings.comparisonMilliseconds = 10_000
+    (settings.comparisonMilliseconds, settings.shortLogMilliseconds) = (10_000, 0)
     settings.scrubBytesPerSecond = options.scrubPause > 0 ? 4 << 20 : 0
     settings.scrubMilliseconds = UInt64(options.scrubPause)
     if options.keepsTwoSnapshots { settings.folderFactor = .infinity }
