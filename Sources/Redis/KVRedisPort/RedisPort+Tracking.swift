@@ -187,7 +187,6 @@ extension RedisPort {
     guard let options = client.session.tracking, options.isBroadcast else {
       return client.invalid.map { [$0] }
     }
-    if options.prefixes.isEmpty { return [client.invalid] }
     return options.prefixes.map { prefix in client.invalid.filter { $0.starts(with: prefix) } }
       .filter { !$0.isEmpty }
   }

@@ -64,6 +64,22 @@ struct TrackingTests {
     #expect(leader.text(one) == ">2;$10;invalidate;*1;$1;b;")
   }
 
+  /// The answers are those of Redis 8.8 and Valkey 9.1.
+  @Test(arguments: [
+    ("PREFIX z", "PREFIX a PREFIX ab", "'a' overlaps with another provided prefix 'ab'", "$1;z;"),
+    ("PREFIX a", "PREFIX ab PREFIX abc", "'ab' overlaps with an existing prefix 'a'", "$1;a;"),
+    ("", "PREFIX a", "'a' overlaps with an existing prefix ''", "*1;$0;;"),
+    ("PREFIX a", "", "+OK", "*2;$0;;$1;a;"), ("", "", "+OK", "*1;$0;;"),
+    ("PREFIX z", "PREFIX b", "+OK", "*2;$1;b;$1;z;"),
+  ])
+  func prefixesMustNotOverlap(first: String, second: String, answer: String, kept: String) throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let client = leader.seat.table.redis(1)
+    #expect(try leader.ask("CLIENT TRACKING on BCAST \(first)", client) == "+OK;")
+    #expect(try leader.ask("CLIENT TRACKING on BCAST \(second)", client).contains(answer))
+    #expect(try leader.ask("CLIENT TRACKINGINFO", client).hasSuffix(kept))
+  }
+
   @Test func clientsThatLeaveAreRemovedFromTheTable() {
     var tracking = KeyTracking()
     let (stays, leaves) = (ConnectionID(.node, 1), ConnectionID(.node, 2))

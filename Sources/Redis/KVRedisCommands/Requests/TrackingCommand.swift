@@ -56,19 +56,27 @@ package struct TrackingOptions: Hashable, Sendable {
         "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and "
           + "then re-enabling it with a different mode.")
     }
-    let all = prefixes + (old?.prefixes ?? [])
     for (place, prefix) in prefixes.enumerated() {
-      for other in all[(place + 1)...]
-      where prefix.starts(with: other) || other.starts(with: prefix) {
-        throw CommandError("ERR Prefix '", bytes: prefix, "' overlaps with an existing prefix '")
-          .followed(by: other).followed(
-            by: Array("'. Prefixes for a single client must not overlap.".utf8))
-      }
+      try Self.check(prefix, against: old?.prefixes[...] ?? [], "an existing")
+      try Self.check(prefix, against: prefixes[(place + 1)...], "another provided")
     }
   }
 
+  private static func check(_ prefix: [UInt8], against others: ArraySlice<[UInt8]>, _ kind: String)
+    throws(CommandError)
+  {
+    for other in others where prefix.starts(with: other) || other.starts(with: prefix) {
+      throw CommandError("ERR Prefix '", bytes: prefix, "' overlaps with \(kind) prefix '")
+        .followed(by: other).followed(
+          by: Array("'. Prefixes for a single client must not overlap.".utf8))
+    }
+  }
+
+  /// Call this after ``check(after:)``. As in Redis, a broadcast that names no prefix adds the
+  /// empty one, although that overlaps with all others.
   package mutating func add(prefixesOf old: TrackingOptions?) {
-    prefixes = (old?.prefixes ?? []) + prefixes
+    if isBroadcast, prefixes.isEmpty { prefixes = [[]] }
+    prefixes = Set(prefixes + (old?.prefixes ?? [])).sorted { $0.lexicographicallyPrecedes($1) }
   }
 
   /// The answer to CLIENT TRACKINGINFO.
@@ -81,9 +89,7 @@ package struct TrackingOptions: Hashable, Sendable {
       if options.ignoresOwn { flags.append("noloop") }
       if options.isRedirectionBroken { flags.append("broken_redirect") }
     }
-    // Without a prefix, a broadcast has the empty one.
-    let isForAll = options.map { $0.isBroadcast && $0.prefixes.isEmpty } ?? false
-    let prefixes = isForAll ? [[]] : options?.prefixes ?? []
+    let prefixes = options?.prefixes ?? []
     return .map([
       .init(.bulk("flags"), .set(flags.map { .bulk($0) })),
       .init(.bulk("redirect"), .integer(options?.redirection ?? -1)),
