@@ -124,14 +124,13 @@ struct SelectorReader {
     let text = String(decoding: name, as: UTF8.self)
     if text.hasPrefix("@") {
       let category = CommandDescription.Categories(names: [String(text.dropFirst())])
-      return category.isEmpty ? nil : .category(category.rawValue)
+      if !category.isEmpty { return .category(category.rawValue) }
+      return UnservedNames.hasCategory(text.dropFirst()) ? .commands(0..<0) : nil
     }
     if let command = CommandTable.standard.command(named: name) {
       return .commands(command.number..<command.number + 1 + command.subcommands.count)
     }
-    if CommandTable.unserved.contains(where: { $0.names.contains(text[...]) }) {
-      return .commands(0..<0)
-    }
+    if UnservedNames.hasCommand(text[...]) { return .commands(0..<0) }
     let parts = name.split(separator: UInt8(ascii: "|"), omittingEmptySubsequences: false)
     guard parts.count == 2, !parts[1].isEmpty,
       let command = CommandTable.standard.command(named: Array(parts[0])),

@@ -70,8 +70,17 @@ struct RuleTests {
     #expect(denial?.object ?? [] == Array(refused.utf8))
   }
 
+  @Test func namesThatThisServerLacksDecideNothing() throws {
+    let names = "+@json -@Search +JSON.GET -ft.config|set +_ft.debug +vsim -commandlog|get +@array"
+    let permissions = try read("~* +get \(names)")
+    #expect(permissions.denial(of: "get") == nil && permissions.denial(of: "set") != nil)
+    #expect(String(decoding: permissions.text, as: UTF8.self).hasSuffix(names.lowercased()))
+  }
+
   @Test(arguments: [
     ("+gte", "no command"), ("-@Danger", "no command"), ("+config|sett", "no command"),
+    ("-config.set", "no command"), ("+json.", "no command"), ("+json.get,set", "no command"),
+    ("-@jsno", "no command"), ("+vad", "no command"),
     ("-select|1", "first argument"), ("%X~a", "must begin"), ("%~a", "must begin"),
     ("%RR~a", "must begin"), ("~* ~a", "no effect"), ("&* &a", "no effect"),
     ("db=16", "0 to 15"), ("db=0, 1", "0 to 15"), ("(+get", "parenthesis"), ("(on)", "outside"),

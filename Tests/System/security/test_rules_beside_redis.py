@@ -12,9 +12,9 @@ import pytest
 
 import conda
 from commands import KEYED, Commands
-from processes import LUA, PATIENCE
+from processes import LUA, PATIENCE, SERVER
 from resp import OK, Connection, request
-from tenants import PASSWORD, Tenants, log_in, user
+from tenants import PASSWORD, Tenants, log_in, save, user
 
 KEYS = ("*", "{a}*", "{b}*", "{[ab]}*", "*0", "*[12]", "{?}[SLH]*", "{a}[^Z]?", "{b}S1", r"\{c*")
 CHANNELS = ("news", "news.*", "n?ws", "*.eu", "[a-m]*")
@@ -143,3 +143,14 @@ def test_databases_are_limited_as_in_valkey(ports, start_redis):
       [(line, refusal(side.ask(*line.split())) is None) for line in lines.split(";")]
       for side in (cluster.redis("app"), log_in(valkey.address, "app")))
   assert ours == theirs
+
+
+@pytest.mark.parametrize("package", [conda.REDIS_8, conda.VALKEY_9])
+def test_a_file_can_name_all_commands_and_categories_of_newer_servers(start_redis, package):
+  server = start_redis(package=package)
+  names = [one.content.decode() for one in server.ask("COMMAND", "LIST").content]
+  names += [f"@{one.content.decode()}" for one in server.ask("ACL", "CAT").content]
+  assert len(names) > 400
+  save("users.acl", f"user app on >{PASSWORD} -{' -'.join(names)}\n")
+  code, said = SERVER.attempt("run", "--data", "none", "--acl-file", "users.acl", "--test")
+  assert code == 0, said
