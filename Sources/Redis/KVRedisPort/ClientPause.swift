@@ -68,7 +68,7 @@ extension RedisPort {
   func isPaused(_ client: RedisClient) -> Bool {
     if siblings.awaitsPause { return true }
     guard hasPause, let pause, now.monotonic < pause.until else { return false }
-    if client.pipeline.stage == .tail, case .paused(let request)? = client.pipeline.tail {
+    if client.pipeline.stage == .tail, case .held(let request)? = client.pipeline.tail {
       return pause.holds(request, of: client.session)
     }
     return pause.holds(client.pipeline)

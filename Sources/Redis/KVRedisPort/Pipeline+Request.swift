@@ -4,6 +4,12 @@ import KVStoreRequests
 
 /// What the present or next stage of a pipeline asks of the store.
 extension Pipeline {
+  /// Ends the pipeline with a request that the session has not got yet.
+  mutating func hold(_ request: RESPRequest) {
+    bytes += request.cost
+    tail = .held(request)
+  }
+
   /// The keys of the present or next commands.
   var keys: [[UInt8]] {
     switch (stage, tail) {
@@ -11,7 +17,7 @@ extension Pipeline {
     case (.tail, .watch(let keys)): keys
     case (.tail, .commit(let transaction)): transaction.keys
     case (.tail, .keyspace), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
-      (.tail, .transfer), (.tail, .undivided), (.tail, .paused), (.tail, nil), (.idle, _):
+      (.tail, .transfer), (.tail, .undivided), (.tail, .held), (.tail, nil), (.idle, _):
       []
     }
   }
@@ -37,7 +43,7 @@ extension Pipeline {
     case (.tail, .commit(let transaction)): transaction.isWrite
     case (.tail, .keyspace(let command, _)): command.isWrite
     case (.tail, .watch), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
-      (.tail, .transfer), (.tail, .undivided), (.tail, .paused), (.tail, nil),
+      (.tail, .transfer), (.tail, .undivided), (.tail, .held), (.tail, nil),
       (.idle, _):
       false
     }
@@ -79,7 +85,7 @@ extension Pipeline {
     case (.tail, .commit(let transaction)): .multiExec(transaction)
     case (.tail, .keyspace): sweep?.question.map { .keyspace($0) }
     case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, .transfer),
-      (.tail, .undivided), (.tail, .paused), (.tail, nil), (.idle, _):
+      (.tail, .undivided), (.tail, .held), (.tail, nil), (.idle, _):
       nil
     }
   }

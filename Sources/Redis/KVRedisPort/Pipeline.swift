@@ -5,7 +5,8 @@ import KVRedisSessions
 import KVStoreRequests
 
 /// Requests that a client sent together. They have two consecutive parts: known answers mixed with
-/// commands on keys, and then perhaps one request that must be handled alone.
+/// commands on keys, and then perhaps one request that must be handled alone. Nothing follows a
+/// blocking command.
 struct Pipeline: Sendable {
   enum Item: Sendable {
     case bytes([UInt8])
@@ -28,8 +29,8 @@ struct Pipeline: Sendable {
     /// A command on keys of several shards that waits until the feature level is known, which
     /// decides whether it is divided.
     case undivided(KeyedCommand, ReplyStyle)
-    /// A request that waits for the end of a pause before the session gets it.
-    case paused(RESPRequest)
+    /// A request that the session gets only after the commands before it, and after a pause.
+    case held(RESPRequest)
   }
 
   /// What the session gets again once the server's details are known.

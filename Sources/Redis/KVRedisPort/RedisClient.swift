@@ -84,6 +84,12 @@ final class RedisClient: PortClient, @unchecked Sendable {
     return session.isTouching || mustTouch ? request : request?.untouched
   }
 
+  /// Whether a command that is not on keys must wait until the requests before it are done.
+  @inline(__always)
+  func mustHold(_ command: CommandDescription) -> Bool {
+    (!pipeline.commands.isEmpty || awaitedConfirmations > 0) && !session.takesEarly(command)
+  }
+
   var heldBytes: Int { parser.bufferedBytes }
   var requestBytes: Int { parser.argumentBytes + session.queuedBytes + pipeline.bytes }
   var memoryBytes: Int { parser.bufferedBytes + session.queuedBytes + pipeline.bytes }

@@ -46,8 +46,9 @@ extension RedisPort {
     return nil
   }
 
-  /// Reads requests until one must be handled alone, there are enough for one entry, or no more
-  /// have arrived.
+  /// Reads requests until one must be handled alone or may block, there are enough for one entry,
+  /// or no more have arrived. What follows a blocking command stays unread, because logins, tracked
+  /// keys and owners of keys can change for any time before its turn.
   private mutating func gather(_ client: RedisClient) {
     var commandsLeft = settings.batchCommandsMax
     var right = Self.directRight(&client.session)
@@ -66,16 +67,21 @@ extension RedisPort {
           client.pipeline.add(client.session.refuse(request, excess))
           right = Self.directRight(&client.session)
         } else if hasPause, pause?.beginsPipeline(with: request, of: client.session) == true {
-          client.pipeline.bytes += request.cost
-          client.pipeline.tail = .paused(request)
+          client.pipeline.hold(request)
         } else if let right, monitors.isEmpty, !siblings.haveMonitor,
           let command = KeyedCommand(request, right: right), add(command, of: client)
         {
           // `isMonitored` would copy the whole port here.
           last = command.facts
+          if command.facts.isBlocking { return }
         } else {
+          let command = CommandTable.standard.lookUp(request)
+          if let command, !command.isOnKeys, client.mustHold(command) {
+            return client.pipeline.hold(request)
+          }
           last = nil
-          receive(request, of: client)
+          receive(request, command, of: client)
+          if client.pipeline.commands.isBlocking { return }
           right = Self.directRight(&client.session)
         }
       } catch {
@@ -118,13 +124,16 @@ extension RedisPort {
     return true
   }
 
-  private mutating func receive(_ request: RESPRequest, of client: RedisClient) {
+  /// - Parameter description: `nil`: the command is unknown.
+  private mutating func receive(
+    _ request: RESPRequest, _ description: CommandDescription?, of client: RedisClient
+  ) {
     let cost = count(request, of: client)
     let queuedBytes = client.session.queuedBytes
     // Until the level is known, commands wait for it.
     server.settings.hasNewerRedis = server.replica.level.hasNewerRedis || !server.knowsLevel
     let step = client.session.receive(request, server)
-    note(request, step, of: client)
+    if let description { note(request, description, step, of: client) }
     if let command = client.session.administration { noteAdministration(command, of: client) }
     switch step.action {
     case .answer(let bytes):
@@ -167,20 +176,27 @@ extension RedisPort {
     if client.pipeline.isEmpty { client.pipeline.items.append(.bytes([])) }
   }
 
-  /// Passes on a request that a pause has held back, if that has ended.
+  /// Begins the next pipeline with a request that was held, unless a pause still holds it.
   mutating func resume(_ request: RESPRequest, of client: RedisClient) -> Submission {
     if isPaused(client) { return stall(client, withoutTimeout: true) }
-    client.pipeline.clear()
+    // The commands before it were answered before the pause, and must not count as slow.
+    if client.pipeline.phase == .stalled { client.pipeline.begunAt = now.monotonic }
+    // The client sent the request with those commands, so it must not wait for a group again.
+    let setbacks = client.setbacks
+    end(client)
+    client.setbacks = setbacks
+    sendInvalidations(to: client)
     client.pipeline.begin(makePipelineNumber())
     client.pipeline.begunAt = now.monotonic
-    receive(request, of: client)
+    receive(request, CommandTable.standard.lookUp(request), of: client)
     client.pipeline.stage = .commands
     return .answered
   }
 
   /// Counts a request unless its pipeline does that, and shows it to monitors.
-  private mutating func note(_ request: RESPRequest, _ step: Step, of client: RedisClient) {
-    guard let command = CommandTable.standard.lookUp(request) else { return }
+  private mutating func note(
+    _ request: RESPRequest, _ command: CommandDescription, _ step: Step, of client: RedisClient
+  ) {
     var isRejected: Bool = false
     if case .answer(let bytes) = step.action, bytes.first == UInt8(ascii: "-") {
       isRejected = !client.session.wasAdmitted

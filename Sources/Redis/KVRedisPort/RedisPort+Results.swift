@@ -321,7 +321,7 @@ extension RedisPort {
   }
 
   /// Ends the pipeline of a client whose answers are written.
-  private mutating func end(_ client: RedisClient) {
+  mutating func end(_ client: RedisClient) {
     let took: UInt64 = client.pipeline.hasWaited ? 0 : now.monotonic - client.pipeline.begunAt
     counters.byCommand.add(client.pipeline.commands.facts, nanoseconds: took)
     let microseconds = Int64(clamping: took) / 1_000
@@ -343,7 +343,7 @@ extension RedisPort {
     case .undivided(_, let style)?: finishTail(style.bytes(reply), of: client)
     case .replicas(let count)?: finishTail(count.style.bytes(reply), of: client)
     case .messages(_, let style)?: finishTail(style.bytes(reply), of: client)
-    case .watch?, .commit?, .describe?, .transfer?, .paused?, nil: break
+    case .watch?, .commit?, .describe?, .transfer?, .held?, nil: break
     }
   }
 }

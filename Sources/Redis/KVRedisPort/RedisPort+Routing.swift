@@ -19,7 +19,7 @@ extension RedisPort {
     let requester = Requester(.redis, client.connection, request: client.pipeline.number)
     switch client.pipeline.stage == .tail ? client.pipeline.tail : nil {
     case .describe?: return .action(nextForDetails(of: client, requester))
-    case .paused(let request)?: return resume(request, of: client)
+    case .held(let request)?: return resume(request, of: client)
     default: break
     }
     if !health.failed.isEmpty, refuseForFailedGroups(client) { return .answered }
@@ -236,7 +236,7 @@ extension RedisPort {
     case (.tail, .commit(let transaction)): return session.isReadOnly && !transaction.isWrite
     case (.tail, .keyspace(let command, _)): return !command.isWrite
     case (.tail, .watch), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
-      (.tail, .transfer), (.tail, .undivided), (.tail, .paused), (.tail, nil),
+      (.tail, .transfer), (.tail, .undivided), (.tail, .held), (.tail, nil),
       (.idle, _):
       return false
     }
@@ -284,7 +284,7 @@ extension RedisPort {
     case (.tail, .keyspace(let command, _)):
       fail(client, command.isWrite ? Self.readOnly : Self.loading)
     case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, .transfer),
-      (.tail, .undivided), (.tail, .paused), (.tail, nil), (.idle, _):
+      (.tail, .undivided), (.tail, .held), (.tail, nil), (.idle, _):
       break
     }
   }

@@ -135,7 +135,11 @@ extension RedisPort {
   mutating func sendInvalidations(to client: RedisClient) {
     guard !client.invalid.isEmpty || client.forgetsAll || client.repeats != nil else { return }
     switch client.pipeline.phase {
-    case .blocked: break
+    case .blocked:
+      // A reader of streams will get what it has not read yet, and may cache that.
+      if client.session.isTracked, let command = client.pipeline.firstOpen {
+        track(command, of: client)
+      }
     case .new, .stalled, .underWay:
       guard client.pipeline.isIdle else {
         return server.tracking.hold(client.connection, now: now.monotonic)

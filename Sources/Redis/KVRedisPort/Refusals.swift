@@ -51,7 +51,7 @@ extension RedisPort {
     case (.tail, .commit): finish(.failed(error), of: client)
     case (.tail, .keyspace), (.tail, .replicas), (.tail, .messages), (.tail, .undivided):
       finishTail(.error(error.text), of: client)
-    case (.tail, .describe), (.tail, .transfer), (.tail, .paused), (.tail, nil), (.idle, _): break
+    case (.tail, .describe), (.tail, .transfer), (.tail, .held), (.tail, nil), (.idle, _): break
     }
   }
 
@@ -124,7 +124,7 @@ extension RedisPort {
       finish(.failed(error.discardingTransaction), of: client)
       return true
     case (.tail, .keyspace), (.tail, .watch), (.tail, .replicas), (.tail, .messages),
-      (.tail, .describe), (.tail, .transfer), (.tail, .undivided), (.tail, .paused), (.tail, nil),
+      (.tail, .describe), (.tail, .transfer), (.tail, .undivided), (.tail, .held), (.tail, nil),
       (.idle, _):
       return false
     }

@@ -153,6 +153,17 @@ package struct RedisSession: Sendable {
     isTracked = false
   }
 
+  /// Whether the session may get a command that is not on keys before the earlier commands are
+  /// carried out: it is only queued, has a constant answer, or concerns only later requests.
+  package func takesEarly(_ command: CommandDescription) -> Bool {
+    switch command.name {
+    case "asking", "client|caching", "client|reply", "discard", "echo", "multi", "ping", "select",
+      "unwatch":
+      true
+    default: isQueued(command)
+    }
+  }
+
   /// Takes a request: its arguments, beginning with the command's name.
   package mutating func receive(_ arguments: RESPRequest, _ facts: some ServerFacts) -> Step {
     invariant(!isWaiting, "connection \(id) got a request while it waits for a result")
