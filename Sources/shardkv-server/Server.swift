@@ -235,6 +235,7 @@ struct Server: ~Copyable {
       deadline = min(node.nextDeadline, measureAt, stopAt ?? .max, isWatching ? lookAtRoomAt : .max)
     }
     loop.poll(until: deadline, into: &links)
+    if loop.hasLeftInput { inputs.append(.inputLeft) }
     let now = loop.wokeAt
     let hasChanged =
       writtenBytes >= Self.lookAtRoomBytes || memory.hasChanged

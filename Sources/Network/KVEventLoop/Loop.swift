@@ -62,6 +62,8 @@ package final class Loop {
   @exclusivity(unchecked) var inputBudget = 0
   /// The first connection whose input had to wait in this turn.
   @exclusivity(unchecked) var firstLate: Connection?
+  /// Whether the last poll may have left events of connections for later ones.
+  @exclusivity(unchecked) package private(set) var hasLeftInput = false
   /// Rules for the ports that restrict access: see ``restrict(_:to:)``.
   @exclusivity(unchecked) var rules: [PortKind: AddressRules] = [:]
   /// Contexts for the ports with TLS: see ``secure(_:accepted:opened:)``.
@@ -115,6 +117,7 @@ package final class Loop {
     wokeAt = Self.monotonic()
     inputBudget = limits.inputPerTurnMax
     handleEvents(Int(count))
+    hasLeftInput = inputBudget <= 0 || count == LoopLimits.eventsMax
     expire()
     if readAheadBytes > 0 { reportBacklogs() }
     if inputs.isEmpty {

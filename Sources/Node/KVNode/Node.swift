@@ -105,6 +105,7 @@ package struct Node: Sendable {
       case .scripts(let results): tell(.scriptsFinished(results))
       case .wasBusy(let duration): wasBusy(since: lastTurn, for: duration)
       case .idleTime(let isLeft): tell(.idleTimeChanged(isLeft: isLeft))
+      case .inputLeft: tell(.inputLeft)
       case .measured(let process): counters.process = process
       case .noticed(let notices): counters.notices = notices
       case .settings(let new):

@@ -32,6 +32,8 @@ package enum NodeInput: Sendable {
   /// Whether the loop has lately spent enough time waiting for copies to use it; after each change.
   /// At first it has not.
   case idleTime(isLeft: Bool)
+  /// Connections may have more input than this turn gets.
+  case inputLeft
   /// The resources that the process uses; now and then.
   indirect case measured(ProcessMeasure)
   /// The notices of the program around the node for its operator, which replace the previous ones.
@@ -49,7 +51,7 @@ package enum NodeInput: Sendable {
   @inline(__always)
   var isRoutine: Bool {
     switch self {
-    case .link(.received), .synced: true
+    case .link(.received), .synced, .inputLeft: true
     default: false
     }
   }

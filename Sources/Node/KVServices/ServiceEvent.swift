@@ -66,6 +66,8 @@ package enum ServiceEvent: Sendable {
   case scriptWrites(areInParts: Bool)
   /// Whether the node has time left that moves and backups may use.
   case idleTimeChanged(isLeft: Bool)
+  /// Connections may have more input than this turn gets.
+  case inputLeft
   /// The turn at this monotonic time has taken long; both in nanoseconds.
   indirect case wasBusy(since: UInt64, duration: UInt64)
   /// For so many nanoseconds until now, this replica knew no leader or did not run.

@@ -156,6 +156,7 @@ package struct ShardGroupService: NodeService {
     case .scriptsMayRun(let proposed, let time, let refusesGrowth, let room):
       return beginScripts(after: proposed, time: time, refusesGrowth: refusesGrowth, room: room)
     case .scriptsFinished(let results): return finishScripts(results)
+    case .inputLeft: redis.noteUnreadInput()
     case .idleTimeChanged(let isLeft):
       (migration.hasIdleTime, backups.hasIdleTime) = (isLeft, isLeft)
     case .scriptWrites(let areInParts): scripts.isInParts = areInParts

@@ -18,11 +18,14 @@ extension RedisPort {
   mutating func noteDeparture(of client: RedisClient) {
     guard !client.hasGivenUp, !client.pipeline.isIdle, !client.state.wasPaused,
       client.parser.bufferedBytes == 0, !client.session.hasMuted,
-      now.monotonic >= client.pipeline.begunAt + Self.giveUpTime
+      polls.readUntil >= client.pipeline.begunAt + Self.giveUpTime
     else { return }
     client.hasGivenUp = true
     if case .underWay = client.pipeline.phase { blocked.withdrawn.append(client.connection) }
   }
+
+  /// The node has more input than it has read for this turn, perhaps the end of a connection.
+  package mutating func noteUnreadInput() { polls.noteUnreadInput() }
 
   /// Whether a client is gone, or has closed its side after waiting in vain.
   package func hasGivenUp(_ connection: ConnectionID) -> Bool {
@@ -36,8 +39,26 @@ extension RedisPort {
       client.pipeline.openCount == client.pipeline.commands.count,
       client.pipeline.refuse(with: Self.abandoned, where: { _ in true })
     else { return false }
-    (client.pipeline.tail, client.pipeline.phase, client.state.isClosing) = (nil, .new, true)
+    dropTail(of: client)
+    (client.pipeline.phase, client.state.isClosing) = (.new, true)
     return true
+  }
+
+  /// Closes a client that has given up, and whose request has no result. It may still read, so it
+  /// gets an error for each request.
+  mutating func dismiss(_ client: RedisClient, after refusal: ActionRefusal) {
+    fail(client, refusal == .unknown ? .outcomeUnknown : Self.abandoned)
+    if client.pipeline.stage == .commands {
+      _ = client.pipeline.refuse(with: Self.abandoned) { _ in true }
+      dropTail(of: client)
+      writeAnswers(of: client)
+    }
+    close(client, nil)
+  }
+
+  private func dropTail(of client: RedisClient) {
+    guard client.pipeline.tail.take() != nil else { return }
+    client.pipeline.add(client.session.style.bytes(.error(Self.abandoned.text)))
   }
 
   private static var abandoned: CommandError {

@@ -123,7 +123,7 @@ extension RedisPort {
   /// An action was not carried out.
   package mutating func refused(_ requester: Requester, _ refusal: ActionRefusal) {
     guard let client = takeWaiting(requester) else { return }
-    if client.hasGivenUp { return close(client, nil) }
+    if client.hasGivenUp { return dismiss(client, after: refusal) }
     if client.pipeline.stage == .commands, client.pipeline.isAtomicRun, refusal != .unknown {
       // The commands for the other groups may be possible.
       _ = divideAtomicRun(after: [], &client.pipeline)

@@ -93,6 +93,7 @@ package struct RedisPort: Sendable {
   var blocked = BlockedClients()
   var keyChecks = KeyChecks()
   var leaderOutage = LeaderOutage()
+  var polls = PollTimes()
   var abandonedScripts = AbandonedScripts()
   /// Whether clients that have begun to track keys wait for ``noteRemoteChanges()``.
   package internal(set) var awaitsRemoteChanges = false
@@ -201,6 +202,7 @@ package struct RedisPort: Sendable {
 
   /// Call this once at the beginning of each turn.
   package mutating func beginTurn(_ now: Moment) {
+    polls.beginTurn(after: server.replica.now.monotonic)
     server.replica.now = now
     requestsLeft = settings.requestsPerTurnMax
     bytesLeft = settings.bytesPerTurnMax

@@ -40,6 +40,45 @@ struct HalfCloseTests {
     #expect(seat.table.text(on: client) == "+PONG\r\n" && seat.table.closed.contains(client))
   }
 
+  /// The node has too much to do, so it reads the end of the connection long after it has arrived.
+  @Test(arguments: [0, 1, 5])
+  func aCloseThatIsNoticedLateDropsNothing(turnsBefore count: Int) throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let (client, other) = (leader.seat.table.redis(1), leader.seat.table.redis(2))
+    _ = try leader.ask("CLIENT PAUSE 60000 WRITE", other)
+    _ = leader.seat.ask("INCR a", on: client)
+    leader.seat.table.pause(milliseconds: 120)
+    // One turn may be late for a poll that was in time. Others have not read everything.
+    for _ in 0..<count { leader.seat.table.sendAndStop(count > 1 ? [.inputLeft] : []) }
+    leader.seat.table.take([.link(.finished(client))])
+    _ = try leader.ask("CLIENT UNPAUSE", other)
+    #expect(leader.text(client) == ":1;")
+  }
+
+  @Test func aClientThatHasWaitedIsToldThatItsWriteIsDropped() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let (client, other) = (leader.seat.table.redis(1), leader.seat.table.redis(2))
+    _ = try leader.ask("CLIENT PAUSE 60000 WRITE", other)
+    _ = leader.seat.ask("INCR a", on: client)
+    leader.seat.table.pass(milliseconds: 150)
+    leader.seat.table.take([.link(.finished(client))])
+    #expect(try leader.ask("CLIENT UNPAUSE\r\nEXISTS a", other) == "+OK;:0;")
+    #expect(leader.text(client).hasPrefix("-TRYAGAIN the client has closed"))
+  }
+
+  /// The leader loses its office before it can confirm the read.
+  @Test func eachDroppedRequestGetsAnError() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let client = leader.seat.table.redis(1)
+    leader.seat.table.pass(milliseconds: 400)
+    #expect(leader.seat.ask("GET a", "TIME", on: client) == "")
+    leader.seat.table.pass(milliseconds: 400)
+    leader.seat.table.take([.link(.finished(client))])
+    leader.seat.table.pass(milliseconds: 3_000)
+    let answers = leader.text(client).split(separator: ";")
+    #expect(answers.count == 2 && answers.allSatisfy { $0.hasPrefix("-TRYAGAIN the client has") })
+  }
+
   @Test func nativeClientsGetAllAnswersBeforeTheEnd() throws {
     var seat = try Seat()
     let term = try seat.lead()
