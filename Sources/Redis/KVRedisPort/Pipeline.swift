@@ -66,6 +66,8 @@ struct Pipeline: Sendable {
     var isSupplied = false
     /// Since when all its attempts have been refused, in monotonic nanoseconds.
     var refusedSince: UInt64?
+    /// The reply that ends the wait if the attempt under way finds nothing.
+    var ending: RESPReply?
 
     /// The answer when the time is over, whatever the command would get.
     static let reply = RESPReply.nullArray

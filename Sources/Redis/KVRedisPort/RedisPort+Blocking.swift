@@ -158,6 +158,7 @@ extension RedisPort {
     retryAfter span: UInt64? = nil, isAsking: Bool = false
   ) {
     client.pipeline.phase = .blocked
+    if let reply = wait.ending { return interrupt(client, with: reply) }
     client.pipeline.blocked?.isSupplied = false
     client.foreignAttempt = nil
     var entry = BlockedClients.Wait(
@@ -292,12 +293,20 @@ extension RedisPort {
     clients.forEach { if $0.session.id == id { found = $0.connection } }
     guard let found, let client = clients.take(found) else { return }
     defer { clients.putBack(client) }
-    guard let wait = client.pipeline.blocked, let place = client.pipeline.run.first else { return }
-    // An attempt that is under way may still find something.
-    guard case .blocked = client.pipeline.phase else { return }
-    blocked.remove(wait.order)
     let error = RESPReply.error("UNBLOCKED client unblocked via CLIENT UNBLOCK")
-    client.pipeline.setReply(withError ? error : Pipeline.Wait.reply, at: place)
+    interrupt(client, with: withError ? error : Pipeline.Wait.reply)
+  }
+
+  /// Ends the wait of a blocked client with this reply. An attempt that is under way is awaited,
+  /// because what it takes would be lost.
+  mutating func interrupt(_ client: RedisClient, with reply: RESPReply) {
+    guard let wait = client.pipeline.blocked, let place = client.pipeline.run.first else { return }
+    if client.pipeline.phase == .underWay {
+      client.pipeline.blocked?.ending = reply
+      return
+    }
+    blocked.remove(wait.order)
+    client.pipeline.setReply(reply, at: place)
     client.pipeline.phase = .new
     clients.enqueue(client)
   }

@@ -105,6 +105,23 @@ struct TrackingTests {
     #expect(try leader.ask("PING", one) == "+PONG;")
   }
 
+  /// A push sends both waiting clients into its entry, which has an element only for the first.
+  @Test(arguments: [("", "*-1;"), ("ERROR", "-UNBLOCKED client unblocked via CLIENT UNBLOCK;")])
+  func aWaitEndsAfterTheAttemptThatIsUnderWay(option: String, answer: String) throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let clients = (1...4).map { leader.seat.table.redis($0) }
+    let ids = try clients[..<2].map {
+      try leader.ask("CLIENT ID\r\nBLPOP l 0", $0).dropFirst().dropLast()
+    }
+    #expect(leader.seat.ask("RPUSH l a", on: clients[2]) == "")
+    for id in ids {
+      #expect(leader.seat.ask("CLIENT UNBLOCK \(id) \(option)", on: clients[3]) == ":1\r\n")
+    }
+    try leader.settle()
+    #expect(leader.text(clients[0]) == "*2;$1;l;$1;a;")
+    #expect(leader.text(clients[1]) == answer)
+  }
+
   @Test func clientsCanAskAboutUsers() throws {
     var leader = try UpgradedLeader.make(isProxy: true)
     let client = leader.seat.table.redis(1)
