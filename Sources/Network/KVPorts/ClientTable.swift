@@ -57,7 +57,12 @@ package struct ClientTable<Client: PortClient>: Sendable {
   package var queueDeadline: UInt64 { admission.deadline }
   package var hasQueue: Bool { admission.hasWaiters }
   /// Whether a client waits for an answer.
-  package var isBusy: Bool { clients.contains { $0.map { !$0.isIdle } ?? false } }
+  package var isBusy: Bool {
+    clients.contains { client in
+      client?.state.visitCount += 1
+      return client?.isIdle == false
+    }
+  }
 
   /// About how many bytes of memory all requests take.
   package var requestBytes: Int { max(heldBytes + large.total, admission.total) }
@@ -275,7 +280,10 @@ package struct ClientTable<Client: PortClient>: Sendable {
 
   /// Calls `body` for all clients that are not taken out, in the order of their places.
   package func forEach(_ body: (Client) -> Void) {
-    for client in clients { if let client { body(client) } }
+    for case let client? in clients {
+      client.state.visitCount += 1
+      body(client)
+    }
   }
 
   // Turns.

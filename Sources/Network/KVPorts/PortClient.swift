@@ -58,6 +58,8 @@ package struct ClientState: Sendable {
   /// Whether the ``AdmissionQueue`` counts the client, and whether the client waits there.
   var isCounted = false
   package internal(set) var isQueued = false
+  /// How many searches of all clients have met this one. Tests check that requests cause none.
+  package internal(set) var visitCount = 0
   /// The held bytes at the last count.
   var countedBytes = 0
 

@@ -105,7 +105,7 @@ extension Node {
         reply(request.requester, .refused(.wrongLeader(hint: leaderAddress)))
       }
     }
-    if !service.usage.isBusy { succession.noteIdle() }
+    if !service.isBusy { succession.noteIdle() }
     let hasHandedOver = raft.role != .leader || isAlone
     if !succession.hasAnnouncedStop, isLate || hasHandedOver && !needsOtherNodes { announceStop() }
     guard let noticeDeadline = succession.noticeDeadline,
@@ -119,7 +119,7 @@ extension Node {
   /// Whether work under way needs further requests of other nodes, or of this one's own clerk.
   private var needsOtherNodes: Bool {
     let usage = service.usage
-    return usage.offersStreams || (isAlone ? usage.isBusy || usage.hasLocks : waiters.count > 0)
+    return usage.offersStreams || (isAlone ? service.isBusy || usage.hasLocks : waiters.count > 0)
   }
 
   /// Asks other nodes to close their connections. If this node closed them, a write that was just
@@ -132,7 +132,7 @@ extension Node {
   private var isIdle: Bool {
     waiters.proposals.isEmpty && waiters.long.count == 0 && !waiters.reads.hasRounds
       && waiters.backlog.isEmpty && waiters.slow.isEmpty && succession.held.isEmpty
-      && !service.usage.isBusy && !http.isBusy
+      && !service.isBusy && !http.isBusy
       && disk.flight == nil && effects.sync == nil
   }
 }

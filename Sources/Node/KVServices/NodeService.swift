@@ -117,6 +117,8 @@ package protocol NodeService: Sendable {
   var usage: ServiceUsage { get }
   /// The address of a Redis client; `nil`: it has left.
   func address(of connection: ConnectionID) -> String?
+  /// Whether a client waits for an answer. This looks at all clients.
+  var isBusy: Bool { get }
   /// Whether a Redis client has left, or no longer waits for its answer.
   func hasGivenUp(_ client: ConnectionID) -> Bool
 
@@ -136,6 +138,7 @@ extension NodeService {
   package var clockDemand: ClockDemand { ClockDemand() }
   package var usage: ServiceUsage { ServiceUsage() }
   package func address(of connection: ConnectionID) -> String? { nil }
+  package var isBusy: Bool { false }
   package func hasGivenUp(_ client: ConnectionID) -> Bool { false }
   package mutating func report(to reading: inout NodeReading) {}
 }

@@ -143,8 +143,6 @@ package struct ServiceUsage: Sendable {
   package var evicts = false
   /// Whether keys stay locked until a committed transaction's writes have arrived.
   package var awaitsCommittedWrites = false
-  /// Whether a client waits for an answer.
-  package var isBusy = false
   /// Whether a node that stops still has writes of its own Redis clients under way.
   package var hasLastWrites = false
   /// Whether a transaction or pipeline has locked keys.

@@ -65,7 +65,9 @@ extension ShardGroupService {
   }
 
   /// Whether a client waits for an answer.
-  var isBusy: Bool { redis.isBusy || scripts.isBusy || transactions.isBusy || pipelines.isBusy }
+  package var isBusy: Bool {
+    redis.isBusy || scripts.isBusy || transactions.isBusy || pipelines.isBusy
+  }
 
   /// The action for a write of Redis clients; `nil` if it must wait for the running scripts.
   private mutating func propose(_ write: ProposedWrite?) -> ServiceAction? {

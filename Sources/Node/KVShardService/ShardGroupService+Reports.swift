@@ -19,7 +19,7 @@ extension ShardGroupService {
     usage.retainsState = scripts.retainsState || !reads.streams.isEmpty || backups.retainsState
     usage.evicts = !evictor.hasNoVictims && machine.hasCachedKeys
     usage.awaitsCommittedWrites = transactions.awaitsCommittedWrites
-    (usage.isBusy, usage.hasLocks) = (isBusy, !machine.locks.isEmpty)
+    usage.hasLocks = !machine.locks.isEmpty
     (usage.blockedClients, usage.hasLastWrites) = (redis.blockedCount, redis.hasLastWrites)
     usage.offersStreams = reads.streams.hasOffers
     return usage

@@ -7,8 +7,8 @@ import KVBasics
 package enum SiblingRequest: Hashable, Sendable {
   /// The counters of INFO.
   case counters
-  /// The Redis clients, the slow log and the denials.
-  case clients
+  /// The slow log, the denials, and the Redis clients with these IDs; `nil`: all clients.
+  case clients([Int64]?)
   /// The page of metrics.
   case metrics(isOpenMetrics: Bool)
   /// Why the machine is not ready, as text; empty: this replica gives no reason.
@@ -48,7 +48,7 @@ package enum SiblingRequest: Hashable, Sendable {
     }
     switch self {
     case .counters: add(1)
-    case .clients: add(2)
+    case .clients(let ids): add(2, ids ?? [], flag: ids != nil)
     case .metrics(let isOpenMetrics): add(3, flag: isOpenMetrics)
     case .readiness: add(4)
     case .close(let ids): add(5, ids)
@@ -77,7 +77,7 @@ package enum SiblingRequest: Hashable, Sendable {
     }
     switch (kind, numbers.first) {
     case (1, _): self = .counters
-    case (2, _): self = .clients
+    case (2, _): self = .clients(flag ? numbers : nil)
     case (3, _): self = .metrics(isOpenMetrics: flag)
     case (4, _): self = .readiness
     case (5, _): self = .close(numbers)

@@ -1,4 +1,5 @@
 import KVBasics
+import KVLinks
 import KVShardMap
 
 /// The IDs of clients, as CLIENT ID returns them. They rise, and no two nodes of a cluster use the
@@ -17,6 +18,8 @@ struct ClientIDs: Sendable {
   private var node: UInt64
   /// The time in the latest ID.
   private var latest: UInt64 = 0
+  /// The connections of the node's clients, by their IDs.
+  var connections: [Int64: ConnectionID] = [:]
 
   init(of replica: ReplicaID) {
     self.replica = replica

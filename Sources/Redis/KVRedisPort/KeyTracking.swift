@@ -29,6 +29,7 @@ struct KeyTracking: Sendable {
 
   var isEmpty: Bool { keys.isEmpty }
   var isFull: Bool { readers.count >= Self.keysMax }
+  var clientCount: Int { keys.count }
   var clients: [ConnectionID] { keys.keys.sorted() }
 
   mutating func hold(_ client: ConnectionID, now: UInt64) {

@@ -98,6 +98,13 @@ final class RedisClient: PortClient, @unchecked Sendable {
   var isLoggedIn: Bool { session.isAuthenticated }
   var isListening: Bool { subscriptions != nil || session.isMonitor }
 
+  /// The IDs of the other clients that its request needs among the details; `nil`: all.
+  var describedIDs: [Int64]? {
+    let request: RESPRequest? =
+      if case .describe(.request(let request))? = pipeline.tail { request } else { nil }
+    return DescribedClients(for: request, of: session).ids
+  }
+
   /// The connection as CLIENT LIST shows it.
   func link(at now: UInt64) -> ClientDescription.Link {
     var link = link

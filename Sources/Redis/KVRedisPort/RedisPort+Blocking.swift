@@ -289,9 +289,7 @@ extension RedisPort {
 
   /// CLIENT UNBLOCK.
   mutating func unblock(_ id: Int64, withError: Bool) {
-    var found: ConnectionID?
-    clients.forEach { if $0.session.id == id { found = $0.connection } }
-    guard let found, let client = clients.take(found) else { return }
+    guard let found = clientIDs.connections[id], let client = clients.take(found) else { return }
     defer { clients.putBack(client) }
     let error = RESPReply.error("UNBLOCKED client unblocked via CLIENT UNBLOCK")
     interrupt(client, with: withError ? error : Pipeline.Wait.reply)

@@ -40,12 +40,22 @@ extension RedisPort {
     leave(consume client)
   }
 
+  /// `nil`: this node has no such client, or it is taken out.
+  func client(withID id: Int64) -> RedisClient? {
+    clientIDs.connections[id].flatMap { clients.client(of: $0) }
+  }
+
+  /// Describes the clients with these IDs that are here; `nil`: all.
+  func descriptions(of ids: [Int64]?) -> [ClientDescription] {
+    var found = ids?.compactMap { client(withID: $0) } ?? []
+    if ids == nil { clients.forEach { found.append($0) } }
+    return found.map { $0.session.description($0.link(at: now.monotonic)) }
+  }
+
   private func details(_ information: InfoFacts, for client: RedisClient) -> ServerDetails {
-    var others: [ClientDescription] = []
-    clients.forEach { others.append($0.session.description($0.link(at: now.monotonic))) }
     var details = ServerDetails(
-      information: adding(to: information, taken: client), link: client.link(at: now.monotonic),
-      otherClients: others)
+      information: adding(to: information), link: client.link(at: now.monotonic),
+      otherClients: descriptions(of: client.describedIDs))
     details.denials = denials
     var slowLog = server.slowLog
     client.siblingDetails.take()?.add(to: &details, &slowLog)
@@ -55,12 +65,11 @@ extension RedisPort {
 
   /// The answer to a sibling's request for the counters.
   package func counters(besides information: InfoFacts) -> [UInt8] {
-    adding(to: information, taken: nil).counters
+    adding(to: information).counters
   }
 
   /// Adds the counters of this port.
-  /// - Parameter taken: the client that is taken out.
-  private func adding(to information: InfoFacts, taken: RedisClient?) -> InfoFacts {
+  private func adding(to information: InfoFacts) -> InfoFacts {
     var information = information
     information.connectedClients = clients.count
     (information.blockedClients, information.blockingKeys) = (blocked.count, blocked.keyCount)
@@ -94,13 +103,13 @@ extension RedisPort {
           })
       }
     }
-    func count(_ client: RedisClient) {
-      if client.pipeline.phase == .stalled, isPaused(client) { information.blockedClients += 1 }
-      if client.session.isTracking { information.trackingClients += 1 }
-      if client.subscriptions != nil { information.subscribers += 1 }
+    information.trackingClients = server.tracking.clientCount
+    information.subscribers = subscriberCount
+    if hasPause || siblings.awaitsPause {
+      clients.forEach {
+        if $0.pipeline.phase == .stalled, isPaused($0) { information.blockedClients += 1 }
+      }
     }
-    clients.forEach { count($0) }
-    if let taken { count(taken) }
     return information
   }
 }

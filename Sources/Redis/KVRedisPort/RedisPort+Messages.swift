@@ -119,11 +119,7 @@ extension RedisPort {
   package var hasSubscribers: Bool { server.topics.hasSubscribers }
 
   /// How many clients have a subscription.
-  package var subscriberCount: Int {
-    var count = 0
-    clients.forEach { if $0.subscriptions != nil { count += 1 } }
-    return count
-  }
+  package var subscriberCount: Int { server.topics.clientCount }
 
   /// Sends messages that a script has published.
   package mutating func publish(_ messages: [ChannelMessage]) {

@@ -78,21 +78,24 @@ extension RedisPort {
     guard !siblings.addresses.isEmpty, case .describe(let undescribed)? = client.pipeline.tail
     else { return nil }
     if client.siblingDetails == nil {
-      client.siblingDetails = SiblingDetails(questions: Self.questions(for: undescribed))
+      let ids = client.describedIDs
+      client.siblingDetails = SiblingDetails(questions: Self.questions(for: undescribed, ids))
     }
     return client.siblingDetails?.questions.first
   }
 
-  private static func questions(for undescribed: Pipeline.Undescribed) -> [SiblingRequest] {
+  private static func questions(for undescribed: Pipeline.Undescribed, _ ids: [Int64]?)
+    -> [SiblingRequest]
+  {
     guard case .request(let request) = undescribed, !request.isWord("EXEC", at: 0) else {
-      return [.counters, .clients]
+      return [.counters, .clients(ids)]
     }
     if request.isWord("INFO", at: 0) { return [.counters] }
     let concernsOthers =
       request.isWord("CLIENT", at: 0)
       ? !request.isWord("INFO", at: 1)
       : request.isWord("SLOWLOG", at: 0) || request.isWord("ACL", at: 0)
-    return concernsOthers ? [.clients] : []
+    return concernsOthers ? [.clients(ids)] : []
   }
 
   /// Repeats a change at the siblings. The client's answer waits for them.
@@ -167,13 +170,13 @@ extension RedisPort {
   @discardableResult
   mutating func execute(_ request: SiblingRequest) -> [UInt8] {
     switch request {
-    case .clients:
+    case .clients(let ids):
       var writer = ByteWriter()
       server.slowLog.write(to: &writer)
       denials.write(to: &writer)
-      clients.forEach { $0.session.description($0.link(at: now.monotonic)).write(to: &writer) }
+      for client in descriptions(of: ids) { client.write(to: &writer) }
       return writer.bytes
-    case .close(let ids): closeClients(Set(ids))
+    case .close(let ids): closeClients(ids)
     case .unblock(let id, let withError): unblock(id, withError: withError)
     case .pause(let milliseconds, let writesOnly):
       let span = UInt64(max(0, milliseconds)).multipliedClamped(by: nanosecondsPerMillisecond)
@@ -196,10 +199,8 @@ extension RedisPort {
     return []
   }
 
-  private mutating func closeClients(_ ids: Set<Int64>) {
-    var found: [ConnectionID] = []
-    clients.forEach { if ids.contains($0.session.id) { found.append($0.connection) } }
-    for connection in found {
+  private mutating func closeClients(_ ids: [Int64]) {
+    for connection in ids.compactMap({ clientIDs.connections[$0] }) {
       if let other = clients.take(connection) { close(other, "CLIENT KILL") }
     }
   }

@@ -199,16 +199,13 @@ extension RedisPort {
   /// - Parameter lists: the keys of each message; `nil`: all.
   /// - Returns: whether there is such a client.
   mutating func tellOther(_ id: Int64, _ lists: [[[UInt8]]?]) -> Bool {
-    var message: (ConnectionID, [UInt8])?
-    clients.forEach { other in
-      guard other.session.id == id else { return }
-      // Libraries take any message on their connection to a sentinel for one of its events, so the
-      // name of a key could announce a master.
-      let isOfSentinel = other.subscriptions?.names.hasSentinelChannel ?? false
-      message = (other.connection, isOfSentinel ? [] : lists.flatMap { Self.message($0, other) })
+    guard let other = client(withID: id) else { return false }
+    // Libraries take any message on their connection to a sentinel for one of its events, so the
+    // name of a key could announce a master.
+    if other.subscriptions?.names.hasSentinelChannel != true {
+      push(lists.flatMap { Self.message($0, other) }, to: other)
     }
-    if let message { push(message.1, to: message.0) }
-    return message != nil
+    return true
   }
 
   mutating func tellRedirectionIsBroken(_ client: RedisClient) {

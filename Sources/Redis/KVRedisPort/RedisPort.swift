@@ -89,7 +89,7 @@ package struct RedisPort: Sendable {
 
   private(set) var health = LeaderAvailability()
   var clients: ClientTable<RedisClient>
-  private var clientIDs: ClientIDs
+  private(set) var clientIDs: ClientIDs
   var blocked = BlockedClients()
   var keyChecks = KeyChecks()
   var leaderOutage = LeaderOutage()
@@ -341,6 +341,7 @@ package struct RedisPort: Sendable {
       isLocal: isOfThisMachine(state.host))
     let limits = settings.requestLimits(isLoggedIn: session.isAuthenticated)
     clients.add(RedisClient(state, to: addressForClients, session: session, limits))
+    clientIDs.connections[session.id] = connection
     siblings.askForPauseOnce()
   }
 
@@ -382,6 +383,7 @@ package struct RedisPort: Sendable {
   }
 
   private mutating func forget(_ client: RedisClient) {
+    clientIDs.connections[client.session.id] = nil
     endSubscriptions(of: client)
     withdrawAttempt(of: client)
     if client.session.isMonitor { monitors.removeAll { $0 == client.connection } }

@@ -17,7 +17,7 @@ extension Topics {
     if bytes + cost > totalMax {
       throw CommandError("ERR the clients of this server have too many subscriptions")
     }
-    var own: ClientSubscriptions = client.takeSubscriptions()
+    var own: ClientSubscriptions = takeSubscriptions(of: client)
     var writer: ReplyWriter = ReplyWriter(version: client.session.version)
     for name in names {
       let subscription: Subscription = Subscription(kind: kind, name: name)
@@ -27,7 +27,7 @@ extension Topics {
       }
       writer.confirm("subscribe", kind, name, own.names)
     }
-    client.keep(own)
+    keep(own, for: client)
     return writer.bytes
   }
 
@@ -35,7 +35,7 @@ extension Topics {
   mutating func unsubscribe(_ client: RedisClient, _ kind: Subscription.Kind, _ names: [[UInt8]])
     -> [UInt8]
   {
-    var own: ClientSubscriptions = client.takeSubscriptions()
+    var own: ClientSubscriptions = takeSubscriptions(of: client)
     var writer: ReplyWriter = ReplyWriter(version: client.session.version)
     let ended: [[UInt8]] = names.isEmpty ? own.names.names(kind) : names
     if ended.isEmpty { writer.confirm("unsubscribe", kind, nil, own.names) }
@@ -47,28 +47,30 @@ extension Topics {
       }
       writer.confirm("unsubscribe", kind, name, own.names)
     }
-    client.keep(own)
+    keep(own, for: client)
     return writer.bytes
   }
 
   /// Ends all subscriptions of a client without an answer.
   mutating func remove(_ client: RedisClient) {
-    guard let own = client.subscriptions else { return }
+    guard client.subscriptions != nil else { return }
+    let own: ClientSubscriptions = takeSubscriptions(of: client)
     for subscription in own.names.all { remove(subscription, of: client.connection) }
-    client.keep(ClientSubscriptions())
+    keep(ClientSubscriptions(), for: client)
   }
-}
 
-extension RedisClient {
   /// Takes them out, so that they are changed in place.
-  fileprivate func takeSubscriptions() -> ClientSubscriptions {
-    defer { subscriptions = nil }
-    return subscriptions ?? ClientSubscriptions()
+  private mutating func takeSubscriptions(of client: RedisClient) -> ClientSubscriptions {
+    guard let own = client.subscriptions.take() else { return ClientSubscriptions() }
+    clientCount -= 1
+    return own
   }
 
-  fileprivate func keep(_ own: ClientSubscriptions) {
-    session.isSubscribed = own.names.count > 0
-    subscriptions = session.isSubscribed ? own : nil
+  private mutating func keep(_ own: ClientSubscriptions, for client: RedisClient) {
+    client.session.isSubscribed = own.names.count > 0
+    guard client.session.isSubscribed else { return }
+    client.subscriptions = own
+    clientCount += 1
   }
 }
 

@@ -13,6 +13,8 @@ struct Topics: Sendable {
   private var shardChannelCount = 0
   /// The bytes of the names of all clients.
   private(set) var bytes = 0
+  /// How many clients have a subscription.
+  var clientCount = 0
 
   static func bytes(of name: [UInt8]) -> Int { name.count + upkeepBytes }
 

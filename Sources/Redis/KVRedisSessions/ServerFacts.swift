@@ -30,7 +30,7 @@ package struct ServerDetails: Sendable {
   package var information: InfoFacts
   /// The client's own connection, as the event loop sees it.
   package var link: ClientDescription.Link
-  /// All other connections, in any order.
+  /// The other connections that are ``DescribedClients``, in any order.
   package var otherClients: [ClientDescription]
   /// The latest slow requests, the newest first.
   package var slowRequests: [SlowRequest] = []
