@@ -340,9 +340,10 @@ let package = Package(
         tests(
           "KVRedisPortTests",
           [
-            "KVBasics", "KVDataCommands", "KVLinks", "KVNode", "KVNodeFixtures", "KVRedisCommands",
-            "KVRedisPort", "KVServices", "KVShardCommands", "KVShardMap", "KVShardService",
-            "KVStoreRequests", "KVWire", "Raft", "ShardKV",
+            "KVACL", "KVAccess", "KVBasics", "KVDataCommands", "KVLinks", "KVNode",
+            "KVNodeFixtures", "KVRaftMessages", "KVRedisCommands", "KVRedisPort", "KVServices",
+            "KVShardCommands", "KVShardMap", "KVShardService", "KVStoreRequests", "KVWire", "Raft",
+            "ShardKV",
           ]),
         tests(
           "KVScriptsTests",

@@ -29,10 +29,15 @@ extension Permissions {
   }
 
   /// Checks a request that has the stored names of its keys.
-  package func denial(of command: CommandDescription, stored request: RESPRequest) -> Denial? {
-    command.isStoredMove(request)
-      ? denial(ofNamed: "move", [.key(request[1], .both), .key(request[2], .both)])
-      : denial(of: command, request, Requirement.all(for: command, request, database: 0))
+  /// - Parameter database: the one that the client has selected.
+  package func denial(
+    of command: CommandDescription, stored request: RESPRequest, database: Int = 0
+  ) -> Denial? {
+    if command.isStoredMove(request) {
+      return denial(ofNamed: "move", [.key(request[1], .both), .key(request[2], .both)])
+    }
+    let requirements = Requirement.all(for: command, request, database: database)
+    return denial(of: command, request, requirements) { $0 == database }
   }
 
   /// Checks what is like this command on one key, which has its stored name.
@@ -155,8 +160,11 @@ extension Login {
   }
 
   /// The same for a request that has the stored names of its keys.
-  package func allows(_ command: CommandDescription, stored request: RESPRequest) -> Bool {
-    permissions.map { $0.denial(of: command, stored: request) == nil } ?? (right >= command.right)
+  package func denial(of command: CommandDescription, stored request: RESPRequest, database: Int)
+    -> Denial?
+  {
+    guard let permissions else { return denial(of: command, request, database: database) }
+    return permissions.denial(of: command, stored: request, database: database)
   }
 }
 

@@ -29,7 +29,8 @@ package struct ScriptPermissions: Sendable {
 
 extension KeyedCommand {
   /// The command as the store gets it from this user: a script has the user's rules.
-  package func running(as permissions: Permissions) -> KeyedCommand {
-    runsScript ? attaching(rules: permissions.user + [0x20] + permissions.text) : self
+  /// - Parameter permissions: `nil`: the user has no rules.
+  package func running(as permissions: Permissions?) -> KeyedCommand {
+    runsScript ? attaching(rules: permissions.map { $0.user + [0x20] + $0.text }) : self
   }
 }

@@ -44,11 +44,13 @@ extension ClientTable<RedisClient> {
   mutating func follow(_ accounts: Accounts) -> [(RedisClient, String)] {
     var closed: [(connection: ConnectionID, reason: String)] = []
     forEach { client in
-      let before = client.permissions
+      let before = client.session.login
       if !client.session.follow(accounts) {
         closed.append((client.connection, "its user may no longer log in"))
-      } else if client.permissions != before, !client.keepsPermissions {
-        closed.append((client.connection, "the new rules of its user forbid what it waits for"))
+      } else if client.session.login != before {
+        client.interruptions.insert(.newLogin)
+        if client.keepsPermissions { return }
+        closed.append((client.connection, "its user may no longer receive what it waits for"))
       }
     }
     return closed.compactMap { connection, reason in take(connection).map { ($0, reason) } }

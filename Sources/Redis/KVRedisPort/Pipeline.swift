@@ -66,8 +66,8 @@ struct Pipeline: Sendable {
     var isSupplied = false
     /// Since when all its attempts have been refused, in monotonic nanoseconds.
     var refusedSince: UInt64?
-    /// The reply that ends the wait if the attempt under way finds nothing.
-    var ending: RESPReply?
+    /// Set if CLIENT UNBLOCK has come during an attempt, and ends the wait if that finds nothing.
+    var unblocking: UnblockReason?
 
     /// The answer when the time is over, whatever the command would get.
     static let reply = RESPReply.nullArray
@@ -233,6 +233,9 @@ struct Pipeline: Sendable {
       && run.contains { replies[$0] == nil && commands[$0].isBlocking && commands[$0].isWrite }
   }
 
+  /// The positions of the commands without a reply.
+  var openPlaces: [Int] { replies.indices.filter { replies[$0] == nil } }
+
   var firstOpen: KeyedCommand? {
     replies[repliesWritten...].firstIndex { $0 == nil }.map { commands[$0] }
   }
@@ -258,7 +261,7 @@ struct Pipeline: Sendable {
 
   /// Selects all open commands that belong, in any order, as a planted bug.
   mutating func chooseAll(_ belongs: (KeyedCommand) -> Bool) {
-    run = replies.indices.filter { replies[$0] == nil && belongs(commands[$0]) }
+    run = openPlaces.filter { belongs(commands[$0]) }
   }
 
   /// Replaces the first command of the run.
@@ -267,24 +270,22 @@ struct Pipeline: Sendable {
       commands.enumerated().map { $0.offset == run.first ? command : $0.element })
   }
 
+  mutating func replaceEach(_ change: (KeyedCommand) -> KeyedCommand) {
+    commands = KeyedCommands(commands.map(change))
+  }
+
   mutating func setReply(_ reply: RESPReply, at place: Int) {
     if replies[place] == nil { openCount -= 1 }
     replies[place] = reply
     if blocked != nil { blocked = nil }
   }
 
-  /// Gives the open commands an error for which this is true, up to the first left to block.
+  /// Gives the open commands an error for which this is true, except one that has begun to wait.
   /// - Returns: whether there were any.
   mutating func refuse(with error: CommandError, where isMeant: (KeyedCommand) -> Bool) -> Bool {
     let before = openCount
-    for place in repliesWritten..<commands.count where replies[place] == nil {
-      let isBlocking = commands.facts[place].isBlocking
-      if isBlocking, blocked != nil { break }
-      if isMeant(commands[place]) {
-        setReply(.error(error.text), at: place)
-      } else if isBlocking {
-        break
-      }
+    for place in openPlaces where blocked == nil && isMeant(commands[place]) {
+      setReply(.error(error.text), at: place)
     }
     return openCount < before
   }

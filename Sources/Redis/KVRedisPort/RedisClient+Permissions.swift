@@ -1,5 +1,6 @@
 import KVACL
 import KVAccess
+import KVRESP
 import KVRedisCommands
 import KVStoreRequests
 
@@ -49,13 +50,44 @@ extension RedisClient {
     permissions.map { $0.denial(of: "monitor") == nil } ?? (session.login?.right == .administer)
   }
 
-  /// Whether new rules allow what the client may go on with for any time: MONITOR, its
-  /// subscriptions, and a blocking command with the requests behind it.
+  /// Whether a new login allows what only the end of the connection can stop: MONITOR, the file of
+  /// SYNC, and the subscriptions.
   var keepsPermissions: Bool {
-    guard let permissions else { return true }
     if session.isMonitor, !mayMonitor { return false }
-    guard subscriptions?.names.all.allSatisfy(permissions.allows) ?? true else { return false }
-    return !pipeline.commands.isBlocking
-      || pipeline.tail == nil && permissions.denial(of: pipeline.commands, if: []) == nil
+    if case .transfer? = pipeline.tail, let tailRequest, session.refusal(of: tailRequest) != nil {
+      return false
+    }
+    guard let permissions else { return true }
+    return subscriptions?.names.all.allSatisfy(permissions.allows) ?? true
+  }
+
+  /// Answers the open commands that a new login forbids, and gives the scripts its rules.
+  /// - Returns: whether it forbids any.
+  func refuseForbiddenCommands() -> Bool {
+    let before = pipeline.openCount
+    for place in pipeline.openPlaces {
+      guard let error = session.refusal(of: pipeline.commands[place]) else { continue }
+      pipeline.setReply(.error(error.text), at: place)
+    }
+    if pipeline.commands.runsScript { pipeline.replaceEach { $0.running(as: permissions) } }
+    return pipeline.openCount < before
+  }
+
+  /// The same for the request at the end of the pipeline.
+  /// - Returns: its error; `nil`: it is allowed.
+  func refusalOfTail() -> CommandError? {
+    guard case .commit(let all)? = pipeline.tail else {
+      // A command on all keys that has changed some is finished.
+      guard let tailRequest, pipeline.sweep?.hasEffect != true else { return nil }
+      return session.refusal(of: tailRequest)
+    }
+    // The later transactions are checked when the session gets them.
+    let transaction = merged.take()?.first ?? all
+    for command in transaction.commands {
+      if let error = session.refusal(of: command) { return error.discardingTransaction }
+    }
+    let commands = transaction.commands.map { $0.running(as: permissions) }
+    pipeline.tail = .commit(Transaction(conditions: transaction.conditions, commands: commands))
+    return nil
   }
 }

@@ -40,8 +40,9 @@ final class RedisClient: PortClient, @unchecked Sendable {
   @exclusivity(unchecked) var keysAskedAt: UInt64?
   /// The commands of its transaction, which monitors see when it is carried out.
   @exclusivity(unchecked) var unshown: [MonitoredCommand] = []
-  /// Whether it has closed the connection after waiting in vain for an answer.
-  @exclusivity(unchecked) var hasGivenUp = false
+  @exclusivity(unchecked) var interruptions: Interruptions = []
+  /// The request of a ``Pipeline/Tail`` that is neither on keys nor held, for a new login to check.
+  @exclusivity(unchecked) var tailRequest: RESPRequest?
   /// How many changes of its requests are not in force yet: at the other replicas of the machine,
   /// or here during a ``PauseDrain``.
   @exclusivity(unchecked) var awaitedConfirmations = 0
@@ -56,6 +57,16 @@ final class RedisClient: PortClient, @unchecked Sendable {
   @exclusivity(unchecked) var coordinator = CoordinatorChoice()
   /// The transactions that are carried out together with that of the pipeline.
   @exclusivity(unchecked) var merged: MergedTransactions?
+
+  /// What has happened since its requests were read, and may keep them from being submitted.
+  struct Interruptions: OptionSet {
+    let rawValue: UInt8
+
+    /// It has closed the connection after waiting in vain for an answer.
+    static let gaveUp = Interruptions(rawValue: 1)
+    /// Its user has got another right or other rules.
+    static let newLogin = Interruptions(rawValue: 2)
+  }
 
   /// What has gone wrong since the client last had all its answers.
   struct Setbacks {
@@ -93,6 +104,7 @@ final class RedisClient: PortClient, @unchecked Sendable {
   var heldBytes: Int { parser.bufferedBytes }
   var requestBytes: Int { parser.argumentBytes + session.queuedBytes + pipeline.bytes }
   var memoryBytes: Int { parser.bufferedBytes + session.queuedBytes + pipeline.bytes }
+  var hasGivenUp: Bool { interruptions.contains(.gaveUp) }
   var isIdle: Bool { pipeline.isIdle }
   var isBlocked: Bool { pipeline.blocked != nil }
   var isLoggedIn: Bool { session.isAuthenticated }

@@ -158,7 +158,9 @@ extension RedisPort {
     retryAfter span: UInt64? = nil, isAsking: Bool = false
   ) {
     client.pipeline.phase = .blocked
-    if let reply = wait.ending { return interrupt(client, with: reply) }
+    if let reply = wait.unblocking?.reply ?? refusalToWait(of: client) {
+      return endWait(of: client, with: reply)
+    }
     client.pipeline.blocked?.isSupplied = false
     client.foreignAttempt = nil
     var entry = BlockedClients.Wait(
@@ -291,18 +293,18 @@ extension RedisPort {
   mutating func unblock(_ id: Int64, withError: Bool) {
     guard let found = clientIDs.connections[id], let client = clients.take(found) else { return }
     defer { clients.putBack(client) }
-    let error = RESPReply.error("UNBLOCKED client unblocked via CLIENT UNBLOCK")
-    interrupt(client, with: withError ? error : Pipeline.Wait.reply)
+    let unblocking: UnblockReason = withError ? .error : .timeout
+    if client.pipeline.phase == .underWay {
+      // What the attempt takes must not be lost.
+      client.pipeline.blocked?.unblocking = unblocking
+    } else {
+      endWait(of: client, with: unblocking.reply)
+    }
   }
 
-  /// Ends the wait of a blocked client with this reply. An attempt that is under way is awaited,
-  /// because what it takes would be lost.
-  mutating func interrupt(_ client: RedisClient, with reply: RESPReply) {
+  /// Answers a blocked client that has no attempt under way.
+  mutating func endWait(of client: RedisClient, with reply: RESPReply) {
     guard let wait = client.pipeline.blocked, let place = client.pipeline.run.first else { return }
-    if client.pipeline.phase == .underWay {
-      client.pipeline.blocked?.ending = reply
-      return
-    }
     blocked.remove(wait.order)
     client.pipeline.setReply(reply, at: place)
     client.pipeline.phase = .new
@@ -331,5 +333,14 @@ extension RedisPort {
     !isPaused(client)
       && (leaderOutage.since != nil || client.pipeline.blocked?.refusedSince != nil
         || wait.subject != nil && !wait.isAsking)
+  }
+}
+
+/// How CLIENT UNBLOCK ends a wait.
+enum UnblockReason: Sendable {
+  case timeout, error
+
+  var reply: RESPReply {
+    self == .error ? .error("UNBLOCKED client unblocked via CLIENT UNBLOCK") : Pipeline.Wait.reply
   }
 }

@@ -20,7 +20,7 @@ extension RedisPort {
       client.parser.bufferedBytes == 0, !client.session.hasMuted,
       polls.readUntil >= client.pipeline.begunAt + Self.giveUpTime
     else { return }
-    client.hasGivenUp = true
+    client.interruptions.insert(.gaveUp)
     if case .underWay = client.pipeline.phase { blocked.withdrawn.append(client.connection) }
   }
 
@@ -32,10 +32,17 @@ extension RedisPort {
     clients.client(of: connection)?.hasGivenUp ?? true
   }
 
+  /// Refuses what the client's ``RedisClient/interruptions`` keep from being submitted.
+  /// - Returns: whether there was any.
+  @inline(never)
+  mutating func refusesRequests(of client: RedisClient) -> Bool {
+    dropsRequests(of: client) || refusesForLogin(client)
+  }
+
   /// Refuses the commands of a client that has given up, unless a part of them was carried out.
   /// - Returns: whether it has refused any.
-  mutating func dropsRequests(of client: RedisClient) -> Bool {
-    guard client.pipeline.stage == .commands,
+  private mutating func dropsRequests(of client: RedisClient) -> Bool {
+    guard client.hasGivenUp, client.pipeline.stage == .commands,
       client.pipeline.openCount == client.pipeline.commands.count,
       client.pipeline.refuse(with: Self.abandoned, where: { _ in true })
     else { return false }

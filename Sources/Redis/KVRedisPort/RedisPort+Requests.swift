@@ -146,7 +146,7 @@ extension RedisPort {
         style.bytes(.error("ERR SWAPDB needs a cluster in which one group has all keys")))
     case .runOnAll(let command, let style):
       client.pipeline.tail = .keyspace(command, style)
-      client.pipeline.database = client.session.database
+      (client.pipeline.database, client.tailRequest) = (client.session.database, request)
     case .waitForReplicas(let wait, let style):
       client.pipeline.tail = .replicas(ReplicaCount(wait, style, now: now.monotonic))
     case .messages(let command, let style):
@@ -155,7 +155,7 @@ extension RedisPort {
         client.pipeline.add(style.bytes(.error(error.text)))
       } else {
         client.pipeline.bytes += cost
-        client.pipeline.tail = .messages(command, style)
+        (client.pipeline.tail, client.tailRequest) = (.messages(command, style), request)
       }
     case .watch(let keys):
       if keys.contains(where: { $0.count > Limits.keyBytesMax }) {
@@ -169,7 +169,8 @@ extension RedisPort {
       }
       client.pipeline.bytes += queuedBytes
       client.pipeline.tail = .commit(merge(transaction, of: client))
-    case .transfer(let options): client.pipeline.tail = .transfer(options)
+    case .transfer(let options):
+      (client.pipeline.tail, client.tailRequest) = (.transfer(options), request)
     case .describe: client.pipeline.tail = .describe(.request(request))
     }
     follow(step, of: client)

@@ -317,6 +317,7 @@ extension RedisPort {
   mutating func finishTail(_ bytes: [UInt8], of client: RedisClient) {
     counters.errors.add(answer: bytes)
     send(bytes, client.connection)
+    client.tailRequest = nil
     end(client)
   }
 

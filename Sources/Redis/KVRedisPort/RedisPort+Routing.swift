@@ -15,7 +15,7 @@ extension RedisPort {
   }
 
   mutating func submit(_ client: RedisClient) -> Submission {
-    if client.hasGivenUp, dropsRequests(of: client) { return .answered }
+    if !client.interruptions.isEmpty, refusesRequests(of: client) { return .answered }
     let requester = Requester(.redis, client.connection, request: client.pipeline.number)
     switch client.pipeline.stage == .tail ? client.pipeline.tail : nil {
     case .describe?: return .action(nextForDetails(of: client, requester))

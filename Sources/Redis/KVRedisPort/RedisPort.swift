@@ -195,9 +195,7 @@ package struct RedisPort: Sendable {
   package mutating func change(_ settings: RedisSettings) {
     self.settings = settings
     clients.limits = settings.clients
-    guard server.settings.accounts != settings.accounts else { return }
-    server.settings.accounts = settings.accounts
-    for (client, reason) in clients.follow(settings.accounts) { close(client, reason) }
+    if server.settings.accounts != settings.accounts { follow(settings.accounts) }
   }
 
   /// Call this once at the beginning of each turn.

@@ -27,7 +27,9 @@ extension RedisSession {
     login = isAnonymous ? accounts.anonymousLogin(isLocal: isLocal) : accounts.renewed(old)
     guard let login else { return false }
     if login != old, let queue = open?.queue,
-      !queue.allSatisfy({ login.allows($0.description, stored: $0.arguments) })
+      queue.contains(where: {
+        login.denial(of: $0.description, stored: $0.arguments, database: database) != nil
+      })
     {
       open?.isBroken = true
     }
@@ -42,8 +44,27 @@ extension RedisSession {
     guard login.isLimited || login.right < command.right,
       let denial = login.denial(of: command, request, database: selectedDatabase)
     else { return }
-    denials = [denial.arriving(by: open == nil ? .toplevel : .multi)]
-    throw login.isLimited ? CommandError("NOPERM \(denial.redisText)") : .noPermission(command.name)
+    // The port for Sentinel never takes them.
+    denials = []
+    throw refuse(command, denial)
+  }
+
+  /// The error for a request that an earlier login has allowed; `nil`: the present one does, too.
+  package mutating func refusal(of request: RESPRequest) -> CommandError? {
+    guard let command = CommandTable.standard.lookUp(request) else { return nil }
+    return login?.denial(of: command, request, database: database).map { refuse(command, $0) }
+  }
+
+  /// The same for a command as the store gets it.
+  package mutating func refusal(of command: KeyedCommand) -> CommandError? {
+    login?.denial(of: command.description, stored: command.arguments, database: database)
+      .map { refuse(command.description, $0) }
+  }
+
+  private mutating func refuse(_ command: CommandDescription, _ denial: Denial) -> CommandError {
+    denials.append(denial.arriving(by: open == nil ? .toplevel : .multi))
+    return login?.isLimited == true
+      ? CommandError("NOPERM \(denial.redisText)") : .noPermission(command.name)
   }
 
   /// The command as the store gets it from this client.

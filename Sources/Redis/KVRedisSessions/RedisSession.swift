@@ -25,7 +25,7 @@ package struct RedisSession: Sendable {
   let isLocal: Bool
   /// Whether the client has proved no password.
   var isAnonymous = true
-  /// The latest denial, until the server takes it for its logs.
+  /// The latest denials, until the server takes them for its logs.
   package var denials: [Denial] = []
   /// The number of failed logins.
   package internal(set) var wrongPasswords = 0

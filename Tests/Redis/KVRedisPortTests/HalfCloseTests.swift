@@ -1,5 +1,6 @@
 import KVBasics
 import KVNode
+import KVRaftMessages
 import KVWire
 import Raft
 import Testing
@@ -46,7 +47,7 @@ struct HalfCloseTests {
     var leader = try UpgradedLeader.make(isProxy: true)
     let (client, other) = (leader.seat.table.redis(1), leader.seat.table.redis(2))
     _ = try leader.ask("CLIENT PAUSE 60000 WRITE", other)
-    _ = leader.seat.ask("INCR a", on: client)
+    _ = leader.seat.ask("INCR n", on: client)
     leader.seat.table.pause(milliseconds: 120)
     // One turn may be late for a poll that was in time. Others have not read everything.
     for _ in 0..<count { leader.seat.table.sendAndStop(count > 1 ? [.inputLeft] : []) }
@@ -59,10 +60,10 @@ struct HalfCloseTests {
     var leader = try UpgradedLeader.make(isProxy: true)
     let (client, other) = (leader.seat.table.redis(1), leader.seat.table.redis(2))
     _ = try leader.ask("CLIENT PAUSE 60000 WRITE", other)
-    _ = leader.seat.ask("INCR a", on: client)
+    _ = leader.seat.ask("INCR n", on: client)
     leader.seat.table.pass(milliseconds: 150)
     leader.seat.table.take([.link(.finished(client))])
-    #expect(try leader.ask("CLIENT UNPAUSE\r\nEXISTS a", other) == "+OK;:0;")
+    #expect(try leader.ask("CLIENT UNPAUSE\r\nEXISTS n", other) == "+OK;:0;")
     #expect(leader.text(client).hasPrefix("-TRYAGAIN the client has closed"))
   }
 
@@ -70,13 +71,15 @@ struct HalfCloseTests {
   @Test func eachDroppedRequestGetsAnError() throws {
     var leader = try UpgradedLeader.make(isProxy: true)
     let client = leader.seat.table.redis(1)
-    leader.seat.table.pass(milliseconds: 400)
     #expect(leader.seat.ask("GET a", "TIME", on: client) == "")
-    leader.seat.table.pass(milliseconds: 400)
+    leader.seat.table.pass(milliseconds: 150)
     leader.seat.table.take([.link(.finished(client))])
-    leader.seat.table.pass(milliseconds: 3_000)
-    let answers = leader.text(client).split(separator: ";")
-    #expect(answers.count == 2 && answers.allSatisfy { $0.hasPrefix("-TRYAGAIN the client has") })
+    let rival = AppendRequest(previous: .zero, entries: [], commit: .zero, round: 0, clock: 0)
+    let term = leader.seat.table.node.raft.term.rawValue + 1
+    leader.seat.table.take([try leader.seat.mail(4, term: term, .append(rival))])
+    let error =
+      "-TRYAGAIN the client has closed its connection while it waited; nothing was changed;"
+    #expect(leader.text(client) == error + error)
   }
 
   @Test func nativeClientsGetAllAnswersBeforeTheEnd() throws {

@@ -316,7 +316,8 @@ def test_a_changed_acl_file_applies_to_connected_clients(ports):
     save("users.acl", f"user default on >other ~* +get\n{line}\n")
     wait_for(lambda: app.ask("GET", "b").kind == "-", PATIENCE, "the old rules stay")
     assert queued.ask("EXEC").content.startswith(b"EXECABORT")
-    for client in (anonymous, *waiting[2:]):
+    assert b"-NOPERM No permissions to access a key" in heard(waiting[3])
+    for client in (anonymous, waiting[2], waiting[4]):
       client.exchange(b"")
       assert client.is_closed
     app.ask_all([("PUBLISH", "a", "hello"), ("RPUSH", "a", "hello")])

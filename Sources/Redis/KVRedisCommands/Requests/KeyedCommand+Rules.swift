@@ -24,10 +24,13 @@ extension KeyedCommand {
     hasRules ? arguments.part(arguments.positions.dropLast()) : arguments
   }
 
-  /// This script, whose number of keys is valid, with the rules of its user.
-  package func attaching(rules: [UInt8]) -> KeyedCommand {
-    var words = Array(arguments) + [rules]
-    words[2] = Array(String(keyCountArgument | Self.rulesBit).utf8)
+  /// This script, whose number of keys is valid, with these rules instead of any that it has.
+  /// - Parameter rules: `nil`: its user has none.
+  package func attaching(rules: [UInt8]?) -> KeyedCommand {
+    var words = Array(argumentsWithoutRules)
+    if let rules { words.append(rules) }
+    let count = rules == nil ? keyCountArgument & ~Self.rulesBit : keyCountArgument | Self.rulesBit
+    words[2] = Array(String(count).utf8)
     let request = RESPRequest(words)
     return KeyedCommand(facts.moved(to: request.positions), request)
   }
