@@ -72,13 +72,6 @@ package struct EtcdAccess: Sendable {
     return token
   }
 
-  /// Whether a login under earlier settings still has its right and its rules.
-  func upholds(_ login: Login) -> Bool {
-    accounts.renewed(login).map {
-      $0.right >= min(login.right, .write) && $0.permissions == login.permissions
-    } ?? false
-  }
-
   func namespace(of login: Login) -> NamespaceName {
     namespaces.isEmpty ? .standard : namespaces[login.name] ?? .standard
   }

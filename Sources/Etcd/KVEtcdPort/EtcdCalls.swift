@@ -5,8 +5,9 @@ import KVEtcdMessages
 struct EtcdCalls: Sendable {
   var front: EtcdFront
   private(set) var access: EtcdAccess
-  /// The calls that last as long as their clients like.
-  private var openEnded: [CallID: (login: Login, name: NamespaceName, certified: String?)] = [:]
+  /// The calls that last as long as their clients like, with the common name of the certificate
+  /// if that is their login.
+  private var openEnded: [CallID: String?] = [:]
   private(set) var isDraining: Bool = false
 
   init(_ front: EtcdFront, _ access: EtcdAccess) {
@@ -22,7 +23,7 @@ struct EtcdCalls: Sendable {
     if isOpenEnded, isDraining { throw .stopped }
     let name: NamespaceName = access.namespace(of: login)
     let id: CallID = front.begin(method, in: name, by: login, from: from)
-    if isOpenEnded { openEnded[id] = (login, name, certifiedName) }
+    if isOpenEnded { openEnded[id] = .some(certifiedName) }
     return id
   }
 
@@ -48,18 +49,25 @@ struct EtcdCalls: Sendable {
     return output
   }
 
-  /// Ends the streams of users who are gone, or have a lower right, other rules, another namespace
-  /// or another certificate. Ends all streams if logins are switched on or off.
+  /// Gives each call the new login of its user. Ends the calls of users who are gone, or have
+  /// another namespace or another certificate, and all calls if logins are switched on or off. A
+  /// single request that is under way is finished.
   mutating func change(_ access: EtcdAccess) {
     let old = self.access
     self.access = access
     front.hasLogins = access.accounts.asksForLogin
-    for (id, call) in openEnded.sorted(by: { $0.key < $1.key }) {
+    // The members are no secret, so a call for them may have no login.
+    for (id, call) in front.calls.sorted(by: { $0.key < $1.key }) where call.method != .memberList {
+      let certified: String? = openEnded[id] ?? nil
       let isValid =
-        old.accounts.asksForLogin == access.accounts.asksForLogin && access.upholds(call.login)
+        old.accounts.asksForLogin == access.accounts.asksForLogin
         && access.namespace(of: call.login) == call.name
-        && call.certified.map { access.certifiedUsers[$0] == old.certifiedUsers[$0] } != false
-      if !isValid { front.end(id, with: .invalidToken) }
+        && certified.map { access.certifiedUsers[$0] == old.certifiedUsers[$0] } != false
+      if isValid, let login = access.accounts.renewed(call.login) {
+        if login != call.login { front.renew(id, as: login) }
+      } else if openEnded[id] != nil || call.isLongRange || call.unanswered == 0 {
+        front.end(id, with: .invalidToken)
+      }
     }
   }
 

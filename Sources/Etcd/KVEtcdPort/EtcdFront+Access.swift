@@ -20,6 +20,23 @@ extension EtcdFront {
     throw .permissionDenied
   }
 
+  /// Ends what a call waits for as far as its user may no longer do it. Its later requests are
+  /// checked when they arrive.
+  mutating func endForbiddenWork(of call: Call, _ id: CallID) {
+    if call.method == .watch {
+      let place: Int = place(of: call.name)
+      let forbidden = watches[place].ranges(of: id).filter {
+        (try? authorize(.changes($0), of: call)) == nil
+      }
+      return watches[place].deny(Set(forbidden), on: id)
+    }
+    let operation: NamespaceOperation? =
+      call.method.waits
+      ? recipes.running[id]?.recipe.claim : ranges.request(of: id).map { .range($0) }
+    guard let operation, (try? authorize(operation, of: call)) == nil else { return }
+    end(id, with: .permissionDenied)
+  }
+
   /// The leader has refused an operation, because its lease has keys of another user.
   mutating func noteForeignLease(for purpose: Purpose) {
     switch purpose {

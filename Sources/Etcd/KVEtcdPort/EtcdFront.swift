@@ -58,7 +58,7 @@ package struct EtcdFront: Sendable {
   struct Call: Sendable {
     let method: EtcdMethod
     let name: NamespaceName
-    let login: Login
+    var login: Login
     /// The address of the client.
     let from: String
     var unanswered: Int = 0
@@ -192,6 +192,12 @@ package struct EtcdFront: Sendable {
       request.create.map { (try? authorize(.changes(HistoryRequest($0)), of: call)) == nil }
       ?? false
     try watches[place(of: call.name)].take(request, bytes: bytes, isDenied: isDenied, of: stream)
+  }
+
+  /// The user of a call has got another right or other rules.
+  mutating func renew(_ id: CallID, as login: Login) {
+    calls[id]?.login = login
+    if let call = calls[id] { endForbiddenWork(of: call, id) }
   }
 
   /// The client sends no more requests. The call ends when they are answered, and its watchers are

@@ -41,7 +41,9 @@ struct JSONGateway<Resource: HTTPResource>: Sendable {
           try Self.messages(of: .authenticate, request.body, etcd.front.limits)[0],
           now: port.now.wall)
         try Self.respond(response, of: .authenticate, to: request.requester, &port)
-      case .call(let method, let login):
+      case .call(let method, let admitted):
+        // The settings may have changed while the body arrived.
+        guard let login = etcd.access.accounts.renewed(admitted) else { throw .invalidToken }
         let messages: [[UInt8]] = try Self.messages(of: method, request.body, etcd.front.limits)
         let id: CallID = try etcd.begin(
           method, by: login, from: request.from, isOpenEnded: method.waits)

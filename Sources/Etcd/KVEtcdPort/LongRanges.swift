@@ -77,6 +77,11 @@ struct LongRanges: Sendable {
     waitingBytes += Self.bytes(of: request)
   }
 
+  /// `nil`: the call is no long range.
+  func request(of id: CallID) -> RangeRequest? {
+    active[id]?.pages.request ?? waiting.first { $0.id == id }?.request
+  }
+
   /// - Returns: `nil` if it is not this range's turn.
   mutating func take(_ result: NamespaceResult, for id: CallID) throws(EtcdError)
     -> PagedRange.Step?

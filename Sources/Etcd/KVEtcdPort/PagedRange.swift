@@ -18,7 +18,7 @@ struct PagedRange: Sendable {
   /// How often a range at the present revision begins again because that was compacted meanwhile.
   private static let restartsMax: Int = 3
 
-  private let request: RangeRequest
+  let request: RangeRequest
   private var stage: Stage = .first
   private var restarts: Int = 0
   /// A leader below feature level 7 cannot measure, so the pages are read twice.

@@ -17,6 +17,38 @@ extension Watches {
     streams[id]?.unanswered += 1
   }
 
+  /// What the watchers of a stream follow, including those that are not created yet.
+  func ranges(of id: CallID) -> [HistoryRequest] {
+    var creations = streams[id]?.watchers.values.sorted().compactMap { watchers[$0]?.request } ?? []
+    var rest = streams[id]?.unanswered == 0 ? Queue() : requests
+    while let next = rest.popFirst() {
+      if next.stream == id, !next.isDenied, let new = next.request.create { creations.append(new) }
+    }
+    return creations.map { HistoryRequest($0) }
+  }
+
+  /// Cancels or refuses the watchers of a stream that have these ``ranges(of:)``.
+  mutating func deny(_ ranges: Set<HistoryRequest>, on id: CallID) {
+    guard !ranges.isEmpty, let stream = streams[id] else { return }
+    for var next in stream.unanswered == 0 ? [] : requests.removeAll() {
+      if next.stream == id, let new = next.request.create, ranges.contains(HistoryRequest(new)) {
+        next.isDenied = true
+      }
+      requests.append(next)
+    }
+    for number in stream.watchers.values.sorted() {
+      guard let watcher = watchers[number], ranges.contains(HistoryRequest(watcher.request)) else {
+        continue
+      }
+      cancel(number, revision: (feed ?? 1) - 1, because: Self.denial)
+    }
+  }
+
+  /// The reason that etcd gives for a forbidden watcher.
+  private static var denial: String {
+    "rpc error: code = PermissionDenied desc = \(EtcdError.permissionDenied.message)"
+  }
+
   mutating func endRequests(of id: CallID) {
     streams[id]?.hasAllRequests = true
     endIfDone(id)
@@ -72,9 +104,7 @@ extension Watches {
       if case .failure(let error) = result.outcome { end(id, with: error) }
       guard streams[id] != nil else { continue }
       if isDenied {
-        let reason =
-          "rpc error: code = PermissionDenied desc = \(EtcdError.permissionDenied.message)"
-        refuseWatcher(in: id, revision: result.revision, because: reason)
+        refuseWatcher(in: id, revision: result.revision, because: Self.denial)
       } else if let creation = request.create {
         create(creation, in: id, revision: result.revision)
       } else if let number = request.cancel.flatMap({ streams[id]?.watchers[$0.id] }) {
@@ -130,11 +160,13 @@ extension Watches {
   }
 
   /// - Parameter compacted: the oldest revision that can be watched, if that is the reason.
-  mutating func cancel(_ number: UInt64, revision: Int64, compacted: Int64 = 0) {
+  mutating func cancel(
+    _ number: UInt64, revision: Int64, compacted: Int64 = 0, because reason: String = ""
+  ) {
     guard let watcher = remove(number) else { return }
     let response: EtcdFront.Output = output(to: watcher.stream, id: watcher.id, revision: revision)
     {
-      ($0.isCanceled, $0.compacted) = (true, compacted)
+      ($0.isCanceled, $0.compacted, $0.reason) = (true, compacted, Array(reason.utf8))
     }
     if streams[watcher.stream]?.divided == number {
       urgent.append(response)

@@ -235,7 +235,7 @@ def secret():
   pathlib.Path("secret").write_text("sesame\n")
 
 
-def test_users_log_in_and_lose_their_streams_with_their_right(ports, secret):
+def test_users_log_in_and_keep_the_watches_that_their_right_allows(ports, secret):
   with Cluster(ports, USERS) as cluster:
     cluster.join()
     address = ("127.0.0.1", cluster.nodes[1].http)
@@ -272,8 +272,9 @@ def test_users_log_in_and_lose_their_streams_with_their_right(ports, secret):
         action()
     watch = bob.watch(key=text("a"))
     cluster.nodes[1].write(USERS.replace('"write"', '"read"'))
-    with pytest.raises(Refused, match="invalid auth token"):
-      watch.next()
+    wait_for(lambda: "code" in bob.post("kv/put", {"key": text("b")}), PATIENCE, "bob still writes")
+    written = rpc.Client(("127.0.0.1", cluster.nodes[0].http), bob.metadata[0][1]).put("a", "last")
+    assert len(watch.events(written)) == 1
   assert "sent a wrong password" in cluster.nodes[1].program.said()
 
 

@@ -1,6 +1,7 @@
 """A user with rules tries every way to the keys of another: the tables of Redis commands, of HTTP
 routes, of etcd's calls and of shardkv-cli. Also reloads, the logs of refusals, and older nodes."""
 
+import concurrent.futures
 import json
 import pathlib
 import re
@@ -10,7 +11,7 @@ import pytest
 import redis
 
 from commands import KEYED, Commands
-from gateway import Refused, span, text
+from gateway import span, text
 from processes import LUA, PATIENCE, ROOT, SERVER, wait_for
 from resp import OK, Connection, request
 from tenants import PASSWORD, Tenants, log_in, save, user
@@ -265,9 +266,43 @@ def test_no_call_of_etcd_reaches_foreign_keys(cluster):
   shop("lease/revoke", ID=lease)
   assert not shop.get("/shop/a")
   cluster.change(user("shop", rules="~shop:* +@all") + BANK)
-  with pytest.raises(Refused, match="invalid auth token"):
+  with pytest.raises(AssertionError, match="canceled.*permission denied"):
     watch.events(1 << 60)
   assert "permission denied" in str(shop.post("kv/range", span("/shop/")))
+
+
+def test_a_reload_ends_only_the_watches_and_locks_that_it_forbids(ports):
+  def key_count(prefix):
+    return int(root("kv/range", **span(prefix)).get("count", 0))
+
+  def wait_in_line(path, name):
+    body = {"name": text(name), "lease": root.grant(1000)}
+    held = root(path, **body)
+    answer = pool.submit(cluster.etcd("app").post, path, body | {"lease": root.grant(1000)})
+    wait_for(lambda: key_count(f"{name}/") == 2, PATIENCE, f"nobody waits for {name}")
+    return held.get("key") or held["leader"]["key"], answer
+
+  with (concurrent.futures.ThreadPoolExecutor() as pool,
+        Tenants(ports, user("app", rules="etcd~/a/* etcd~/b/* etcd~/c/*"), groups=1) as cluster):
+    root, app = cluster.etcd("root"), cluster.etcd("app")
+    watch = app.watch(*({"create_request": {"key": text(key)}} for key in ("/b/k", "/c/k")),
+                      key=text("/a/k"))
+    assert watch.next()["created"] and watch.next()["created"]
+    lines = {name: wait_in_line(path, name) for path, name in (
+      ("lock/lock", "/a/lock"), ("lock/lock", "/b/lock"), ("election/campaign", "/b/vote"))}
+    cluster.change(user("app", rules="etcd~/a/* etcd%R~/b/* etcd~/d/*"))
+    canceled = watch.next()
+    assert canceled["watch_id"] == "2" and "permission denied" in canceled["cancel_reason"]
+    for name in ("/b/lock", "/b/vote"):
+      assert lines[name][1].result(PATIENCE)["message"] == "etcdserver: permission denied"
+      wait_for(lambda name=name: key_count(f"{name}/") == 1, PATIENCE, f"it stays in {name}")
+    cluster.change(user("app", right="write"))
+    wait_for(lambda: "code" not in app.post("kv/put", {"key": text("/c/k")}), PATIENCE, "no reload")
+    root.put("/a/k")
+    assert [event["kv"]["key"] for event in watch.events(root.put("/b/k"))] == [
+      text("/a/k"), text("/b/k")]
+    root("lock/unlock", key=lines["/a/lock"][0])
+    assert "key" in lines["/a/lock"][1].result(PATIENCE)
 
 
 @pytest.mark.parametrize("cluster", [1], indirect=True)

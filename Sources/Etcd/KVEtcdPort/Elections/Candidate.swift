@@ -55,6 +55,13 @@ struct Candidate: Recipe {
     }
   }
 
+  /// While it waits it only reads, but it would then hold the lock.
+  var claim: NamespaceOperation {
+    var beginner: Candidate = self
+    beginner.stage = .joining
+    return beginner.operation
+  }
+
   var withdrawal: NamespaceOperation? {
     mayWithdraw ? .keys(.when(own.key, .modified, is: written, then: [.deleting(own.key)])) : nil
   }

@@ -6,6 +6,8 @@ import KVEtcdMessages
 protocol Recipe: Sendable {
   /// Its first operation, or its next one after a watch has lost events.
   var operation: NamespaceOperation { get }
+  /// What its user must be allowed for as long as it waits.
+  var claim: NamespaceOperation { get }
   /// What undoes it if it fails, or its client leaves.
   var withdrawal: NamespaceOperation? { get }
   mutating func take(_ response: [UInt8], at revision: Int64) throws(EtcdError) -> [RecipeStep]
@@ -22,6 +24,7 @@ enum RecipeStep {
 }
 
 extension Recipe {
+  var claim: NamespaceOperation { operation }
   var withdrawal: NamespaceOperation? { nil }
   mutating func take(_: [WatchEvent]) -> [RecipeStep] { [.ask] }
 }
