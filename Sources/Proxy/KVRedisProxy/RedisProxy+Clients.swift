@@ -95,7 +95,7 @@ extension RedisProxy {
         return false
       }
       client.isBarred = false
-      client.isBlocked = false
+      client.blockingRight = nil
     }
     if client.answers.count >= settings.limits.pipelineMax || client.isCongested {
       client.isStalled = true

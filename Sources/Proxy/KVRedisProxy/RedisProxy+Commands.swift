@@ -101,7 +101,7 @@ extension RedisProxy {
     case .own: answerHere(request, command, client)
     case .multi, .exec, .discard, .watch, .unwatch:
       transact(request, command, entry.treatment, client)
-    case .blocking: block(request, command, client)
+    case .blocking: block(request, command, needing: entry.right, client)
     case .subscribe, .unsubscribe: subscribe(request, command, client)
     case .container: refuse(.arity(command.name), client)
     case .slotQuestion: askSlot(request, client)
@@ -201,7 +201,7 @@ extension RedisProxy {
   /// Sends a blocking command on its own connection. The client's next requests wait until it is
   /// answered.
   private mutating func block(
-    _ request: RESPRequest, _ command: ProxyCommand, _ client: ProxyClient
+    _ request: RESPRequest, _ command: ProxyCommand, needing right: Right, _ client: ProxyClient
   ) {
     let isStream = command.name == "xread" || command.name == "xreadgroup"
     if isStream, !request.indices.contains(where: { request.isWord("BLOCK", at: $0) }) {
@@ -213,7 +213,7 @@ extension RedisProxy {
     if command.flags.contains(.readOnly) { flags.insert(.isReadOnly) }
     let call = client.call(open(client), slot: slot, flags, at: now)
     client.isBarred = true
-    client.isBlocked = true
+    client.blockingRight = right
     send(call, request.bytes, request.whole, client)
   }
 }

@@ -77,6 +77,7 @@ extension RedisProxy {
       open.bytes += request.bytes[request.whole]
     }
     open.count += 1
+    open.right = max(open.right, entry.right)
     open.isReadOnly = open.isReadOnly && command.flags.contains(.readOnly)
     client.transaction = open
     answer(client, .simple("QUEUED"))

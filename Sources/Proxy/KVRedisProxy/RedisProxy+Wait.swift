@@ -9,7 +9,7 @@ extension RedisProxy {
     let masters = cluster.map.masters
     let number = open(client)
     client.isBarred = true
-    client.isBlocked = true
+    client.blockingRight = .read
     let rule: Joint.Rule = command.name == "waitaof" ? .minima : .minimum
     join(rule, parts: max(1, masters.count), number, client)
     var flags: Call.Flags = [.needsOwn, .isPatient, .isReadOnly]

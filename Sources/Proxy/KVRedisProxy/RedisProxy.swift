@@ -116,7 +116,7 @@ package struct RedisProxy: ProxyWorker {
     }
     guard isOther else { return }
     for client in clients.clients.compactMap(\.self)
-    where !client.session.follow(settings.accounts) { end(client) }
+    where !client.follow(settings.accounts) { end(client) }
   }
 
   private mutating func receive(_ input: LinkInput) {

@@ -172,6 +172,24 @@ struct RequestTests {
     #expect(try proxy.taken(by: 2) == ["CONFIG SET a b"])
   }
 
+  @Test(arguments: [Right.read, .write])
+  mutating func aLowerRightEndsOnlyWhatItForbids(right: Right) throws {
+    func users(_ right: Right) -> [User] {
+      [User(name: Array("ada".utf8), passwords: [PasswordHash(of: Array("a".utf8))], right: right)]
+    }
+    proxy = ProxyHarness { $0.accounts.users = users(.administer) }
+    let (worker, reader, writer) = (proxy.connect(), proxy.connect(), proxy.connect())
+    proxy.ask(worker, "AUTH ada a", "BLPOP a 0")
+    proxy.ask(reader, "AUTH ada a", "XREAD BLOCK 0 STREAMS a $")
+    proxy.ask(writer, "AUTH ada a", "MULTI", "SET a 1")
+    var settings = proxy.worker.settings
+    settings.accounts.users = users(right)
+    proxy.turn([.settings(settings)])
+    proxy.ask(writer, "EXEC")
+    #expect(proxy.closed.contains(worker) == (right == .read) && !proxy.closed.contains(reader))
+    #expect(proxy.text(sent: writer).contains("EXECABORT") == (right == .read))
+  }
+
   @Test(
     arguments: [
       ("MONITOR", "-ERR 'monitor' is not supported"),

@@ -1,3 +1,4 @@
+import KVAccess
 import KVBasics
 import KVLinks
 import KVRESP
@@ -39,9 +40,9 @@ final class ProxyClient: @unchecked Sendable {
   @exclusivity(unchecked) var delayed: RESPRequest?
   /// Whether new requests must wait until all active ones are answered.
   @exclusivity(unchecked) var isBarred = false
-  /// Whether a blocking command is active. If the client leaves, it must be cancelled, or it could
-  /// pop an element that nobody receives.
-  @exclusivity(unchecked) var isBlocked = false
+  /// The right that its active blocking command needs; `nil`: it has none. If the client leaves,
+  /// the command must be cancelled, or it could pop an element that nobody receives.
+  @exclusivity(unchecked) var blockingRight: Right?
   /// Whether the client may have sent requests that have not been started.
   @exclusivity(unchecked) var isStalled = false
   /// Whether the client waits because the requests of all clients together reached their limit.
@@ -85,6 +86,17 @@ final class ProxyClient: @unchecked Sendable {
 
   /// Whether a command needs no more checks than the slot of its keys.
   var isPlain: Bool { transaction == nil && subscriptions == nil && session.isPlain }
+
+  var isBlocked: Bool { blockingRight != nil }
+
+  /// New accounts are in force. A transaction that they forbid will fail.
+  /// - Returns: whether the client may stay connected, and go on with its blocking command.
+  func follow(_ accounts: Accounts) -> Bool {
+    guard session.follow(accounts) else { return false }
+    guard let right = session.login?.right else { return true }
+    if right < transaction?.right ?? .read { transaction?.isBroken = true }
+    return answers.isEmpty || right >= blockingRight ?? .read
+  }
 
   /// Whether the client will have a subscription once all its requests are carried out.
   var isSubscriber: Bool { subscriptions.map { $0.wanted.count > 0 } ?? false }
@@ -141,6 +153,8 @@ struct OpenTransaction: Sendable {
   /// The slot of the first channel to which the transaction publishes.
   var channelSlot: UInt16?
   var isReadOnly = true
+  /// The highest right that a command needs.
+  var right = Right.read
   /// The commands that are not sent to a node.
   var own: [OwnCommand] = []
   /// Whether a command was refused, so that EXEC must fail.
