@@ -28,7 +28,8 @@ configuration=(-c release) targets=()
 for argument in "$@"; do
   case $argument in
     -h | --help) usage && exit ;;
-    --quick) configuration=(-c debug --disable-index-store) ;;
+    # The search for tests of XCTest, of which there are none, would need the index.
+    --quick) configuration=(-c debug --disable-index-store --disable-xctest) ;;
     --tests) options+=(--build-tests) PROGRAMS=() ;;
     -*) usage >&2 && exit 64 ;;
     *) targets+=("$argument") ;;
