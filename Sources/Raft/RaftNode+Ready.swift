@@ -83,6 +83,9 @@ extension RaftNode {
 
   package var term: Term { hardState.term }
 
+  /// Cheaper than ``role``, which searches the membership on a follower.
+  package var isLeader: Bool { if case .leader = standing { true } else { false } }
+
   package var role: Role {
     switch standing {
     case .follower: memberships.isVoter(id) ? .follower : .learner

@@ -93,7 +93,7 @@ extension Node {
 
   var replicaState: ReplicaState {
     var state = ReplicaState(now: now)
-    state.isLeader = raft.role == .leader
+    state.isLeader = raft.isLeader
     state.leader = raft.leader
     state.membershipRevision = raft.membershipRevision
     state.level = level

@@ -70,7 +70,7 @@ extension Node {
   /// passes the time. It asks for the clocks only when that is possible.
   mutating func lookForComparison() {
     comparison.isDue = false
-    guard compares, raft.role == .leader else {
+    guard compares, raft.isLeader else {
       comparison.nextLook = 0
       return
     }
