@@ -39,7 +39,11 @@ extension TransactionPlanner {
       case "smove": moveMember(command.arguments[3], from: keys[0], to: keys[1])
       case "xread", "xreadgroup": readStreams(command)
       case "rename", "renamenx", "copy": passOn(command)
-      case "sinter", "sintercard", "sinterstore": intersect(command)
+      case "sinter", "sintercard", "sinterstore", "sdiff", "sdiffstore", "zinter", "zintercard",
+        "zinterstore", "zdiff", "zdiffstore":
+        combine(command)
+      case "zrangestore": storeRange(command)
+      case "geosearchstore", "georadius", "georadiusbymember": storeSearch(command)
       default: carryOutOnCopies(command)
       }
     return found.map { .reply($0) } ?? .waits
