@@ -73,7 +73,7 @@ let package = Package(
         [
           "KVACL", "KVAccess", "KVBasics", "KVDataCommands", "KVEtcdMessages", "KVKeyspace",
           "KVNamespaces", "KVRDB", "KVRESP", "KVRedisCommands", "KVSavedShards", "KVSessions",
-          "KVShardCommands", "KVShardMap",
+          "KVShardCommands", "KVShardMap", "KVStoreRequests",
         ], .inlined),
       target(
         "KVClient",
@@ -142,9 +142,10 @@ let package = Package(
       tests(
         "ScenarioTests",
         [
-          "KVBalancing", "KVBasics", "KVChecksums", "KVClerk", "KVHTTPAPI", "KVNode", "KVPorts",
-          "KVRESP", "KVRaftMessages", "KVRedisCommands", "KVRedisPort", "KVReports", "KVSessions",
-          "KVShardCommands", "KVShardMap", "KVSimulation", "KVWire", "Raft",
+          "KVBalancing", "KVBasics", "KVChecksums", "KVClerk", "KVEtcdMessages", "KVEtcdPort",
+          "KVHTTPAPI", "KVKeyspace", "KVLinks", "KVNode", "KVPorts", "KVRESP", "KVRaftMessages",
+          "KVRedisCommands", "KVRedisPort", "KVReports", "KVSessions", "KVShardCommands",
+          "KVShardMap", "KVSimulation", "KVWire", "Raft",
         ]),
       tests("ShardCtrlerTests", ["KVBasics", "KVSessions", "KVShardMap", "ShardCtrler"]),
       tests(
@@ -255,7 +256,7 @@ let package = Package(
             "CKVSharedBlock", "KVBasics", "KVRDB", "KVRESP", "KVRedisCommands", "KVSessions",
             "KVShardMap",
           ], .inlined),
-        tests("KVKeyspaceFixtures", ["KVBasics", "KVKeyspace"]),
+        tests("KVKeyspaceFixtures", ["KVBasics", "KVKeyspace", "KVRedisCommands", "KVShardMap"]),
         tests("KVKeyspaceTests", ["KVBasics", "KVKeyspace", "KVKeyspaceFixtures"]),
       ]),
     // The log and snapshots as files.

@@ -17,13 +17,13 @@ struct TransactionLab {
   /// - Parameter replicas: in each group. With one, a group's steps happen in a known order.
   init(
     groups count: Int, replicas: Int = 1, level: FeatureLevel = .newest, redirects: Bool = false,
-    order: RedisSettings.PipelineOrder = .all
+    order: RedisSettings.PipelineOrder = .all, comparesStates: Bool = true
   ) throws {
     let groups = (1...count).map { GroupID(UInt32($0)) }
     lab = try LabCluster.with(groups: groups, shards: 2 * count) {
       ($0.redis, $0.programLevel, $0.controllers) = (redirects ? .redirect : .proxy, level, 1)
       $0.groups = groups.map { ($0, replicas) }
-      $0.pipelineOrder = order
+      ($0.pipelineOrder, $0.comparesStates) = (order, comparesStates)
     }
     self.groups = groups
     try lab.awaitShards(of: groups)

@@ -6,6 +6,7 @@ import Testing
 
 @testable import KVDataCommands
 @testable import KVKeyspace
+@testable import KVKeyspaceFixtures
 @testable import ShardKV
 
 /// Collections that grow from one run to many and shrink again, on replicas that begin with a
@@ -173,6 +174,7 @@ struct CollectionTests {
 extension Keyspace {
   /// Checks that each large collection has the runs that its head names, and that no others exist.
   func checkRuns() {
+    checkAgreement()
     var expected: [UInt64: Int] = [:]
     map.forEach { element in
       guard element.marks.kind != .string,

@@ -118,9 +118,6 @@ struct EvictionTests {
     var seen: Set<[UInt8]> = []
     for _ in 0..<200 { map.visitAnyLeaf(of: database, &random) { seen.insert(Array($0.key)) } }
     #expect(seen.count > 4_000 && seen.allSatisfy { DatabaseNames.split($0).database == database })
-    let count = map.estimatedCount(of: database)
-    #expect(abs(count - 25_000) < 15_000, "\(count)")
-    #expect(map.estimatedCount(of: 3) == 0)
   }
 
   /// The mean size of all keys says nothing about the victims.

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import KVDataCommands
 @testable import KVRedisCommands
 @testable import ShardKV
 
@@ -14,6 +15,14 @@ struct GrowthEstimateTests {
     #expect(
       group.run("SORT l BY * ALPHA")
         == group.run("RPUSH sorted c a b", "LRANGE sorted 0 -1").suffix(1))
+  }
+
+  @Test func everyCommandThatCreatesDataHasARule() {
+    let rows = CommandTable.standard.all.filter {
+      ![nil, .range, .bit, .fields, .suffix].contains($0.creation)
+    }
+    #expect(rows.count > 10)
+    #expect(rows.filter { WorkloadRule.byRow[$0.number] == nil }.map(\.name) == [])
   }
 
   private func growth(_ lines: [String], isRetaining: Bool = false) -> Int {
@@ -31,8 +40,8 @@ struct GrowthEstimateTests {
     ("BITFIELD new GET u8 9000000 SET u8 #999 1 incrby i16 0 1", 1_000),
     ("SETRANGE new -1 x", 1), ("SETBIT new 9999999999999999999999 1", 1),
     ("SETRANGE new 999999999999 x", 0), ("COPY b new", 3_000), ("BITOP OR new a b", 3_000),
-    ("SUNIONSTORE new a b", 4_000), ("ZINTERSTORE new 2 a b", 1_000),
-    ("SDIFFSTORE new b a", 3_000), ("SORT b STORE new", 3_000),
+    ("SUNIONSTORE new a b", 4_000), ("SINTERSTORE new a b", 1_000),
+    ("SDIFFSTORE new b a", 3_000),
   ])
   func oneCommand(line: String, bytes: Int) { #expect(growth([line]) == bytes) }
 
@@ -48,15 +57,17 @@ struct GrowthEstimateTests {
   }
 
   @Test(arguments: [
-    ("SORT l BY nosort GET *", 14_014), ("SORT l ALPHA BY *", 7_014),
-    ("SORT l ALPHA GET * LIMIT 0 1", 6_014), ("SORT l ALPHA", 14),
+    ("SORT l BY nosort GET *", 7_000), ("SORT l ALPHA BY *", 7_000),
+    ("SORT l ALPHA GET * LIMIT 0 1", 3_000), ("SORT l ALPHA", 0),
   ])
   func patternsOfSortFindValues(line: String, bytes: Int) {
     var group = TestMachine.alone()
     _ = group.run("SETRANGE a 999 x", "SETRANGE b 2999 x", "RPUSH l a b b none")
-    var estimate = GrowthEstimate(isRetaining: false)
-    estimate.add(keyed(line), group.machine)
-    #expect(estimate.bytes == bytes)
+    let read = group.machine.workload(of: keyed(line), after: ExpectedSizes())
+    #expect(read.scanned == bytes + 14 && read.stored == 0)
+    #expect((bytes..<bytes + 1_000).contains(read.temporary))
+    let write = group.machine.workload(of: keyed(line + " STORE new"), after: ExpectedSizes())
+    #expect(write.stored > (line.contains("GET") ? bytes : 0))
   }
 
   /// A string, and a list with one, of 100,000 bytes that are compressed to 1,200.

@@ -28,7 +28,7 @@ struct LongReplyTests {
     ]
     + ["HEXPIRE 0h 9", "HPEXPIRE 0h 9", "HEXPIREAT 0h 9", "HPEXPIREAT 0h 9", "HPERSIST 0h"].map {
       "\($0) FIELDS 9 f a b c d e g h i"
-    }
+    } + ["XDELEX 0x", "XACKDEL 0x old"].map { "\($0) IDS 9 1 2 3 4 5 6 7 8 9" }
 
   private static func group(limit: Int, level: FeatureLevel = .newest) -> TestMachine {
     var limits = MachineLimits()

@@ -123,7 +123,9 @@ struct ScriptStageTests {
     #expect(stage.call(Self.words("dbsize")) == .integer(3))
     #expect(stage.call(Self.words("keys 1*")) == .array([.bulk("1b")]))
     #expect(
-      stage.call(Self.words("scan 0 count 1"))
+      stage.call(Self.words("scan 0 count 1")) == .array([.bulk("1"), .array([.bulk("0a")])]))
+    #expect(
+      stage.call(Self.words("scan 0"))
         == .array([.bulk("0"), .array([.bulk("0a"), .bulk("1b"), .bulk("2c")])]))
     #expect(stage.call(Self.words("set 0a 6")).isError)
     #expect(stage.call(Self.words("del 0a")) == .integer(1))

@@ -216,12 +216,16 @@ extension FeatureLevel {
   package var removesMembersInSlices: Bool { self >= .eight }
   /// A stream has an index of its pending entries by consumer.
   package var indexesConsumers: Bool { self >= .eight }
-  /// DELEX, DELIFEQ, XACKDEL, XDELEX, and IDs of streams with leading zeros.
-  package var hasConditionalDeletes: Bool { self >= .eight }
-  /// Shards remember the latest time that TIME has given to a script.
+  /// DELEX, DELIFEQ, DIGEST, XACKDEL, XDELEX, and the conditions IFNE, IFDEQ and IFDNE of SET.
+  package static let conditionalDeletes = eight
+  package var hasConditionalDeletes: Bool { self >= .conditionalDeletes }
+  /// The numbers in the ID of a stream's entry may have leading zeros, spaces and a sign.
+  package var readsStreamIDsLikeRedis: Bool { self >= .eight }
+  /// Groups remember the latest time that TIME has given to a script.
   package var ordersScriptTimes: Bool { self >= .eight }
-  /// FLUSHDB and FLUSHALL can be among the writes of a transaction or script.
-  package var allowsFlushesInScripts: Bool { self >= .eight }
+  /// KEYS, SCAN, DBSIZE, RANDOMKEY, FLUSHDB and FLUSHALL within MULTI.
+  package static let keyspaceCalls = eight
+  package var allowsKeyspaceCalls: Bool { self >= .keyspaceCalls }
 
   /// The namespaces of etcd's API.
   package static let namespaces: FeatureLevel = six

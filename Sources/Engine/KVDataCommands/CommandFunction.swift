@@ -18,7 +18,8 @@ struct CommandFunction: Sendable {
   static let groups =
     strings + bits + keyspace + hashes + fieldDeadlines + sets + sortedSets + sortedSetRanges
     + lists + blocking
-    + streams + streamGroups + sorting + places + hyperLogLogs + dumps
+    + streams + streamGroups + sorting + places + hyperLogLogs + dumps + conditionalDeletes
+    + streamDeletes
 
   /// A function alone. As an element of an array it would be wrapped in another one.
   struct Step: Sendable {

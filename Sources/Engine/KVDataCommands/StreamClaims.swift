@@ -143,7 +143,7 @@ struct EntryClaim {
     }
     self.idle = idle
     var place = 5
-    while place < call.count, let id = try? StreamID(text: call[place]) {
+    while place < call.count, let id = try? call.streamID(place) {
       ids.append(id)
       place += 1
     }
@@ -165,7 +165,7 @@ struct EntryClaim {
       case "retrycount" where hasMore:
         let given = try number("RETRYCOUNT")
         count = given < 0 ? nil : UInt64(given)
-      case "lastid" where hasMore: last = try StreamID(text: call[place])
+      case "lastid" where hasMore: last = try call.streamID(place)
       default:
         throw CommandError("ERR Unrecognized XCLAIM option '", bytes: Array(call[place]))
           .followed(by: "'", [])

@@ -11,7 +11,7 @@ extension CommandFunction {
       var group = try call.group(2, 3)
       let isLast = call[4].elementsEqual([UInt8(ascii: "$")])
       let last = try call.collection(2, .stream)?.stream.last ?? .zero
-      group.last = isLast ? last : try StreamID(text: call[4], allowsEnds: true)
+      group.last = isLast ? last : try StreamID(text: call[4], allowsEnds: true, rules: call.rules)
       group.read = read
       return try call.set(group, "xgroup-setid")
     },
@@ -30,7 +30,7 @@ extension CommandFunction {
         return .integer(0)
       }
       var ids: [StreamID] = []
-      for place in 3..<call.count { ids.append(try StreamID(text: call[place])) }
+      for place in 3..<call.count { ids.append(try call.streamID(place)) }
       let found = ids
       let removed = try call.change(1, .stream) { stream in
         found.count { stream.removeDelivery($0, of: group) }
@@ -129,7 +129,7 @@ extension CommandCall {
     let stream = try collection(2, .stream)
     guard stream != nil || options.creates else { throw Self.needsKey }
     let isLast = self[4].elementsEqual([UInt8(ascii: "$")])
-    let id = isLast ? stream?.stream.last ?? .zero : try StreamID(text: self[4])
+    let id = isLast ? stream?.stream.last ?? .zero : try streamID(4)
     let name = Array(self[3])
     guard stream?.group(name) == nil else {
       throw CommandError("BUSYGROUP Consumer Group name already exists")

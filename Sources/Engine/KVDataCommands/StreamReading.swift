@@ -21,7 +21,7 @@ extension CommandCall {
         throw CommandError(
           "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
             + "<consumer> option.")
-      default: starts.append(try StreamID(text: self[question.id(key)]))
+      default: starts.append(try streamID(question.id(key)))
       }
     }
     var (found, room) = ([RESPReply.Pair](), EntryRoom(replyBytesMax, meter: meter))
@@ -64,7 +64,7 @@ extension CommandCall {
           "ERR The \(id) ID is meaningless in the context of XREADGROUP: you want to read the "
             + "history of this consumer by specifying a proper ID, or use the > ID to get new "
             + "messages. The \(id) ID would just return an empty result set.")
-      default: starts.append(try StreamID(text: self[question.id(key)]))
+      default: starts.append(try streamID(question.id(key)))
       }
     }
     var (found, room) = ([RESPReply.Pair](), deliveryRoom)

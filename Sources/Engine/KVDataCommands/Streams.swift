@@ -44,7 +44,7 @@ extension CommandFunction {
     CommandFunction("xdel") { call in
       guard try call.collection(1, .stream) != nil else { return .integer(0) }
       var ids: [StreamID] = []
-      for place in 2..<call.count { ids.append(try StreamID(text: call[place])) }
+      for place in 2..<call.count { ids.append(try call.streamID(place)) }
       let found = ids
       let deleted = try call.change(1, .stream) { stream in found.count { stream.deleteEntry($0) } }
       if deleted > 0 { call.note(.stream, "xdel", 1) }
@@ -109,7 +109,7 @@ struct Trimming {
           if length < 0 { throw CommandError("ERR The MAXLEN argument must be >= 0.") }
           rule = .length(length)
         } else {
-          rule = .least(try StreamID(text: call[end]))
+          rule = .least(try call.streamID(end))
         }
       case "limit" where hasMore:
         let most = try call.integer(end + 1)
@@ -153,6 +153,11 @@ struct Trimming {
 }
 
 extension CommandCall {
+  /// The ID in an argument; a time alone has the number 0.
+  func streamID(_ place: Int) throws(CommandError) -> StreamID {
+    try StreamID(text: self[place], rules: rules)
+  }
+
   /// Both ends of a range of IDs, where `(` excludes one.
   func idRange(_ low: Int, _ high: Int) throws(CommandError) -> (
     lowerBound: StreamID, upperBound: StreamID
@@ -162,7 +167,8 @@ extension CommandCall {
       let isExclusive = text.count > 1 && text.first == UInt8(ascii: "(")
       return (
         try StreamID(
-          text: text.dropFirst(isExclusive ? 1 : 0), missing: missing, allowsEnds: !isExclusive),
+          text: text.dropFirst(isExclusive ? 1 : 0), missing: missing, allowsEnds: !isExclusive,
+          rules: rules),
         isExclusive
       )
     }
@@ -194,10 +200,12 @@ extension CommandCall {
     let text = Array(self[trimming.end])
     if text != [UInt8(ascii: "*")] {
       if text.suffix(2) == Array("-*".utf8)[...] {
-        guard let time = StreamID.number(text.dropLast(2)[...]) else { throw StreamID.invalid }
+        guard let time = StreamID.number(text.dropLast(2)[...], rules: rules) else {
+          throw StreamID.invalid
+        }
         wanted = (time, nil)
       } else {
-        let id = try StreamID(text: text)
+        let id = try StreamID(text: text, rules: rules)
         wanted = (id.time, id.number)
       }
     }
@@ -248,7 +256,7 @@ extension CommandCall {
   }
 
   fileprivate mutating func setLastID() throws(CommandError) -> RESPReply {
-    let id = try StreamID(text: self[2])
+    let id = try streamID(2)
     var added: UInt64?
     var deleted: StreamID?
     var place = 3
@@ -260,7 +268,7 @@ extension CommandCall {
         if number < 0 { throw CommandError("ERR entries_added must be positive") }
         added = UInt64(number)
       case "maxdeletedid":
-        let highest = try StreamID(text: self[place + 1])
+        let highest = try streamID(place + 1)
         if id < highest {
           throw CommandError(
             "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id")

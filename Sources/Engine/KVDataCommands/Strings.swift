@@ -131,8 +131,7 @@ struct SetOptions {
   var onlyIfNew = false
   var onlyIfThere = false
   var returnsOld = false
-  /// The position of the value that the key must have: IFEQ.
-  var expected: Int?
+  var condition: ValueCondition?
 
   init(value: Int, expiry: ExpiryArgument?) {
     self.value = value
@@ -147,12 +146,15 @@ struct SetOptions {
       let name = call.option(index)
       index += 1
       switch name {
-      case "nx" where !onlyIfThere && expected == nil: onlyIfNew = true
-      case "xx" where !onlyIfNew && expected == nil: onlyIfThere = true
+      case "nx" where !onlyIfThere && condition == nil: onlyIfNew = true
+      case "xx" where !onlyIfNew && condition == nil: onlyIfThere = true
       case "get" where first == nil: returnsOld = true
-      case "ifeq" where first == nil && call.rules.hasNewerRedis:
-        guard !onlyIfNew, !onlyIfThere, index < call.count else { throw .syntax }
-        (expected, index) = (index, index + 1)
+      case "ifeq", "ifne", "ifdeq", "ifdne":
+        guard name == "ifeq" ? call.rules.hasNewerRedis : call.rules.hasConditionalDeletes,
+          first == nil, !onlyIfNew, !onlyIfThere, condition?.name ?? name == name,
+          index < call.count
+        else { throw .syntax }
+        (condition, index) = (ValueCondition(name, at: index), index + 1)
       case "keepttl" where expiryName == nil: keepsDeadline = true
       case "ex", "px", "exat", "pxat":
         guard !keepsDeadline, expiryName == nil || expiryName == name, index < call.count else {
@@ -175,9 +177,7 @@ extension CommandCall {
     if options.onlyIfNew || options.onlyIfThere, exists(1) == options.onlyIfNew {
       return old ?? .null
     }
-    if let place = options.expected, try readString(1, { $0.elementsEqual(self[place]) }) != true {
-      return old ?? .null
-    }
+    if try options.condition?.holds(self) == false { return old ?? .null }
     try set(1, to: options.value, deadline: options.keepsDeadline ? nil : deadline ?? 0)
     return old ?? .ok
   }

@@ -38,7 +38,7 @@ extension WorkloadRule {
         // Few new entries need little memory besides their bytes, like a pop.
         guard !isNew || most > 1_024, let stream = try probe.largeStream(key),
           let group = stream.group(name),
-          let first = (isNew ? group.last : try StreamID(text: call[options.id(key)])).next
+          let first = (isNew ? group.last : try call.streamID(options.id(key))).next
         else { continue }
         var left = most
         if isNew {

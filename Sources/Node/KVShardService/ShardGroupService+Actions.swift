@@ -329,6 +329,7 @@ extension ShardGroupService {
       refusesGrowth: refusesGrowth, allowsDebug: settings.redis.allowsDebug,
       random: SeededGenerator(seed: random.next()))
     (batch.spareBytes, batch.engineGrowthMax) = (memory.requests.spare, growthMax)
+    batch.cursors = keyspace.cursors
     scripts.prepare(&batch, as: begun, room: room)
     return .scripts(.run(batch))
   }
@@ -341,6 +342,7 @@ extension ShardGroupService {
     evictor.check(machine, memory)
     takeScriptEffects()
     for (requester, script) in results.continued { transactions.resume(script, of: requester) }
+    for (cursor, key) in results.cursors { keyspace.cursors.remember(key, of: cursor) }
     for denial in results.denials { redis.note(scriptDenial: denial) }
     for line in results.lines {
       redis.log(LogEvent(line.isWarning ? .warning : .info, "a script: \(line.text)"))

@@ -118,7 +118,8 @@ struct Coordinator: Sendable {
       let withoutTerms =
         context.level.hasTransactionTime ? health.groupsWithoutTerms(now: now) : nil
       let attempt = TransactionAttempt(
-        jobs, owner: owner, machine.configuration, time: time, groupsWithoutTerms: withoutTerms,
+        jobs, owner: owner, machine.configuration, time: time, scriptTime: machine.latestScriptTime,
+        groupsWithoutTerms: withoutTerms,
         silent: health.silent, context)
       proceed(attempt, machine, context)
     }

@@ -39,6 +39,7 @@ struct TransactionAttempt: Sendable {
   private(set) var groups: Set<GroupID>
   private let bugs: PlantedBugs
   private var planner: TransactionPlanner
+  private var scriptTimes: ScriptTimes
   private var rounds = 0
   /// The groups that may have locks, with their serial numbers; 0: not known.
   private(set) var serials: [GroupID: UInt64] = [:]
@@ -58,7 +59,8 @@ struct TransactionAttempt: Sendable {
 
   init(
     _ jobs: [TransactionJob], owner: LockOwner, _ configuration: Configuration, time: UInt64,
-    groupsWithoutTerms: Set<GroupID>?, silent: Set<GroupID>, _ context: TransactionContext
+    scriptTime: UInt64, groupsWithoutTerms: Set<GroupID>?, silent: Set<GroupID>,
+    _ context: TransactionContext
   ) {
     self.jobs = jobs
     self.owner = owner
@@ -68,6 +70,8 @@ struct TransactionAttempt: Sendable {
     (bugs, begunAt) = (context.bugs, context.now.monotonic)
     groups = jobs[0].groups(in: configuration)
     commands = jobs.commands
+    scriptTimes = ScriptTimes(
+      time: time, after: scriptTime, asks: commands.runsScript && context.level.ordersScriptTimes)
     // The first pop asks for all lengths, so guesses would find no further steps.
     let speculates = jobs.allSatisfy(\.speculates) && !jobs.shareQueues
     planner = TransactionPlanner(
@@ -118,7 +122,9 @@ struct TransactionAttempt: Sendable {
     if missing.isEmpty, planner.replies.count < commands.count {
       // The values are large, so the result would probably be too large for a commit without locks.
       if isOptimistic, commands.isWrite { return .abort(.busy) }
-      return .run(ScriptContinuation(commands, planner, time: time, seed: owner.id.number))
+      return .run(
+        ScriptContinuation(
+          commands, planner, time: time, clock: scriptTimes.clock, seed: owner.id.number))
     }
     if rounds == 0 || !missing.isEmpty { return prepare(missing) }
     if case .versions = job.request { return .finish(results[0]) }
@@ -180,6 +186,7 @@ struct TransactionAttempt: Sendable {
       if isUnlocked(group), part.bytes > OwnTrials.bytesMax { return .abort(.busy) }
       list[place].value.isUnlocked = isUnlocked(group)
       list[place].value.showsValues = jobs[0].showsValues
+      scriptTimes.ask(by: &list[place].value)
       if takesTerms(group) {
         list[place].value.terms = Preparation.Terms(time: time, replyBytesMax: replyBytesMax)
       }
@@ -242,7 +249,8 @@ struct TransactionAttempt: Sendable {
   private func writes(_ commands: KeyedCommands, of group: GroupID) -> GroupWrites? {
     configuration.groups[group].map {
       GroupWrites(
-        group: group, record: $0.forPeers, serial: serials[group] ?? 0, commands: commands)
+        group: group, record: $0.forPeers, serial: serials[group] ?? 0,
+        commands: scriptTimes.stamped(commands, for: group))
     }
   }
 
@@ -269,6 +277,7 @@ struct TransactionAttempt: Sendable {
         serials[group] = trial.serial
       }
       holds = holds && trial.holds
+      scriptTimes.handle(trial, from: group, isFirstRound: rounds == 1)
       for key in trial.shown { shown[key.key] = key }
       if let found = trial.validity { validity.formIntersection(found) }
       let hasReplies = trial.holds && !announced.isOpen
@@ -290,7 +299,7 @@ struct TransactionAttempt: Sendable {
     let place = planner.replies.count
     switch answer {
     case .resumed(let script):
-      planner = script.planner
+      (planner, scriptTimes.clock) = (script.planner, script.clock)
       messages += script.messages
       if let (error, place) = script.failure { fail(.error(error, command: place)) }
     case .result(let result):

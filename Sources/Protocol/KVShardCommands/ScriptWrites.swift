@@ -28,15 +28,21 @@ package struct ScriptWrites: Equatable, Sendable {
   package let texts: [[UInt8]]
   /// The same for scripts that EVAL has run. Below feature level 7 they are in ``texts``.
   package let evaluated: [[UInt8]]
+  /// The latest time that TIME has given to the scripts, in microseconds since 1970; 0: none has
+  /// asked, or the feature level is below 8.
+  package let scriptTime: UInt64
 
   package init(
-    time: UInt64, used: [Used], commands: KeyedCommands, texts: [[UInt8]], evaluated: [[UInt8]] = []
+    time: UInt64, used: [Used], commands: KeyedCommands, texts: [[UInt8]],
+    evaluated: [[UInt8]] = [],
+    scriptTime: UInt64 = 0
   ) {
     self.time = time
     self.used = used
     self.commands = commands
     self.texts = texts
     self.evaluated = evaluated
+    self.scriptTime = scriptTime
   }
 }
 
@@ -52,9 +58,10 @@ extension ByteWriter {
     varint(writes.texts.count)
     for text in writes.texts { blob(text) }
     keyedCommands(writes.commands)
-    if writes.evaluated.isEmpty { return }
+    if writes.evaluated.isEmpty, writes.scriptTime == 0 { return }
     varint(writes.evaluated.count)
     for text in writes.evaluated { blob(text) }
+    if writes.scriptTime > 0 { varint(writes.scriptTime) }
   }
 }
 
@@ -70,7 +77,8 @@ extension ByteReader {
     let (texts, commands) = (try scriptTexts(), try keyedCommands(level))
     let evaluated = level.keepsLoadedScripts && !isAtEnd ? try scriptTexts() : []
     return ScriptWrites(
-      time: time, used: used, commands: commands, texts: texts, evaluated: evaluated)
+      time: time, used: used, commands: commands, texts: texts, evaluated: evaluated,
+      scriptTime: level.ordersScriptTimes && !isAtEnd ? try lowerHalf("time of a script") : 0)
   }
 
   private mutating func scriptTexts() throws(ByteError) -> [[UInt8]] {

@@ -89,6 +89,8 @@ extension ShardCommand {
   static let dialect: UInt8 = 1
   /// The same parser, for commands that are no uses of their keys.
   static let untouchedDialect: UInt8 = 2
+  /// The first one, followed by ``KeyedCommands/scriptTime``.
+  static let timedDialect: UInt8 = 3
 
   /// - Parameter rules: the feature level whose rules the commands follow, which is the group's
   ///   (``ShardGroupMachine/rules``).

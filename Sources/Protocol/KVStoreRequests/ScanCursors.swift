@@ -1,5 +1,6 @@
 import KVAccess
 import KVBasics
+import KVKeyspace
 
 /// The cursors of SCAN. A cursor contains the number of a shard, and the hash of the key in it at
 /// which the scan continues; without a hash, the scan continues at the beginning of the shard. So a
@@ -22,10 +23,11 @@ package struct ScanCursors: Sendable {
 
   /// Replaces the public hash, with which a user could test guesses at the names of foreign keys.
   package var keyedHash: KeyedHash?
-  private var kept: [UInt64: [UInt8]] = [:]
-  /// The remembered cursors in the order of their creation; those before `head` are deleted.
-  private var order: [UInt64] = []
-  private var head = 0
+  /// The keys by their cursors. Unlike a dictionary, this is not copied while scripts use it.
+  private var kept = ByteMap()
+  /// The remembered cursors by the numbers of their creation.
+  private var order = ByteMap()
+  private var createdCount: Int64 = 0
   private var bytes = 0
 
   package init() {}
@@ -61,26 +63,27 @@ package struct ScanCursors: Sendable {
   }
 
   /// The key at which the cursor continues; `nil`: it is not remembered.
-  package func key(of cursor: UInt64) -> [UInt8]? { kept[cursor] }
+  package func key(of cursor: UInt64) -> [UInt8]? { kept.value(of: Self.name(cursor))?.value }
 
   package mutating func remember(_ key: [UInt8], of cursor: UInt64) {
-    if let other = kept[cursor] {
+    if let other = self.key(of: cursor) {
       // If two keys have the same hash, the scan continues at the first, so that no key is skipped.
       guard key.lexicographicallyPrecedes(other) else { return }
-      kept[cursor] = key
       bytes += key.count - other.count
     } else {
-      kept[cursor] = key
-      order.append(cursor)
+      createdCount += 1
+      order.put(createdCount.orderedBytes, Self.name(cursor))
       bytes += key.count + Self.upkeepBytes
     }
-    while bytes > Self.keptBytesMax, head < order.count {
-      bytes -= (kept.removeValue(forKey: order[head])?.count ?? 0) + Self.upkeepBytes
-      head += 1
-    }
-    if head > order.count / 2 {
-      order.removeFirst(head)
-      head = 0
+    kept.put(Self.name(cursor), key)
+    while bytes > Self.keptBytesMax,
+      case let first = (createdCount + 1 - Int64(order.count)).orderedBytes,
+      let oldest = order.value(of: first)?.value
+    {
+      bytes -= (kept.value(of: oldest)?.value.count ?? 0) + Self.upkeepBytes
+      _ = (kept.remove(oldest), order.remove(first))
     }
   }
+
+  private static func name(_ cursor: UInt64) -> [UInt8] { Int64(bitPattern: cursor).orderedBytes }
 }

@@ -74,7 +74,7 @@ package enum StoreRequest: Equatable, Sendable {
       if case .nativeTransaction(let request) = self { request.transaction.commands } else {
         keyedCommands ?? []
       }
-    return commands.contains(where: \.keys.hasCopyRecord) ? .administer : .write
+    return commands.contains { $0.keys.hasCopyRecord || $0.flushes } ? .administer : .write
   }
 
   /// Whether the request may make the data grow.

@@ -30,7 +30,7 @@ package enum TransactionMessage: Equatable, Sendable {
       writer.blobs(preparation.keys)
       writer.conditions(preparation.conditions)
       writer.blobs(preparation.shown)
-      writer.u8(preparation.showsValues ? 1 : 0)
+      writer.u8(preparation.wantsScriptTime ? 2 : preparation.showsValues ? 1 : 0)
       writer.commandList(preparation.writes)
       writer.commandList(preparation.commands)
       guard let terms = preparation.terms else { break }
@@ -59,7 +59,8 @@ package enum TransactionMessage: Equatable, Sendable {
       preparation.keys = try reader.blobs("keys")
       preparation.conditions = try reader.conditions()
       preparation.shown = try reader.blobs("keys")
-      preparation.showsValues = try reader.u8("values") == 1
+      let wanted = try reader.u8("values")
+      (preparation.showsValues, preparation.wantsScriptTime) = (wanted == 1, wanted == 2)
       preparation.writes = try reader.commandList(.newest)
       preparation.commands = try reader.commandList(.newest)
       if kind != .prepare {
@@ -103,6 +104,10 @@ extension ByteWriter {
     case .tooLong: u8(1)
     case .busy: u8(6)
     case .locked(let trial):
+      if let time = trial.scriptTime {
+        u8(7)
+        varint(time)
+      }
       // Only a request with terms gets a validity.
       u8((trial.holds ? 2 : 3) + (trial.validity == nil ? 0 : 2))
       varint(trial.serial)
@@ -119,13 +124,16 @@ extension ByteWriter {
 
 extension ByteReader {
   mutating func prepared() throws(ByteError) -> Prepared {
-    let kind = try u8("answer")
+    var kind = try u8("answer")
+    let scriptTime = kind == 7 ? try lowerHalf("time of a script") : nil
+    if kind == 7 { kind = try u8("answer") }
     if kind < 2 { return kind == 0 ? .refused : .tooLong }
     if kind == 6 { return .busy }
     guard kind < 6 else { throw .malformed(field: "answer", offset: offset - 1) }
     var trial = Prepared.DryRun(
       serial: try varint("serial number"), holds: kind % 2 == 0, replies: [], shown: try foundKeys()
     )
+    trial.scriptTime = scriptTime
     for _ in 0..<(try count("number of answers", limit: remaining)) {
       trial.replies.append(try reply())
     }

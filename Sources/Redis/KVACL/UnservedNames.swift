@@ -11,9 +11,9 @@ enum UnservedNames {
     armset arnext arop arring arscan arseek arset client|capa client|import-source clusterscan \
     cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots \
     cluster|migration cluster|syncslots commandlog commandlog|get commandlog|help commandlog|len \
-    commandlog|reset delex delifeq digest hotkeys hotkeys|get hotkeys|help hotkeys|reset \
-    hotkeys|start hotkeys|stop increx script|show trimslots vadd vcard vdim vemb vgetattr vinfo \
-    vismember vlinks vrandmember vrange vrem vsetattr vsim xackdel xcfgset xdelex xidmprecord xnack
+    commandlog|reset hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop \
+    increx script|show trimslots vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember \
+    vrange vrem vsetattr vsim xcfgset xidmprecord xnack
     """.split(separator: " "))
 
   /// That of Redis 8.8, and those of the modules that come with Redis 8 and Valkey 9.

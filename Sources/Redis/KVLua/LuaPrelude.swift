@@ -319,13 +319,11 @@ enum LuaPrelude {
       acl_check_cmd = function(...) return checkTable(native(do_isAllowed, ...)) end,
       -- What a script writes is always replicated as a whole.
       replicate_commands = function() return true end,
+      -- Scripts use this to keep temporary keys from replicas, and work the same without it.
       set_repl = function(what)
         if type(what) ~= 'number' or what < 0 or what > 3 then
           error({err = 'ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or '
             .. 'REPL_NONE.'}, 0)
-        end
-        if what ~= 3 then
-          error({err = 'ERR this server replicates everything: use REPL_ALL'}, 0)
         end
       end,
       breakpoint = function() return false end, debug = function() end,

@@ -51,13 +51,21 @@ extension RedisSession {
 
   /// The error for a request that an earlier login has allowed; `nil`: the present one does, too.
   package mutating func refusal(of request: RESPRequest) -> CommandError? {
+    refusal(of: request, in: database)
+  }
+
+  private mutating func refusal(of request: RESPRequest, in database: Int) -> CommandError? {
     guard let command = CommandTable.standard.lookUp(request) else { return nil }
     return login?.denial(of: command, request, database: database).map { refuse(command, $0) }
   }
 
   /// The same for a command as the store gets it.
   package mutating func refusal(of command: KeyedCommand) -> CommandError? {
-    login?.denial(of: command.description, stored: command.arguments, database: database)
+    if let call = command.keyspaceCall {
+      let request = RESPRequest(Array(command.argumentsWithoutRules.dropFirst(3)))
+      return refusal(of: request, in: call.database)
+    }
+    return login?.denial(of: command.description, stored: command.arguments, database: database)
       .map { refuse(command.description, $0) }
   }
 

@@ -25,8 +25,9 @@ extension RedisSession {
 
   /// Adds a command to the transaction.
   mutating func enqueue(
-    _ description: CommandDescription, _ arguments: RESPRequest, _ settings: RedisServerSettings
+    _ description: CommandDescription, _ arguments: RESPRequest, _ facts: some ServerFacts
   ) throws(CommandError) {
+    let settings = facts.settings
     let limits = settings.transaction
     // After a refusal the transaction cannot be carried out, so later commands are not kept.
     guard open?.isBroken == false, let count = open?.queue.count, let bytes = open?.bytes else {
@@ -38,6 +39,11 @@ extension RedisSession {
     }
     guard bytes + cost <= limits.bytesMax else {
       throw CommandError("ERR the arguments of a transaction have at most \(limits.bytesMax) bytes")
+    }
+    if KeyedCommand.keyspaceCallNames.contains(description.name),
+      let refusal = facts.refusalOfKeyspaceCalls
+    {
+      throw refusal
     }
     let isForAll =
       Self.concernsAllShards(description)
@@ -57,7 +63,9 @@ extension RedisSession {
     {
       open?.database = number
     }
-    open?.queue.append(Queued(description: description, arguments: arguments.alone))
+    let queued = Queued(
+      description: description, arguments: arguments.alone, database: selectedDatabase)
+    open?.queue.append(queued)
     open?.bytes += cost
   }
 
@@ -79,8 +87,7 @@ extension RedisSession {
 
   private static func concernsAllShards(_ description: CommandDescription) -> Bool {
     switch description.name {
-    case "keys", "scan", "dbsize", "randomkey", "flushall", "flushdb", "swapdb",
-      "cluster|countkeysinslot",
+    case "swapdb", "cluster|countkeysinslot",
       "cluster|getkeysinslot", "cluster|slot-stats", "script|load", "script|exists",
       "script|flush", "script|kill", "function|load", "function|delete", "function|flush",
       "function|list", "function|dump", "function|restore", "function|kill", "function|stats":
@@ -92,7 +99,7 @@ extension RedisSession {
   /// Ends the transaction and forgets the watched keys.
   mutating func discard() {
     open = nil
-    watched = []
+    watched = WatchedKeys()
   }
 
   mutating func execute(_ command: TransactionCommand, _ facts: some ServerFacts)
@@ -111,7 +118,7 @@ extension RedisSession {
       guard open == nil else { throw CommandError("ERR WATCH inside MULTI is not allowed") }
       return try watch(keys, facts.settings.transaction)
     case .unwatch:
-      watched = []
+      watched = WatchedKeys()
       return .answer(.ok)
     case .commit: return try commit(facts)
     }
@@ -121,11 +128,10 @@ extension RedisSession {
   private mutating func watch(_ keys: [[UInt8]], _ limits: TransactionLimits)
     throws(CommandError) -> Decided
   {
-    let known = Set(watched.map(\.key))
-    var seen: Set<[UInt8]> = []
-    let new = keys.filter { !known.contains($0) && seen.insert($0).inserted }
-    guard watched.count + new.count <= limits.watchedMax else {
-      throw CommandError("ERR at most \(limits.watchedMax) keys can be watched")
+    guard let new = watched.new(among: keys, bytesMax: limits.watchedBytesMax) else {
+      throw CommandError(
+        "ERR the watched keys may have \(limits.watchedBytesMax) bytes together, where each counts "
+          + "128 more")
     }
     if new.isEmpty { return .answer(.ok) }
     pending = .watch(new)
@@ -146,7 +152,7 @@ extension RedisSession {
       invariant(
         versions.count == keys.count,
         "got \(versions.count) versions for \(keys.count) keys")
-      watched += zip(keys, versions).map { KeyCondition(key: $0, revision: $1) }
+      for (key, version) in zip(keys, versions) { watched.add(key, revision: version) }
       reply = .ok
     case .failure(let error): reply = .error(error.text)
     }
@@ -172,7 +178,8 @@ extension RedisSession {
       }
       throw CommandError("EXECABORT Transaction discarded because of previous errors.")
     }
-    if !watched.isEmpty { try checkPlace(of: keys + watched.map(\.key), mayBeStale, facts) }
+    let conditions = watched.conditions
+    if !conditions.isEmpty { try checkPlace(of: keys + conditions.map(\.key), mayBeStale, facts) }
     var items: [Item] = []
     var commands = KeyedCommands()
     let publishes = transaction.queue.contains { $0.description.group == .pubsub }
@@ -191,7 +198,7 @@ extension RedisSession {
         commands.reserve(transaction.bytes)
       }
     }
-    let batch = Transaction(conditions: watched, commands: commands)
+    let batch = Transaction(conditions: conditions, commands: commands)
     guard batch.commands.isEmpty && batch.conditions.isEmpty else {
       pending = .transaction(items)
       // The batch has the arguments now. They count until the result is there.
@@ -225,7 +232,14 @@ extension RedisSession {
       try Self.checkCluster(queued.description, queued.arguments, settings)
       let keys = queued.description.keys(in: queued.arguments)
       let request = try RedisRequest(queued.description, keys)
-      guard case .keyed(let command) = request else { return .local(request) }
+      let stored: KeyedCommand? =
+        switch request {
+        case .keyed(let command): command
+        case .keyspace:
+          KeyedCommand(keyspaceCall: queued.arguments, queued.description, in: queued.database)
+        default: nil
+        }
+      guard let command = stored else { return .local(request) }
       commands.append(withRules(command))
       return .stored
     } catch {
@@ -277,7 +291,7 @@ extension RedisSession {
     _ items: [Item], _ result: Transaction.Result, _ facts: some ServerFacts
   ) -> Conclusion {
     var done = Conclusion()
-    watched = []
+    watched = WatchedKeys()
     switch result {
     case .changed: done.bytes = style.bytes(.nullArray)
     case .failed(let error): done.bytes = style.bytes(.error(error.text))

@@ -62,7 +62,7 @@ package struct RedisSession: Sendable {
   /// Whether the present request is CLIENT REPLY SKIP.
   var skipsNext = false
   var open: OpenTransaction?
-  var watched: [KeyCondition] = []
+  var watched = WatchedKeys()
   var pending = Pending.nothing
   /// The name of the latest command; `NULL`, as in Redis, if it is unknown.
   var command = "NULL"
@@ -89,6 +89,8 @@ package struct RedisSession: Sendable {
   struct Queued: Sendable {
     let description: CommandDescription
     let arguments: RESPRequest
+    /// The database that is selected at its turn.
+    let database: Int
   }
 
   enum Pending: Sendable {
@@ -270,7 +272,7 @@ package struct RedisSession: Sendable {
     }
     if open != nil, !Self.isNeverQueued(description) {
       do throws(CommandError) {
-        try enqueue(description, keys.arguments, facts.settings)
+        try enqueue(description, keys.arguments, facts)
         return .answer(.simple("QUEUED"))
       } catch {
         open?.isBroken = true
@@ -383,7 +385,8 @@ package struct RedisSession: Sendable {
       id: id, link: link, user: login?.name, name: name, libraryName: libraryName,
       libraryVersion: libraryVersion, database: database,
       redirection: tracking?.redirection ?? -1, flags: flags.isEmpty ? "N" : flags,
-      queued: open?.queue.count, queuedBytes: open?.bytes ?? 0, watchedKeys: watched.count,
+      queued: open?.queue.count, queuedBytes: open?.bytes ?? 0,
+      watchedKeys: watched.conditions.count,
       command: command,
       version: version.rawValue)
   }

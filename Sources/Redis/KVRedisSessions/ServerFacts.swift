@@ -19,6 +19,8 @@ package protocol ServerFacts {
   func refusal(of keys: KeySlots, mayBeStale: Bool, isAsking: Bool) -> CommandError?
   /// Whether this server hears of all changes of the keys that its clients read.
   var seesAllKeys: Bool { get }
+  /// Why a transaction cannot have commands on all keys, such as KEYS; `nil`: it can.
+  var refusalOfKeyspaceCalls: CommandError? { get }
 
   /// How many clients of this server get a message. It is only asked for messages that are
   /// published in a transaction.
@@ -43,4 +45,9 @@ package struct ServerDetails: Sendable {
     self.link = link
     self.otherClients = otherClients
   }
+}
+
+extension ServerFacts {
+  /// For a server whose keys are in several places.
+  package var refusalOfKeyspaceCalls: CommandError? { .needsOneGroup }
 }

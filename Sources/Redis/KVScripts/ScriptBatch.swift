@@ -49,6 +49,11 @@ package struct ScriptBatch: Sendable {
   /// granted less than is assured, they run again once that is free.
   package var writeBytes: (granted: Int, assured: Int) = (.max / 2, 0)
 
+  /// The cursors of SCAN that the node knows.
+  package var cursors = ScanCursors()
+  /// The latest time that this node has given to a script, in microseconds since 1970.
+  var earlierTime: UInt64 = 0
+
   /// Whether it runs in the lane for slow scripts. It then has one request, which must not write.
   package var isSlow: Bool = false
   /// Whether its first script may be interrupted by ``ScriptOrder/yield(_:)``.
@@ -97,6 +102,8 @@ package struct ScriptBatch: Sendable {
     stage.budget = ScriptWriteBudget(limit: writeBytes.granted)
     stage.onlyReads = isSlow
     var run = ScriptRun(consume stage)
+    run.stage.cursors = cursors
+    run.stage.clock.advance(past: earlierTime)
     var hasFirstYielded: Bool = false
     var results = [StoreResult?](repeating: nil, count: tasks.count)
     var (handedOn, postponed): ([Int], [Int]) = ([], [])
@@ -142,7 +149,8 @@ package struct ScriptBatch: Sendable {
       continued: continued,
       entry: isSlow ? nil : run.stage.entry, messages: run.stage.published, lines: run.stage.lines,
       counts: run.counts, keyCounts: run.stage.keyCounts, readKeys: run.stage.readKeys)
-    ran.denials = run.stage.denials
+    (ran.denials, ran.cursors) = (run.stage.denials, run.stage.newCursors)
+    ran.latestTime = run.stage.clock.latest
     (ran.hasFirstYielded, ran.postponed, ran.replyBytes) = (
       hasFirstYielded, postponed, run.replyBytes
     )
@@ -189,6 +197,10 @@ package struct ScriptResults: Sendable {
   /// What the scripts have written to the log, also those that run again.
   package let lines: [ScriptStage.Line]
   package var denials: [Denial] = []
+  /// The latest cursors that SCAN has given to the scripts, with their keys.
+  package var cursors: [(cursor: UInt64, key: [UInt8])] = []
+  /// See ``ScriptClock/latest``.
+  var latestTime: UInt64 = 0
   /// How many scripts have run to their end, and how many were ended.
   let counts: (finished: Int, ended: Int)
   let keyCounts: KeyCounts

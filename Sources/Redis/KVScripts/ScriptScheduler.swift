@@ -73,6 +73,8 @@ package struct ScriptScheduler: Sendable {
   private var lacksAnswerRoom = false
   /// The limit of the process, in bytes.
   private var memoryMax = 0
+  /// The latest time that TIME has given to a script. The state knows only scripts that wrote.
+  private var latestTime: UInt64 = 0
   /// Whether the node lacks memory, so that no slow script may keep old values.
   package var isMemoryShort = false
   /// Whether the entry of a batch is being proposed in parts. Writes and batches wait for it.
@@ -135,7 +137,9 @@ package struct ScriptScheduler: Sendable {
   /// Tells a batch its lane and its memory.
   /// - Parameter room: how much the engine can grow, in bytes.
   package func prepare(_ batch: inout ScriptBatch, as begun: RunningBatch, room: Int) {
-    (batch.isSlow, batch.firstMayYield) = (begun.isSlow, begun.mayYield)
+    (batch.isSlow, batch.firstMayYield, batch.earlierTime) = (
+      begun.isSlow, begun.mayYield, latestTime
+    )
     let assured = ScriptBatch.scriptBytesMax(memoryMax: memoryMax)
     batch.writeBytes = (granted: min(batch.engineGrowthMax, max(room, assured)), assured: assured)
     guard lacksAnswerRoom, !begun.isSlow else { return }
@@ -175,7 +179,11 @@ package struct ScriptScheduler: Sendable {
   ) {
     var job = Job(requester: requester, request: request, arrivedAt: now)
     if main.isLost { return refuse([job], .engineLost) }
-    if !hasEngine, request.needsScriptEngine { return refuse([job], .scriptsOff) }
+    if !hasEngine, request.needsScriptEngine,
+      request.keyedCommands?.contains(where: { $0.runsScript && !$0.isKeyspaceCall }) ?? true
+    {
+      return refuse([job], .scriptsOff)
+    }
     if refusesWrites(now) { return refuse([job], .scriptBusy) }
     if machine.configuration.groups.count > 1, search.begin(for: job, machine) { return }
     if job.isLarge, machine.hasCachedKeys {
@@ -275,6 +283,7 @@ package struct ScriptScheduler: Sendable {
   /// - Returns: the entry, which must be proposed before any other write.
   package mutating func finished(_ results: ScriptResults, now: UInt64) -> Step? {
     if results.isOfSlowLane { slow.isLost = false } else { main.isLost = false }
+    latestTime = max(latestTime, results.latestTime)
     counts.finished += UInt64(results.counts.finished)
     counts.ended += UInt64(results.counts.ended)
     guard let batch = main.finish(results.number) ?? slow.finish(results.number) else { return nil }

@@ -39,6 +39,7 @@ extension ShardGroupMachine {
   private static func startID(of key: [UInt8], _ command: KeyedCommand) -> StreamID? {
     let keys = Array(command.keys)
     guard let place = keys.firstIndex(of: key) else { return nil }
-    return try? StreamID(text: command.arguments[command.arguments.count - keys.count + place])
+    return try? StreamID(
+      text: command.arguments[command.arguments.count - keys.count + place], rules: .newest)
   }
 }

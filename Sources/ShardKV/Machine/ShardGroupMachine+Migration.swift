@@ -176,6 +176,8 @@ extension ShardGroupMachine {
     guard chunk.result.position == .end else { return }
     // Keys that have expired by this clock are removed with the next entry.
     clock = max(clock, chunk.clock)
+    // Scripts at the source may have got any microsecond of its last millisecond.
+    scriptTimeOfSources = max(scriptTimeOfSources, ScriptClock.microseconds(chunk.clock) + 999)
     shards[shard.index].status = .gcing
     findDeadlines()
   }

@@ -27,6 +27,11 @@ package struct ShardGroupMachine: Sendable {
   private var owned: (shards: [Bool], all: Bool)
   /// The replicated clock: the highest stamp that was applied, in milliseconds since 1970.
   package internal(set) var clock: UInt64 = 0
+  /// The latest time that TIME has given to a script that wrote here, in microseconds since 1970;
+  /// 0 below feature level 8.
+  var scriptTime: UInt64 = 0
+  /// A bound for the same in the groups from which shards have arrived. Not part of the state.
+  var scriptTimeOfSources: UInt64 = 0
   /// All shards of the layout, by number.
   var shards: [Shard]
   /// The scripts and libraries that clients may run.

@@ -9,8 +9,10 @@ package struct ScriptContinuation: Sendable {
   /// All commands of the transaction.
   let commands: KeyedCommands
   package internal(set) var planner: TransactionPlanner
-  /// Each script sees this time and the same random numbers in each pass.
+  /// Each script runs at this time and sees the same random numbers in each pass.
   let time: UInt64
+  /// The times for the scripts that are not finished.
+  package internal(set) var clock: ScriptClock
   private let seed: UInt64
   /// What the scripts that are finished by this pass have published.
   package internal(set) var messages: [ChannelMessage] = []
@@ -19,11 +21,13 @@ package struct ScriptContinuation: Sendable {
 
   /// - Parameter time: in milliseconds since 1970.
   package init(
-    _ commands: KeyedCommands, _ planner: TransactionPlanner, time: UInt64, seed: UInt64
+    _ commands: KeyedCommands, _ planner: TransactionPlanner, time: UInt64, clock: ScriptClock,
+    seed: UInt64
   ) {
     self.commands = commands
     self.planner = planner
     self.time = time
+    self.clock = clock
     self.seed = seed
   }
 
@@ -42,25 +46,28 @@ extension ScriptRun {
     _ script: inout ScriptContinuation, _ engine: inout some ScriptEngine
   ) {
     script.planner.beginPass(isBesideLoop: true)
+    var clock = script.clock
     for place in script.planner.replies.count..<script.commands.count {
       let command = script.commands[place]
       let goesOn =
         command.runsScript
-        ? resume(&script, at: place, &engine)
+        ? resume(&script, at: place, &clock, &engine)
         : script.planner.advance(command, at: place, mayWait: false)
       if !goesOn { break }
     }
     script.planner.endPass(of: script.commands)
   }
 
+  /// - Parameter clock: that of this pass, whose unfinished scripts get the same times in the next.
   /// - Returns: whether the pass can go on.
   private mutating func resume(
-    _ script: inout ScriptContinuation, at place: Int, _ engine: inout some ScriptEngine
+    _ script: inout ScriptContinuation, at place: Int, _ clock: inout ScriptClock,
+    _ engine: inout some ScriptEngine
   ) -> Bool {
     let command = script.commands[place]
     var own = ScriptRun(stage.withoutKeys(time: script.time, seed: script.seed(at: place)))
     own.stage.wantKeys(for: script.commands)
-    own.stage.permissions = stage.permissions
+    (own.stage.permissions, own.stage.clock) = (stage.permissions, clock)
     own.stage.mayYield = stage.mayYield || stage.onlyReads
     script.planner.beginScript(command)
     // With a second reference to the planner, each script would copy all steps.
@@ -69,7 +76,7 @@ extension ScriptRun {
     let outcome = own.runScript(command, &engine)
     if let planner = own.stage.planner.take() { script.planner = planner }
     script.planner.endScript()
-    stage.permissions = own.stage.permissions
+    (stage.permissions, clock) = (own.stage.permissions, own.stage.clock)
     if own.stage.obstacle == .yielded {
       for text in own.stage.evaluated { stage.addEvaluated(text) }
       noteYield()
@@ -79,6 +86,7 @@ extension ScriptRun {
     guard script.planner.isCertain || own.wasStopped else {
       return !own.isOver && !script.planner.pass.isExhausted
     }
+    script.clock = clock
     counts = (counts.finished + own.counts.finished, counts.ended + own.counts.ended)
     for text in own.stage.texts + own.stage.evaluated { stage.addEvaluated(text) }
     for line in own.stage.lines { stage.log(Array(line.text.utf8), isWarning: line.isWarning) }

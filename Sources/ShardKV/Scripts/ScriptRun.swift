@@ -170,6 +170,7 @@ package struct ScriptRun: Sendable {
   mutating func runScript(
     _ command: KeyedCommand, _ engine: inout some ScriptEngine
   ) -> CommandOutcome {
+    if command.isKeyspaceCall { return runKeyspaceCall(command) }
     let name = command.description.name
     if name == "fcall" || name == "fcall_ro" { return runFunction(command, &engine) }
     if command.facts.flags.contains(.readOnly),
@@ -189,6 +190,21 @@ package struct ScriptRun: Sendable {
 
   /// The pass of a transaction was interrupted, and must run again.
   mutating func noteYield() { (isOver, hasYielded) = (true, true) }
+
+  /// A command on all keys within MULTI.
+  private mutating func runKeyspaceCall(_ command: KeyedCommand) -> CommandOutcome {
+    guard let (call, database) = command.keyspaceCall else {
+      return .reply(.error(CommandError.syntax.text))
+    }
+    do throws(CommandError) {
+      try stage.permissions.begin(command)
+    } catch {
+      return .reply(.error(error.text))
+    }
+    stage.begin(isReadOnly: false, database: database)
+    let reply = stage.answer(call, flushingBy: command)
+    return stage.obstacle == nil ? .reply(reply) : .notReady
+  }
 
   /// FCALL.
   private mutating func runFunction(

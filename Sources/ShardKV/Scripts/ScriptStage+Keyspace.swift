@@ -2,14 +2,19 @@ import KVACL
 import KVBasics
 import KVRESP
 import KVRedisCommands
+import KVStoreRequests
 
 /// Commands of scripts on all keys.
 extension ScriptStage {
-  mutating func answer(_ command: KeyspaceCommand) -> RESPReply {
-    guard machine.ownsAll, planner == nil else {
-      return .error("ERR a script can only search all keys if one group has all of them")
+  /// - Parameter call: the ``KeyedCommand/keyspaceCall`` of the command; `nil`: a script has called
+  ///   it, which may not flush.
+  mutating func answer(_ command: KeyspaceCommand, flushingBy call: KeyedCommand? = nil)
+    -> RESPReply
+  {
+    guard machine.ownsAll, planner == nil else { return .error(CommandError.needsOneGroup.text) }
+    guard machine.locks.isEmpty, machine.areServed(machine.shards.indices) else {
+      return interrupt(.notReady)
     }
-    guard machine.locks.isEmpty else { return interrupt(.notReady) }
     for shard in machine.shards.indices { _ = use(shard) }
     switch command {
     case .count: return .integer(Int64(machine.keyCount(database: database)))
@@ -17,16 +22,32 @@ extension ScriptStage {
       return machine.randomKey(database: database, now: time, random: &random).map { .bulk($0) }
         ?? .null
     case .matching(let pattern): return keys(matching: pattern).map { .array($0) } ?? Self.tooMany
-    // Nothing changes meanwhile, so the first answer can have all keys.
-    case .scan(let options):
-      let (found, next) = machine.scan(
-        from: .init(), looks: .max, pattern: options.pattern.map { GlobPattern($0) },
-        database: database, kind: options.type, now: time)
-      return next == nil ? .array([.bulk("0"), .array(visible(found))]) : Self.tooMany
-    case .flush, .swap, .countInSlot, .inSlot, .statistics, .scripts, .functionCounts,
+    case .scan(let options): return scan(options)
+    case .flush:
+      guard let call else { return .error(Self.notAllowed) }
+      machine.flush(by: call)
+      note(call)
+      return .ok
+    case .swap, .countInSlot, .inSlot, .statistics, .scripts, .functionCounts,
       .notify:
       return .error(Self.notAllowed)
     }
+  }
+
+  private mutating func scan(_ options: ScanOptions) -> RESPReply {
+    guard let place = machine.place(ofCursor: options.cursor, cursors) else {
+      return .error("ERR \(ScanCursors.lost)")
+    }
+    let (found, next) = machine.scan(
+      from: place, looks: Int(clamping: options.count),
+      pattern: options.pattern.map { GlobPattern($0) }, database: database, kind: options.type,
+      now: time)
+    let cursor = next.flatMap { machine.cursor(behind: $0, before: machine.shards.count, &cursors) }
+    if let cursor, let key = cursors.key(of: cursor) {
+      // Only the last ones can reach a client, which may continue there.
+      newCursors = newCursors.suffix(255) + [(cursor, key)]
+    }
+    return .array([.bulk("\(cursor ?? 0)"), .array(visible(found))])
   }
 
   private func keys(matching pattern: [UInt8]) -> [RESPReply]? {

@@ -7,12 +7,13 @@ import KVRESP
 import KVRedisCommands
 import KVShardCommands
 import KVShardMap
+import KVStoreRequests
 
 /// The state on which scripts run: a copy of the group's state, with the entries that are proposed
 /// and not applied yet. It notes what the scripts write, so that one entry of the log can repeat
 /// it.
 ///
-/// Time stands still: all scripts of a stage run in the same millisecond.
+/// For deadlines time stands still: all scripts of a stage run in the same millisecond.
 package struct ScriptStage: Sendable {
   var machine: ShardGroupMachine
   /// In milliseconds of the replicated clock.
@@ -33,6 +34,11 @@ package struct ScriptStage: Sendable {
   /// Whether scripts can use DEBUG.
   let allowsDebug: Bool
   var random: SeededGenerator
+  /// The cursors of SCAN that the node knows, and the latest ones that scripts have got.
+  package var cursors = ScanCursors()
+  package internal(set) var newCursors: [(cursor: UInt64, key: [UInt8])] = []
+  /// What TIME answers.
+  package var clock: ScriptClock
 
   /// The shards that scripts have used, as they were before.
   private var used: [ScriptWrites.Used] = []
@@ -87,6 +93,7 @@ package struct ScriptStage: Sendable {
     self.machine.rules = level
     self.machine.keyCounts = KeyCounts()
     self.time = max(time, machine.clock)
+    clock = ScriptClock(milliseconds: max(time, machine.clock), after: machine.latestScriptTime)
     self.refusesGrowth = refusesGrowth
     self.random = random
   }
@@ -130,6 +137,7 @@ package struct ScriptStage: Sendable {
     self.isReadOnly = isReadOnly
     self.database = database
     if returnedKeys != nil { returnedKeys = ReturnedKeys() }
+    clock.beginScript()
     hasWritten = false
     refusal = nil
     excess = nil
@@ -160,7 +168,7 @@ package struct ScriptStage: Sendable {
     guard !written.isEmpty || !texts.isEmpty || !evaluated.isEmpty else { return nil }
     return ScriptWrites(
       time: time, used: used.sorted { $0.shard < $1.shard }, commands: written, texts: texts,
-      evaluated: evaluated)
+      evaluated: evaluated, scriptTime: machine.rules.ordersScriptTimes ? clock.latest : 0)
   }
 
   /// Whether scripts have changed keys or published messages.
@@ -249,7 +257,8 @@ package struct ScriptStage: Sendable {
         return .ok
       case .server(.debug(let debug)): return debug.reply(version: .three)
       case .server(.time):
-        return .array([.bulk("\(time / 1_000)"), .bulk("\(time % 1_000 * 1_000)")])
+        let now = clock.read()
+        return .array([.bulk("\(now / 1_000_000)"), .bulk("\(now % 1_000_000)")])
       // No replica has the script's writes before it ends.
       case .server(.wait) where description.name == "wait": return .integer(0)
       case .messages(.publish(let message)):
@@ -351,7 +360,7 @@ package struct ScriptStage: Sendable {
     return .error(error.text)
   }
 
-  private mutating func note(_ command: KeyedCommand) {
+  mutating func note(_ command: KeyedCommand) {
     written.append(command)
     writtenBytes += command.arguments.argumentBytes + 2 * command.arguments.count
     let most = Limits.commandBytesMax(at: machine.rules)

@@ -13,9 +13,31 @@ extension ShardGroupMachine {
     for text in writes.evaluated { store(text, isEvaluated: true) }
     // They were counted when the scripts ran.
     let counts = keyCounts
-    for command in writes.commands { _ = perform(command, at: writes.time) }
+    for command in writes.commands {
+      if command.runsScript, rules.allowsKeyspaceCalls {
+        flush(by: command)
+      } else {
+        _ = perform(command, at: writes.time)
+      }
+    }
     keyCounts = counts
+    scriptTime = max(scriptTime, writes.scriptTime)
     return true
+  }
+
+  /// Carries out FLUSHDB or FLUSHALL within MULTI, which must be one step.
+  mutating func flush(by call: KeyedCommand) {
+    guard case (.flush(let isAll), let database)? = call.keyspaceCall else { return }
+    let served = served(in: nil)
+    if isAll { flush(shards: served) } else { _ = flush(database, served, budget: .max) }
+  }
+
+  /// The time that the next script must exceed, in microseconds since 1970.
+  package var latestScriptTime: UInt64 { max(scriptTime, scriptTimeOfSources) }
+
+  /// Later scripts get later times than this one of another group, unless its clock is wrong.
+  mutating func followScriptTime(_ time: UInt64) {
+    if ScriptClock.isPlausible(time, at: clock) { scriptTime = max(scriptTime, time) }
   }
 
   /// Mutating, because the call would otherwise copy the machine.

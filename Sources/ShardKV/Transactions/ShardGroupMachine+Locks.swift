@@ -177,6 +177,7 @@ extension ShardGroupMachine {
     }
     // A late copy of a request may have locked the keys again after the commands were carried out.
     if lock.serial == serial || bugs.contains(.prepareRepeated) {
+      followScriptTime(commands.scriptTime)
       var count = WriteCounts()
       perform(commands, under: lock, writes: &count) { command, reply in
         take(command, reply)

@@ -58,6 +58,9 @@ extension ShardGroupMachine {
     if lock.rules.hasTransactionTime, lock.time == preparation.terms?.time {
       trial.validity = Prepared.Validity(from: lock.checkedAt, until: firstDeadline(of: lock))
     }
+    if preparation.wantsScriptTime, lock.rules.ordersScriptTimes {
+      trial.scriptTime = latestScriptTime
+    }
     guard trial.holds, !preparation.commands.isEmpty else { return .locked(trial) }
     var copy = self
     copy.listsEvents = false

@@ -33,6 +33,8 @@ enum SnapshotTag: UInt8 {
   case evictionTime = 11
   /// A part of the versions of the shared state, after the scripts. Only at level 7.
   case versions = 12
+  /// The latest time of a script, after the head. Only at level 8.
+  case scriptTime = 13
 }
 
 enum ShardSnapshotFormat {
@@ -141,6 +143,10 @@ extension ShardGroupMachine {
         if machine.eviction.changedAt > 0 {
           writer.u8(SnapshotTag.evictionTime.rawValue)
           writer.varint(machine.eviction.changedAt)
+        }
+        if machine.scriptTime > 0 {
+          writer.u8(SnapshotTag.scriptTime.rawValue)
+          writer.varint(machine.scriptTime)
         }
         if !machine.scripts.isEmpty { records.append((.scripts, machine.scripts.encoded()[...])) }
         if !machine.shared.isBlank { records.append((.versions, machine.encodedVersions()[...])) }

@@ -72,6 +72,7 @@ extension ShardGroupMachine {
         case .notifications: machine.notifications = try reader.text("notifications")
         case .eviction: machine.eviction.policies = try reader.evictionPolicies()
         case .evictionTime: machine.eviction.changedAt = try reader.varint("time of policies")
+        case .scriptTime: machine.scriptTime = try reader.lowerHalf("time of a script")
         case .part: try machine.parts.decode(from: &reader)
         case .end:
           if !scripts.isEmpty { machine.scripts = try ScriptTexts(encoded: scripts) }

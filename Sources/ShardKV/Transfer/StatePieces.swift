@@ -62,6 +62,7 @@ extension ShardGroupMachine {
         if !machine.scripts.isEmpty { writer.blob(machine.scripts.encoded()) }
         if !machine.shared.isBlank { writer.blob(machine.encodedVersions()) }
         if !machine.locks.isBlank { writer.blob(machine.locks.encoded()) }
+        if machine.scriptTime > 0 { writer.varint(machine.scriptTime) }
         bytesLeft -= writer.count
         return (0, writer.bytes)
       }

@@ -9,7 +9,7 @@ enum RandomCommands {
   private static let names = [
     "strings", "bitmaps", "keys", "dumps", "hashes", "lists", "sets", "sorted", "streams",
     "places", "estimates", "sorting", "blocking", "times", "rough", "draws", "pops", "lookups",
-    "newer", "newest", "newest",
+    "newer", "newest", "newest", "valkey",
   ]
 
   /// The keys of ``ValueSamples``, by the letters of ``CommandTemplates``.

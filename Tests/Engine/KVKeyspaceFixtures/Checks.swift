@@ -1,4 +1,6 @@
 import KVBasics
+import KVRedisCommands
+import KVShardMap
 
 @testable import KVKeyspace
 
@@ -39,6 +41,10 @@ extension ByteMap {
       return
     }
     for index in 0..<view.count {
+      let weight = view.child(index)._withUnsafeGuaranteedRef {
+        view.hasWeights ? $0.view.totalWeight : .zero
+      }
+      invariant(!view.hasWeights || view.weight(index) == weight, "an old weight")
       let next = index + 1 < view.count ? Array(view.key(index + 1).key) : high
       let own = index == 0 ? low : Array(view.key(index).key)
       check(
@@ -61,6 +67,8 @@ extension Keyspace {
   func checkAgreement() {
     map.checkStructure()
     index.checkStructure()
+    runs.map.checkStructure()
+    checkCounters()
     var expected: [[UInt8]] = []
     map.forEach { element in
       let marks = element.marks
@@ -81,5 +89,25 @@ extension Keyspace {
     invariant(found == expected, "the index has \(found) instead of \(expected)")
     let first = found.first.map { $0.withUnsafeBytes { Keyspace.deadline(ofPlace: $0) } }
     invariant(firstDeadline == first ?? .max, "the first deadline is \(firstDeadline)")
+  }
+
+  private func checkCounters() {
+    for database in [0, 1, 2, 3, DatabaseNames.count - 1] {
+      var found = KeyCounters.Database()
+      _ = forEach(in: database) { element in
+        found.add(KeyCounters.Database(keys: 1, withDeadline: element.marks.deadline > 0 ? 1 : 0))
+        return true
+      }
+      let counted = counts(of: database)
+      invariant(
+        found.keys == counted.keys && found.withDeadline == counted.withDeadline,
+        "\(found) counted as \(counted)")
+    }
+    var slots: [Int: Int] = [:]
+    map.forEach { element in
+      slots[ShardLayout.slot(of: element.key), default: 0] += 1
+      return true
+    }
+    invariant(slots.allSatisfy { counters.count(inSlot: $0) == $1 }, "wrong counts of slots")
   }
 }

@@ -34,7 +34,7 @@ struct CommandTemplatesTests {
 
   private let names = [
     "strings", "bitmaps", "keys", "dumps", "hashes", "lists", "sets", "sorted", "streams",
-    "places", "estimates", "sorting", "blocking", "scripts", "databases", "newest",
+    "places", "estimates", "sorting", "blocking", "scripts", "databases", "newest", "valkey",
   ]
 
   /// Clients route transactions without the table.

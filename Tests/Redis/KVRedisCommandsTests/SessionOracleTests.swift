@@ -155,11 +155,14 @@ extension AgainstRedis {
       if words.starts(with: ["memory", "usage"]), words.count == 3 { return true }
       // Watched keys of another slot than those of the commands; and what Redis does not queue
       // since it knows that a watched key has changed.
-      guard isCluster, words == ["exec"], let open = session.open, !session.watched.isEmpty else {
+      guard isCluster, words == ["exec"], let open = session.open,
+        !session.watched.conditions.isEmpty
+      else {
         return false
       }
       let keys = open.queue.flatMap { $0.description.keys(in: $0.arguments) }
-      return Set((keys + session.watched.map(\.key)).map(ShardLayout.slot(of:))).count > 1
+      return Set((keys + session.watched.conditions.map(\.key)).map(ShardLayout.slot(of:))).count
+        > 1
     }
   }
 }

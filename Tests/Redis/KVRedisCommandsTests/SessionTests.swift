@@ -43,7 +43,8 @@ struct SessionTests {
     #expect(scene.server.store.keys([0x2A]) == [[0x61]])
   }
 
-  /// EXEC cannot carry out what concerns all shards, and must never find such a command queued.
+  /// With several groups EXEC cannot carry out what concerns all shards, and must never find such a
+  /// command queued.
   @Test func everyCommandOnAllShardsIsRefusedInATransaction() {
     var count = 0
     for command in CommandTable.standard.all {
@@ -57,7 +58,9 @@ struct SessionTests {
         else { continue }
         count += 1
         let answers = play(["MULTI", words.joined(separator: " ")])
-        #expect(answers.last?.contains("not allowed in a transaction") == true, "\(words)")
+        let isCall = KeyedCommand.keyspaceCallNames.contains(command.name)
+        let refusal = isCall ? "one group has all keys" : "not allowed in a transaction"
+        #expect(answers.last?.contains(refusal) == true, "\(words)")
       }
     }
     #expect(count > 20)
@@ -153,10 +156,13 @@ struct SessionTests {
     #expect(
       scene.play(["MULTI", "GET a", "GET a"])[2]
         == "-ERR the arguments of a transaction have at most 40 bytes")
-    scene.server.settings.transaction.watchedMax = 2
+    scene.server.settings.transaction.watchedBytesMax = 2 * 129
     #expect(
       scene.play(["DISCARD", "WATCH a b", "WATCH b a", "WATCH c"])
-        == ["+OK", "+OK", "+OK", "-ERR at most 2 keys can be watched"])
+        == [
+          "+OK", "+OK", "+OK",
+          "-ERR the watched keys may have 258 bytes together, where each counts 128 more",
+        ])
   }
 
   @Test func commandsOnAllShardsAreNoPartOfATransaction() {

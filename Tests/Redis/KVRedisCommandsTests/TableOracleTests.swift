@@ -8,7 +8,10 @@ extension AgainstRedis {
   /// What the table says, and what a real redis-server says of the same commands.
   struct TableOracleTests {
     /// Newer than Redis 7.4.
-    private static let newer: Set = ["hgetdel", "hgetex", "hsetex", "msetex", "cluster|slot-stats"]
+    private static let newer: Set = [
+      "hgetdel", "hgetex", "hsetex", "msetex", "cluster|slot-stats", "delex", "delifeq", "digest",
+      "xackdel", "xdelex",
+    ]
     /// Only Redis Sentinel has this one.
     private static let sentinel = "sentinel"
     /// Redis has more of these.

@@ -180,10 +180,11 @@ struct TableTests {
     #expect(
       others
         == words(
-          "blmpop blpop brpop bzmpop bzpopmax bzpopmin del expire expireat getdel getex "
+          "blmpop blpop brpop bzmpop bzpopmax bzpopmin del delex delifeq expire expireat getdel getex "
             + "hdel hgetdel hgetex hpersist "
             + "lmpop lpop lrem ltrim move persist pexpire pexpireat rename renamenx rpop smove "
-            + "spop srem unlink xack xautoclaim xclaim xdel xreadgroup xtrim zmpop zpopmax "
+            + "spop srem unlink xack xackdel xautoclaim xclaim xdel xdelex xreadgroup xtrim "
+            + "zmpop zpopmax "
             + "zpopmin zrem zremrangebylex zremrangebyrank zremrangebyscore"
         ).map { String(decoding: $0, as: UTF8.self) })
   }

@@ -84,6 +84,7 @@ redis.call('subscribe','a')|redis.pcall('get')|redis.error_reply('a')|redis.erro
 redis.error_reply('-A b')|redis.error_reply(1)|redis.status_reply('a b')|redis.status_reply()
 redis.sha1hex()|redis.sha1hex(1)|redis.log(1)|redis.log(9,'a')|redis.setresp(4)|redis.setresp()
 redis.setresp(3)|redis.replicate_commands()|redis.set_repl(9)|redis.acl_check_cmd('get','a')
+redis.set_repl(redis.REPL_NONE)|redis.set_repl(redis.REPL_AOF)
 redis.acl_check_cmd('nothing')|redis.REDIS_VERSION|redis.REDIS_VERSION_NUM|redis.LOG_WARNING
 error()|error('a')|error('a',0)|error({err='My a'})|error({err='My a b'})|foo|foo.a|(nil).a|(1)()
 #nil|1+{}|1 .. {}|'a'<1|tostring(nil)|tonumber('0x10')|tonumber('z',36)|tonumber('')|type(nil)

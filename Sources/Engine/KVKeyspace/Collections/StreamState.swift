@@ -1,3 +1,4 @@
+import KVBasics
 import KVRESP
 import KVRedisCommands
 
@@ -56,7 +57,8 @@ package struct StreamID: Comparable, Hashable, Sendable {
   ///   - missing: the number of an ID that has only a time.
   ///   - allowsEnds: whether `-` and `+` stand for the lowest and the highest ID.
   package init(
-    text: some Collection<UInt8>, missing: UInt64 = 0, allowsEnds: Bool = false
+    text: some Collection<UInt8>, missing: UInt64 = 0, allowsEnds: Bool = false,
+    rules: FeatureLevel
   ) throws(CommandError) {
     let text = Array(text)
     if allowsEnds, text == [UInt8(ascii: "-")] || text == [UInt8(ascii: "+")] {
@@ -64,22 +66,30 @@ package struct StreamID: Comparable, Hashable, Sendable {
       return
     }
     let dash = text.firstIndex(of: UInt8(ascii: "-"))
-    guard text.count < 128, let time = Self.number(text[..<(dash ?? text.count)]) else {
+    guard text.count < 128, let time = Self.number(text[..<(dash ?? text.count)], rules: rules)
+    else {
       throw Self.invalid
     }
     var number = missing
     if let dash {
-      guard let given = Self.number(text[(dash + 1)...]) else { throw Self.invalid }
+      guard let given = Self.number(text[(dash + 1)...], rules: rules) else { throw Self.invalid }
       number = given
     }
     self.init(time: time, number: number)
   }
 
-  package static func number(_ digits: ArraySlice<UInt8>) -> UInt64? {
+  /// Reads one half of an ID; `nil`: it is invalid.
+  package static func number(_ text: ArraySlice<UInt8>, rules: FeatureLevel) -> UInt64? {
+    let isLenient = rules.readsStreamIDsLikeRedis
+    var digits = isLenient ? text.drop { $0 == 0x20 || (0x09...0x0D) ~= $0 } : text
+    let sign = isLenient && [0x2B, 0x2D].contains(digits.first) ? digits.popFirst() : nil
     guard !digits.isEmpty, digits.allSatisfy({ (0x30...0x39) ~= $0 }),
-      digits.count == 1 || digits.first != 0x30
+      isLenient || digits.count == 1 || digits.first != 0x30,
+      let number = UInt64(String(decoding: digits, as: UTF8.self))
     else { return nil }
-    return UInt64(String(decoding: digits, as: UTF8.self))
+    guard sign == UInt8(ascii: "-") else { return number }
+    // Redis refuses a negative number in its usual form, and lets C's `strtoull` wrap all others.
+    return strictInteger(Array(text)) == nil ? 0 &- number : nil
   }
 }
 

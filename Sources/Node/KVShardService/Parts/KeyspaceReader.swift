@@ -32,7 +32,7 @@ struct KeyspaceReader: Sendable {
       return .keys(
         machine.keys(matching: GlobPattern(pattern), in: shards, now: now, bytesMax: bytesMax))
     case .scanFrom(let cursor, let looks, let pattern):
-      guard let place = place(of: cursor, machine) else { return .cursorLost }
+      guard let place = machine.place(ofCursor: cursor, cursors) else { return .cursorLost }
       return result(scan(place, looks, pattern), shards, machine)
     case .scan(let after, let looks, let pattern):
       let prefix = question.scannedPrefix ?? []
@@ -58,7 +58,7 @@ struct KeyspaceReader: Sendable {
           matching: GlobPattern(pattern), in: shards, database: number, now: now, bytesMax: bytesMax
         ))
     case .database(let number, .scan(let cursor, let looks, let pattern, let kind)):
-      guard let place = place(of: cursor, machine) else { return .cursorLost }
+      guard let place = machine.place(ofCursor: cursor, cursors) else { return .cursorLost }
       let found = machine.scan(
         from: place, before: shards.upperBound, looks: looks,
         pattern: pattern.map { GlobPattern($0) }, database: number,
@@ -139,37 +139,13 @@ struct KeyspaceReader: Sendable {
     }
   }
 
-  // Cursors.
-
-  /// Where a cursor continues; `nil` if its key is neither remembered nor found. A shard that is
-  /// not served here has no keys to search, and is skipped.
-  private func place(of cursor: UInt64, _ machine: ShardGroupMachine) -> Place? {
-    let shard = ScanCursors.shard(of: cursor)
-    var place = Place(shard: shard)
-    if ScanCursors.isBeginning(cursor) || !machine.areServed(shard..<shard + 1) { return place }
-    let key =
-      cursors.key(of: cursor)
-      ?? machine.key(behind: place, looks: ScanCursors.searchMax) {
-        cursors.cursor(shard: shard, key: $0) == cursor
-      }
-    guard let key else { return nil }
-    place.after = key
-    place.isIncluded = true
-    return place
-  }
-
   /// The keys of a scan, with the cursor that continues behind them within `shards`.
   private mutating func result(
     _ found: (keys: [[UInt8]], next: Place?), _ shards: Range<Int>, _ machine: ShardGroupMachine
   ) -> StoreResult {
-    guard let place = found.next else { return .scannedFrom(found.keys, next: nil) }
-    guard let key = machine.key(behind: place) else {
-      let shard = place.shard + 1
-      return .scannedFrom(
-        found.keys, next: shard < shards.upperBound ? ScanCursors.beginning(of: shard) : nil)
+    let next = found.next.flatMap {
+      machine.cursor(behind: $0, before: shards.upperBound, &cursors)
     }
-    let cursor = cursors.cursor(shard: place.shard, key: key)
-    cursors.remember(key, of: cursor)
-    return .scannedFrom(found.keys, next: cursor)
+    return .scannedFrom(found.keys, next: next)
   }
 }

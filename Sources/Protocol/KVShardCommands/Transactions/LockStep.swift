@@ -143,7 +143,12 @@ extension ByteWriter {
 
   /// Writes commands with the version of the parser for their arguments.
   package mutating func commandList(_ commands: KeyedCommands) {
-    dialect(false)
+    if commands.scriptTime == 0 {
+      dialect(false)
+    } else {
+      u8(ShardCommand.timedDialect)
+      varint(commands.scriptTime)
+    }
     keyedCommands(commands)
   }
 
@@ -203,10 +208,15 @@ extension ByteReader {
   package mutating func commandList(
     _ level: FeatureLevel
   ) throws(ByteError) -> KeyedCommands {
-    guard try u8("dialect") == ShardCommand.dialect else {
+    let dialect = try u8("dialect")
+    let isTimed = dialect == ShardCommand.timedDialect && level.ordersScriptTimes
+    guard dialect == ShardCommand.dialect || isTimed else {
       throw .malformed(field: "dialect", offset: offset - 1)
     }
-    return try keyedCommands(level)
+    let time = isTimed ? try lowerHalf("time of a script") : 0
+    var commands = try keyedCommands(level)
+    commands.scriptTime = time
+    return commands
   }
 
   package mutating func groupWrites(_ level: FeatureLevel) throws(ByteError) -> [GroupWrites] {

@@ -13,6 +13,9 @@ package struct PendingWrites: Equatable, Sendable {
     self.id = id
     self.group = group
     self.serial = serial
+    // A backup has no use for the time of scripts, and older programs cannot read it.
+    var commands = commands
+    commands.scriptTime = 0
     self.commands = commands
   }
 }

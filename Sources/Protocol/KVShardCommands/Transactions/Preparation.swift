@@ -16,6 +16,9 @@ package struct Preparation: Equatable, Sendable {
   package var shown: [[UInt8]] = []
   /// Whether it also shows their values.
   package var showsValues = false
+  /// Whether the answer should have a ``Prepared/DryRun/scriptTime``. Only a request that shows no
+  /// keys can ask for it; older programs ignore that.
+  package var wantsScriptTime = false
   /// `nil`: for programs that do not know these terms.
   package var terms: Terms?
   /// What a flush locks instead of ``keys``.
@@ -76,6 +79,9 @@ package enum Prepared: Hashable, Sendable {
     package var shown: [FoundKey]
     /// `nil`: the group has not taken over the time of the ``Preparation/terms``.
     package var validity: Validity?
+    /// The latest time that a script has got that wrote in this group, in microseconds since 1970;
+    /// `nil`: it was not wanted, or the group is below feature level 8.
+    package var scriptTime: UInt64?
     /// The state of each key; `nil`: they are locked. It is not sent to other nodes.
     package var conditions: [KeyCondition]?
 

@@ -7,7 +7,7 @@ extension KeyedCommand {
   /// keys, so no client can set it.
   static let rulesBit: Int64 = 1 << 40
 
-  private var keyCountArgument: Int64 {
+  var keyCountArgument: Int64 {
     max(0, strictInteger(arguments.bytes, in: arguments.range(2)) ?? 0)
   }
 

@@ -70,16 +70,22 @@ package struct KeyedCommand: Sendable {
   /// The feature level that a group needs for this command.
   package var level: FeatureLevel {
     // MOVE is carried out as a COPY.
-    description.namesDatabase && arguments.last == CommandDescription.moveOption
-      ? .databases : hasNewerOption ? .newerRedis : description.level
+    if description.namesDatabase, arguments.last == CommandDescription.moveOption {
+      return .databases
+    }
+    return levelOfOptions ?? description.level
   }
 
-  /// Whether a command of Redis 7.0 has an option of a later version.
-  private var hasNewerOption: Bool {
-    switch description.name {
-    case "zrank", "zrevrank": arguments.count > 3
-    case "set": arguments.indices.dropFirst(3).contains { arguments.isWord("IFEQ", at: $0) }
-    default: false
+  /// The level for a command of Redis 7.0 with an option of a later version; `nil`: it has none.
+  private var levelOfOptions: FeatureLevel? {
+    func has(_ word: StaticString) -> Bool {
+      arguments.indices.dropFirst(3).contains { arguments.isWord(word, at: $0) }
+    }
+    return switch description.name {
+    case "zrank", "zrevrank": arguments.count > 3 ? .newerRedis : nil
+    case "set" where has("IFNE") || has("IFDEQ") || has("IFDNE"): .conditionalDeletes
+    case "set": has("IFEQ") ? .newerRedis : nil
+    default: isKeyspaceCall ? .keyspaceCalls : nil
     }
   }
 

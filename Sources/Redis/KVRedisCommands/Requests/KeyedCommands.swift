@@ -18,6 +18,9 @@ package struct KeyedCommands: Sendable {
   package var isAtomic = false
   /// `nil`: they are those of one client. Not part of an entry.
   package var batching: Batching?
+  /// For the writes of a transaction over several groups: the latest time that TIME has given to
+  /// its scripts, in microseconds since 1970; 0: none. Only groups of feature level 8 get it.
+  package var scriptTime: UInt64 = 0
 
   /// What a node wants for the commands of several clients, which it has forwarded together. The
   /// numbers are sent to other nodes.

@@ -53,8 +53,8 @@ package struct TransactionLimits: Hashable, Sendable {
   package var commandsMax = 16_384
   /// The most bytes of their arguments, where each argument counts 16 more.
   package var bytesMax = Limits.commandBytesMax
-  /// The most keys that can be watched at a time.
-  package var watchedMax = 1_024
+  /// The most bytes of the keys that are watched at a time, where each counts 128 more.
+  package var watchedBytesMax = 16 << 20
 
   package init() {}
 }

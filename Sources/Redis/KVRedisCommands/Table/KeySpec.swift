@@ -47,7 +47,7 @@ package struct KeySpec: Hashable, Sendable {
     return [access.rawValue] + use.names
   }
 
-  /// The flags for one request: SET reads the key only with the options GET and IFEQ, and
+  /// The flags for one request: SET and DELEX read the key only with GET or a condition, and
   /// BITFIELD writes it only if it has other operations than GET.
   package func flags(in request: RESPRequest) -> (access: Access, use: Use) {
     guard use.contains(.variable) else { return (access, use) }
@@ -55,7 +55,12 @@ package struct KeySpec: Hashable, Sendable {
       return Self.onlyGets(request)
         ? (.readsOnly, [.access]) : (.readsAndWrites, [.access, .update])
     }
-    let reads = request.dropFirst(3).contains { option($0) == "get" || option($0) == "ifeq" }
+    if option(request[0]) == "delex" {
+      return request.count > 2 ? (.readsAndWrites, [.delete]) : (.removes, [.delete])
+    }
+    let reads = request.dropFirst(3).contains {
+      ["get", "ifeq", "ifne", "ifdeq", "ifdne"].contains(option($0))
+    }
     return reads ? (.readsAndWrites, [.access, .update]) : (.overwrites, [.update])
   }
 

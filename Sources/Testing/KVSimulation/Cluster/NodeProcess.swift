@@ -40,7 +40,7 @@ package protocol SimulatedNode: SimulatedProcess {
 /// The values that are needed after each turn are stored during the turn, because reading them from
 /// the node later would copy it.
 package final class NodeProcess: SimulatedNode {
-  @exclusivity(unchecked) private var node: Node
+  @exclusivity(unchecked) private(set) var node: Node
   @exclusivity(unchecked) package private(set) var nextDeadline: UInt64?
   @exclusivity(unchecked) package private(set) var observation: NodeObservation
   /// What the first turn gets besides its inputs.

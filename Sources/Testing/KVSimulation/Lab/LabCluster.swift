@@ -34,6 +34,8 @@ package final class LabCluster {
     package var backupPieceBytes: Int?
     /// See ``NodeSettings/comparisonBytes``.
     package var comparisonBytes: Int?
+    /// Whether replicas compare their states.
+    package var comparesStates = true
     /// How the Redis ports of the groups' replicas route requests; `nil`: the replicas have no such
     /// ports.
     package var redis: RedisSettings.Routing?
@@ -75,6 +77,7 @@ package final class LabCluster {
     node.diskReserveBytes = settings.diskReserveBytes
     node.backupPieceBytes = settings.backupPieceBytes ?? node.backupPieceBytes
     node.comparisonBytes = settings.comparisonBytes ?? node.comparisonBytes
+    if !settings.comparesStates { node.comparisonMilliseconds = 0 }
     node.raft.retainedEntries = settings.retainedEntries
     // The labs expect that a follower that was away needs a snapshot.
     node.raft.absenceTicksMax = 0
