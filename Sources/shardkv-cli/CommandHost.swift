@@ -8,11 +8,12 @@ import KVTransfers
 final class CommandHost: TransferHost {
   private let clients: Clients
   private var line: ProgressLine
-  private var output = BackgroundOutput()
+  /// Created by the first write, because the loop keeps its descriptor open, and a live copy makes
+  /// a host for each round of requests.
+  private var output: BackgroundOutput?
 
   init(_ clients: Clients, _ line: ProgressLine = ProgressLine()) {
     (self.clients, self.line) = (clients, line)
-    clients.watch(output.wakeup)
   }
 
   var now: Moment { Loop.now() }
@@ -25,12 +26,19 @@ final class CommandHost: TransferHost {
     clients.turn(until: deadline).map { ($0.operation, $0.outcome) }
   }
 
-  func beginOutput(_ write: @escaping () throws(Failure) -> Void) { output.begin(write) }
+  func beginOutput(_ write: @escaping () throws(Failure) -> Void) {
+    if output == nil {
+      let created = BackgroundOutput()
+      clients.watch(created.wakeup)
+      output = created
+    }
+    output?.begin(write)
+  }
 
-  func takeOutputResult() -> Result<Void, Failure>? { output.takeResult() }
+  func takeOutputResult() -> Result<Void, Failure>? { output?.takeResult() }
 
   /// Waits for an output that an interruption has left running.
-  func joinOutput() { output.join() }
+  func joinOutput() { output?.join() }
 
   func takeInterruption() -> Bool { !clients.takeSignals().isEmpty }
 

@@ -216,6 +216,7 @@ def test_flushes_and_functions_are_copied(store, source):
   theirs.function_delete("copied")
   theirs.execute_command("SET", "after", 2, "IFNE", 5)
   theirs.execute_command("XADD", "log", "KEEPREF", "MINID", "0-1", "*", "a", "keepref")
+  theirs.execute_command("XDELEX", "log", "DELREF", "IDS", 1, theirs.xadd("log", {"a": "deleted"}))
   theirs.pipeline().mset({f"many:{number}": 1 for number in range(100)}).execute()
   theirs.eval("for n = 1, 20000 do redis.call('INCR', 'many:' .. n % 100) end", 0)
   assert verify(store, url(source))["compared"] == 104
@@ -227,7 +228,7 @@ def test_flushes_and_functions_are_copied(store, source):
 
 
 @pytest.mark.parametrize(("command", "text"), [
-  (("XDELEX", "log", "IDS", 1, "1-1"), 'XDELEX of the key "log": shardkv does not have'),
+  (("XCFGSET", "log", "IDMP-DURATION", 9), 'XCFGSET of the key "log": shardkv does not have'),
   (("XADD", "log", "ACKED", "*", "a", 1), 'XADD of the key "log": ERR'),
   (("GEOSEARCHSTORE", "near", "places", "FROMLONLAT", 1, 1, "BYRADIUS", 9, "km", "COUNT", 1, "ANY"),
    "may choose other members"),
@@ -260,6 +261,16 @@ def test_a_key_that_would_land_in_another_database_stops_the_copy(store, source)
   follower.expect_end(NO, "a key of another database")
   Follower(store.cli, url(source), "--restart").expect_end(NO, "a key of another database")
   assert ours(store, db=3).dbsize() == 0
+
+
+def test_a_copy_that_follows_opens_no_more_files(store, source):
+  follower, theirs, counts = Follower(store.cli, url(source)), client(source), []
+  follower.wait_for()
+  for number in range(1, 41):
+    theirs.incr("n")
+    wait_for(lambda n=number: ours(store).get("n") == b"%d" % n, PATIENCE, "a change is missing")
+    counts.append(len(os.listdir(f"/proc/{follower.process.pid}/fd")))
+  assert counts[-1] < counts[5] + 10, counts
 
 
 def test_a_source_that_hangs_is_not_shown_as_up_to_date(store, source):
