@@ -77,6 +77,8 @@ struct MemoryAccount: Sendable {
   private var reserved = 0
   /// The parts of ``reserved`` that will be in a measurement once an entry is applied.
   private var reservations: [(index: LogIndex, bytes: Int)] = []
+  /// The longest of the entries that were proposed lately.
+  private var longestEntry = RecentMaximum()
   /// Followers apply evictions and deletes later, and replay a log at their own pace.
   private var relievesUntil: UInt64 = 0
   private(set) var queue = MemoryQueue()
@@ -94,7 +96,12 @@ struct MemoryAccount: Sendable {
   private var lasting: Int { facts.data + overhead + fragmentation }
   /// How much the process can still grow, with a margin for work that has begun.
   private var processRoom: Int { limit - margin - Int(clamping: space?.used ?? 0) }
-  private var margin: Int { max(reserve / 8 * 3, margin(forLogReads: facts.logReads)) }
+  private var margin: Int {
+    // A write begins as long as there is any budget. It is then copied for its entry, the journal,
+    // two followers and the state.
+    let forWrite = min(reserve / 4 + 5 * longestEntry.bytes, reserve / 8 * 5)
+    return max(reserve / 8 * 3, forWrite, margin(forLogReads: facts.logReads))
+  }
   /// It includes the messages that are made of the entries, and is limited so that it cannot empty
   /// a small cache.
   private func margin(forLogReads bytes: Int) -> Int { min(reserve / 4 + bytes, reserve) }
@@ -223,6 +230,13 @@ struct MemoryAccount: Sendable {
   /// Reserves memory for an entry that is proposed now, until it is applied and measured.
   mutating func reserve(_ bytes: Int) { reserved += bytes }
 
+  /// The same for a whole write in an entry of this size: the log, and then the state or the
+  /// messages to followers.
+  mutating func reserve(entry bytes: Int) {
+    reserved += 2 * bytes
+    longestEntry.note(bytes)
+  }
+
   /// Decides about the work that waits, by the latest measurement.
   mutating func serve(_ reservations: [Reservation], now: UInt64) {
     wanted = reservations
@@ -267,6 +281,7 @@ struct MemoryAccount: Sendable {
     isFreeingForRequests = facts.evicts && facts.lacking > 0 && facts.data < lowestData - (64 << 10)
     if isFreeingForRequests || facts.lacking == 0 { lowestData = facts.data }
     releaseReservations()
+    longestEntry.age(now: now)
     correct(by: space, now: now)
     noteExcess(space, now: now)
     adjustPressure(space, now: now)

@@ -20,8 +20,7 @@ extension Node {
       term: raft.term, since: now.monotonic, requester: requester, request: request, others: others)
     if needsParts(payload.count) { return enqueue(.init(LongEntry(payload), proposal)) }
     guard let id = raft.propose(payload) else { return false }
-    // The log, and then the state or the messages to followers.
-    capacity.memory.reserve(2 * payload.count)
+    capacity.memory.reserve(entry: payload.count)
     waiters.proposals[id.index] = proposal
     return true
   }

@@ -47,6 +47,18 @@ struct MemoryAccountTests {
     #expect(cache.dataMax == 210 && !cache.account.holdsWrites && cache.account.level == .enough)
   }
 
+  /// The last write that is admitted needs room for all its copies.
+  @Test func longWritesWaitEarlier() {
+    var store = Process(evicts: false)
+    store.measure(data: 200, free: 35)
+    #expect(!store.account.holdsWrites)
+    store.account.reserve(entry: 2 << 20)
+    store.measure(data: 200, free: 35, after: 1)
+    #expect(store.account.holdsWrites)
+    store.measure(data: 200, free: 35, after: 1)
+    #expect(!store.account.holdsWrites)
+  }
+
   /// 8 MiB stay free for the requests that arrive while scripts run.
   @Test func scriptsGetWhatWritesHaveNotReserved() {
     var cache = Process(evicts: true)
