@@ -70,6 +70,15 @@ struct GrowthEstimateTests {
     #expect(write.stored > (line.contains("GET") ? bytes : 0))
   }
 
+  @Test(arguments: ["BY nosort LIMIT 500 1", "BY nosort DESC LIMIT 0 1", "ALPHA DESC LIMIT 0 1"])
+  func aPageOfSortMayHaveTheLongestElement(options: String) {
+    var group = TestMachine.alone()
+    let short = (0..<500).map(String.init).joined(separator: " ")
+    _ = group.run("RPUSH l \(short) \(String(repeating: "x", count: 50_000))")
+    let command = keyed("SORT l \(options) STORE new")
+    #expect(group.machine.workload(of: command, after: ExpectedSizes()).stored >= 50_000)
+  }
+
   /// A string, and a list with one, of 100,000 bytes that are compressed to 1,200.
   @Test(arguments: [[0], [1, 1]] as [[UInt8]]) func payloadsExpand(head: [UInt8]) throws {
     let compressed: [UInt8] = [0xC3, 0x44, 0xB0, 0x80, 0, 1, 0x86, 0xA0]

@@ -118,14 +118,17 @@ struct SortOptions {
     return first..<first + outputCount(of: elements - first)
   }
 
+  /// The stored positions of that page, if nothing is sorted.
+  func ranks(among elements: Int) -> Range<Int> {
+    let page = page(of: elements)
+    return isDescending ? elements - page.upperBound..<elements - page.lowerBound : page
+  }
+
   /// Visits the elements that the command reads, in their stored order, until `body` returns
   /// `false`.
   private func forEachName(_ call: CommandCall, _ body: (RunBytes) -> Bool) throws(CommandError) {
     guard let source = try call.sortable(call.read(1) { $0.marks.kind } ?? .list) else { return }
-    var ranks = 0..<source.count
-    if readsPage(of: source.kind), case let page = page(of: source.count) {
-      ranks = isDescending ? source.count - page.upperBound..<source.count - page.lowerBound : page
-    }
+    let ranks = readsPage(of: source.kind) ? ranks(among: source.count) : 0..<source.count
     if ranks.isEmpty { return }
     switch source.kind {
     case .list: source.forEachElement(ranks, body)

@@ -83,12 +83,19 @@ struct WorkloadRule: Sendable {
       return probe.combination(of: part, scanned: 0)
     },
     WorkloadRule("sort", "sort_ro") { probe in
-      let (options, whole) = (try SortOptions(probe.call), probe.size(1))
-      let isPage = options.readsPage(of: probe.call.read(1) { $0.marks.kind })
-      let size = isPage ? whole.prefix(options.outputCount(of: whole.elements)) : whole
+      let options = try SortOptions(probe.call)
+      var size = probe.size(1)
+      if let kind = probe.call.read(1, { $0.marks.kind }), options.readsPage(of: kind),
+        let source = try probe.call.collection(1, kind)
+      {
+        let ranks = options.ranks(among: source.count)
+        let bytes = source.bytes(of: ranks, kind == .list ? .list : .scores)
+        size = probe.size(1, part: Weight(elements: ranks.count, bytes: min(bytes, size.bytes)))
+      }
       let found = try options.patternBytes(probe.call)
       let count = options.outputCount(of: size.elements)
-      let own = size.elements == 0 ? 0 : size.bytes / size.elements * count
+      // The elements within LIMIT may be the longest ones.
+      let own = count == 0 ? 0 : size.bytes
       let output = Weight(elements: count * max(1, options.gets.count), bytes: own + found.get)
       // The output is collected, and then stored or written.
       return Workload(
