@@ -1,5 +1,6 @@
 import KVBasics
 import KVNode
+import KVRESP
 import KVRedisPort
 import KVShardMap
 import KVSimulation
@@ -41,6 +42,28 @@ struct MessageScenarios {
     try lab.run(milliseconds: 1_000)
     let counts = readers.map(\.messages.count)
     #expect(counts == (routing == .proxy ? [4, 4] : [2, 2]))
+  }
+
+  /// Both scripts use a key of group 2, and the link from the first one's leader to the subscriber
+  /// is slow.
+  @Test(arguments: [[1, 2], [2, 1]]) func scriptsOnTheSameKeyPublishInOrder(groups: [Int]) throws {
+    let lab = try TransactionLab(groups: 3)
+    let (subscriber, shared) = (try lab.client(at: 3), try lab.keys(of: 2)[0])
+    _ = try subscriber.ask("SUBSCRIBE news")
+    let clients = try groups.map { try lab.client(at: $0) }
+    for client in clients { _ = try client.ask("PUBLISH other connects") }
+    let (from, to) = (try lab.leader(groups[0]).host.index, try lab.leader(3).host.index)
+    lab.lab.simulator.changeNetwork { $0.cut(from: from, to: to) }
+    for (place, group) in groups.enumerated() {
+      let keys = "2 \(try lab.keys(of: group)[1]) \(shared)"
+      clients[place].begin("EVAL incr,k1;publish,news,\(place);incr,k2 \(keys)") { _ in }
+      try lab.lab.run(milliseconds: 100)
+    }
+    let now = lab.lab.simulator.now
+    lab.lab.simulator.changeNetwork { $0.heal(from: from, to: to, now: now) }
+    try lab.lab.run(milliseconds: 2_000)
+    let expected = ["0", "1"].map { RESPReply.array([.bulk("message"), .bulk("news"), .bulk($0)]) }
+    #expect(subscriber.messages == expected)
   }
 
   /// CLIENT KILL and CLIENT TRACKING name a client only by its ID.

@@ -226,8 +226,8 @@ extension FeatureLevel {
   /// The cursors of HSCAN, SSCAN and ZSCAN fit into the 32-bit integers of some clients.
   package var hasShortCursors: Bool { self >= .eight }
   /// KEYS, SCAN, DBSIZE, RANDOMKEY, FLUSHDB, FLUSHALL, PUBSUB and SCRIPT LOAD within MULTI.
-  package static let keyspaceCalls = eight
-  package var allowsKeyspaceCalls: Bool { self >= .keyspaceCalls }
+  package static let keylessCalls = eight
+  package var allowsKeylessCalls: Bool { self >= .keylessCalls }
 
   /// The namespaces of etcd's API.
   package static let namespaces: FeatureLevel = six

@@ -27,22 +27,6 @@ extension InfoFacts {
   }
 }
 
-extension ShardGroupMachine {
-  /// The databases that have keys in the shards which this group serves.
-  /// - Parameter withFields: whether to count the hashes with deadlines of fields.
-  package func census(withFields: Bool) -> [InfoFacts.Database] {
-    let lives = meanLives()
-    return (0..<DatabaseNames.count).compactMap { number in
-      let counts = counts(of: number)
-      guard counts.keys > 0 else { return nil }
-      return .init(
-        number: number, keys: counts.keys, withDeadline: counts.withDeadline,
-        meanLifeMilliseconds: lives[number] ?? 0,
-        withFieldDeadlines: withFields ? counts.withFieldDeadlines : 0)
-    }
-  }
-}
-
 extension InfoFacts.Replication {
   /// - Parameters:
   ///   - isProxy: whether the node serves all keys, like a single Redis server.

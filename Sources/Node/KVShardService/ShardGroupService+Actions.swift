@@ -274,6 +274,7 @@ extension ShardGroupService {
       }
     }
     warnings += messages.takeWarnings()
+    transactions.noteMessages(unconfirmed: messages.unconfirmed)
   }
 
   // The directory.

@@ -40,11 +40,8 @@ extension ShardGroupService {
       if !redis.servesOtherGroups || !askForKeyCounts(for: requester, &clerk) {
         outbox.append(.report(requester))
       }
-    // As for clients, PUBSUB at a node of a Redis Cluster shows only its own subscribers.
-    case .subscriptions(let request) where settings.redis.routing == .redirect:
-      scripts.answered(requester, redis.execute(request))
-    case .subscriptions(let request), .receivers(let request):
-      messages.add(request, redis.execute(request), for: requester)
+    // Also with routing `redirect`, because a script cannot ask each node as a client does.
+    case .subscribers(let request): messages.add(request, redis.execute(request), for: requester)
     }
   }
 

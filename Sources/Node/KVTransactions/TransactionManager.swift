@@ -42,9 +42,6 @@ package struct TransactionManager: Sendable {
     package init() {}
   }
 
-  /// How long the answer of another group may take, which is enough for an election there.
-  private static let answerTimeout = 1_500 * nanosecondsPerMillisecond
-
   private let anchor = Anchor()
   /// The most requests that wait at the coordinator, and at the participant.
   private let requestsMax: Int
@@ -53,11 +50,11 @@ package struct TransactionManager: Sendable {
   private var participant = Participant()
   private var isFlushLocked = false
   private var reads: OptimisticReads
+  private var fence = MessageFence()
   private var departures = DepartureCheck()
   /// The group's clock in milliseconds since 1970, and the turn in which it was read.
   private var clock = (time: UInt64(0), readAt: UInt64.max)
-  /// Requests to other groups, with who waits for them.
-  private var asked: [OperationID: Requester] = [:]
+  private var requests = GroupRequests()
   /// Whether there may be something to do. Every turn checks this.
   package private(set) var isActive = false
 
@@ -87,6 +84,7 @@ package struct TransactionManager: Sendable {
   /// Whether ``next(_:_:_:_:)`` has an action even without a deadline.
   package var hasActions: Bool {
     !coordinator.actions.isEmpty || !participant.actions.isEmpty || !reads.actions.isEmpty
+      || !fence.released.isEmpty
   }
 
   /// Whether keys have been locked for some time although nothing has failed.
@@ -222,7 +220,7 @@ package struct TransactionManager: Sendable {
 
   /// Takes the answer of another group.
   package mutating func answered(_ operation: OperationID, _ outcome: ClerkOutcome) {
-    guard let requester = asked.removeValue(forKey: operation) else { return }
+    guard let requester = requests.finish(operation) else { return }
     take(.of(outcome), for: requester)
   }
 
@@ -246,6 +244,13 @@ package struct TransactionManager: Sendable {
 
   /// Takes the group's clock, in milliseconds since 1970.
   package mutating func noteClock(_ time: UInt64, now: UInt64) { clock = (time, now) }
+
+  /// Takes the numbers of the oldest and newest batch of scripts' messages that some node has not
+  /// confirmed yet; `nil`: none.
+  package mutating func noteMessages(unconfirmed batches: ClosedRange<UInt64>?) {
+    fence.note(unconfirmed: batches)
+    if !fence.released.isEmpty { isActive = true }
+  }
 
   /// An entry has changed the locks.
   package mutating func noteLocks() {
@@ -284,6 +289,8 @@ package struct TransactionManager: Sendable {
         }
       }
     }
+    fence.note(unconfirmed: nil)
+    dropEntries(&fence.released)
     dropEntries(&coordinator.actions)
     dropEntries(&participant.actions)
     dropEntries(&reads.actions)
@@ -302,9 +309,7 @@ package struct TransactionManager: Sendable {
   ) -> Action? {
     let now = replica.now.monotonic
     while true {
-      while let action = coordinator.actions.popFirst() ?? participant.actions.popFirst()
-        ?? reads.actions.popFirst()
-      {
+      while let action = fence.released.popFirst() ?? nextOfParts() {
         if let action = execute(action, machine, replica, facts.level, &clerk) { return action }
       }
       guard replica.isLeader, deadline(machine.locks, now: now) <= now else { break }
@@ -315,6 +320,13 @@ package struct TransactionManager: Sendable {
       isBusy || participant.isBusy || coordinator.hasSilentGroups
       || replica.isLeader && !(machine.locks.isEmpty && machine.locks.decisions.isEmpty)
     return nil
+  }
+
+  private mutating func nextOfParts() -> TransactionAction? {
+    while let action = coordinator.actions.popFirst() ?? participant.actions.popFirst() {
+      if !fence.holds(action) { return action }
+    }
+    return reads.actions.popFirst()
   }
 
   private mutating func advance(
@@ -352,14 +364,15 @@ package struct TransactionManager: Sendable {
       if group == machine.group, record.identity == machine.identity {
         return replica.isLeader ? .deliver(requester, message) : nil
       }
-      ask(group, record, ShardID(0), message.encoded(), for: requester, &clerk, replica.now)
+      requests.ask(
+        group, record, ShardID(0), message.encoded(), for: requester, &clerk, replica.now)
       return nil
     case .observe(let requester, let group, let record, let question):
       if group == machine.group, record.identity == machine.identity {
         return replica.isLeader ? .confirm(requester) : nil
       }
       let shard = machine.layout.shard(of: question.keys.first ?? [])
-      ask(
+      requests.ask(
         group, record, shard, StoreRequest.observe(question).encoded(), for: requester, &clerk,
         replica.now)
       return nil
@@ -372,18 +385,5 @@ package struct TransactionManager: Sendable {
       return .complete(requester, .refused(refusal))
     case .answer(_, .resumed), .answer(_, .unanswered): return nil
     }
-  }
-
-  private mutating func ask(
-    _ group: GroupID, _ record: GroupRecord, _ shard: ShardID, _ work: [UInt8],
-    for requester: Requester, _ clerk: inout Clerk, _ now: Moment
-  ) {
-    let timeout = Self.answerTimeout + clerk.extraTimeout(forBytes: work.count)
-    let operation = clerk.submit(
-      .toGroup(group, record, .redis(shard, work: work)), for: .transactions,
-      deadline: now.monotonic + timeout, now: now)
-    clerk.waitForBusyNodes(operation)
-    clerk.exemptFromLimit(operation)
-    asked[operation] = requester
   }
 }

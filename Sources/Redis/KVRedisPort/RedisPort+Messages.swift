@@ -137,7 +137,7 @@ extension RedisPort {
   /// - Returns: the number of subscribers.
   mutating func deliver(_ message: ChannelMessage, from publisher: RedisClient?) -> Int {
     let receivers = server.topics.receivers(of: message)
-    let count = receivers.reduce(0) { $0 + counted($1.1, of: $1.subscription, message.channel) }
+    let count = count(receivers, of: message.channel)
     for (subscription, subscribers) in receivers {
       let answer = message.bytes(for: subscription)
       lazy var push = [UInt8(ascii: ">")] + answer.dropFirst()
@@ -152,21 +152,23 @@ extension RedisPort {
   }
 
   private func receiverCount(of channel: Subscription) -> Int {
-    server.topics.receivers(of: ChannelMessage(channel: channel, text: [])).reduce(0) {
-      $0 + counted($1.1, of: $1.subscription, channel)
-    }
+    count(server.topics.receivers(of: ChannelMessage(channel: channel, text: [])), of: channel)
   }
 
   /// How many of these subscribers count for a message to the channel. The patterns of a proxy
   /// count only in the group of the channel's slot, because all groups have them.
-  private func counted(
-    _ subscribers: [ConnectionID], of subscription: Subscription, _ channel: Subscription
+  private func count(
+    _ receivers: [(subscription: Subscription, [ConnectionID])], of channel: Subscription
   ) -> Int {
-    guard subscription.kind == .pattern, settings.routing == .redirect,
-      !server.map.isOwn(slot: ShardLayout.slot(of: channel.name))
-    else { return subscribers.count }
-    return subscribers.count {
-      clients.client(of: $0)?.session.clientName != Subscription.nameOfProxyClients
+    receivers.reduce(0) { sum, receiver in
+      let (subscription, subscribers) = receiver
+      guard subscription.kind == .pattern, settings.routing == .redirect,
+        !server.map.isOwn(slot: ShardLayout.slot(of: channel.name))
+      else { return sum + subscribers.count }
+      return sum
+        + subscribers.count {
+          clients.client(of: $0)?.session.clientName != Subscription.nameOfProxyClients
+        }
     }
   }
 

@@ -45,7 +45,7 @@ struct SessionServer: ServerFacts, Sendable {
     {
       return .needsOneGroup
     }
-    if replica.level.allowsKeyspaceCalls { return nil }
+    if replica.level.allowsKeylessCalls { return nil }
     return replica.isCaughtUp ? .needsUpgrade : RedisPort.loading
   }
   /// As a proxy the server forwards writes to the right group.

@@ -61,7 +61,7 @@ extension RedisSession {
 
   /// The same for a command as the store gets it.
   package mutating func refusal(of command: KeyedCommand) -> CommandError? {
-    if let call = command.keyspaceCall {
+    if let call = command.keylessCall {
       let request = RESPRequest(Array(command.argumentsWithoutRules.dropFirst(3)))
       return refusal(of: request, in: call.database)
     }

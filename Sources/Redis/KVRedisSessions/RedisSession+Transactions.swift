@@ -40,7 +40,7 @@ extension RedisSession {
     guard bytes + cost <= limits.bytesMax else {
       throw CommandError("ERR the arguments of a transaction have at most \(limits.bytesMax) bytes")
     }
-    let isCall = KeyedCommand.keyspaceCallNames.contains(description.name)
+    let isCall = KeyedCommand.keylessCallNames.contains(description.name)
     if isCall, let refusal = facts.refusal(ofCall: description) { throw refusal }
     let isForAll =
       Self.concernsAllShards(description)
@@ -52,7 +52,7 @@ extension RedisSession {
     if description.flags.contains(.noMulti) {
       throw CommandError("ERR Command not allowed inside a transaction")
     }
-    if description.group == .pubsub, !isCall, !description.name.hasSuffix("publish") {
+    if description.name.hasSuffix("subscribe") {
       throw CommandError("ERR '\(description.name)' is not allowed in a transaction")
     }
     if description.name == "select", !settings.isCluster,
@@ -179,6 +179,7 @@ extension RedisSession {
     if !conditions.isEmpty { try checkPlace(of: keys + conditions.map(\.key), mayBeStale, facts) }
     var items: [Item] = []
     var commands = KeyedCommands()
+    lazy var countsKeys = Self.countsKeysInStore(transaction.queue, facts)
     let publishes = transaction.queue.contains { $0.description.name.hasSuffix("publish") }
     for queued in transaction.queue {
       let isFirst = commands.isEmpty
@@ -188,6 +189,12 @@ extension RedisSession {
       {
         commands.append(request)
         item = .scriptWithMessages
+      }
+      if case .local(let request) = item, case .server(.info) = request, countsKeys,
+        let call = KeyedCommand(keylessCall: queued.arguments, queued.description, in: 0)
+      {
+        commands.append(withRules(call))
+        item = .information(request)
       }
       items.append(item)
       // Otherwise the arguments would be copied each time that their memory grows.
@@ -208,6 +215,14 @@ extension RedisSession {
     decided.effects = step.effects
     decided.closes = step.closes
     return decided
+  }
+
+  /// Whether INFO must count the keys at its place among these commands, and the store can do that.
+  private static func countsKeysInStore(_ queue: [Queued], _ facts: some ServerFacts) -> Bool {
+    queue.contains { $0.description.flags.contains(.write) || $0.description.runsScript }
+      && CommandTable.standard.command(named: Array("dbsize".utf8)).map {
+        facts.refusal(ofCall: $0) == nil
+      } == true
   }
 
   private mutating func checkPlace(
@@ -234,7 +249,7 @@ extension RedisSession {
         case .keyed(let command): command
         case .messages(.publish): nil
         case .keyspace, .messages:
-          KeyedCommand(keyspaceCall: queued.arguments, queued.description, in: queued.database)
+          KeyedCommand(keylessCall: queued.arguments, queued.description, in: queued.database)
         default: nil
         }
       guard let command = stored else { return .local(request) }
@@ -271,10 +286,10 @@ extension RedisSession {
 
   private static func tellDetails(_ items: [Item]) -> Bool {
     items.contains { item in
-      if case .local(let request) = item {
-        request.tellsDetails(inTransaction: true)
-      } else {
-        false
+      switch item {
+      case .local(let request): request.tellsDetails(inTransaction: true)
+      case .information: true
+      case .stored, .scriptWithMessages, .refused: false
       }
     }
   }
@@ -318,6 +333,11 @@ extension RedisSession {
         reply = script.reply
         done.effects += script.messages.map { .publish($0) }
       case .refused(let error): reply = .error(error.text)
+      case .information(let request):
+        let section = rest.popFirst() ?? .null
+        if case .answer(let own?) = local(request, facts).decision {
+          reply = KeyspaceSection.replacing(in: own, with: section)
+        }
       case .local(let request):
         let decided = local(request, facts)
         if case .answer(let answer) = decided.decision { reply = answer }

@@ -106,6 +106,8 @@ package struct RedisSession: Sendable {
     /// The same for a script, which is followed by ``ReturnedMessages/request``.
     case scriptWithMessages
     case local(RedisRequest)
+    /// INFO, whose counts of keys are the next reply of the store.
+    case information(RedisRequest)
     case refused(CommandError)
   }
 

@@ -19,7 +19,7 @@ package protocol ServerFacts {
   func refusal(of keys: KeySlots, mayBeStale: Bool, isAsking: Bool) -> CommandError?
   /// Whether this server hears of all changes of the keys that its clients read.
   var seesAllKeys: Bool { get }
-  /// Why a transaction cannot have this one of ``KeyedCommand/keyspaceCallNames``; `nil`: it can.
+  /// Why a transaction cannot have this one of ``KeyedCommand/keylessCallNames``; `nil`: it can.
   func refusal(ofCall command: CommandDescription) -> CommandError?
 
   /// How many clients of this server get a message. It is only asked for messages that are

@@ -34,7 +34,7 @@ package struct InfoReply {
         || isAll && (section != .modules || wanted.contains("everything"))
         || isUsual && !section.isExtra
     }
-    return Array(sections.map { text(of: $0) }.joined(separator: "\r\n").utf8)
+    return Array(sections.map { text(of: $0) }.joined(separator: "\r\n".utf8))
   }
 
   /// The text of MEMORY DOCTOR.
@@ -47,13 +47,14 @@ package struct InfoReply {
       (total + uses.joined() + "'shardkv-cli status' shows nodes that lack memory.\n").utf8)
   }
 
-  private func text(of section: Section) -> String {
+  private func text(of section: Section) -> [UInt8] {
+    if section == .keyspace { return KeyspaceSection.text(of: facts.databases) }
     let title =
       section == .cpu
       ? "CPU"
       : section.rawValue.prefix(1).uppercased()
         + section.rawValue.dropFirst()
-    return "# \(title)\r\n" + lines(section).map { "\($0.0):\($0.1)\r\n" }.joined()
+    return Array("# \(title)\r\n".utf8) + lines(section).flatMap { "\($0.0):\($0.1)\r\n".utf8 }
   }
 
   private typealias Line = (String, String)
@@ -71,18 +72,10 @@ package struct InfoReply {
         ("used_cpu_sys", Self.decimal(facts.process.systemSeconds, places: 6)),
         ("used_cpu_user", Self.decimal(facts.process.userSeconds, places: 6)),
       ]
-    case .modules, .latencystats: []
+    case .modules, .latencystats, .keyspace: []
     case .commandstats: facts.commands.map(commandLine)
     case .errorstats: facts.errors.map { ("errorstat_\($0.word)", "count=\($0.count)") }
     case .cluster: [("cluster_enabled", settings.isCluster ? "1" : "0")]
-    case .keyspace:
-      facts.databases.map { database in
-        (
-          "db\(database.number)",
-          "keys=\(database.keys),expires=\(database.withDeadline),"
-            + "avg_ttl=\(database.meanLifeMilliseconds),subexpiry=\(database.withFieldDeadlines)"
-        )
-      }
     }
   }
 
@@ -236,12 +229,5 @@ package struct InfoReply {
       unit *= 1024
     }
     return "\(bytes)B"
-  }
-}
-
-extension RESPReply {
-  /// Text for people, which version 3 of the protocol marks as such.
-  package static func text(_ bytes: [UInt8]) -> RESPReply {
-    .verbatim(format: Array("txt".utf8), bytes)
   }
 }

@@ -48,6 +48,20 @@ extension ShardGroupMachine {
     range.upperBound <= shards.count && range.allSatisfy(isServed)
   }
 
+  /// The databases that have keys in the shards which this group serves.
+  /// - Parameter withFields: whether to count the hashes with deadlines of fields.
+  package func census(withFields: Bool) -> [InfoFacts.Database] {
+    let lives = meanLives()
+    return (0..<DatabaseNames.count).compactMap { number in
+      let counts = counts(of: number)
+      guard counts.keys > 0 else { return nil }
+      return .init(
+        number: number, keys: counts.keys, withDeadline: counts.withDeadline,
+        meanLifeMilliseconds: lives[number] ?? 0,
+        withFieldDeadlines: withFields ? counts.withFieldDeadlines : 0)
+    }
+  }
+
   /// The number of keys in one slot.
   package func keyCount(slot: Int) -> Int {
     holders(of: slot).reduce(0) { $0 + shards[$1].keys.counters.count(inSlot: slot) }

@@ -45,7 +45,7 @@ extension ScriptRun {
   package mutating func resume(
     _ script: inout ScriptContinuation, _ engine: inout some ScriptEngine
   ) {
-    notePass(endedBy: nil)
+    beginPass()
     script.planner.beginPass(isBesideLoop: true)
     var clock = script.clock
     let counts = counts
@@ -84,7 +84,7 @@ extension ScriptRun {
     stage.questions = own.wasStopped ? ServerQuestions() : own.stage.questions
     if own.stage.obstacle == .yielded {
       for text in own.stage.evaluated { stage.addEvaluated(text) }
-      notePass(endedBy: .yielded)
+      noteYield()
     }
     guard case .reply(let reply) = outcome else { return false }
     if stage.machine.bugs.contains(.guessesTrusted) { script.planner.trustGuesses() }

@@ -193,7 +193,7 @@ package struct ScriptRun: Sendable {
   mutating func runScript(
     _ command: KeyedCommand, _ engine: inout some ScriptEngine
   ) -> CommandOutcome {
-    if command.isKeyspaceCall { return runKeyspaceCall(command, &engine) }
+    if command.isKeylessCall { return runKeylessCall(command, &engine) }
     let name = command.description.name
     if name == "fcall" || name == "fcall_ro" { return runFunction(command, &engine) }
     if command.facts.flags.contains(.readOnly),
@@ -211,17 +211,17 @@ package struct ScriptRun: Sendable {
     return run(command, text, digest, isKnown: isKnown, .whole, isReadOnly: false, &engine)
   }
 
-  /// - Parameter obstacle: why the pass of a transaction must run again; `nil`: it counts.
-  mutating func notePass(endedBy obstacle: ScriptStage.Obstacle?) {
-    (self.obstacle, wasStopped) = (obstacle, false)
-    if obstacle != nil { isOver = true }
-  }
+  /// Forgets how the last request has ended, before the pass of a transaction.
+  mutating func beginPass() { (obstacle, wasStopped) = (nil, false) }
+
+  /// A script of that pass has yielded, so the pass must run again.
+  mutating func noteYield() { (obstacle, isOver) = (.yielded, true) }
 
   /// A command within MULTI that names no keys, and needs the leader.
-  private mutating func runKeyspaceCall(
+  private mutating func runKeylessCall(
     _ command: KeyedCommand, _ engine: inout some ScriptEngine
   ) -> CommandOutcome {
-    guard let (call, database) = command.keyspaceCall else {
+    guard let (call, database) = command.keylessCall else {
       return .reply(.error(CommandError.syntax.text))
     }
     do throws(CommandError) {
@@ -230,15 +230,17 @@ package struct ScriptRun: Sendable {
       return .reply(.error(error.text))
     }
     stage.begin(isReadOnly: false, database: database)
-    let reply: RESPReply =
-      switch call {
-      case .keyspace(.scripts(.load(let text))): load(text, &engine)
-      case .keyspace(let call): stage.answer(call, flushingBy: command)
-      case .messages(let question): stage.answer(question)
-      default: .error(CommandError.syntax.text)
-      }
-    // Another group has joined since the command was queued. The others must not run without it.
-    if reply == .error(CommandError.needsOneGroup.text) { isOver = true }
+    let reply: RESPReply
+    switch call {
+    case .keyspace(.scripts(.load(let text))): reply = load(text, &engine)
+    case .keyspace(let call):
+      // A group may have joined since the command was queued. The others must not run without it.
+      if !stage.hasAllKeys { isOver = true }
+      reply = stage.answer(call, flushingBy: command)
+    case .messages(let question): reply = stage.answer(question)
+    case .server(.info): reply = stage.keyspaceSection
+    default: reply = .error(CommandError.syntax.text)
+    }
     return stage.obstacle == nil ? .reply(reply) : .notReady
   }
 

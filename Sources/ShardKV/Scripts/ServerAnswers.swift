@@ -23,11 +23,11 @@ package struct ServerAnswers: Sendable {
   /// Takes the answer to a question. That to INFO is one document.
   package mutating func add(_ answer: MessageAnswer, to question: ServerQuestion) {
     switch (question, answer) {
-    case (.subscriptions(.counts(let kind, let names)), .counts(let counts)):
+    case (.subscribers(.counts(let kind, let names)), .counts(let counts)):
       for (name, count) in zip(names, counts) {
         subscribers[Subscription(kind: kind, name: name)] = count
       }
-    case (.receivers(.receivers(let channels)), .counts(let counts)):
+    case (.subscribers(.receivers(let channels)), .counts(let counts)):
       for (channel, count) in zip(channels, counts) { receivers[channel] = count }
     default: others[question] = answer
     }
@@ -48,7 +48,7 @@ package struct ServerAnswers: Sendable {
     switch command {
     case .publish(let message): return .counts([receivers(of: message.channel, &open)])
     case .names(let kind, let pattern):
-      return answer(to: .subscriptions(.names(kind, matching: pattern)), &open) ?? .names([])
+      return answer(to: .subscribers(.names(kind, matching: pattern)), &open) ?? .names([])
     case .patternCount: return answer(to: .names(.pattern, matching: nil), &open)
     case .counts(let kind, let names):
       let all = names.map { Subscription(kind: kind, name: $0) }
@@ -76,7 +76,7 @@ package struct ServerAnswers: Sendable {
   /// `nil`: they are not known, or too many.
   private func allNames(_ kind: Subscription.Kind, _ open: inout ServerQuestions) -> [Subscription]?
   {
-    guard case .names(let names?)? = answer(to: .receivers(.fewNames(kind)), &open) else {
+    guard case .names(let names?)? = answer(to: .subscribers(.fewNames(kind)), &open) else {
       return nil
     }
     return names.map { Subscription(kind: kind, name: $0) }
@@ -91,7 +91,13 @@ extension ScriptStage {
       case .documents(let texts)? = (answers ?? ServerAnswers()).answer(to: question, &questions),
       let text = texts.first
     else { return interrupt(.unanswered) }
-    return .verbatim(format: Array("txt".utf8), text)
+    return KeyspaceSection.replacing(in: .text(text), with: keyspaceSection)
+  }
+
+  /// INFO's counts of keys, with the writes so far; null if other groups have keys, too.
+  var keyspaceSection: RESPReply {
+    guard hasAllKeys, machine.areServed(machine.shards.indices) else { return .null }
+    return .bulk(KeyspaceSection.text(of: machine.census(withFields: true)))
   }
 
   /// The reply to PUBSUB, or to PUBLISH.

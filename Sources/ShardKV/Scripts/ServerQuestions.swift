@@ -6,10 +6,8 @@ import KVStoreRequests
 package enum ServerQuestion: Hashable, Sendable {
   /// INFO, for a script that has selected this database.
   case information(sections: [[UInt8]], database: Int)
-  /// For PUBSUB: ``MessageRequest/names(_:matching:)`` or ``MessageRequest/counts(_:_:)``.
-  case subscriptions(MessageRequest)
-  /// For PUBLISH: ``MessageRequest/receivers(_:)`` or ``MessageRequest/fewNames(_:)``.
-  case receivers(MessageRequest)
+  /// For PUBSUB and PUBLISH: a request that all nodes answer.
+  case subscribers(MessageRequest)
 }
 
 /// The questions of one run of a request. Its scripts go on as if there were no subscribers, so
@@ -56,10 +54,10 @@ struct ServerQuestions: Sendable {
       return names.filter { seen.insert($0).inserted }
     }
     var questions = others
-    if !channels.isEmpty { questions.append(.receivers(.receivers(distinct(channels)))) }
+    if !channels.isEmpty { questions.append(.subscribers(.receivers(distinct(channels)))) }
     for kind in Subscription.Kind.allCases {
       let names = distinct(counted.filter { $0.kind == kind }).map(\.name)
-      if !names.isEmpty { questions.append(.subscriptions(.counts(kind, names))) }
+      if !names.isEmpty { questions.append(.subscribers(.counts(kind, names))) }
     }
     return questions
   }

@@ -14,7 +14,7 @@ extension ShardGroupMachine {
     // They were counted when the scripts ran.
     let counts = keyCounts
     for command in writes.commands {
-      if command.runsScript, rules.allowsKeyspaceCalls {
+      if command.runsScript, rules.allowsKeylessCalls {
         flush(by: command)
       } else {
         _ = perform(command, at: writes.time)
@@ -27,7 +27,7 @@ extension ShardGroupMachine {
 
   /// Carries out FLUSHDB or FLUSHALL within MULTI, which must be one step.
   mutating func flush(by call: KeyedCommand) {
-    guard case (.keyspace(.flush(let isAll)), let database)? = call.keyspaceCall else { return }
+    guard case (.keyspace(.flush(let isAll)), let database)? = call.keylessCall else { return }
     let served = served(in: nil)
     if isAll { flush(shards: served) } else { _ = flush(database, served, budget: .max) }
   }

@@ -47,7 +47,7 @@ struct ScriptSchedulerTests {
   @Test mutating func aFlushThatHasBecomeImpossibleEndsItsTransaction() throws {
     let words = RESPRequest([Array("FLUSHALL".utf8)])
     let flush = try KeyedCommand(
-      keyspaceCall: words, CommandTable.standard.command(for: words), in: 0)
+      keylessCall: words, CommandTable.standard.command(for: words), in: 0)
     var commands = try #require(try request("EVAL ping 0").keyedCommands)
     commands.append(try #require(flush))
     let transaction = StoreRequest.multiExec(Transaction(commands: commands))

@@ -1,6 +1,7 @@
 """What scripts and transactions learn about the server and its subscribers, beside redis-server."""
 
 import concurrent.futures
+import itertools
 import re
 import time
 
@@ -44,11 +45,12 @@ def subscribe(addresses):
 
 
 @pytest.mark.shapes(routing="redirect", groups=1, asked="leader")
-def test_a_cluster_counts_as_for_clients(shape):
-  """PUBLISH counts the subscribers of all nodes, and PUBSUB those of one."""
+def test_scripts_in_a_cluster_count_the_subscribers_of_all_nodes(shape):
+  """A client's own PUBSUB shows one node, because it can ask the others."""
   subscribers, client = subscribe(shape.addresses), shape.connect()
-  for words in ("PUBLISH", "news", "a"), ("PUBSUB", "NUMSUB", "news"):
-    assert client.ask("EVAL", "return redis.call(unpack(ARGV))", 0, *words) == client.ask(*words)
+  call = "EVAL", "return redis.call(unpack(ARGV))", 0
+  assert client.ask(*call, "PUBLISH", "news", "a") == client.ask("PUBLISH", "news", "a")
+  assert client.ask(*call, "PUBSUB", "NUMSUB", "news").content[1].content == 3
   replica = Connection(next(one for one in shape.addresses if one != shape.address))
   for first in "READWRITE", "READONLY":
     replica.ask_all([(first,), ("MULTI",), ("DBSIZE",)])
@@ -58,8 +60,8 @@ def test_a_cluster_counts_as_for_clients(shape):
 
 
 @pytest.mark.shapes(routing="redirect", groups=2, asked="leader")
-def test_a_pattern_behind_the_proxy_counts_once(shape, ports):
-  """The proxy subscribes to it at each master."""
+def test_subscribers_behind_the_proxy_count_once(shape, ports):
+  """The proxy subscribes to a pattern at each master, and to a channel at one."""
   address = "127.0.0.1", next(ports)
   with PROXY.start("redis", "--admin-listen", "off", "--listen", "{}:{}".format(*address),
                    "{}:{}".format(*shape.address), log="proxy.log") as proxy:
@@ -70,6 +72,10 @@ def test_a_pattern_behind_the_proxy_counts_once(shape, ports):
       for name in "abcd":
         assert client.ask("PUBLISH", name, 1).content == 1
         assert client.ask("EVAL", "return redis.call('publish', 'a', 1)", 1, name).content == 1
+      subscriber.ask("SUBSCRIBE", "news")
+      for name, words in itertools.product("abcd", [("NUMSUB", "news"), ("NUMPAT",), ("CHANNELS",)]):
+        script = "EVAL", "return redis.call('pubsub', unpack(ARGV))", 1, name
+        assert client.ask(*script, *words) == client.ask("PUBSUB", *words)
     finally:
       proxy.kill()
 
@@ -120,16 +126,18 @@ def test_a_script_runs_twice_for_all_replies_that_it_uses(shape):
 
 
 @pytest.mark.shapes(groups=2, asked="leader")
-def test_the_messages_of_one_leader_keep_the_order_of_its_scripts(shape):
-  """Some of the scripts stay in the group of the counter, and the others span both."""
-  subscriber, script = Connection(shape.addresses[-1]), """redis.call('set', KEYS[2], 1)
-    redis.call('publish', 'counts', redis.call('incr', KEYS[1]))"""
+@pytest.mark.parametrize("counter, other", [(1, 2), (2, 1)])
+def test_messages_keep_the_order_of_scripts_on_the_same_key(shape, counter, other):
+  """Some of the scripts stay in the group of the counter, and the others span both. Those run in
+  the group of their first key."""
+  subscriber, script = Connection(shape.addresses[-1]), f"""redis.call('set', KEYS[{other}], 1)
+    redis.call('publish', 'counts', redis.call('incr', KEYS[{counter}]))"""
   subscriber.ask("SUBSCRIBE", "counts")
 
   def run(number):
-    client = shape.connect()
+    client, keys = shape.connect(), {counter: "counter", other: f"key{number}"}
     for _ in range(400):
-      assert client.ask("EVAL", script, 2, "counter", f"key{number}").kind != "-"
+      assert client.ask("EVAL", script, 2, keys[1], keys[2]).kind != "-"
 
   with concurrent.futures.ThreadPoolExecutor(12) as pool:
     list(pool.map(run, range(12)))
@@ -151,6 +159,28 @@ def test_a_script_reads_info(shape):
   endless = "for i = 1, 100 do redis.call('incr', 'c'); redis.call('info', 's' .. i) end"
   assert b"Nothing was changed" in client.ask("EVAL", endless, 0).content
   assert client.ask("GET", "c").content == b"1"
+
+
+@pytest.mark.shapes(groups=1)
+def test_info_counts_the_keys_at_its_place_in_a_script_or_transaction(shape, start_redis):
+  answers = []
+  for client in shape.connect(), Connection(start_redis().address):
+    script = "redis.call('set', 'c', 1, 'ex', 1000) return redis.call('info')"
+    client.ask_all([("MULTI",), ("INFO", "keyspace"), ("SET", "a", 1), ("INFO",), ("SET", "b", 1),
+                    ("INFO", "clients"), ("EVAL", script, 0), ("DEL", "a", "b")])
+    texts = [reply.content for reply in client.ask("EXEC").content if reply.kind == "$"]
+    answers.append([re.findall(rb"connected_clients|db0:keys=\d+,expires=\d+", text)
+                    for text in texts])
+  assert answers[0] == answers[1] and answers[0][-1][-1] == b"db0:keys=3,expires=1"
+
+
+@pytest.mark.shapes(groups=1, asked="leader")
+def test_help_is_served_in_scripts_and_transactions(shape):
+  client = shape.connect()
+  for name in "PUBSUB", "OBJECT", "XINFO":
+    expected = client.ask(name, "HELP")
+    assert client.ask("EVAL", "return redis.call(ARGV[1], 'help')", 0, name) == expected
+    assert client.ask_all([("MULTI",), (name, "HELP"), ("EXEC",)])[2].content[0] == expected
 
 
 def test_a_transaction_loads_a_script_and_counts_subscribers(shape, start_redis):

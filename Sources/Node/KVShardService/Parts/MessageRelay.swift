@@ -62,6 +62,9 @@ struct MessageRelay: Sendable {
   private var waiting: [Round] = []
   private var rounds: [UInt64: Round] = [:]
   private var nextRound: UInt64 = 1
+  /// The rounds with messages of scripts or transactions, from the oldest that is not complete.
+  private var unawaited = Queue<UInt64>()
+  private var lastUnawaited: UInt64 = 0
   private var questions: [OperationID: Question] = [:]
   private var peers: [String: Peer] = [:]
   /// What the operator must know.
@@ -75,6 +78,11 @@ struct MessageRelay: Sendable {
 
   /// Whether there is something to send.
   var isWaiting: Bool { !waiting.isEmpty || !batch.messages.isEmpty }
+
+  /// The first and the last round with messages of scripts or transactions that are on their way.
+  var unconfirmed: ClosedRange<UInt64>? {
+    unawaited.first.map { $0...lastUnawaited }
+  }
 
   /// Adds a request, with this node's own answer.
   mutating func add(_ request: MessageRequest, _ own: MessageAnswer, for requester: Requester?) {
@@ -143,6 +151,10 @@ struct MessageRelay: Sendable {
         if !peer.isSilent { round.awaited += 1 }
       }
       if round.awaited == 0 { finished += Self.answers(of: round) } else { rounds[number] = round }
+      if round.awaited > 0, round.requesters.contains(nil) {
+        unawaited.append(number)
+        lastUnawaited = number
+      }
     }
     waiting = []
     return finished
@@ -170,9 +182,12 @@ struct MessageRelay: Sendable {
       round.answer.add(answer, bytesMax: bytesMax)
     }
     round.awaited -= 1
-    if round.awaited == 0 { return Self.answers(of: round) }
-    rounds[question.round] = round
-    return []
+    guard round.awaited == 0 else {
+      rounds[question.round] = round
+      return []
+    }
+    while let first = unawaited.first, rounds[first] == nil { _ = unawaited.popFirst() }
+    return Self.answers(of: round)
   }
 
   /// Returns the new warnings for the log.

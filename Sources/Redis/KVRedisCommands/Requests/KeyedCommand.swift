@@ -85,7 +85,7 @@ package struct KeyedCommand: Sendable {
     case "zrank", "zrevrank": arguments.count > 3 ? .newerRedis : nil
     case "set" where has("IFNE") || has("IFDEQ") || has("IFDNE"): .conditionalDeletes
     case "set": has("IFEQ") ? .newerRedis : nil
-    default: isKeyspaceCall ? .keyspaceCalls : nil
+    default: isKeylessCall ? .keylessCalls : nil
     }
   }
 

@@ -117,7 +117,7 @@ package enum ScriptCommand: Hashable, Sendable {
   package static func database(of request: RESPRequest) -> Int {
     guard request.count > 2 else { return 0 }
     let count = strictInteger(request.bytes, in: request.range(2)) ?? 0
-    return database(ofCount: count & ~(KeyedCommand.rulesBit | KeyedCommand.keyspaceCallBit)) ?? 0
+    return database(ofCount: count & ~(KeyedCommand.rulesBit | KeyedCommand.keylessCallBit)) ?? 0
   }
 
   /// Checks the number of keys of EVAL or one of its variants.

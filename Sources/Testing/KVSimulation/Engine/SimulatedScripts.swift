@@ -56,7 +56,8 @@ package struct PlainEngine: ScriptEngine {
         guard case .set(let members) = reply else { break }
         reply = .array(members.map { stage.call([words[1], $0.bulkBytes ?? []]) })
       } else {
-        reply = stage.call(words)
+        let isLast = statement.endIndex == call.text.endIndex
+        reply = stage.call(request: RESPRequest(words), usesReply: isLast)
         if reply.isError { break }
       }
     }

@@ -6,6 +6,9 @@ import KVStoreRequests
 
 /// Commands of scripts that name no keys.
 extension ScriptStage {
+  /// Whether no other group has keys.
+  var hasAllKeys: Bool { machine.ownsAll && planner == nil }
+
   mutating func answer(_ request: RedisRequest, _ description: CommandDescription) -> RESPReply {
     switch request {
     case .keyspace(let command): return answer(command)
@@ -24,18 +27,20 @@ extension ScriptStage {
     // No replica has the script's writes before it ends.
     case .server(.wait) where description.name == "wait": return .integer(0)
     case .server(.info(let sections)): return information(sections)
+    case .server(.help(let name)):
+      return CommandTable.standard.command(named: Array(name.utf8))?.helpReply ?? .null
     // The commands that subscribe are refused before.
     case .messages(let command): return answer(command)
     default: return .error(Self.notAllowed)
     }
   }
 
-  /// - Parameter call: the ``KeyedCommand/keyspaceCall`` of the command; `nil`: a script has called
+  /// - Parameter call: the ``KeyedCommand/keylessCall`` of the command; `nil`: a script has called
   ///   it, which may not flush.
   mutating func answer(_ command: KeyspaceCommand, flushingBy call: KeyedCommand? = nil)
     -> RESPReply
   {
-    guard machine.ownsAll, planner == nil else { return .error(CommandError.needsOneGroup.text) }
+    guard hasAllKeys else { return .error(CommandError.needsOneGroup.text) }
     guard machine.locks.isEmpty, machine.areServed(machine.shards.indices) else {
       return interrupt(.notReady)
     }
