@@ -53,7 +53,10 @@ struct MessageScenarios {
     let clients = try groups.map { try lab.client(at: $0) }
     for client in clients { _ = try client.ask("PUBLISH other connects") }
     let (from, to) = (try lab.leader(groups[0]).host.index, try lab.leader(3).host.index)
-    lab.lab.simulator.changeNetwork { $0.cut(from: from, to: to) }
+    lab.lab.simulator.changeNetwork {
+      $0.conditions.cutStyle = .stall
+      $0.cut(from: from, to: to)
+    }
     for (place, group) in groups.enumerated() {
       let keys = "2 \(try lab.keys(of: group)[1]) \(shared)"
       clients[place].begin("EVAL incr,k1;publish,news,\(place);incr,k2 \(keys)") { _ in }

@@ -73,7 +73,8 @@ def test_subscribers_behind_the_proxy_count_once(shape, ports):
         assert client.ask("PUBLISH", name, 1).content == 1
         assert client.ask("EVAL", "return redis.call('publish', 'a', 1)", 1, name).content == 1
       subscriber.ask("SUBSCRIBE", "news")
-      for name, words in itertools.product("abcd", [("NUMSUB", "news"), ("NUMPAT",), ("CHANNELS",)]):
+      questions = ("NUMSUB", "news"), ("NUMPAT",), ("CHANNELS",)
+      for name, words in itertools.product("abcd", questions):
         script = "EVAL", "return redis.call('pubsub', unpack(ARGV))", 1, name
         assert client.ask(*script, *words) == client.ask("PUBSUB", *words)
     finally:
