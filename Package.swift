@@ -142,7 +142,8 @@ let package = Package(
       tests(
         "ScenarioTests",
         [
-          "KVBalancing", "KVBasics", "KVChecksums", "KVClerk", "KVEtcdMessages", "KVEtcdPort",
+          "KVBalancing", "KVBasics", "KVChecksums", "KVClerk", "KVClusterView", "KVEtcdMessages",
+          "KVEtcdPort",
           "KVHTTPAPI", "KVKeyspace", "KVLinks", "KVNode", "KVPorts", "KVRESP", "KVRaftMessages",
           "KVRedisCommands", "KVRedisPort", "KVReports", "KVSessions", "KVShardCommands",
           "KVShardMap", "KVSimulation", "KVWire", "Raft",

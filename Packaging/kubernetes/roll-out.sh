@@ -7,8 +7,9 @@ usage() {
 Usage: roll-out.sh [OPTION...]
 
 Replaces the pods of the StatefulSet shardkv after a change, one by one, and ends when all pods are new
-and ready. A pod that is ready is only replaced while all others are ready. It can be interrupted, and
-continues at the next call. Options such as --namespace and --context go to kubectl.
+and ready. A pod that is ready is only replaced while all others are ready, and no group needs it. The
+script can be interrupted, and continues at the next call.
+Options such as --namespace and --context go to kubectl.
 HELP
 }
 
@@ -37,6 +38,16 @@ evict() {
     echo "$problem" >&2
     exit 1
   fi
+}
+
+# may_stop POD: whether each group has a majority without it that stores and has caught up.
+may_stop() {
+  local answer
+  if answer=$("${KUBECTL[@]}" exec "$1" -- shardkv-cli machines check "$1.shardkv-pods" 2>&1); then return; fi
+  # Version 0.4 lacks the command, so the readiness of the others has to do.
+  if [[ $("${KUBECTL[@]}" exec "$1" -- shardkv-cli --version 2>&1) == *" 0.4."* ]]; then return; fi
+  say "waiting until $1 may be stopped: $answer"
+  return 1
 }
 
 # Takes one step, or ends the script.
@@ -68,7 +79,7 @@ advance() {
   elif ((ready < replicas)); then
     say "waiting for${down:- new pods}"
   elif ((${#old_ready[@]})); then
-    evict "$namespace" "${old_ready[@]}"
+    if may_stop "${old_ready[0]}"; then evict "$namespace" "${old_ready[@]}"; fi
   else
     echo "shardkv is up to date and ready"
     exit

@@ -44,6 +44,7 @@ struct Leadership: Sendable {
   /// Reads whose round is active, oldest first.
   var readBatches: [ReadBatch] = []
   var transfer: Transfer?
+  var recentCommits = RecentCommits()
   /// Replicas that are not in the present membership. They are told once it is committed.
   var leaving: [ReplicaID] = []
   /// The lease becomes invalid once a replica was asked to start an election despite it.

@@ -57,6 +57,7 @@ struct Progress: Sendable {
   /// Set from the beginning of a snapshot until the follower has nearly all of the log after it:
   /// the tick at which it counts as stuck, unless it makes progress before.
   var catchUpEnd: UInt64?
+  var backlog = FollowerBacklog()
 
   struct Suspicion: Sendable {
     /// An answer to this round or a later one was sent after the suspicious message.

@@ -14,6 +14,14 @@ extension RaftNode {
     leadership.peers[position].catchUpEnd = ticks + UInt64(settings.catchUpPatienceTicks)
   }
 
+  /// See ``FollowerBacklog/noteProgress(to:patientUntil:)``.
+  @inline(__always)
+  mutating func noteProgress(of position: Int) {
+    let (match, patience) = (leadership.peers[position].match, settings.catchUpPatienceTicks)
+    leadership.peers[position].backlog.noteProgress(
+      to: match, patientUntil: ticks + UInt64(patience))
+  }
+
   /// There is a snapshot for the follower to begin with. One that is down delays nothing.
   mutating func beginCatchUp(of position: Int) {
     if hears(leadership.peers[position].id) { extendCatchUp(of: position) }

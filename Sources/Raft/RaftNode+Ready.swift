@@ -168,7 +168,8 @@ extension RaftNode {
       FollowerProgress(
         id: $0.id, phase: $0.phase.rawValue, match: $0.match, next: $0.next,
         ticksSinceHeard: ticks - $0.heardTick, isInDoubt: $0.trust.isInDoubt, hasRoom: $0.hasRoom,
-        sections: $0.sending?.section)
+        sections: $0.sending?.section, isBehind: $0.backlog.isOpen(at: $0.match),
+        isCopying: $0.backlog.isShrinking(at: ticks) || $0.catchUpEnd ?? 0 > ticks)
     }
   }
 
@@ -218,4 +219,8 @@ package struct FollowerProgress: Hashable, Sendable {
   package var hasRoom: Bool
   /// How many sections of a snapshot it has; `nil`: it gets none.
   package var sections: Int?
+  /// Whether it lacks entries that were committed three seconds ago, or while it was away.
+  package var isBehind: Bool
+  /// Whether it is behind, and has got more of what it lacks in the last ten seconds.
+  package var isCopying: Bool
 }

@@ -70,7 +70,9 @@ extension RaftNode {
     tickTransfer()
     guard standing == .leader else { return }
     tickRounds()
+    let due = leadership.recentCommits.note(commitIndex, tick: ticks)
     for position in leadership.peers.indices {
+      if let due { leadership.peers[position].backlog.require(due) }
       let peer = leadership.peers[position]
       let isQuiet = ticks - peer.sentTick >= UInt64(settings.heartbeatTicks)
       let lacksCommit = peer.phase == .replicate && peer.commitSent < min(commitIndex, peer.match)
@@ -189,6 +191,10 @@ extension RaftNode {
     _ position: Int, round: UInt64, wall: UInt64, promise: UInt64 = 0, trust: TrustReport
   ) {
     if leadership.peers[position].clock == nil { leadership.clockOfTurn = nil }
+    if ticks > leadership.peers[position].heardTick + UInt64(settings.electionTicks.lowerBound) {
+      leadership.peers[position].backlog.require(commitIndex)
+      noteProgress(of: position)
+    }
     leadership.peers[position].heardTick = ticks
     leadership.peers[position].clock = ReportedClock(wall: wall, heardAt: now.monotonic)
     if !pace.isRunning { _ = nextStamp() }
@@ -245,6 +251,7 @@ extension RaftNode {
     }
     leadership.isDue = true
     if grew {
+      noteProgress(of: position)
       if leadership.peers[position].catchUpEnd != nil { advanceCatchUp(of: position) }
       advanceCommit()
       continueTransfer()

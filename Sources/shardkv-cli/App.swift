@@ -23,7 +23,10 @@ struct App {
   init(_ parsed: ParsedCommand, environment: [String: String]) throws {
     self.parsed = parsed
     endpoints = try Self.endpoints(
-      parsed, installed: { () throws(UsageError) in try InstalledNodes.controllers() })
+      parsed,
+      installed: { () throws(UsageError) in
+        try InstalledNodes.controllers(isEncrypted: Self.tls(parsed) != nil)
+      })
     isJSON = parsed.isOn("json")
     let milliseconds = min(try parsed.milliseconds("timeout") ?? 5_000, 86_400_000)
     timeout = milliseconds * nanosecondsPerMillisecond

@@ -9,15 +9,22 @@ import KVShardMap
 
 let machinesCommand = Command(
   "machines",
-  operands: "[remove HOST … | keep HOST … | pause DURATION | resume | set NAME VALUE | manage]",
+  operands:
+    "[check HOST | remove HOST … | keep HOST … | pause DURATION | resume | set NAME VALUE | manage]",
   count: 0...Machine.countMax + 1,
   summary: "Show the machines that run 'shardkv-server start', or change what happens to them.",
   flags: [
-    Flag("wait", help: "Wait until no change is left. Fails if one needs an operator."), dryRunFlag,
+    Flag(
+      "wait",
+      help: "Wait until no change is left, and fail if one needs an operator. With check: wait "
+        + "until the machine may be stopped."),
+    dryRunFlag,
   ],
   details: """
     Without operands: the machines by zone with their replicas, the changes that are under way or
     needed, and what each waits for.
+      check    exit with 0 if this machine may be stopped now, and otherwise with 1 and the reason.
+               Each of its groups must keep a majority of replicas that store and have caught up.
       remove   move all replicas off these machines, which then stop for good. Refused if the others
                have no room. The replicas of a machine that is down are replaced at once.
       keep     take back a removal that is not finished.
@@ -47,7 +54,7 @@ extension MachineCommand {
     case ("resume", _), ("manage", _): throw UsageError("'machines \(verb)' takes nothing more")
     default:
       throw UsageError(
-        "'machines' has no '\(verb)': use remove, keep, pause, resume, set or manage")
+        "'machines' has no '\(verb)': use check, remove, keep, pause, resume, set or manage")
     }
   }
 
@@ -104,6 +111,7 @@ extension App {
       show(overview.json, overview.lines)
       return .done
     }
+    if parsed.operands[0].lowercased() == "check" { return try checkMachine() }
     let command = try MachineCommand(typed: parsed.operands)
     let preview = try reply(.machines(MachineRequest.preview(command).encoded()), refusedCode: .no)
     guard case .machines(let document) = preview,

@@ -10,6 +10,7 @@ where fcntl(descriptor, F_GETFD) < 0 {
   _ = open("/dev/null", descriptor == STDIN_FILENO ? O_WRONLY : O_RDONLY)
 }
 signal(SIGPIPE, SIG_IGN)
+keepExitCodesOfChildren()
 
 private func put(_ text: String) { Console.data(Array(text.utf8)) }
 

@@ -7,6 +7,7 @@ import KVEventLoop
 let version = "shardkv-proxy \(programVersion)"
 
 openStandardStreams()
+keepExitCodesOfChildren()
 keepFreedMemory()
 // A write must fail like any other, and not end the proxy, when nobody reads the log any more or a
 // file has reached its size limit.

@@ -8,6 +8,9 @@ import KVStorage
 
 /// Creates a replica's folder.
 func initialize(_ command: ParsedCommand) throws {
+  if let path = command["data"] {
+    try MachineFolder.refuse(path, advice: "'shardkv-server start' creates its replicas")
+  }
   let identity = try ReplicaIdentity(command)
   let path = try command.required("data")
   let isRebuilt = command.isOn("rebuild")

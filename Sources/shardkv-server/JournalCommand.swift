@@ -38,6 +38,9 @@ func verb(_ command: ParsedCommand) throws(UsageError) -> String {
 }
 
 func view(_ path: String) throws(Failure) -> FolderView {
+  let names = (try? MachineFolder.read(at: path))?.replicas.map(\.folder) ?? []
+  try MachineFolder.refuse(
+    path, .noInput, advice: "give that of one of its replicas, \(names.joined(separator: " or "))")
   do throws(StorageError) {
     return try FolderView(path)
   } catch {

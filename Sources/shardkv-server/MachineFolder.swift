@@ -23,6 +23,8 @@ struct MachineFolder {
 
   private let folder: Folder
 
+  var path: String { folder.path }
+
   init(_ path: String) throws(Failure) {
     folder = try inputOutput(.configuration) { () throws(StorageError) in
       try Folder(path, create: true)
@@ -45,6 +47,23 @@ struct MachineFolder {
         .damagedData,
         "\(name) cannot be used: \(error). If it is damaged, delete it and start once with --adopt")
     }
+  }
+
+  /// Whether this is the folder of a machine, even if its file cannot be read.
+  static func isMachine(_ path: String) -> Bool { access("\(path)/\(MachineFile.name)", F_OK) == 0 }
+
+  /// Throws if a command for the folder of one replica was given that of a machine.
+  /// - Parameter advice: what to do instead.
+  static func refuse(_ path: String, _ code: ExitCode = .configuration, advice: String)
+    throws(Failure)
+  {
+    if isMachine(path) { throw Failure(code, "\(path) is the folder of a machine: \(advice)") }
+  }
+
+  /// Whether `start` has given a folder this name.
+  static func isOwnName(_ name: String) -> Bool {
+    ["controller-", "group-", RetiredReplica.prefix].contains { name.hasPrefix($0) }
+      && ReplicaID(hexadecimal: String(name.suffix(16))) != nil
   }
 
   /// - Parameter adopts: whether to take over replicas that the file does not list.
@@ -91,9 +110,7 @@ struct MachineFolder {
       contents.file.replicas[listed].replica.identity = identity.groupIdentity
       return contents.file.replicas[listed].membership = nil
     }
-    let isOwn =
-      ["controller-", "group-"].contains { name.hasPrefix($0) }
-      && ReplicaID(hexadecimal: String(name.suffix(16))) != nil
+    let isOwn = isOwnName(name)
     // A crash has come between its creation and the next version of the file, so it has never run.
     if isOwn, contents.saved?.cluster != nil, !adopts { return }
     guard adopts else {
@@ -161,7 +178,10 @@ struct MachineFolder {
     ])
   }
 
-  func create(_ new: NewReplica, as name: String, in cluster: KnownCluster) throws(StorageError) {
+  /// - Parameter isRebuilt: whether it is a controller that takes the place of lost ones.
+  func create(_ new: NewReplica, as name: String, in cluster: KnownCluster, isRebuilt: Bool = false)
+    throws(StorageError)
+  {
     let identity = ReplicaIdentity(
       cluster: cluster.id, group: new.replica.group, groupIdentity: new.replica.identity,
       replica: new.replica.id,
@@ -170,7 +190,7 @@ struct MachineFolder {
       isJoiner: new.firstMembers.isEmpty)
     try delete(name)
     try Folder.openEmpty("\(folder.path)/\(name)").perform(
-      Journal.format(identity, settings: JournalSettings(), isRebuilt: false))
+      Journal.format(identity, settings: JournalSettings(), isRebuilt: isRebuilt))
     try folder.perform(.syncFolder)
   }
 
@@ -190,6 +210,19 @@ struct MachineFolder {
 
   private func exists(_ name: String) -> Bool { access("\(folder.path)/\(name)", F_OK) == 0 }
 
-  /// Whether less than a quarter of the disk is free.
-  var isDiskShort: Bool { folder.space().map { $0.free < $0.total / 4 } ?? false }
+  /// `nil`: the system does not tell.
+  var disk: MachineCondition.Disk? {
+    folder.space().map {
+      .init(free: Int(min($0.free, 1 << 50)), total: Int(min($0.total, 1 << 50)))
+    }
+  }
+
+  /// The retired replicas whose folders an operator has deleted.
+  func missing(among retired: [RetiredReplica]) -> [ReplicaID] {
+    retired.filter { one in
+      one.folder.map { name in
+        [name, one.keptFolder].allSatisfy { !exists($0) && errno == ENOENT }
+      } == true && exists(MachineFile.name)
+    }.map(\.id)
+  }
 }

@@ -17,6 +17,7 @@ struct MachineLoop {
   var links: SupervisorLinks
   let loop: Loop
   let folder: MachineFolder
+  var probe: DiskProbe
   var processes: ReplicaProcesses
   var log: EventLog
   let setup: MachineSetup
@@ -26,6 +27,11 @@ struct MachineLoop {
   /// The results of actions, for the next turn.
   var inputs: [SupervisorInput] = []
   var diskErrors = RareLine()
+  /// Why the newest settings are not in use, and why the machine's file was not written.
+  var problems: (settings: String?, file: String?)
+  /// Whether a replica has opened the machine's ports, or waits for other machines.
+  var hasSettledReplica = false
+  var hasToldReady = false
 
   /// - Returns: why the machine cannot run; `nil`: it was told to stop.
   mutating func run() -> String? {
@@ -45,9 +51,19 @@ struct MachineLoop {
         carryOut(action, now: now)
       }
       exchange([], now: now)
+      if !hasToldReady, hasSettledReplica || !supervisor.expectsClients { tellReady() }
       let deadline = min(supervisor.nextDeadline, links.nextDeadline, upkeepAt)
       loop.poll(until: inputs.isEmpty ? deadline : 0, into: &events)
       for number in loop.takeSignals() { take(signal: number) }
+    }
+  }
+
+  /// Units that depend on this one expect its ports to be open. A machine that needs others for
+  /// that must not keep them from being started.
+  private mutating func tellReady() {
+    hasToldReady = true
+    if let problem = ServiceManager.tell(.serving("supervising \(folder.path)")) {
+      log.write(.warning, problem)
     }
   }
 
@@ -63,14 +79,15 @@ struct MachineLoop {
     switch number {
     case SIGHUP:
       log.reopen()
-      ServiceManager.tell(.reloading)
+      if hasToldReady { ServiceManager.tell(.reloading) }
       readSettingsAgain()
-      ServiceManager.tell(.reloaded)
+      if hasToldReady { ServiceManager.tell(.reloaded) }
       inputs.append(.reload)
     case SIGTERM, SIGINT:
       log.write(.info, "stopping: \(number == SIGTERM ? "SIGTERM" : "SIGINT")")
       ServiceManager.tell(.stopping)
       inputs.append(.stop)
+    case SupervisedReplica.settledSignal: hasSettledReplica = true
     default: break
     }
   }
@@ -83,7 +100,14 @@ struct MachineLoop {
     rules.exempt = supervisor.machines.compactMap { Endpoint($0).flatMap { AddressRange($0.host) } }
     loop.restrict(.node, to: rules)
     _ = loop.takeRefusals()
-    inputs.append(.diskIsShort(folder.isDiskShort))
+    var condition = MachineCondition()
+    (condition.version, condition.disk) = (programVersion, folder.disk)
+    _ = probe.takeChange()
+    condition.hasDiskFault = probe.finding != .works
+    let fault = probe.finding.fault.map { "\($0.clause), so it gets no replicas" }
+    condition.warnings = [fault, problems.settings, problems.file].compactMap { $0 }
+    inputs.append(.measured(condition))
+    inputs += folder.missing(among: supervisor.retired).map { .deleted($0) }
     inputs += processes.activities
   }
 
@@ -97,7 +121,10 @@ struct MachineLoop {
       (given, encryption, log.least) = (given.taking(new), files, new.logLevel)
       encryption.secure(loop)
       links.change(to: settings, now: Loop.now())
+      problems.settings = nil
+      inputs.append(.settingsChanged)
     } catch {
+      problems.settings = "its newest settings are wrong, so a replica that ends cannot start again"
       log.write(.error, "all settings stay as they are: \(error)", audit: .settings)
     }
   }
@@ -109,6 +136,7 @@ struct MachineLoop {
       case .report(let report): links.send(report, supervisor, now: now)
       case .save(let file):
         try folder.save(file)
+        problems.file = nil
         inputs.append(.saved(file))
       case .create(let new, let name, let cluster):
         try folder.create(new, as: name, in: cluster)
@@ -127,6 +155,7 @@ struct MachineLoop {
       case .exit: break
       }
     } catch {
+      if case .save = action { problems.file = "it cannot write to its data folder: \(error)" }
       // The replicas go on: they decide themselves whether the disk still serves them.
       if case .create(let new, _, _) = action {
         inputs.append(.notCreated(new.replica.id, reason: error.description))

@@ -56,12 +56,8 @@ struct MachineSetup {
     guard let text else { return [] }
     var list: [String] = []
     for item in Endpoint.items(typed: text.lowercased()) {
-      let isBareIPv6 = !item.hasPrefix("[") && item.count { $0 == ":" } > 1
-      let hasPort = !isBareIPv6 && item.contains(":") && !item.hasSuffix("]")
-      let host = isBareIPv6 && !item.contains("/") ? "[\(item)]" : item
       do {
-        list.append(
-          try Endpoint.address(typed: hasPort ? item : "\(host):\(MachinePorts.usualBase)"))
+        list.append(try Endpoint.address(typed: item, usualPort: MachinePorts.usualBase))
       } catch {
         throw UsageError("--join: \(error)")
       }

@@ -3,6 +3,7 @@ import KVArguments
 import KVBasics
 import KVDaemon
 import KVJournal
+import KVMachines
 import KVNode
 import KVRaftMessages
 import KVReplicaRecovery
@@ -15,8 +16,61 @@ import KVStorage
 /// that each folder is its replica's only one, so the operator must confirm that.
 func move(_ command: ParsedCommand) throws {
   let path = try command.required("data")
+  if MachineFolder.isMachine(path) { return try moveMachine(at: path, command) }
+  guard command["hosts"] == nil else { throw UsageError("--hosts needs the folder of a machine") }
   let members = try ReplicaIdentity.members(of: try command.required("members"))
   let (folder, recovery) = try openFolder(path, JournalSettings())
+  try move(folder, recovery, to: members)
+}
+
+/// Does the same for all replicas of a machine, and for its own file.
+private func moveMachine(at path: String, _ command: ParsedCommand) throws {
+  guard command["members"] == nil, let text = command["hosts"] else {
+    throw UsageError("\(path) is the folder of a machine: give --hosts OLD=NEW,…")
+  }
+  let hosts = try hosts(in: text)
+  let machine = try MachineFolder(path)
+  var file = try MachineFolder.look(at: path, adopts: false).file
+  let known = (file.machines + [file.address]).map(\.hostPart)
+  // The new ones are known if the command is repeated.
+  if let (old, _) = hosts.sorted(by: <).first(where: { !known.contains($0) && !known.contains($1) })
+  {
+    throw UsageError(
+      "no machine has the host \(old): choose from \(Set(known).sorted().joined(separator: ", "))")
+  }
+  for local in file.replicas {
+    let (folder, recovery) = try openFolder("\(path)/\(local.folder)", JournalSettings())
+    let members = recovery.boundAddresses.map { bound in
+      let host = bound.peer.hostPart
+      return ReplicaAddress(
+        id: bound.id, peer: (hosts[host] ?? host) + bound.peer.dropFirst(host.count))
+    }
+    try move(folder, recovery, to: members)
+  }
+  file.move(hosts, isWholeCluster: true)
+  try inputOutput { () throws(StorageError) in try machine.save(file) }
+}
+
+/// The new hosts by the old ones.
+private func hosts(in text: String) throws(UsageError) -> [String: String] {
+  var hosts: [String: String] = [:]
+  for item in Endpoint.items(typed: text.lowercased()) {
+    let sides = item.split(separator: "=").compactMap {
+      try? Endpoint.address(typed: String($0), usualPort: MachinePorts.usualBase).hostPart
+    }
+    guard sides.count == 2, hosts.updateValue(sides[1], forKey: sides[0]) == nil else {
+      throw UsageError("'\(item)' in --hosts is not OLD=NEW with a host that is named once")
+    }
+  }
+  // Otherwise a second run of the command would move a machine again.
+  guard Set(hosts.values).count == hosts.count,
+    hosts.allSatisfy({ $0 == $1 || hosts[$1] == nil })
+  else { throw UsageError("--hosts must give each machine a host that no other has had") }
+  return hosts
+}
+
+private func move(_ folder: Folder, _ recovery: Recovery, to members: [ReplicaAddress]) throws {
+  let path = folder.path
   let bound = recovery.boundAddresses
   var moves: [Relocation.Move] = []
   for member in members {

@@ -47,24 +47,30 @@ let options = CommandLineTable(
     Command(
       "settings", summary: "Print a file for 'run --config' that explains every setting."),
     Command(
-      "move", summary: "Tell a stopped replica the new addresses of its group.",
+      "move", summary: "Tell a stopped machine or replica the new addresses of its cluster.",
       flags: moveFlags,
       details: """
-          Use this when so many replicas of a group have new addresses that they cannot form a
-          majority: stop them, run this command on each folder with the same --members, and start
-          them again. If only one replica has a new address, use 'run --advertise'. Make sure that
-          no copy of a folder runs: the group could not detect it.
+          Use this when so many machines have new addresses that they cannot form a majority: stop
+          them, run this command on each with the same --hosts, and start them again. For replicas
+          that were made by hand, give each folder the same --members. If only one has a new
+          address, start it with --advertise. Make sure that no copy of a folder runs: the group
+          could not detect it.
+          Example: shardkv-server move --data /var/lib/shardkv --hosts 10.0.0.1=10.1.0.1,10.0.0.2=…
         """),
     Command(
-      "recover", summary: "Make a stopped replica the first of its group again.",
+      "recover",
+      summary: "Continue a cluster from one stopped machine, or a group from one replica.",
       flags: recoverFlags,
       details: """
           Use this when the majority of a group, or of the controllers, is lost for good. Run it on
-          the folder that is left, or on the one with the newest log. It lists the replicas that are
-          given up and the data that may be missing, and asks for confirmation. Then start the
-          replica and add new ones as usual. Replicas that were given up can never return: delete
-          their folders. The command refuses if starting this replica could restore a majority.
-          To ask the other replicas, it needs the password and certificates of the node, if any.
+          the machine that 'shardkv-cli status' names. It lists the replicas that are given up and
+          the data that may be missing, and asks for confirmation. If no controller is left, it
+          creates one. Then start the machine, and new ones as usual: the controllers remove the
+          lost machines, and give each group its replicas back. A group is left alone if starting
+          this machine could restore its majority. Given the folder of one replica, the command
+          recovers only that group.
+          To ask the other replicas, it needs the password and certificates of the nodes. For
+          /var/lib/shardkv it finds them in /etc/shardkv.
         """),
     Command(
       "journal", operands: "inspect|verify DIR", count: 2...2,
@@ -98,7 +104,10 @@ let options = CommandLineTable(
   footer: "You can also set each option by the environment variable shown after it.")
 
 private let moveFlags = [
-  Flag("data", value: "DIR", help: "Data folder of a stopped replica."),
+  Flag("data", value: "DIR", help: "Data folder of a stopped machine or replica."),
+  Flag(
+    "hosts", value: "OLD=NEW,…", variable: "",
+    help: "New hosts of machines. The others keep theirs."),
   Flag(
     "members", value: "[HEX16=]HOST:PORT[+REDISPORT],…",
     help: "New addresses of replicas. Replicas that are not listed keep their address."),
@@ -106,7 +115,8 @@ private let moveFlags = [
 
 private let recoverFlags =
   [
-    Flag("data", value: "DIR", help: "Data folder of a stopped replica."),
+    Flag("data", value: "DIR", help: "Data folder of a stopped machine or replica."),
+    Flag("dry-run", variable: "", help: "Only show what would be given up and lost."),
     // A variable must not confirm the loss of replicas.
     Flag("yes", variable: "", help: "Do not ask for confirmation."),
     ServerSettings.fileFlag,

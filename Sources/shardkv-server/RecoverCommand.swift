@@ -14,64 +14,104 @@ import KVShardMap
 import KVStorage
 import KVWire
 
-/// Makes a stopped replica the only member of its group, after the majority is lost for good.
+/// Continues a cluster from what one machine has, or a group from one replica, after the majority is
+/// lost for good.
 func recover(_ command: ParsedCommand) throws {
+  let command = InstalledMachine.complete(command)
   let path = try command.required("data")
-  let (folder, recovery) = try openFolder(path, JournalSettings())
-  let identity = recovery.identity
-  var check = SurvivorCheck(recovery)
-  if let problem = check.problem { throw refusal(path, problem) }
-  var source: SettingsSource = SettingsSource(command, ServerSettings.table)
-  let given: EffectiveSettings = try source.read()
-  let loop: ClerkLoop = try ClerkLoop(
-    asNodeWith: given, NodeSettings(given), to: check.replicas.map(\.peer))
-  for (replica, status) in try ask(check.replicas, loop, path) { check.hear(status, from: replica) }
-  if let obstacle = check.obstacle { throw refusal(path, obstacle) }
-  EventLog.put("\(path) is \(describe(identity)).\n", on: STDOUT_FILENO)
-  EventLog.put(lines(check.consequences { EventLog.text(ofTime: $0) }), on: STDOUT_FILENO)
-  if !command.isOn("yes") {
-    let what = identity.group == .none ? "the controllers' number" : "the group's number"
-    try confirm(typing: "\(identity.group)", what)
-  }
-
-  let now = Loop.now().wall
-  guard let survivor = recovery.survivor(as: ReplicaID(rawValue: .random(in: 1 ... .max)), now: now)
-  else { throw refusal(path, "the term of its group cannot grow any further") }
-  // This file completes the decision. If the rest is interrupted, the next start finishes it.
-  let decision = survivor.effects + (recovery.relocation == nil ? [] : Relocation.removal)
-  try inputOutput { () throws(StorageError) in try folder.perform(decision) }
-  let begun = try recover(folder)
-  try inputOutput { () throws(StorageError) in try folder.perform(begun.repairs + begun.syncs) }
+  var source = SettingsSource(command, ServerSettings.table)
+  let given = try source.read()
+  if MachineFolder.isMachine(path) { return try recoverMachine(at: path, command, given) }
+  var replica = try ReplicaRecovery(at: path)
+  if let problem = replica.check.problem { throw unchanged(path, problem) }
+  try replica.askOthers(given)
+  if let obstacle = replica.check.obstacle { throw unchanged(path, obstacle) }
+  let group = replica.identity.group
+  EventLog.put("\(path) is \(describe(replica.identity)).\n", on: STDOUT_FILENO)
+  EventLog.put(lines(replica.consequences), on: STDOUT_FILENO)
+  let what = group == .none ? "the controllers' number" : "the group's number"
+  guard try isConfirmed(command, typing: "\(group)", what) else { return }
+  let (identity, _) = try replica.carryOut()
   EventLog.put(
-    "\(path) is now \(describe(begun.identity)), and the only replica there. Start it, then add "
+    "\(path) is now \(describe(identity)), and the only replica there. Start it, then add "
       + "new replicas.\n", on: STDOUT_FILENO)
 }
 
-private func refusal(_ path: String, _ reason: String) -> Failure {
+/// - Returns: `false` for a dry run.
+func isConfirmed(_ command: ParsedCommand, typing answer: String, _ what: String) throws(Failure)
+  -> Bool
+{
+  guard !command.isOn("dry-run") else {
+    EventLog.put("Nothing was changed, because of --dry-run.\n", on: STDOUT_FILENO)
+    return false
+  }
+  if !command.isOn("yes") { try confirm(typing: answer, what) }
+  return true
+}
+
+func unchanged(_ path: String, _ reason: String) -> Failure {
   Failure(.configuration, "\(path) was not changed: \(reason)")
+}
+
+/// The locked folder of a stopped replica, from which its group may be recovered.
+struct ReplicaRecovery {
+  private let folder: Folder
+  private let recovery: Recovery
+  private(set) var check: SurvivorCheck
+
+  init(at path: String) throws(Failure) {
+    (folder, recovery) = try openFolder(path, JournalSettings())
+    check = SurvivorCheck(recovery)
+  }
+
+  var identity: ReplicaIdentity { recovery.identity }
+  var consequences: [String] { check.consequences { EventLog.text(ofTime: $0) } }
+
+  mutating func askOthers(_ given: EffectiveSettings) throws {
+    let statuses = try statuses(at: check.replicas.map(\.peer), given, for: folder.path)
+    for replica in check.replicas { check.hear(statuses[replica.peer], from: replica) }
+  }
+
+  /// Makes the replica the only member of its group.
+  /// - Returns: its new identity, and how often the group has now been recovered.
+  func carryOut() throws(Failure) -> (identity: ReplicaIdentity, recoveries: UInt64) {
+    let id = ReplicaID(rawValue: .random(in: 1 ... .max))
+    guard let survivor = recovery.survivor(as: id, now: Loop.now().wall) else {
+      throw unchanged(folder.path, "the term of its group cannot grow any further")
+    }
+    // This file completes the decision. If the rest is interrupted, the next start finishes it.
+    let decision = survivor.effects + (recovery.relocation == nil ? [] : Relocation.removal)
+    try inputOutput { () throws(StorageError) in try folder.perform(decision) }
+    let begun = try recover(folder)
+    try inputOutput { () throws(StorageError) in try folder.perform(begun.repairs + begun.syncs) }
+    return (begun.identity, survivor.term.recoveries)
+  }
 }
 
 /// Asks all addresses at once. Throws if a node runs but does not answer, because it may belong to
 /// a healthy majority.
-private func ask(
-  _ replicas: [ReplicaAddress], _ loop: ClerkLoop, _ path: String
-) throws(Failure) -> [(ReplicaAddress, NodeStatus?)] {
-  var statuses: [ReplicaID: NodeStatus] = [:]
+func statuses(at addresses: [String], _ given: EffectiveSettings, for path: String) throws
+  -> [String: NodeStatus]
+{
+  let addresses = Set(addresses).filter { !$0.isEmpty }.sorted()
+  if addresses.isEmpty { return [:] }
+  let loop = try ClerkLoop(asNodeWith: given, NodeSettings(given), to: addresses)
+  var statuses: [String: NodeStatus] = [:]
   let deadline = Loop.now().monotonic + 2_000 * nanosecondsPerMillisecond
-  for replica in replicas where !replica.peer.isEmpty {
-    loop.submit(.status(address: replica.peer), deadline: deadline) { _, outcome in
-      if case .reply(.status(let status)) = outcome { statuses[replica.id] = status }
+  for address in addresses {
+    loop.submit(.status(address: address), deadline: deadline) { _, outcome in
+      if case .reply(.status(let status)) = outcome { statuses[address] = status }
     }
   }
   while loop.pendingCount > 0 {
     loop.work()
     if loop.pendingCount > 0 { loop.wait() }
   }
-  if statuses.count < replicas.count, let reason = loop.turnedAway {
-    throw refusal(
+  if statuses.count < addresses.count, let reason = loop.turnedAway {
+    throw unchanged(
       path,
       "another replica of the group runs, but does not report its state (\(reason)): give this "
         + "command the node's settings with -c, or its password and certificates")
   }
-  return replicas.map { ($0, statuses[$0.id]) }
+  return statuses
 }

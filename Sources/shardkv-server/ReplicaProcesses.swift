@@ -33,6 +33,8 @@ struct ReplicaProcesses {
   private let host: String
   private let httpHost: String
   private let supervisor: String
+  /// Whether nodes check certificates, which usually do not name loopback.
+  private let isEncrypted: Bool
   /// What all replicas that `start` has created are told.
   private var shared: [String] = []
   private var processes: [pid_t: ReplicaID] = [:]
@@ -52,6 +54,7 @@ struct ReplicaProcesses {
     (self.folder, host) = (folder, setup.options.listen.hostPart)
     let isEveryAddress = Endpoint(setup.options.listen)?.isEveryAddress == true
     supervisor = isEveryAddress ? "127.0.0.1:\(ports.base)" : setup.options.listen
+    isEncrypted = given["tls-cert"] != nil
     // The HTTP port serves keys too, and has no protected mode like the Redis port.
     let isGuarded =
       settings.http.accounts.asksForLogin || settings.access.certifiedPorts.contains(.http)
@@ -95,7 +98,10 @@ struct ReplicaProcesses {
       local.replica, Endpoint(local.replica.address.peer).map { Int($0.port) } ?? 0
     )
     // The supervisor knows the controllers even if all of these have moved.
-    let controllers = (supervisor.cluster?.controllers ?? []) + [self.supervisor]
+    let controllers =
+      (supervisor.cluster?.controllers ?? []) + [
+        isEncrypted ? supervisor.introduction.machine.address : self.supervisor
+      ]
     var arguments = [
       "run", "--data=\(folder)/\(local.folder)", "--machine-file=\(folder)/\(MachineFile.name)",
       "--controllers=\(controllers.joined(separator: ","))",

@@ -9,6 +9,7 @@ import KVEventLoop
 import KVHTTPAPI
 import KVJournal
 import KVLinks
+import KVMachines
 import KVNode
 import KVPorts
 import KVRedisPort
@@ -35,6 +36,9 @@ func serve(_ command: ParsedCommand) throws {
     return
   }
   var log = try EventLog(given)
+  if let path = given["data"] {
+    try MachineFolder.refuse(path, advice: "run it with 'shardkv-server start'")
+  }
   if command.isOn("create") {
     guard let places = try createIfMissing(command, given, settings, log) else { return }
     settings.places = places
@@ -43,6 +47,9 @@ func serve(_ command: ParsedCommand) throws {
     try given["data"] ?? command.required("data"), settings.journal,
     advertising: given["advertise"])
   let identity = recovery.identity
+  if command["machine-file"] == nil {
+    try requireProtectionsOfMachine(folder.path, recovery.ownAddress, given)
+  }
   let supervised = SupervisedReplica(command, given, recovery)
   if supervised != nil {
     log.source = identity.group == .none ? "controller" : "group \(identity.group)"
@@ -122,7 +129,7 @@ private func run(
 ) throws(Failure) {
   // The allocator still holds the memory that recovery has used.
   giveFreeMemoryBack()
-  if server.supervised == nil { EventLog.put("ready \(address)\n", on: STDOUT_FILENO) }
+  if server.supervised == nil { EventLog.announce("ready \(address)\n") }
   if let problem = ServiceManager.tell(.serving("serving at \(address)")) {
     log.write(.warning, problem)
   }
@@ -131,6 +138,8 @@ private func run(
   case .drained: return
   case .rebuild: throw server.restart()
   case .dismissed(let reason):
+    // The node has logged the reason.
+    if server.supervised != nil { exit(LocalReplica.dismissalCode) }
     guard server.node.canTakeNewID else { throw Failure(.configuration, reason) }
     log.write(.warning, "the folder is new, so it is created again for a new replica")
     try inputOutput { () throws(StorageError) in try server.storage.supersede() }

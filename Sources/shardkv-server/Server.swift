@@ -18,7 +18,7 @@ struct Server: ~Copyable {
 
   var node: Node
   let loop: Loop
-  let storage: ServerStorage
+  private(set) var storage: ServerStorage
   private var scripts: ScriptThread
   private let heartbeats: HeartbeatThread
   private var log: EventLog
@@ -274,6 +274,7 @@ struct Server: ~Copyable {
       measureAt = now + Self.measureNanoseconds
       if let change = source.takeChange() { readSettingsAgain(change) }
       restrictPorts()
+      if let probe = storage.takeProbe() { inputs.append(probe) }
       openLatePort()
       followMachine()
       tellOfThisProcess()
@@ -330,6 +331,7 @@ struct Server: ~Copyable {
     }
     if node.hasLeft { supervised?.closePorts(loop) }
     if node.canServeClients { supervised?.openPorts(loop, log) }
+    supervised?.notePassingSecond(knowsLeader: node.knowsLeader)
   }
 
   private mutating func openLatePort() {

@@ -4,6 +4,7 @@ import KVDaemon
 import KVEventLoop
 import KVJournal
 import KVNode
+import KVShardMap
 import KVStorage
 
 /// The data folder of the event loop. The journal is written in the loop or in a thread; another
@@ -15,6 +16,7 @@ struct ServerStorage {
   private let orders = Mailbox<BackgroundOrder>()
   private let results = Mailbox<NodeInput>()
   private let watch: FolderWatch?
+  private var probe: DiskProbe
 
   /// Wakes the loop when there are results.
   var wakeup: Wakeup { results.wakeup }
@@ -27,7 +29,7 @@ struct ServerStorage {
     folder.closeFiles()
     let results = results
     let watch = FolderWatch(folder.path)
-    self.watch = watch
+    (self.watch, probe) = (watch, DiskProbe(folder.path))
     watch?.start { results.send(.folderLost) }
     let failed: @Sendable (StorageError) -> Void = { error in
       log.write(.error, error.description)
@@ -47,6 +49,9 @@ struct ServerStorage {
   }
 
   func space() -> DiskSpace? { folder.space() }
+
+  /// Call this once a second; `nil`: the disk is as before.
+  mutating func takeProbe() -> NodeInput? { probe.takeChange().map { .diskProbed($0.fault) } }
 
   func takeResults() -> [NodeInput] { results.takeAll() }
 
@@ -91,4 +96,8 @@ struct ServerStorage {
     orders.send(contentsOf: background)
     background = []
   }
+}
+
+extension DiskProbe.Finding {
+  var fault: ReplicaFault? { self == .works ? nil : self == .hangs ? .diskHangs : .diskFails }
 }

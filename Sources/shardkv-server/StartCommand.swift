@@ -15,11 +15,12 @@ import KVSupervisor
 /// data folder changes.
 func start(_ command: ParsedCommand) throws {
   HarmlessSignals.ignore()
+  let command = InstalledMachine.complete(command)
   var source = SettingsSource(command, ServerSettings.table)
   let given = try source.read()
   let encryption = try NodeEncryption(given)
   let path = given["data"] ?? MachineFolder.usualName
-  let found = try MachineFolder.look(at: path, adopts: command.isOn("adopt"))
+  var found = try MachineFolder.look(at: path, adopts: command.isOn("adopt"))
   let setup = try MachineSetup(command, given, found.file)
   let settings = try setup.nodeSettings(given)
   if command.isOn("test") {
@@ -43,9 +44,7 @@ func start(_ command: ParsedCommand) throws {
   log.write(.info, "\(version) supervises \(path) at \(setup.options.listen), process \(getpid())")
   for sentence in found.notes + processes.notes { log.write(.info, sentence) }
   for sentence in setup.warnings(found.file) { log.write(.warning, sentence) }
-  if let problem = ServiceManager.tell(.serving("supervising \(path)")) {
-    log.write(.warning, problem)
-  }
+  found.file.protections = given.protectionsInUse(requiresLogin: settings.access.requiresLogin)
   let supervisor = MachineSupervisor(
     setup.options, saved: found.saved, file: found.file, seed: .random(in: .min ... .max),
     now: Loop.now())
@@ -53,7 +52,8 @@ func start(_ command: ParsedCommand) throws {
     supervisor: supervisor,
     links: SupervisorLinks(
       settings, greetings: .peers, clerk: .clerk, seed: .random(in: .min ... .max)),
-    loop: loop, folder: folder, processes: processes, log: log, setup: setup, source: source,
+    loop: loop, folder: folder, probe: DiskProbe(path), processes: processes, log: log,
+    setup: setup, source: source,
     given: given, encryption: encryption)
   guard let refusal = machine.run() else { return log.write(.info, "stopped") }
   log.write(.error, refusal)

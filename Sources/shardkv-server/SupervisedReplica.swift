@@ -31,6 +31,12 @@ extension RedisSettings {
 /// What a replica does besides if `shardkv-server start` runs it: it follows the cluster's memory
 /// limit, and accepts clients at the machine's ports while it can serve them.
 struct SupervisedReplica {
+  /// Tells the supervisor that the machine's ports are open, or will not be without other machines.
+  static let settledSignal = SIGUSR2
+  /// It is sent after so many seconds without a leader, or with one.
+  private static let patience = (withoutLeader: 5, withLeader: 300)
+
+  private let supervisor = getppid()
   private let path: String
   private let identity: ReplicaIdentity
   /// Whether its own settings have a memory limit.
@@ -39,6 +45,8 @@ struct SupervisedReplica {
   private var sockets: [PortKind: ListeningSocket] = [:]
   private var failures: Set<String> = []
   private var bytes: [UInt8] = []
+  private var waited = (withoutLeader: 0, withLeader: 0)
+  private var isSettled = false
 
   /// `nil`: no supervisor runs the replica.
   init?(_ command: ParsedCommand, _ given: EffectiveSettings, _ recovery: borrowing Recovery) {
@@ -112,7 +120,25 @@ struct SupervisedReplica {
     let text = ports.map { "\($0.kind == .redis ? "redis" : "http") \($0.address)" }.joined(
       separator: " ")
     log.write(.info, "accepts the machine's clients: \(text)")
-    EventLog.put("ready \(text)\n", on: STDOUT_FILENO)
+    EventLog.announce("ready \(text)\n")
+    settle()
+  }
+
+  /// Call this once a second.
+  mutating func notePassingSecond(knowsLeader: Bool) {
+    guard !isSettled, identity.group != .none else { return }
+    waited =
+      knowsLeader ? (0, waited.withLeader + 1) : (waited.withoutLeader + 1, waited.withLeader)
+    if ports.isEmpty || !failures.isEmpty || waited.withoutLeader > Self.patience.withoutLeader
+      || waited.withLeader > Self.patience.withLeader
+    {
+      settle()
+    }
+  }
+
+  private mutating func settle() {
+    if !isSettled, supervisor == getppid() { kill(supervisor, Self.settledSignal) }
+    isSettled = true
   }
 
   /// New clients then reach the machine's other replicas.

@@ -48,6 +48,7 @@ private func manual(_ command: ParsedCommand) throws(UsageError) -> ManualPage {
 }
 
 openStandardStreams()
+keepExitCodesOfChildren()
 // A closed log or output must not end a replica, and a write beyond the file size limit must return
 // an error.
 signal(SIGPIPE, SIG_IGN)

@@ -20,7 +20,7 @@ from processes import BIN, ROOT, kill_all_in, run  # noqa: E402
 from redis_servers import Server, make_cluster  # noqa: E402
 from store import Store  # noqa: E402
 
-pytest_plugins = ["artifacts", "hosts", "redis_backends", "released", "shapes", "tls"]
+pytest_plugins = ["artifacts", "hosts", "machines", "redis_backends", "released", "shapes", "tls"]
 
 LOG_LINES = 10
 # Time limits of the short forms, with room for a machine that is three times slower. They are above

@@ -1,5 +1,5 @@
-# Makes one replica the first of its group again, and gives up the others for good. Read "Volumes are
-# lost" in docs/guides/containers.md first, which replaces SURVIVOR and FOLDER.
+# Continues the cluster from one pod, and gives up the others for good. Read "Volumes are lost" in
+# docs/guides/containers.md first, which replaces SURVIVOR.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -17,7 +17,7 @@ spec:
   containers:
     - name: recover
       image: shardkv:0.5
-      args: [recover, --data=FOLDER, --yes]
+      args: [recover, --data=/data/machine, --yes]
       envFrom:
         - configMapRef: { name: shardkv-settings }
       resources:

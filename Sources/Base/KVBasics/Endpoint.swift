@@ -50,6 +50,14 @@ extension Endpoint {
   /// Includes the byte order mark and the zero-width space, which are invisible.
   private static let fillers = Array(",;\"'\u{FEFF}\u{200B}".unicodeScalars)
 
+  /// The same as ``address(typed:)`` for a host that may lack its port.
+  package static func address(typed text: String, usualPort: Int) throws(AddressError) -> String {
+    let isBareIPv6 = !text.hasPrefix("[") && text.count { $0 == ":" } > 1
+    let hasPort = !isBareIPv6 && text.contains(":") && !text.hasSuffix("]")
+    let host = isBareIPv6 && !text.contains("/") ? "[\(text)]" : text
+    return try address(typed: hasPort ? text : "\(host):\(usualPort)")
+  }
+
   /// One address as `host:port`; `http://` before it and `/` after it are removed.
   package static func address(typed text: String) throws(AddressError) -> String {
     var address = text[...]

@@ -13,6 +13,8 @@ package struct Introduction: Hashable, Sendable {
   package var cluster: KnownCluster?
   /// Whether it is empty, and has waited in vain for a member of a cluster to greet it.
   package var mayFound: Bool = false
+  /// Whether the controllers have lately answered it.
+  package var hasControllers: Bool = false
   /// In an answer: the host from which the request came.
   package var callerHost: String = ""
 
@@ -42,6 +44,7 @@ package struct KnownCluster: Hashable, Sendable {
   package var controllers: [String]
   /// Kept until the controllers have answered, which shows that all of them exist.
   package var founding: Founding?
+  package var recoveries = Recoveries()
 
   package init(id: ClusterID, layout: ShardLayout, controllers: [String]) {
     (self.id, self.layout, self.controllers) = (id, layout, controllers)
@@ -72,6 +75,7 @@ extension Introduction: JSONCoded {
     .fields([
       "machine": machine.json, "run": run.json, "options": options.json, "cluster": cluster.json,
       "mayFound": mayFound.json, "callerHost": callerHost.json,
+      "hasControllers": hasControllers.json,
     ])
   }
 
@@ -80,6 +84,7 @@ extension Introduction: JSONCoded {
       machine: json.read("machine"), run: json.read("run"), options: json.read("options"))
     (cluster, mayFound) = try (json.read("cluster"), json.read("mayFound"))
     callerHost = try json.read("callerHost")
+    hasControllers = try json.read("hasControllers", otherwise: false)
   }
 }
 
@@ -101,7 +106,7 @@ extension KnownCluster: JSONCoded {
   package var json: JSON {
     .fields([
       "id": id.json, "layout": layout.json, "controllers": controllers.json,
-      "founding": founding.json,
+      "founding": founding.json, "recoveries": recoveries.json,
     ])
   }
 
@@ -109,6 +114,7 @@ extension KnownCluster: JSONCoded {
     try self.init(
       id: json.read("id"), layout: json.read("layout"), controllers: json.read("controllers"))
     founding = try json.read("founding")
+    recoveries = try json.read("recoveries", otherwise: Recoveries())
   }
 }
 

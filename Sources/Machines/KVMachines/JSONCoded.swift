@@ -36,6 +36,12 @@ extension JSON {
     }
   }
 
+  /// The value of a field that version 0.4 does not write.
+  func read<Value: JSONCoded>(_ name: String, otherwise usual: Value) throws(DocumentError) -> Value
+  {
+    try (read(name) as Value?) ?? usual
+  }
+
   func read(_ name: String, in range: ClosedRange<Int>) throws(DocumentError) -> Int {
     let value: Int = try read(name)
     guard range.contains(value) else { throw DocumentError("\(name): \(value) is out of range") }

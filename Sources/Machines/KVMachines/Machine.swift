@@ -9,8 +9,7 @@ package struct MachineID: RandomIdentity {
 
   /// Whether an operator means this machine: by its id, or by its address with or without the port.
   package func isNamed(_ name: String, address: String?) -> Bool {
-    let forms = address.map { [$0, $0.hostPart, $0.hostPart.filter { !"[]".contains($0) }] } ?? []
-    return (forms + [description]).contains { $0.lowercased() == name.lowercased() }
+    address?.namesHost(name) == true || description == name.lowercased()
   }
 }
 
@@ -33,6 +32,8 @@ package struct PlacedReplica: Hashable, Sendable {
   }
 
   package var id: ReplicaID { address.id }
+  /// The name under which a supervisor creates its folder.
+  package var folderName: String { (group == .none ? "controller" : "group-\(group)") + "-\(id)" }
 }
 
 /// A machine that runs `shardkv-server start`, as it describes itself.
@@ -118,6 +119,13 @@ package struct MachinePorts: Hashable, Sendable {
 extension String {
   /// Of `host:port`, what stands before the last colon.
   package var hostPart: String { lastIndex(of: ":").map { String(self[..<$0]) } ?? self }
+
+  /// Whether an operator means this `host:port`, with or without the port.
+  package func namesHost(_ name: String) -> Bool {
+    [self, hostPart, hostPart.filter { !"[]".contains($0) }].contains {
+      $0.lowercased() == name.lowercased()
+    }
+  }
 }
 
 extension GroupID {

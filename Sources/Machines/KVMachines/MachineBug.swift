@@ -40,6 +40,26 @@ package enum MachineBug: UInt8, CaseIterable, Sendable {
   case waitsForControllers
   /// Groups are created while an upgrade is not confirmed.
   case growsDuringUpgrade
+  /// A replica that is heard counts as healthy, whatever its disk does.
+  case heardIsHealthy
+  /// Replicas go to machines whose disks have no room for them.
+  case disksIgnored
+  /// A repair stays with a target that has failed, although there is another.
+  case repairWaitsForTarget
+  /// A machine that was lost gets the longer delay when a second one fails.
+  case lossIsForgotten
+  /// Every retired folder is deleted in the end.
+  case deletesAllRetired
+  /// Greetings tell nothing about recoveries.
+  case recoveriesUntold
+  /// A machine starts its replicas before members that know of a recovery can greet it.
+  case startsAtOnce
+  /// A machine runs its replicas although its address leads elsewhere.
+  case cloneRuns
+  /// A replica stays down after any error of its folder.
+  case noSecondStart
+  /// A recovered group gets no replicas before an operator has said so.
+  case recoveryUnnoticed
 
   /// For example, `no-second-move`.
   package var name: String {

@@ -21,12 +21,36 @@ package struct MachineFile: Hashable, Sendable {
   /// The replicas that have left their groups, the oldest first. They are listed even after their
   /// folders are deleted, so that none is created twice.
   package var retired: [RetiredReplica] = []
+  /// The settings with which `start` has last guarded the data; `nil`: version 0.4 has run it.
+  package var protections: [String]?
 
   package init(id: MachineID) { self.id = id }
+
+  /// Gives the machine, and the replicas that it has created, other hosts.
+  /// - Parameters:
+  ///   - hosts: the new ones by the old ones.
+  ///   - isWholeCluster: whether that also goes for the other addresses in the file.
+  package mutating func move(_ hosts: [String: String], isWholeCluster: Bool) {
+    func moved(_ old: String) -> String {
+      hosts[old.hostPart].map { $0 + old.dropFirst(old.hostPart.count) } ?? old
+    }
+    address = moved(address)
+    for place in replicas.indices where !replicas[place].isAdopted || isWholeCluster {
+      let old = replicas[place].replica.address
+      replicas[place].replica.address = ReplicaAddress(
+        id: old.id, peer: moved(old.peer), redis: moved(old.redis))
+    }
+    guard isWholeCluster, let controllers = cluster?.controllers else { return }
+    machines = machines.map(moved)
+    cluster?.controllers = controllers.map(moved)
+  }
 }
 
 /// A replica whose folder this machine has.
 package struct LocalReplica: Hashable, Sendable {
+  /// The exit code with which a replica tells its supervisor that another start would not help.
+  package static let dismissalCode: Int32 = 79
+
   package var replica: PlacedReplica
   /// The name of its folder.
   package var folder: String
@@ -47,6 +71,9 @@ package struct RetiredReplica: Hashable, Sendable {
   package var folder: String?
   /// When it was retired, in milliseconds since 1970.
   package var time: UInt64
+  /// Its group, and a membership that had this replica; `nil`: unknown, so that
+  /// nobody can tell whether the cluster has its data.
+  package var origin: KnownMembership?
 
   package init(id: ReplicaID, folder: String?, time: UInt64) {
     (self.id, self.folder, self.time) = (id, folder, time)
@@ -62,7 +89,7 @@ extension MachineFile: JSONCoded {
     .fields([
       "format": Self.format.json, "id": id.json, "address": address.json, "cluster": cluster.json,
       "settings": settings.json, "machines": machines.json, "replicas": replicas.json,
-      "retired": retired.json,
+      "retired": retired.json, "protections": protections.json,
     ])
   }
 
@@ -75,6 +102,7 @@ extension MachineFile: JSONCoded {
     (address, cluster) = try (json.read("address"), json.read("cluster"))
     (settings, machines) = try (json.read("settings"), json.read("machines"))
     (replicas, retired) = try (json.read("replicas"), json.read("retired"))
+    protections = try json.read("protections")
     // The supervisor renames and deletes these folders.
     for name in replicas.map(\.folder) + retired.compactMap(\.folder)
     where ["", ".", ".."].contains(name) || name.contains("/") {
@@ -99,9 +127,12 @@ extension LocalReplica: JSONCoded {
 }
 
 extension RetiredReplica: JSONCoded {
-  package var json: JSON { .fields(["id": id.json, "folder": folder.json, "time": time.json]) }
+  package var json: JSON {
+    .fields(["id": id.json, "folder": folder.json, "time": time.json, "origin": origin.json])
+  }
 
   package init(json: JSON) throws(DocumentError) {
     try self.init(id: json.read("id"), folder: json.read("folder"), time: json.read("time"))
+    origin = try json.read("origin")
   }
 }

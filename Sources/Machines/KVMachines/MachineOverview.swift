@@ -46,6 +46,10 @@ package struct MachineOverview: Hashable, Sendable {
     package var state: State
     /// How many data replicas fit.
     package var capacity: Int
+    /// What its data replicas may use together, in bytes; 0: unknown.
+    package var memory: Int = 0
+    /// As it was last reported.
+    package var condition = MachineCondition()
     package var replicas: [Replica] = []
 
     package init(
@@ -81,6 +85,8 @@ package struct MachineOverview: Hashable, Sendable {
   package var changes: [Change] = []
   /// Sentences about weaknesses that the planner cannot or may not remove.
   package var warnings: [String] = []
+  /// Whether each group has one copy, although machines were started for more.
+  package var lacksCopies: Bool = false
 
   package init(settings: PlannerSettings, isManaged: Bool) {
     (self.settings, self.isManaged) = (settings, isManaged)
@@ -92,6 +98,7 @@ extension MachineOverview: JSONCoded {
     .fields([
       "settings": settings.json, "managed": isManaged.json, "pauseSeconds": pauseSeconds.json,
       "machines": machines.json, "changes": changes.json, "warnings": warnings.json,
+      "lacksCopies": lacksCopies.json,
     ])
   }
 
@@ -99,6 +106,7 @@ extension MachineOverview: JSONCoded {
     try self.init(settings: json.read("settings"), isManaged: json.read("managed"))
     (pauseSeconds, machines) = try (json.read("pauseSeconds"), json.read("machines"))
     (changes, warnings) = try (json.read("changes"), json.read("warnings"))
+    lacksCopies = try json.read("lacksCopies", otherwise: false)
   }
 }
 
@@ -107,6 +115,8 @@ extension MachineOverview.Entry: JSONCoded {
     .fields([
       "id": id.json, "name": name.json, "address": address.json, "zone": zone.json,
       "state": state.json, "capacity": capacity.json, "replicas": replicas.json,
+      "memory": memory.json, "version": condition.version.json, "disk": condition.disk.json,
+      "diskFault": condition.hasDiskFault.json, "warnings": condition.warnings.json,
     ])
   }
 
@@ -114,7 +124,8 @@ extension MachineOverview.Entry: JSONCoded {
     try self.init(
       id: json.read("id"), name: json.read("name"), address: json.read("address"),
       zone: json.read("zone"), state: json.read("state"), capacity: json.read("capacity"))
-    replicas = try json.read("replicas")
+    (replicas, memory) = try (json.read("replicas"), json.read("memory", otherwise: 0))
+    condition = try MachineCondition(json: json)
   }
 }
 

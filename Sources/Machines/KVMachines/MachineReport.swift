@@ -23,6 +23,12 @@ package struct MachineReport: Hashable, Sendable {
   /// How many machines have founded the cluster, if the controllers have never answered a founder;
   /// otherwise 0.
   package var founders: Int = 0
+  package var condition = MachineCondition()
+  package var recoveries = Recoveries()
+  /// The ``RetiredReplica/origin`` of each retired folder that it still has.
+  package var keptFolders: [KnownMembership] = []
+  /// The voters that its options would give each group of a new cluster; 0: it could found none.
+  package var wantedReplicas: Int = 0
 
   package init(machine: Machine, run: UInt64) { (self.machine, self.run) = (machine, run) }
 }
@@ -39,6 +45,11 @@ package struct Assignment: Hashable, Sendable {
   package var memberships: [KnownMembership] = []
   /// Those of its groups that no longer exist.
   package var retired: [GroupIdentity] = []
+  /// Those of its retired replicas whose data the cluster has now.
+  package var dispensable: [ReplicaID] = []
+  package var recoveries = Recoveries()
+  /// The controllers that answer; `nil`: they have version 0.4.
+  package var sender: KnownMembership?
   /// Whether the cluster has no shard group yet, so that the next answer should be fetched soon.
   package var isFounding: Bool = false
 
@@ -82,7 +93,9 @@ extension MachineReport: JSONCoded {
   package var json: JSON {
     .fields([
       "machine": machine.json, "run": run.json, "failures": failures.json,
-      "settings": settings.json, "founders": founders.json,
+      "settings": settings.json, "founders": founders.json, "condition": condition.json,
+      "recoveries": recoveries.json, "keptFolders": keptFolders.json,
+      "wantedReplicas": wantedReplicas.json,
     ])
   }
 
@@ -90,6 +103,10 @@ extension MachineReport: JSONCoded {
     try self.init(machine: json.read("machine"), run: json.read("run"))
     (failures, settings) = try (json.read("failures"), json.read("settings"))
     founders = try json.read("founders")
+    condition = try json.read("condition", otherwise: MachineCondition())
+    recoveries = try json.read("recoveries", otherwise: Recoveries())
+    keptFolders = try json.read("keptFolders", otherwise: [])
+    wantedReplicas = try json.read("wantedReplicas", otherwise: 0)
     guard Endpoint(machine.address) != nil, machine.ports.base <= MachinePorts.baseMax else {
       throw DocumentError("'\(machine.address)' cannot be the address of a machine")
     }
@@ -101,7 +118,8 @@ extension Assignment: JSONCoded {
     .fields([
       "settings": settings.json, "controllers": controllers.json, "machines": machines.json,
       "newReplicas": newReplicas.json, "memberships": memberships.json, "retired": retired.json,
-      "founding": isFounding.json,
+      "founding": isFounding.json, "dispensable": dispensable.json, "recoveries": recoveries.json,
+      "sender": sender.json,
     ])
   }
 
@@ -110,6 +128,8 @@ extension Assignment: JSONCoded {
     (controllers, machines) = try (json.read("controllers"), json.read("machines"))
     (newReplicas, memberships) = try (json.read("newReplicas"), json.read("memberships"))
     (retired, isFounding) = try (json.read("retired"), json.read("founding"))
+    (dispensable, sender) = try (json.read("dispensable", otherwise: []), json.read("sender"))
+    recoveries = try json.read("recoveries", otherwise: Recoveries())
   }
 }
 

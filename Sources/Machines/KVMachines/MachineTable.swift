@@ -19,12 +19,19 @@ package struct MachineTable: Hashable, Sendable {
   package var machines: [Machine] = []
   /// The machines that an operator is removing.
   package var leaving: [MachineID] = []
+  /// The machines that were found lost, and have not been steady since.
+  package var lost: [MachineID] = []
   /// The machines that were removed and cannot return, the newest last.
   package var removed: [Machine] = []
   /// In ascending order, beginning with the controllers.
   package var groups: [ManagedGroup] = []
-  /// The groups whose folders are no longer needed, the newest last.
+  /// The groups that have ended, the newest last.
   package var retired: [GroupIdentity] = []
+  /// Those among them whose data was given up, so that their folders may be its only copies.
+  package var givenUp: [GroupIdentity] = []
+  package var recoveries = Recoveries()
+  /// Set for a while after a recovery: the machines with replicas that it has given up.
+  package var leftBehind: [MachineID]?
   /// The highest number that a group has had. None is used again, because a replica of the earlier
   /// group could register under it.
   package var lastGroup: GroupID = .none
@@ -97,7 +104,8 @@ extension MachineTable: JSONCoded {
       "settings": settings.json, "managed": isManaged.json, "founders": founders.json,
       "pausedUntil": pausedUntil.json, "machines": machines.json, "leaving": leaving.json,
       "removed": removed.json, "groups": groups.json, "retired": retired.json,
-      "lastGroup": lastGroup.json, "news": news.json,
+      "lastGroup": lastGroup.json, "news": news.json, "lost": lost.json, "givenUp": givenUp.json,
+      "recoveries": recoveries.json, "leftBehind": leftBehind.json,
     ])
   }
 
@@ -107,7 +115,9 @@ extension MachineTable: JSONCoded {
     (machines, leaving) = try (json.read("machines"), json.read("leaving"))
     (removed, groups) = try (json.read("removed"), json.read("groups"))
     (retired, lastGroup) = try (json.read("retired"), json.read("lastGroup"))
-    news = try json.read("news")
+    (news, leftBehind) = try (json.read("news"), json.read("leftBehind"))
+    (lost, givenUp) = try (json.read("lost", otherwise: []), json.read("givenUp", otherwise: []))
+    recoveries = try json.read("recoveries", otherwise: Recoveries())
   }
 }
 

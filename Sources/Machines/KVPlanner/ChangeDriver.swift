@@ -136,7 +136,29 @@ struct ChangeDriver: Sendable {
     if target.isUnsteady(for: delays.unsteadyTarget, delays, now) {
       return "its machine is not steady"
     }
+    if let fault = member?.fault, fault.isOfDisk { return fault.clause }
+    if !target.isHeard(now) && situation.observations.isComplete(now)
+      || situation.hasFailed(change.replica, on: change.machine),
+      !change.isStandby, hasOtherPlace(group, besides: change.machine, situation)
+    {
+      return "it does not run, and another machine can take the repair"
+    }
     return stalled >= delays.stalled ? "it makes no progress" : nil
+  }
+
+  /// Whether the group lacks a voter that another machine could give it now.
+  private func hasOtherPlace(
+    _ group: ManagedGroup, besides target: MachineID, _ situation: Situation
+  )
+    -> Bool
+  {
+    var layout = situation.layout
+    guard let index = layout.groups.firstIndex(where: { $0.id == group.id }),
+      let place = layout.places.firstIndex(where: { $0.id == target }),
+      !situation.bugs.contains(.repairWaitsForTarget)
+    else { return false }
+    (layout.groups[index].step, layout.places[place].isResting) = (nil, true)
+    return Planner(layout).canRepair(group.id)
   }
 
   // Groups.
@@ -166,6 +188,7 @@ struct ChangeDriver: Sendable {
       situation.table.groups.remove(at: index)
       situation.table.retired =
         (situation.table.retired + [group.identity]).suffix(MachineTable.historyMax)
+      situation.table.givenUp = situation.table.retired.filter(situation.wasGivenUp)
       situation.table.news.append("group \(group.id) \(news)")
     }
     switch (group.stage, situation.configuration.keeps(group)) {

@@ -23,6 +23,10 @@ struct Layout: Hashable, Sendable {
     var unmanaged: [GroupID] = []
     /// The groups that a replica here has left, which its supervisor is about to stop.
     var leftovers: [GroupID] = []
+    /// The groups whose data does not fit amply on its disk.
+    var diskFits: [GroupID: DiskRoom.Fit] = [:]
+    /// Whether its disk has room for the part of the data that a new group would get.
+    var fitsNewGroup: Bool = true
   }
 
   struct Replica: Hashable, Sendable {
@@ -32,7 +36,9 @@ struct Layout: Hashable, Sendable {
     var isHealthy: Bool = true
     /// Whether it has not worked for too long, whatever its machine does.
     var isLost: Bool = false
-    /// Whether its supervisor says that its process does not run.
+    /// Whether it stores entries, and only lacks room for more data.
+    var isShortOfDisk: Bool = false
+    /// Whether its process does not run, or has lost its folder.
     var isDown: Bool = false
     /// Whether it is a standby that does not have all data yet.
     var isBehind: Bool = false
@@ -92,6 +98,12 @@ struct Layout: Hashable, Sendable {
 
   func isLost(_ replica: Replica) -> Bool { replica.isLost || places[replica.place].isLost }
   func isSound(_ replica: Replica) -> Bool { replica.isHealthy && places[replica.place].isSteady }
+
+  /// Whether a majority of the group can commit a change of its members.
+  func hasMajority(_ group: Group) -> Bool {
+    2 * group.voters.count { isSound($0) || $0.isShortOfDisk && places[$0.place].isSteady }
+      > group.voters.count
+  }
 
   /// Changes the layout to what it is when the step has ended.
   mutating func apply(_ step: Step) {

@@ -18,6 +18,7 @@ package struct MachineManager: Sendable {
   private let bugs: MachineBugs
   private var observations: Observations
   private var driver = ChangeDriver()
+  private var followUp: RecoveryFollowUp
   private var balance = LeaderBalance()
   /// When the last machine has joined, in monotonic nanoseconds.
   private var joinedAt: UInt64
@@ -31,9 +32,12 @@ package struct MachineManager: Sendable {
   /// - Parameter now: monotonic nanoseconds.
   package init(now: UInt64, bugs: MachineBugs = []) {
     (self.bugs, observations, joinedAt) = (bugs, Observations(since: now), now)
+    followUp = RecoveryFollowUp(since: now)
   }
 
+  /// Controllers that were given up ignore the machines that know it.
   package mutating func hear(_ report: MachineReport, _ facts: ControllerFacts) {
+    if observations.areOvertaken(by: report) { return }
     observations.hear(
       report, isKnown: facts.table?.machine(report.machine.id) != nil, delays(facts), bugs: bugs,
       now: facts.now.monotonic)
@@ -70,6 +74,9 @@ package struct MachineManager: Sendable {
       var situation = situation(table, facts)
       if situation.registerMachines() { (joinedAt, situation.joinedAt) = (now, now) }
       if situation.areManyAbsent { manyAbsentAt = now }
+      situation.manyAbsentAt = manyAbsentAt
+      situation.table.lost = situation.lostMachines
+      followUp.advance(&situation)
       decisions.orders = driver.advance(&situation)
       situation.restsUntil = driver.restsUntil
       if observations.isComplete(now) { situation.forgetEmptyMachines() }
@@ -128,12 +135,12 @@ package struct MachineManager: Sendable {
   private func createFirstGroups(_ situation: inout Situation, _ random: inout SeededGenerator) {
     let isOverdue = situation.now >= joinedAt + situation.delays.steady
     guard situation.table.machines.count >= situation.table.founders || isOverdue,
-      let (identity, controllers) = observations.groups.first(where: { $0.value.id == .none })
+      let (identity, health) = observations.controllers
     else { return }
     situation.table.groups = [
       ManagedGroup(
         id: .none, identity: identity, stage: .member,
-        voters: controllers.health.members.filter(\.isVoter).map(\.id))
+        voters: health.members.filter(\.isVoter).map(\.id))
     ]
     for _ in 0..<PlannerSettings.groupsMax {
       let layout = situation.layout
@@ -145,7 +152,9 @@ package struct MachineManager: Sendable {
 
   /// The answer to a report that was heard; `nil`: the machine must ask again.
   package func answer(_ report: MachineReport, _ facts: ControllerFacts) -> MachineReply? {
-    guard let table = facts.table else { return nil }
+    guard let table = facts.table, observations.controllers != nil,
+      !observations.areOvertaken(by: report)
+    else { return nil }
     let situation = situation(table, facts)
     if let reason = situation.refusal(of: report) { return .dismissal(reason) }
     guard table.machine(report.machine.id) != nil,

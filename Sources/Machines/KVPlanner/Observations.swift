@@ -91,13 +91,26 @@ struct Observations: Sendable {
     for member in health.members {
       var presence = groups[identity]?.members[member.id] ?? Presence(since: now)
       let position = before?.health.member(member.id)?.position ?? member.position
-      // A replica that gets all data again is in doubt until it has them.
-      if member.isHealthy || before?.health.term == health.term && position != member.position {
+      // A replica that gets all data again is behind or in doubt until it has them.
+      let isAdvancing = before?.health.term == health.term && position != member.position
+      if member.isHealthy || isAdvancing && member.fault?.isOfDisk == false {
         presence.hear(delays, now: now)
       }
       heard.members[member.id] = presence
     }
     groups[identity] = heard
+  }
+
+  /// The controllers whose leader this is.
+  var controllers: (identity: GroupIdentity, health: GroupHealth)? {
+    groups.first { $0.value.id == .none }.map { ($0.key, $0.value.health) }
+  }
+
+  /// Whether a machine knows that these controllers were given up.
+  func areOvertaken(by report: MachineReport) -> Bool {
+    controllers.map {
+      report.recoveries.hasGivenUp(.none, $0.identity, membership: $0.health.membership)
+    } ?? false
   }
 
   /// `nil`: the group does not report now.

@@ -3,7 +3,7 @@ import KVMachines
 import KVShardMap
 
 /// Finds the next step for a layout. It only counts replicas: all have the same memory limit, and
-/// measured sizes would make them wander.
+/// measured sizes would make them wander. Sizes only rule out targets.
 struct Planner {
   typealias Step = Layout.Step
 
@@ -20,7 +20,7 @@ struct Planner {
 
     /// Voters that are lost or missing.
     var lost = 0
-    /// Voters on machines that are being removed.
+    /// Voters on machines that are being removed, or have more than their capacity.
     var leaving = 0
     /// Voters that share a zone with another of their group.
     var sharedZones = 0
@@ -40,7 +40,7 @@ struct Planner {
   private struct Move {
     var cost: Cost
     /// Among equal costs, a standby is best because it needs no copy, and the machine on which the
-    /// replica has failed is worst.
+    /// replica has failed is worse. Tight disks, and sources that still store, come last.
     var rank: Int
     var group: GroupID
     var source: Layout.Replica?
@@ -60,6 +60,8 @@ struct Planner {
   /// For each machine: its data replicas that vote or will, and the replicas on their way to it.
   private var used: [Int]
   private var incoming: [Int]
+  /// For each machine, the data replicas that are being moved away.
+  private var outgoing: [Int]
   /// For each machine, the positions of the groups that have a learner there that will not vote.
   private var standbys: [[Int]]
 
@@ -67,12 +69,16 @@ struct Planner {
     self.layout = layout
     used = layout.places.map { place in place.unmanaged.count { $0 != .none } }
     incoming = used.map { _ in 0 }
+    outgoing = incoming
     standbys = used.map { _ in [] }
     for (index, group) in layout.groups.enumerated() {
       var (voters, learners) = (group.voters.map(\.place), group.standbys.map(\.place))
       switch group.step {
-      case .addVoter(_, let place, _):
+      case .addVoter(_, let place, let old):
         incoming[place] += 1
+        if group.id != .none, let source = group.voters.first(where: { $0.id == old })?.place {
+          outgoing[source] += 1
+        }
         learners.removeAll { $0 == place }
         if !voters.contains(place), !layout.bugs.contains(.changesNotCounted) {
           voters.append(place)
@@ -156,7 +162,7 @@ struct Planner {
   private func possibleMoves(toResting resting: Bool = false) -> [Move] {
     var moves: [Move] = []
     for group in layout.groups where group.isChangeable {
-      guard 2 * group.voters.count(where: layout.isSound) > group.voters.count else { continue }
+      guard layout.hasMajority(group) else { continue }
       let missing: [Layout.Replica?] = group.voters.count < group.size ? [nil] : []
       for source in missing + group.voters.map({ Optional($0) }) {
         let isRepair = source.map(layout.isLost) ?? true
@@ -172,6 +178,11 @@ struct Planner {
       }
     }
     return moves
+  }
+
+  /// Whether a lost or missing voter of this group can get a place now.
+  func canRepair(_ group: GroupID) -> Bool {
+    possibleMoves().contains { $0.group == group && $0.hasRoom && $0.cost.lost < 0 }
   }
 
   /// A machine on which a change has failed is better than none.
@@ -199,7 +210,10 @@ struct Planner {
     }
     var cost = Cost()
     cost.lost = source.map(layout.isLost) ?? true ? -1 : 0
-    cost.leaving = source.map { layout.places[$0.place].isLeaving } == true ? -1 : 0
+    cost.leaving = source.map { mustLeave($0.place, group.id) } == true ? -1 : 0
+    let isShort = source?.isShortOfDisk == true
+    let fit = machine.diskFits[group.id] ?? .ample
+    guard fit == .ample || fit == .tight && cost.lost < 0 && !isShort else { return nil }
     if !layout.bugs.contains(.zonesIgnored) {
       cost.sharedZones = (source.map { isAlone(on: $0.place) } ?? 0) - isAlone(on: target)
     }
@@ -212,10 +226,17 @@ struct Planner {
     let hasRoom =
       !needsRoom
       || room(on: target) > 0 && standbyInTheWay(on: target, of: group.id)?.isChangeable != false
+    let rank = (standby != nil ? 0 : isInPlace ? 2 : 1) + (fit == .tight ? 3 : isShort ? 6 : 0)
     return Move(
-      cost: cost, rank: standby != nil ? 0 : isInPlace ? 2 : 1, group: group.id, source: source,
+      cost: cost, rank: rank, group: group.id, source: source,
       target: target, needsRoom: needsRoom, hasRoom: hasRoom,
       isStandby: isSecondVoter && standby == nil)
+  }
+
+  /// A machine can restart with less memory or fewer cores than its replicas need.
+  private func mustLeave(_ place: Int, _ group: GroupID) -> Bool {
+    let machine = layout.places[place]
+    return machine.isLeaving || group != .none && used[place] - outgoing[place] > machine.capacity
   }
 
   /// Two voters stop when either fails. So a single one first gets two standbys, and these vote
@@ -282,7 +303,8 @@ struct Planner {
 
   /// How many shard groups there should be.
   var wantedGroups: Int {
-    let capacities = layout.places.filter { $0.isSteady && !$0.isLeaving }.map(\.capacity)
+    let capacities = layout.places.filter { $0.isSteady && !$0.isLeaving && $0.fitsNewGroup }.map(
+      \.capacity)
     var automatic = layout.settings.automaticGroups(capacities)
     if layout.bugs.contains(.noSpareRoom) { automatic = layout.settings.groupsThatFit(capacities) }
     guard layout.settings.scalesGroups, layout.mayGrow else { return layout.settings.groups }
@@ -302,7 +324,9 @@ struct Planner {
       isConfirmed || layout.bugs.contains(.growsDuringUpgrade),
       !layout.places.indices.contains(where: { layout.places[$0].isLeaving && used[$0] > 0 })
     else { return nil }
-    let open = layout.places.indices.filter { accepts($0, level: layout.level) }
+    let open = layout.places.indices.filter {
+      accepts($0, level: layout.level) && layout.places[$0].fitsNewGroup
+    }
     var chosen: [Int] = []
     func crowding(_ place: Int) -> (Int, Int) {
       let zone = layout.places[place].zone
@@ -331,7 +355,7 @@ struct Planner {
     for group in layout.groups where group.isChangeable {
       for standby in group.standbys
       where layout.isLost(standby) || layout.places[standby.place].isLeaving
-        || used[standby.place] > 0 && !group.isGrowing
+        || (used[standby.place] > 0 || room(on: standby.place) <= 0) && !group.isGrowing
       {
         return .removeLearner(group.id, from: standby.place)
       }
@@ -344,6 +368,7 @@ struct Planner {
     guard let group = groups.min(by: { $0.standbys.count < $1.standbys.count }) else { return nil }
     return layout.places.indices.first {
       used[$0] == 0 && standbys[$0].isEmpty && room(on: $0) > 0 && accepts($0, level: group.level)
+        && layout.places[$0].diskFits[group.id] == nil
     }.map { .addStandby(group.id, on: $0) }
   }
 }

@@ -219,7 +219,7 @@ extension Situation {
     )
   }
 
-  private mutating func manage() throws(CommandRefusal) {
+  mutating func manage() throws(CommandRefusal) {
     guard !table.machines.isEmpty else {
       throw CommandRefusal("no machine has reported: run 'shardkv-server start --adopt' on each")
     }
@@ -232,14 +232,8 @@ extension Situation {
         throw CommandRefusal(
           "group \(id) does not report its members: it needs a leader, and a confirmed upgrade")
       }
-      let known = table.groups.first { $0.identity == identity }
-      guard known?.change == nil else { continue }
-      let voters = health.members.filter(\.isVoter).map(\.id)
-      var group = ManagedGroup(id: id, identity: identity, stage: .member, voters: voters)
-      group.standbys = health.members.filter { !$0.isVoter }.map(\.id)
-      (group.size, group.membership) = (max(known?.size ?? 0, voters.count), health.membership)
-      table.groups.removeAll { $0.id == id }
-      table.groups.insert(group, at: table.groups.count { $0.id < id })
+      guard table.groups.first(where: { $0.identity == identity })?.change == nil else { continue }
+      table.takeOver(id, identity, health)
     }
     table.settings.groups = max(1, table.groupCount)
     if !table.isManaged {

@@ -21,7 +21,14 @@ extension Situation {
     let (steps, end) = layout.forecast()
     overview.changes =
       underWay(layout) + absences(layout) + upcoming(steps, layout, end) + blocked(layout, end)
-    overview.warnings += sharedZones(end)
+    overview.warnings += sharedZones(end) + overloaded(end)
+    if let machine = machineForMoreCopies {
+      overview.lacksCopies = true
+      overview.warnings.append(
+        "This cluster keeps one copy of its data, but \(machine.name) was started for more. Run "
+          + "'shardkv-cli machines set replicas 3' when three machines have joined, or give it "
+          + "--replicas 1.")
+    }
     return overview
   }
 
@@ -34,6 +41,8 @@ extension Situation {
     var entry = MachineOverview.Entry(
       id: machine.id, name: machine.name, address: machine.address, zone: machine.zone,
       state: state, capacity: place.capacity)
+    entry.memory = machine.memory
+    entry.condition = observations.machines[machine.id]?.report.condition ?? entry.condition
     let failures = observations.report(of: machine.id, now)?.failures ?? []
     entry.replicas = machine.replicas.sorted { $0.group < $1.group }.compactMap { replica in
       let group = table.groups.first { $0.identity == replica.identity }
@@ -54,10 +63,11 @@ extension Situation {
         } else {
           .unknown
         }
-      let silence = member?.isHealthy == false ? "its leader does not hear it" : nil
+      // The changes show how far a learner has come.
+      let fault = member?.isVoter == false && member?.fault == .behind ? nil : member?.fault
       return MachineOverview.Replica(
         group: replica.group, address: replica.address.peer, role: role,
-        problem: failures.first { $0.replica == replica.id }?.reason ?? silence)
+        problem: failures.first { $0.replica == replica.id }?.reason ?? fault?.clause)
     }
     return entry
   }
@@ -94,9 +104,9 @@ extension Situation {
       let wait =
         if health == nil {
           "the group to have a leader"
-        } else if let member, !member.isHealthy {
+        } else if member?.fault == .silent {
           "the new replica to start"
-        } else if let member, member.percent < 100 {
+        } else if let member, member.percent < 100 || !member.isHealthy {
           "the new replica to get the data"
         } else {
           "the group to commit its new members"
@@ -223,7 +233,11 @@ extension Situation {
     let staying = members.filter { !layout.isLost($0) && !layout.places[$0.place].isLeaving }
     let taken = Set(staying.map { table.machines[$0.place].zone } + [""])
     let zones = Set(table.machines.map(\.zone)).subtracting(taken).sorted()
-    return "room: add \(neededMachine)" + (zones.first.map { " in zone \($0)" } ?? "")
+    let lacksDisk = layout.places.contains { $0.isSteady && $0.diskFits[group.id] != nil }
+    let bytes = table.groups.first { $0.id == group.id }.flatMap { observations.group($0, now) }
+      .map { 3 * $0.health.diskBytes + (300 << 20) }
+    let disk = bytes.flatMap { lacksDisk ? " and \(sized($0)) of free disk" : nil } ?? ""
+    return "room: add \(neededMachine)\(disk)" + (zones.first.map { " in zone \($0)" } ?? "")
   }
 
   // Warnings.
@@ -251,6 +265,22 @@ extension Situation {
         "The replicas of \($0.inWords) are not repaired, because one runs without "
           + "'shardkv-server start'."
       }
+  }
+
+  /// A machine whose options ask for several copies, in a cluster that was founded with one.
+  private var machineForMoreCopies: Machine? {
+    guard table.settings.replicas == 1 else { return nil }
+    return table.machines.first { observations.report(of: $0.id, now)?.wantedReplicas ?? 0 > 1 }
+  }
+
+  /// The machines that have become too small for their replicas, if these have no other place.
+  private func overloaded(_ end: Layout) -> [String] {
+    end.places.indices.compactMap { place in
+      let count = end.groups.count { $0.id != .none && $0.voters.contains { $0.place == place } }
+      guard count > end.places[place].capacity, !end.places[place].isLost else { return nil }
+      return "Machine \(table.machines[place].name) has too little memory or too few cores for its "
+        + "replicas. Enlarge it, or add \(neededMachine)."
+    }
   }
 
   private func sharedZones(_ end: Layout) -> [String] {

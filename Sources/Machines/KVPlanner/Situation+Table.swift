@@ -148,12 +148,22 @@ extension Situation {
   func assignment(for report: MachineReport) -> Assignment {
     var assignment = Assignment(settings: table.settings)
     // With learners, one of which may be the only controller a moment later.
-    let controllers = observations.groups.values.first { $0.id == .none }?.health.members ?? []
-    assignment.controllers = controllers.map(\.address.peer).sorted()
+    assignment.controllers = (observations.controllers?.health.members ?? []).map(\.address.peer)
+      .sorted()
+    assignment.sender = observations.controllers.map {
+      KnownMembership(identity: $0.identity, number: $0.health.membership, replicas: [])
+    }
+    assignment.recoveries = table.recoveries
+    assignment.dispensable = report.keptFolders.filter(hasData).flatMap(\.replicas)
     assignment.machines = table.machines.map(\.address)
     assignment.isFounding = table.isManaged && configuration.number == .zero
     for identity in report.machine.replicas.map(\.identity) {
-      if table.retired.contains(identity) { assignment.retired.append(identity) }
+      // A supervisor of version 0.4 would delete the folder.
+      if table.retired.contains(identity),
+        !wasGivenUp(identity) || !report.condition.version.isEmpty
+      {
+        assignment.retired.append(identity)
+      }
       guard let health = observations.group(identity, now)?.health else { continue }
       assignment.memberships.append(
         KnownMembership(
@@ -164,6 +174,23 @@ extension Situation {
       if let new = newReplica(replica) { assignment.newReplicas.append(new) }
     }
     return assignment
+  }
+
+  func wasGivenUp(_ group: GroupIdentity) -> Bool {
+    table.givenUp.contains(group) || configuration.givenUp.contains(group)
+  }
+
+  /// Whether the cluster has all that a group had at this membership: it has passed its shards on,
+  /// or works and was not recovered since.
+  private func hasData(of origin: KnownMembership) -> Bool {
+    if wasGivenUp(origin.identity) { return false }
+    if table.retired.contains(origin.identity) {
+      return !table.recoveries.hasGivenUp(origin)
+    }
+    guard let health = observations.group(origin.identity, now)?.health else { return false }
+    return health.membership > origin.number
+      && GroupRecord.recoveries(before: health.membership)
+        == GroupRecord.recoveries(before: origin.number)
   }
 
   /// `nil`: the replica is not to be created now.

@@ -68,9 +68,30 @@ struct Situation {
   /// Whether so many machines are absent that they will probably return together.
   var areManyAbsent: Bool {
     let (members, all) = (Set(table.groups.flatMap(\.voters)), table.machines)
-    let absent = all.count { !isSteady($0.id) && $0.replicas.contains { members.contains($0.id) } }
+    let absent = all.count { machine in
+      !isSteady(machine.id) && !wasFoundLost(machine.id)
+        && machine.replicas.contains { members.contains($0.id) }
+    }
     return absent > 1 && 3 * absent >= absent + all.count { isSteady($0.id) }
       && !bugs.contains(.noLongerDelay)
+  }
+
+  /// Such a machine stays lost, whatever happens to others or to this leader.
+  private func wasFoundLost(_ machine: MachineID) -> Bool {
+    table.lost.contains(machine) && !isSteady(machine) && !bugs.contains(.lossIsForgotten)
+  }
+
+  /// The machines that have not been steady for their whole delay.
+  var lostMachines: [MachineID] {
+    let areManyAbsent = areManyAbsent
+    return table.machines.map(\.id).filter { isOverdue($0, areManyAbsent: areManyAbsent) }
+  }
+
+  private func isOverdue(_ machine: MachineID, areManyAbsent: Bool) -> Bool {
+    let presence = observations.presence(of: machine)
+    return wasFoundLost(machine)
+      || presence.isUnsteady(
+        for: lossDelay(of: presence, areManyAbsent: areManyAbsent), delays, now)
   }
 
   /// For how long an absent machine must not have been steady to be lost. When the first of many
@@ -122,7 +143,6 @@ struct Situation {
 
   private func place(_ machine: Machine, areManyAbsent: Bool) -> Layout.Place {
     let presence = observations.presence(of: machine.id)
-    let lossDelay = lossDelay(of: presence, areManyAbsent: areManyAbsent)
     var place = Layout.Place(
       id: machine.id, zone: table.machines.firstIndex { $0.zone == machine.zone } ?? 0,
       capacity: machine.capacity(replicaMemory: table.settings.replicaMemory), level: machine.level)
@@ -130,9 +150,20 @@ struct Situation {
     place.isSteady = table.founders > 0 ? place.isHeard : presence.isSteady(delays, now)
     place.isLeaving = table.leaving.contains(machine.id)
     place.isLost =
-      presence.isUnsteady(for: place.isLeaving ? 0 : lossDelay, delays, now)
-      || isSuperseded(machine)
+      place.isLeaving && !presence.isSteady(delays, now) || isSuperseded(machine)
+      || isOverdue(machine.id, areManyAbsent: areManyAbsent)
     place.isResting = now < restsUntil[machine.id] ?? 0
+    guard table.founders == 0, !bugs.contains(.disksIgnored) else { return place }
+    let room = DiskRoom(of: machine, self)
+    var allBytes = 0
+    for group in table.groups {
+      let bytes = observations.group(group.identity, now)?.health.diskBytes ?? 0
+      allBytes += group.id == .none ? 0 : bytes
+      if case let fit = room.fit(of: group.id, bytes: bytes), fit != .ample {
+        place.diskFits[group.id] = fit
+      }
+    }
+    place.fitsNewGroup = room.fit(of: nil, bytes: allBytes / (table.groupCount + 1)) == .ample
     return place
   }
 
@@ -150,8 +181,9 @@ struct Situation {
         !replica.isHealthy && isSteady(machine)
         && heard?.members[id]?.isUnsteady(for: delays.lost, delays, now) == true
       replica.isBehind = group.standbys.contains(id) && heard?.health.member(id)?.percent != 100
-      replica.isDown =
-        observations.report(of: machine, now)?.failures.contains { $0.replica == id } ?? false
+      let fault = heard?.health.member(id)?.fault
+      replica.isShortOfDisk = fault == .diskLow
+      replica.isDown = fault == .folderLost || hasFailed(id, on: machine)
       return replica
     }
     var placed = Layout.Group(
@@ -168,6 +200,11 @@ struct Situation {
           : .addVoter(group.id, on: place, replacing: change.replaces)
     }
     return placed
+  }
+
+  /// Whether a supervisor says that a replica does not run.
+  func hasFailed(_ replica: ReplicaID, on machine: MachineID) -> Bool {
+    observations.report(of: machine, now)?.failures.contains { $0.replica == replica } ?? false
   }
 
   /// A step of this layout in words.

@@ -17,11 +17,15 @@ struct Children: Sendable {
     var state: State
     /// Why it has last ended.
     var problem: String?
+    /// How often in a row it has ended because of its folder or its settings.
+    var refusals = 0
     /// Its last activity, and how many times in a row that has stayed the same.
     var activity: (value: UInt64, repeats: Int) = (0, 0)
   }
 
   private static let restartPause = second
+  /// The pause doubles up to this while the folder or the settings stay wrong.
+  private static let restartPauseMax = 16 * second
   /// A replica stops within 7 s. Docker and systemd wait for 10 s.
   private static let stopTime = 8 * second
   /// A process that has run for so long no longer counts as failing.
@@ -30,7 +34,10 @@ struct Children: Sendable {
   /// Checks count instead of time, which also passes while the whole machine is suspended.
   private static let idleChecksMax = 30
 
+  private let bugs: MachineBugs
   private var children: [ReplicaID: Child] = [:]
+
+  init(bugs: MachineBugs) { self.bugs = bugs }
 
   /// The replicas that have a process.
   var alive: [PlacedReplica] {
@@ -70,7 +77,8 @@ struct Children: Sendable {
         continue
       }
       children[local.replica.id] = Child(
-        replica: local.replica, state: .running(since: now), problem: known?.problem)
+        replica: local.replica, state: .running(since: now), problem: known?.problem,
+        refusals: known?.refusals ?? 0)
       actions.append(.start(local))
     }
     return actions
@@ -94,8 +102,12 @@ struct Children: Sendable {
       children[id] = nil
       return nil
     }
-    let (problem, staysDown) = Self.problem(code: code)
-    children[id]?.state = staysDown ? .failed : .waiting(until: now + Self.restartPause)
+    let (problem, remedy) = Self.problem(code: code)
+    let staysDown = remedy == .person || remedy == .time && bugs.contains(.noSecondStart)
+    let pause = min(
+      Self.restartPause << (remedy == .time ? child.refusals : 0), Self.restartPauseMax)
+    children[id]?.state = staysDown ? .failed : .waiting(until: now + pause)
+    children[id]?.refusals = remedy == .time ? min(child.refusals + 1, 8) : 0
     children[id]?.problem = problem
     guard staysDown || problem != child.problem || now >= since + Self.provenTime else {
       return nil
@@ -106,20 +118,37 @@ struct Children: Sendable {
         + (staysDown ? "SIGHUP starts it again" : "It is started again"))
   }
 
-  private static func problem(code: Int32?) -> (String, staysDown: Bool) {
-    guard let code else { return ("a signal has ended it", false) }
+  /// What it takes for a replica to run again.
+  private enum Remedy {
+    case restart
+    /// Storage may come back, and files may be corrected.
+    case time
+    case person
+  }
+
+  private static func problem(code: Int32?) -> (String, Remedy) {
+    guard let code else { return ("a signal has ended it", .restart) }
+    if code == LocalReplica.dismissalCode { return ("its group cannot use its folder", .person) }
     return switch ExitCode(rawValue: code) {
-    case .damagedData: ("its data is damaged (exit code \(code))", true)
-    case .usage, .configuration: ("its folder or its settings are wrong (exit code \(code))", true)
-    case .temporary: ("a port is in use, or an address is missing (exit code \(code))", false)
-    case .inputOutput: ("its disk has failed (exit code \(code))", false)
-    default: ("it has ended with exit code \(code)", false)
+    case .damagedData: ("its data is damaged (exit code \(code))", .person)
+    case .usage, .configuration: ("its folder or its settings are wrong (exit code \(code))", .time)
+    case .temporary: ("a port is in use, or an address is missing (exit code \(code))", .restart)
+    case .inputOutput: ("its disk has failed (exit code \(code))", .restart)
+    default: ("it has ended with exit code \(code)", .restart)
+    }
+  }
+
+  /// Ends the pauses of the replicas that wait for their next start.
+  mutating func endPauses() {
+    for id in children.keys.sorted() {
+      if case .waiting = children[id]?.state { children[id]?.state = .waiting(until: 0) }
     }
   }
 
   /// Passes SIGHUP on, and gives failed replicas another chance with the new settings.
   mutating func reload() -> [SupervisorAction] {
-    children.keys.sorted().compactMap { id in
+    endPauses()
+    return children.keys.sorted().compactMap { id in
       if case .failed = children[id]?.state { children[id]?.state = .waiting(until: 0) }
       return if case .running = children[id]?.state { .signal(id, .reload) } else { nil }
     }

@@ -60,6 +60,11 @@ struct ClusterSearch: Sendable {
       || answers.count + problems.count == options.founding.join.count
   }
 
+  /// Whether a listed machine does not run yet, so that nothing will happen soon.
+  func awaitsOthers(_ now: UInt64) -> Bool {
+    now >= startedAt + Self.joinDelay && fresh(now).count < options.founding.join.count
+  }
+
   /// The address at which others reach this machine; `nil`: it is not known yet.
   func ownAddress(run: UInt64, now: UInt64) -> String? {
     if !options.machine.address.isEmpty { return options.machine.address }
@@ -93,6 +98,14 @@ struct ClusterSearch: Sendable {
       if let wanted = options.cluster, wanted != cluster.id {
         return .refuse("\(address) belongs to cluster \(cluster.id), but --cluster-id is \(wanted)")
       }
+    }
+    if let alone = heard.first(where: {
+      $0.from.cluster != nil && Endpoint($0.from.machine.address)?.isLoopback == true
+        && Endpoint($0.address)?.isLoopback == false
+    }) {
+      return .wait(
+        "\(alone.address), which is a store of its own on loopback, to be started with --advertise "
+          + "or with an empty folder")
     }
     if let cluster = members.first?.1 ?? caller {
       let isKnown = hasAskedAll(now) && !own.machine.address.isEmpty

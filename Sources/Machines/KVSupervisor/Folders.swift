@@ -3,8 +3,8 @@ import KVMachines
 import KVPorts
 import KVShardMap
 
-/// Which folders a machine creates, sets aside and deletes. Silence deletes nothing: only a
-/// committed membership or the end of a group does.
+/// Which folders a machine creates, sets aside and deletes. Silence deletes nothing, and a folder
+/// goes only while the controllers say that the cluster has its data.
 struct Folders: Sendable {
   /// How long the folder of a retired replica is kept, in milliseconds.
   private static let keptMilliseconds: UInt64 = 86_400_000
@@ -16,6 +16,8 @@ struct Folders: Sendable {
   /// The replicas to create, and why that has failed.
   private var wanted: [NewReplica] = []
   private(set) var failures: [MachineReport.Failure] = []
+  /// See ``Assignment/dispensable``.
+  private var dispensable: [ReplicaID] = []
   /// The retired replicas whose folders this process has renamed.
   private var setAside: Set<ReplicaID> = []
 
@@ -28,7 +30,7 @@ struct Folders: Sendable {
   mutating func follow(_ assignment: Assignment, in file: inout MachineFile, wall: UInt64)
     -> [LogEvent]
   {
-    wanted = assignment.newReplicas
+    (wanted, dispensable) = (assignment.newReplicas, assignment.dispensable)
     failures.removeAll { failure in !wanted.contains { $0.replica.id == failure.replica } }
     var events: [LogEvent] = []
     for local in file.replicas {
@@ -42,14 +44,7 @@ struct Folders: Sendable {
         }
         file.replicas[place].membership = known.number
       } else if hasEnded || known.map({ isLater($0, local) }) == true {
-        let retired = RetiredReplica(id: replica.id, folder: local.folder, time: wall)
-        file.replicas.removeAll { $0 == local }
-        file.retired.append(retired)
-        events.append(
-          LogEvent(
-            .info,
-            "the replica of \(replica.group.inWords) is no longer a member; its folder is kept "
-              + "for a day as \(retired.keptFolder)", audit: .administration))
+        events.append(retire(local, in: &file, because: "is no longer a member", wall: wall))
       }
     }
     if file.retired.count > Self.retiredMax,
@@ -58,6 +53,42 @@ struct Folders: Sendable {
       file.retired.remove(at: oldest)
     }
     return events
+  }
+
+  /// Retires the replicas that a recovery has given up.
+  /// - Returns: lines for the log.
+  func follow(_ recoveries: Recoveries, in file: inout MachineFile, wall: UInt64) -> [LogEvent] {
+    file.replicas.filter { local in
+      local.membership.map {
+        recoveries.hasGivenUp(local.replica.group, local.replica.identity, membership: $0)
+      } ?? false
+    }.map { retire($0, in: &file, because: "was given up in a recovery", wall: wall) }
+  }
+
+  private func retire(
+    _ local: LocalReplica, in file: inout MachineFile, because reason: String, wall: UInt64
+  ) -> LogEvent {
+    let replica = local.replica
+    var retired = RetiredReplica(id: replica.id, folder: local.folder, time: wall)
+    retired.origin = KnownMembership(
+      identity: replica.identity, number: local.membership ?? 0, replicas: [replica.id])
+    file.replicas.removeAll { $0 == local }
+    file.retired.append(retired)
+    return LogEvent(
+      .info,
+      "the replica of \(replica.group.inWords) \(reason); its folder is kept as "
+        + "\(retired.keptFolder), for a day if the cluster has its data", audit: .administration)
+  }
+
+  /// The clause about folders that only an operator deletes; `nil`: there are none.
+  func warning(about file: MachineFile, wall: UInt64) -> String? {
+    let names = file.retired.filter {
+      $0.folder != nil && wall >= $0.time + 60_000 && !dispensable.contains($0.id)
+    }.map(\.keptFolder)
+    guard !names.isEmpty else { return nil }
+    return
+      "\(names.joined(separator: ", ")) in its data folder may have data that the cluster lacks. "
+      + "Delete what you no longer need"
   }
 
   private func isLater(_ membership: KnownMembership, _ local: LocalReplica) -> Bool {
@@ -77,8 +108,9 @@ struct Folders: Sendable {
   /// - Parameters:
   ///   - saved: the durable version of `file`.
   ///   - alive: the replicas that have a process.
+  ///   - isFresh: whether the last assignment has just arrived.
   mutating func nextActions(
-    _ file: MachineFile, saved: MachineFile?, alive: [ReplicaID], wall: UInt64
+    _ file: MachineFile, saved: MachineFile?, alive: [ReplicaID], isFresh: Bool, wall: UInt64
   ) -> [SupervisorAction] {
     var actions: [SupervisorAction] = []
     for retired in file.retired
@@ -86,7 +118,9 @@ struct Folders: Sendable {
       && saved?.retired.contains(retired) == true
     {
       if setAside.insert(retired.id).inserted { actions.append(.setAside(retired)) }
-      if isDiskShort || wall >= retired.time + Self.keptMilliseconds {
+      if isDiskShort || wall >= retired.time + Self.keptMilliseconds,
+        isFresh && dispensable.contains(retired.id) || bugs.contains(.deletesAllRetired)
+      {
         // One at a time, since that may free enough.
         isDiskShort = false
         actions.append(.delete(retired))
@@ -96,9 +130,7 @@ struct Folders: Sendable {
     // A replica that is created again would have forgotten its votes.
     let known = file.replicas.map(\.replica.id) + file.retired.map(\.id)
     for new in wanted where !known.contains(new.replica.id) {
-      let group = new.replica.group
-      let name = (group == .none ? "controller" : "group-\(group)") + "-\(new.replica.id)"
-      actions.append(.create(new, folder: name, cluster))
+      actions.append(.create(new, folder: new.replica.folderName, cluster))
     }
     wanted = []
     return actions

@@ -12,8 +12,6 @@ package struct MachineSupervisor: Sendable {
   private static let pause = second
   /// While the first write waits for the next step.
   private static let shortPause = second / 10
-  /// How long replicas wait for the check that the folder is no copy of a machine that runs.
-  private static let copyCheckTime = 3 * second / 2
   /// After so long without an answer, the controllers may have moved.
   private static let silenceMax = 5 * second
 
@@ -28,7 +26,9 @@ package struct MachineSupervisor: Sendable {
   /// The cluster that an empty machine has asked to join. It is not saved before that is granted.
   private var candidate: KnownCluster?
   private var folders: Folders
-  private var children = Children()
+  private var children: Children
+  private var startCheck: StartCheck
+  private var condition = MachineCondition()
   private var actions: [SupervisorAction] = []
 
   // Monotonic nanoseconds.
@@ -40,8 +40,6 @@ package struct MachineSupervisor: Sendable {
   private var answeredAt: UInt64?
   private var isFounding = true
 
-  /// Where the machine was before this start, until it is clear that no original runs there.
-  private var formerAddress: String?
   /// What other members have named while the known controllers were silent.
   private var otherControllers: [String] = []
   /// Set when the supervisor is to end, with the reason unless it was told to.
@@ -61,9 +59,9 @@ package struct MachineSupervisor: Sendable {
     random = SeededGenerator(seed: seed)
     run = now.wall << 16 | random.next() >> 48
     (search, folders) = (ClusterSearch(options, now: now.monotonic), Folders(bugs: options.bugs))
-    startedAt = now.monotonic
+    (startedAt, children) = (now.monotonic, Children(bugs: options.bugs))
+    startCheck = StartCheck(options, saved: saved, now: now.monotonic)
     if file.cluster != nil, file.address.isEmpty { self.file.address = options.machine.address }
-    if file.cluster != nil, saved?.address.isEmpty == false { formerAddress = saved?.address }
   }
 
   /// The cluster that the machine belongs to or wants to join, with all controllers to try.
@@ -78,8 +76,29 @@ package struct MachineSupervisor: Sendable {
   /// The addresses of other supervisors that this one knows.
   package var machines: [String] { Set(options.founding.join + file.machines).sorted() }
 
-  /// What an empty machine waits for; `nil`: it is a member.
-  package var obstacle: String? { saved?.cluster == nil ? wait.text : nil }
+  /// Why the machine takes no part in a cluster, as a sentence; `nil`: it does.
+  package var obstacle: String? {
+    if saved?.cluster == nil { return "this machine has no cluster yet. It waits for \(wait.text)" }
+    return startCheck.lacksAddress ? Self.advice(for: file.address) : nil
+  }
+
+  private static func advice(for address: String) -> String {
+    "this machine does not reach itself at \(address). If its address has changed, give the new "
+      + "one with --advertise; if that of most machines has, use 'shardkv-server move'. If its "
+      + "folder is a copy, empty it"
+  }
+
+  /// Whether a data replica is likely to open the machine's ports without anybody's help.
+  package var expectsClients: Bool {
+    if startCheck.lacksAddress { return false }
+    let failed = children.failures(now: now.monotonic).map(\.replica)
+    let own = file.replicas.map(\.replica).filter { $0.group != .none }
+    guard own.isEmpty else { return own.contains { !failed.contains($0.id) } }
+    return isFounding && now.monotonic < startedAt + 30 * second
+      && (cluster != nil || !search.awaitsOthers(now.monotonic))
+  }
+
+  package var retired: [RetiredReplica] { file.retired }
 
   /// The settings of the cluster as they were last saved.
   package var settings: PlannerSettings? { saved?.settings }
@@ -92,7 +111,9 @@ package struct MachineSupervisor: Sendable {
     min(nextGreeting, mayReport ? nextReport : now.monotonic + Self.shortPause)
   }
 
-  private var mayReport: Bool { cluster != nil && formerAddress == nil && !machine.address.isEmpty }
+  private var mayReport: Bool {
+    cluster != nil && startCheck.hasAddress && !machine.address.isEmpty
+  }
 
   private var machine: Machine {
     var machine = options.machine
@@ -104,9 +125,13 @@ package struct MachineSupervisor: Sendable {
   package var introduction: Introduction {
     var introduction = Introduction(machine: machine, run: run, options: options.founding)
     introduction.cluster = saved?.cluster
+    // A disk that refuses writes must not keep a recovery secret.
+    if let known = file.cluster?.recoveries { introduction.cluster?.recoveries = known }
     if saved?.cluster != nil, let known = cluster?.controllers {
       introduction.cluster?.controllers = known.filter { !otherControllers.contains($0) }
     }
+    if options.bugs.contains(.recoveriesUntold) { introduction.cluster?.recoveries = Recoveries() }
+    introduction.hasControllers = answeredAt.map { now.monotonic < $0 + Self.silenceMax } ?? false
     introduction.mayFound =
       cluster == nil && !machine.address.isEmpty && search.mayFound(now.monotonic) && ending == nil
     return introduction
@@ -127,10 +152,10 @@ package struct MachineSupervisor: Sendable {
     case .answered(let address, let other):
       hear(other, at: address)
       search.take(other, from: address, now: now.monotonic)
-      if address == formerAddress { endCopyCheck(finding: other) }
+      act(on: startCheck.take(other, from: address, own: introduction))
     case .unreachable(let address, let reason, let isDenied):
       search.take(problem: reason, of: address, isDenied: isDenied)
-      if address == formerAddress { endCopyCheck(finding: nil) }
+      act(on: startCheck.take(silenceOf: address))
     case .reported(.assignment(let assignment)): follow(assignment)
     case .reported(.dismissal(let reason)): ending = ending ?? .some(reason)
     case .reported(.plan): break
@@ -154,7 +179,9 @@ package struct MachineSupervisor: Sendable {
       if let place = file.retired.firstIndex(where: { $0.id == replica }) {
         file.retired[place].folder = nil
       }
-    case .diskIsShort(let isShort): folders.isDiskShort = isShort
+    case .measured(let new):
+      (condition, folders.isDiskShort) = (new, new.disk.map { $0.free < $0.total / 4 } ?? false)
+    case .settingsChanged: children.endPauses()
     case .reload: actions += children.reload()
     case .stop: ending = ending ?? .some(nil)
     }
@@ -167,7 +194,13 @@ package struct MachineSupervisor: Sendable {
     }
     guard let own = cluster, let theirs = other.cluster else { return }
     if theirs.id == own.id {
-      if isCutOff {
+      if theirs.recoveries.hasLaterControllers(than: own.recoveries) {
+        (otherControllers, answeredAt) = ([], nil)
+        file.cluster?.controllers = theirs.controllers
+        candidate?.controllers = theirs.controllers
+      }
+      learn(theirs.recoveries)
+      if isCutOff, !own.recoveries.hasLaterControllers(than: theirs.recoveries) {
         let new = theirs.controllers.filter { !otherControllers.contains($0) }
         otherControllers = (otherControllers + new).suffix(16)
       }
@@ -176,19 +209,21 @@ package struct MachineSupervisor: Sendable {
     }
   }
 
-  /// - Parameter other: who has answered at the former address.
-  private mutating func endCopyCheck(finding other: Introduction?) {
-    guard let address = formerAddress.take() else { return }
-    if let other, other.machine.id == file.id, other.run != run { return refuse(copyOf: address) }
-    let given = options.machine.address
-    if !given.isEmpty, given != file.address {
-      file.move(to: given)
-      log(.info, "this machine has moved from \(address) to \(given)", .administration)
-    } else if other?.run != run {
-      log(
-        .warning,
-        "this machine does not reach itself at \(address). If its address has changed, give the "
-          + "new one with --advertise")
+  private mutating func learn(_ recoveries: Recoveries) {
+    file.cluster?.recoveries.add(recoveries)
+    candidate?.recoveries.add(recoveries)
+    guard let known = file.cluster?.recoveries else { return }
+    actions += folders.follow(known, in: &file, wall: now.wall).map { .log($0) }
+  }
+
+  private mutating func act(on finding: StartCheck.Finding?) {
+    switch finding {
+    case .original(let address): refuse(copyOf: address)
+    case .moved(let old):
+      file.move([old.hostPart: options.machine.address.hostPart], isWholeCluster: false)
+      log(.info, "this machine has moved from \(old) to \(file.address)", .administration)
+    case .unreached(let address): log(.warning, Self.advice(for: address))
+    case nil: break
     }
   }
 
@@ -202,6 +237,13 @@ package struct MachineSupervisor: Sendable {
 
   private mutating func follow(_ assignment: Assignment) {
     guard var cluster = file.cluster ?? candidate else { return }
+    // An answer of controllers that were given up may be late.
+    if let sender = assignment.sender,
+      cluster.recoveries.hasGivenUp(.none, sender.identity, membership: sender.number)
+    {
+      return
+    }
+    startCheck.noteAssignment()
     if file.cluster == nil {
       log(.info, "has joined cluster \(cluster.id) as machine \(file.id)", .administration)
     } else if isCutOff {
@@ -213,6 +255,7 @@ package struct MachineSupervisor: Sendable {
     (file.cluster, file.settings, file.machines) = (
       cluster, assignment.settings, assignment.machines
     )
+    learn(assignment.recoveries)
     actions += folders.follow(assignment, in: &file, wall: now.wall).map { .log($0) }
   }
 
@@ -221,16 +264,14 @@ package struct MachineSupervisor: Sendable {
   /// Call this after inputs, and at ``nextDeadline``.
   package mutating func turn(_ now: Moment) -> [SupervisorAction] {
     self.now = now
-    if formerAddress != nil, now.monotonic >= startedAt + Self.copyCheckTime {
-      endCopyCheck(finding: nil)
-    }
+    act(on: startCheck.advance(now: now.monotonic))
     if ending == nil, cluster == nil { findCluster() }
     actions += children.reconcile(with: wantedReplicas, now: now.monotonic)
     if let refusal = ending {
       (nextGreeting, nextReport) = (now.monotonic + Self.shortPause, .max)
       if children.alive.isEmpty { actions.append(.exit(refusal: refusal)) }
     } else {
-      if formerAddress == nil { keepFolders() }
+      if startCheck.hasAddress { keepFolders() }
       if now.monotonic >= nextGreeting { greet() }
       if now.monotonic >= nextReport, mayReport { report() }
     }
@@ -260,7 +301,8 @@ package struct MachineSupervisor: Sendable {
       folders.want(controller)
     }
     actions += folders.nextActions(
-      file, saved: saved, alive: children.alive.map(\.id), wall: now.wall)
+      file, saved: saved, alive: children.alive.map(\.id),
+      isFresh: answeredAt == now.monotonic, wall: now.wall)
     guard file != saved, now.monotonic >= nextSave else { return }
     nextSave = now.monotonic + Self.pause
     actions.append(.save(file))
@@ -268,7 +310,7 @@ package struct MachineSupervisor: Sendable {
 
   /// Of a replica that has failed and the one that replaces it in place, only the new one runs.
   private var wantedReplicas: [LocalReplica] {
-    guard ending == nil, formerAddress == nil, let saved,
+    guard ending == nil, startCheck.mayStart, let saved,
       answeredAt != nil || saved.cluster?.founding != nil
         || !options.bugs.contains(.waitsForControllers)
     else { return [] }
@@ -295,8 +337,13 @@ package struct MachineSupervisor: Sendable {
 
   private mutating func greet() {
     nextGreeting = now.monotonic + (cluster == nil ? 2 * pause : Self.pause)
-    let addresses =
-      (isCutOff ? machines : options.founding.join) + (formerAddress.map { [$0] } ?? [])
+    var addresses = options.founding.join + (startCheck.address.map { [$0] } ?? [])
+    if isCutOff || !startCheck.mayStart {
+      addresses += machines
+    } else if !file.machines.isEmpty {
+      // Any of them may know of a recovery, or need to.
+      addresses.append(file.machines[Int(now.monotonic / Self.pause % UInt64(file.machines.count))])
+    }
     actions += Set(addresses).sorted().map { .greet($0) }
   }
 
@@ -311,6 +358,11 @@ package struct MachineSupervisor: Sendable {
     (report.settings, report.founders) = (
       file.settings, file.cluster?.founding?.founders.count ?? 0
     )
+    (report.condition, report.recoveries) = (condition, cluster?.recoveries ?? Recoveries())
+    report.condition.warnings += [folders.warning(about: file, wall: now.wall)].compactMap { $0 }
+    report.keptFolders = file.retired.filter { $0.folder != nil }.compactMap(\.origin)
+    let founding = options.founding
+    if founding.join.count >= founding.replicas { report.wantedReplicas = founding.replicas }
     actions.append(.report(report))
   }
 
@@ -339,19 +391,4 @@ package struct MachineSupervisor: Sendable {
   }
 
   private mutating func log(_ event: LogEvent?) { if let event { actions.append(.log(event)) } }
-}
-
-extension MachineFile {
-  /// Gives the machine, and the replicas that it has created, another host.
-  fileprivate mutating func move(to new: String) {
-    func moved(_ old: String) -> String {
-      old.isEmpty ? "" : new.hostPart + old.dropFirst(old.hostPart.count)
-    }
-    address = new
-    for place in replicas.indices where !replicas[place].isAdopted {
-      let old = replicas[place].replica.address
-      replicas[place].replica.address = ReplicaAddress(
-        id: old.id, peer: moved(old.peer), redis: moved(old.redis))
-    }
-  }
 }

@@ -40,8 +40,10 @@ package enum SupervisorInput: Sendable {
   case examined(ReplicaID, activity: UInt64)
   /// The folder of a retired replica is gone.
   case deleted(ReplicaID)
-  /// Whether the disk is so full that the folders of retired replicas should go.
-  case diskIsShort(Bool)
+  /// Once a second: the version, the disk, and the warnings about settings and files.
+  case measured(MachineCondition)
+  /// The settings were read again, and are valid.
+  case settingsChanged
   /// SIGHUP.
   case reload
   /// SIGTERM or SIGINT.

@@ -94,10 +94,10 @@ struct SupervisorPort: Sendable {
     guard hello.replica == nil, hello.target.isEmpty else {
       return close(connection, "this is the port of a supervisor, not that of a replica")
     }
-    guard let cluster = isSupervisor ? .ofSupervisors : supervisor.introduction.cluster?.id else {
-      return close(
-        connection, "this machine has no cluster yet. It waits for \(supervisor.obstacle ?? "it")")
+    if !isSupervisor, let obstacle = supervisor.obstacle {
+      return close(connection, Reason(obstacle))
     }
+    let cluster = isSupervisor ? .ofSupervisors : supervisor.cluster?.id ?? .ofSupervisors
     callers[connection]?.isSupervisor = isSupervisor
     callers[connection]?.decoder.limits = .conversation
     callers[connection]?.closeAt = now.monotonic + Self.idleTime

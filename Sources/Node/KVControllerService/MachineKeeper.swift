@@ -34,7 +34,7 @@ struct MachineKeeper: Sendable {
   private var isActive: Bool { level.managesMachines && (table != nil || version == 0) }
 
   private func facts(_ machine: ControllerMachine) -> ControllerFacts {
-    ControllerFacts(table: table, configuration: machine.current, level: level, now: now)
+    ControllerFacts(table: table, configuration: machine.configuration(nil), level: level, now: now)
   }
 
   /// Call this whenever the state may have changed.

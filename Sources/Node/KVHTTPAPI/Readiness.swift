@@ -14,9 +14,9 @@ extension ReplicaState.Room {
   }
 }
 
-/// Whether a node serves reads now. A full disk or memory does not matter: reads still work, and
-/// deletes that make room. Often all nodes of a group are full at the same time, and a load
-/// balancer would then send clients to none of them.
+/// Whether a node serves reads now. A nearly full disk or memory does not matter: reads still work,
+/// and deletes that make room. Often all nodes of a group are full at the same time, and a
+/// load balancer would then send clients to none of them.
 struct Readiness: Sendable {
   /// The checks by name, with their problems; `nil`: the check has passed.
   let checks: [(name: String, problem: String?)]
@@ -37,6 +37,10 @@ struct Readiness: Sendable {
       status.group == .none && status.notices.contains { $0.kind == "controllers" }
     let missing: String? =
       lacksConfigurations ? "the controllers lack the configurations of the groups" : nil
+    let fault = status.faults[status.replica]
+    // A follower that stores nothing gets no further, but a leader still serves reads.
+    let isDiskBad =
+      fault == .diskHangs || fault == .diskFails || fault == .diskFull && status.role != .leader
     checks = [
       (
         "running",
@@ -55,12 +59,15 @@ struct Readiness: Sendable {
         status.disk?.isFolderLost == true && status.role != .leader
           ? "its data folder is gone, and another replica leads" : nil
       ),
+      ("disk", isDiskBad ? fault?.clause : nil),
       ("leader", replica.leader == nil ? "its group has no known leader" : nil),
       (
         "log",
         lag > lagMax
           ? "far behind: \(lag) committed entries are not applied"
-          : replica.isCaughtUp ? missing : "it has not caught up with its group since its start"
+          : !replica.isCaughtUp
+            ? "it has not caught up with its group since its start"
+            : fault == .behind ? fault?.clause : missing
       ),
       ("load", replica.isOverloaded ? "too many requests are in progress" : nil),
     ]

@@ -71,8 +71,7 @@ extension GroupFinding {
     {
       let places = record.replicas.map(\.peer).joined(separator: ", ")
       self = .superseded(
-        "group \(group) was recovered without this replica, and now consists of \(places). Delete "
-          + "this folder, and create one for a new replica with 'shardkv-server init --join'")
+        "group \(group) was recovered without this replica, and now consists of \(places)")
     } else if !theirs.givenUp.contains(identity.groupIdentity) {
       return nil
     } else if own == .zero {

@@ -2,6 +2,7 @@ import KVBasics
 import KVJournal
 import KVPorts
 import KVServices
+import KVShardMap
 import KVWire
 
 /// The free space on disk and in memory.
@@ -29,6 +30,15 @@ struct DiskCapacity: Sendable {
   private(set) var isLost = false
   /// On a leader: whether fewer than a quorum of the group have enough space, as far as known.
   var isGroupShort = false
+
+  /// What the latest test of the disk has found; `nil`: it takes writes.
+  var probe: ReplicaFault?
+
+  /// What is wrong with the disk; `nil`: nothing.
+  var fault: ReplicaFault? {
+    if isLost { return .folderLost }
+    return probe ?? (level == .out ? .diskFull : level == .low ? .diskLow : nil)
+  }
 
   /// Growth is refused while fewer bytes than this are free.
   func reserve(_ settings: NodeSettings) -> UInt64 {

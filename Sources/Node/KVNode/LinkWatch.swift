@@ -1,12 +1,13 @@
 import KVBasics
 import KVRaftMessages
+import KVShardMap
 import KVWire
 
 /// When this replica has last heard from each other member. Followers send each other nothing
 /// else, so a cut between them would otherwise only show when their leader has failed. Times are
 /// monotonic nanoseconds.
 struct LinkWatch: Sendable {
-  /// The time between two ``WireMessage/alive(hears:_:)``.
+  /// The time between two ``WireMessage/alive(hears:_:faults:overhead:)``.
   private static let pause = 1_000 * nanosecondsPerMillisecond
 
   /// For how long a message shows that a link works.
@@ -20,6 +21,8 @@ struct LinkWatch: Sendable {
   private var heardAt: [ReplicaID: UInt64] = [:]
   /// Whom each member has said that it hears, and when.
   private var reports: [ReplicaID: (hears: [ReplicaID], wish: LeaderWish, at: UInt64)] = [:]
+  /// The faults that each member has named at that time.
+  private var faults: [ReplicaID: ReplicaFaults] = [:]
   private var better: (replica: ReplicaID, since: UInt64)?
   private var nextHandover: UInt64 = 0
   /// When to send the next ones.
@@ -29,6 +32,7 @@ struct LinkWatch: Sendable {
   mutating func follow(_ replicas: [ReplicaID], now: UInt64) {
     heardAt = Dictionary(uniqueKeysWithValues: replicas.map { ($0, heardAt[$0] ?? now) })
     reports = reports.filter { replicas.contains($0.key) }
+    faults = faults.filter { replicas.contains($0.key) }
     deadline = replicas.isEmpty ? .max : min(deadline, now)
   }
 
@@ -36,11 +40,22 @@ struct LinkWatch: Sendable {
     if heardAt[replica] != nil { heardAt[replica] = now }
   }
 
-  /// Takes a member's ``WireMessage/alive(hears:_:)``.
+  /// Takes a member's ``WireMessage/alive(hears:_:faults:overhead:)``.
   mutating func take(_ hears: [ReplicaID], _ wish: LeaderWish, from replica: ReplicaID, now: UInt64)
   {
     guard heardAt[replica] != nil else { return }
     (heardAt[replica], reports[replica]) = (now, (hears, wish, now))
+  }
+
+  /// Takes the faults of the same message.
+  mutating func take(_ named: ReplicaFaults, from replica: ReplicaID) {
+    if heardAt[replica] != nil { faults[replica] = named }
+  }
+
+  /// The fault of a replica, as `witness` has lately told it.
+  func fault(of replica: ReplicaID, toldBy witness: ReplicaID, now: UInt64) -> ReplicaFault? {
+    guard let report = reports[witness], now < report.at + Self.recentTime else { return nil }
+    return faults[witness]?[replica]
   }
 
   /// Whether a member has said that the leader should stay.

@@ -3,6 +3,7 @@ import KVJournal
 import KVMigration
 import KVPorts
 import KVServices
+import KVShardMap
 import KVWire
 
 // What a replica accepts when its disk or memory is nearly full. Growth is refused when clients ask
@@ -34,6 +35,14 @@ extension Node {
           + "acknowledges nothing more. Do not stop it before the data is safe: if its group has "
           + "other replicas, replace this one; otherwise run 'shardkv-cli backup --available'"))
     noteCapacity(after: before)
+  }
+
+  /// An idle replica would otherwise notice a bad disk only when its group needs it.
+  mutating func diskWasProbed(_ fault: ReplicaFault?) {
+    capacity.disk.probe = fault
+    effects.events.append(
+      fault.map { LogEvent(.warning, "this replica does not count as healthy: \($0.clause)") }
+        ?? LogEvent(.info, "the disk takes writes again"))
   }
 
   /// The journal's reserve may be used up between two measurements.

@@ -13,9 +13,10 @@ extension Node {
     if raft.isRemoved { return }
     let heard = linkWatch.heardLately(now: now.monotonic)
     if !heard.isEmpty { candidacy.noteContact(now: now.monotonic) }
-    let wish = candidacy.wish(
-      in: raft.term, isFit: hasRoom && !succession.isDraining, now: now.monotonic)
-    let alive = WireMessage.alive(hears: heard, wish)
+    let isFit = hasRoom && capacity.disk.fault == nil && !succession.isDraining
+    let wish = candidacy.wish(in: raft.term, isFit: isFit, now: now.monotonic)
+    let alive = WireMessage.alive(
+      hears: heard, wish, faults: faults, overhead: capacity.memory.bytesBesidesData)
     for connection in peers.connectionsTakingAlive { outbox.send(alive, on: connection) }
     if heard.count + 1 < roster.members.count {
       for peer in linkWatch.report(now: now.monotonic) where peer.isSilent {
@@ -69,10 +70,10 @@ extension Node {
 
   /// Adds what this node knows about its links.
   func reportLinks(to status: inout NodeStatus) {
-    status.peers = linkWatch.report(now: now.monotonic)
+    (status.peers, status.faults) = (linkWatch.report(now: now.monotonic), faults)
     (status.detours, status.unreachable) = (clerk.detours, clerk.unreachable(now: now.monotonic))
     guard settings.bugs.contains(.silenceUnreported) else { return }
-    status.peers = []
+    (status.peers, status.faults) = ([], [:])
     for place in status.followers.indices { status.followers[place].silentMilliseconds = 0 }
   }
 }

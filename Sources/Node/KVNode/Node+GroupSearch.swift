@@ -7,7 +7,16 @@ import KVShardMap
 extension Node {
   /// Whether this replica cannot count on being found by its group.
   private var isOutside: Bool {
-    raft.leader == nil || !raft.membership.isVoter(identity.replica)
+    raft.leader == nil || !raft.membership.isVoter(identity.replica) || hasPredecessor
+  }
+
+  /// Whether the replica that this one is to replace is still a member. That remains to be done if
+  /// an operator has promoted this one.
+  private var hasPredecessor: Bool {
+    identity.isJoiner
+      && roster.members.contains {
+        $0.address.peer == settings.places?.own && $0.address.id != identity.replica
+      }
   }
 
   /// Whether a dismissed replica can start again under another id: it may do this by itself, and
@@ -55,14 +64,14 @@ extension Node {
     }
     // Its addition may have been cut off the log together with other entries of a former leader.
     let isNew = identity.isJoiner && !raft.membership.isVoter(own)
-    guard isNew || report.isLearner(own) else {
+    guard isNew || report.isLearner(own) || report.isVoter(own) && hasPredecessor else {
       // An older leader may not know of a member that was added later.
       guard !report.includes(own), report.leader.isMembershipSettled,
         report.leader.membershipIndex > raft.membershipIndex
       else { return tell(nil) }
       return leave(
         because: "replica \(own) is no longer a member of group \(identity.group): this folder is "
-          + "old. Delete it, and create one for a new replica with 'shardkv-server init --join'")
+          + "old. \(settings.replacementAdvice)")
     }
     let replacement = SelfReplacement(
       roster.ownAddress, at: places.own, silenceMin: places.silenceMin)

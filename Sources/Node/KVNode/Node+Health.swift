@@ -13,6 +13,9 @@ extension Node {
       && raft.commitIndex.rawValue <= applied.rawValue + settings.raft.promotionLagMax
   }
 
+  /// Whether its group has a leader, as far as this replica knows.
+  package var knowsLeader: Bool { raft.leader != nil }
+
   /// Whether the replica stops, or was removed from its group.
   package var hasLeft: Bool { succession.isDraining || raft.isRemoved }
 
@@ -28,8 +31,28 @@ extension Node {
     health.keepsLeader =
       linkWatch.isLeaderKept || progress.contains { $0.sections != nil && isHeard($0) }
     (health.configuration, health.dataBytes) = (service.configurationNumber, usage.dataBytes)
+    health.snapshotBytes = Int(clamping: snapshotBytes)
     health.isMigrating = usage.shards.contains { $0.status != .settled }
     return health
+  }
+
+  /// This replica's own fault, and on a leader those of the others.
+  var faults: ReplicaFaults {
+    var faults = ReplicaFaults()
+    for follower in raft.progress { faults[follower.id] = fault(of: follower) }
+    let own = identity.replica
+    let told = raft.leader.flatMap { linkWatch.fault(of: own, toldBy: $0, now: now.monotonic) }
+    faults[own] = capacity.disk.fault ?? (told == .behind ? told : nil)
+    return faults
+  }
+
+  private func fault(of follower: FollowerProgress) -> ReplicaFault? {
+    let told = linkWatch.fault(of: follower.id, toldBy: follower.id, now: now.monotonic)
+    if let told, told.isOfDisk { return told }
+    // On a slow link, one message of a copy can take longer than a silence may.
+    guard isHeard(follower) else { return follower.isCopying ? .behind : .silent }
+    if follower.isInDoubt { return .doubt }
+    return follower.isBehind || follower.sections != nil ? .behind : nil
   }
 
   private func isHeard(_ follower: FollowerProgress) -> Bool {
@@ -43,8 +66,8 @@ extension Node {
     var member = GroupHealth.Member(
       ReplicaAddress(id: address.id, peer: address.peer),
       isVoter: raft.membership.isVoter(address.id))
+    member.fault = follower.map(fault) ?? capacity.disk.fault
     guard let follower else { return member }
-    member.isHealthy = isHeard(follower) && !follower.isInDoubt
     member.percent = percent(of: follower)
     member.position = follower.match.rawValue &+ UInt64(follower.sections ?? 0)
     member.mayLead =

@@ -99,7 +99,9 @@ extension Node {
       counters.messagesReceived += 1
       heard(report, from: caller.from)
     case (.peer, .dismissal(let reason)): leave(because: reason)
-    case (.peer(let caller), .alive(let heard, let wish)):
+    case (.peer(let caller), .alive(let heard, let wish, let faults, let overhead)):
+      if raft.role == .leader { capacity.memory.noteFollower(overhead) }
+      linkWatch.take(faults, from: caller.from)
       takeAlive(from: caller, hearing: heard, wish)
     case (.claimant, .raft), (.claimant, .state), (.claimant, .alive): break
     case (_, .goodbye(let reason)):

@@ -52,10 +52,13 @@ extension Node {
   private func dismissal(
     of replica: ReplicaID, _ found: Incarnation, _ known: Incarnation
   ) -> String {
-    "replica \(replica) of group \(identity.group) has folder \(found), but the group knows it "
+    let advice =
+      "Create a folder for a new id with 'shardkv-server init --join', run it, and then "
+      + "'shardkv-cli group replace \(identity.group) \(replica) NEW=HOST:PORT'"
+    return
+      "replica \(replica) of group \(identity.group) has folder \(found), but the group knows it "
       + "with folder \(known). A replica that lost its folder has forgotten its votes, and cannot "
-      + "return under its old id. Create a folder for a new id with 'shardkv-server init --join', "
-      + "run it, and then 'shardkv-cli group replace \(identity.group) \(replica) NEW=HOST:PORT'"
+      + "return under its old id. \(settings.isSupervised ? settings.replacementAdvice : advice)"
   }
 
   /// Closes connections of replicas whose hello named another folder than the membership now does.

@@ -103,8 +103,8 @@ extension Node {
     let place = roster.member(replica)?.address.peer ?? "?"
     let reason =
       "replica \(replica) of group \(identity.group) runs at \(place), but this folder claims to "
-      + "be the same replica at \(claim.hello.address). A copy cannot run next to the original: "
-      + "create a folder for a new replica with 'shardkv-server init --join'"
+      + "be the same replica at \(claim.hello.address). A copy cannot run next to the original. "
+      + settings.replacementAdvice
     roster.claims[replica] = nil
     outbox.send(.dismissal(reason: reason), on: claim.connection)
     effects.events.append(LogEvent(.warning, reason))

@@ -22,7 +22,7 @@ extension Node {
       doubt: raft.trust.cause,
       level: level, knownLevel: settings.level)
     status.isOfCopy = raft.trust.report.isOfCopy
-    status.copied = copied
+    (status.copied, status.isSupervised) = (copied, settings.isSupervised)
     status.version = settings.redis.program.version
     status.commit = measures.program.commit
     status.recovered = roster.survivor.map {

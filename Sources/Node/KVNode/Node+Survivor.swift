@@ -27,7 +27,7 @@ extension Node {
     for finding in service.takeFindings() {
       switch finding {
       case .warning(let text): effects.events.append(LogEvent(.warning, text))
-      case .superseded(let reason): leave(because: reason)
+      case .superseded(let reason): leave(because: "\(reason). \(settings.replacementAdvice)")
       case .dissolved(let reason): dissolve(because: reason)
       case .createdAgain(let reason): if provesLeadership() { dissolve(because: reason) }
       }
@@ -75,8 +75,7 @@ extension Node {
     guard let theirs, let ours = knownRecoveries, theirs > ours else { return false }
     leave(
       because:
-        "group \(identity.group) was recovered without this replica: delete this folder, and "
-        + "create one for a new replica with 'shardkv-server init --join'")
+        "group \(identity.group) was recovered without this replica. \(settings.replacementAdvice)")
     return true
   }
 
@@ -84,8 +83,8 @@ extension Node {
   /// or does not say.
   func problem(of replica: ReplicaID, _ theirs: UInt64?) -> String? {
     guard let theirs, let ours = knownRecoveries, theirs < ours else { return nil }
-    return "group \(identity.group) was recovered without replica \(replica): delete its folder, "
-      + "and create one for a new replica with 'shardkv-server init --join'"
+    return "group \(identity.group) was recovered without replica \(replica). "
+      + settings.replacementAdvice
   }
 
   /// Why a caller can never be in this group again: it was given up, and knows this replica by its
@@ -97,7 +96,6 @@ extension Node {
     else { return nil }
     return
       "group \(identity.group) was recovered without replica \(caller.from), and continued after "
-      + "entry \(survivor.last): delete its folder, and create one for a new replica with "
-      + "'shardkv-server init --join'"
+      + "entry \(survivor.last). \(settings.replacementAdvice)"
   }
 }

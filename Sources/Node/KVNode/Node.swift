@@ -101,6 +101,7 @@ package struct Node: Sendable {
       case .diskSpace(let space): measured(space)
       case .memorySpace(let space): measured(space)
       case .folderLost: folderIsLost()
+      case .diskProbed(let fault): diskWasProbed(fault)
       case .background(let result): backgroundDone(result)
       case .scripts(let results): tell(.scriptsFinished(results))
       case .wasBusy(let duration): wasBusy(since: lastTurn, for: duration)
@@ -216,7 +217,7 @@ package struct Node: Sendable {
 
   @inline(__always)
   private var appliesMore: Bool {
-    applying.bytes < settings.appliedBytesMax
+    applying.bytes < settings.appliedBytesMax && !endsApplying
       && applying.commands < settings.appliedCommandsMax && !holdsEntries
   }
 

@@ -7,6 +7,7 @@ import KVRaftMessages
 import KVRedisCommands
 import KVScripts
 import KVServices
+import KVShardMap
 import KVWire
 
 /// An event for a node since its last turn.
@@ -23,6 +24,8 @@ package enum NodeInput: Sendable {
   /// The data folder was deleted, or its path leads to another one. The node wants nothing more of
   /// the folder after this.
   case folderLost
+  /// Whether the disk hangs or refuses writes, after each change; `nil`: it works again.
+  case diskProbed(ReplicaFault?)
   /// The result of one of ``NodeEffects/background``.
   indirect case background(BackgroundResult)
   /// The results of one of ``NodeEffects/scripts``.

@@ -73,8 +73,10 @@ package struct CopyCheck: Sendable {
     else { return .current }
     if record.replicas.contains(where: { $0.id == own.replica }) { return .changed }
     let places = record.replicas.map(\.peer).joined(separator: ", ")
+    let advice =
+      ". Delete the folder, and create one for a new replica with 'shardkv-server init --join'"
     return .replaced(
-      "this folder is an old copy: group \(own.group) now consists of \(places). Delete the "
-        + "folder, and create one for a new replica with 'shardkv-server init --join'")
+      "this folder is an old copy: group \(own.group) now consists of \(places)"
+        + (own.isSupervised ? "" : advice))
   }
 }

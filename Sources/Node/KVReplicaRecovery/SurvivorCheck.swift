@@ -34,6 +34,8 @@ package struct SurvivorCheck {
   private var group: GroupID { recovery.identity.group }
   private var party: String { group == .none ? "the controllers" : "group \(group)" }
 
+  package var isOnlyReplica: Bool { membership.everyone == [own] }
+
   /// Why this folder cannot be used for a recovery, whatever the others say; `nil`: it can.
   package var problem: String? {
     if recovery.discarded != nil {
@@ -42,7 +44,7 @@ package struct SurvivorCheck {
     if recovery.last == .zero {
       return "it has no data of \(party) yet: recover the replica that has the most data"
     }
-    if membership.everyone == [own] {
+    if isOnlyReplica {
       let before = recovery.survivor.map { " since entry \($0.last)" } ?? ""
       return "this replica is the only one of \(party)\(before), so no recovery is needed: start it"
     }

@@ -29,6 +29,7 @@ extension NodeStatus {
   package var toleratedFailures: Int {
     var tolerance = FaultTolerance(self)
     tolerance.working.subtract(unheard)
+    tolerance.exclude(faults)
     tolerance.cuts = peers.flatMap { peer in peer.misses.map { [peer.replica, $0] } }
     return max(0, tolerance.hostFailures)
   }

@@ -16,6 +16,12 @@ package struct NodeSettings: Sendable {
   package var places: GroupPlaces?
   /// Whether `shardkv-server start` runs this replica.
   package var isSupervised = false
+  /// What to do about a folder that its group cannot use any more, as a sentence without its end.
+  package var replacementAdvice: String {
+    isSupervised
+      ? "The controllers create a new replica if the group needs one: see 'shardkv-cli machines'"
+      : "Delete the folder, and create one for a new replica with 'shardkv-server init --join'"
+  }
   /// Whether a group may continue from copies of its folders although no controller confirms that
   /// its replicas are still the same.
   package var acceptsCopies = false

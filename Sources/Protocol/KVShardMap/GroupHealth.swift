@@ -5,8 +5,8 @@ package struct GroupHealth: Hashable, Sendable {
   package struct Member: Hashable, Sendable {
     package var address: ReplicaAddress
     package var isVoter: Bool
-    /// Whether it answers the leader, and is not in doubt.
-    package var isHealthy: Bool = true
+    /// `nil`: it stores what the leader sends, and has nearly all of it.
+    package var fault: ReplicaFault?
     /// Whether it is a voter that has run without trouble for long enough to get the leadership.
     package var mayLead: Bool = false
     /// About how much of the group's data it has, from 0 to 100.
@@ -19,6 +19,7 @@ package struct GroupHealth: Hashable, Sendable {
     }
 
     package var id: ReplicaID { address.id }
+    package var isHealthy: Bool { fault == nil }
   }
 
   package var leader: ReplicaID
@@ -34,6 +35,8 @@ package struct GroupHealth: Hashable, Sendable {
   package var isMigrating: Bool = false
   /// About how many bytes of memory its keys and values take.
   package var dataBytes: Int = 0
+  /// About how many bytes a snapshot of its state has; `nil`: its version does not tell.
+  package var snapshotBytes: Int?
 
   package init(leader: ReplicaID, term: UInt64, membership: UInt64, members: [Member]) {
     (self.leader, self.term, self.membership, self.members) = (leader, term, membership, members)

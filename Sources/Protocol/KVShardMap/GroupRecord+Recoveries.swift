@@ -13,5 +13,8 @@ extension GroupRecord {
 
   /// How often the group was recovered, as far as known. Data that the group had at a lower number
   /// may be lost.
-  package var recoveries: UInt64 { membershipIndex / Self.perRecovery }
+  package var recoveries: UInt64 { Self.recoveries(before: membershipIndex) }
+
+  /// How often a group was recovered before the membership with this number.
+  package static func recoveries(before number: UInt64) -> UInt64 { number / perRecovery }
 }

@@ -1,5 +1,6 @@
 import KVBasics
 import KVRaftMessages
+import KVShardMap
 
 /// How many failures a group survives. A host fails with all its replicas, and the voters that are
 /// left must all reach each other: if only one of them reaches a majority, its log may be too short
@@ -21,6 +22,27 @@ package struct FaultTolerance: Sendable {
     electorates = [status.voters, status.outgoing].filter { !$0.isEmpty }.map { Set($0) }
     addresses = Dictionary(status.replicas.map { ($0.id, $0.peer) }) { first, _ in first }
     working = Set(status.voters + status.outgoing)
+  }
+
+  /// For these members, of which those with a fault do not work.
+  package init(_ members: [GroupHealth.Member]) {
+    let voters = members.filter(\.isVoter)
+    electorates = [Set(voters.map(\.id))]
+    addresses = Dictionary(voters.map { ($0.id, $0.address.peer) }) { first, _ in first }
+    working = Set(voters.filter(\.isHealthy).map(\.id))
+  }
+
+  /// Takes out the voters that run, but would not store the next entry in time.
+  package mutating func exclude(_ faults: ReplicaFaults) {
+    // A silent one may only be cut off from its leader.
+    working.subtract(faults.filter { $0.value != .silent && $0.value != .diskLow }.keys)
+  }
+
+  /// Whether the group goes on when these replicas stop.
+  package func survives(stopOf replicas: some Sequence<ReplicaID>) -> Bool {
+    var rest = self
+    rest.working.subtract(replicas)
+    return rest.replicaFailures >= 0
   }
 
   /// How many hosts may fail; -1: there is no majority now. The replicas of a group that is wholly

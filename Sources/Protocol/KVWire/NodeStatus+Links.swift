@@ -48,6 +48,8 @@ extension NodeStatus {
             silentMilliseconds: try peer.wide("silentMilliseconds")))
       }
     }
+    faults = try ReplicaFaults(object)
+    if object.has("supervised") { isSupervised = try object.flag("supervised") }
     if object.has("unreachable") { unreachable = try object.texts("unreachable") }
     if object.has("machines") { machines = try object.content("machines") }
     guard object.has("detours") else { return }
@@ -68,6 +70,8 @@ extension FrameWriter {
         }
       }
     }
+    faults(status.faults)
+    if status.isSupervised { flag("supervised", true) }
     if !status.unreachable.isEmpty { array("unreachable", status.unreachable) { $0.text($1) } }
     if !status.machines.isEmpty { content("machines", status.machines) }
     guard !status.detours.isEmpty else { return }

@@ -36,6 +36,9 @@ package struct NodeStatus: Hashable, Sendable {
   /// When it has last heard from each other member, in ascending order; empty below feature level
   /// 7.
   package var peers: [Peer] = []
+  package var faults: ReplicaFaults = [:]
+  /// Whether `shardkv-server start` runs it.
+  package var isSupervised = false
   /// The nodes that it can only reach through others.
   package var detours: [Detour] = []
   /// The addresses of the nodes that it has been trying to reach in vain.

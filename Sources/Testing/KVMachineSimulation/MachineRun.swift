@@ -3,7 +3,8 @@ import KVMachines
 import KVShardMap
 
 /// The life of one cluster, from one seed: machines found it, fail, flap, return, join and are
-/// removed; then it must come to rest in a good layout. In the end its founders lose their disks.
+/// removed, and their disks go bad; then it must come to rest in a good layout. In the end its
+/// founders lose their disks, or it is recovered from one machine.
 package final class MachineRun {
   /// Without a change for so many seconds, a cluster in which machines are absent is at rest: the
   /// longest delay, and then the rest of a target.
@@ -21,7 +22,7 @@ package final class MachineRun {
     var random = SeededGenerator(seed: seed)
     zoneCount = [1, 1, 2, 3, 3, 4][random.next(in: 0..<6)]
     capacity = [1, 2, 4, 4, nil][random.next(in: 0..<5)]
-    firstCount = seed % 50 == 0 ? 30 : random.next(in: 3...9)
+    firstCount = seed % 50 == 0 ? 30 : Self.losesTarget(seed) ? 3 : random.next(in: 3...9)
     guard let layout = ShardLayout(mapping: .slots, shardCount: 32) else { fatalError("no layout") }
     let founding = FoundingOptions(
       join: (0..<3).map { "m\($0):7100" }, replicas: 3, groups: seed % 5 == 3 ? 1 : nil,
@@ -30,8 +31,11 @@ package final class MachineRun {
     world.trace = trace
   }
 
+  private static func losesTarget(_ seed: UInt64) -> Bool { seed % 25 == 8 }
+
   /// Throws the rule that was broken.
   package func run() throws {
+    if Self.losesTarget(seed) { return try loseTargetOfRepair() }
     try found(replaceAfter: MachineWorld.replaceAfter)
     if seed % 4 == 0, capacity != nil, firstCount > 3, world.founding.groups == nil {
       pick().backAt = .max
@@ -46,7 +50,31 @@ package final class MachineRun {
     }
     try rest()
     try world.checkAtRest()
-    try emptyFounders()
+    guard seed % 3 == 0 else { return try emptyFounders() }
+    try RecoveryRun(world).run()
+  }
+
+  /// With the default delays, a repair must go on at once when its target dies.
+  private func loseTargetOfRepair() throws {
+    try found(replaceAfter: PlannerSettings().replaceAfter)
+    let (lost, group) = (pick(), world.liveGroups.first { $0.id != .none })
+    lost.backAt = .max
+    try run(seconds: 700)
+    world.machines += (3...4).map { ModelMachine(number: $0, zone: $0, capacity: 6) }
+    for _ in 0..<100 {
+      try world.tick()
+      for folder in world.machines.flatMap(\.sortedFolders) where folder.replica.group != .none {
+        folder.speed = 0
+      }
+    }
+    guard let target = group?.learners.first.flatMap(world.machine) else {
+      throw BrokenRule("no repair begins")
+    }
+    target.backAt = .max
+    try run(seconds: 100)
+    guard group?.voters.contains(where: { world.machine(of: $0) === lost }) == false else {
+      throw BrokenRule("a repair waits for a target that has died")
+    }
   }
 
   /// With the default delays, nothing may move in a quiet day, or for a reboot of each machine.
@@ -76,6 +104,7 @@ package final class MachineRun {
     let machine = ModelMachine(
       number: number, zone: number % zoneCount, capacity: capacity ?? world.random.next(in: 1...6))
     (machine.backAt, machine.steadyAt) = (world.now + world.random.next(in: 0...10), world.now)
+    machine.disk.isShort = world.random.chance(0.3)
     machine.level = world.machines.map(\.level).max() ?? .newest
     world.machines.append(machine)
   }
@@ -104,7 +133,8 @@ package final class MachineRun {
   private func rest(quiet: Int = restSeconds) throws {
     let begin = world.now
     func lastFault() -> Int {
-      world.machines.map { max($0.cutUntil, $0.isGone ? 0 : $0.backAt) }.max() ?? 0
+      world.machines.map { max($0.cutUntil, $0.isGone ? 0 : max($0.backAt, $0.disk.trouble.until)) }
+        .max() ?? 0
     }
     while world.now < max(begin, world.actedAt, lastFault()) + quiet {
       guard world.now < begin + 3_000 + 20 * world.machines.count + quiet else {
@@ -132,7 +162,7 @@ package final class MachineRun {
   private func disturb() throws {
     let (machine, now) = (pick(), world.now)
     let time = now + [2, 20, 70, 150][world.random.next(in: 0..<4)]
-    switch world.random.next(in: 0..<100) {
+    switch world.random.next(in: 0..<125) {
     case 0..<20: machine.backAt = max(machine.backAt, time)
     case 20..<26: machine.cutUntil = time
     case 26..<33:
@@ -152,15 +182,42 @@ package final class MachineRun {
       world.mayGroupsLeave = allowed || machine.isRemoved
     case 83..<87: upgrade()
     case 87..<100: world.liveGroups.first?.endTerm()
+    case 100..<115 where !machine.disk.isBroken: spoilDisk(of: machine, until: time)
+    case 115..<120 where world.machines.count < 30:
+      addMachine()
+      world.machines.last?.disk.isSmall = true
+    case 120..<125 where !machine.isGone: clone(machine, until: time)
     default: break
     }
+  }
+
+  /// The replicas start again meanwhile in half of the cases.
+  private func spoilDisk(of machine: ModelMachine, until time: Int) {
+    let fault = [ReplicaFault.diskHangs, .diskFull, .diskFails][world.random.next(in: 0..<3)]
+    machine.disk.trouble = (fault, time)
+    if world.random.chance(0.5) { machine.cutPower() }
+    world.note("\(machine.host): \(fault.clause) until \(time) s")
+  }
+
+  /// The copy boots at another address before the original does.
+  private func clone(_ machine: ModelMachine, until time: Int) {
+    guard machine.file?.cluster != nil else { return }
+    let clone = ModelMachine(number: 100 + world.clones.count, zone: 0, capacity: machine.capacity)
+    clone.file = machine.file
+    clone.folders = machine.folders.mapValues {
+      ModelFolder(NewReplica($0.replica, firstMembers: [], membership: 0), incarnation: 0, speed: 0)
+    }
+    machine.backAt = max(machine.backAt, time)
+    world.clones.append(clone)
+    world.note("\(clone.host) is a clone of \(machine.host)")
   }
 
   private func lose(_ machine: ModelMachine) throws {
     let names = machine.folders.keys.sorted()
     world.note("\(machine.host) loses something for good")
-    switch world.random.next(in: 0..<6) {
+    switch world.random.next(in: 0..<7) {
     case 0: machine.flaps = true
+    case 6: spoilDisk(of: machine, until: .max)
     case 1 where !machine.isRemoved: machine.loseDisk()
     case 2...3 where !names.isEmpty:
       let name = names[world.random.next(in: 0..<names.count)]
@@ -185,6 +242,7 @@ package final class MachineRun {
   /// They must join the survivors. They may found another cluster only if all are empty and hear of
   /// no member.
   private func emptyFounders() throws {
+    world.clones = []
     let (founders, others) = (world.machines.prefix(3), world.machines.dropFirst(3))
     let emptied = founders.prefix(world.random.next(in: 2...3))
     let isIsolated = world.random.chance(0.5)

@@ -1,6 +1,7 @@
 import KVBasics
 import KVMachines
 import KVShardMap
+import KVWire
 
 /// The rules that must always hold, and those for a cluster at rest. They are judged by what is
 /// true in the world, not by what the planner believes.
@@ -9,7 +10,7 @@ extension MachineWorld {
   var liveGroups: [ModelGroup] {
     guard let (id, controllers) = clusters.first else { return [] }
     return groups.filter {
-      $0.cluster == id && controllers.table?.retired.contains($0.identity) != true
+      $0.cluster == id && !$0.isGivenUp && controllers.table?.retired.contains($0.identity) != true
     }
   }
 
@@ -33,15 +34,24 @@ extension MachineWorld {
   func checkMembers() throws(BrokenRule) {
     var used: [String: Int] = [:]
     for group in liveGroups {
-      let hosts = group.members.filter { !isBroken($0) }.map(\.peer.hostPart)
+      let managed = clusters.first?.controllers.table?.groups.first { $0.id == group.id }
+      // One that a bad disk has kept down may be replaced in place, too.
+      let hosts = group.members.filter { member in
+        !isBroken(member)
+          && (managed?.change?.replaces != member.id
+            || machine(of: member)?.disk.trouble.until == 0)
+      }.map(\.peer.hostPart)
       guard Set(hosts).count == hosts.count else {
         throw BrokenRule("group \(group.id) has two replicas on one machine")
       }
-      let size = clusters.first?.controllers.table?.groups.first { $0.id == group.id }?.size
-      guard (group.size...max(group.size, size ?? 0)).contains(group.voters.count) else {
+      guard (group.size...max(group.size, managed?.size ?? 0)).contains(group.voters.count) else {
         throw BrokenRule("group \(group.id) has \(group.voters.count) voters")
       }
       for host in hosts where group.id != .none { used[host, default: 0] += 1 }
+      if group.id != .none, group.members.contains(where: { machine(of: $0)?.disk.isSmall == true })
+      {
+        throw BrokenRule("a replica of group \(group.id) is on a disk without room for it")
+      }
     }
     if let full = machines.first(where: { used[$0.host] ?? 0 > $0.capacity }) {
       throw BrokenRule("\(full.host) has more replicas than its capacity")
@@ -57,13 +67,54 @@ extension MachineWorld {
     throw BrokenRule("the folder of a member of group \(group.id) is retired")
   }
 
+  /// If `machines check` passes for a machine, each group has a majority that stores without it.
+  func checkStop(of machine: ModelMachine) throws(BrokenRule) {
+    for group in liveGroups {
+      let here = group.members.filter { $0.peer.hostPart == machine.host }.map(\.id)
+      guard let health = group.health(running, now: now, bugs: bugs),
+        FaultTolerance(health.members).survives(stopOf: here)
+      else { continue }
+      let left = group.voters.count { !here.contains($0.id) && running[$0.id]?.stores == true }
+      guard 2 * left > group.voters.count else {
+        throw BrokenRule("\(machine.host) passes the check, but group \(group.id) needs it")
+      }
+    }
+  }
+
+  func checkStart(of folder: ModelFolder, on machine: ModelMachine) throws(BrokenRule) {
+    if clones.contains(where: { $0 === machine }) { throw BrokenRule("a clone runs a replica") }
+    guard former.groups.contains(where: { $0 === folder.group }),
+      let witness = machines.first(where: {
+        !$0.isRemoved && areConnected($0, machine)
+          && machine.file?.machines.contains($0.address) == true
+      })
+    else { return }
+    throw BrokenRule(
+      "\(machine.host) starts a given-up replica, although it reaches \(witness.host)")
+  }
+
+  /// A member runs again soon after its disk has recovered.
+  func checkRestarts() throws(BrokenRule) {
+    for machine in machines
+    where now - 30 == machine.disk.trouble.until && machine.upSince.map({ now > $0 + 30 }) == true {
+      let wanted = machine.sortedFolders.last { folder in
+        liveGroups.contains { $0.voters.contains { $0.id == folder.replica.id } }
+      }
+      if let wanted, wanted.runsSince == nil, !wanted.isDamaged,
+        machine.sortedFolders.count(where: { $0.replica.group == wanted.replica.group }) == 1
+      {
+        throw BrokenRule("a replica on \(machine.host) stays down although its disk works")
+      }
+    }
+  }
+
   /// Checks the decisions that a table adds to the one before.
   func check(_ next: MachineTable, of controllers: ModelControllers) throws(BrokenRule) {
     for group in next.groups {
       guard let known = controllers.table?.groups.first(where: { $0.identity == group.identity })
       else {
         let hosts = next.machines.filter { $0.replicas.contains { $0.identity == group.identity } }
-        if hosts.allSatisfy({ $0.level > controllers.level }), !hosts.isEmpty {
+        if group.stage == .creating, hosts.allSatisfy({ $0.level > controllers.level }) {
           throw BrokenRule("a new group has a level that is not confirmed, so there is no way back")
         }
         continue
@@ -79,17 +130,25 @@ extension MachineWorld {
     }
   }
 
-  private func checkDelay(of source: ModelMachine) throws(BrokenRule) {
-    func isDown(_ machine: ModelMachine) -> Bool {
-      machine.upSince == nil && now > machine.downSince + 8
-    }
-    guard isDown(source), !source.isRemoved else { return }
+  private func isDown(_ machine: ModelMachine) -> Bool {
+    machine.upSince == nil && now > machine.downSince + 8
+  }
+
+  /// A machine that is lost stays so until it is steady, and does not count as one of many.
+  func noteOverdueMachines() {
     let hosts = Set(liveGroups.flatMap(\.voters).map(\.peer.hostPart))
-    let down = machines.count { isDown($0) && hosts.contains($0.host) }
+    let down = machines.count { isDown($0) && !$0.isOverdue && hosts.contains($0.host) }
     let areMany = down > 1 && 3 * down >= down + machines.count { !isDown($0) }
-    guard now + 2 >= source.steadyAt + Self.replaceAfter * (areMany ? 6 : 1) else {
-      throw BrokenRule("a replica on \(source.host) is replaced after \(now - source.steadyAt) s")
+    for machine in machines {
+      machine.isOverdue =
+        machine.isOverdue && machine.steadyAt < now
+        || now + 2 >= machine.steadyAt + Self.replaceAfter * (areMany ? 6 : 1)
     }
+  }
+
+  private func checkDelay(of source: ModelMachine) throws(BrokenRule) {
+    guard isDown(source), !source.isRemoved, !source.isOverdue else { return }
+    throw BrokenRule("a replica on \(source.host) is replaced after \(now - source.steadyAt) s")
   }
 
   /// Judges a cluster at rest.
@@ -114,13 +173,15 @@ extension MachineWorld {
       throw BrokenRule("\(machine.host) runs a replica that no group has")
     }
     let (count, settings) = (table.groups.count - 1, table.settings)
-    func capacity(_ machine: ModelMachine) -> Int { machine.capacity }
+    func capacity(_ machine: ModelMachine) -> Int { machine.disk.isSmall ? 0 : machine.capacity }
     guard settings.groupsThatFit(good.map(capacity)) >= count else { return false }
     let placed = liveGroups.map { group in group.voters.map { isBroken($0) ? nil : machine(of: $0) }
     }
     guard placed.joined().allSatisfy({ machine in good.contains { $0 === machine } }) else {
       throw BrokenRule("a group is not repaired although there is room")
     }
+    // Zones and evenness are only judged where every machine can take every replica.
+    if machines.contains(where: { $0.disk.isSmall || $0.disk.isBroken }) { return true }
     let zones = Dictionary(grouping: good, by: \.zone).values.map {
       $0.reduce(0) { $0 + capacity($1) }
     }

@@ -26,9 +26,13 @@ final class MachineWorld {
   var trace: ((String) -> Void)?
   private(set) var now = 0
   var machines: [ModelMachine] = []
-  private(set) var groups: [ModelGroup] = []
+  /// Copies of machines that run at other addresses, where nobody looks for them.
+  var clones: [ModelMachine] = []
+  var groups: [ModelGroup] = []
+  /// The groups and controllers that a recovery has given up. They work whenever they can.
+  var former: (groups: [ModelGroup], controllers: ModelControllers?) = ([], nil)
   /// In the order in which they have elected their first leaders.
-  private(set) var clusters: [(id: ClusterID, controllers: ModelControllers)] = []
+  var clusters: [(id: ClusterID, controllers: ModelControllers)] = []
   private var orders: [(at: Int, cluster: ClusterID, order: Order)] = []
   /// The replicas that run and can be reached.
   private(set) var running: [ReplicaID: ModelFolder] = [:]
@@ -55,11 +59,17 @@ final class MachineWorld {
 
   func tick() throws {
     now += 1
-    for machine in machines { power(machine) }
+    for machine in machines + clones { power(machine) }
+    noteOverdueMachines()
     try advanceGroups()
-    for (id, controllers) in clusters { try lead(controllers, of: id) }
-    for machine in machines where machine.supervisor != nil { try supervise(machine) }
+    for (id, controllers) in clusters {
+      try lead(controllers, groups.filter { $0.cluster == id && !$0.isGivenUp })
+    }
+    if let controllers = former.controllers { try lead(controllers, former.groups) }
+    for machine in machines + clones where machine.supervisor != nil { try supervise(machine) }
     try deliverOrders()
+    try checkRestarts()
+    try checkStop(of: machines[now % machines.count])
   }
 
   private func power(_ machine: ModelMachine) {
@@ -95,8 +105,11 @@ final class MachineWorld {
     for machine in machines where machine.isReachable(now) {
       for folder in machine.sortedFolders where folder.runsSince != nil {
         running[folder.replica.id] = folder
+        let isFull = machine.disk.isSmall && folder.replica.group != .none && folder.percent == 100
+        folder.fault = machine.disk.fault(now) ?? (isFull ? .diskLow : nil)
       }
     }
+    for group in former.groups { group.advance(running, &random) }
     for group in groups {
       group.advance(running, &random)
       guard group.leader != nil else { continue }
@@ -105,21 +118,20 @@ final class MachineWorld {
         else {
           throw BrokenRule("a replica of group \(group.id) is refused, because its folder is new")
         }
-        group.incarnations[folder.replica.id] = folder.incarnation
+        (group.incarnations[folder.replica.id], folder.group) = (folder.incarnation, group)
       }
       if group.id == .none, group.term == 1, !clusters.contains(where: { $0.id == group.cluster }) {
         clusters.append(
-          (group.cluster, ModelControllers(layout: founding.layout, level: group.level)))
+          (group.cluster, ModelControllers(group, Configuration(layout: founding.layout))))
         note("cluster \(group.cluster) has elected its first controller")
       }
     }
   }
 
-  private func lead(_ controllers: ModelControllers, of cluster: ClusterID) throws {
-    let own = groups.filter { $0.cluster == cluster }
-    guard let leading = own.first(where: { $0.id == .none }), leading.leader != nil else {
-      return controllers.manager = nil
-    }
+  /// - Parameter own: the groups that report to them.
+  private func lead(_ controllers: ModelControllers, _ own: [ModelGroup]) throws {
+    let (leading, cluster) = (controllers.group, controllers.group.cluster)
+    guard leading.leader != nil else { return controllers.manager = nil }
     if controllers.manager == nil || controllers.term != leading.term {
       controllers.manager = MachineManager(now: moment.monotonic, bugs: bugs)
       (controllers.term, controllers.electedAt) = (leading.term, now)
@@ -130,7 +142,7 @@ final class MachineWorld {
     if members.allSatisfy({ $0.leader != nil }) { controllers.moveShards() }
     let facts = controllers.facts(moment)
     for group in own {
-      guard var health = group.health(running, now: now) else { continue }
+      guard var health = group.health(running, now: now, bugs: bugs) else { continue }
       (health.configuration, health.isMigrating) = (
         facts.configuration.number, controllers.isMigrating
       )
@@ -143,6 +155,7 @@ final class MachineWorld {
     }
     guard let decisions = controllers.manager?.turn(facts, &random) else { return }
     for line in decisions.table?.news ?? [] { note("controllers: \(line)") }
+    if leading.isGivenUp { return controllers.proposal = decisions.table }
     // It may be committed much later, when the machines have changed.
     if let next = decisions.table { try check(next, of: controllers) }
     controllers.proposal = decisions.table
@@ -191,6 +204,7 @@ final class MachineWorld {
   private func supervise(_ machine: ModelMachine) throws {
     var inputs = machine.inbox.filter { $0.at <= now }.map(\.input)
     machine.inbox.removeAll { $0.at <= now }
+    inputs.append(.measured(machine.disk.condition(now)))
     repeat {
       for input in inputs { machine.supervisor?.take(input, now: moment) }
       inputs = []
@@ -207,7 +221,12 @@ final class MachineWorld {
   {
     switch action {
     case .greet(let address): return greet(address, from: machine)
-    case .report(let report): return send(report, from: machine)
+    case .report(let report): return try send(report, from: machine)
+    case .save where machine.disk.fault(now) != nil: break
+    case .create(let new, _, _) where machine.disk.fault(now) != nil:
+      return [.notCreated(new.replica.id, reason: "the disk takes no writes")]
+    case .start(let local) where machine.disk.fault(now) == .diskFails:
+      return [.ended(local.replica.id, code: ExitCode.configuration.rawValue)]
     case .save(let file):
       machine.file = try MachineFile(encoded: file.encoded())
       return [.saved(file)]
@@ -219,19 +238,27 @@ final class MachineWorld {
         let code: ExitCode = machine.folders[local.folder] == nil ? .configuration : .damagedData
         return [.ended(local.replica.id, code: code.rawValue)]
       }
+      try checkStart(of: folder, on: machine)
       folder.runsSince = now
     case .signal(let replica, let signal) where signal != .reload:
       machine.folders.values.first { $0.replica.id == replica }?.runsSince = nil
       machine.inbox.append((now + random.next(in: 1...2), .ended(replica, code: 0)))
     case .setAside(let retired):
       try checkIsNoMember(retired.id)
-      machine.folders[retired.folder ?? ""] = nil
-    case .delete(let retired): return [.deleted(retired.id)]
+      if let folder = machine.folders.removeValue(forKey: retired.folder ?? "") {
+        machine.retired[retired.id] = folder
+      }
+    case .delete(let retired):
+      guard machine.retired.removeValue(forKey: retired.id)?.group?.isGivenUp != true else {
+        throw BrokenRule("\(machine.host) deletes a folder that may be the last copy")
+      }
+      return [.deleted(retired.id)]
     case .log(let event): note("\(machine.host): \(event.message)")
     case .exit(let refusal):
       let needed = clusters.map { $0.controllers.table?.settings.replicaMemory ?? 0 }.max() ?? 0
       guard
-        machine.isRemoved || machine.memory < needed && machine.folders.isEmpty
+        machine.isRemoved || clones.contains(where: { $0 === machine })
+          || machine.memory < needed && machine.folders.isEmpty
           || refusal?.hasPrefix("--join names two clusters") == true
       else {
         throw BrokenRule("\(machine.host) has ended: \(refusal ?? "")")
@@ -268,25 +295,43 @@ final class MachineWorld {
 
   private func greet(_ address: String, from machine: ModelMachine) -> [SupervisorInput] {
     guard let other = machines.first(where: { $0.address == address }),
-      other === machine || machine.isReachable(now) && other.isReachable(now),
+      other === machine || areConnected(machine, other),
       let own = machine.supervisor?.introduction, var answer = other.supervisor?.introduction
     else { return [.unreachable(address: address, reason: "no answer", isDenied: false)] }
     other.supervisor?.take(.greeted(by: own), now: moment)
     answer.callerHost = machine.host
-    return [.answered(address: address, answer)]
+    guard other !== machine, random.chance(0.2) else {
+      return [.answered(address: address, answer)]
+    }
+    machine.inbox.append((now + 1, .answered(address: address, answer)))
+    return []
   }
 
-  private func send(_ report: MachineReport, from machine: ModelMachine) -> [SupervisorInput] {
-    guard let known = machine.supervisor?.cluster, let controllers = controllers(of: known.id),
-      machine.isReachable(now), !random.chance(0.01),
-      let group = groups.first(where: { $0.cluster == known.id && $0.id == .none }),
-      group.members.contains(where: { running[$0.id] != nil && known.controllers.contains($0.peer) }
-      )
-    else { return [.notReported(reason: "no answer")] }
+  func areConnected(_ one: ModelMachine, _ other: ModelMachine) -> Bool {
+    one.isReachable(now) && other.isReachable(now) && one.isApart == other.isApart
+  }
+
+  private func send(_ report: MachineReport, from machine: ModelMachine) throws(BrokenRule)
+    -> [SupervisorInput]
+  {
+    let known = machine.supervisor?.cluster
+    let reached = [former.controllers, controllers(of: known?.id)].compactMap { $0 }.filter {
+      $0.manager != nil
+        && $0.group.members.contains { member in
+          running[member.id] != nil && known?.controllers.contains(member.peer) == true
+            && self.machine(of: member).map { areConnected(machine, $0) } == true
+        }
+    }
+    guard let controllers = reached.first, !random.chance(0.01) else {
+      return [.notReported(reason: "no answer")]
+    }
     let facts = controllers.facts(moment)
     controllers.manager?.hear(report, facts)
     guard let reply = controllers.manager?.answer(report, facts) else {
       return [.notReported(reason: "not ready")]
+    }
+    if controllers.group.isGivenUp, !machine.isRemoved {
+      throw BrokenRule("\(machine.host) follows controllers that were given up")
     }
     guard random.chance(0.02) else { return [.reported(reply)] }
     machine.inbox.append((now + 2, .reported(reply)))

@@ -8,7 +8,7 @@ import KVShardMap
 final class ModelControllers {
   private(set) var table: MachineTable?
   private(set) var configuration: Configuration
-  let level: FeatureLevel
+  let group: ModelGroup
   /// `nil` while they have no leader.
   var manager: MachineManager?
   var term: UInt64 = 0
@@ -18,10 +18,11 @@ final class ModelControllers {
   var proposal: MachineTable?
   private var movesLeft = 0
 
-  init(layout: ShardLayout, level: FeatureLevel) {
-    (configuration, self.level) = (Configuration(layout: layout), level)
+  init(_ group: ModelGroup, _ configuration: Configuration, table: MachineTable? = nil) {
+    (self.group, self.configuration, self.table) = (group, configuration, table)
   }
 
+  var level: FeatureLevel { group.level }
   var isMigrating: Bool { movesLeft > 0 }
 
   func facts(_ now: Moment) -> ControllerFacts {
@@ -47,6 +48,13 @@ final class ModelControllers {
     default: return
     }
     (configuration.number, movesLeft) = (configuration.number.next, 4)
+  }
+
+  /// `leave --give-up-data`.
+  func giveUp(_ lost: ModelGroup) {
+    (configuration.groups[lost.id], configuration.number) = (nil, configuration.number.next)
+    configuration.givenUp.insert(lost.identity)
+    lost.isGivenUp = true
   }
 
   func moveShards() {

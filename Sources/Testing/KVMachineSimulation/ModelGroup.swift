@@ -16,6 +16,8 @@ final class ModelGroup {
   private(set) var number: UInt64 = 0
   private(set) var leader: ReplicaID?
   private(set) var term: UInt64 = 0
+  /// Whether the cluster has gone on without it, so that its folders may be the only copies.
+  var isGivenUp = false
   /// The folder that it knows for each replica that has run.
   var incarnations: [ReplicaID: Int] = [:]
   /// Its last report about each membership.
@@ -26,13 +28,22 @@ final class ModelGroup {
     (size, voters, self.level) = (new.firstMembers.count, new.firstMembers, level)
   }
 
+  /// The group that continues from one replica of `lost`.
+  convenience init(recovering lost: ModelGroup, from survivor: PlacedReplica) {
+    self.init(
+      NewReplica(survivor, firstMembers: [survivor.address], membership: 0), cluster: lost.cluster,
+      level: lost.level)
+    let recoveries = GroupRecord.recoveries(before: lost.number) + 1
+    (number, term) = (GroupRecord.number(ofMembershipAt: 1, recoveries: recoveries), lost.term + 99)
+  }
+
   var members: [ReplicaAddress] { voters + learners }
 
   func includes(_ replica: ReplicaID) -> Bool { members.contains { $0.id == replica } }
 
   /// - Parameter running: the replicas that run and can be reached.
   func advance(_ running: [ReplicaID: ModelFolder], _ random: inout SeededGenerator) {
-    let present = voters.map(\.id).filter { running[$0] != nil }
+    let present = voters.map(\.id).filter { running[$0]?.stores == true }
     guard term == 0 ? present.count == size : 2 * present.count > voters.count else {
       return leader = nil
     }
@@ -40,7 +51,7 @@ final class ModelGroup {
       (leader, term) = (present[random.next(in: 0..<present.count)], term + 1)
     }
     for learner in learners {
-      if let folder = running[learner.id] {
+      if let folder = running[learner.id], folder.stores {
         folder.percent = min(100, folder.percent + folder.speed)
       }
     }
@@ -50,17 +61,21 @@ final class ModelGroup {
 
   func endTerm() { leader = nil }
 
-  func health(_ running: [ReplicaID: ModelFolder], now: Int) -> GroupHealth? {
+  func health(_ running: [ReplicaID: ModelFolder], now: Int, bugs: MachineBugs) -> GroupHealth? {
     guard let leader else { return nil }
     let described = members.map { address in
       var member = GroupHealth.Member(address, isVoter: voters.contains(address))
       let folder = running[address.id]
-      (member.isHealthy, member.percent) = (folder != nil, folder?.percent ?? 0)
+      member.percent = folder?.percent ?? 0
+      member.fault = folder == nil ? .silent : member.percent < 100 ? .behind : nil
+      if let fault = folder?.fault, !bugs.contains(.heardIsHealthy) { member.fault = fault }
       member.position = UInt64(member.percent)
-      member.mayLead = member.isVoter && folder?.isSteady(now) == true
+      member.mayLead = member.isVoter && member.isHealthy && folder?.isSteady(now) == true
       return member
     }
-    return GroupHealth(leader: leader, term: term, membership: number, members: described)
+    var health = GroupHealth(leader: leader, term: term, membership: number, members: described)
+    health.snapshotBytes = id == .none ? 0 : ModelDisk.groupBytes
+    return health
   }
 
   /// - Returns: whether the order has changed anything.
@@ -93,7 +108,7 @@ final class ModelGroup {
     case .transfer(let target):
       guard
         let next = voters.first(where: {
-          target ?? $0.id == $0.id && $0.id != leader && running[$0.id] != nil
+          target ?? $0.id == $0.id && $0.id != leader && running[$0.id]?.stores == true
         })
       else { return false }
       (leader, term) = (next.id, term + 1)
@@ -107,12 +122,16 @@ final class ModelGroup {
 
 /// The folder of a replica, and its process.
 final class ModelFolder {
-  let replica: PlacedReplica
+  var replica: PlacedReplica
   let incarnation: Int
   /// How much of the group's data it has, and how much it gets in a second.
   var percent: Int
   var speed: Int
   var isDamaged = false
+  /// What is wrong with its disk now.
+  var fault: ReplicaFault?
+  /// The last group that has had it as a member.
+  var group: ModelGroup?
   /// Since when its process has run without being cut off; `nil`: it does not run.
   var runsSince: Int?
 
@@ -120,6 +139,8 @@ final class ModelFolder {
     (replica, self.incarnation, self.speed) = (new.replica, incarnation, speed)
     percent = new.firstMembers.isEmpty ? 0 : 100
   }
+
+  var stores: Bool { fault == nil || fault == .diskLow }
 
   func isSteady(_ now: Int) -> Bool {
     runsSince.map { now >= $0 + MachineWorld.steadySeconds } ?? false

@@ -13,7 +13,13 @@ final class ModelMachine {
   /// Its `--cluster-id`.
   var cluster: ClusterID?
 
+  /// Its `--join`, if that is not the founders'.
+  var join: [String]?
+
+  var disk = ModelDisk()
   var file: MachineFile?
+  /// The folders of retired replicas.
+  var retired: [ReplicaID: ModelFolder] = [:]
   var folders: [String: ModelFolder] = [:]
   /// `nil` while the machine is down.
   var supervisor: MachineSupervisor?
@@ -23,6 +29,10 @@ final class ModelMachine {
   var backAt = 0
   /// It runs, but reaches no other machine until then.
   var cutUntil = 0
+  /// Whether it reaches only the machines that are apart, too.
+  var isApart = false
+  /// Whether it has been unsteady for long enough to be lost.
+  var isOverdue = false
   /// Whether it runs only for a few seconds at a time.
   var flaps = false
   /// Whether an operator has removed it.
@@ -41,7 +51,7 @@ final class ModelMachine {
   var host: String { address.hostPart }
   var sortedFolders: [ModelFolder] { folders.values.sorted { $0.incarnation < $1.incarnation } }
   /// Whether it will never again be steady.
-  var isGone: Bool { backAt == .max || flaps }
+  var isGone: Bool { backAt == .max || flaps || disk.isBroken }
 
   func isReachable(_ now: Int) -> Bool { supervisor != nil && now >= cutUntil }
 
@@ -53,6 +63,7 @@ final class ModelMachine {
       level: level)
     var options = SupervisorOptions(founding: founding, machine: machine, listen: "0.0.0.0:7100")
     (options.bugs, options.cluster) = (bugs, cluster)
+    options.founding.join = join ?? founding.join
     supervisor = MachineSupervisor(options, saved: file, file: first, seed: seed, now: now)
   }
 
@@ -63,6 +74,6 @@ final class ModelMachine {
 
   func loseDisk() {
     cutPower()
-    (file, folders) = (nil, [:])
+    (file, folders, retired, disk.trouble.until) = (nil, [:], [:], 0)
   }
 }

@@ -41,6 +41,13 @@ package struct ParsedCommand: Sendable {
   /// Whether the command line or the environment has the flag.
   package func isGiven(_ name: String) -> Bool { given.contains(name) }
 
+  /// Gives a flag a value as if it were on the command line, unless it is given already.
+  package mutating func add(_ text: String, for name: String) {
+    guard given.insert(name).inserted else { return }
+    values[name] = Value(text: text, source: .flag(name))
+    flags.append((name, text))
+  }
+
   /// Throws if one of these flags is repeated. Usually its last value applies, but of a filter
   /// people expect that both do.
   package func refuseRepeated(_ names: String...) throws(UsageError) {

@@ -71,6 +71,8 @@ extension ClusterView {
       ])
     }
     var fields = status.fields(address: replica.address, lag: lag(of: status, in: view))
+    let fault = view.faults[status.replica].map { JSON.string($0.rawValue) }
+    fields.append(JSON.Field(name: "fault", value: fault ?? .null))
     if withHistory, let history = status.history {
       fields.append(JSON.Field(name: "history", value: history.json))
     }

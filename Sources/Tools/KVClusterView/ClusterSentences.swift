@@ -19,9 +19,10 @@ extension ClusterView {
   /// Whether all is available, and every member group has a leader and could lose a replica no
   /// worse than when whole. `status` and `health` mean the same by it.
   package var isHealthy: Bool {
-    isAvailable
+    isAvailable && machines?.lacksCopies != true
       && groups.filter(\.isMember).allSatisfy { view in
         view.silent.isEmpty && view.doubtful.isEmpty && view.leader != nil && view.cutLinks.isEmpty
+          && view.faulty.isEmpty
           && (view.sharedHost == nil || view.survives > 0) && unreachable(from: view).isEmpty
           && !view.replicas.contains {
             $0.status?.agreement?.isSplit == true || $0.status?.disk?.isFolderLost == true
@@ -68,7 +69,11 @@ extension ClusterView {
         replica.status.flatMap { sentence($0, "\(replica.address) (\(place))") }
       }
     }
-    return [log(view)] + each(disk) + each(memory)
+    // The other faults have sentences of their own.
+    let faults = view.faulty.filter { [.behind, .diskHangs, .diskFails].contains($0.fault) }.map {
+      "\($0.replica.address) (\(place)) does not count: \($0.fault.clause)."
+    }
+    return [log(view)] + faults + each(disk) + each(memory)
       + [clock(view), view.copiedLately?.sentence(of: view.group)] + each(contradiction)
       + [recovery(view)] + each(doubt) + each(agreement)
   }
@@ -249,6 +254,7 @@ extension ClusterView {
   }
 
   private func consequence(_ view: GroupView) -> String {
+    if isSupervised { return "\(unavailable(view)). \(rescueOfMachines(view))" }
     let subject = view.group == .none ? "them" : "its nodes"
     let rescue = lastResort(view)
     guard rescue.isEmpty else { return "\(unavailable(view)). Start \(subject) again.\(rescue)" }
@@ -277,7 +283,9 @@ extension ClusterView {
       recovered.isBehind || view.voterCount == 1
     else { return nil }
     let next =
-      if !recovered.isBehind { "Add new replicas" } else if view.group == .none {
+      if !recovered.isBehind {
+        isSupervised ? "Start new machines" : "Add new replicas"
+      } else if view.group == .none {
         "The controllers are asking the groups for newer configurations"
       } else { "It serves no requests until the controllers have told it what it missed" }
     return "\(view.subject("were", "was")) recovered from one replica; everything that was "

@@ -89,6 +89,26 @@ package struct GroupView: Sendable {
     return replicas.filter { $0.status.map { names.contains($0.replica) } ?? false }
   }
 
+  /// What the replicas say about themselves, or else their leader about them.
+  var faults: ReplicaFaults {
+    var faults = leader?.faults ?? [:]
+    for status in answered {
+      if let own = status.faults[status.replica], own.isOfDisk { faults[status.replica] = own }
+    }
+    return faults
+  }
+
+  /// The replicas that answer, but whose fault weakens the group. Learners are expected to lag.
+  var faulty: [(replica: Replica, fault: ReplicaFault)] {
+    let (faults, voters) = (faults, Set(alive.map(\.replica)))
+    return replicas.compactMap { replica in
+      guard let id = replica.status?.replica, let fault = faults[id],
+        fault.isOfDisk || voters.contains(id)
+      else { return nil }
+      return (replica, fault)
+    }
+  }
+
   /// Enough replicas run for a quorum, but too many of them may not vote.
   var isStoppedByDoubt: Bool { margin < 0 && alive.count >= quorum }
 
@@ -113,14 +133,19 @@ package struct GroupView: Sendable {
     guard var tolerance = freshest.map(FaultTolerance.init) else { return nil }
     tolerance.working.formIntersection(
       answered.filter { $0.doubt == nil && $0.disk?.room != .out }.map(\.replica))
+    tolerance.exclude(faults)
     tolerance.cuts = cutLinks.map { Set([$0.one.id, $0.other.id].compactMap { $0 }) }
     return tolerance
   }
 
   /// The pairs of replicas that both answer, but of which one does not hear the other.
   package var cutLinks: [(one: Replica, other: Replica)] {
+    // A copy can delay all other messages to its receiver.
+    let copying = faults.filter { $0.value == .behind }.keys
     func misses(_ one: Replica, _ other: Replica) -> Bool {
-      other.status.map { one.status?.unheard.contains($0.replica) ?? false } ?? false
+      guard let one = one.status, let other = other.status?.replica else { return false }
+      return one.unheard.contains(other) && !copying.contains(one.replica)
+        && !copying.contains(other)
     }
     return replicas.indices.flatMap { place in
       replicas[(place + 1)...].filter { misses(replicas[place], $0) || misses($0, replicas[place]) }

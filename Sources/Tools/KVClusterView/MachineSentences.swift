@@ -8,6 +8,22 @@ extension ClusterView {
     view(of: .none)?.leader.flatMap { try? MachineOverview(encoded: $0.machines) }
   }
 
+  /// Whether the nodes that answer belong to machines.
+  var isSupervised: Bool { groups.flatMap(\.replicas).contains { $0.status?.isSupervised == true } }
+
+  /// The next steps for a group of machines that has lost its majority.
+  func rescueOfMachines(_ view: GroupView) -> String {
+    let recovery =
+      "stop shardkv on \(view.survivor?.hostPart ?? "one of the remaining machines"), "
+      + "run 'shardkv-server recover' with its data folder, and start it again"
+    let giveUp =
+      "'shardkv-cli leave \(view.group) --give-up-data' lets the group's shards start empty"
+    return "Start the missing machines again. If most machines have new addresses, tell each with "
+      + "'shardkv-server move'. If they are lost for good, "
+      + "\(view.survivor != nil || view.group == .none ? recovery : giveUp): see "
+      + "docs/guides/disaster-recovery.md."
+  }
+
   /// What an operator should know about the machines.
   func machineSentences() -> [(text: String, isGood: Bool)] {
     guard let machines else { return [] }
@@ -20,7 +36,8 @@ extension ClusterView {
         ("Next on the machines: \(first.sentence). 'shardkv-cli machines' shows more.", true))
     }
     return lines
-      + (machines.warnings + (machines.pauseSentence.map { [$0] } ?? [])).map { ($0, false) }
+      + (machines.warnings + machines.warningsOfSupervisors
+      + (machines.pauseSentence.map { [$0] } ?? [])).map { ($0, false) }
   }
 }
 
@@ -37,6 +54,12 @@ extension MachineOverview {
       + "'shardkv-cli machines resume' ends that."
   }
 
+  var warningsOfSupervisors: [String] {
+    machines.flatMap { machine in
+      machine.condition.warnings.map { "Machine \(machine.name): \($0)." }
+    }
+  }
+
   /// The output of `shardkv-cli machines`.
   package var lines: [String] {
     let rows = machines.map { machine in
@@ -47,6 +70,9 @@ extension MachineOverview {
       }
       return [
         machine.zone.isEmpty ? "-" : machine.zone, machine.name, machine.state.rawValue,
+        machine.condition.version.isEmpty ? "-" : machine.condition.version,
+        machine.memory == 0 ? "-" : sized(machine.memory),
+        machine.condition.disk.map { "\(sized($0.free)) of \(sized($0.total))" } ?? "-",
         "\(voters) of \(machine.capacity)", replicas.joined(separator: ", "),
       ]
     }
@@ -58,10 +84,12 @@ extension MachineOverview {
       }
     }
     let steps = changes.map { [$0.text, $0.percent.map { "\($0) %" } ?? "", $0.waitsFor] }
+    let head = ["ZONE", "MACHINE", "STATE", "VERSION", "MEMORY", "FREE DISK", "USED", "REPLICAS"]
+    let notes = problems + warnings + warningsOfSupervisors + (pauseSentence.map { [$0] } ?? [])
     let blocks = [
-      rows.isEmpty ? [] : table(["ZONE", "MACHINE", "STATE", "USED", "REPLICAS"], rows),
+      rows.isEmpty ? [] : table(head, rows),
       steps.isEmpty ? [] : table(["CHANGE", "DONE", "WAITS FOR"], steps, right: [1]),
-      problems + warnings + (pauseSentence.map { [$0] } ?? []) + [settingsSentence],
+      notes + [settingsSentence],
     ]
     return Array(blocks.filter { !$0.isEmpty }.joined(separator: [""]))
   }

@@ -33,12 +33,27 @@ package struct EventLog: Sendable {
       if let source { event.message = "\(source): \(event.message)" }
       if event.audit != nil, let audit {
         // Only systemd's journal adds the time itself.
-        let format = format == .journal ? .text : format
-        Self.put(format.line(event, time: Self.time()) + "\n", on: audit.descriptor)
+        Self.put(event, as: format == .journal ? .text : format, on: audit.descriptor)
       } else if event.level >= least {
-        Self.put(format.line(event, time: Self.time()) + "\n", on: descriptor)
+        Self.put(event, as: format, on: descriptor)
       }
     }
+  }
+
+  private static func put(_ event: LogEvent, as format: LogFormat, on descriptor: Int32) {
+    let line = format.line(event, time: time()) + "\n"
+    guard PipeWriter.isNeeded(for: descriptor) else { return put(line, on: descriptor) }
+    // The process may end right after an error.
+    PipeWriter.shared.put(line, on: descriptor, milliseconds: event.level == .error ? 1_000 : 50) {
+      let text = "\($0) lines were dropped, because nobody has read the log"
+      return format.line(LogEvent(.warning, text), time: time()) + "\n"
+    }
+  }
+
+  /// Writes a line to the standard output. As with the log, a reader that stops delays nothing.
+  package static func announce(_ line: String) {
+    guard PipeWriter.isNeeded(for: STDOUT_FILENO) else { return put(line, on: STDOUT_FILENO) }
+    PipeWriter.shared.put(line, on: STDOUT_FILENO, milliseconds: 50) { _ in "" }
   }
 
   /// Reopens the log files after a rotation.

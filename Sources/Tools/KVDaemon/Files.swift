@@ -28,6 +28,13 @@ package enum Files {
     bytes(in: path, max: max).map { String(decoding: $0, as: UTF8.self) }
   }
 
+  /// The absolute path without links; `nil`: it does not exist.
+  package static func resolved(_ path: String) -> String? {
+    guard let real = realpath(path, nil) else { return nil }
+    defer { free(real) }
+    return String(cString: real)
+  }
+
   /// The sorted names in a folder; `nil`: it cannot be read.
   package static func names(in path: String) -> [String]? {
     guard let stream = opendir(path) else { return nil }

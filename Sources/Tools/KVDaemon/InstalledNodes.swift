@@ -1,4 +1,5 @@
 import KVArguments
+import KVBasics
 import KVSettings
 
 /// The nodes that systemd runs on this machine, according to their settings files.
@@ -8,6 +9,22 @@ package enum InstalledNodes {
 
   /// The unit `shardkv` reads the variables for `start` from this file there.
   private static let machineFile = "machine.env"
+
+  /// The data folder of the unit `shardkv`.
+  package static let machineFolder = "/var/lib/shardkv"
+
+  /// The variables of the unit `shardkv`; empty: there are none, or they cannot be read.
+  package static func machineVariables(in folder: String = folder) -> [String: String] {
+    EnvironmentFile.variables(in: Files.text("\(folder)/\(machineFile)", max: 1 << 20) ?? "")
+  }
+
+  /// Addresses of supervisors that are in their certificates, which loopback usually is not.
+  private static func namedSupervisors(_ variables: [String: String]) -> [String] {
+    let own = variables["SHARDKV_ADVERTISE"].map { [$0] } ?? []
+    return (own + Endpoint.items(typed: variables["SHARDKV_JOIN"] ?? "")).compactMap {
+      try? Endpoint.address(typed: $0.lowercased(), usualPort: 7_100)
+    }
+  }
 
   /// The path of a node's settings file; `nil`: it has none.
   package static func file(of node: String) -> String? {
@@ -36,8 +53,18 @@ package enum InstalledNodes {
   ///
   /// Skips files that cannot be read, because only their node needs access. Throws if the nodes
   /// belong to different clusters: choosing one would be arbitrary.
-  package static func controllers(in folder: String = folder) throws(UsageError) -> [String] {
-    if Files.names(in: folder)?.contains(machineFile) == true { return ["127.0.0.1:7100"] }
+  /// - Parameter isEncrypted: whether the caller will check certificates.
+  package static func controllers(in folder: String = folder, isEncrypted: Bool = false)
+    throws(UsageError) -> [String]
+  {
+    if Files.names(in: folder)?.contains(machineFile) == true {
+      let variables = machineVariables(in: folder)
+      if isEncrypted, case let named = namedSupervisors(variables), !named.isEmpty { return named }
+      guard let text = variables["SHARDKV_LISTEN"], let listen = Endpoint(text) else {
+        return ["127.0.0.1:7100"]
+      }
+      return [listen.isEveryAddress ? "127.0.0.1:\(listen.port)" : text]
+    }
     var controllers: [String] = []
     var first = ""
     for name in Files.names(in: folder) ?? [] where name.hasSuffix(".toml") {

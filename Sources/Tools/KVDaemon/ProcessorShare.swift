@@ -14,7 +14,8 @@ package enum ProcessorShare {
     }
     for quota in quotas {
       let numbers = quota.split(whereSeparator: \.isWhitespace).map { Int($0) }
-      guard numbers.count == 2, let time = numbers[0], let period = numbers[1], period > 0 else {
+      guard numbers.count == 2, let time = numbers[0], let period = numbers[1], time > 0, period > 0
+      else {
         continue
       }
       // Part of a processor counts as a whole one.
@@ -23,20 +24,24 @@ package enum ProcessorShare {
     return max(1, count)
   }
 
-  /// The files with the quotas of a process, from its control group up to the root.
+  /// The files with the quotas of a process, from the root down to its control group. The texts of
+  /// the files in one list make up one quota.
   ///
-  /// - Parameter groups: the text of `/proc/self/cgroup`, whose line `0::PATH` is of version 2.
-  package static func quotaFiles(groups: String) -> [String] {
-    let mark = "0::/"
-    guard let line = groups.split(separator: "\n").first(where: { $0.hasPrefix(mark) }) else {
-      return []
+  /// - Parameter groups: the text of `/proc/self/cgroup`. Its line `0::PATH` is of version 2, and
+  ///   one such as `4:cpu,cpuacct:PATH` of version 1, where a quota of -1 is none.
+  package static func quotaFiles(groups: String) -> [[String]] {
+    groups.split(separator: "\n").flatMap { line -> [[String]] in
+      let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
+      guard fields.count == 3 else { return [] }
+      let isUnified = fields[0] == "0" && fields[1].isEmpty
+      guard isUnified || fields[1].split(separator: ",").contains("cpu") else { return [] }
+      // A container sees its own group at the root, although the path may name more.
+      var folders = [isUnified ? "/sys/fs/cgroup" : "/sys/fs/cgroup/cpu"]
+      for part in fields[2].split(separator: "/") {
+        folders += folders.suffix(1).map { "\($0)/\(part)" }
+      }
+      let names = isUnified ? ["cpu.max"] : ["cpu.cfs_quota_us", "cpu.cfs_period_us"]
+      return folders.map { folder in names.map { "\(folder)/\($0)" } }
     }
-    var folder = "/sys/fs/cgroup"
-    var files = ["\(folder)/cpu.max"]
-    for part in line.dropFirst(mark.count).split(separator: "/") {
-      folder += "/\(part)"
-      files.append("\(folder)/cpu.max")
-    }
-    return files
   }
 }

@@ -4,7 +4,9 @@ import Glibc
 package func usableProcessors() -> Int {
   ProcessorShare.count(
     online: Int(sysconf(Int32(_SC_NPROCESSORS_ONLN))), status: text(of: "/proc/self/status"),
-    quotas: ProcessorShare.quotaFiles(groups: text(of: "/proc/self/cgroup")).map(text(of:)))
+    quotas: ProcessorShare.quotaFiles(groups: text(of: "/proc/self/cgroup")).map {
+      $0.map(text(of:)).joined(separator: " ")
+    })
 }
 
 /// The content of a small system file; empty if it does not exist.

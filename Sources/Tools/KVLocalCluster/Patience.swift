@@ -12,8 +12,6 @@ final class Patience {
   private static let nap = timespec(tv_sec: 0, tv_nsec: 20_000_000)
 
   init() {
-    // If SIGCHLD is ignored, as the parent may have set it, exit codes are lost.
-    Glibc.signal(SIGCHLD, SIG_DFL)
     sigemptyset(&watched)
     sigaddset(&watched, SIGCHLD)
     pthread_sigmask(SIG_BLOCK, &watched, &inherited)

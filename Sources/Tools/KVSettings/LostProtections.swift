@@ -7,13 +7,31 @@ extension EffectiveSettings {
     "tls-to-backends", "tls-backend-ca", "tls-backend-name",
   ]
 
+  /// Any of these makes clients log in.
+  private static let logins = ["users", "acl-file", "redis-password-file", "password-file"]
+
+  /// The names of the settings that keep strangers out.
+  /// - Parameter requiresLogin: whether `require-login` is in force, although it may not be given.
+  package func protectionsInUse(requiresLogin: Bool) -> [String] {
+    (Self.protections + Self.logins).filter {
+      isInUse($0) || requiresLogin && $0 == "require-login"
+    }
+  }
+
+  /// Those of ``protectionsInUse(requiresLogin:)`` of other settings that these leave out.
+  package func leavesOut(_ names: [String]) -> [String] {
+    names.filter { name in
+      Self.logins.contains(name)
+        ? !Self.logins.contains(where: isInUse) : has(name) && !isGiven(name)
+    }
+  }
+
   /// The protections of these settings that `new`, which is for the same table, leaves out, in
   /// words for a message. One that `new` switches off with an explicit value is not among them.
   package func protections(missingFrom new: EffectiveSettings) -> [String] {
     let mutual = ["tls-redis", "tls-http"].filter { has($0) && self[$0] == "mutual" }
     var names = (Self.protections.filter(isInUse) + mutual).filter { !new.isGiven($0) }
-    let logins = ["users", "acl-file", "redis-password-file", "password-file"]
-    if !logins.contains(where: new.isInUse) { names += logins.filter(isInUse) }
+    if !Self.logins.contains(where: new.isInUse) { names += Self.logins.filter(isInUse) }
     if has("routes"), Self.isCut(new.tables("routes"), from: tables("routes")) {
       names.append("the end of the routes")
     }

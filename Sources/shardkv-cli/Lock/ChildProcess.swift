@@ -28,7 +28,6 @@ struct AwaitedSignals {
   private var awaited: sigset_t = sigset_t()
 
   init() {
-    signal(SIGCHLD, SIG_DFL)
     sigaddset(&awaited, SIGCHLD)
     for number in [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2] {
       // What the caller ignores, as nohup does, stays ignored. Swift's runtime has a handler for

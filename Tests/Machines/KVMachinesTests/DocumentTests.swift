@@ -39,6 +39,9 @@ struct DocumentTests {
       settings: PlannerSettings(), founders: [machine.id], controllers: [replica])
     file.replicas = [LocalReplica(replica, folder: "group-1", membership: 7, isAdopted: false)]
     file.retired = [RetiredReplica(id: ReplicaID(rawValue: 5), folder: nil, time: 9)]
+    file.retired[0].origin = KnownMembership(identity: replica.identity, number: 1, replicas: [])
+    file.cluster?.recoveries.add(.init(group: .none, identity: replica.identity, recoveries: 1))
+    file.protections = ["require-login"]
     return file
   }
 
@@ -72,7 +75,11 @@ struct DocumentTests {
       _ = manager.turn(facts($0), &random)
       _ = manager.overview(facts($0))
     }
-    try fuzz(MachineRequest.report(MachineReport(machine: machine, run: 1))) {
+    var report = MachineReport(machine: machine, run: 1)
+    (report.condition.disk, report.condition.warnings) = (.init(free: 1, total: 2), ["a warning"])
+    report.keptFolders = file.retired.compactMap(\.origin)
+    report.recoveries.add(.init(group: replica.group, identity: replica.identity, recoveries: 1))
+    try fuzz(MachineRequest.report(report)) {
       guard case .report(let report) = $0 else { return }
       manager.hear(report, facts(table))
       _ = manager.turn(facts(table), &random)

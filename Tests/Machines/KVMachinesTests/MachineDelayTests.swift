@@ -198,6 +198,30 @@ final class MachineDelayTests {
     #expect(try changes().isEmpty)
   }
 
+  @Test(arguments: [ReplicaFault.diskHangs, .diskFull, .diskFails])
+  func aVoterWithABadDiskIsReplacedLikeALostOne(fault: ReplicaFault) throws {
+    try found(machines: 4)
+    let group = try #require(world.liveGroups.first { $0.id != .none })
+    let machine = try #require(world.machine(of: group.voters[0]))
+    machine.disk.trouble = (fault, .max)
+    #expect((595...615).contains(try wait(for: "move a replica of group 1 from \(machine.host)")))
+  }
+
+  @Test func aMachineThatRestartsWithLessMemoryGivesItsReplicaAway() throws {
+    try found(machines: 3)
+    let old = world.machines[1]
+    let smaller = ModelMachine(number: 1, zone: 0, capacity: 0)
+    (smaller.file, smaller.folders) = (old.file, old.folders)
+    old.cutPower()
+    world.machines[1] = smaller
+    try run(seconds: 100)
+    let controllers = try #require(world.clusters.first?.controllers)
+    let overview = try #require(controllers.manager?.overview(controllers.facts(world.moment)))
+    #expect(overview.warnings.contains { $0.contains("m1 has too little memory") })
+    world.machines.append(ModelMachine(number: 3, zone: 0, capacity: 1))
+    #expect((60...75).contains(try wait(for: "begins to move a replica of group 1 from m1")))
+  }
+
   @Test func aReplicaThatHangsIsKilled() throws {
     try found(machines: 3)
     let machine = world.machines[0]

@@ -6,17 +6,19 @@ import Testing
 struct MachineRunTests {
   /// Each bug with a seed that finds it.
   static let finders: [(MachineBug, UInt64)] = [
-    (.targetHasGroup, 4), (.ordersUnfenced, 7), (.changesNotCounted, 1), (.equalCostMoves, 1),
-    (.leaderToUnsteady, 2), (.noSecondMove, 2), (.zonesBlockRepair, 24), (.reportRestartsDelay, 2),
-    (.zonesIgnored, 1), (.noSpareRoom, 32), (.noLongerDelay, 11), (.lossesLowerGroups, 1),
-    (.retiresByOldMembership, 3), (.majorityFounds, 2), (.idFromAddresses, 10), (.createsTwice, 25),
-    (.waitsForControllers, 1), (.growsDuringUpgrade, 5),
+    (.targetHasGroup, 1), (.ordersUnfenced, 2), (.changesNotCounted, 1), (.equalCostMoves, 1),
+    (.leaderToUnsteady, 2), (.noSecondMove, 59), (.zonesBlockRepair, 1), (.reportRestartsDelay, 4),
+    (.zonesIgnored, 2), (.noSpareRoom, 32), (.noLongerDelay, 30), (.lossesLowerGroups, 1),
+    (.retiresByOldMembership, 1), (.majorityFounds, 1), (.idFromAddresses, 1), (.createsTwice, 3),
+    (.waitsForControllers, 1), (.growsDuringUpgrade, 6), (.heardIsHealthy, 1), (.disksIgnored, 5),
+    (.repairWaitsForTarget, 8), (.lossIsForgotten, 8), (.deletesAllRetired, 6),
+    (.recoveriesUntold, 3), (.startsAtOnce, 51), (.cloneRuns, 1), (.noSecondStart, 6),
+    (.recoveryUnnoticed, 3),
   ]
 
   @Test func eachBugHasASeed() { #expect(Self.finders.map(\.0) == MachineBug.allCases) }
 
-  /// In seed 1464 an order is late, and in 1746 two full machines must exchange replicas.
-  @Test(arguments: Set(finders.map(\.1) + [3, 1_464, 1_746]).sorted())
+  @Test(arguments: Set(finders.map(\.1) + [156, 207, 1_464, 1_746]).sorted())
   func machinesKeepTheRulesAndComeToRest(seed: UInt64) throws { try MachineRun(seed: seed).run() }
 
   @Test(arguments: finders)

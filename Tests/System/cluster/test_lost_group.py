@@ -46,8 +46,10 @@ def test_the_guide_for_a_lost_group(hosts, folder, monkeypatch):
   monkeypatch.setenv("SHARDKV_TIMEOUT", "20s")
   monkeypatch.setenv("XDG_STATE_HOME", str(folder))
   save, restore, start_new, join_new = (
-    block.replace("/backups/", f"{folder}/") for block in blocks(
-      "docs/guides/disaster-recovery.md", heading="All replicas of a group are lost"))
+    block.replace("/backups/", f"{folder}/")
+    for block in blocks("docs/guides/disaster-recovery.md",
+                        heading="All replicas of a group are lost")
+    + blocks("docs/reference/manual-clusters.md", heading="A group is lost"))
   give_up = re.search(".*give-up-data.*", restore)[0]
   cli, lost = hosts[1].command.plus("shardkv-cli"), [hosts[number] for number in GROUP_2]
 

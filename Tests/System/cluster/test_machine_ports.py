@@ -79,14 +79,13 @@ def test_the_replicas_look_like_one_server(machine):
   os.rename(folder, "gone")
   os.kill(int(started.split("process ")[1].split()[0]), signal.SIGKILL)
   machine_line = "the replica of group 2: it does not answer\n"
-  wait_for(lambda: "SIGHUP starts it again" in machine.log(), PATIENCE, machine.log)
+  wait_for(lambda: "its folder or its settings are wrong" in machine.log(), PATIENCE, machine.log)
   for _ in range(8):
     assert machine.get("/readyz") == (503, machine_line)
     assert machine.get("/health")[0] == 503
   assert machine.get("/livez")[0] == machine.get("/readyz", 111)[0] == 200
 
   os.rename("gone", folder)
-  machine.process.send_signal(signal.SIGHUP)
   begun = time.monotonic()
   wait_for(lambda: machine.get("/readyz")[0] == 200, PATIENCE, machine.log)
   for client in [machine.client() for _ in range(12)]:

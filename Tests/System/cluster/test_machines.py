@@ -9,56 +9,8 @@ import signal
 import time
 
 import pytest
-import redis
 
 from processes import CLIENT, LUA, PATIENCE, SERVER, wait_for
-
-
-class Machines:
-  """Machine N has the address 127.0.0.N, the folder mN and the log mN.log."""
-
-  def __init__(self, base):
-    self.base, self.processes = base, {}
-    self.cli = CLIENT.plus("--endpoints", self.addresses(1, 2, 3, 4))
-
-  def addresses(self, *numbers):
-    return ",".join(f"127.0.0.{number}:{self.base}" for number in numbers)
-
-  def words(self, number, join=(1, 2, 3)):
-    return ["start", f"--data=m{number}", f"--listen={self.addresses(number)}", "--memory-max=1GiB",
-            f"--redis-listen=127.0.0.{number}:{self.base + 399}", f"--zone=z{number % 3}",
-            *([f"--join={self.addresses(*join)}"] if join else [])]
-
-  def start(self, number, *more, join=(1, 2, 3)):
-    self.processes[number] = SERVER.start(*self.words(number, join), *more, log=f"m{number}.log")
-
-  def end(self, number, how=signal.SIGKILL):
-    process = self.processes.pop(number)
-    process.send_signal(how)
-    return process.wait(PATIENCE)
-
-  def client(self, number):
-    return redis.Redis(f"127.0.0.{number}", self.base + 399, retry=None, socket_timeout=15)
-
-  def ask(self, number, *command):
-    """Waits until the machine serves clients."""
-
-    def attempt():
-      with contextlib.suppress(redis.RedisError):
-        return [self.client(number).execute_command(*command)]
-
-    return wait_for(attempt, PATIENCE, lambda: self.log(number))[0]
-
-  def log(self, number):
-    return pathlib.Path(f"m{number}.log").read_text()
-
-  def await_line(self, number, text):
-    wait_for(lambda: text in self.log(number), PATIENCE, lambda: self.log(number))
-
-
-@pytest.fixture
-def machines(folder, ports):
-  return Machines(ports.block())
 
 
 def test_a_machine_alone_is_a_store(machines):
@@ -132,7 +84,7 @@ def test_a_standby_is_offered_when_all_voters_are_lost(machines):
   started = machines.log(1).rpartition("group 1: shardkv-server")[2]
   with contextlib.suppress(ProcessLookupError):
     os.kill(int(started.split("process ")[1].split()[0]), signal.SIGKILL)
-  machines.cli.wait_for("stop the replica at 127.0.0.2", "status")
+  machines.cli.wait_for("stop shardkv on 127.0.0.2", "status")
   machines.end(2, signal.SIGTERM)
   SERVER("recover", "--data", *glob.glob("m2/group-1-*"), "--yes")
   machines.start(2, join=(1,))
@@ -151,7 +103,9 @@ def test_a_group_cannot_leave_if_its_data_has_no_room(machines):
   cli.wait_for("", "put", "key", "value")
   cli("bench", "--mix=put=100", "-r", 1_000, "-d", 80_000, "-n", 4_000)
   cli.wait_for("Done", "machines", "set", "replica-memory", "90MiB")
-  reader.wait_for("do not fit", "machines", "set", "groups", "1", "--dry-run", succeeds=False)
+  # The groups report their sizes once a second.
+  wait_for(lambda: "do not fit" in reader.attempt("machines", "set", "groups", "1", "--dry-run")[1],
+           PATIENCE, "one group is allowed")
   assert "right to administer" in reader.attempt("machines", "resume")[1]
   for words in (["--dry-run"], []):
     assert "do not fit into 1 group" in cli.attempt("leave", 2, *words)[1]

@@ -1,5 +1,5 @@
 """All controllers are lost for good while clients write. New ones that are made like the first ones
-are refused; those of docs/guides/disaster-recovery.md learn from the groups."""
+are refused; those of docs/reference/manual-clusters.md learn from the groups."""
 
 import contextlib
 import os

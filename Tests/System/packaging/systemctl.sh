@@ -33,6 +33,6 @@ shift
 for name in "$@"; do
   case $name in --*) continue ;; esac
   name=${name#shardkv@}
-  if [[ $action != enable ]]; then stop "$name"; fi
-  if [[ $action != disable ]]; then start "$name"; fi
+  if [[ $action != @(enable|start) ]]; then stop "$name"; fi
+  if [[ $action != @(disable|stop) ]]; then start "$name"; fi
 done

@@ -238,7 +238,6 @@ def recover_from_one_pod(kubelet: Kubelet) -> None:
   shell.expect(1, "scaled to 0", "./roll-out.sh")
   shell(start)
   kubectl.wait_for("", "wait", "--for=condition=ready", "pod/shardkv-0")
-  follow("machines manage")
   wait_healthy()
   assert voters(0) == voters(1) == [0, 1, 2]
 

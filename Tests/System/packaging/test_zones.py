@@ -148,9 +148,10 @@ def found(cluster):
 def restart(cluster, writers, numbers):
   begin = time.monotonic()
   for number in numbers:
-    cluster.shells[number](blocks(GUIDE, heading="Upgrade")[0])
+    cluster.shells[number](
+      blocks(GUIDE, heading="Upgrade")[0].replace("10.0.0.1", f"10.0.0.{number}"))
     end = time.monotonic()
-    cluster.cli.wait_for("", "status", "--check")
+  cluster.cli.wait_for("", "status", "--check")
   writers.report("Rolling restart", begin)
 
   def counts():

@@ -72,6 +72,10 @@ struct SwarmTests {
     #expect(SwarmRun(SwarmOptions(seed: seed, seconds: 60)).run().failure == nil)
   }
 
+  @Test func aLostReplicaIsRemovedAlthoughAnOperatorHasPromotedItsSuccessor() {
+    #expect(SwarmRun(SwarmOptions(seed: 963_015, seconds: 60)).run().failure == nil)
+  }
+
   @Test func nodesEvictAndRunShortOfMemoryUnderFaults() {
     var totals = SwarmTotals()
     for seed in 1...20 as ClosedRange<UInt64> where totals[.evictedKeys] == 0 {

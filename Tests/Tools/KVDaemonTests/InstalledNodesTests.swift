@@ -6,7 +6,9 @@ import Testing
 
 /// What the settings of nodes on one machine say of their cluster.
 struct InstalledNodesTests {
-  private static func controllers(_ files: [String: String]) throws -> [String] {
+  private static func controllers(_ files: [String: String], isEncrypted: Bool = false) throws
+    -> [String]
+  {
     var template = Array("/tmp/shardkv-nodes-XXXXXX".utf8CString)
     let folder = String(cString: try #require(mkdtemp(&template)))
     defer {
@@ -18,7 +20,7 @@ struct InstalledNodesTests {
       EventLog.put(text, on: descriptor)
       close(descriptor)
     }
-    return try InstalledNodes.controllers(in: folder)
+    return try InstalledNodes.controllers(in: folder, isEncrypted: isEncrypted)
   }
 
   @Test func theirControllersAreFound() throws {
@@ -32,6 +34,14 @@ struct InstalledNodesTests {
     #expect(try Self.controllers(files) == ["10.0.0.1:7101", "10.0.0.2:7101", "10.0.0.4:7101"])
     #expect(try Self.controllers([:]) == [])
     #expect(try Self.controllers(["c.toml": "[cluster]\ncontrollers = 7\n"]) == [])
+  }
+
+  @Test func aMachineIsReachedAtTheAddressesOfItsCertificates() throws {
+    let files = ["machine.env": "# SHARDKV_ADVERTISE=x:1\r\n SHARDKV_JOIN = \"A, b:8100\" \r\n"]
+    #expect(try Self.controllers(files) == ["127.0.0.1:7100"])
+    #expect(try Self.controllers(files, isEncrypted: true) == ["a:7100", "b:8100"])
+    #expect(
+      try Self.controllers(["machine.env": "SHARDKV_LISTEN=0.0.0.0:8100"]) == ["127.0.0.1:8100"])
   }
 
   @Test func nodesOfTwoClustersNeedAChoice() {

@@ -1,0 +1,54 @@
+import KVJSON
+
+/// What a supervisor reports about its machine that may change at any time, and so is not in the
+/// ``MachineTable``. A supervisor of version 0.4 reports none of it.
+package struct MachineCondition: Hashable, Sendable {
+  /// The file system of the data folder, in bytes.
+  package struct Disk: Hashable, Sendable {
+    package var free: Int
+    package var total: Int
+
+    package init(free: Int, total: Int) { (self.free, self.total) = (free, total) }
+  }
+
+  /// The most warnings, and the most characters of each.
+  private static let warningsMax = (count: 16, length: 500)
+
+  /// The version of its program; empty: unknown.
+  package var version: String = ""
+  /// `nil`: unknown.
+  package var disk: Disk?
+  /// Whether its disk hangs, or refuses writes.
+  package var hasDiskFault: Bool = false
+  /// What its operator should know, as clauses.
+  package var warnings: [String] = []
+
+  package init() {}
+}
+
+extension MachineCondition.Disk: JSONCoded {
+  package var json: JSON { .fields(["free": free.json, "total": total.json]) }
+
+  package init(json: JSON) throws(DocumentError) {
+    try self.init(free: json.read("free"), total: json.read("total"))
+  }
+}
+
+extension MachineCondition: JSONCoded {
+  package var json: JSON {
+    .fields([
+      "version": version.json, "disk": disk.json, "diskFault": hasDiskFault.json,
+      "warnings": warnings.json,
+    ])
+  }
+
+  /// Also reads these fields from a larger object.
+  package init(json: JSON) throws(DocumentError) {
+    version = String((try json.read("version", otherwise: "")).prefix(64))
+    (disk, hasDiskFault) = try (json.read("disk"), json.read("diskFault", otherwise: false))
+    warnings = (try json.read("warnings", otherwise: [String]())).prefix(Self.warningsMax.count).map
+    {
+      String($0.prefix(Self.warningsMax.length))
+    }
+  }
+}

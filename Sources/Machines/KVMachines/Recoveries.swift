@@ -1,0 +1,100 @@
+import KVBasics
+import KVJSON
+import KVShardMap
+
+/// How often the groups of a cluster were recovered. Supervisors and controllers pass this on with
+/// every message, so any contact tells a replica's machine that the replica was given up.
+package struct Recoveries: Hashable, Sendable {
+  package struct Count: Hashable, Sendable {
+    package var group: GroupID
+    package var identity: GroupIdentity
+    /// How often the group has continued from one replica.
+    package var recoveries: UInt64
+    /// How often the controllers were created again, each time with another identity.
+    package var rebuilds: Int
+
+    package init(group: GroupID, identity: GroupIdentity, recoveries: UInt64, rebuilds: Int = 0) {
+      (self.group, self.identity) = (group, identity)
+      (self.recoveries, self.rebuilds) = (recoveries, rebuilds)
+    }
+
+    fileprivate func isOfSameGroup(as other: Count) -> Bool {
+      group == other.group && (group == .none || identity == other.identity)
+    }
+  }
+
+  /// Far more groups than a cluster can have.
+  private static let countMax = 256
+
+  /// In ascending order of the groups. One that was never recovered is not listed.
+  private var counts: [Count] = []
+
+  package init() {}
+
+  /// `nil`: the controllers were never recovered.
+  package var controllers: Count? { counts.first { $0.group == .none } }
+
+  /// Takes a count, unless a higher one is known.
+  package mutating func add(_ new: Count) {
+    guard new.recoveries > 0 || new.rebuilds > 0 else { return }
+    guard let place = counts.firstIndex(where: new.isOfSameGroup) else {
+      guard counts.count < Self.countMax else { return }
+      return counts.insert(
+        new, at: counts.count { ($0.group, $0.identity) < (new.group, new.identity) })
+    }
+    let known = counts[place]
+    if known.identity == new.identity {
+      counts[place].recoveries = max(known.recoveries, new.recoveries)
+      counts[place].rebuilds = max(known.rebuilds, new.rebuilds)
+    } else if new.rebuilds > known.rebuilds {
+      counts[place] = new
+    }
+  }
+
+  package mutating func add(_ other: Recoveries) { for count in other.counts { add(count) } }
+
+  /// Whether a group has continued without the members that it had at this membership.
+  package func hasGivenUp(_ group: GroupID, _ identity: GroupIdentity, membership: UInt64) -> Bool {
+    let theirs = Count(
+      group: group, identity: identity, recoveries: GroupRecord.recoveries(before: membership))
+    guard let known = counts.first(where: theirs.isOfSameGroup) else { return false }
+    return known.identity == identity ? known.recoveries > theirs.recoveries : known.rebuilds > 0
+  }
+
+  /// The same for a shard group whose number is not known.
+  package func hasGivenUp(_ membership: KnownMembership) -> Bool {
+    counts.contains {
+      $0.identity == membership.identity
+        && $0.recoveries > GroupRecord.recoveries(before: membership.number)
+    }
+  }
+
+  /// Whether the controllers that `other` knows were given up.
+  package func hasLaterControllers(than other: Recoveries) -> Bool {
+    func rank(_ count: Count?) -> (Int, UInt64) { (count?.rebuilds ?? 0, count?.recoveries ?? 0) }
+    return rank(controllers) > rank(other.controllers)
+  }
+}
+
+extension Recoveries.Count: JSONCoded {
+  package var json: JSON {
+    .fields([
+      "group": group.json, "identity": identity.json, "recoveries": recoveries.json,
+      "rebuilds": rebuilds.json,
+    ])
+  }
+
+  package init(json: JSON) throws(DocumentError) {
+    try self.init(
+      group: json.read("group"), identity: json.read("identity"),
+      recoveries: json.read("recoveries"), rebuilds: json.read("rebuilds"))
+  }
+}
+
+extension Recoveries: JSONCoded {
+  package var json: JSON { counts.json }
+
+  package init(json: JSON) throws(DocumentError) {
+    for count in try [Count](json: json) { add(count) }
+  }
+}

@@ -1,0 +1,123 @@
+import KVBasics
+import KVMachines
+import KVShardMap
+
+/// Does what remains after `shardkv-server recover`: it takes the recovered groups over, so that
+/// they get their replicas back, and removes the machines that were given up with them. Times are
+/// monotonic nanoseconds.
+struct RecoveryFollowUp: Sendable {
+  /// When this leader has begun, or last learned of a recovery.
+  private var noticedAt: UInt64
+
+  init(since: UInt64) { noticedAt = since }
+
+  mutating func advance(_ situation: inout Situation) {
+    learn(&situation)
+    if situation.bugs.contains(.recoveryUnnoticed) { return }
+    if !situation.table.isManaged, hasWaited(situation) { manageRebuilt(&situation) }
+    guard situation.table.isManaged else { return }
+    for group in situation.table.groups { takeOver(group, &situation) }
+    guard hasWaited(situation), let machines = situation.table.leftBehind.take() else { return }
+    for machine in machines.compactMap(situation.table.machine)
+    where !situation.observations.presence(of: machine.id).isHeard(situation.now)
+      && !situation.table.leaving.contains(machine.id)
+    {
+      situation.table.leaving.append(machine.id)
+      situation.table.news.append("machine \(machine.name) was given up, and is to be removed")
+    }
+  }
+
+  /// Whether all machines that are left have had time to report, also those that were stopped for a
+  /// recovery of their own.
+  private func hasWaited(_ situation: Situation) -> Bool {
+    situation.now >= noticedAt + max(situation.delays.steady, 2 * Delays.gap)
+  }
+
+  private func learn(_ situation: inout Situation) {
+    for id in situation.observations.machines.keys.sorted() {
+      guard let report = situation.observations.report(of: id, situation.now) else { continue }
+      situation.table.recoveries.add(report.recoveries)
+    }
+    for (identity, group) in situation.observations.groups.sorted(by: { $0.key < $1.key }) {
+      let count = GroupRecord.recoveries(before: group.health.membership)
+      situation.table.recoveries.add(.init(group: group.id, identity: identity, recoveries: count))
+    }
+  }
+
+  private mutating func takeOver(_ group: ManagedGroup, _ situation: inout Situation) {
+    guard let health = situation.observations.group(group, situation.now)?.health else { return }
+    let isRecovered =
+      GroupRecord.recoveries(before: health.membership)
+      > GroupRecord.recoveries(before: group.membership)
+    // Recovered controllers may lack the last changes of other groups.
+    guard isRecovered || situation.table.leftBehind != nil && situation.isEdited(group) else {
+      return
+    }
+    situation.table.takeOver(group.id, group.identity, health, stage: group.stage)
+    guard isRecovered else { return }
+    let addresses = health.members.map(\.address.peer)
+    let machines = situation.table.machines.filter { machine in
+      machine.replicas.contains {
+        group.replicas.contains($0.id) && !addresses.contains($0.address.peer)
+      }
+    }
+    situation.table.leftBehind = Set((situation.table.leftBehind ?? []) + machines.map(\.id))
+      .sorted()
+    situation.table.news.append("takes over \(group.id.inWords) after a recovery")
+    noticedAt = situation.now
+  }
+
+  /// Controllers that `recover` has created again know only the machines that report.
+  private func manageRebuilt(_ situation: inout Situation) {
+    guard let rebuilt = situation.table.recoveries.controllers, rebuilt.rebuilds > 0,
+      rebuilt.identity == situation.observations.controllers?.identity,
+      situation.table.settings.replicaMemory > 0, situation.configuration.number > .zero
+    else { return }
+    var managed = situation
+    managed.table.isManaged = true
+    // This fails until all groups report.
+    guard (try? managed.manage()) != nil else { return }
+    let replicas = managed.table.settings.replicas
+    for (index, group) in managed.table.groups.enumerated() {
+      managed.table.groups[index].size = max(
+        group.size, group.id == .none ? min(replicas, 3) : replicas)
+      for member in managed.observations.group(group, managed.now)?.health.members ?? []
+      where managed.places[member.id] == nil {
+        managed.table.addLostMachine(
+          with: PlacedReplica(group: group.id, identity: group.identity, address: member.address))
+      }
+    }
+    situation = managed
+  }
+}
+
+extension MachineTable {
+  /// Lets the planner place the replicas of a group, beginning with the members that it has.
+  mutating func takeOver(
+    _ id: GroupID, _ identity: GroupIdentity, _ health: GroupHealth,
+    stage: ManagedGroup.Stage = .member
+  ) {
+    let known = groups.first { $0.identity == identity }
+    let voters = health.members.filter(\.isVoter).map(\.id)
+    var group = ManagedGroup(id: id, identity: identity, stage: stage, voters: voters)
+    group.standbys = health.members.filter { !$0.isVoter }.map(\.id)
+    (group.size, group.membership) = (max(known?.size ?? 0, voters.count), health.membership)
+    groups.removeAll { $0.id == id }
+    groups.insert(group, at: groups.count { $0.id < id })
+  }
+
+  /// Lists a machine of which only a replica is known, so that this is replaced.
+  fileprivate mutating func addLostMachine(with replica: PlacedReplica) {
+    let host = replica.address.peer.hostPart
+    if let place = machines.firstIndex(where: { $0.host == host && leaving.contains($0.id) }) {
+      return machines[place].replicas.append(replica)
+    }
+    var machine = Machine(
+      id: MachineID(rawValue: replica.id.rawValue),
+      address: "\(host):\(machines.first?.ports.base ?? MachinePorts.usualBase)", zone: "",
+      memory: 0, cores: 1, level: .zero)
+    machine.replicas = [replica]
+    machines.insert(machine, at: machines.count { $0.id < machine.id })
+    leaving.append(machine.id)
+  }
+}

@@ -1,0 +1,125 @@
+import KVBasics
+import KVMachines
+import KVShardMap
+
+/// All machines with voters are lost but one, from which the cluster is recovered. New machines
+/// must get its replicas, and the lost ones must do no harm when they return.
+struct RecoveryRun {
+  private let world: MachineWorld
+
+  init(_ world: MachineWorld) { self.world = world }
+
+  private func run(seconds: Int) throws { for _ in 0..<seconds { try world.tick() } }
+
+  func run() throws {
+    let voters = world.liveGroups.filter { $0.id != .none }.flatMap(\.voters)
+    let candidates = voters.filter {
+      world.running[$0.id]?.fault == nil && world.running[$0.id] != nil
+    }
+    .compactMap(world.machine).filter { !$0.isGone && !$0.isRemoved }
+    guard !candidates.isEmpty, let controllers = world.clusters.first?.controllers else { return }
+    let survivor = candidates[world.random.next(in: 0..<candidates.count)]
+    // One without replicas that could be recovered stays, too.
+    let bystander = world.machines.first { machine in
+      !machine.isGone && !machine.isRemoved && machine.file?.cluster != nil
+        && !world.liveGroups.flatMap(\.voters).contains { world.machine(of: $0) === machine }
+    }
+    let lost = world.machines.filter { $0 !== survivor && $0 !== bystander }
+    let returning = lost.filter { !$0.isGone && !$0.isRemoved && $0.file?.cluster != nil }
+    for machine in lost { (machine.backAt, machine.isRemoved) = (.max, true) }
+    world.clones = []
+    try run(seconds: 10)
+    world.note("the cluster is recovered on \(survivor.host)")
+    recover(survivor, controllers)
+    for _ in 0..<3 {
+      let machine = ModelMachine(
+        number: world.machines.count, zone: world.machines.count, capacity: 6)
+      (machine.join, machine.level) = ([survivor.address], survivor.level)
+      world.machines.append(machine)
+    }
+    try awaitReplicas()
+    try bringBack(returning)
+    try awaitReplicas()
+  }
+
+  /// What `shardkv-server recover` does, and `leave --give-up-data` for groups without a folder.
+  private func recover(_ machine: ModelMachine, _ old: ModelControllers) {
+    machine.cutPower()
+    var (recovered, givenUp) = ([ModelGroup](), [ModelGroup]())
+    for group in world.liveGroups {
+      if let new = recover(group, on: machine) {
+        recovered.append(new)
+      } else {
+        givenUp.append(group)
+      }
+    }
+    let kept = recovered.first { $0.id == .none }
+    let leading = kept ?? rebuildControllers(on: machine, old.group)
+    let new = ModelControllers(leading, old.configuration, table: kept == nil ? nil : old.table)
+    world.former = (
+      world.liveGroups.filter { one in one.id == .none || !givenUp.contains { $0 === one } }, old
+    )
+    for group in world.former.groups { group.isGivenUp = true }
+    for group in givenUp where group.id != .none { new.giveUp(group) }
+    // New controllers do not know the groups that have left.
+    world.groups.removeAll { old.table?.retired.contains($0.identity) == true }
+    world.groups.removeAll { one in world.former.groups.contains { $0 === one } }
+    world.groups += recovered + (kept == nil ? [leading] : [])
+    world.clusters[0].controllers = new
+    machine.file?.cluster?.controllers = leading.voters.map(\.peer)
+  }
+
+  private func recover(_ group: ModelGroup, on machine: ModelMachine) -> ModelGroup? {
+    guard
+      let place = machine.file?.replicas.firstIndex(where: { group.includes($0.replica.id) }),
+      let folder = machine.file.flatMap({ machine.folders[$0.replicas[place].folder] }),
+      !folder.isDamaged, folder.percent == 100
+    else { return nil }
+    folder.replica.address.id = world.random.nextID()
+    let new = ModelGroup(recovering: group, from: folder.replica)
+    folder.group = new
+    machine.file?.replicas[place].replica = folder.replica
+    machine.file?.replicas[place].membership = new.number
+    machine.file?.cluster?.recoveries.add(
+      .init(
+        group: new.id, identity: new.identity,
+        recoveries: GroupRecord.recoveries(before: new.number)))
+    return new
+  }
+
+  private func rebuildControllers(on machine: ModelMachine, _ old: ModelGroup) -> ModelGroup {
+    let address = ReplicaAddress(id: world.random.nextID(), peer: "\(machine.host):7101")
+    let replica = PlacedReplica(group: .none, identity: world.random.nextID(), address: address)
+    let new = NewReplica(replica, firstMembers: [address], membership: 0)
+    machine.folders[replica.folderName] = ModelFolder(new, incarnation: .max, speed: 100)
+    machine.file?.replicas.append(
+      LocalReplica(replica, folder: replica.folderName, membership: 0, isAdopted: false))
+    machine.file?.cluster?.recoveries.add(
+      .init(group: .none, identity: replica.identity, recoveries: 0, rebuilds: 1))
+    return ModelGroup(new, cluster: old.cluster, level: old.level)
+  }
+
+  private func awaitReplicas() throws {
+    let end = world.now + 1_500
+    while world.now < world.actedAt + 30
+      || world.liveGroups.contains(where: { group in
+        group.voters.count { world.running[$0.id] != nil } < 3
+      })
+    {
+      guard world.now < end else { throw BrokenRule("a recovered group does not get its replicas") }
+      try world.tick()
+    }
+  }
+
+  /// In half of the runs they first reach only each other, and so go on with their old data.
+  private func bringBack(_ machines: [ModelMachine]) throws {
+    let isApart = world.random.chance(0.5)
+    for machine in machines { (machine.backAt, machine.isApart) = (0, isApart) }
+    try run(seconds: 40)
+    for machine in machines { machine.isApart = false }
+    try run(seconds: world.machines.count + 10)
+    let stale = world.former.groups.flatMap(\.members).first { world.running[$0.id] != nil }
+    if let stale { throw BrokenRule("the given-up replica at \(stale.peer) still runs") }
+    try run(seconds: 100)
+  }
+}

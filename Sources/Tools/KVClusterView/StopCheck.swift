@@ -1,0 +1,66 @@
+import KVBasics
+import KVMachines
+import KVRaftMessages
+import KVShardMap
+import KVWire
+
+/// Whether a machine may be stopped now: each group with a voter there must keep a majority that
+/// has no fault, and that has stored a write which was made for this check.
+package struct StopCheck: Sendable {
+  /// The addresses of the machine's replicas.
+  private let addresses: Set<String>
+  /// What each group had committed after that write.
+  private let written: [GroupID: LogIndex]
+
+  /// - Parameters:
+  ///   - name: the host, address or id of a machine, or the host of replicas that were made by hand.
+  ///   - view: the state right after the write.
+  /// - Returns: `nil` if the cluster has no such machine.
+  package init?(_ name: String, in view: ClusterView) {
+    let listed = (view.machines?.machines ?? []).filter { $0.id.isNamed(name, address: $0.address) }
+    let nodes = view.groups.flatMap(\.replicas).map(\.address).filter { $0.namesHost(name) }
+    guard !listed.isEmpty || !nodes.isEmpty else { return nil }
+    addresses = Set(listed.isEmpty ? nodes : listed.flatMap(\.replicas).map(\.address))
+    written = view.groups.reduce(into: [:]) { $0[$1.group] = $1.leader?.commitIndex }
+  }
+
+  /// Why the machine must go on running, in sentences; empty: it may be stopped.
+  package func obstacles(in view: ClusterView) -> [String] {
+    // Without a configuration, the groups of the machine are unknown.
+    guard view.configuration != nil else { return ["No node has sent a configuration."] }
+    return view.present.compactMap(obstacle)
+  }
+
+  private func obstacle(in group: GroupView) -> String? {
+    let here = group.replicas.filter { addresses.contains($0.address) }
+    guard !here.isEmpty else { return nil }
+    guard let leader = group.leader, var tolerance = group.tolerance else {
+      return "\(group.subject("have", "has")) no leader."
+    }
+    var reasons: [String] = []
+    for replica in group.replicas where !addresses.contains(replica.address) {
+      guard let id = replica.id, (leader.voters + leader.outgoing).contains(id),
+        let problem = problem(of: replica, in: group)
+      else { continue }
+      tolerance.working.remove(id)
+      reasons.append("\(replica.address) does not count: \(problem).")
+    }
+    if tolerance.survives(stopOf: here.compactMap(\.id)) { return nil }
+    if reasons.isEmpty {
+      reasons = [
+        group.cutLinks.isEmpty ? "There are too few other voters." : "A link between others is cut."
+      ]
+    }
+    return (["\(group.subject("need", "needs")) this machine."] + reasons).joined(separator: " ")
+  }
+
+  private func problem(of replica: GroupView.Replica, in group: GroupView) -> String? {
+    guard let status = replica.status else { return "it does not answer" }
+    if let fault = group.faults[status.replica] { return fault.clause }
+    if status.doubt != nil { return ReplicaFault.doubt.clause }
+    guard let follower = group.leader?.followers.first(where: { $0.replica == status.replica }),
+      follower.match < written[group.group] ?? .zero
+    else { return nil }
+    return "it has not stored the latest write"
+  }
+}

@@ -1,0 +1,58 @@
+import Glibc
+import KVArguments
+import KVBasics
+import KVClusterView
+import KVJSON
+
+extension App {
+  /// How often the replicas are asked again whether they have stored the probe.
+  private static let storeAttempts = 10
+
+  /// `machines check HOST`. With `--wait`, only a given `--timeout` limits the time.
+  func checkMachine() throws -> ExitCode {
+    guard parsed.operands.count == 2 else { throw UsageError("'machines check' needs one host") }
+    guard !parsed.isOn("dry-run") else { throw UsageError("--dry-run needs a change to try") }
+    let name = trimmed(parsed.operands[1])
+    let deadline = parsed.isGiven("timeout") ? clients.now.monotonic + timeout : .max
+    var line = ProgressLine(isReported: true)
+    if parsed.isOn("wait") { clients.catchSignals([SIGINT, SIGTERM]) }
+    var obstacles = try obstacles(toStopping: name)
+    while let first = obstacles.first, parsed.isOn("wait") {
+      line.show(clients.now.monotonic) { "Waiting: \(first)" }
+      guard clients.takeSignals().isEmpty else { throw Failure(.interrupted, "stopped waiting") }
+      guard clients.pause(milliseconds: 500, before: deadline) else { break }
+      obstacles = try self.obstacles(toStopping: name)
+    }
+    line.clear()
+    show(
+      .fields([
+        "mayStop": .bool(obstacles.isEmpty), "problems": .array(obstacles.map { .string($0) }),
+      ]), ["\(name) \(obstacles.isEmpty ? "may" : "must not") be stopped now."] + obstacles)
+    return obstacles.isEmpty ? .done : .no
+  }
+
+  /// An idle group shows only after a write which of its replicas store.
+  private func obstacles(toStopping name: String) throws(Failure) -> [String] {
+    do throws(Failure) {
+      let report = try examine()
+      if let denial = report.denial { throw Failure(.usage, denial) }
+      var view = try clusterView(needsConfiguration: false)
+      guard let check = StopCheck(name, in: view) else {
+        guard view.view(of: .none)?.leader != nil else {
+          return ["The controllers have no leader."]
+        }
+        throw Failure(.usage, "there is no machine '\(name)': see 'shardkv-cli machines'")
+      }
+      // Only followers that answer can be late with the probe.
+      for _ in 0..<Self.storeAttempts where view.isHealthy && !check.obstacles(in: view).isEmpty {
+        clients.pause(milliseconds: 100)
+        view = try clusterView(needsConfiguration: false)
+      }
+      return check.obstacles(in: view) + report.failures.map { "A write has failed at \($0)." }
+    } catch {
+      // The machine that this command asks may still be starting.
+      guard error.code == .unavailable, parsed.isOn("wait") else { throw error }
+      return [error.message]
+    }
+  }
+}

@@ -1,0 +1,22 @@
+import KVArguments
+import KVDaemon
+
+/// The machine that the package's unit `shardkv` runs.
+enum InstalledMachine {
+  /// Adds the machine's settings to a command for its data folder. What the command has stays.
+  static func complete(_ command: ParsedCommand) -> ParsedCommand {
+    guard let path = command["data"].flatMap(Files.resolved),
+      path == Files.resolved(InstalledNodes.machineFolder)
+    else { return command }
+    var command = command
+    // The unit has these variables, but a command in a shell does not.
+    let variables = command.command == "start" ? [:] : InstalledNodes.machineVariables()
+    for flag in options.command(named: command.command)?.flags ?? [] where flag.placeholder != nil {
+      if let value = variables[flag.environmentName], !value.isEmpty {
+        command.add(value, for: flag.name)
+      }
+    }
+    if let file = InstalledNodes.file(of: "shardkv") { command.add(file, for: "config") }
+    return command
+  }
+}

@@ -1,0 +1,163 @@
+import Glibc
+import KVArguments
+import KVBasics
+import KVDaemon
+import KVMachines
+import KVReplicaRecovery
+import KVSettings
+import KVShardMap
+import KVStorage
+import KVWire
+
+/// `recover` for the folder of a stopped machine. After its next start, the controllers do the rest.
+func recoverMachine(at path: String, _ command: ParsedCommand, _ given: EffectiveSettings) throws {
+  var recovery = try MachineRecovery(at: path, given)
+  guard recovery.isNeeded else {
+    throw unchanged(
+      path, (["no group can be recovered here."] + recovery.notes).joined(separator: "\n"))
+  }
+  EventLog.put(lines(recovery.consequences), on: STDOUT_FILENO)
+  guard try isConfirmed(command, typing: recovery.host, "this machine's host") else { return }
+  try recovery.carryOut()
+  EventLog.put(
+    "\(path) is recovered. Start this machine, and then new ones with it in their --join. If "
+      + "'shardkv-cli status' still names a group without a majority, follow its advice.\n",
+    on: STDOUT_FILENO)
+}
+
+/// What a recovery would do with each replica of a machine, by the answers of the other replicas.
+private struct MachineRecovery {
+  private let folder: MachineFolder
+  private var file: MachineFile
+  private let cluster: KnownCluster
+  /// The replicas whose groups have lost their majorities, by the names of their folders.
+  private var survivors: [(folder: String, replica: ReplicaRecovery)] = []
+  /// Whether no controller is left anywhere.
+  private var rebuildsControllers = false
+  /// Why the other replicas stay as they are, in sentences.
+  private(set) var notes: [String] = []
+
+  init(at path: String, _ given: EffectiveSettings) throws {
+    folder = try MachineFolder(path)
+    file = try MachineFolder.look(at: path, adopts: false).file
+    guard let cluster = file.cluster else {
+      throw unchanged(path, "this machine has not joined a cluster")
+    }
+    self.cluster = cluster
+    var hasController = false
+    for local in file.replicas {
+      let isUsable = try examine(local, given)
+      hasController = hasController || isUsable && local.replica.group == .none
+    }
+    if !hasController { try searchControllers(given) }
+  }
+
+  var isNeeded: Bool { !survivors.isEmpty || rebuildsControllers }
+  var host: String { file.address.hostPart }
+
+  /// - Returns: whether the folder has data of its group.
+  private mutating func examine(_ local: LocalReplica, _ given: EffectiveSettings) throws -> Bool {
+    let path = "\(folder.path)/\(local.folder)"
+    func note(_ reason: String) { notes.append("\(local.folder) stays as it is: \(reason).") }
+    guard access("\(path)/identity", F_OK) == 0 || access("\(path)/lock", F_OK) == 0 else {
+      note("its folder is missing")
+      return false
+    }
+    try MachineFolder.requireStopped(local.folder, in: folder.path)
+    var replica: ReplicaRecovery
+    do throws(Failure) {
+      replica = try ReplicaRecovery(at: path)
+    } catch {
+      guard error.code == .damagedData else { throw error }
+      note(error.message)
+      return false
+    }
+    if let problem = replica.check.problem {
+      note(problem)
+      return replica.check.isOnlyReplica
+    }
+    try replica.askOthers(given)
+    if let obstacle = replica.check.obstacle {
+      note(obstacle)
+    } else if !survivors.contains(where: { $0.replica.identity.group == local.replica.group }) {
+      survivors.append((local.folder, replica))
+    }
+    return true
+  }
+
+  /// The controllers may have moved to any machine since this one has last heard of them.
+  private mutating func searchControllers(_ given: EffectiveSettings) throws {
+    let ports = file.machines.compactMap { address in
+      Endpoint(address).map { "\(address.hostPart):\(MachinePorts(base: Int($0.port)).controller)" }
+    }
+    let found = try statuses(at: cluster.controllers + ports, given, for: folder.path).filter {
+      $0.value.group == .none && $0.value.cluster == cluster.id && $0.value.lastIndex > .zero
+    }
+    rebuildsControllers = found.isEmpty
+    guard !found.values.contains(where: { $0.role == .leader }),
+      let best = found.max(by: { ($0.value.lastIndex, $0.key) < ($1.value.lastIndex, $1.key) })
+    else { return }
+    notes.append(
+      "The controllers have no leader. If their majority is lost for good, also run this command "
+        + "on \(best.key.hostPart), which has one of them.")
+  }
+
+  var consequences: [String] {
+    var lines = ["\(folder.path) is machine \(host) of cluster \(cluster.id)."]
+    for (name, replica) in survivors { lines += ["", "\(name):"] + replica.consequences }
+    if rebuildsControllers {
+      lines += [
+        "",
+        "No controller answers, so they are given up for good, and this machine gets a new one.",
+        "Lost: changes of the configuration that no group knows.",
+      ]
+    }
+    return lines + (notes.isEmpty ? [] : [""] + notes) + [
+      "",
+      "Machines with replicas that are given up are removed from the cluster, unless they answer "
+        + "within a minute. Make sure that they are down, and not only cut off.",
+    ]
+  }
+
+  /// If this is interrupted, the same command does the rest.
+  mutating func carryOut() throws {
+    for (name, replica) in survivors {
+      let (identity, count) = try replica.carryOut()
+      guard let place = file.replicas.firstIndex(where: { $0.folder == name }) else { continue }
+      file.replicas[place].replica.address.id = identity.replica
+      file.replicas[place].membership = GroupRecord.number(ofMembershipAt: 0, recoveries: count)
+      file.cluster?.recoveries.add(
+        .init(group: identity.group, identity: identity.groupIdentity, recoveries: count))
+      if identity.group == .none {
+        file.cluster?.controllers = [file.replicas[place].replica.address.peer]
+      }
+      try save()
+    }
+    if rebuildsControllers { try createController() }
+  }
+
+  private mutating func createController() throws {
+    let port = Endpoint(file.address).map { Int($0.port) } ?? MachinePorts.usualBase
+    let address = ReplicaAddress(
+      id: ReplicaID(rawValue: .random(in: 1 ... .max)),
+      peer: "\(host):\(MachinePorts(base: port).controller)")
+    let replica = PlacedReplica(
+      group: .none, identity: GroupIdentity(rawValue: .random(in: 1 ... .max)), address: address)
+    try inputOutput { () throws(StorageError) in
+      try folder.create(
+        NewReplica(replica, firstMembers: [address], membership: 0), as: replica.folderName,
+        in: cluster, isRebuilt: true)
+    }
+    file.replicas.append(
+      LocalReplica(replica, folder: replica.folderName, membership: 0, isAdopted: false))
+    let rebuilds = (cluster.recoveries.controllers?.rebuilds ?? 0) + 1
+    file.cluster?.recoveries.add(
+      .init(group: .none, identity: replica.identity, recoveries: 0, rebuilds: rebuilds))
+    file.cluster?.controllers = [address.peer]
+    try save()
+  }
+
+  private func save() throws(Failure) {
+    try inputOutput { () throws(StorageError) in try folder.save(file) }
+  }
+}

@@ -1,0 +1,244 @@
+"""Machines with bad disks, bad files and bad parents, their operators' mistakes, and recoveries."""
+
+import fcntl
+import glob
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import time
+
+import pytest
+
+from hosts import isolated
+from machines import Machines
+from processes import PATIENCE, SERVER, Command, wait_for
+
+
+def found(machines, count=3):
+  for number in range(1, count + 1):
+    machines.start(number)
+  machines.ask(1, "SET", "key", "value")
+  machines.cli.wait_for("", "machines", "set", "replace-after", "15s")
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+
+
+def kill_replica(machines, number):
+  started = machines.log(number).rpartition("group 1: shardkv-server")[2]
+  os.kill(int(re.search(r"process (\d+)", started)[1]), signal.SIGKILL)
+
+
+def listed(machines):
+  return json.loads(machines.cli.wait_for("", "machines", "--json"))["machines"]
+
+
+def read_only_disk():
+  machines = Machines(7100)
+  found(machines)
+  machines.cli.wait_for("may be stopped", "machines", "check", "127.0.0.2")
+  Command("mount")("--bind", "-o", "ro", "m3", "m3")
+  # Nothing is written, and the files that are open would still take writes.
+  wait_for(lambda: "refuses writes" in machines.log(3), PATIENCE, lambda: machines.log(3))
+  machines.cli.expect(1, "its disk refuses writes", "status", "--check")
+  machines.cli.expect(1, "Group 1 needs this machine", "machines", "check", "127.0.0.2")
+  machines.cli.expect(1, "must not", "machines", "check", "127.0.0.2", "--wait", "--timeout=2s")
+  machines.cli.wait_for("may be stopped", "machines", "check", "127.0.0.3")
+  machines.cli.expect(64, "there is no machine", "machines", "check", "127.0.0.9")
+  assert "refuses writes" in Command("curl")("-s", "http://127.0.0.3:7200/readyz")
+  machines.cli.wait_for("so it gets no replicas", "machines")
+
+  kill_replica(machines, 3)
+  machines.await_line(3, "exit code 78")
+  Command("umount")("--lazy", "m3")
+  machines.cli.expect(0, "may be stopped", "machines", "check", "127.0.0.2", "--wait")
+
+
+@pytest.mark.needs("unshare", "ip", "curl")
+def test_a_read_only_disk_fails_the_checks_until_it_works_again():
+  isolated(read_only_disk)
+
+
+def test_a_deleted_folder_is_created_again(machines):
+  found(machines)
+  old = glob.glob("m3/group-1-*")
+  shutil.rmtree(*old)
+  wait_for(lambda: "was deleted" in machines.cli.attempt("status")[1], PATIENCE, "no diagnosis")
+  machines.cli.expect(1, "folder is gone", "machines", "check", "127.0.0.2")
+  machines.cli.expect(0, "may be stopped", "machines", "check", "127.0.0.2", "--wait")
+  assert glob.glob("m3/group-1-*") not in ([], old)
+  machines.end(2)
+  assert machines.ask(3, "SET", "key", "new")
+
+
+def test_a_replica_starts_when_its_file_is_corrected_also_if_sigchld_was_ignored(machines):
+  users, line = pathlib.Path("users.acl"), "user default on nopass ~* &* +@all\n"
+  users.write_text(line)
+  Command("bash", "-c", 'trap "" CHLD; exec "$@"', "parent", *SERVER.words).start(
+    *machines.words(1, None), "--acl-file=users.acl", log="m1.log")
+  machines.ask(1, "SET", "key", "value")
+  users.write_text(line + "user shop on >shop ~shop:* +@al\n")
+  machines.cli.wait_for("Machine 127.0.0.1", "machines")
+  kill_replica(machines, 1)
+  machines.await_line(1, "its folder or its settings are wrong")
+  users.write_text(line)
+  assert machines.ask(1, "GET", "key") == b"value"
+
+
+def test_a_log_that_nobody_reads_stops_nothing(machines):
+  reader, writer = os.pipe()
+  os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4096)))
+  pathlib.Path("m1.log").touch()
+  subprocess.Popen([*SERVER.words, *machines.words(1, None)], stdout=writer, stderr=writer)
+  assert machines.ask(1, "SET", "key", "value")
+  with open(reader, errors="replace") as log:
+    assert any("accepts the machine's clients" in line for line in log)
+
+
+def test_systemd_hears_of_a_machine_when_it_serves_or_needs_others(machines, monkeypatch):
+  name = f"shardkv-test-{os.getpid()}"
+  monkeypatch.setenv("NOTIFY_SOCKET", f"@{name}")
+  with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+    manager.bind(f"\0{name}")
+    manager.settimeout(PATIENCE)
+    for _ in range(2):
+      machines.start(4, join=None)
+      assert manager.recv(999).startswith(b"READY=1")
+      assert machines.client(4).ping()
+      machines.end(4)
+    machines.start(1)
+    assert manager.recv(999).startswith(b"READY=1")
+
+
+def test_commands_for_one_replica_recognize_a_machine(machines):
+  pathlib.Path("password").write_text("a password\n")
+  logins = ["--require-login", "--node-password-file=password", "--redis-password-file=password"]
+  machines.start(1, *logins, join=None)
+  machines.await_line(1, "accepts the machine's clients")
+  SERVER.expect(78, "in use by another process", "recover", "--data=m1", "--yes")
+  machines.end(1, signal.SIGTERM)
+  for code, text, words in [
+    (78, "shardkv-server start", ["run", "--data=m1"]),
+    (78, "shardkv-server start",
+     ["init", "--data=m1", "--cluster=a", "--group=0", "--members=a:1"]),
+    (66, "group-1-", ["journal", "inspect", "m1"]),
+    (64, "--hosts", ["move", "--data=m1"]),
+    (78, "no group can be recovered", ["recover", "--data=m1", "--yes"]),
+  ]:
+    assert "server init" not in SERVER.expect(code, text, *words)
+  run = "run", "--data", *glob.glob("m1/group-1-*"), "--controllers=127.0.0.1:1"
+  SERVER.expect(78, "without require-login, redis-password-file", *run)
+  SERVER.expect(78, "without redis-password-file", *run, *logins[:2])
+  SERVER.start(*run, *logins, log="m2.log")
+  machines.await_line(2, "ready ")
+
+
+def test_a_machine_that_ran_alone_does_not_pass_for_three(machines):
+  machines.start(1, join=None)
+  machines.ask(1, "SET", "key", "value")
+  machines.cli.wait_for("", "machines", "set", "replace-after", "15s")
+  machines.end(1, signal.SIGTERM)
+  for number in (1, 2, 3):
+    machines.start(number)
+  wait_for(lambda: len(listed(machines)) == 3, PATIENCE, "the machines do not join")
+  machines.cli.expect(1, "keeps one copy", "status", "--check")
+  machines.cli.expect(1, "too few other voters", "machines", "check", "127.0.0.1")
+  machines.cli.wait_for("", "machines", "set", "replicas", "3", "--wait")
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+
+
+def test_a_clone_that_boots_first_leaves_the_original_its_place(machines):
+  machines.start(1, join=None)
+  machines.ask(1, "SET", "key", "value")
+  machines.end(1, signal.SIGTERM)
+  shutil.copytree("m1", "m2")
+  machines.start(2, join=None)
+  machines.cli.wait_for("does not reach itself", "status", "--timeout=1s", succeeds=False)
+  machines.start(1, join=None)
+  assert machines.processes[2].wait(PATIENCE) == 78 and "group 1:" not in machines.log(2)
+  assert machines.ask(1, "GET", "key") == b"value"
+
+
+def test_all_machines_get_new_addresses(machines):
+  found(machines)
+  hosts = "--hosts=" + ",".join(f"127.0.0.{number}=127.0.0.{number + 3}" for number in (1, 2, 3))
+  for number in (1, 2, 3):
+    machines.end(number, signal.SIGTERM)
+    os.rename(f"m{number}", f"m{number + 3}")
+    # The second time changes nothing.
+    for _ in range(2):
+      SERVER("move", f"--data=m{number + 3}", hosts)
+  for number in (4, 5, 6):
+    machines.start(number, join=(4, 5, 6))
+  assert machines.ask(5, "GET", "key") == b"value"
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+  wait_for(lambda: sorted(one["address"] for one in listed(machines))
+           == machines.addresses(4, 5, 6).split(","), PATIENCE, "the table has old addresses")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("loses_controller", [False, True])
+def test_one_machine_recovers_the_cluster_and_shuts_the_others_out(machines, loses_controller):
+  found(machines)
+  for number in (2, 3):
+    machines.end(number)
+  wait_for(lambda: "stop shardkv on 127.0.0.1" in machines.cli.attempt("status")[1], PATIENCE,
+           lambda: machines.cli.attempt("status")[1])
+  machines.end(1, signal.SIGTERM)
+  if loses_controller:
+    shutil.rmtree(*glob.glob("m1/controller-*"))
+  before = pathlib.Path("m1/machine").read_text()
+  said = SERVER.expect(0, "Nothing was changed", "recover", "--data=m1", "--dry-run")
+  assert said.count("Kept: everything") == 2 - loses_controller
+  SERVER.expect(64, "add --yes", "recover", "--data=m1")
+  assert pathlib.Path("m1/machine").read_text() == before
+  SERVER("recover", "--data=m1", "--yes")
+  machines.start(1)
+  assert machines.ask(1, "GET", "key") == b"value" and machines.ask(1, "SET", "key", "new")
+  for number in (4, 5):
+    machines.start(number)
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+  wait_for(lambda: sorted(one["address"] for one in listed(machines))
+           == machines.addresses(1, 4, 5).split(","), PATIENCE, lambda: machines.cli("machines"))
+
+  served = [machines.log(number).count("accepts the machine's clients") for number in (2, 3)]
+  for number in (2, 3):
+    machines.start(number)
+  for number in (2, 3):
+    machines.await_line(number, "was given up in a recovery")
+    # New controllers have never known these machines, so they join as empty ones.
+    assert loses_controller or machines.processes[number].wait(PATIENCE) == 78
+    wait_for(lambda number=number: len(glob.glob(f"m{number}/retired-*/identity")) == 2
+             or not loses_controller, PATIENCE, "the folders are not kept")
+  time.sleep(1)
+  assert loses_controller or served == [
+    machines.log(number).count("accepts the machine's clients") for number in (2, 3)]
+  machines.end(1)
+  assert machines.ask(5, "GET", "key") == b"new"
+
+
+def give_up_a_group():
+  machines = Machines(7100)
+  for number in (1, 2, 3):
+    os.mkdir(f"m{number}")
+    Command("mount")("-t", "tmpfs", "-o", "size=200M", "disk", f"m{number}")
+    machines.start(number, "--replicas=1", "--groups=2", "--cores=2")
+  machines.cli.wait_for("", "status", "--check")
+  [folder] = glob.glob("m?/group-2-*")
+  number = int(folder[1])
+  machines.end(number)
+  machines.cli.wait_for("", "leave", 2, "--give-up-data", "--yes")
+  # With less than a quarter of the disk free, other retired folders go at once.
+  pathlib.Path(f"m{number}/filler").write_bytes(bytes(150 << 20))
+  machines.start(number, "--replicas=1", "--groups=2", "--cores=2")
+  machines.await_line(number, "its folder is kept")
+  time.sleep(4)
+  assert os.path.exists(f"m{number}/retired-{folder[-16:]}/identity")
+
+
+@pytest.mark.needs("unshare", "ip")
+def test_the_folder_of_a_group_that_was_given_up_stays():
+  isolated(give_up_a_group)

@@ -1,0 +1,57 @@
+"""The fixture `machines`: they run `shardkv-server start`, each on its own loopback address."""
+
+import contextlib
+import pathlib
+import signal
+
+import pytest
+import redis
+
+from processes import CLIENT, PATIENCE, SERVER, wait_for
+
+
+class Machines:
+  """Machine N has the address 127.0.0.N, the folder mN and the log mN.log."""
+
+  def __init__(self, base):
+    self.base, self.processes = base, {}
+    self.cli = CLIENT.plus("--endpoints", self.addresses(1, 2, 3, 4))
+
+  def addresses(self, *numbers):
+    return ",".join(f"127.0.0.{number}:{self.base}" for number in numbers)
+
+  def words(self, number, join=(1, 2, 3)):
+    return ["start", f"--data=m{number}", f"--listen={self.addresses(number)}", "--memory-max=1GiB",
+            f"--redis-listen=127.0.0.{number}:{self.base + 399}", f"--zone=z{number % 3}",
+            *([f"--join={self.addresses(*join)}"] if join else [])]
+
+  def start(self, number, *more, join=(1, 2, 3)):
+    self.processes[number] = SERVER.start(*self.words(number, join), *more, log=f"m{number}.log")
+
+  def end(self, number, how=signal.SIGKILL):
+    process = self.processes.pop(number)
+    process.send_signal(how)
+    return process.wait(PATIENCE)
+
+  def client(self, number):
+    return redis.Redis(f"127.0.0.{number}", self.base + 399, retry=None, socket_timeout=15)
+
+  def ask(self, number, *command):
+    """Waits until the machine serves clients."""
+
+    def attempt():
+      with contextlib.suppress(redis.RedisError):
+        return [self.client(number).execute_command(*command)]
+
+    return wait_for(attempt, PATIENCE, lambda: self.log(number))[0]
+
+  def log(self, number):
+    return pathlib.Path(f"m{number}.log").read_text()
+
+  def await_line(self, number, text):
+    wait_for(lambda: text in self.log(number), PATIENCE, lambda: self.log(number))
+
+
+@pytest.fixture
+def machines(folder, ports):
+  return Machines(ports.block())
