@@ -1,0 +1,174 @@
+"""Runs the commands of the guides on upgrading, security, backups and recovery as they are written,
+on three machines with the package. They begin with the last release."""
+
+import hashlib
+import re
+import shlex
+import shutil
+
+import pytest
+
+from hosts import Hosts, isolated
+from installed import GUIDE, LOGIN, Writers, hide_hosts, make_machine
+from pages import blocks
+
+HEALTHY = "Every group survives 1 failure."
+PASSWORD = "a password for clients"
+SECURITY, BACKUPS, RECOVERY = (
+  f"docs/guides/{name}.md" for name in ("security", "backups", "disaster-recovery"))
+INSTALL, FIRST_WRITE = blocks(GUIDE, heading="Install and start")[:2]
+SETTINGS = "/etc/shardkv/shardkv.toml"
+# What the guide gives as the variables for its options.
+TLS = "SHARDKV_TLS_CA=ca.pem SHARDKV_TLS_CERT=client.pem SHARDKV_TLS_KEY=client.key"
+
+
+def typed(page, heading):
+  """The commands after a prompt in the blocks of a section."""
+  return [command for block in blocks(page, "", heading)
+          for command in re.findall(r"(?m)^\$ ((?:.*\\\n)*.*)", block)]
+
+
+def on(number, script):
+  return script.replace("10.0.0.1", f"10.0.0.{number}")
+
+
+def install_last_release(hosts, shells, old_programs):
+  for number, shell in shells.items():
+    shell(INSTALL.rpartition("systemctl")[0])
+    for name in ("shardkv-server", "shardkv-cli"):
+      shutil.copy(f"{old_programs}/{name}", hosts[number].folder / "root/usr/bin" / name)
+    shell(INSTALL.splitlines()[-1])
+  shells[1].wait_for("10.0.0.3", FIRST_WRITE)
+  shells[1].expect(0, "0.4.0", "shardkv-server --version")
+  shells[1].wait_for("", f"{LOGIN} shardkv-cli machines set replace-after 30s")
+
+
+def restart(shells):
+  for number, shell in shells.items():
+    shell(on(number, blocks(GUIDE, heading="Upgrade")[0]))
+  shells[1].wait_for(HEALTHY, f"{LOGIN} shardkv-cli status --check")
+
+
+def upgrade(shells):
+  for shell in shells.values():
+    shell(INSTALL.splitlines()[0] + " --reinstall")
+  restart(shells)
+  shells[1](f"export {LOGIN}\n" + blocks(GUIDE, heading="Upgrade")[1])
+  shells[2].wait_for("3", f"{LOGIN} shardkv-cli machines | grep -c ' 0.5.0 '")
+
+
+def write_settings(shell, text):
+  shell(f"printf %s {shlex.quote(text)} > {SETTINGS}.new; mv {SETTINGS}.new {SETTINGS}")
+
+
+def add_users(shells):
+  """Returns the settings. The guide does not tell the passwords."""
+  settings = re.sub("[0-9a-f]{64}", hashlib.sha256(b"shop").hexdigest(),
+                    blocks(SECURITY, "toml", "Logins")[0])
+  for shell in shells.values():
+    shell("""echo ada > ada-password; install -o shardkv -m 600 ada-password /etc/shardkv/
+      install -d -o shardkv /var/log/shardkv""")
+    write_settings(shell, settings)
+  restart(shells)
+  redis, curl, cli = typed(SECURITY, "Logins")
+  shells[1].wait_for("hello", redis.replace("…", "ada"))
+  shells[1](curl.replace("-u shop", "--fail -u shop:shop"))
+  shells[1].expect(0, "hello", cli)
+  return settings
+
+
+def make_certificates(hosts, shells, number):
+  """The authority is that of machine 1."""
+  authority, node, *copies = typed(SECURITY, "TLS")[:4]
+  if number == 1:
+    shells[1](authority)
+  for name in ("ca.pem", "ca.key") * (number != 1):
+    shutil.copy(hosts[1].folder / "root/tmp" / name, hosts[number].folder / "root/tmp")
+  client = node.replace("node.", "client.").replace("db1", "client").partition(" -addext")[0]
+  shells[number]("\n".join([on(number, node).replace("db1", f"db{number}"), *copies, client]))
+
+
+def switch_to_tls(hosts, shells, settings):
+  settings += blocks(SECURITY, "toml", "TLS")[0]
+  for number in shells:
+    make_certificates(hosts, shells, number)
+  for mode in ("allow", "prefer", None):
+    for shell in shells.values():
+      write_settings(shell, settings + f'mode = "{mode}"\n' * bool(mode))
+    for shell in shells.values():
+      wanted = f"tls-mode is {mode or 'require'}"
+      shell.wait_for("", f"test $(grep -c '{wanted}' /var/log/shardkv/audit.log) -ge 2")
+  status, redis, curl = typed(SECURITY, "TLS")[4:]
+  shells[1].wait_for(HEALTHY, f"export {LOGIN}\n{status}")
+  shells[1].expect(0, "hello", redis.replace("…", "ada"))
+  shells[1].expect(0, "ok", curl)
+  return settings
+
+
+def back_up_and_restore(shell):
+  def run(command):
+    return shell.expect(0, "", f"export {LOGIN} {TLS}; mkdir -p /backups\n{command}")
+
+  for command in typed(BACKUPS, "Make a backup"):
+    run(command)
+  run("shardkv-cli put later value")
+  assert "1 key changed" in run(typed(BACKUPS, "Incremental backups")[0])
+  run(blocks(BACKUPS, "", "Scheduled backups")[0].split(None, 5)[5].replace("\\%", "%"))
+  run("shardkv-cli delete greeting")
+  run(*typed(RECOVERY, "Keys were deleted by mistake"))
+  assert "The cluster has the same" in run(*typed(BACKUPS, "Test a restore"))
+  run("redis-cli --tls --cacert ca.pem -h 10.0.0.1 --user ada --pass ada flushall")
+  run(*typed(BACKUPS, "Restore"))
+  assert "The cluster has the same" in run(*typed(BACKUPS, "Test a restore"))
+
+
+def recover(hosts, shells, package, settings):
+  def cli(number):
+    return shells[number].plus(f'{LOGIN} {TLS} shardkv-cli "$@"', "shardkv-cli")
+
+  for number in (2, 3):
+    hosts[number].kill()
+  assert "stop shardkv on 10.0.0.1" in cli(1).attempt("status")[1] + cli(1).attempt("status")[1]
+  commands = blocks(RECOVERY, heading="Most machines are lost")[0]
+  assert len(commands.splitlines()) == 3
+  shells[1].expect(0, "is recovered", commands.replace(
+    "shardkv-server recover --data /var/lib/shardkv",
+    "script -qec 'shardkv-server recover --data /var/lib/shardkv' /dev/null"), given="10.0.0.1\n")
+  for number in (4, 5):
+    shells[number] = make_machine(hosts[number], package)
+    shells[number](INSTALL.rpartition("systemctl")[0] + """
+      install -o shardkv -m 600 /dev/stdin /etc/shardkv/ada-password <<< ada
+      install -d -o shardkv /var/log/shardkv""")
+    make_certificates(hosts, shells, number)
+    write_settings(shells[number], settings)
+    shells[number](INSTALL.splitlines()[-1])
+  cli(1).wait_for(HEALTHY, "status", "--check")
+  cli(1).expect(0, "The cluster has the same", "backup", "verify", "/backups/monday", "--compare")
+  cli(5).expect(0, "may be stopped", "machines", "check", "10.0.0.1", "--wait")
+
+
+def follow_guides(package, old_programs):
+  hide_hosts()
+  with Hosts() as hosts:
+    hosts.admit()
+    shells = {number: make_machine(hosts[number], package) for number in (1, 2, 3)}
+    install_last_release(hosts, shells, old_programs)
+    addresses = [(f"10.0.0.{number}", 6379) for number in shells]
+    with Writers(["any"], addresses, PASSWORD) as writers:
+      writers.await_writes()
+      with writers.event("Upgrade"):
+        upgrade(shells)
+      with writers.event("Adding users"):
+        settings = add_users(shells)
+    writers.verify(addresses)
+    settings = switch_to_tls(hosts, shells, settings)
+    back_up_and_restore(shells[1])
+    recover(hosts, shells, package, settings)
+
+
+@pytest.mark.root
+@pytest.mark.slow
+@pytest.mark.needs("ip", "curl", "unshare", "apt-get", "openssl", "redis-cli", "script")
+@pytest.mark.parametrize("release", ["9107b20"])
+def test_an_operator_follows_the_guides(package, old_programs):
+  isolated(follow_guides, package, old_programs)
