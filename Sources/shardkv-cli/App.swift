@@ -1,3 +1,4 @@
+import KVMachines
 import Glibc
 import KVAccess
 import KVArguments
@@ -20,12 +21,22 @@ struct App {
   let style: Style
   let clients: Clients
 
+  /// The address of this machine, which its settings need not name; `nil`: it has none, or its file
+  /// cannot be read.
+  private static var installedMachine: String? {
+    Files.bytes(in: "\(InstalledNodes.machineFolder)/\(MachineFile.name)", max: 4 << 20)
+      .flatMap { try? MachineFile(encoded: $0).address }.flatMap { $0.isEmpty ? nil : $0 }
+  }
+
   init(_ parsed: ParsedCommand, environment: [String: String]) throws {
     self.parsed = parsed
     endpoints = try Self.endpoints(
       parsed,
       installed: { () throws(UsageError) in
-        try InstalledNodes.controllers(isEncrypted: Self.tls(parsed) != nil)
+        let isEncrypted = Self.tls(parsed) != nil
+        let named = try InstalledNodes.controllers(isEncrypted: isEncrypted)
+        guard isEncrypted, let own = Self.installedMachine else { return named }
+        return [own] + named.filter { $0 != own }
       })
     isJSON = parsed.isOn("json")
     let milliseconds = min(try parsed.milliseconds("timeout") ?? 5_000, 86_400_000)

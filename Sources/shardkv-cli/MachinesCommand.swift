@@ -10,7 +10,8 @@ import KVShardMap
 let machinesCommand = Command(
   "machines",
   operands:
-    "[check HOST | remove HOST … | keep HOST … | pause DURATION | resume | set NAME VALUE | manage]",
+    "[check HOST | remove HOST … | keep HOST … | pause DURATION | resume | set NAME VALUE "
+    + "| manage]",
   count: 0...Machine.countMax + 1,
   summary: "Show the machines that run 'shardkv-server start', or change what happens to them.",
   flags: [

@@ -2,6 +2,7 @@ import Glibc
 import KVArguments
 import KVBasics
 import KVDaemon
+import KVEventLoop
 import KVMachines
 import KVReplicaRecovery
 import KVSettings
@@ -44,6 +45,16 @@ private struct MachineRecovery {
       throw unchanged(path, "this machine has not joined a cluster")
     }
     self.cluster = cluster
+    guard !file.replicas.isEmpty else {
+      let kept = file.retired.filter { $0.folder != nil }.map(\.keptFolder).joined(separator: ", ")
+      throw unchanged(
+        path,
+        "this machine has no replicas, so recover another one"
+          + (kept.isEmpty
+            ? ""
+            : ". If none is left, \(kept) have older data, which can be recovered one by one: see "
+              + "docs/reference/manual-clusters.md"))
+    }
     var hasController = false
     for local in file.replicas {
       let isUsable = try examine(local, given)
@@ -126,8 +137,7 @@ private struct MachineRecovery {
       guard let place = file.replicas.firstIndex(where: { $0.folder == name }) else { continue }
       file.replicas[place].replica.address.id = identity.replica
       file.replicas[place].membership = GroupRecord.number(ofMembershipAt: 0, recoveries: count)
-      file.cluster?.recoveries.add(
-        .init(group: identity.group, identity: identity.groupIdentity, recoveries: count))
+      note(.init(group: identity.group, identity: identity.groupIdentity, recoveries: count))
       if identity.group == .none {
         file.cluster?.controllers = [file.replicas[place].replica.address.peer]
       }
@@ -151,10 +161,15 @@ private struct MachineRecovery {
     file.replicas.append(
       LocalReplica(replica, folder: replica.folderName, membership: 0, isAdopted: false))
     let rebuilds = (cluster.recoveries.controllers?.rebuilds ?? 0) + 1
-    file.cluster?.recoveries.add(
-      .init(group: .none, identity: replica.identity, recoveries: 0, rebuilds: rebuilds))
+    note(.init(group: .none, identity: replica.identity, recoveries: 0, rebuilds: rebuilds))
     file.cluster?.controllers = [address.peer]
     try save()
+  }
+
+  private mutating func note(_ count: Recoveries.Count) {
+    // Controllers that both sides share choose between two recoveries of a group by themselves.
+    if count.group == .none { file.cluster?.recoveries.lineage.append(Loop.now().wall) }
+    file.cluster?.recoveries.add(count)
   }
 
   private func save() throws(Failure) {

@@ -30,7 +30,7 @@ private func moveMachine(at path: String, _ command: ParsedCommand) throws {
   }
   let hosts = try hosts(in: text)
   let machine = try MachineFolder(path)
-  var file = try MachineFolder.look(at: path, adopts: false).file
+  let file = try MachineFolder.look(at: path, adopts: false).file
   let known = (file.machines + [file.address]).map(\.hostPart)
   // The new ones are known if the command is repeated.
   if let (old, _) = hosts.sorted(by: <).first(where: { !known.contains($0) && !known.contains($1) })
@@ -38,17 +38,21 @@ private func moveMachine(at path: String, _ command: ParsedCommand) throws {
     throw UsageError(
       "no machine has the host \(old): choose from \(Set(known).sorted().joined(separator: ", "))")
   }
+  var moved = file
+  moved.move(hosts, isWholeCluster: true)
+  guard Set(moved.machines + [moved.address]).count == Set(file.machines + [file.address]).count
+  else { throw UsageError("--hosts gives a machine the host of another that does not move") }
   for local in file.replicas {
     let (folder, recovery) = try openFolder("\(path)/\(local.folder)", JournalSettings())
-    let members = recovery.boundAddresses.map { bound in
-      let host = bound.peer.hostPart
+    // The group may not have learned of an earlier move yet.
+    let members = recovery.boundAddresses.map(recovery.present).map { old in
+      let host = old.peer.hostPart
       return ReplicaAddress(
-        id: bound.id, peer: (hosts[host] ?? host) + bound.peer.dropFirst(host.count))
+        id: old.id, peer: (hosts[host] ?? host) + old.peer.dropFirst(host.count))
     }
     try move(folder, recovery, to: members)
   }
-  file.move(hosts, isWholeCluster: true)
-  try inputOutput { () throws(StorageError) in try machine.save(file) }
+  try inputOutput { () throws(StorageError) in try machine.save(moved) }
 }
 
 /// The new hosts by the old ones.
@@ -61,11 +65,19 @@ private func hosts(in text: String) throws(UsageError) -> [String: String] {
     guard sides.count == 2, hosts.updateValue(sides[1], forKey: sides[0]) == nil else {
       throw UsageError("'\(item)' in --hosts is not OLD=NEW with a host that is named once")
     }
+    if Endpoint("\(sides[1]):1")?.isEveryAddress == true {
+      throw UsageError("\(sides[1]) in --hosts is no address at which others reach a machine")
+    }
+  }
+  guard Set(hosts.values).count == hosts.count else {
+    throw UsageError("--hosts gives two machines the same host")
   }
   // Otherwise a second run of the command would move a machine again.
-  guard Set(hosts.values).count == hosts.count,
-    hosts.allSatisfy({ $0 == $1 || hosts[$1] == nil })
-  else { throw UsageError("--hosts must give each machine a host that no other has had") }
+  guard hosts.allSatisfy({ $0 == $1 || hosts[$1] == nil }) else {
+    throw UsageError(
+      "in --hosts, a machine gets the old host of another. Run the command twice: first with "
+        + "unused names as the new hosts, and then with those as the old ones")
+  }
   return hosts
 }
 
@@ -92,7 +104,9 @@ private func move(_ folder: Folder, _ recovery: Recovery, to members: [ReplicaAd
   let relocation = Relocation(
     incarnation: known == .unknown ? recovery.identity.incarnation : known,
     doubts: recovery.relocation?.doubts ?? 0, moved: moves)
-  try inputOutput { () throws(StorageError) in try folder.perform(relocation.effects) }
+  try inputOutput { () throws(StorageError) in
+    try folder.perform(recovery.draftRemoval + relocation.effects)
+  }
   for move in moves {
     EventLog.put("replica \(move.now.id): \(move.before) -> \(move.now.peer)\n", on: STDERR_FILENO)
   }
@@ -152,7 +166,8 @@ private func relocate(
     if isBound { relocation.incarnation = Incarnation(rawValue: .random(in: 1 ... .max)) }
     relocation.doubts = DoubtNumber.ofMove(after: recovery.journal.trust.doubts)
   }
-  try inputOutput { () throws(StorageError) in try folder.perform(relocation.effects) }
+  let effects = recovery.draftRemoval + relocation.effects
+  try inputOutput { () throws(StorageError) in try folder.perform(effects) }
   return true
 }
 

@@ -60,6 +60,7 @@ struct ReplicaRecovery {
   private(set) var check: SurvivorCheck
 
   init(at path: String) throws(Failure) {
+    try requireReplica(at: path, advice: "check the path, and that its disk is mounted")
     (folder, recovery) = try openFolder(path, JournalSettings())
     check = SurvivorCheck(recovery)
   }
@@ -80,7 +81,9 @@ struct ReplicaRecovery {
       throw unchanged(folder.path, "the term of its group cannot grow any further")
     }
     // This file completes the decision. If the rest is interrupted, the next start finishes it.
-    let decision = survivor.effects + (recovery.relocation == nil ? [] : Relocation.removal)
+    let decision =
+      recovery.draftRemoval + survivor.effects
+      + (recovery.relocation == nil ? [] : Relocation.removal)
     try inputOutput { () throws(StorageError) in try folder.perform(decision) }
     let begun = try recover(folder)
     try inputOutput { () throws(StorageError) in try folder.perform(begun.repairs + begun.syncs) }

@@ -47,11 +47,11 @@ func serve(_ command: ParsedCommand) throws {
     try given["data"] ?? command.required("data"), settings.journal,
     advertising: given["advertise"])
   let identity = recovery.identity
-  if command["machine-file"] == nil {
-    try requireProtectionsOfMachine(folder.path, recovery.ownAddress, given)
-  }
   let supervised = SupervisedReplica(command, given, recovery)
-  if supervised != nil {
+  if supervised == nil {
+    try MachineProtections.require(in: folder.path, recovery.ownAddress, given)
+  } else {
+    try MachineProtections.save(given, in: folder.path)
     log.source = identity.group == .none ? "controller" : "group \(identity.group)"
     settings.redis.showAsMachine(command)
     settings.isSupervised = true
@@ -185,14 +185,24 @@ private func fit(
   settings.redis.clients.clientsMax = left
 }
 
+/// Throws if this is not the folder of a replica.
+/// - Parameter advice: what to do if it is not that of a machine either.
+func requireReplica(at path: String, advice: String) throws(Failure) {
+  if access("\(path)/identity", F_OK) == 0 { return }
+  if Files.names(in: path)?.contains(where: MachineFolder.isOwnName) == true {
+    throw Failure(
+      .configuration,
+      "\(path) has the replicas of a machine. If its file 'machine' is lost, run 'shardkv-server "
+        + "start' once with --adopt, which writes it again")
+  }
+  if access("\(path)/lock", F_OK) == 0 { return }
+  throw Failure(.configuration, "\(path) contains no replica: \(advice)")
+}
+
 /// Recovers a folder without changing it. Throws with advice if it cannot be used.
 func openFolder(_ path: String, _ settings: JournalSettings) throws(Failure) -> (Folder, Recovery) {
   // Opening creates the lock file, which must not appear in a folder without a replica.
-  if access("\(path)/lock", F_OK) != 0, access("\(path)/identity", F_OK) != 0 {
-    throw Failure(
-      .configuration,
-      "\(path) contains no replica: create one with 'shardkv-server init --data \(path) …'")
-  }
+  try requireReplica(at: path, advice: "create one with 'shardkv-server init --data \(path) …'")
   let folder = try inputOutput(.configuration) { () throws(StorageError) in try Folder(path) }
   return (folder, try recover(folder, settings))
 }

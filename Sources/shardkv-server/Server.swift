@@ -188,6 +188,7 @@ struct Server: ~Copyable {
       upkeep.accepted()
       let changes = given.changes(to: new)
       given = given.taking(new)
+      supervised?.noteProtections(of: given, log)
       restrictPorts()
       loop.applyRulesToOpenConnections()
       settings.httpPages.settings = Array(given.json.text.utf8)

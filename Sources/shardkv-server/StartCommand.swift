@@ -20,7 +20,7 @@ func start(_ command: ParsedCommand) throws {
   let given = try source.read()
   let encryption = try NodeEncryption(given)
   let path = given["data"] ?? MachineFolder.usualName
-  var found = try MachineFolder.look(at: path, adopts: command.isOn("adopt"))
+  let found = try MachineFolder.look(at: path, adopts: command.isOn("adopt"))
   let setup = try MachineSetup(command, given, found.file)
   let settings = try setup.nodeSettings(given)
   if command.isOn("test") {
@@ -44,7 +44,6 @@ func start(_ command: ParsedCommand) throws {
   log.write(.info, "\(version) supervises \(path) at \(setup.options.listen), process \(getpid())")
   for sentence in found.notes + processes.notes { log.write(.info, sentence) }
   for sentence in setup.warnings(found.file) { log.write(.warning, sentence) }
-  found.file.protections = given.protectionsInUse(requiresLogin: settings.access.requiresLogin)
   let supervisor = MachineSupervisor(
     setup.options, saved: found.saved, file: found.file, seed: .random(in: .min ... .max),
     now: Loop.now())

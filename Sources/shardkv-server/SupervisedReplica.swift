@@ -69,6 +69,15 @@ struct SupervisedReplica {
   /// Whether a port is closed that should be opened as soon as the replica can serve.
   var awaitsReadiness: Bool { sockets.count + failures.count < ports.count }
 
+  /// Call this when the settings have been read again.
+  func noteProtections(of given: EffectiveSettings, _ log: EventLog) {
+    do {
+      if let folder = given["data"] { try MachineProtections.save(given, in: folder) }
+    } catch {
+      log.write(.error, error.message)
+    }
+  }
+
   /// The machine's file if it has changed.
   mutating func takeChangedFile() -> MachineFile? {
     guard identity.group != .none, let new = Files.bytes(in: path, max: 4 << 20), new != bytes

@@ -15,6 +15,13 @@ package struct Recovery: Sendable {
   /// Perform all of these effects, in order, before the first turn of the event loop. They can be
   /// repeated after a crash.
   package var repairs: [FileEffect]
+  /// The part of `repairs` that must precede the effects of a ``Survivor`` or a ``Relocation``. It
+  /// removes what an interrupted attempt to write one has left.
+  package var draftRemoval: [FileEffect] {
+    repairs.prefix(1).filter {
+      if case .remove(FileNames.identityTemporary) = $0 { true } else { false }
+    }
+  }
   /// Perform these effects after `repairs`, before the first turn. The data that recovery read may
   /// exist only in the kernel's cache, if the previous process ended between a write and its sync,
   /// or because of a failed sync. So the last batch is written again.

@@ -60,6 +60,8 @@ package enum MachineBug: UInt8, CaseIterable, Sendable {
   case noSecondStart
   /// A recovered group gets no replicas before an operator has said so.
   case recoveryUnnoticed
+  /// A machine goes on with its own recovery although the cluster has had another.
+  case rivalNeverYields
 
   /// For example, `no-second-move`.
   package var name: String {

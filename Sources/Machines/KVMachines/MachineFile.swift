@@ -21,8 +21,6 @@ package struct MachineFile: Hashable, Sendable {
   /// The replicas that have left their groups, the oldest first. They are listed even after their
   /// folders are deleted, so that none is created twice.
   package var retired: [RetiredReplica] = []
-  /// The settings with which `start` has last guarded the data; `nil`: version 0.4 has run it.
-  package var protections: [String]?
 
   package init(id: MachineID) { self.id = id }
 
@@ -89,7 +87,7 @@ extension MachineFile: JSONCoded {
     .fields([
       "format": Self.format.json, "id": id.json, "address": address.json, "cluster": cluster.json,
       "settings": settings.json, "machines": machines.json, "replicas": replicas.json,
-      "retired": retired.json, "protections": protections.json,
+      "retired": retired.json,
     ])
   }
 
@@ -102,7 +100,6 @@ extension MachineFile: JSONCoded {
     (address, cluster) = try (json.read("address"), json.read("cluster"))
     (settings, machines) = try (json.read("settings"), json.read("machines"))
     (replicas, retired) = try (json.read("replicas"), json.read("retired"))
-    protections = try json.read("protections")
     // The supervisor renames and deletes these folders.
     for name in replicas.map(\.folder) + retired.compactMap(\.folder)
     where ["", ".", ".."].contains(name) || name.contains("/") {

@@ -85,7 +85,8 @@ package struct MachineOverview: Hashable, Sendable {
   package var changes: [Change] = []
   /// Sentences about weaknesses that the planner cannot or may not remove.
   package var warnings: [String] = []
-  /// Whether each group has one copy, although machines were started for more.
+  /// Whether a group is too small to survive a failure, although the cluster or a machine is set
+  /// up for more copies.
   package var lacksCopies: Bool = false
 
   package init(settings: PlannerSettings, isManaged: Bool) {

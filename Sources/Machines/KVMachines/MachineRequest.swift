@@ -36,7 +36,7 @@ package enum MachineCommand: Hashable, Sendable {
 package enum MachineReply: Hashable, Sendable {
   case assignment(Assignment)
   /// The machine cannot be a member, for this reason.
-  case dismissal(String)
+  case dismissal(String, Recoveries)
   /// What a command would do, as sentences.
   case plan([String])
 }
@@ -96,7 +96,8 @@ extension MachineReply: JSONCoded {
   package var json: JSON {
     switch self {
     case .assignment(let assignment): .fields(["assignment": assignment.json])
-    case .dismissal(let reason): .fields(["dismissal": reason.json])
+    case .dismissal(let reason, let recoveries):
+      .fields(["dismissal": reason.json, "recoveries": recoveries.json])
     case .plan(let sentences): .fields(["plan": sentences.json])
     }
   }
@@ -104,7 +105,9 @@ extension MachineReply: JSONCoded {
   package init(json: JSON) throws(DocumentError) {
     switch json.firstName {
     case "assignment": self = .assignment(try json.read("assignment"))
-    case "dismissal": self = .dismissal(try json.read("dismissal"))
+    case "dismissal":
+      self = try .dismissal(
+        json.read("dismissal"), json.read("recoveries", otherwise: Recoveries()))
     case "plan": self = .plan(try json.read("plan"))
     case let name: throw DocumentError("the answer '\(name)' is unknown")
     }

@@ -29,6 +29,10 @@ package struct Recoveries: Hashable, Sendable {
   /// In ascending order of the groups. One that was never recovered is not listed.
   private var counts: [Count] = []
 
+  /// The times of the recoveries that included the controllers, oldest first, in milliseconds since
+  /// 1970. They tell apart recoveries that did not know of each other.
+  package var lineage: [UInt64] = []
+
   package init() {}
 
   /// `nil`: the controllers were never recovered.
@@ -51,7 +55,26 @@ package struct Recoveries: Hashable, Sendable {
     }
   }
 
-  package mutating func add(_ other: Recoveries) { for count in other.counts { add(count) } }
+  package mutating func add(_ other: Recoveries) {
+    for count in other.counts { add(count) }
+    if other.lineage.starts(with: lineage) { lineage = other.lineage }
+  }
+
+  /// Whether each side has had a recovery of the controllers that the other has not.
+  package func isRival(of other: Recoveries) -> Bool {
+    zip(lineage, other.lineage).contains { $0 != $1 }
+  }
+
+  /// Takes the counts of a rival in the place of its own.
+  /// - Parameter keepsOthers: whether to keep those of groups that the rival has never recovered.
+  /// - Returns: the groups whose recoveries no longer count.
+  package mutating func yield(to rival: Recoveries, keepsOthers: Bool) -> [GroupID] {
+    let old = counts
+    self = rival
+    let kept = old.filter { keepsOthers && !rival.counts.contains(where: $0.isOfSameGroup) }
+    for count in kept { add(count) }
+    return old.filter { !kept.contains($0) }.map(\.group)
+  }
 
   /// Whether a group has continued without the members that it had at this membership.
   package func hasGivenUp(_ group: GroupID, _ identity: GroupIdentity, membership: UInt64) -> Bool {
@@ -67,6 +90,12 @@ package struct Recoveries: Hashable, Sendable {
       $0.identity == membership.identity
         && $0.recoveries > GroupRecord.recoveries(before: membership.number)
     }
+  }
+
+  /// Whether an assignment comes from controllers that have not been given up.
+  package func allow(_ assignment: Assignment) -> Bool {
+    !isRival(of: assignment.recoveries)
+      && assignment.sender.map { hasGivenUp(.none, $0.identity, membership: $0.number) } != true
   }
 
   /// Whether the controllers that `other` knows were given up.
@@ -92,9 +121,11 @@ extension Recoveries.Count: JSONCoded {
 }
 
 extension Recoveries: JSONCoded {
-  package var json: JSON { counts.json }
+  package var json: JSON { .fields(["counts": counts.json, "lineage": lineage.json]) }
 
   package init(json: JSON) throws(DocumentError) {
-    for count in try [Count](json: json) { add(count) }
+    let counts: [Count] = try json.read("counts")
+    for count in counts { add(count) }
+    lineage = try json.read("lineage")
   }
 }

@@ -156,7 +156,9 @@ package struct MachineManager: Sendable {
       !observations.areOvertaken(by: report)
     else { return nil }
     let situation = situation(table, facts)
-    if let reason = situation.refusal(of: report) { return .dismissal(reason) }
+    if let reason = situation.refusal(of: report) {
+      return .dismissal(reason, situation.table.recoveries)
+    }
     guard table.machine(report.machine.id) != nil,
       observations.machines[report.machine.id]?.report.run == report.run
     else { return nil }

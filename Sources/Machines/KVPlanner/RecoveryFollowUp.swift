@@ -69,8 +69,7 @@ struct RecoveryFollowUp: Sendable {
 
   /// Controllers that `recover` has created again know only the machines that report.
   private func manageRebuilt(_ situation: inout Situation) {
-    guard let rebuilt = situation.table.recoveries.controllers, rebuilt.rebuilds > 0,
-      rebuilt.identity == situation.observations.controllers?.identity,
+    guard situation.hasRebuiltControllers,
       situation.table.settings.replicaMemory > 0, situation.configuration.number > .zero
     else { return }
     var managed = situation
@@ -88,6 +87,15 @@ struct RecoveryFollowUp: Sendable {
       }
     }
     situation = managed
+  }
+}
+
+extension Situation {
+  /// Whether `recover` has created these controllers.
+  var hasRebuiltControllers: Bool {
+    table.recoveries.controllers.map {
+      $0.rebuilds > 0 && $0.identity == observations.controllers?.identity
+    } ?? false
   }
 }
 

@@ -17,6 +17,10 @@ extension Situation {
       ($0.zone, $0.name, $0.id) < ($1.zone, $1.name, $1.id)
     }
     overview.warnings = unmanagedGroups(layout)
+    overview.lacksCopies =
+      table.isManaged
+      ? table.groups.contains { $0.stage == .member && $0.voters.count < min($0.size, 3) }
+      : hasRebuiltControllers
     guard table.isManaged else { return overview }
     let (steps, end) = layout.forecast()
     overview.changes =
@@ -243,6 +247,12 @@ extension Situation {
   // Warnings.
 
   private func unmanagedGroups(_ layout: Layout) -> [String] {
+    if !table.isManaged, hasRebuiltControllers {
+      return [
+        "The controllers were created in a recovery. They begin to repair after a minute, when all "
+          + "groups report to them."
+      ]
+    }
     guard table.isManaged else {
       return table.machines.isEmpty
         ? []

@@ -15,6 +15,9 @@ extension Situation {
         + "To add a machine, start it with an empty folder"
     }
     guard table.machine(machine.id) == nil else { return nil }
+    if table.isManaged, wasGivenUp(report) {
+      return "this machine was given up in a recovery. To add it again, empty its data folder"
+    }
     if table.machines.count >= Machine.countMax {
       return "the cluster has \(Machine.countMax) machines, which is the limit"
     }
@@ -23,6 +26,17 @@ extension Situation {
     return "this machine has too little memory: a replica of this cluster has \(sized(needed)), "
       + "for which a machine needs \(sized(Machine.limit(forMemory: needed))). "
       + "'shardkv-cli machines set replica-memory' can lower that"
+  }
+
+  /// Controllers that a recovery has created have never known the machines that it gave up. Such a
+  /// machine has retired its replicas, or has not heard of the recovery yet.
+  private func wasGivenUp(_ report: MachineReport) -> Bool {
+    let known = table.recoveries
+    return report.keptFolders.contains(where: known.hasGivenUp)
+      || known.hasLaterControllers(than: report.recoveries)
+        && report.machine.replicas.contains {
+          known.hasGivenUp($0.group, $0.identity, membership: 0)
+        }
   }
 
   /// Takes over what the machines say about themselves.

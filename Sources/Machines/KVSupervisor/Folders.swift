@@ -44,7 +44,7 @@ struct Folders: Sendable {
         }
         file.replicas[place].membership = known.number
       } else if hasEnded || known.map({ isLater($0, local) }) == true {
-        events.append(retire(local, in: &file, because: "is no longer a member", wall: wall))
+        events.append(retire(local, in: &file, isGivenUp: false, wall: wall))
       }
     }
     if file.retired.count > Self.retiredMax,
@@ -62,11 +62,31 @@ struct Folders: Sendable {
       local.membership.map {
         recoveries.hasGivenUp(local.replica.group, local.replica.identity, membership: $0)
       } ?? false
-    }.map { retire($0, in: &file, because: "was given up in a recovery", wall: wall) }
+    }.map { retire($0, in: &file, isGivenUp: true, wall: wall) }
+  }
+
+  /// Gives up the machine's own recovery for a rival one. The folders get no origin, because the
+  /// cluster lacks what their replicas have acknowledged.
+  /// - Returns: lines for the log.
+  func yield(to rival: KnownCluster, in file: inout MachineFile, wall: UInt64) -> [LogEvent] {
+    // A rival that is still alone may lack a group of which this machine has the last replica.
+    let isAlone = rival.controllers.count == 1
+    let groups = file.cluster?.recoveries.yield(to: rival.recoveries, keepsOthers: isAlone) ?? []
+    file.cluster?.controllers = rival.controllers
+    return file.replicas.filter { groups.contains($0.replica.group) }.map { local in
+      let retired = RetiredReplica(id: local.replica.id, folder: local.folder, time: wall)
+      file.replicas.removeAll { $0 == local }
+      file.retired.append(retired)
+      return LogEvent(
+        .error,
+        "the cluster continues from another machine's recovery of \(local.replica.group.inWords). "
+          + "What this replica has stored since its own is only in \(retired.keptFolder)",
+        audit: .administration)
+    }
   }
 
   private func retire(
-    _ local: LocalReplica, in file: inout MachineFile, because reason: String, wall: UInt64
+    _ local: LocalReplica, in file: inout MachineFile, isGivenUp: Bool, wall: UInt64
   ) -> LogEvent {
     let replica = local.replica
     var retired = RetiredReplica(id: replica.id, folder: local.folder, time: wall)
@@ -74,10 +94,14 @@ struct Folders: Sendable {
       identity: replica.identity, number: local.membership ?? 0, replicas: [replica.id])
     file.replicas.removeAll { $0 == local }
     file.retired.append(retired)
+    let (reason, end) =
+      isGivenUp
+      ? ("was given up in a recovery", "because it may have writes that the cluster lacks")
+      : ("is no longer a member", "for a day if the cluster has its data")
     return LogEvent(
       .info,
       "the replica of \(replica.group.inWords) \(reason); its folder is kept as "
-        + "\(retired.keptFolder), for a day if the cluster has its data", audit: .administration)
+        + "\(retired.keptFolder), \(end)", audit: .administration)
   }
 
   /// The clause about folders that only an operator deletes; `nil`: there are none.

@@ -28,6 +28,7 @@ package struct MachineSupervisor: Sendable {
   private var folders: Folders
   private var children: Children
   private var startCheck: StartCheck
+  private var strangers = Strangers()
   private var condition = MachineCondition()
   private var actions: [SupervisorAction] = []
 
@@ -44,10 +45,10 @@ package struct MachineSupervisor: Sendable {
   private var otherControllers: [String] = []
   /// Set when the supervisor is to end, with the reason unless it was told to.
   private var ending: String??
-  /// What the machine waits for, and when that was logged.
-  private var wait = (text: "its first step", loggedAt: UInt64(0))
-  /// The addresses of other clusters that were logged.
-  private var strangers: Set<String> = []
+  /// After a dismissal, one turn saves which replicas were given up, and one sets them aside.
+  /// Otherwise they would serve after a start at which the machine reaches no member.
+  private var lastTurns = 0
+  private var waits: WaitLog
 
   /// - Parameters:
   ///   - saved: the machine's file as it is on the disk; `nil`: there is none.
@@ -60,6 +61,7 @@ package struct MachineSupervisor: Sendable {
     run = now.wall << 16 | random.next() >> 48
     (search, folders) = (ClusterSearch(options, now: now.monotonic), Folders(bugs: options.bugs))
     (startedAt, children) = (now.monotonic, Children(bugs: options.bugs))
+    waits = WaitLog(now: now.monotonic)
     startCheck = StartCheck(options, saved: saved, now: now.monotonic)
     if file.cluster != nil, file.address.isEmpty { self.file.address = options.machine.address }
   }
@@ -78,14 +80,10 @@ package struct MachineSupervisor: Sendable {
 
   /// Why the machine takes no part in a cluster, as a sentence; `nil`: it does.
   package var obstacle: String? {
-    if saved?.cluster == nil { return "this machine has no cluster yet. It waits for \(wait.text)" }
-    return startCheck.lacksAddress ? Self.advice(for: file.address) : nil
-  }
-
-  private static func advice(for address: String) -> String {
-    "this machine does not reach itself at \(address). If its address has changed, give the new "
-      + "one with --advertise; if that of most machines has, use 'shardkv-server move'. If its "
-      + "folder is a copy, empty it"
+    if saved?.cluster == nil {
+      return "this machine has no cluster yet. It waits for \(waits.text)"
+    }
+    return startCheck.lacksAddress ? StartCheck.advice(for: file.address) : nil
   }
 
   /// Whether a data replica is likely to open the machine's ports without anybody's help.
@@ -157,7 +155,9 @@ package struct MachineSupervisor: Sendable {
       search.take(problem: reason, of: address, isDenied: isDenied)
       act(on: startCheck.take(silenceOf: address))
     case .reported(.assignment(let assignment)): follow(assignment)
-    case .reported(.dismissal(let reason)): ending = ending ?? .some(reason)
+    case .reported(.dismissal(let reason, let recoveries)):
+      if cluster?.recoveries.isRival(of: recoveries) == false { learn(recoveries) }
+      if ending == nil { (ending, lastTurns) = (.some(reason), file.cluster == nil ? 0 : 2) }
     case .reported(.plan): break
     case .notReported(let reason): if isCutOff { note(wait: "the controllers: \(reason)\(advice)") }
     case .saved(let version):
@@ -192,8 +192,15 @@ package struct MachineSupervisor: Sendable {
     {
       refuse(copyOf: address)
     }
-    guard let own = cluster, let theirs = other.cluster else { return }
-    if theirs.id == own.id {
+    guard let own = file.cluster ?? candidate, let theirs = other.cluster else { return }
+    switch strangers.judge(theirs, at: address, own: own, now: now.monotonic) {
+    case .ignore(let event): log(event)
+    case .yield:
+      if options.bugs.contains(.rivalNeverYields) { return }
+      (otherControllers, answeredAt, candidate) = ([], nil, nil)
+      actions += folders.yield(to: theirs, in: &file, wall: now.wall).map { .log($0) }
+      learn(theirs.recoveries)
+    case .follow:
       if theirs.recoveries.hasLaterControllers(than: own.recoveries) {
         (otherControllers, answeredAt) = ([], nil)
         file.cluster?.controllers = theirs.controllers
@@ -204,8 +211,6 @@ package struct MachineSupervisor: Sendable {
         let new = theirs.controllers.filter { !otherControllers.contains($0) }
         otherControllers = (otherControllers + new).suffix(16)
       }
-    } else if strangers.count < Machine.countMax, strangers.insert(address).inserted {
-      log(.warning, "\(address) belongs to cluster \(theirs.id), but this machine to \(own.id)")
     }
   }
 
@@ -222,7 +227,7 @@ package struct MachineSupervisor: Sendable {
     case .moved(let old):
       file.move([old.hostPart: options.machine.address.hostPart], isWholeCluster: false)
       log(.info, "this machine has moved from \(old) to \(file.address)", .administration)
-    case .unreached(let address): log(.warning, Self.advice(for: address))
+    case .unreached(let address): log(.warning, StartCheck.advice(for: address))
     case nil: break
     }
   }
@@ -236,11 +241,8 @@ package struct MachineSupervisor: Sendable {
   }
 
   private mutating func follow(_ assignment: Assignment) {
-    guard var cluster = file.cluster ?? candidate else { return }
     // An answer of controllers that were given up may be late.
-    if let sender = assignment.sender,
-      cluster.recoveries.hasGivenUp(.none, sender.identity, membership: sender.number)
-    {
+    guard var cluster = file.cluster ?? candidate, cluster.recoveries.allow(assignment) else {
       return
     }
     startCheck.noteAssignment()
@@ -269,7 +271,12 @@ package struct MachineSupervisor: Sendable {
     actions += children.reconcile(with: wantedReplicas, now: now.monotonic)
     if let refusal = ending {
       (nextGreeting, nextReport) = (now.monotonic + Self.shortPause, .max)
-      if children.alive.isEmpty { actions.append(.exit(refusal: refusal)) }
+      if children.alive.isEmpty, lastTurns > 0 {
+        (lastTurns, nextSave) = (lastTurns - 1, 0)
+        keepFolders()
+      } else if children.alive.isEmpty {
+        actions.append(.exit(refusal: refusal))
+      }
     } else {
       if startCheck.hasAddress { keepFolders() }
       if now.monotonic >= nextGreeting { greet() }
@@ -331,7 +338,7 @@ package struct MachineSupervisor: Sendable {
   /// The first steps of a new cluster follow each other quickly.
   private var pause: UInt64 {
     let isNew = cluster == nil || cluster?.founding != nil || answeredAt != nil && isFounding
-    return isNew && now.monotonic < max(startedAt, wait.loggedAt) + 15 * second
+    return isNew && now.monotonic < waits.loggedAt + 15 * second
       ? Self.shortPause : Self.pause
   }
 
@@ -359,7 +366,10 @@ package struct MachineSupervisor: Sendable {
       file.settings, file.cluster?.founding?.founders.count ?? 0
     )
     (report.condition, report.recoveries) = (condition, cluster?.recoveries ?? Recoveries())
-    report.condition.warnings += [folders.warning(about: file, wall: now.wall)].compactMap { $0 }
+    let warnings = [
+      folders.warning(about: file, wall: now.wall), strangers.warning(now: now.monotonic),
+    ]
+    report.condition.warnings += warnings.compactMap { $0 }
     report.keptFolders = file.retired.filter { $0.folder != nil }.compactMap(\.origin)
     let founding = options.founding
     if founding.join.count >= founding.replicas { report.wantedReplicas = founding.replicas }
@@ -375,14 +385,8 @@ package struct MachineSupervisor: Sendable {
         + "machines and empty their folders"
   }
 
-  /// Logs what the machine waits for when that changes, but not for passing states.
   private mutating func note(wait text: String) {
-    let isDue = now.monotonic >= max(wait.loggedAt, startedAt) + (cluster == nil ? 1 : 30) * second
-    guard
-      text != wait.text && isDue || now.monotonic >= max(wait.loggedAt, startedAt) + 300 * second
-    else { return }
-    wait = (text, now.monotonic)
-    log(cluster == nil ? .info : .warning, "waits for \(text)")
+    log(waits.note(text, hasCluster: cluster != nil, now: now.monotonic))
   }
 
   private mutating func log(_ level: LogEvent.Level, _ text: String, _ audit: LogEvent.Audit? = nil)

@@ -43,6 +43,13 @@ struct StartCheck: Sendable {
   /// Whether only an operator can help.
   var lacksAddress: Bool { hasFirstResult && !hasAddress }
 
+  /// What to tell the operator of a machine that ``lacksAddress``.
+  static func advice(for address: String) -> String {
+    "this machine does not reach itself at \(address). If its address has changed, give the new "
+      + "one with --advertise; if that of most machines has, use 'shardkv-server move'. If its "
+      + "folder is a copy, empty it"
+  }
+
   /// Takes an answer to a greeting.
   mutating func take(_ other: Introduction, from peer: String, own: Introduction) -> Finding? {
     unheard.remove(peer)

@@ -260,13 +260,9 @@ package struct HTTPAPI: Sendable {
 extension HTTPAPI {
   /// Takes the state of this node, the result of ``Action/report(_:)``.
   package mutating func informed(_ requester: Requester, _ status: NodeStatus) {
-    var checks = Readiness(status, replica, lagMax: settings.lagMax).checks
-    if let answers = machine.takeAnswers(for: requester) {
-      let own = (
-        Sibling(group: status.group, address: ""), Array(problemForMachine(status, replica).utf8)
-      )
-      checks = Readiness(ofMachine: [own] + answers).checks
-    }
+    let checks =
+      (machineAnswers(for: requester, status).map(Readiness.init(ofMachine:))
+      ?? Readiness(status, replica, lagMax: settings.lagMax)).checks
     port.answer(requester) { resource in
       switch resource {
       case .readiness(let isVerbose):
@@ -275,6 +271,16 @@ extension HTTPAPI {
       default: nil
       }
     }
+  }
+
+  /// The readiness of this replica, and then of its siblings; `nil`: the request did not arrive at
+  /// the port of the machine.
+  private mutating func machineAnswers(for requester: Requester, _ status: NodeStatus)
+    -> [MachinePages.Answer]?
+  {
+    guard let answers = machine.takeAnswers(for: requester) else { return nil }
+    let own = Sibling(group: status.group, address: "")
+    return [(own, Array(problemForMachine(status, replica).utf8))] + answers
   }
 
   /// Why this replica makes its machine not ready; empty: it does not. Replicas that are moving in
@@ -303,16 +309,19 @@ extension HTTPAPI {
   ///   - room: which writes this node accepts, if it leads.
   ///   - leader: the address of the leader, which knows the writes that the group accepts; `nil`:
   ///     this node leads.
-  ///   - isBusy: whether this node leads, and refuses writes because of a script.
+  ///   - status: the state of this node.
   package mutating func confirmed(
-    _ requester: Requester, _ room: ReplicaState.Room, leader: String?, isBusy: Bool = false,
+    _ requester: Requester, _ room: ReplicaState.Room, leader: String?, _ status: NodeStatus,
     _ clerk: inout Clerk
   ) {
-    let answers = machine.takeAnswers(for: requester) ?? []
-    let own = leader == nil ? room.problem ?? (isBusy ? WriteCheck.busy : nil) : nil
+    let answers = machineAnswers(for: requester, status)
+    let isBusy = status.role == .leader && status.isBusyWithScript
+    let refusal = leader == nil ? room.problem ?? (isBusy ? WriteCheck.busy : nil) : nil
+    let fault = status.faults[status.replica].flatMap { $0.isOfDisk ? $0.clause : nil }
+    let unready = Readiness(ofMachine: answers ?? []).checks.compactMap(\.problem).first
     let check = WriteCheck(
-      problem: Readiness(ofMachine: answers).checks.compactMap(\.problem).first ?? own,
-      leader: leader, siblings: answers.map(\.sibling.address))
+      problem: unready ?? refusal ?? fault, leader: leader,
+      siblings: (answers ?? []).dropFirst().map(\.sibling.address))
     advance(check, for: requester, &clerk)
   }
 

@@ -55,8 +55,8 @@ struct ControllerHistory: Sendable {
       problem =
         "this group uses configuration \(present.number), but the controllers know none after "
         + "\(given.number). The group keeps serving its shards, and follows no new configuration "
-        + "until the controllers know its own. If all controllers were lost, create new ones "
-        + "with 'shardkv-server init --rebuild'"
+        + "until the controllers know its own. If all controllers were lost, see "
+        + "docs/guides/disaster-recovery.md"
       return .other
     }
     if given.number == present.number {

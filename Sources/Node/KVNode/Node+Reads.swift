@@ -97,8 +97,7 @@ extension Node {
 
   @inline(never)
   private mutating func confirmHealth(to requester: Requester) {
-    let isBusy = raft.role == .leader && status().isBusyWithScript
-    http.confirmed(requester, replicaState.room, leader: leaderAddress, isBusy: isBusy, &clerk)
+    http.confirmed(requester, replicaState.room, leader: leaderAddress, status(), &clerk)
   }
 
   private mutating func serve(_ reader: Reader) {

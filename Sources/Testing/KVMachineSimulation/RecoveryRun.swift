@@ -38,6 +38,10 @@ struct RecoveryRun {
       world.machines.append(machine)
     }
     try awaitReplicas()
+    let rival = returning.first { machine in
+      world.former.groups.contains { copy(of: $0, on: machine) != nil }
+    }
+    if let rival, world.random.chance(0.3) { recoverRival(rival, controllers) }
     try bringBack(returning)
     try awaitReplicas()
   }
@@ -69,21 +73,25 @@ struct RecoveryRun {
     machine.file?.cluster?.controllers = leading.voters.map(\.peer)
   }
 
-  private func recover(_ group: ModelGroup, on machine: ModelMachine) -> ModelGroup? {
+  /// The place in the machine's file, and the folder, of a replica that can be recovered.
+  private func copy(of group: ModelGroup, on machine: ModelMachine) -> (Int, ModelFolder)? {
     guard
       let place = machine.file?.replicas.firstIndex(where: { group.includes($0.replica.id) }),
       let folder = machine.file.flatMap({ machine.folders[$0.replicas[place].folder] }),
       !folder.isDamaged, folder.percent == 100
     else { return nil }
+    return (place, folder)
+  }
+
+  private func recover(_ group: ModelGroup, on machine: ModelMachine) -> ModelGroup? {
+    guard let (place, folder) = copy(of: group, on: machine) else { return nil }
     folder.replica.address.id = world.random.nextID()
     let new = ModelGroup(recovering: group, from: folder.replica)
     folder.group = new
     machine.file?.replicas[place].replica = folder.replica
     machine.file?.replicas[place].membership = new.number
-    machine.file?.cluster?.recoveries.add(
-      .init(
-        group: new.id, identity: new.identity,
-        recoveries: GroupRecord.recoveries(before: new.number)))
+    let count = GroupRecord.recoveries(before: new.number)
+    note(.init(group: new.id, identity: new.identity, recoveries: count), on: machine)
     return new
   }
 
@@ -94,9 +102,25 @@ struct RecoveryRun {
     machine.folders[replica.folderName] = ModelFolder(new, incarnation: .max, speed: 100)
     machine.file?.replicas.append(
       LocalReplica(replica, folder: replica.folderName, membership: 0, isAdopted: false))
-    machine.file?.cluster?.recoveries.add(
-      .init(group: .none, identity: replica.identity, recoveries: 0, rebuilds: 1))
+    note(.init(group: .none, identity: replica.identity, recoveries: 0, rebuilds: 1), on: machine)
     return ModelGroup(new, cluster: old.cluster, level: old.level)
+  }
+
+  private func note(_ count: Recoveries.Count, on machine: ModelMachine) {
+    if count.group == .none { machine.file?.cluster?.recoveries.lineage.append(UInt64(world.now)) }
+    machine.file?.cluster?.recoveries.add(count)
+  }
+
+  /// An operator also recovers a machine that was given up, while it reaches no member.
+  private func recoverRival(_ machine: ModelMachine, _ old: ModelControllers) {
+    let groups = world.former.groups.compactMap { recover($0, on: machine) }
+    let leading = groups.first { $0.id == .none } ?? rebuildControllers(on: machine, old.group)
+    machine.file?.cluster?.controllers = leading.voters.map(\.peer)
+    for group in groups + [leading] where !world.former.groups.contains(where: { $0 === group }) {
+      group.isGivenUp = true
+      world.former.groups.append(group)
+    }
+    world.note("the cluster is also recovered on \(machine.host)")
   }
 
   private func awaitReplicas() throws {

@@ -19,7 +19,7 @@ extension ClusterView {
   /// Whether all is available, and every member group has a leader and could lose a replica no
   /// worse than when whole. `status` and `health` mean the same by it.
   package var isHealthy: Bool {
-    isAvailable && machines?.lacksCopies != true
+    isAvailable && !lacksCopies
       && groups.filter(\.isMember).allSatisfy { view in
         view.silent.isEmpty && view.doubtful.isEmpty && view.leader != nil && view.cutLinks.isEmpty
           && view.faulty.isEmpty
@@ -29,6 +29,13 @@ extension ClusterView {
               || $0.status?.detours.isEmpty == false
           }
       }
+  }
+
+  /// Controllers that a recovery has created do not know at first how many copies are wanted.
+  private var lacksCopies: Bool {
+    machines?.lacksCopies == true
+      || isSupervised && machines?.isManaged != true
+        && groups.contains { $0.freshest?.recovered != nil && $0.voterCount == 1 }
   }
 
   /// How many failures each group survives, and all problems.

@@ -13,7 +13,7 @@ package struct StopCheck: Sendable {
   private let written: [GroupID: LogIndex]
 
   /// - Parameters:
-  ///   - name: the host, address or id of a machine, or the host of replicas that were made by hand.
+  ///   - name: the host, address or id of a machine, or the host of replicas made by hand.
   ///   - view: the state right after the write.
   /// - Returns: `nil` if the cluster has no such machine.
   package init?(_ name: String, in view: ClusterView) {

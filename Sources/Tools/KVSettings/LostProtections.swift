@@ -11,14 +11,9 @@ extension EffectiveSettings {
   private static let logins = ["users", "acl-file", "redis-password-file", "password-file"]
 
   /// The names of the settings that keep strangers out.
-  /// - Parameter requiresLogin: whether `require-login` is in force, although it may not be given.
-  package func protectionsInUse(requiresLogin: Bool) -> [String] {
-    (Self.protections + Self.logins).filter {
-      isInUse($0) || requiresLogin && $0 == "require-login"
-    }
-  }
+  package var protectionsInUse: [String] { (Self.protections + Self.logins).filter(isInUse) }
 
-  /// Those of ``protectionsInUse(requiresLogin:)`` of other settings that these leave out.
+  /// Those of the ``protectionsInUse`` of other settings that these leave out.
   package func leavesOut(_ names: [String]) -> [String] {
     names.filter { name in
       Self.logins.contains(name)

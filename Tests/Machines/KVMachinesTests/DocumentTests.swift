@@ -41,7 +41,6 @@ struct DocumentTests {
     file.retired = [RetiredReplica(id: ReplicaID(rawValue: 5), folder: nil, time: 9)]
     file.retired[0].origin = KnownMembership(identity: replica.identity, number: 1, replicas: [])
     file.cluster?.recoveries.add(.init(group: .none, identity: replica.identity, recoveries: 1))
-    file.protections = ["require-login"]
     return file
   }
 

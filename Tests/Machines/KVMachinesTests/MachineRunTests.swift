@@ -11,14 +11,14 @@ struct MachineRunTests {
     (.zonesIgnored, 2), (.noSpareRoom, 32), (.noLongerDelay, 30), (.lossesLowerGroups, 1),
     (.retiresByOldMembership, 1), (.majorityFounds, 1), (.idFromAddresses, 1), (.createsTwice, 3),
     (.waitsForControllers, 1), (.growsDuringUpgrade, 6), (.heardIsHealthy, 1), (.disksIgnored, 5),
-    (.repairWaitsForTarget, 8), (.lossIsForgotten, 8), (.deletesAllRetired, 6),
-    (.recoveriesUntold, 3), (.startsAtOnce, 51), (.cloneRuns, 1), (.noSecondStart, 6),
-    (.recoveryUnnoticed, 3),
+    (.repairWaitsForTarget, 8), (.lossIsForgotten, 8), (.deletesAllRetired, 3),
+    (.recoveriesUntold, 3), (.startsAtOnce, 117), (.cloneRuns, 1), (.noSecondStart, 26),
+    (.recoveryUnnoticed, 3), (.rivalNeverYields, 18),
   ]
 
   @Test func eachBugHasASeed() { #expect(Self.finders.map(\.0) == MachineBug.allCases) }
 
-  @Test(arguments: Set(finders.map(\.1) + [156, 207, 1_464, 1_746]).sorted())
+  @Test(arguments: Set(finders.map(\.1) + [66, 156, 207, 1_464, 1_746]).sorted())
   func machinesKeepTheRulesAndComeToRest(seed: UInt64) throws { try MachineRun(seed: seed).run() }
 
   @Test(arguments: finders)

@@ -64,7 +64,7 @@ struct EndpointTests {
       return connection
     }
     let first = begin(&port)
-    port.front.confirmed(port.reads[0], .noGrowth, leader: nil, &port.clerk)
+    port.front.confirmed(port.reads[0], .noGrowth, leader: nil, port.status, &port.clerk)
     port.turn()
     let answer = try #require(port.responses(on: first).first)
     #expect(
@@ -72,7 +72,8 @@ struct EndpointTests {
 
     for (room, status) in [(NodeStatus.Room.enough, 200), (.low, 503), (.out, 503)] {
       let connection = begin(&port)
-      port.front.confirmed(port.reads[port.reads.count - 1], .enough, leader: "a:1", &port.clerk)
+      port.front.confirmed(
+        port.reads[port.reads.count - 1], .enough, leader: "a:1", port.status, &port.clerk)
       #expect(port.operations == [.status(address: "a:1")])
       var leader = Port.healthyStatus
       leader.groupRoom = room
@@ -103,7 +104,7 @@ struct EndpointTests {
     let connection = port.connect()
     port.send("GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n", on: connection)
     #expect(port.front.isBusy && port.responses(on: connection).isEmpty)
-    port.front.confirmed(port.reads[0], .enough, leader: nil, &port.clerk)
+    port.front.confirmed(port.reads[0], .enough, leader: nil, port.status, &port.clerk)
     port.turn()
     let answer = try #require(port.responses(on: connection).first)
     #expect(answer.status == 200 && answer.text == #"{"health":"true","reason":""}"#)
@@ -136,7 +137,7 @@ struct EndpointTests {
     #expect(port.responses(on: connection).first?.status == 503)
     // What comes too late belongs to no other request.
     port.send("GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n", on: connection)
-    port.front.confirmed(port.reads[0], .enough, leader: nil, &port.clerk)
+    port.front.confirmed(port.reads[0], .enough, leader: nil, port.status, &port.clerk)
     port.turn()
     #expect(port.responses(on: connection).isEmpty)
   }

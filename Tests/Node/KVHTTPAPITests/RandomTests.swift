@@ -49,7 +49,7 @@ struct RandomTests {
       }
       if random.chance(0.7) { port.finish(outcome(&random)) }
       if random.chance(0.5), let read = port.reads.popLast() {
-        port.front.confirmed(read, .enough, leader: nil, &port.clerk)
+        port.front.confirmed(read, .enough, leader: nil, port.status, &port.clerk)
       }
       if random.chance(0.1) { port.pass(milliseconds: UInt64(random.next(in: 1...15_000))) }
       for connection in open { statuses.formUnion(port.responses(on: connection).map(\.status)) }

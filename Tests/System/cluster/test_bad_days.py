@@ -44,11 +44,12 @@ def read_only_disk():
   # Nothing is written, and the files that are open would still take writes.
   wait_for(lambda: "refuses writes" in machines.log(3), PATIENCE, lambda: machines.log(3))
   machines.cli.expect(1, "its disk refuses writes", "status", "--check")
-  machines.cli.expect(1, "Group 1 needs this machine", "machines", "check", "127.0.0.2")
+  machines.cli.wait_for("Group 1 needs this", "machines", "check", "127.0.0.2", succeeds=False)
   machines.cli.expect(1, "must not", "machines", "check", "127.0.0.2", "--wait", "--timeout=2s")
   machines.cli.wait_for("may be stopped", "machines", "check", "127.0.0.3")
   machines.cli.expect(64, "there is no machine", "machines", "check", "127.0.0.9")
-  assert "refuses writes" in Command("curl")("-s", "http://127.0.0.3:7200/readyz")
+  for probe in ("7200/readyz", "7200/health", "7211/health"):
+    assert "refuses writes" in Command("curl")("-s", f"http://127.0.0.3:{probe}")
   machines.cli.wait_for("so it gets no replicas", "machines")
 
   kill_replica(machines, 3)
@@ -116,8 +117,14 @@ def test_systemd_hears_of_a_machine_when_it_serves_or_needs_others(machines, mon
 def test_commands_for_one_replica_recognize_a_machine(machines):
   pathlib.Path("password").write_text("a password\n")
   logins = ["--require-login", "--node-password-file=password", "--redis-password-file=password"]
-  machines.start(1, *logins, join=None)
+  settings = pathlib.Path("settings.toml")
+  settings.write_text("[log]\nlevel = 'info'\n")
+  machines.start(1, *logins, "--config=settings.toml", join=None)
   machines.await_line(1, "accepts the machine's clients")
+  settings.write_text("[access]\nallow = ['127.0.0.0/8']\n" + settings.read_text())
+  machines.processes[1].send_signal(signal.SIGHUP)
+  wait_for(lambda: re.search("group 1: .*allow is", machines.log(1)), PATIENCE,
+           lambda: machines.log(1))
   SERVER.expect(78, "in use by another process", "recover", "--data=m1", "--yes")
   machines.end(1, signal.SIGTERM)
   for code, text, words in [
@@ -129,11 +136,17 @@ def test_commands_for_one_replica_recognize_a_machine(machines):
     (78, "no group can be recovered", ["recover", "--data=m1", "--yes"]),
   ]:
     assert "server init" not in SERVER.expect(code, text, *words)
+  shutil.copytree(*glob.glob("m1/group-1-*"), "saved")
+  SERVER.expect(78, "without allow, require-login", "run", "--data=saved", "--controllers=127.0.0.1:1")
   run = "run", "--data", *glob.glob("m1/group-1-*"), "--controllers=127.0.0.1:1"
-  SERVER.expect(78, "without require-login, redis-password-file", *run)
+  SERVER.expect(78, "without allow, require-login, redis-password-file", *run)
+  run += ("--config=settings.toml",)
   SERVER.expect(78, "without redis-password-file", *run, *logins[:2])
   SERVER.start(*run, *logins, log="m2.log")
   machines.await_line(2, "ready ")
+  os.remove("m1/machine")
+  SERVER.expect(78, "once with --adopt", "recover", "--data=m1", "--yes")
+  SERVER.expect(78, "its disk is mounted", "recover", "--data=m3", "--yes")
 
 
 def test_a_machine_that_ran_alone_does_not_pass_for_three(machines):
@@ -164,13 +177,20 @@ def test_a_clone_that_boots_first_leaves_the_original_its_place(machines):
 
 def test_all_machines_get_new_addresses(machines):
   found(machines)
-  hosts = "--hosts=" + ",".join(f"127.0.0.{number}=127.0.0.{number + 3}" for number in (1, 2, 3))
+
+  def hosts(old, new):
+    return "--hosts=" + ",".join(f"127.0.0.{old + step}=127.0.0.{new + step}" for step in range(3))
+
   for number in (1, 2, 3):
     machines.end(number, signal.SIGTERM)
     os.rename(f"m{number}", f"m{number + 3}")
-    # The second time changes nothing.
-    for _ in range(2):
-      SERVER("move", f"--data=m{number + 3}", hosts)
+    move = SERVER.plus("move", f"--data=m{number + 3}")
+    move.expect(64, "Run the command twice", hosts(1, 2))
+    move.expect(64, "that does not move", "--hosts=127.0.0.1=127.0.0.2")
+    move.expect(64, "is no address", "--hosts=127.0.0.1=0.0.0.0")
+    # A mistake, its correction, and a repetition that changes nothing.
+    for words in (hosts(1, 21), hosts(21, 4), hosts(21, 4)):
+      move(words)
   for number in (4, 5, 6):
     machines.start(number, join=(4, 5, 6))
   assert machines.ask(5, "GET", "key") == b"value"
@@ -195,29 +215,75 @@ def test_one_machine_recovers_the_cluster_and_shuts_the_others_out(machines, los
   assert said.count("Kept: everything") == 2 - loses_controller
   SERVER.expect(64, "add --yes", "recover", "--data=m1")
   assert pathlib.Path("m1/machine").read_text() == before
+  # An attempt on a full disk leaves this.
+  pathlib.Path(*glob.glob("m1/group-1-*"), "identity.tmp").touch()
   SERVER("recover", "--data=m1", "--yes")
   machines.start(1)
   assert machines.ask(1, "GET", "key") == b"value" and machines.ask(1, "SET", "key", "new")
+  for _ in range(5):
+    assert "machines manage" not in machines.cli.expect(1, "", "status", "--check")
+    time.sleep(1)
   for number in (4, 5):
     machines.start(number)
   machines.cli.wait_for("survives 1 failure", "status", "--check")
   wait_for(lambda: sorted(one["address"] for one in listed(machines))
            == machines.addresses(1, 4, 5).split(","), PATIENCE, lambda: machines.cli("machines"))
 
-  served = [machines.log(number).count("accepts the machine's clients") for number in (2, 3)]
+  def services():
+    return [machines.log(number).count("accepts the machine's clients") for number in (2, 3)]
+
+  served = services()
   for number in (2, 3):
     machines.start(number)
   for number in (2, 3):
     machines.await_line(number, "was given up in a recovery")
-    # New controllers have never known these machines, so they join as empty ones.
-    assert loses_controller or machines.processes[number].wait(PATIENCE) == 78
-    wait_for(lambda number=number: len(glob.glob(f"m{number}/retired-*/identity")) == 2
-             or not loses_controller, PATIENCE, "the folders are not kept")
-  time.sleep(1)
-  assert loses_controller or served == [
-    machines.log(number).count("accepts the machine's clients") for number in (2, 3)]
+    assert machines.processes[number].wait(PATIENCE) == 78
+    assert len(glob.glob(f"m{number}/retired-*/identity")) == 2
+  assert services() == served
+  SERVER.expect(78, "has no replicas", "recover", "--data=m2", "--yes")
   machines.end(1)
   assert machines.ask(5, "GET", "key") == b"new"
+
+
+@pytest.mark.parametrize("without_controller", [(), (2,), (1, 2)], ids=str)
+def test_of_two_recoveries_the_first_one_gives_way(machines, without_controller):
+  found(machines)
+  for number in (1, 2, 3):
+    machines.end(number)
+  for number in (2, 1):
+    if number in without_controller:
+      shutil.rmtree(*glob.glob(f"m{number}/controller-*"))
+    SERVER("recover", f"--data=m{number}", "--yes")
+  machines.start(2)
+  assert machines.ask(2, "SET", "key", "second")
+  machines.start(1)
+  machines.await_line(2, "continues from another machine's recovery of group 1")
+  assert machines.ask(1, "SET", "key", "first")
+  wait_for(lambda: machines.ask(2, "GET", "key") == b"first", PATIENCE, lambda: machines.log(2))
+  kept = re.search(r"group 1\. .* only in (\S+)", machines.log(2))[1]
+  assert any(b"second" in log.read_bytes() for log in pathlib.Path("m2", kept).glob("wal-*"))
+
+
+def test_a_cluster_with_new_machines_outlasts_a_rival_with_more_recoveries(machines):
+  found(machines)
+  for number in (1, 2, 3):
+    machines.end(number)
+  SERVER("recover", "--data=m2", "--yes")
+  machines.start(2)
+  assert machines.ask(2, "SET", "key", "live")
+  for number in (4, 5):
+    machines.start(number)
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+  # Machine 1 is recovered twice, and later, while it reaches no member.
+  for number in (2, 4, 5):
+    machines.end(number, signal.SIGTERM)
+  SERVER("recover", "--data=m1", "--yes")
+  shutil.rmtree(*glob.glob("m1/controller-*"))
+  SERVER("recover", "--data=m1", "--yes")
+  for number in (2, 4, 5, 1):
+    machines.start(number)
+  machines.await_line(1, "continues from another machine's recovery of group 1")
+  assert machines.ask(4, "GET", "key") == b"live" and not glob.glob("m[245]/retired-*")
 
 
 def give_up_a_group():

@@ -145,6 +145,9 @@ def recover(hosts, shells, package, settings):
   cli(1).wait_for(HEALTHY, "status", "--check")
   cli(1).expect(0, "The cluster has the same", "backup", "verify", "/backups/monday", "--compare")
   cli(5).expect(0, "may be stopped", "machines", "check", "10.0.0.1", "--wait")
+  # None of the machines in its SHARDKV_JOIN is left.
+  hosts[1].kill()
+  cli(5).wait_for("hello", "get", "greeting")
 
 
 def follow_guides(package, old_programs):
