@@ -18,9 +18,9 @@ import conda  # noqa: E402
 from ports import Ports  # noqa: E402
 from processes import BIN, ROOT, kill_all_in, run  # noqa: E402
 from redis_servers import Server, make_cluster  # noqa: E402
-from store import Store  # noqa: E402
 
-pytest_plugins = ["artifacts", "hosts", "machines", "redis_backends", "released", "shapes", "tls"]
+pytest_plugins = [
+  "artifacts", "hosts", "machines", "redis_backends", "released", "setups", "shapes", "tls"]
 
 LOG_LINES = 10
 # Time limits of the short forms, with room for a machine that is three times slower. They are above
@@ -161,13 +161,13 @@ def folder(request, tmp_path_factory, monkeypatch, ports):
 
 
 @pytest.fixture
-def start_store(folder, ports):
+def start_store(folder, ports, store_kind):
   """Starts a cluster of the test's own; the arguments are those of `Store.start`. The test fails if
   one of its nodes crashes."""
   stores = []
 
   def start(**shape):
-    stores.append(Store.at(folder / f"cluster{len(stores) + 1}", ports.block()))
+    stores.append(store_kind.at(folder / f"cluster{len(stores) + 1}", ports.block()))
     return stores[-1].start(**shape)
 
   yield start

@@ -33,6 +33,7 @@ def connect(request):
 
 
 @pytest.mark.slow
+@pytest.mark.any_setup
 def test_random_requests_and_watches(start_store, ports, size, seed, connect):
   store, chance = start_store(controllers=1), random.Random(seed)
   etcd = connect(start_etcd(ports).address)
@@ -62,6 +63,7 @@ def test_random_requests_and_watches(start_store, ports, size, seed, connect):
         watch.close()
 
 
+@pytest.mark.any_setup
 def test_random_calls_of_lock_and_election(start_store, ports, size, seed):
   store, chance = start_store(groups=1, controllers=1, replicas=1), random.Random(seed)
   both, leaders = (start_etcd(ports), Gateway(store.http_address("c1"))), [None, {"lease": 1}]
@@ -83,6 +85,7 @@ def test_random_calls_of_lock_and_election(start_store, ports, size, seed):
     leaders += [ours["leader"]] if "leader" in ours else []
 
 
+@pytest.mark.any_setup
 def test_unusual_requests(start_store, ports, connect):
   store = start_store(groups=1, controllers=1, replicas=1)
   both = connect(start_etcd(ports).address), connect(store.http_address("g1n1"))

@@ -85,6 +85,7 @@ def test_rust_go_and_swift_never_hold_together_while_leaders_die(start_store, si
   assert lines[::2] == lines[1::2]
 
 
+@pytest.mark.any_setup
 def test_waiters_and_observers_are_served_as_in_etcd(client, ports):
   def story(one):
     for lease in range(1, 5):
@@ -109,6 +110,7 @@ def test_waiters_and_observers_are_served_as_in_etcd(client, ports):
   assert list(story(client)) == list(story(start_etcd(ports)))
 
 
+@pytest.mark.any_setup
 def test_a_call_that_was_given_up_does_not_take_the_key_of_its_repetition(client):
   held, lease = client("lock/lock", name=JOB)["key"], client.grant(600)
   given_up, repeated = (begin(client, "lock/lock", lease=lease) for _ in range(2))
@@ -132,6 +134,7 @@ def test_a_call_does_not_lock_again_what_its_repetition_has_released(start_store
   assert "session is expired" in json.load(earlier.getresponse())["message"] and not keys(client)
 
 
+@pytest.mark.any_setup
 def test_a_candidate_whose_lease_has_ended_is_not_elected(client):
   first, lease = client("election/campaign", name=JOB)["leader"], client.grant(600)
   second = begin(client, "election/campaign", lease=lease)

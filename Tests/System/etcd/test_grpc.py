@@ -34,6 +34,7 @@ def peak_mebibytes(store):
   return int(re.search(r"VmHWM:\s+(\d+)", status)[1]) >> 10
 
 
+@pytest.mark.any_setup
 def test_the_library_aetcd_locks_and_watches(single):
   async def use():
     async with aetcd.Client(*single.http_address("g1n1")) as client:
@@ -49,6 +50,7 @@ def test_the_library_aetcd_locks_and_watches(single):
   asyncio.run(use())
 
 
+@pytest.mark.any_setup
 def test_large_requests_and_answers_and_their_limits(single):
   client = rpc.Client(single.http_address("g1n1"))
   for number in range(30):
@@ -59,6 +61,7 @@ def test_large_requests_and_answers_and_their_limits(single):
       client.put("large", "x" * size)
 
 
+@pytest.mark.any_setup
 def test_other_requests_by_http2_are_served_like_those_by_http1(single):
   url = "http://{}:{}".format(*single.http_address("g1n1"))
   curl, value = tls.curl.plus("--http2-prior-knowledge"), os.urandom(9 << 20)
@@ -81,6 +84,7 @@ def test_other_requests_by_http2_are_served_like_those_by_http1(single):
   wait_for(lambda: single.metric("g1n1", "shardkv_etcd_watchers") == 0, PATIENCE, "it stays")
 
 
+@pytest.mark.any_setup
 def test_malformed_messages_get_a_reason(single):
   address = single.http_address("g1n1")
   link = frames.Link(address)
@@ -92,6 +96,7 @@ def test_malformed_messages_get_a_reason(single):
   wait_for(lambda: "closed the gRPC client" in single.logs(), PATIENCE, "it is not logged")
 
 
+@pytest.mark.any_setup
 def test_a_slow_watcher_catches_up_and_holds_no_other_call_up(single):
   client = rpc.Client(single.http_address("g1n1"))
   slow = client.watch(key=text("a"))
@@ -128,6 +133,7 @@ def test_without_a_leader_only_watches_that_ask_for_one_are_given_up(start_store
       watch.next()
 
 
+@pytest.mark.any_setup
 def test_watchers_of_prefixes_get_only_their_keys(single):
   client, keys = rpc.Client(single.http_address("g1n1")), ["a", "a/", "a/1", "a0", "ab/1", "b"]
   prefixes = ["a", "a/", "ab", "ab/1", "b"]
@@ -165,6 +171,7 @@ FLOODS = {
 
 
 @pytest.mark.parametrize("flood", FLOODS)
+@pytest.mark.any_setup
 def test_a_flood_leaves_memory_bounded_and_others_served(single, flood, size):
   address = single.http_address("g1n1")
 
@@ -185,6 +192,7 @@ def test_a_flood_leaves_memory_bounded_and_others_served(single, flood, size):
 
 
 @pytest.mark.parametrize("window", [0, 1 << 30], ids=["no-window", "full-socket"])
+@pytest.mark.any_setup
 def test_watchers_that_do_not_read_cost_little_and_others_are_served(single, size, window):
   address, (count, each) = single.http_address("g1n1"), size((10, 100), (100, 100))
   head, request = frames.block("Watch/Watch"), frames.watch_request(b"a")
@@ -326,6 +334,7 @@ def test_haproxy_may_offer_both_versions_of_http(ports, certificates):
       assert len(client.watch(key=text("a")).events(client.put("a", "2"))) == 1
 
 
+@pytest.mark.any_setup
 def test_haproxy_may_use_only_http2(single, ports):
   address = ("127.0.0.1", next(ports))
   pathlib.Path("haproxy.cfg").write_text(
@@ -337,6 +346,7 @@ def test_haproxy_may_use_only_http2(single, ports):
     assert len(client.watch(key=text("a")).events(client.put("a", "2"))) == 1
 
 
+@pytest.mark.any_setup
 def test_both_protocols_share_watchers_and_keys(single):
   address = single.http_address("g1n1")
   both = Gateway(address), rpc.Client(address)

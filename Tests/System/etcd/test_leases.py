@@ -26,6 +26,7 @@ def test_an_outage_does_not_count(start_store, frozen, replicas):
   assert int(client("lease/timetolive", ID=lease)["TTL"]) >= 57
 
 
+@pytest.mark.any_setup
 def test_a_lease_ends_while_its_shard_keeps_moving(start_store):
   store = start_store(controllers=1, replicas=1)
   client, began = Gateway(store.http_address("c1")), time.monotonic()

@@ -65,6 +65,7 @@ def test_a_watcher_misses_nothing_while_leaders_die_and_the_shard_moves(start_st
     (text(key), number) for number in range(2, len(seen) // 2 + 2) for key in ("n/a", "n/b")]
 
 
+@pytest.mark.any_setup
 def test_a_lease_ends_while_leaders_keep_changing_but_not_early(start_store):
   store = start_store(groups=1, controllers=1)
   client, began = at(store, "c1"), time.monotonic()
@@ -91,6 +92,7 @@ def test_the_lock_of_a_dead_holder_is_free_in_time_even_if_the_leader_dies(start
 
 
 @pytest.mark.needs(LUA)
+@pytest.mark.any_setup
 def test_leases_end_between_scripts_and_make_none_run_again(single):
   client, store = at(single), redis.Redis(*single.redis_address("g1n1"), retry=None)
   # DBSIZE uses all shards.
@@ -104,6 +106,7 @@ def test_leases_end_between_scripts_and_make_none_run_again(single):
 
 @pytest.mark.quiet
 @pytest.mark.needs(LUA)
+@pytest.mark.any_setup
 def test_a_lease_can_be_renewed_after_a_long_script(single):
   client = at(single)
   with socket.create_connection(single.redis_address("g1n1")) as link:
@@ -154,6 +157,7 @@ def test_streams_end_when_their_node_stops_or_finds_no_leader(start_store):
   wait_for(lambda: store.metric("g1n2", "shardkv_etcd_watchers") == 0, PATIENCE, "watchers stay")
 
 
+@pytest.mark.any_setup
 def test_progress_is_reported_on_request_and_from_time_to_time(single):
   client = at(single)
   asking = client.watch({"progress_request": {}}, key=text("a"))
@@ -171,6 +175,7 @@ def test_progress_is_reported_on_request_and_from_time_to_time(single):
 
 
 @pytest.mark.slow
+@pytest.mark.any_setup
 def test_long_ranges_show_one_revision_and_sorted_ones_have_a_limit(single):
   client, other = at(single), at(single)
   for number in range(30):
@@ -192,6 +197,7 @@ def test_long_ranges_show_one_revision_and_sorted_ones_have_a_limit(single):
     client.put("k" * 16_385)
 
 
+@pytest.mark.any_setup
 def test_transactions_have_limits_for_their_depth_and_their_operations(single):
   def nested(levels):
     put = {"request_put": {"key": "YQ=="}}
@@ -207,6 +213,7 @@ def test_transactions_have_limits_for_their_depth_and_their_operations(single):
     assert client.post("kv/txn", refused)["message"].endswith("too many operations in txn request")
 
 
+@pytest.mark.any_setup
 def test_the_commands_of_the_guide(start_store):
   store = start_store(controllers=1, replicas=1)
   page = pathlib.Path(ROOT, "docs/guides/coming-from-etcd.md").read_text(encoding="utf-8")
@@ -238,6 +245,7 @@ def test_watchers_that_do_not_read_cost_little_and_others_are_served(start_store
 
 
 @pytest.mark.slow
+@pytest.mark.any_setup
 def test_a_slow_watcher_catches_up_or_is_told_of_the_compaction(start_store):
   store = start_store(groups=1, controllers=1, replicas=1, etcd_history_max="60MiB")
   client = at(store)
@@ -381,6 +389,7 @@ def test_users_log_in_and_have_their_rights_and_namespaces(ports):
   assert all("sent a wrong password" in node.program.said() for node in cluster.nodes)
 
 
+@pytest.mark.any_setup
 def test_the_library_etcd3gw_locks_and_watches(single):
   client = etcd3gw.client(*single.http_address("g1n1"), timeout=PATIENCE)
   events, cancel = client.watch_prefix("/config/", start_revision=1)

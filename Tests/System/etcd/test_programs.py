@@ -76,6 +76,7 @@ def test_etcdctl_and_the_recipes_of_go(troubled, size):
   assert control("endpoint", "status", "--cluster").count("3.5.13") == 3
 
 
+@pytest.mark.any_setup
 def test_make_mirror_copies_a_running_etcd(start_store, ports):
   """The steps of docs/guides/coming-from-etcd.md."""
   store, etcd = start_store(groups=1, controllers=1, replicas=1), start_etcd(ports)
@@ -140,6 +141,7 @@ def test_kubernetes(troubled, ports, size, has_cache):
 
 
 @pytest.mark.slow
+@pytest.mark.any_setup
 def test_kubernetes_restarts_with_many_secrets(start_store, ports, size):
   """The long form has 1 GiB of them."""
   store, count = start_store(groups=1, controllers=1, replicas=1), size(10, 1_075)

@@ -30,6 +30,7 @@ def fill(client, count):
     client.put(f"k/{number:03}", "x" * 1_000_000)
 
 
+@pytest.mark.any_setup
 def test_long_ranges_and_raised_limits_are_those_of_etcd(start_store, ports):
   store = start_store(groups=1, controllers=1, replicas=1, etcd_operations_max="10000")
   both = start_etcd(ports, "--max-txn-ops=10000"), Gateway(store.http_address("c1"))
@@ -85,6 +86,7 @@ def test_before_an_upgrade_only_large_requests_are_refused(start_store, old_prog
 
 
 @pytest.mark.parametrize("count", [4, 35], ids=["4MB", "35MB"])
+@pytest.mark.any_setup
 def test_the_fragments_of_a_revision_follow_each_other(start_store, count):
   client = rpc.Client(start_store(groups=1, controllers=1, replicas=1).http_address("g1n1"))
   fill(client, count)

@@ -71,7 +71,7 @@ each_check = pytest.mark.parametrize("check", [
 @each_check
 @pytest.mark.shapes(redirects=False)
 def test_tools(shape, check):
-  check(Command("redis-cli", "-e", "-p", shape.address[1]), shape.tag)
+  check(Command("redis-cli", "-e", "-h", shape.address[0], "-p", shape.address[1]), shape.tag)
 
 
 @each_check

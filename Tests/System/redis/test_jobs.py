@@ -240,6 +240,7 @@ class Queues:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("routing", ["proxy", "redirect"])
+@pytest.mark.any_setup
 def test_no_job_is_lost(start_store, size, routing):
   store, rounds = start_store(shards=SHARDS, routing=routing, controllers=1), size(1, 10)
   queues = Queues(store, [Queue(store, kind, shard) for shard, kind in enumerate(KINDS)])

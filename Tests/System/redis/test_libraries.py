@@ -26,6 +26,7 @@ LIBRARIES = {
 @pytest.mark.needs("cc")
 @pytest.mark.parametrize("library", [
   pytest.param(name, marks=pytest.mark.needs(row[0])) for name, row in LIBRARIES.items()])
+@pytest.mark.any_setup
 def test_no_request_fails_while_its_shard_moves(start_store, size, library):
   interpreter, probe, program = LIBRARIES[library]
   # A node of another origin does not look where Debian's packages are.

@@ -77,6 +77,7 @@ class Client(client.Client):
 
 
 @pytest.mark.needs(LUA)
+@pytest.mark.any_setup
 def test_locks_and_counters_while_leaders_are_killed(start_store, size):
   store, lock = start_store(groups=1, controllers=1, routing="proxy"), Lock()
   servers = [store.redis_address(node) for node in store.nodes(1)]

@@ -161,13 +161,14 @@ def play(commands: Commands, ours: Server, redis: Server, is_apart: bool) -> int
 @pytest.mark.shapes(routing="proxy")
 def test_the_same_clients_wait_as_at_redis(shape, start_redis, size, seed, capsys):
   address, ended = start_redis().address, 0
-  leader = shape.store.redis_address(shape.leader) if shape.asked == "follower" else None
+  follows = shape.asked == "follower" and not shape.may_be_other
+  leader = shape.store.redis_address(shape.leader) if follows else None
   for number in range(size(1000, 50_000) // ROUND_COMMANDS):
     source = random.Random(f"{seed} {shape.asked} {number}")
     ours = Server(shape.address, source.choice(shape.addresses), leader)
     redis = Server(address, address, None)
     # Clients that wait for keys of another group are served in any order, so no two share a key.
-    ended += play(Commands(source, shape.tag), ours, redis, is_apart=shape.asked == "other")
+    ended += play(Commands(source, shape.tag), ours, redis, is_apart=shape.may_be_other)
     ours.close()
     redis.close()
     # Only the round that fails is shown.

@@ -85,6 +85,7 @@ class Writer:
 
 
 @pytest.mark.parametrize("routing, protocol", [("proxy", 2), ("redirect", 3)])
+@pytest.mark.any_setup
 def test_no_write_is_lost_or_doubled(start_store, size, routing, protocol):
   store = start_store(routing=routing, shards=SHARDS)
   addresses = [store.redis_address(node) for node in store.nodes(1, 2)]

@@ -1,5 +1,6 @@
 """The released versions, named by their commits: what they have stored, and their programs."""
 
+import functools
 import os
 import pathlib
 
@@ -17,11 +18,16 @@ def releases(since: int = 0, below: int | None = None) -> list[str]:
           if level >= since and (below is None or level < below)]
 
 
+@functools.cache
+def turn() -> int:
+  """A number that grows with each commit."""
+  is_clone = os.path.exists(f"{ROOT}/.git")
+  return int(run("git", "-C", ROOT, "rev-list", "--count", "HEAD")) if is_clone else 0
+
+
 def in_turn(choices: list[str]) -> list[str]:
   """The newest release and one older one, which changes with each commit."""
-  is_clone = os.path.exists(f"{ROOT}/.git")
-  commits = int(run("git", "-C", ROOT, "rev-list", "--count", "HEAD")) if is_clone else 0
-  return [choices[commits % (len(choices) - 1)], choices[-1]]
+  return [choices[turn() % (len(choices) - 1)], choices[-1]]
 
 
 def unpack(release: str, name: str, folder: pathlib.Path) -> pathlib.Path:

@@ -128,19 +128,23 @@ class Store:
   def http_address(self, node: str) -> Address:
     return "127.0.0.1", self.port(node) + 100
 
+  def own_http_address(self, node: str) -> Address:
+    """One that no other node shares."""
+    return self.http_address(node)
+
   def redis_address(self, node: str) -> Address:
     return "127.0.0.1", self.port(node) + 200
 
   def redis(self, groups: tuple[int, ...] = (1, 2)) -> list[str]:
     """The Redis ports of these groups, as HOST:PORT."""
-    return [f"127.0.0.1:{self.redis_address(node)[1]}" for node in self.nodes(*groups)]
+    return ["{}:{}".format(*self.redis_address(node)) for node in self.nodes(*groups)]
 
   def connect(self, node: str = "g1n1") -> Connection:
     return Connection(self.redis_address(node), PATIENCE)
 
   def http(self, node: str, path: str, body: bytes | None = None) -> bytes:
     """GET, or PUT with a body."""
-    url = f"http://127.0.0.1:{self.http_address(node)[1]}{path}"
+    url = "http://{}:{}{}".format(*self.own_http_address(node), path)
     request = urllib.request.Request(url, body, method="GET" if body is None else "PUT")
     with urllib.request.urlopen(request, timeout=PATIENCE) as response:
       return bytes(response.read())
@@ -202,8 +206,10 @@ class Store:
     if not leads:
       return None
     # One that was cut off or paused may not know yet that another leads.
-    newest = max(leads, key=lambda one: one["term"])
-    number = int(newest["address"].rpartition(":")[2]) - self.base - 10 * group
+    return self.node_at(max(leads, key=lambda one: one["term"])["address"], group)
+
+  def node_at(self, address: str, group: int) -> str:
+    number = int(address.rpartition(":")[2]) - self.base - 10 * group
     return f"g{group}n{number}" if group else f"c{number}"
 
   def wait_leader(self, group: int, seconds: float = 60) -> str:
