@@ -137,7 +137,7 @@ def test_commands_for_one_replica_recognize_a_machine(machines):
   ]:
     assert "server init" not in SERVER.expect(code, text, *words)
   shutil.copytree(*glob.glob("m1/group-1-*"), "saved")
-  SERVER.expect(78, "without allow, require-login", "run", "--data=saved", "--controllers=127.0.0.1:1")
+  SERVER.expect(78, "without allow, require-login", "run", "--data=saved", "--controllers=a:1")
   run = "run", "--data", *glob.glob("m1/group-1-*"), "--controllers=127.0.0.1:1"
   SERVER.expect(78, "without allow, require-login, redis-password-file", *run)
   run += ("--config=settings.toml",)
