@@ -118,6 +118,21 @@ struct CommandPartsTests {
     #expect(all.map { pair.second.ask($0, at: 0) } == before)
   }
 
+  @Test func aCopyBetweenTwoPartsCostsNoMemoryAndKeepsItsOwnBytes() {
+    var parts = JoinedParts(expecting: 4)
+    parts.append([1, 2])
+    var (snapshot, other) = (parts, parts)
+    parts.append([3, 4])
+    other.append([5, 6])
+    var twin = parts
+    let (first, second) = (parts.finish(), twin.finish())
+    #expect(
+      first == [1, 2, 3, 4] && other.finish() == [1, 2, 5, 6] && snapshot.finish() == [1, 2])
+    first.withUnsafeBytes { one in
+      second.withUnsafeBytes { #expect(one.baseAddress == $0.baseAddress) }
+    }
+  }
+
   @Test func onlyUpgradedGroupsGetDividedValues() throws {
     var group = TestMachine.alone(limits: Self.limits)
     _ = group.run("SET 0a \(Self.value)")
