@@ -10,7 +10,7 @@ import KVShardMap
 import KVStorage
 import KVWire
 
-/// `recover` for the folder of a stopped machine. After its next start, the controllers do the rest.
+/// `recover` for the folder of a stopped machine. After its start, the controllers do the rest.
 func recoverMachine(at path: String, _ command: ParsedCommand, _ given: EffectiveSettings) throws {
   var recovery = try MachineRecovery(at: path, given)
   guard recovery.isNeeded else {
@@ -170,6 +170,8 @@ private struct MachineRecovery {
     // Controllers that both sides share choose between two recoveries of a group by themselves.
     if count.group == .none { file.cluster?.recoveries.lineage.append(Loop.now().wall) }
     file.cluster?.recoveries.add(count)
+    let machines = file.machines
+    file.cluster?.recoveries.add(formerMachines: machines)
   }
 
   private func save() throws(Failure) {

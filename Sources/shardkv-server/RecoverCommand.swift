@@ -14,8 +14,8 @@ import KVShardMap
 import KVStorage
 import KVWire
 
-/// Continues a cluster from what one machine has, or a group from one replica, after the majority is
-/// lost for good.
+/// Continues a cluster from what one machine has, or a group from one replica, after the majority
+/// is lost for good.
 func recover(_ command: ParsedCommand) throws {
   let command = InstalledMachine.complete(command)
   let path = try command.required("data")

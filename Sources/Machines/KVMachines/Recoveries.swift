@@ -33,7 +33,18 @@ package struct Recoveries: Hashable, Sendable {
   /// 1970. They tell apart recoveries that did not know of each other.
   package var lineage: [UInt64] = []
 
+  /// The addresses of the machines that the cluster had before its recoveries, the newest last.
+  /// Members keep greeting them, because one that boots may know no member.
+  package private(set) var formerMachines: [String] = []
+
   package init() {}
+
+  package mutating func add(formerMachines new: [String]) {
+    for address in new
+    where !formerMachines.contains(address) && formerMachines.count < Self.countMax {
+      formerMachines.append(address)
+    }
+  }
 
   /// `nil`: the controllers were never recovered.
   package var controllers: Count? { counts.first { $0.group == .none } }
@@ -57,6 +68,7 @@ package struct Recoveries: Hashable, Sendable {
 
   package mutating func add(_ other: Recoveries) {
     for count in other.counts { add(count) }
+    add(formerMachines: other.formerMachines)
     if other.lineage.starts(with: lineage) { lineage = other.lineage }
   }
 
@@ -121,11 +133,14 @@ extension Recoveries.Count: JSONCoded {
 }
 
 extension Recoveries: JSONCoded {
-  package var json: JSON { .fields(["counts": counts.json, "lineage": lineage.json]) }
+  package var json: JSON {
+    .fields(["counts": counts.json, "lineage": lineage.json, "formerMachines": formerMachines.json])
+  }
 
   package init(json: JSON) throws(DocumentError) {
     let counts: [Count] = try json.read("counts")
     for count in counts { add(count) }
     lineage = try json.read("lineage")
+    add(formerMachines: try json.read("formerMachines"))
   }
 }

@@ -345,6 +345,8 @@ package struct MachineSupervisor: Sendable {
   private mutating func greet() {
     nextGreeting = now.monotonic + (cluster == nil ? 2 * pause : Self.pause)
     var addresses = options.founding.join + (startCheck.address.map { [$0] } ?? [])
+    addresses +=
+      file.cluster?.recoveries.formerMachines.filter { !file.machines.contains($0) } ?? []
     if isCutOff || !startCheck.mayStart {
       addresses += machines
     } else if !file.machines.isEmpty {

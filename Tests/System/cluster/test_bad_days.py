@@ -264,6 +264,23 @@ def test_of_two_recoveries_the_first_one_gives_way(machines, without_controller)
   assert any(b"second" in log.read_bytes() for log in pathlib.Path("m2", kept).glob("wal-*"))
 
 
+def test_members_shut_out_old_machines_that_know_none_of_them(machines):
+  found(machines)
+  for number in (1, 2, 3):
+    machines.end(number)
+  SERVER("recover", "--data=m1", "--yes")
+  for number in (1, 4, 5):
+    machines.start(number, join=(1,))
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+  wait_for(lambda: len(listed(machines)) == 3, PATIENCE, lambda: machines.cli("machines"))
+  machines.end(1)
+  for number in (2, 3):
+    machines.start(number)
+  for number in (2, 3):
+    assert machines.processes[number].wait(PATIENCE) == 78
+    assert machines.log(number).count("group 1: shardkv-server") == 1
+
+
 def test_a_cluster_with_new_machines_outlasts_a_rival_with_more_recoveries(machines):
   found(machines)
   for number in (1, 2, 3):
