@@ -51,8 +51,8 @@ func serve(_ command: ParsedCommand) throws {
   if supervised == nil {
     try MachineProtections.require(in: folder.path, recovery.ownAddress, given)
   } else {
-    try MachineProtections.save(given, in: folder.path)
     log.source = identity.group == .none ? "controller" : "group \(identity.group)"
+    supervised?.noteProtections(of: given, log)
     settings.redis.showAsMachine(command)
     settings.isSupervised = true
   }

@@ -69,7 +69,7 @@ struct SupervisedReplica {
   /// Whether a port is closed that should be opened as soon as the replica can serve.
   var awaitsReadiness: Bool { sockets.count + failures.count < ports.count }
 
-  /// Call this when the settings have been read again.
+  /// Call this whenever the settings have been read. A full disk must not stop the replica.
   func noteProtections(of given: EffectiveSettings, _ log: EventLog) {
     do {
       if let folder = given["data"] { try MachineProtections.save(given, in: folder) }

@@ -149,6 +149,17 @@ def test_commands_for_one_replica_recognize_a_machine(machines):
   SERVER.expect(78, "its disk is mounted", "recover", "--data=m3", "--yes")
 
 
+def test_a_replica_serves_although_it_cannot_record_its_protections(machines):
+  machines.start(1, join=None)
+  machines.ask(1, "SET", "key", "value")
+  machines.end(1, signal.SIGTERM)
+  [record] = glob.glob("m1/group-1-*/protections")
+  os.remove(record)
+  os.symlink("/dev/full", f"{record}.tmp")
+  machines.start(1, join=None)
+  assert machines.ask(1, "GET", "key") == b"value" and "No space left" in machines.log(1)
+
+
 def test_a_machine_that_ran_alone_does_not_pass_for_three(machines):
   machines.start(1, join=None)
   machines.ask(1, "SET", "key", "value")
