@@ -7,7 +7,7 @@ import KVWire
 /// else, so a cut between them would otherwise only show when their leader has failed. Times are
 /// monotonic nanoseconds.
 struct LinkWatch: Sendable {
-  /// The time between two ``WireMessage/alive(hears:_:faults:overhead:)``.
+  /// The time between two ``WireMessage/alive(hears:_:faults:)``.
   private static let pause = 1_000 * nanosecondsPerMillisecond
 
   /// For how long a message shows that a link works.
@@ -40,7 +40,7 @@ struct LinkWatch: Sendable {
     if heardAt[replica] != nil { heardAt[replica] = now }
   }
 
-  /// Takes a member's ``WireMessage/alive(hears:_:faults:overhead:)``.
+  /// Takes a member's ``WireMessage/alive(hears:_:faults:)``.
   mutating func take(_ hears: [ReplicaID], _ wish: LeaderWish, from replica: ReplicaID, now: UInt64)
   {
     guard heardAt[replica] != nil else { return }

@@ -79,8 +79,6 @@ struct MemoryAccount: Sendable {
   private var reservations: [(index: LogIndex, bytes: Int)] = []
   /// The longest of the entries that were proposed lately.
   private var longestEntry = RecentMaximum()
-  /// By how much the processes of followers have lately been larger, for the same data.
-  private var followerExcess = RecentMaximum()
   /// Followers apply evictions and deletes later, and replay a log at their own pace.
   private var relievesUntil: UInt64 = 0
   private(set) var queue = MemoryQueue()
@@ -160,9 +158,7 @@ struct MemoryAccount: Sendable {
   /// moment; not positive if it can begin.
   func lackingBytes(lasting: Int, atOnce: Int) -> Int {
     let room = dataRoom + (facts.evicts ? reserve / 2 : 0)
-    // Followers cannot wait with an entry, so a cache makes room for them, too.
-    let excess = facts.evicts && atOnce > 0 ? min(followerExcess.bytes, reserve / 2) : 0
-    return reserved + max(lasting - room, atOnce + excess - processRoom)
+    return reserved + max(lasting - room, atOnce - processRoom)
   }
 
   /// Whether the process has room for reads of the log that need so many bytes, so many times over.
@@ -191,10 +187,6 @@ struct MemoryAccount: Sendable {
 
   /// Whether the process has only the margin for work that has begun.
   var isProcessFull: Bool { processRoom <= 0 }
-
-  /// Whether this is a follower whose next entry may not fit, unless what the last one has freed is
-  /// returned first. Its leader has waited for that, too.
-  private(set) var isCrowdedFollower = false
 
   /// Whether a second state fits beside the present one.
   var fitsSecondState: Bool { dataRoom >= facts.data + overhead }
@@ -264,12 +256,6 @@ struct MemoryAccount: Sendable {
     self.queue = queue
   }
 
-  /// What the process takes besides keys and values.
-  var bytesBesidesData: Int { max(0, Int(clamping: space?.used ?? 0) - facts.data) }
-
-  /// Takes a follower's ``bytesBesidesData``.
-  mutating func noteFollower(_ bytes: Int) { followerExcess.note(bytes - bytesBesidesData) }
-
   /// Too few replicas of the group have room from now on.
   mutating func noteShortGroup(now: UInt64) {
     if facts.evicts { relievesUntil = now + Self.timeout }
@@ -296,7 +282,6 @@ struct MemoryAccount: Sendable {
     if isFreeingForRequests || facts.lacking == 0 { lowestData = facts.data }
     releaseReservations()
     longestEntry.age(now: now)
-    followerExcess.age(now: now)
     correct(by: space, now: now)
     noteExcess(space, now: now)
     adjustPressure(space, now: now)
@@ -309,7 +294,6 @@ struct MemoryAccount: Sendable {
       budget = min(budget, writeCeiling + reserve / 4 - facts.data)
     }
     if isFreeing { freeings += 1 }
-    isCrowdedFollower = facts.evicts && !facts.isLeader && processRoom < reserve / 2
     serve(wanted, now: now)
     heldSince = budget > 0 || facts.isRetaining ? nil : heldSince ?? now
     let isStalled = queue.verdicts[Self.writes] == .refused
@@ -397,4 +381,11 @@ struct MemoryAccount: Sendable {
           + "free: writes that may make the data grow are refused, and no shard is copied here. "
           + "Delete keys, add groups, or raise --memory-max")
   }
+}
+
+/// How soon the allocator should return its free memory to the system, which takes time.
+package enum MemoryTrimming: Sendable {
+  case none, occasional
+  /// Clients wait for it.
+  case urgent
 }

@@ -15,8 +15,7 @@ extension Node {
     if !heard.isEmpty { candidacy.noteContact(now: now.monotonic) }
     let isFit = hasRoom && capacity.disk.fault == nil && !succession.isDraining
     let wish = candidacy.wish(in: raft.term, isFit: isFit, now: now.monotonic)
-    let alive = WireMessage.alive(
-      hears: heard, wish, faults: faults, overhead: capacity.memory.bytesBesidesData)
+    let alive = WireMessage.alive(hears: heard, wish, faults: faults)
     for connection in peers.connectionsTakingAlive { outbox.send(alive, on: connection) }
     if heard.count + 1 < roster.members.count {
       for peer in linkWatch.report(now: now.monotonic) where peer.isSilent {

@@ -99,8 +99,7 @@ extension Node {
       counters.messagesReceived += 1
       heard(report, from: caller.from)
     case (.peer, .dismissal(let reason)): leave(because: reason)
-    case (.peer(let caller), .alive(let heard, let wish, let faults, let overhead)):
-      if raft.role == .leader { capacity.memory.noteFollower(overhead) }
+    case (.peer(let caller), .alive(let heard, let wish, let faults)):
       linkWatch.take(faults, from: caller.from)
       takeAlive(from: caller, hearing: heard, wish)
     case (.claimant, .raft), (.claimant, .state), (.claimant, .alive): break

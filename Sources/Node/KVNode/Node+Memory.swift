@@ -104,10 +104,6 @@ extension Node {
   @inline(__always)
   var holdsEntries: Bool { capacity.memory.holdsEntries && keepsOldValuesAsFollower }
 
-  /// Whether further entries wait for the next turn, before which the memory is measured.
-  @inline(__always)
-  var endsApplying: Bool { capacity.memory.isCrowdedFollower && applying.commands > 0 }
-
   @inline(never)
   private var keepsOldValuesAsFollower: Bool {
     raft.role != .leader && (disk.isWritingOwn || comparison.hashing != nil)
@@ -129,10 +125,8 @@ extension Node {
   /// How many bytes of memory answers can still take; not positive if there are none.
   package var answerRoom: Int { capacity.memory.answerRoom }
 
-  /// Whether the process must return freed memory however long that takes.
-  package var isProcessFull: Bool {
-    capacity.memory.isProcessFull || capacity.memory.isCrowdedFollower
-  }
+  /// Whether the process has only the margin for work that has begun.
+  package var isProcessFull: Bool { capacity.memory.isProcessFull }
 
   /// Whether the node needs the memory of answers that clients have not read.
   package var awaitsReaders: Bool { capacity.memory.awaitsReaders(now: now.monotonic) }
@@ -151,7 +145,7 @@ extension Node {
   /// Whether the snapshot that is being restored has used up the memory. The leader's state can be
   /// much larger than that of a replica which has been away.
   var isOutgrownBySnapshot: Bool {
-    guard let space = capacity.memory.space, capacity.memory.isProcessFull else { return false }
+    guard let space = capacity.memory.space, isProcessFull else { return false }
     return storedBytes > space.limit / 32
   }
 

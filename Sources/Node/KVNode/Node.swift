@@ -217,7 +217,7 @@ package struct Node: Sendable {
 
   @inline(__always)
   private var appliesMore: Bool {
-    applying.bytes < settings.appliedBytesMax && !endsApplying
+    applying.bytes < settings.appliedBytesMax
       && applying.commands < settings.appliedCommandsMax && !holdsEntries
   }
 

@@ -23,13 +23,12 @@ package enum FrameCodec {
     case .dismissal(let reason): part("dismissal", Reason(reason), &bytes)
     case .stopping: part("stopping", "this node is stopping", &bytes)
     case .queued: part("queued", "this node will answer later", &bytes)
-    case .alive(let heard, let wish, let faults, let overhead):
+    case .alive(let heard, let wish, let faults):
       var writer = FrameWriter(.goodbye, takingOver: &bytes, reserving: 64 + 24 * heard.count)
       writer.open("alive")
       writer.array("hears", heard) { $0.identity($1) }
       if wish != .none { writer.text("wish", wish.rawValue) }
       writer.faults(faults)
-      if overhead > 0 { writer.number("overhead", overhead) }
       writer.finish(into: &bytes)
     case .pending(let requests):
       var writer = FrameWriter(.goodbye, takingOver: &bytes, reserving: 64 + 8 * requests.count)
@@ -85,10 +84,8 @@ package enum FrameCodec {
       }
       if "alive" ~= (try object.word("type")) {
         let wish = try object.optionalText("wish").flatMap { LeaderWish(rawValue: $0) }
-        let overhead = object.has("overhead") ? max(0, try object.int("overhead")) : 0
         return .alive(
-          hears: try object.identities("hears"), wish ?? .none, faults: try ReplicaFaults(object),
-          overhead: overhead)
+          hears: try object.identities("hears"), wish ?? .none, faults: try ReplicaFaults(object))
       }
       let reason = try Reason(object)
       switch try object.word("type") {

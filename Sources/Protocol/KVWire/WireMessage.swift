@@ -28,10 +28,8 @@ package enum WireMessage: Hashable, Sendable {
   /// up or send them again.
   case pending(requests: [UInt64])
   /// From a replica to each other one of its group, once a second, so that they notice a cut link.
-  /// It names the members that the sender has lately heard, the faults that it knows, and how many
-  /// bytes its process takes besides the data.
-  case alive(
-    hears: [ReplicaID], LeaderWish = .none, faults: ReplicaFaults = [:], overhead: Int = 0)
+  /// It names the members that the sender has lately heard, and the faults that it knows.
+  case alive(hears: [ReplicaID], LeaderWish = .none, faults: ReplicaFaults = [:])
   /// A message between two replicas of a group.
   case raft(Message)
   /// A replica's report to the other replicas about its state at an index.

@@ -47,14 +47,6 @@ struct MemoryAccountTests {
     #expect(cache.dataMax == 210 && !cache.account.holdsWrites && cache.account.level == .enough)
   }
 
-  @Test func aCacheMakesRoomForALargerFollower() {
-    var cache = Process(evicts: true)
-    cache.measure(data: 200, free: 28)
-    #expect(cache.account.lackingBytes(lasting: 8 << 20, atOnce: 8 << 20) == -2 << 20)
-    cache.account.noteFollower(39 << 20)
-    #expect(cache.account.lackingBytes(lasting: 8 << 20, atOnce: 8 << 20) == 3 << 20)
-  }
-
   /// The last write that is admitted needs room for all its copies.
   @Test func longWritesWaitEarlier() {
     var store = Process(evicts: false)
