@@ -96,15 +96,18 @@ struct MemoryAccount: Sendable {
   private var lasting: Int { facts.data + overhead + fragmentation }
   /// How much the process can still grow, with a margin for work that has begun.
   private var processRoom: Int { limit - margin - Int(clamping: space?.used ?? 0) }
-  private var margin: Int {
+  private var margin: Int { margin(forLogReads: facts.logReads) }
+  /// The part of the margin for requests that are arriving and for messages to followers. These
+  /// need as much in a small process as in a larger one.
+  private var socketMargin: Int { max(reserve / 4, min(reserve / 8 * 3, 12 << 20)) }
+  /// A write and reads of the log can be under way together. The sum is limited so that it cannot
+  /// empty a small cache.
+  private func margin(forLogReads bytes: Int) -> Int {
     // A write begins as long as there is any budget. It is then copied for its entry, the journal,
     // two followers and the state.
-    let forWrite = min(reserve / 4 + 5 * longestEntry.bytes, reserve / 8 * 5)
-    return max(reserve / 8 * 3, forWrite, margin(forLogReads: facts.logReads))
+    let forWrite = min(5 * longestEntry.bytes, reserve / 8 * 3)
+    return min(socketMargin + max(reserve / 8, forWrite + bytes), reserve)
   }
-  /// It includes the messages that are made of the entries, and is limited so that it cannot empty
-  /// a small cache.
-  private func margin(forLogReads bytes: Int) -> Int { min(reserve / 4 + bytes, reserve) }
   /// How long writes wait for a snapshot: 30 s, and its time at 8 MiB a second on a busy machine.
   private var retentionTimeout: UInt64 {
     UInt64(30 + facts.data >> 23) * 1_000 * nanosecondsPerMillisecond
@@ -326,7 +329,8 @@ struct MemoryAccount: Sendable {
       // Deleting keys does not lower this sum, so it cannot empty a cache. It makes larger pieces.
       let free = Int(clamping: space.used) - allocated
       let heap = facts.data + overhead + free
-      fragmentation = facts.evicts ? min(free, 2 * max(0, heap - (limit - reserve / 2))) : 0
+      let heapMax = limit - socketMargin - reserve / 4
+      fragmentation = facts.evicts ? min(free, 2 * max(0, heap - heapMax)) : 0
     }
     temporary = max(0, unknown - overhead)
   }

@@ -154,6 +154,10 @@ extension Node {
     case .removed: effects.rarePaths.insert(.toldRemoved)
     default: break
     }
+    // A buffer that grows by doubling would take three times the size of a segment's messages.
+    if outbox.byteCount(on: connection) >= 256 << 10 {
+      outbox.flush(connection, into: &effects.links)
+    }
     outbox.send(.raft(message), on: connection)
   }
 }

@@ -43,26 +43,26 @@ struct MemoryAccountTests {
     cache.measure(data: 210, more: 22)
     #expect(cache.dataMax == 210 && cache.account.holdsWrites && cache.account.holdsEntries)
     cache.facts.isRetaining = false
-    cache.measure(data: 210, free: 22)
+    cache.measure(data: 210, free: 18)
     #expect(cache.dataMax == 210 && !cache.account.holdsWrites && cache.account.level == .enough)
   }
 
   /// The last write that is admitted needs room for all its copies.
   @Test func longWritesWaitEarlier() {
     var store = Process(evicts: false)
-    store.measure(data: 200, free: 35)
+    store.measure(data: 200, free: 33)
     #expect(!store.account.holdsWrites)
     store.account.reserve(entry: 2 << 20)
-    store.measure(data: 200, free: 35, after: 1)
+    store.measure(data: 200, free: 33, after: 1)
     #expect(store.account.holdsWrites)
-    store.measure(data: 200, free: 35, after: 1)
+    store.measure(data: 200, free: 33, after: 1)
     #expect(!store.account.holdsWrites)
   }
 
   /// 8 MiB stay free for the requests that arrive while scripts run.
   @Test func scriptsGetWhatWritesHaveNotReserved() {
     var cache = Process(evicts: true)
-    cache.measure(data: 210, free: 14)
+    cache.measure(data: 210, free: 10)
     #expect(cache.account.scriptRoom == 8 << 20)
     cache.account.reserve(4 << 20)
     #expect(cache.account.scriptRoom == 4 << 20)
@@ -72,12 +72,22 @@ struct MemoryAccountTests {
 
   @Test func aCacheMakesRoomForReadsOfTheLog() {
     var cache = Process(evicts: true)
-    cache.measure(data: 210, free: 22)
+    cache.measure(data: 210, free: 18)
     #expect(cache.dataMax == 210 && !cache.account.holdsWrites)
     #expect(cache.account.fitsLogReads(8 << 20) && !cache.account.fitsLogReads(16 << 20))
     cache.facts.logReads = 16 << 20
-    cache.measure(data: 210, free: 22, after: 1)
+    cache.measure(data: 210, free: 18, after: 1)
     #expect(cache.dataMax < 210 && cache.account.holdsWrites)
+  }
+
+  @Test func aLongWriteAndAReadOfTheLogBothNeedRoom() {
+    var store = Process(evicts: false)
+    store.facts.logReads = 8 << 20
+    store.measure(data: 200, free: 27)
+    #expect(!store.account.holdsWrites)
+    store.account.reserve(entry: 1 << 20)
+    store.measure(data: 200, free: 27, after: 1)
+    #expect(store.account.holdsWrites && !store.account.fitsLogReads(8 << 20))
   }
 
   @Test func aFollowerWithASnapshotKeepsRoomForALargeEntry() {
@@ -130,9 +140,9 @@ struct MemoryAccountTests {
   /// The process does not become smaller when keys are deleted.
   @Test func aLargeProcessDoesNotLoseAllKeys() {
     var cache = Process(evicts: true)
-    cache.measure(data: 210, free: 27)
+    cache.measure(data: 210, free: 23)
     #expect(cache.dataMax == 204)
-    for _ in 0..<100 { cache.measure(data: 204, free: 33, after: 0.1) }
+    for _ in 0..<100 { cache.measure(data: 204, free: 29, after: 0.1) }
     #expect(cache.dataMax == 204 && !cache.account.holdsWrites)
   }
 
@@ -165,7 +175,7 @@ struct MemoryAccountTests {
     for _ in 0..<30 { store.measure(data: 215, more: 10, after: 1) }
     #expect(store.account.level == .enough && store.account.report?.available == 3 << 20)
     store.facts.isRetaining = false
-    store.measure(data: 215, free: 22, after: 0.1)
+    store.measure(data: 215, free: 18, after: 0.1)
     #expect(store.account.level == .enough && !store.account.holdsWrites)
   }
 
@@ -234,15 +244,15 @@ struct MemoryAccountTests {
   @Test(arguments: [true, false]) func aCacheMakesRoomForWritesThatWait(isLeader: Bool) {
     var cache = Process(evicts: true)
     (cache.facts.isLeader, cache.facts.requests) = (isLeader, 2 << 20)
-    cache.measure(data: 150, more: 2, free: 87, after: 1)
+    cache.measure(data: 150, more: 2, free: 83, after: 1)
     #expect(
       cache.account.holdsWrites && cache.dataMax > 150 && cache.account.allowance.lacking == 0)
-    cache.measure(data: 150, more: 2, free: 87, after: 0.3)
+    cache.measure(data: 150, more: 2, free: 83, after: 0.3)
     #expect(cache.dataMax < 150 && cache.account.allowance.lacking > 1 << 20)
-    cache.measure(data: 149, more: 2, free: 86, after: 0.1)
+    cache.measure(data: 149, more: 2, free: 82, after: 0.1)
     #expect(!cache.account.holdsWrites && cache.account.allowance.lacking == 0)
     // The writes that have waited use up that room at once.
-    cache.measure(data: 150, more: 2, free: 87, after: 0.01)
+    cache.measure(data: 150, more: 2, free: 83, after: 0.01)
     #expect(cache.dataMax < 150)
   }
 

@@ -247,8 +247,8 @@ class Cache:
     peaks = {node: peak(self.store, node) for node in self.nodes}
     print("\nMiB:", {node: most // MIB for node, most in peaks.items()}, "leader:",
           self.store.wait_leader(1), "keys:", self.client().dbsize())
-    assert max(peaks.values()) < self.limit
-    assert may_start_over or "restarts without data" not in self.store.logs()
+    assert max(peaks.values()) < self.limit, peaks
+    assert may_start_over or "restarts without data" not in self.store.logs(), "a replica restarts"
 
 
 def together(*works):

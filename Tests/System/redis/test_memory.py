@@ -1,7 +1,6 @@
 """A node stays within its memory, and a cache refuses no write. Prints the highest memory of each
 replica. With --long the limit is 1 GiB instead of 128 MiB."""
 
-import concurrent.futures
 import contextlib
 import functools
 import os
@@ -233,19 +232,18 @@ def test_large_values_replace_tiny_ones(cache):
 
 def test_a_paused_follower_returns_beside_many_writers(cache):
   cache.fill()
-  follower = cache.store.process(cache.follower())
-
-  def pause():
-    for _ in range(2):
-      os.kill(follower, signal.SIGSTOP)
-      time.sleep(3)
-      os.kill(follower, signal.SIGCONT)
-      time.sleep(2)
-
-  with concurrent.futures.ThreadPoolExecutor(1) as thread:
-    pausing = thread.submit(pause)
-    while not pausing.done():
+  follower = cache.follower()
+  # Each load has a fixed size, so that the leader's log covers the pause on a fast machine, too.
+  for _ in range(2):
+    end = time.monotonic() + 3
+    os.kill(cache.store.process(follower), signal.SIGSTOP)
+    try:
       cache.many_writers(clients=8)
+      time.sleep(max(0, end - time.monotonic()))
+    finally:
+      os.kill(cache.store.process(follower), signal.SIGCONT)
+    cache.many_writers(clients=8)
+    cache.await_catch_up(follower)
   cache.check()
 
 
