@@ -159,11 +159,22 @@ struct MachineFolder {
     let lock = open("\(path)/\(name)/lock", O_RDONLY | O_CLOEXEC | O_NOFOLLOW)
     if lock < 0 { return }
     defer { close(lock) }
-    guard flock(lock, LOCK_SH | LOCK_NB) != 0, errno == EWOULDBLOCK else { return }
-    throw Failure(
-      .temporary,
-      "another process still runs \(path)/\(name): stop it first, as with 'systemctl disable "
-        + "--now shardkv@\(name)'")
+    // A replica ends with its supervisor, but may take a moment longer.
+    var pausesLeft = isOwnName(name) ? 500 : 0
+    while flock(lock, LOCK_SH | LOCK_NB) != 0, errno == EWOULDBLOCK {
+      guard pausesLeft > 0 else {
+        let example = isOwnName(name) ? "" : ", as with 'systemctl disable --now shardkv@\(name)'"
+        throw Failure(
+          .temporary, "another process still runs \(path)/\(name): stop it first\(example)")
+      }
+      pausesLeft -= 1
+      usleep(10_000)
+    }
+  }
+
+  /// Whether the folder of a listed replica exists, even if it is damaged.
+  func has(_ local: LocalReplica) -> Bool {
+    exists("\(local.folder)/identity") || exists("\(local.folder)/lock")
   }
 
   // Changes.

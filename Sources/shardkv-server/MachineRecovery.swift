@@ -33,6 +33,8 @@ private struct MachineRecovery {
   private let cluster: KnownCluster
   /// The replicas whose groups have lost their majorities, by the names of their folders.
   private var survivors: [(folder: String, replica: ReplicaRecovery)] = []
+  /// The replicas that an interrupted command has recovered without telling the machine's file.
+  private var unrecorded: [(folder: String, replica: ReplicaRecovery.Result)] = []
   /// Whether no controller is left anywhere.
   private var rebuildsControllers = false
   /// Why the other replicas stay as they are, in sentences.
@@ -63,14 +65,14 @@ private struct MachineRecovery {
     if !hasController { try searchControllers(given) }
   }
 
-  var isNeeded: Bool { !survivors.isEmpty || rebuildsControllers }
+  var isNeeded: Bool { !survivors.isEmpty || !unrecorded.isEmpty || rebuildsControllers }
   var host: String { file.address.hostPart }
 
   /// - Returns: whether the folder has data of its group.
   private mutating func examine(_ local: LocalReplica, _ given: EffectiveSettings) throws -> Bool {
     let path = "\(folder.path)/\(local.folder)"
     func note(_ reason: String) { notes.append("\(local.folder) stays as it is: \(reason).") }
-    guard access("\(path)/identity", F_OK) == 0 || access("\(path)/lock", F_OK) == 0 else {
+    guard folder.has(local) else {
       note("its folder is missing")
       return false
     }
@@ -82,6 +84,10 @@ private struct MachineRecovery {
       guard error.code == .damagedData else { throw error }
       note(error.message)
       return false
+    }
+    if let result = replica.earlierResult, !cluster.recoveries.includes(result.count) {
+      unrecorded.append((local.folder, result))
+      return true
     }
     if let problem = replica.check.problem {
       note(problem)
@@ -116,6 +122,9 @@ private struct MachineRecovery {
   var consequences: [String] {
     var lines = ["\(folder.path) is machine \(host) of cluster \(cluster.id)."]
     for (name, replica) in survivors { lines += ["", "\(name):"] + replica.consequences }
+    for (name, _) in unrecorded {
+      lines += ["", "\(name) is already recovered, and the machine's file will record that."]
+    }
     if rebuildsControllers {
       lines += [
         "",
@@ -132,18 +141,21 @@ private struct MachineRecovery {
 
   /// If this is interrupted, the same command does the rest.
   mutating func carryOut() throws {
-    for (name, replica) in survivors {
-      let (identity, count) = try replica.carryOut()
-      guard let place = file.replicas.firstIndex(where: { $0.folder == name }) else { continue }
-      file.replicas[place].replica.address.id = identity.replica
-      file.replicas[place].membership = GroupRecord.number(ofMembershipAt: 0, recoveries: count)
-      note(.init(group: identity.group, identity: identity.groupIdentity, recoveries: count))
-      if identity.group == .none {
-        file.cluster?.controllers = [file.replicas[place].replica.address.peer]
-      }
-      try save()
-    }
+    for (name, result) in unrecorded { try record(result, in: name) }
+    for (name, replica) in survivors { try record(replica.carryOut(), in: name) }
     if rebuildsControllers { try createController() }
+  }
+
+  private mutating func record(_ result: ReplicaRecovery.Result, in name: String) throws(Failure) {
+    guard let place = file.replicas.firstIndex(where: { $0.folder == name }) else { return }
+    file.replicas[place].replica.address.id = result.identity.replica
+    file.replicas[place].membership = GroupRecord.number(
+      ofMembershipAt: 0, recoveries: result.recoveries)
+    note(result.count)
+    if result.identity.group == .none {
+      file.cluster?.controllers = [file.replicas[place].replica.address.peer]
+    }
+    try save()
   }
 
   private mutating func createController() throws {
@@ -176,5 +188,11 @@ private struct MachineRecovery {
 
   private func save() throws(Failure) {
     try inputOutput { () throws(StorageError) in try folder.save(file) }
+  }
+}
+
+extension ReplicaRecovery.Result {
+  fileprivate var count: Recoveries.Count {
+    .init(group: identity.group, identity: identity.groupIdentity, recoveries: recoveries)
   }
 }

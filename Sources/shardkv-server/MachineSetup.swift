@@ -184,6 +184,14 @@ struct MachineSetup {
   }
 
   func warnings(_ file: MachineFile) -> [String] {
+    if options.machine.address.isEmpty, Endpoint(file.address)?.isLoopback == true,
+      options.founding.join.contains(where: { Endpoint($0)?.isLoopback == false })
+    {
+      return [
+        "this store is known as \(file.address), where the other machines of --join cannot reach "
+          + "it: give it --advertise with its address in their network"
+      ]
+    }
     let isAlone =
       file.settings.map { $0.replicas == 1 && $0.replicaMemory > 0 }
       ?? (isNew && options.founding.replicas == 1)

@@ -43,7 +43,7 @@ private func moveMachine(at path: String, _ command: ParsedCommand) throws {
   guard Set(moved.machines + [moved.address]).count == Set(file.machines + [file.address]).count
   else { throw UsageError("--hosts gives a machine the host of another that does not move") }
   for local in file.replicas {
-    let (folder, recovery) = try openFolder("\(path)/\(local.folder)", JournalSettings())
+    guard let (folder, recovery) = try open(local, in: machine) else { continue }
     // The group may not have learned of an earlier move yet.
     let members = recovery.boundAddresses.map(recovery.present).map { old in
       let host = old.peer.hostPart
@@ -53,6 +53,24 @@ private func moveMachine(at path: String, _ command: ParsedCommand) throws {
     try move(folder, recovery, to: members)
   }
   try inputOutput { () throws(StorageError) in try machine.save(moved) }
+}
+
+/// `nil`: the folder is missing or damaged. The controllers replace such a replica after the move.
+private func open(_ local: LocalReplica, in machine: MachineFolder) throws(Failure)
+  -> (Folder, Recovery)?
+{
+  var reason = "its folder is missing"
+  if machine.has(local) {
+    try MachineFolder.requireStopped(local.folder, in: machine.path)
+    do {
+      return try openFolder("\(machine.path)/\(local.folder)", JournalSettings())
+    } catch {
+      guard error.code == .damagedData else { throw error }
+      reason = error.message
+    }
+  }
+  EventLog.put("\(local.folder) stays as it is: \(reason)\n", on: STDERR_FILENO)
+  return nil
 }
 
 /// The new hosts by the old ones.

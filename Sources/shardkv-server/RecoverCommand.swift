@@ -31,7 +31,7 @@ func recover(_ command: ParsedCommand) throws {
   EventLog.put(lines(replica.consequences), on: STDOUT_FILENO)
   let what = group == .none ? "the controllers' number" : "the group's number"
   guard try isConfirmed(command, typing: "\(group)", what) else { return }
-  let (identity, _) = try replica.carryOut()
+  let identity = try replica.carryOut().identity
   EventLog.put(
     "\(path) is now \(describe(identity)), and the only replica there. Start it, then add "
       + "new replicas.\n", on: STDOUT_FILENO)
@@ -55,6 +55,13 @@ func unchanged(_ path: String, _ reason: String) -> Failure {
 
 /// The locked folder of a stopped replica, from which its group may be recovered.
 struct ReplicaRecovery {
+  struct Result {
+    /// With the new id of the replica.
+    let identity: ReplicaIdentity
+    /// How often the group has been recovered.
+    let recoveries: UInt64
+  }
+
   private let folder: Folder
   private let recovery: Recovery
   private(set) var check: SurvivorCheck
@@ -68,14 +75,19 @@ struct ReplicaRecovery {
   var identity: ReplicaIdentity { recovery.identity }
   var consequences: [String] { check.consequences { EventLog.text(ofTime: $0) } }
 
+  /// `nil` unless a recovery has made this replica the only one, and it still is.
+  var earlierResult: Result? {
+    guard let survivor = recovery.survivor, check.isOnlyReplica else { return nil }
+    return Result(identity: identity, recoveries: survivor.term.recoveries)
+  }
+
   mutating func askOthers(_ given: EffectiveSettings) throws {
     let statuses = try statuses(at: check.replicas.map(\.peer), given, for: folder.path)
     for replica in check.replicas { check.hear(statuses[replica.peer], from: replica) }
   }
 
   /// Makes the replica the only member of its group.
-  /// - Returns: its new identity, and how often the group has now been recovered.
-  func carryOut() throws(Failure) -> (identity: ReplicaIdentity, recoveries: UInt64) {
+  func carryOut() throws(Failure) -> Result {
     let id = ReplicaID(rawValue: .random(in: 1 ... .max))
     guard let survivor = recovery.survivor(as: id, now: Loop.now().wall) else {
       throw unchanged(folder.path, "the term of its group cannot grow any further")
@@ -87,7 +99,7 @@ struct ReplicaRecovery {
     try inputOutput { () throws(StorageError) in try folder.perform(decision) }
     let begun = try recover(folder)
     try inputOutput { () throws(StorageError) in try folder.perform(begun.repairs + begun.syncs) }
-    return (begun.identity, survivor.term.recoveries)
+    return Result(identity: begun.identity, recoveries: survivor.term.recoveries)
   }
 }
 

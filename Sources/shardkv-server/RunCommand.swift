@@ -49,7 +49,7 @@ func serve(_ command: ParsedCommand) throws {
   let identity = recovery.identity
   let supervised = SupervisedReplica(command, given, recovery)
   if supervised == nil {
-    try MachineProtections.require(in: folder.path, recovery.ownAddress, given)
+    try MachineProtections.require(in: folder.path, given)
   } else {
     log.source = identity.group == .none ? "controller" : "group \(identity.group)"
     supervised?.noteProtections(of: given, log)

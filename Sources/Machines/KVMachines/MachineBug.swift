@@ -62,6 +62,8 @@ package enum MachineBug: UInt8, CaseIterable, Sendable {
   case recoveryUnnoticed
   /// A machine goes on with its own recovery although the cluster has had another.
   case rivalNeverYields
+  /// Members do not greet the machines that a recovery has given up.
+  case formerMachinesForgotten
 
   /// For example, `no-second-move`.
   package var name: String {

@@ -24,6 +24,11 @@ package struct MachineFile: Hashable, Sendable {
 
   package init(id: MachineID) { self.id = id }
 
+  /// The addresses of the machines that recoveries have given up.
+  package var formerMachines: [String] {
+    cluster?.recoveries.formerMachines.filter { !machines.contains($0) } ?? []
+  }
+
   /// Gives the machine, and the replicas that it has created, other hosts.
   /// - Parameters:
   ///   - hosts: the new ones by the old ones.

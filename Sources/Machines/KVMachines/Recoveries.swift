@@ -49,6 +49,13 @@ package struct Recoveries: Hashable, Sendable {
   /// `nil`: the controllers were never recovered.
   package var controllers: Count? { counts.first { $0.group == .none } }
 
+  /// Whether this count, or a higher one, is known.
+  package func includes(_ count: Count) -> Bool {
+    var more = self
+    more.add(count)
+    return more == self
+  }
+
   /// Takes a count, unless a higher one is known.
   package mutating func add(_ new: Count) {
     guard new.recoveries > 0 || new.rebuilds > 0 else { return }

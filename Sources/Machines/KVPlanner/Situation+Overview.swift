@@ -124,9 +124,9 @@ extension Situation {
 
   /// Voters that will be replaced unless they return.
   private func absences(_ layout: Layout) -> [Change] {
-    func wait(_ presence: Presence?, _ delay: UInt64) -> String {
+    func wait(for event: String, _ presence: Presence?, _ delay: UInt64) -> String {
       let end = (presence?.steadyAt ?? now) + delay
-      return "its return, for another \(lasting(seconds: Int((end - min(end, now)) / second) + 1))"
+      return "\(event), for another \(lasting(seconds: Int((end - min(end, now)) / second) + 1))"
     }
     guard observations.isComplete(now) else { return [] }
     var changes: [Change] = []
@@ -137,7 +137,8 @@ extension Situation {
         if !place.isHeard {
           let presence = observations.presence(of: place.id)
           let delay = lossDelay(of: presence, areManyAbsent: areManyAbsent)
-          changes.append(Change("replace machine \(name)", waitsFor: wait(presence, delay)))
+          changes.append(
+            Change("replace machine \(name)", waitsFor: wait(for: "its return", presence, delay)))
           break
         }
         guard place.isSteady, group.isWorking, !voter.isHealthy, !voter.isLost else { continue }
@@ -145,7 +146,7 @@ extension Situation {
         changes.append(
           Change(
             "replace the replica of \(group.id.inWords) on \(name)",
-            waitsFor: wait(heard?.members[voter.id], delays.lost)))
+            waitsFor: wait(for: "it to work again", heard?.members[voter.id], delays.lost)))
       }
     }
     return changes

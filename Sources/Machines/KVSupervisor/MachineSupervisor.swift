@@ -345,8 +345,7 @@ package struct MachineSupervisor: Sendable {
   private mutating func greet() {
     nextGreeting = now.monotonic + (cluster == nil ? 2 * pause : Self.pause)
     var addresses = options.founding.join + (startCheck.address.map { [$0] } ?? [])
-    addresses +=
-      file.cluster?.recoveries.formerMachines.filter { !file.machines.contains($0) } ?? []
+    if !options.bugs.contains(.formerMachinesForgotten) { addresses += file.formerMachines }
     if isCutOff || !startCheck.mayStart {
       addresses += machines
     } else if !file.machines.isEmpty {

@@ -91,8 +91,9 @@ struct LostConfigurations: Sendable {
           "group \(group) uses configuration \(ahead[group] ?? .zero), but these controllers know "
             + (current == .zero ? "none" : "none after \(current)")
             + ". They are not the controllers that the group knows, so they make no decisions. If "
-            + "all controllers were lost, create new ones with 'shardkv-server init --rebuild', "
-            + "which take the configurations from the groups")))
+            + "all controllers were lost, create new ones, which take the configurations from the "
+            + "groups: with 'shardkv-server recover' on a machine, or 'shardkv-server init "
+            + "--rebuild' in a cluster made by hand")))
   }
 
   /// Controllers without any configuration may belong to another cluster with the same name.

@@ -99,7 +99,7 @@ package struct SurvivorCheck {
     ]
     if !membership.isVoter(own) {
       lines.append(
-        "This replica was still catching up when it wrote that entry, and may lack much more.")
+        "This replica had no vote, so its group did not wait for it, and it may lack much more.")
     }
     if recovery.state.trust.cause != nil {
       lines.append("This folder is damaged, so it may also lack data that it had acknowledged:")

@@ -42,7 +42,7 @@ struct RecoveryRun {
       world.former.groups.contains { copy(of: $0, on: machine) != nil }
     }
     if let rival, world.random.chance(0.3) { recoverRival(rival, controllers) }
-    try bringBack(returning)
+    try bringBack(returning, survivor: survivor)
     try awaitReplicas()
   }
 
@@ -109,6 +109,8 @@ struct RecoveryRun {
   private func note(_ count: Recoveries.Count, on machine: ModelMachine) {
     if count.group == .none { machine.file?.cluster?.recoveries.lineage.append(UInt64(world.now)) }
     machine.file?.cluster?.recoveries.add(count)
+    let machines = machine.file?.machines ?? []
+    machine.file?.cluster?.recoveries.add(formerMachines: machines)
   }
 
   /// An operator also recovers a machine that was given up, while it reaches no member.
@@ -135,9 +137,12 @@ struct RecoveryRun {
     }
   }
 
-  /// In half of the runs they first reach only each other, and so go on with their old data.
-  private func bringBack(_ machines: [ModelMachine]) throws {
+  /// In half of the runs they first reach only each other, and so go on with their old data. In a
+  /// third, the survivor is down, so that they may know no member.
+  private func bringBack(_ machines: [ModelMachine], survivor: ModelMachine) throws {
     let isApart = world.random.chance(0.5)
+    if world.random.chance(0.33) { survivor.backAt = .max }
+    defer { survivor.backAt = 0 }
     for machine in machines { (machine.backAt, machine.isApart) = (0, isApart) }
     try run(seconds: 40)
     for machine in machines { machine.isApart = false }

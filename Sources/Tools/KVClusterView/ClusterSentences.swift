@@ -47,7 +47,9 @@ extension ClusterView {
     let members = groups.filter(\.isMember)
     problems += members.map(fullness) + gaps.map(sentence)
     var lines = problems.compactMap(bad)
-    let whole = members.filter { $0.silent.isEmpty && $0.leader != nil && $0.cutLinks.isEmpty }
+    let whole = members.filter {
+      $0.silent.isEmpty && $0.leader != nil && $0.cutLinks.isEmpty && !$0.hasLowVoter
+    }
     let counts = Set(whole.map(\.survives))
     if lines.isEmpty, whole.count == members.count, counts.count == 1, let count = counts.first {
       lines.append(("Every group survives \(failures(count)).", count > 0))
@@ -183,9 +185,11 @@ extension ClusterView {
       return ("\(name): no leader right now; an election should end soon\(silent).", false)
     }
     let survives = view.subject("survive", "survives")
+    let isLimited = view.survives > 0 && view.hasLowVoter
+    let limit = isLimited ? ", but may then refuse writes that make the data grow" : ""
     return (
-      "\(survives) \(failures(view.survives))\(silent).",
-      view.silent.isEmpty && view.cutLinks.isEmpty
+      "\(survives) \(failures(view.survives))\(silent)\(limit).",
+      view.silent.isEmpty && view.cutLinks.isEmpty && !isLimited
     )
   }
 

@@ -22,6 +22,8 @@ package struct ClusterSurvey: Sendable {
   private var asked: Set<String> = []
   /// The replicas of the machines. A configuration names only voters, which may all be lost.
   private var supervised: [String] = []
+  /// Replicas list their supervisor among the controllers, because it knows where those are.
+  private var supervisors: Set<String> = []
   /// Questions without an answer yet.
   private var open: Set<ClerkOperation> = []
 
@@ -69,8 +71,10 @@ package struct ClusterSurvey: Sendable {
       }
       if problem != nil { learn(status.controllers.configuration) }
     // A supervisor has no status, and names a node.
-    case (.status(let address), .failed(let error)) where controllers.contains(address):
+    case (.status(let address), .failed(let error)):
       guard let node = error.hint else { return }
+      supervisors.insert(address)
+      guard controllers.contains(address) else { return }
       controllers = controllers.filter { $0 != address && $0 != node } + [node]
     default: break
     }
@@ -89,7 +93,7 @@ package struct ClusterSurvey: Sendable {
   /// nodes.
   private var knownControllers: [String] {
     func isController(_ address: String) -> Bool? { statuses[address].map { $0.group == .none } }
-    let named = Set(statuses.values.flatMap(\.controllers.addresses))
+    let named = Set(statuses.values.flatMap(\.controllers.addresses)).subtracting(supervisors)
     let given = controllers.filter { isController($0) ?? named.isEmpty }
     return given + named.subtracting(given).filter { isController($0) ?? true }.sorted()
   }

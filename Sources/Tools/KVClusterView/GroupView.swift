@@ -109,6 +109,9 @@ package struct GroupView: Sendable {
     }
   }
 
+  /// Whether the disk of a voter has no room for more data, although the group accepts it.
+  var hasLowVoter: Bool { room == .enough && alive.contains { faults[$0.replica] == .diskLow } }
+
   /// Enough replicas run for a quorum, but too many of them may not vote.
   var isStoppedByDoubt: Bool { margin < 0 && alive.count >= quorum }
 

@@ -140,6 +140,13 @@ def test_commands_for_one_replica_recognize_a_machine(machines):
   SERVER.expect(78, "without allow, require-login", "run", "--data=saved", "--controllers=a:1")
   run = "run", "--data", *glob.glob("m1/group-1-*"), "--controllers=127.0.0.1:1"
   SERVER.expect(78, "without allow, require-login, redis-password-file", *run)
+  record = pathlib.Path(run[2], "protections")
+  record.rename("record")
+  SERVER.expect(78, "may be open to others without require-login, redis-password-file", *run)
+  record.mkdir()
+  SERVER.expect(78, "cannot read", *run, *logins)
+  record.rmdir()
+  os.rename("record", record)
   run += ("--config=settings.toml",)
   SERVER.expect(78, "without redis-password-file", *run, *logins[:2])
   SERVER.start(*run, *logins, log="m2.log")
@@ -158,6 +165,28 @@ def test_a_replica_serves_although_it_cannot_record_its_protections(machines):
   os.symlink("/dev/full", f"{record}.tmp")
   machines.start(1, join=None)
   assert machines.ask(1, "GET", "key") == b"value" and "No space left" in machines.log(1)
+
+
+def test_an_adopted_replica_does_not_start_open(machines):
+  machines.start(1, join=None)
+  machines.ask(1, "SET", "key", "value")
+  machines.end(1, signal.SIGTERM)
+  os.rename(*glob.glob("m1/group-1-*"), "m1/g1")
+  os.remove("m1/g1/protections")
+  os.remove("m1/machine")
+  pathlib.Path("password").write_text("a password\n")
+  machines.start(1, "--adopt", "--redis-password-file=password", join=None)
+  wait_for(lambda: os.path.exists("m1/g1/protections"), PATIENCE, lambda: machines.log(1))
+  machines.end(1, signal.SIGTERM)
+  SERVER.expect(78, "without redis-password-file", "run", "--data=m1/g1", "--controllers=a:1")
+
+
+def test_a_store_on_loopback_is_told_why_others_cannot_join(machines):
+  machines.start(1, join=None)
+  machines.ask(1, "SET", "key", "value")
+  machines.end(1, signal.SIGTERM)
+  machines.start(1, "--join=other.invalid", join=None)
+  machines.await_line(1, "give it --advertise with its address")
 
 
 def test_a_machine_that_ran_alone_does_not_pass_for_three(machines):
@@ -195,6 +224,8 @@ def test_all_machines_get_new_addresses(machines):
   for number in (1, 2, 3):
     machines.end(number, signal.SIGTERM)
     os.rename(f"m{number}", f"m{number + 3}")
+    if number == 3:
+      shutil.rmtree(*glob.glob("m6/controller-*"))
     move = SERVER.plus("move", f"--data=m{number + 3}")
     move.expect(64, "Run the command twice", hosts(1, 2))
     move.expect(64, "that does not move", "--hosts=127.0.0.1=127.0.0.2")
@@ -254,6 +285,27 @@ def test_one_machine_recovers_the_cluster_and_shuts_the_others_out(machines, los
   SERVER.expect(78, "has no replicas", "recover", "--data=m2", "--yes")
   machines.end(1)
   assert machines.ask(5, "GET", "key") == b"new"
+
+
+def test_recover_waits_for_replicas_that_end_and_finishes_what_was_interrupted(machines):
+  found(machines)
+  for number in (1, 2, 3):
+    machines.end(number)
+  file = pathlib.Path("m1/machine")
+  before = file.read_bytes()
+  with pathlib.Path(*glob.glob("m1/group-1-*"), "lock").open() as lock:
+    fcntl.flock(lock, fcntl.LOCK_EX)
+    command = SERVER.start("recover", "--data=m1", "--yes", log="recover.log")
+    time.sleep(1)
+  assert command.wait(PATIENCE) == 0
+  complete = json.loads(file.read_text())
+  file.write_bytes(before)
+  SERVER.expect(0, "is already recovered", "recover", "--data=m1", "--yes")
+  again = json.loads(file.read_text())
+  for one in (complete, again):
+    assert len(one["cluster"]["recoveries"].pop("lineage")) == 1
+  assert again == complete
+  SERVER.expect(78, "no group can be recovered", "recover", "--data=m1", "--yes")
 
 
 @pytest.mark.parametrize("without_controller", [(), (2,), (1, 2)], ids=str)

@@ -1,0 +1,33 @@
+import KVBasics
+import KVMachines
+import KVShardMap
+import Testing
+
+@testable import KVSupervisor
+
+struct StrangerTests {
+  private func recovered(at time: UInt64, controllers: Int) throws -> KnownCluster {
+    let layout = try #require(ShardLayout(mapping: .slots, shardCount: 64))
+    var cluster = KnownCluster(
+      id: ClusterID(rawValue: 1), layout: layout,
+      controllers: (0..<controllers).map { "m\(time)-\($0):7101" })
+    cluster.recoveries.lineage = [time]
+    return cluster
+  }
+
+  /// Either may have served for months, so only an operator can give one up.
+  @Test(arguments: [(1, 2), (2, 1)] as [(UInt64, UInt64)])
+  func rivalsWithSeveralMachinesWarnUntilOneHasStopped(own: UInt64, theirs: UInt64) throws {
+    var strangers = Strangers()
+    let verdict = try strangers.judge(
+      recovered(at: theirs, controllers: 3), at: "rival:7100",
+      own: recovered(at: own, controllers: 3), now: 0)
+    guard case .ignore(let event) = verdict else {
+      Issue.record("the verdict is \(verdict)")
+      return
+    }
+    #expect(event?.level == .warning)
+    #expect(strangers.warning(now: 59 * second)?.hasPrefix("rival:7100 follows another") == true)
+    #expect(strangers.warning(now: 60 * second) == nil)
+  }
+}
