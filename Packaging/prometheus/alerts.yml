@@ -118,8 +118,8 @@ groups:
           description: The process or its machine is down, or Prometheus cannot reach it.
           action: >-
             Start the node again; it catches up without help. If it exits at once, its log shows the
-            cause, and docs/guides/operating.md the exit codes after which to start it again. If its machine
-            or folder is lost for good, 'shardkv-cli status' prints the commands that replace it.
+            cause, and docs/guides/troubleshooting.md explains the exit codes. If its machine or folder is
+            lost for good, 'shardkv-cli status' says how it is replaced.
 
       - alert: ShardkvRequestsFail
         expr: |-

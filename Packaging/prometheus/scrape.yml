@@ -13,8 +13,8 @@ scrape_configs:
   - job_name: shardkv
     scrape_interval: 15s
     static_configs:
-      # The HTTP port of every node, controllers included. These are the ports of scripts/cluster.sh.
-      # Names work, too: db1.example.org:7211. If the cluster knows the node by another name or by
+      # Port 7200 of every machine, such as 10.0.0.1:7200. These are the ports of scripts/cluster.sh.
+      # Names work, too: db1.example.org:7200. If the cluster knows the node by another name or by
       # its IP address, the node's settings need http.hosts = "db1.example.org".
       - targets:
           - 127.0.0.1:7201

@@ -42,6 +42,11 @@ let exportCommand = Command(
     shows one moment, or a warning says why not. Without FILE, and with --prefix or --database, each
     key in jsonl and resp has a value that it had at some time during the export, and a message says
     so. A warning says if no key matches these two options.
+
+    In jsonl and resp, collections above 64 MiB are left out, with exit code 1. An export that
+    lacks keys which the nodes have counted exits with code 65. One in the format rdb fails if it
+    cannot show one moment. A Redis Cluster refuses the SELECT of the format resp.
+
     Examples: shardkv-cli export backup.jsonl
               shardkv-cli export --format resp | redis-cli --pipe
               shardkv-cli export --format rdb dump.rdb

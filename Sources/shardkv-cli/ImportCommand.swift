@@ -32,6 +32,24 @@ let importCommand = Command(
     TLS, redis+sentinel://HOST:PORT,…/MASTER through Sentinel. The password can also be in
     SHARDKV_SOURCE_PASSWORD, and that of the sentinels in SHARDKV_SENTINEL_PASSWORD. After any
     break, run the same command again. More: docs/guides/coming-from-redis.md
+
+    In a file of commands, those of one list or stream may total 40 MiB if they are consecutive,
+    or 3 MiB if commands for up to 32 other keys come between them. Other collections above 3 MiB
+    are stored in parts. If the file later says that such a key has expired, its former value is
+    gone, too; so it is for any key whose deadline comes more than 32 keys later.
+
+    --skip cannot skip the arrays of Redis 8.8 or the hash templates of 8.10. Of an append-only
+    folder, only the base can be imported. An increment is recognized by the ending .incr.aof, or
+    by a command in its first 4 MiB that only a log has, and is refused.
+
+    A live copy needs only +psync +replconf +ping at the source, and a second --follow takes over
+    from the first. It stops at SWAPDB, at geospatial results that are stored with ANY, and in a
+    Redis Cluster at FLUSHALL and slots that move; with several groups also at SORT BY with STORE,
+    and at RENAME of more than 64 MiB. It also stops if a restarted source lacks more than a tenth
+    of the keys, or has cut it off during three snapshots. --verify compares only the estimate of
+    a HyperLogLog, and no times or counters of consumer groups. --cut-over is refused if the
+    cluster has fewer keys than the source, or a group was recovered during the copy.
+
     Examples: shardkv-cli import backup.jsonl
               shardkv-cli import /var/lib/redis/dump.rdb
               zcat backup.jsonl.gz | shardkv-cli import

@@ -14,6 +14,7 @@ struct SettingsPageTests {
       takes effect without a restart. `shardkv-server settings` and `shardkv-proxy settings MODE`
       print a file to begin with.
       """)
+    describeReloads(in: &page)
     for (title, table) in [
       ("shardkv-server", ServerSettings.table), ("shardkv-proxy http", HTTPTable.table),
       ("shardkv-proxy redis", RedisTable.table), ("shardkv-proxy mongodb", MongoTable.table),
@@ -22,6 +23,39 @@ struct SettingsPageTests {
       describe(table, in: &page)
     }
     try page.expect(at: "docs/reference/settings.md")
+  }
+
+  private func describeReloads(in page: inout GeneratedPage) {
+    page.heading(2, "Reloads")
+    page.paragraph(
+      """
+      Nodes and proxies read their settings, passwords and certificates again on SIGHUP, and when a
+      changed file has stayed the same for a second. A reload closes the connections that it forbids:
+      those from other addresses, those without TLS or a trusted certificate, and those of Redis
+      clients when logins are switched on or off. New rules end
+      [what they forbid](rules.md#a-new-right-or-new-rules).
+
+      A file may be incomplete because its writer has stalled or died. In these cases nothing changes,
+      and the log and `status` say why. A start has no earlier settings to compare with, so let
+      scripts write a new file and rename it.
+      """)
+    page.table(
+      ["File", "If you mean it"],
+      [
+        [
+          "Settings that are empty, or in TOML that leave out a protection which is in force",
+          "Make `# end of settings` the last line, or write a value such as `require-login = false`",
+        ],
+        [
+          "A password without a newline that is shorter than the old one, and either its beginning "
+            + "or below 16 bytes", "End it with a newline. Secrets of Kubernetes need none",
+        ],
+        [
+          "An ACL file without users, or whose last line has changed and has no newline",
+          "Remove `acl-file`, or end the line",
+        ],
+        ["A certificate, key or authority that is empty or cut in the middle", "Save all of it"],
+      ])
   }
 
   private func describe(_ table: SettingsTable, in page: inout GeneratedPage) {

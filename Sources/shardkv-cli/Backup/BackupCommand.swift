@@ -49,6 +49,25 @@ let backupCommand = Command(
     DIR contains a backup once manifest.json exists. Only the owner of DIR can read it.
     '-' writes the same files to standard output as a tar archive. 'backup verify' reads every byte
     and names damaged files. 'backup list' shows the backups in a folder, the newest last.
+
+    One moment is not possible if the leaders cannot pause together within 250 ms, if one lacks
+    the memory for what clients change or already serves four backups, or if nodes have failed
+    three times during the backup. A node keeps its state for a minute after the command was
+    killed. One whose memory is full keeps a shard for only 256 writes, so stop busy clients for
+    its backup.
+
+    If a group has no leader, the command waits for a minute, or for --timeout. With --available,
+    a replica that still runs then gives what it has, which may lack the last writes. A backup
+    that fails or gets Ctrl-C deletes its files; after a kill, the same command starts again.
+
+    An incremental backup is refused if the last one is damaged, lacks shards or is of another
+    cluster, or if a group has since left or been recovered. --keep deletes only whole folders,
+    and only backups of this cluster since its controllers were last created. --compare ignores
+    what has expired, and leases with their keys; it needs room for the cluster's data in TMPDIR.
+
+    Exit codes: 1 if the folder or the last backup does not fit, 65 if a backup is damaged or
+    differs from its source, 69 if the cluster cannot be read, 74 if the files cannot be written.
+
     Examples: shardkv-cli backup /backups/monday
               shardkv-cli backup /backups/monday --incremental
               shardkv-cli backup - --one-moment | ssh store 'cat > monday.tar'

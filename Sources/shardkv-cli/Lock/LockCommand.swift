@@ -21,6 +21,17 @@ let lockCommand: Command = Command(
     value for 'transact --if-lock' in SHARDKV_LOCK. If the lock is lost, COMMAND and the processes
     that it has started get SIGTERM, and SIGKILL after 1/32 of --ttl; the exit code is then 75. It
     is 1 if --wait is over, 126 or 127 if COMMAND cannot be started, and otherwise that of COMMAND.
+
+    The lock counts as lost when its lease was not renewed for 15/16 of --ttl, or at the next
+    renewal after somebody has revoked the lease or deleted the key. The exit code is 69 if the
+    cluster is unavailable at the start, or for about --ttl while the command waits.
+
+    SIGTERM, SIGINT, SIGHUP and SIGQUIT are passed on to COMMAND; when it has ended, its processes
+    get SIGTERM, and SIGKILL after --ttl. If this command is killed, so is COMMAND, but not the
+    processes that it has started, nor a program such as sudo. What COMMAND leaves in the
+    background runs on without the lock. COMMAND inherits the addresses, the login and the options
+    for TLS as variables.
+
     Examples: shardkv-cli lock nightly -- ./report.sh
               shardkv-cli lock stock --wait 5s -- \\
                 sh -c 'shardkv-cli transact --if-lock "$SHARDKV_LOCK" "INCRBY stock -1"'

@@ -53,6 +53,21 @@ let restoreCommand = Command(
     backup restores the state at that backup. The command says if the backup does not show one
     moment, and warns if none of its keys matches --prefix, --database and --only-shards.
     If the restore is interrupted, run the same command again: it continues where it stopped.
+
+    The command needs about 100 MiB of memory, and more for incremental backups. It continues
+    while replicas fail, and gives up when nothing was stored for a minute, or for --timeout. Keys
+    appear one after the other, with new revisions. A large collection appears when all of it has
+    arrived, so with --overwrite it is in memory twice until then.
+
+    Each shard confirms its count at the end, and the command fails if a flush or a recovery has
+    removed restored keys. A key that a client deletes after it was restored stays deleted, unless
+    the restore is continued more than an hour after an interruption. After a flush or after 30
+    days, it starts from the beginning. If the cluster has the id of the backup's, restart native
+    clients whose timeout is longer than the age of the backup: they could repeat a write.
+
+    Exit codes: 1 if the cluster does not fit or a script was not restored, 65 if the backup is
+    damaged, 69 if the command gives up, 73 if the servers are full.
+
     Examples: shardkv-cli restore /backups/monday
               shardkv-cli restore /backups/week --until 2026-12-20T14:02Z
               shardkv-cli restore /backups/monday --database 3

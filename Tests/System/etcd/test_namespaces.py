@@ -221,7 +221,7 @@ def test_the_commands_of_the_guide(start_store):
   for (command, expected), node in zip(steps, ("g1n1", "g2n1"), strict=True):
     port = store.http_address(node)[1]
     path = f"{etcd_programs()}:{os.environ['PATH']}"
-    assert Command("sh", "-c")(re.sub(":72.1", f":{port}", command), PATH=path) == expected
+    assert Command("sh", "-c")(command.replace(":7200", f":{port}"), PATH=path) == expected
 
 
 def test_watchers_that_do_not_read_cost_little_and_others_are_served(start_store, size):

@@ -17,6 +17,7 @@ from processes import PATIENCE, Command, wait_for
 
 SYSTEMCTL = pathlib.Path(__file__).with_name("systemctl.sh")
 GUIDE = "docs/guides/deploying.md"
+UPGRADE, RESTART, CONFIRM = blocks("docs/guides/upgrading.md", heading="Steps")
 LOGIN = "SHARDKV_PASSWORD_FILE=/etc/shardkv/node-password"
 # After so long without an answer a client goes on to the next machine.
 CLIENT_SECONDS = 1

@@ -25,8 +25,8 @@ echo 'access.node-password-file = "/etc/shardkv/node-password"' | tee -a /etc/sh
 """
 
 
-def commands(heading, page="docs/reference/manual-clusters.md"):
-  return blocks(page, heading=heading)
+def commands(heading):
+  return blocks("docs/reference/manual-clusters.md", heading=heading)
 
 
 def redis_at(number):
@@ -88,7 +88,7 @@ def adopt(shells):
   assert len(before[0]) == 6 and all(len(folders.splitlines()) == 2 for folders in before[1])
   for shell in shells:
     shell(MACHINE_FILES)
-    shell(commands("Adopt a cluster that was made by hand", "docs/guides/machines.md")[0])
+    shell(commands("Hand the cluster over to `start`")[0])
     shell.wait_for("", f"{LOGIN} shardkv-cli status --check")
   for number in (1, 2, 4):
     shells[0].wait_for(f"10.0.0.{number}", f"{LOGIN} shardkv-cli machines")

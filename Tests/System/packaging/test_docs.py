@@ -6,6 +6,8 @@ import os
 import pathlib
 import pty
 import re
+import shlex
+import signal
 import subprocess
 import sys
 
@@ -13,13 +15,14 @@ import pytest
 
 from hosts import isolated
 from pages import blocks
-from processes import LUA, PATIENCE, ROOT, Command, run
+from processes import CLIENT, LUA, PATIENCE, ROOT, SERVER, Command, run
 
 pytestmark = pytest.mark.needs("unshare", "ip", "redis-cli", "curl", LUA)
 
 REDIS_PROMPT = re.compile(r"127\.0\.0\.1:\d+(?:\(TX\))?> ")
-# What differs between two runs: random ids, and the rate of a benchmark.
-VARYING = re.compile(r"\b[0-9a-f]{16}\b|[\d,]+(?= requests/s)")
+CONNECTING = "docs/guides/connecting.md"
+# Random ids differ between two runs.
+VARYING = re.compile(r"\b[0-9a-f]{16}\b")
 END_MARK = "--- exit code"
 control, redis = Command(f"{ROOT}/scripts/cluster.sh"), Command("redis-cli", "-e", "-p")
 
@@ -61,12 +64,8 @@ def promised(code, comment):
   return re.findall(rf"\bprint\(.*  {comment} (.*)", code)
 
 
-def follow_readme():
-  os.environ["SHARDKV_CLUSTER_DIR"] = os.path.abspath("cluster")
-  start, tests = blocks("README.md", "")[0].splitlines()
-  assert tests.split()[0] == "scripts/test.sh", "the second command is not the one that CI runs"
-  run("env", "-C", ROOT, "-u", "SHARDKV_BIN", "bash", "-c", start)
-  steps = [one for block in blocks("README.md", "console") for one in transcript(block)]
+def follow_console(block):
+  steps = transcript(block)
   # In one shell, because a command may set variables for later ones.
   output = in_terminal("".join(f'{command}\necho "{END_MARK} $?"\n' for command, _ in steps))
   results = re.findall(rf"(.*?){END_MARK} (\d+)\n", output, re.S)
@@ -74,6 +73,36 @@ def follow_readme():
   for (command, wanted), (printed, code) in zip(steps, results, strict=True):
     compare(command, printed, wanted)
     assert code == "0", f"'{command}' exited with {code}"
+
+
+@contextlib.contextmanager
+def one_machine(command):
+  environment = {**os.environ, "SHARDKV_DATA": os.path.abspath("data")}
+  with subprocess.Popen(shlex.split(command), cwd=ROOT, env=environment, text=True,
+                        stdout=subprocess.PIPE) as machine:
+    try:
+      assert machine.stdout.readline().startswith("ready")
+      yield
+    finally:
+      machine.send_signal(signal.SIGINT)
+  assert machine.returncode == 0
+
+
+def follow_readme():
+  os.environ["SHARDKV_CLUSTER_DIR"] = os.path.abspath("cluster")
+  shell = Command("env", "-C", ROOT, "-u", "SHARDKV_BIN", "bash", "-c")
+  first, tests = blocks("README.md", "")[0].splitlines()
+  assert tests.split()[0] == "scripts/test.sh", "the second command is not the one that CI runs"
+  alone, failover = blocks("README.md", "console")
+  down, start = blocks("README.md", heading="One machine")[0].splitlines()
+  shell(first)
+  shell(down)
+  with one_machine(start):
+    follow_console(alone)
+    code = blocks(CONNECTING, "python")[0]
+    compare(code, run(sys.executable, "-c", code), promised(code, "#"))
+  shell(first)
+  follow_console(failover)
 
 
 def restart_with_settings():
@@ -89,23 +118,41 @@ def restart_with_settings():
   assert redis.wait_for("70\n30\n", 7312, "MGET", "alice", "bob") == "70\n30\n"
 
 
-def follow_redis_guide():
+def follow_readme_and_restart():
   follow_readme()
   restart_with_settings()
-  control("down")
-  control("up", "--detach", SHARDKV_REDIS_SENTINEL_OFFSET="20000")
-  page = "docs/guides/connecting.md"
-  for code in blocks(page, "python"):
-    compare(code, run(sys.executable, "-c", code), promised(code, "#"))
-  pathlib.Path("haproxy.cfg").write_text(blocks(page, "haproxy")[0])
+
+
+def follow_redis_guide():
+  """Uses the README's command for three machines."""
+  password, hosts = "a password for clients", [f"10.0.0.{number}" for number in (1, 2, 3)]
+  pathlib.Path("FILE").touch(0o600)
+  pathlib.Path("FILE").write_text(password)
+  words = blocks("README.md", "text", "Three machines")[0].split()[1:]
+  client = Command("redis-cli", "-e", environment={"REDISCLI_AUTH": password})
+
+  def start(host):
+    return SERVER.start(*words, f"--data={host}", f"--listen={host}:7100",
+                        "--redis-sentinel-offset=20000", log=f"{host}.log")
+
+  for host in hosts:
+    run("ip", "address", "add", host, "dev", "lo")
+  machines = {host: start(host) for host in hosts}
+  pathlib.Path("haproxy.cfg").write_text(blocks(CONNECTING, "haproxy")[0])
   Command("haproxy").start("-f", "haproxy.cfg", log="haproxy.log")
-  assert redis.wait_for("hello\n", 6379, "GET", "greeting") == "hello\n"
-  for node in ("g1n1", "g1n2", "g1n3"):
-    control("kill", node)
-    # Each connection goes to another node. As the page says, a client may have to reconnect.
+  client.wait_for("OK\n", "SET", "visits", 30)
+  cli = CLIENT.plus("--password-file=FILE", "--endpoints", ",".join(f"{one}:7100" for one in hosts))
+  code = blocks(CONNECTING, "python")[1]
+  for host, port in zip(hosts, ("6379", "27311", "6379"), strict=True):
+    cli.expect(0, "may be stopped", "machines", "check", host, "--wait")
+    machines[host].kill()
+    # Each connection goes to another machine. As the page says, a client may have to reconnect.
     for _ in range(6):
-      assert redis.wait_for("30\n", 6379, "GET", "bob") == "30\n"
-    control("start", node)
+      assert client.wait_for("30\n", "GET", "visits") == "30\n"
+    printed = Command(sys.executable, "-c").wait_for("True", code.replace("6379", port))
+    compare(code, printed, promised(code, "#"))
+    machines[host].wait()
+    machines[host] = start(host)
 
 
 def follow_swift_guide():
@@ -130,13 +177,17 @@ def follow_swift_guide():
     0, "", "--package-path", "shop", "--cache-path", "cache", "--product", "shop")
   compiled = {module.stem for module in pathlib.Path("shop/.build/debug/Modules").iterdir()}
   assert compiled & {"KVClient", "Raft", "KVRedisCommands"} == {"KVClient"}
-  control("up", "--detach", "--routing", "proxy", SHARDKV_CLUSTER_DIR=os.path.abspath("cluster"))
-  compare("the example", run("shop/.build/debug/shop"), promised(program, "//"))
+  with one_machine(shlex.join([*SERVER.words, "start"])):
+    compare("the example", run("shop/.build/debug/shop"), promised(program, "//"))
 
 
 @pytest.mark.quiet
+def test_the_readme():
+  isolated(follow_readme_and_restart)
+
+
 @pytest.mark.needs("haproxy")
-def test_the_readme_and_the_guide_for_redis_clients():
+def test_the_guide_for_redis_clients():
   isolated(follow_redis_guide)
 
 

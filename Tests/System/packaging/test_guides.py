@@ -1,5 +1,5 @@
-"""Runs the commands of the guides on upgrading, security, backups and recovery as they are written,
-on three machines with the package. They begin with the last release."""
+"""Runs the commands of the guides for operators as they are written, on three machines with the
+package. They begin with the last release."""
 
 import hashlib
 import re
@@ -9,17 +9,28 @@ import shutil
 import pytest
 
 from hosts import Hosts, isolated
-from installed import GUIDE, LOGIN, Writers, hide_hosts, make_machine
+from installed import CONFIRM, GUIDE, LOGIN, RESTART, UPGRADE, Writers, hide_hosts, make_machine
 from pages import blocks
+from processes import LUA
 
 HEALTHY = "Every group survives 1 failure."
 PASSWORD = "a password for clients"
-SECURITY, BACKUPS, RECOVERY = (
-  f"docs/guides/{name}.md" for name in ("security", "backups", "disaster-recovery"))
+SECURITY, BACKUPS, RECOVERY, OPERATING, CONNECTING, TROUBLESHOOTING = (
+  f"docs/guides/{name}.md" for name in (
+    "security", "backups", "disaster-recovery", "operating", "connecting", "troubleshooting"))
+ADA = "a password for ada"
 INSTALL, FIRST_WRITE = blocks(GUIDE, heading="Install and start")[:2]
 SETTINGS = "/etc/shardkv/shardkv.toml"
-# What the guide gives as the variables for its options.
-TLS = "SHARDKV_TLS_CA=ca.pem SHARDKV_TLS_CERT=client.pem SHARDKV_TLS_KEY=client.key"
+TLS = blocks(SECURITY, heading="TLS")[0].removeprefix("export ").strip()
+REDIS = f"redis-cli --tls --cacert ca.pem -h 10.0.0.1 --user ada --pass '{ADA}'"
+JOBS = """
+require 'sidekiq'
+class Note
+  include Sidekiq::Worker
+  def perform = File.write('job.done', '')
+end
+Note.perform_async
+"""
 
 
 def typed(page, heading):
@@ -45,15 +56,15 @@ def install_last_release(hosts, shells, old_programs):
 
 def restart(shells):
   for number, shell in shells.items():
-    shell(on(number, blocks(GUIDE, heading="Upgrade")[0]))
+    shell(on(number, RESTART))
   shells[1].wait_for(HEALTHY, f"{LOGIN} shardkv-cli status --check")
 
 
 def upgrade(shells):
   for shell in shells.values():
-    shell(INSTALL.splitlines()[0] + " --reinstall")
+    shell(UPGRADE.strip() + " --reinstall")
   restart(shells)
-  shells[1](f"export {LOGIN}\n" + blocks(GUIDE, heading="Upgrade")[1])
+  shells[1](f"export {LOGIN}\n" + CONFIRM)
   shells[2].wait_for("3", f"{LOGIN} shardkv-cli machines | grep -c ' 0.5.0 '")
 
 
@@ -61,17 +72,22 @@ def write_settings(shell, text):
   shell(f"printf %s {shlex.quote(text)} > {SETTINGS}.new; mv {SETTINGS}.new {SETTINGS}")
 
 
+def save_password(shell):
+  shell(blocks(SECURITY, heading="Logins")[0])
+  # The real systemd creates this folder for the unit.
+  shell("install -d -o shardkv /var/log/shardkv")
+
+
 def add_users(shells):
-  """Returns the settings. The guide does not tell the passwords."""
+  """Returns the settings. The guide does not tell the password of shop."""
   settings = re.sub("[0-9a-f]{64}", hashlib.sha256(b"shop").hexdigest(),
                     blocks(SECURITY, "toml", "Logins")[0])
   for shell in shells.values():
-    shell("""echo ada > ada-password; install -o shardkv -m 600 ada-password /etc/shardkv/
-      install -d -o shardkv /var/log/shardkv""")
+    save_password(shell)
     write_settings(shell, settings)
   restart(shells)
   redis, curl, cli = typed(SECURITY, "Logins")
-  shells[1].wait_for("hello", redis.replace("…", "ada"))
+  shells[1].wait_for("hello", redis.replace("…", f"'{ADA}'"))
   shells[1](curl.replace("-u shop", "--fail -u shop:shop"))
   shells[1].expect(0, "hello", cli)
   return settings
@@ -79,17 +95,16 @@ def add_users(shells):
 
 def make_certificates(hosts, shells, number):
   """The authority is that of machine 1."""
-  authority, node, *copies = typed(SECURITY, "TLS")[:4]
+  authority, node, *copies, client = typed(SECURITY, "TLS")[:5]
   if number == 1:
     shells[1](authority)
   for name in ("ca.pem", "ca.key") * (number != 1):
     shutil.copy(hosts[1].folder / "root/tmp" / name, hosts[number].folder / "root/tmp")
-  client = node.replace("node.", "client.").replace("db1", "client").partition(" -addext")[0]
   shells[number]("\n".join([on(number, node).replace("db1", f"db{number}"), *copies, client]))
 
 
 def switch_to_tls(hosts, shells, settings):
-  settings += blocks(SECURITY, "toml", "TLS")[0]
+  settings += blocks(SECURITY, "toml", "TLS")[0].removesuffix('mode = "allow"\n')
   for number in shells:
     make_certificates(hosts, shells, number)
   for mode in ("allow", "prefer", None):
@@ -98,26 +113,47 @@ def switch_to_tls(hosts, shells, settings):
     for shell in shells.values():
       wanted = f"tls-mode is {mode or 'require'}"
       shell.wait_for("", f"test $(grep -c '{wanted}' /var/log/shardkv/audit.log) -ge 2")
-  status, redis, curl = typed(SECURITY, "TLS")[4:]
+  status, redis, curl = typed(SECURITY, "TLS")[5:]
   shells[1].wait_for(HEALTHY, f"export {LOGIN}\n{status}")
-  shells[1].expect(0, "hello", redis.replace("…", "ada"))
+  shells[1].expect(0, "hello", redis.replace("…", f"'{ADA}'"))
   shells[1].expect(0, "ok", curl)
   return settings
+
+
+def run_sidekiq(shell):
+  [command] = typed(CONNECTING, "Connect")
+  command = command.replace("PASSWORD", "shop").replace("redis://", "rediss://")
+  shell(f"""printf %s {shlex.quote(JOBS)} > jobs.rb
+    SSL_CERT_FILE=ca.pem {command} >&2 &
+    trap "kill $!" EXIT
+    timeout 60 sh -c 'until [ -e job.done ]; do sleep 0.1; done'""")
+
+
+def operate(shell):
+  for heading in ("Restart a machine", "Use a database as a cache"):
+    for commands in blocks(OPERATING, heading=heading):
+      shell(f"export {LOGIN} {TLS}\n{commands}")
+  shell(*blocks(TROUBLESHOOTING, heading="A data folder may be damaged"))
 
 
 def back_up_and_restore(shell):
   def run(command):
     return shell.expect(0, "", f"export {LOGIN} {TLS}; mkdir -p /backups\n{command}")
 
+  run(f"{REDIS} -n 3 set job 7")
   for command in typed(BACKUPS, "Make a backup"):
     run(command)
   run("shardkv-cli put later value")
   assert "1 key changed" in run(typed(BACKUPS, "Incremental backups")[0])
-  run(blocks(BACKUPS, "", "Scheduled backups")[0].split(None, 5)[5].replace("\\%", "%"))
+  login, entry = blocks(BACKUPS, "", "Scheduled backups")[0].splitlines()
+  shell(f"export {login} {TLS}\n" + entry.split(None, 5)[5].replace("\\%", "%"))
+  flush, restore = typed(BACKUPS, "Restore one database")
+  run(flush.replace("redis-cli --user ada --pass …", REDIS))
+  run(restore)
   run("shardkv-cli delete greeting")
   run(*typed(RECOVERY, "Keys were deleted by mistake"))
   assert "The cluster has the same" in run(*typed(BACKUPS, "Test a restore"))
-  run("redis-cli --tls --cacert ca.pem -h 10.0.0.1 --user ada --pass ada flushall")
+  run(f"{REDIS} flushall")
   run(*typed(BACKUPS, "Restore"))
   assert "The cluster has the same" in run(*typed(BACKUPS, "Test a restore"))
 
@@ -136,9 +172,8 @@ def recover(hosts, shells, package, settings):
     "script -qec 'shardkv-server recover --data /var/lib/shardkv' /dev/null"), given="10.0.0.1\n")
   for number in (4, 5):
     shells[number] = make_machine(hosts[number], package)
-    shells[number](INSTALL.rpartition("systemctl")[0] + """
-      install -o shardkv -m 600 /dev/stdin /etc/shardkv/ada-password <<< ada
-      install -d -o shardkv /var/log/shardkv""")
+    shells[number](INSTALL.rpartition("systemctl")[0])
+    save_password(shells[number])
     make_certificates(hosts, shells, number)
     write_settings(shells[number], settings)
     shells[number](INSTALL.splitlines()[-1])
@@ -165,13 +200,16 @@ def follow_guides(package, old_programs):
         settings = add_users(shells)
     writers.verify(addresses)
     settings = switch_to_tls(hosts, shells, settings)
+    run_sidekiq(shells[1])
+    operate(shells[1])
     back_up_and_restore(shells[1])
     recover(hosts, shells, package, settings)
 
 
 @pytest.mark.root
 @pytest.mark.slow
-@pytest.mark.needs("ip", "curl", "unshare", "apt-get", "openssl", "redis-cli", "script")
+@pytest.mark.needs("ip", "curl", "unshare", "apt-get", "openssl", "redis-cli", "script",
+                   "sidekiq", LUA)
 @pytest.mark.parametrize("release", ["9107b20"])
 def test_an_operator_follows_the_guides(package, old_programs):
   isolated(follow_guides, package, old_programs)

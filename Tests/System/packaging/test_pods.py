@@ -39,8 +39,9 @@ client = kubectl.plus("exec", "shardkv-0", "--", "shardkv-cli")
 
 
 def commands(phrase: str, **changes: str) -> str:
-  """The first block of the page with this phrase."""
-  block = next(one for one in blocks("docs/guides/containers.md") if phrase in one)
+  """The first block of the pages with this phrase."""
+  pages = "docs/guides/containers.md", "docs/reference/compatibility.md"
+  block = next(one for page in pages for one in blocks(page) if phrase in one)
   for old, new in changes.items():
     block = block.replace(old, new)
   return block

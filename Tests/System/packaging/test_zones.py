@@ -20,7 +20,17 @@ import pytest
 
 from client import Client
 from hosts import isolated
-from installed import GUIDE, LOGIN, Writers, hide_hosts, log_of, make_machine, note, use_disk
+from installed import (
+  GUIDE,
+  LOGIN,
+  RESTART,
+  Writers,
+  hide_hosts,
+  log_of,
+  make_machine,
+  note,
+  use_disk,
+)
 from pages import blocks
 from processes import PATIENCE, wait_for
 from resp import Connection
@@ -149,7 +159,7 @@ def restart(cluster, writers, numbers):
   begin = time.monotonic()
   for number in numbers:
     cluster.shells[number](
-      blocks(GUIDE, heading="Upgrade")[0].replace("10.0.0.1", f"10.0.0.{number}"))
+      RESTART.replace("10.0.0.1", f"10.0.0.{number}"))
     end = time.monotonic()
   cluster.cli.wait_for("", "status", "--check")
   writers.report("Rolling restart", begin)

@@ -1,15 +1,15 @@
 """Sidekiq, a Django cache and Patroni share a cluster, with the rules of the guide."""
 
 import pathlib
-import re
 import sys
 import tomllib
 
 import pytest
 
 from gateway import span, text
+from pages import blocks
 from patroni_member import POSTGRES, Member
-from processes import LUA, PATIENCE, ROOT, Command, wait_for
+from processes import LUA, PATIENCE, Command, wait_for
 from tenants import PASSWORD, Tenants, user
 
 JOBS = """
@@ -33,8 +33,8 @@ assert cache.add("page1", "kept")
 @pytest.mark.slow
 @pytest.mark.needs(f"{POSTGRES}/postgres", "sidekiq", LUA)
 def test_three_applications_work_and_reach_only_their_own_data(ports):
-  guide = pathlib.Path(ROOT, "docs/guides/sharing.md").read_text()
-  users = tomllib.loads(re.search(r"(?s)```toml\n(.*?)```", guide)[1])["users"]
+  [settings] = blocks("docs/guides/security.md", "toml", "Limit each application to its keys")
+  users = tomllib.loads(settings)["users"]
   for one in users:
     del one["password-file"]
   with Tenants(ports, "".join(user(**one) for one in users), groups=2) as cluster:
