@@ -16,6 +16,7 @@ package struct GRPCLimits: Sendable {
   /// Responses that wait for clients to read. Above it, the client with the most is disconnected.
   package var unsentBytesMax: Int = 256 << 20
   /// A stream is congested when so many of its bytes wait, or when any do and so many of all.
+  /// With a lower mark, each burst above its window would send a stream's watchers to the history.
   package var congestionBytes: (stream: Int, all: Int) = (1 << 20, 32 << 20)
   /// The frames that are read in one turn, and those of one client before it is the next one's.
   package var framesPerTurnMax: (all: Int, client: Int) = (4_096, 512)
