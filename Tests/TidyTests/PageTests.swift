@@ -60,7 +60,7 @@ struct PageTests {
 
   /// Readers search the source for these names: steps of a path, and tests of a guarantee.
   @Test(arguments: [
-    ("docs/internals/code-paths.md", 40), ("docs/internals/architecture.md", 5),
+    ("docs/internals/architecture.md", 40),
     ("docs/reference/guarantees.md", 20), ("docs/guides/upgrading.md", 1),
   ])
   func namedDeclarationsExist(page: String, least: Int) throws {
