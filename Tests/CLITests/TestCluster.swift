@@ -70,13 +70,22 @@ struct TestCluster {
     }
     return NodeStatus(
       cluster: ClusterID(rawValue: 1), group: group, replica: replica,
-      role: replica == replicas[0].id ? .leader : .follower, term: Term(3), leader: replicas[0].id,
-      firstIndex: LogIndex(1), lastIndex: LogIndex(9), commitIndex: LogIndex(9),
-      appliedIndex: LogIndex(9), snapshotIndex: .zero, journalBytes: 100, snapshotBytes: 0,
-      configuration: configuration.number, replicas: replicas, voters: replicas.map(\.id),
-      shards: owned.map {
+      role: replica == replicas[0].id ? .leader : .follower
+    ) { status in
+      status.term = Term(3)
+      status.leader = replicas[0].id
+      status.firstIndex = LogIndex(1)
+      status.lastIndex = LogIndex(9)
+      status.commitIndex = LogIndex(9)
+      status.appliedIndex = LogIndex(9)
+      status.journalBytes = 100
+      status.configuration = configuration.number
+      status.replicas = replicas
+      status.voters = replicas.map(\.id)
+      status.shards = owned.map {
         ShardSummary(shard: ShardID($0), status: .settled, isOwned: true, keys: 1, bytes: 10)
-      }, counters: [])
+      }
+    }
   }
 
   /// What a clerk brings back.

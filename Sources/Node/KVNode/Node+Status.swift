@@ -9,18 +9,33 @@ extension Node {
   package func status() -> NodeStatus {
     let usage = service.usage
     var status = NodeStatus(
-      cluster: identity.cluster, group: identity.group, replica: identity.replica, role: raft.role,
-      term: raft.term, leader: raft.leader, firstIndex: raft.firstIndex, lastIndex: raft.lastIndex,
-      commitIndex: raft.commitIndex, appliedIndex: applied, snapshotIndex: raft.snapshot.index,
-      journalBytes: disk.journal.journalFileBytes, snapshotBytes: disk.journal.snapshotBytes,
-      configuration: service.configurationNumber, replicas: roster.members.map(\.address),
-      voters: raft.membership.voters, outgoing: raft.membership.outgoing,
-      learners: raft.membership.learners, membershipIndex: raft.membershipIndex,
-      isMembershipSettled: raft.isMembershipSettled, followers: followerReports,
-      shards: usage.shards, counters: counterList(usage), disk: diskReport,
-      memory: capacity.memory.report, clock: clockReport, agreement: agreementReport,
-      doubt: raft.trust.cause,
-      level: level, knownLevel: settings.level)
+      cluster: identity.cluster, group: identity.group, replica: identity.replica, role: raft.role)
+    status.term = raft.term
+    status.leader = raft.leader
+    status.firstIndex = raft.firstIndex
+    status.lastIndex = raft.lastIndex
+    status.commitIndex = raft.commitIndex
+    status.appliedIndex = applied
+    status.snapshotIndex = raft.snapshot.index
+    status.journalBytes = disk.journal.journalFileBytes
+    status.snapshotBytes = disk.journal.snapshotBytes
+    status.configuration = service.configurationNumber
+    status.replicas = roster.members.map(\.address)
+    status.voters = raft.membership.voters
+    status.outgoing = raft.membership.outgoing
+    status.learners = raft.membership.learners
+    status.membershipIndex = raft.membershipIndex
+    status.isMembershipSettled = raft.isMembershipSettled
+    status.followers = followerReports
+    status.shards = usage.shards
+    status.counters = counterList(usage)
+    status.disk = diskReport
+    status.memory = capacity.memory.report
+    status.clock = clockReport
+    status.agreement = agreementReport
+    status.doubt = raft.trust.cause
+    status.level = level
+    status.knownLevel = settings.level
     status.isOfCopy = raft.trust.report.isOfCopy
     (status.copied, status.isSupervised) = (copied, settings.isSupervised)
     status.version = settings.redis.program.version

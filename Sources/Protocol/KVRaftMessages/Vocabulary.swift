@@ -55,7 +55,7 @@ package struct EntryID: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// The role of a replica.
-package enum Role: String, Sendable {
+package enum Role: String, CaseIterable, Sendable {
   case follower, preCandidate, candidate, leader, learner
 }
 

@@ -101,59 +101,6 @@ extension FrameWriter {
   }
 }
 
-extension FrameWriter {
-  /// Writes what a leader reports about moving shards and their load.
-  mutating func moves(_ status: NodeStatus) {
-    if !status.copies.isEmpty {
-      array("copies", status.copies) { writer, copy in
-        writer.object { writer in
-          writer.number("shard", copy.shard.rawValue)
-          writer.number("from", copy.from.rawValue)
-          writer.number("bytes", copy.bytes)
-          writer.number("total", copy.total)
-          writer.number("rate", copy.rate)
-          if let obstacle = copy.obstacle { writer.text("obstacle", obstacle) }
-        }
-      }
-    }
-    if !status.loads.isEmpty { loads(status.loads) }
-    if !status.hotKeys.isEmpty {
-      array("hotKeys", status.hotKeys) { writer, hot in
-        writer.object { writer in
-          writer.content("key", hot.key)
-          writer.number("shard", hot.shard.rawValue)
-          writer.wide("operations", hot.operations)
-        }
-      }
-    }
-  }
-}
-
-extension NodeStatus {
-  mutating func readMoves(_ object: JSONObject) throws(JSONError) {
-    if object.has("copies") {
-      var list = try object.list("copies")
-      while let copy = try list.object() {
-        copies.append(
-          CopyReport(
-            shard: try copy.shard("shard"), from: try copy.group("from"),
-            bytes: try copy.int("bytes"), total: try copy.int("total"), rate: try copy.int("rate"),
-            obstacle: try copy.optionalText("obstacle")))
-      }
-    }
-    if object.has("loads") { loads = try [ShardLoad](object.list("loads")) }
-    if object.has("hotKeys") {
-      var list = try object.list("hotKeys")
-      while let hot = try list.object() {
-        hotKeys.append(
-          HotKey(
-            key: try hot.content("key"), shard: try hot.shard("shard"),
-            operations: try hot.counter("operations")))
-      }
-    }
-  }
-}
-
 extension PlacementGoal {
   init(_ object: JSONObject) throws(JSONError) {
     self.init()

@@ -1,5 +1,4 @@
 import KVBasics
-import KVJSON
 import KVRaftMessages
 
 /// What a node reports about its links to others.
@@ -36,50 +35,5 @@ extension NodeStatus {
     Set(
       peers.filter(\.isSilent).map(\.replica)
         + followers.filter { $0.silentMilliseconds > Self.silenceMilliseconds }.map(\.replica))
-  }
-
-  mutating func readLinks(_ object: JSONObject) throws(JSONError) {
-    if object.has("peers") {
-      var list = try object.list("peers")
-      while let peer = try list.object() {
-        peers.append(
-          Peer(
-            replica: try peer.identity("replica"),
-            silentMilliseconds: try peer.wide("silentMilliseconds")))
-      }
-    }
-    faults = try ReplicaFaults(object)
-    if object.has("supervised") { isSupervised = try object.flag("supervised") }
-    if object.has("unreachable") { unreachable = try object.texts("unreachable") }
-    if object.has("machines") { machines = try object.content("machines") }
-    guard object.has("detours") else { return }
-    var list = try object.list("detours")
-    while let detour = try list.object() {
-      detours.append(Detour(address: try detour.text("address"), relay: try detour.text("relay")))
-    }
-  }
-}
-
-extension FrameWriter {
-  mutating func links(_ status: NodeStatus) {
-    if !status.peers.isEmpty {
-      array("peers", status.peers) { writer, peer in
-        writer.object { writer in
-          writer.identity("replica", peer.replica)
-          writer.wide("silentMilliseconds", peer.silentMilliseconds)
-        }
-      }
-    }
-    faults(status.faults)
-    if status.isSupervised { flag("supervised", true) }
-    if !status.unreachable.isEmpty { array("unreachable", status.unreachable) { $0.text($1) } }
-    if !status.machines.isEmpty { content("machines", status.machines) }
-    guard !status.detours.isEmpty else { return }
-    array("detours", status.detours) { writer, detour in
-      writer.object { writer in
-        writer.text("address", detour.address)
-        writer.text("relay", detour.relay)
-      }
-    }
   }
 }

@@ -9,30 +9,30 @@ package struct NodeStatus: Hashable, Sendable {
   package var group: GroupID
   package var replica: ReplicaID
   package var role: Role
-  package var term: Term
+  package var term = Term.zero
   package var leader: ReplicaID?
-  package var firstIndex: LogIndex
-  package var lastIndex: LogIndex
-  package var commitIndex: LogIndex
-  package var appliedIndex: LogIndex
-  package var snapshotIndex: LogIndex
+  package var firstIndex = LogIndex.zero
+  package var lastIndex = LogIndex.zero
+  package var commitIndex = LogIndex.zero
+  package var appliedIndex = LogIndex.zero
+  package var snapshotIndex = LogIndex.zero
   /// The size of the journal's segments on disk, in bytes.
-  package var journalBytes: UInt64
+  package var journalBytes: UInt64 = 0
   /// The size of the snapshots on disk, in bytes.
-  package var snapshotBytes: UInt64
+  package var snapshotBytes: UInt64 = 0
   /// The configuration that this group uses, or the newest one of the controllers.
-  package var configuration: ConfigNumber
+  package var configuration = ConfigNumber.zero
   /// The members of this group with their addresses.
-  package var replicas: [ReplicaAddress]
-  package var voters: [ReplicaID]
+  package var replicas: [ReplicaAddress] = []
+  package var voters: [ReplicaID] = []
   /// Voters that are leaving, in joint consensus.
-  package var outgoing: [ReplicaID]
-  package var learners: [ReplicaID]
+  package var outgoing: [ReplicaID] = []
+  package var learners: [ReplicaID] = []
   /// The index of the membership in the log, and whether the membership is committed and not joint.
-  package var membershipIndex: LogIndex
-  package var isMembershipSettled: Bool
+  package var membershipIndex = LogIndex.zero
+  package var isMembershipSettled = true
   /// On a leader: what it knows about the other replicas, in ascending order; empty elsewhere.
-  package var followers: [Follower]
+  package var followers: [Follower] = []
   /// When it has last heard from each other member, in ascending order; empty below feature level
   /// 7.
   package var peers: [Peer] = []
@@ -46,7 +46,7 @@ package struct NodeStatus: Hashable, Sendable {
   /// From the controllers' leader: a JSON document about the machines; empty: there are none.
   package var machines: [UInt8] = []
   /// Shards that this group owns or still has data of, in ascending order.
-  package var shards: [ShardSummary]
+  package var shards: [ShardSummary] = []
   /// On a leader: copies of shards that its group will own, in ascending order.
   package var copies: [CopyReport] = []
   /// On a leader: the load of each shard that it serves, in ascending order and without unused
@@ -55,7 +55,7 @@ package struct NodeStatus: Hashable, Sendable {
   package var hotKeys: [HotKey] = []
   /// Counters since the process started, in ascending order of their names: `elections`, `fsyncs`,
   /// `rpcSent`, …
-  package var counters: [Counter]
+  package var counters: [Counter] = []
   /// `nil`: not measured.
   package var disk: Disk?
   /// `nil`: not measured.
@@ -72,8 +72,8 @@ package struct NodeStatus: Hashable, Sendable {
   /// When its group continued from copies of its folders; `nil`: never, as far as known.
   package var copied: Copies?
   /// The feature level of its group, and the highest that its program supports.
-  package var level: FeatureLevel
-  package var knownLevel: FeatureLevel
+  package var level = FeatureLevel.zero
+  package var knownLevel = FeatureLevel.zero
   /// The version of its program; empty: unknown.
   package var version = ""
   /// The commit that its program was built from; empty: unknown.
@@ -311,48 +311,13 @@ package struct NodeStatus: Hashable, Sendable {
     }
   }
 
+  /// - Parameter fill: sets the other properties.
   package init(
-    cluster: ClusterID, group: GroupID, replica: ReplicaID, role: Role, term: Term,
-    leader: ReplicaID?, firstIndex: LogIndex, lastIndex: LogIndex, commitIndex: LogIndex,
-    appliedIndex: LogIndex, snapshotIndex: LogIndex, journalBytes: UInt64, snapshotBytes: UInt64,
-    configuration: ConfigNumber, replicas: [ReplicaAddress], voters: [ReplicaID],
-    outgoing: [ReplicaID] = [], learners: [ReplicaID] = [], membershipIndex: LogIndex = .zero,
-    isMembershipSettled: Bool = true, followers: [Follower] = [],
-    shards: [ShardSummary], counters: [Counter], disk: Disk? = nil,
-    memory: Memory? = nil, clock: Clock? = nil, agreement: Agreement? = nil,
-    doubt: Trust.Cause? = nil, level: FeatureLevel = .zero,
-    knownLevel: FeatureLevel = .zero
+    cluster: ClusterID, group: GroupID, replica: ReplicaID, role: Role,
+    _ fill: (inout NodeStatus) -> Void = { _ in }
   ) {
-    self.cluster = cluster
-    self.group = group
-    self.replica = replica
-    self.role = role
-    self.term = term
-    self.leader = leader
-    self.firstIndex = firstIndex
-    self.lastIndex = lastIndex
-    self.commitIndex = commitIndex
-    self.appliedIndex = appliedIndex
-    self.snapshotIndex = snapshotIndex
-    self.journalBytes = journalBytes
-    self.snapshotBytes = snapshotBytes
-    self.configuration = configuration
-    self.replicas = replicas
-    self.voters = voters
-    self.outgoing = outgoing
-    self.learners = learners
-    self.membershipIndex = membershipIndex
-    self.isMembershipSettled = isMembershipSettled
-    self.followers = followers
-    self.shards = shards
-    self.counters = counters
-    self.disk = disk
-    self.memory = memory
-    self.clock = clock
-    self.agreement = agreement
-    self.doubt = doubt
-    self.level = level
-    self.knownLevel = knownLevel
+    (self.cluster, self.group, self.replica, self.role) = (cluster, group, replica, role)
+    fill(&self)
   }
 }
 

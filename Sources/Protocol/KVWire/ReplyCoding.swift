@@ -49,7 +49,7 @@ extension Reply {
       writer.tail("document", document)
     case .status(let status):
       writer.plain("status", id)
-      writer.status(status)
+      status.writeFields(to: &writer)
     case .reached(let addresses):
       writer.plain("reached", id)
       writer.array("addresses", addresses) { $0.text($1) }
@@ -85,7 +85,7 @@ extension Reply {
     case "shardChunk": body = .shardChunk(try object.content("chunk"))
     case "redis": body = .redis(try object.content("result"))
     case "machines": body = .machines(try object.content("document"))
-    case "status": body = .status(try NodeStatus(object))
+    case "status": body = .status(try NodeStatus(fieldsOf: object))
     case "reached": body = .reached(try object.texts("addresses"))
     default: body = .refused(try Refusal(object))
     }

@@ -46,13 +46,20 @@ struct Port {
 
   static let healthyStatus = NodeStatus(
     cluster: ClusterID(rawValue: 7), group: GroupID(rawValue: 2), replica: ReplicaID(rawValue: 1),
-    role: .leader, term: Term(3), leader: ReplicaID(rawValue: 1), firstIndex: LogIndex(1),
-    lastIndex: LogIndex(9), commitIndex: LogIndex(9), appliedIndex: LogIndex(8),
-    snapshotIndex: LogIndex(0), journalBytes: 10, snapshotBytes: 0,
-    configuration: ConfigNumber(rawValue: 1),
-    replicas: [ReplicaAddress(id: ReplicaID(rawValue: 1), peer: "a:7111")],
-    voters: [ReplicaID(rawValue: 1)], shards: [],
-    counters: [NodeStatus.Counter(name: "syncs", value: 4)])
+    role: .leader
+  ) { status in
+    status.term = Term(3)
+    status.leader = ReplicaID(rawValue: 1)
+    status.firstIndex = LogIndex(1)
+    status.lastIndex = LogIndex(9)
+    status.commitIndex = LogIndex(9)
+    status.appliedIndex = LogIndex(8)
+    status.journalBytes = 10
+    status.configuration = ConfigNumber(rawValue: 1)
+    status.replicas = [ReplicaAddress(id: ReplicaID(rawValue: 1), peer: "a:7111")]
+    status.voters = [ReplicaID(rawValue: 1)]
+    status.counters = [NodeStatus.Counter(name: "syncs", value: 4)]
+  }
 
   mutating func connect() -> ConnectionID {
     connections += 1

@@ -48,30 +48,40 @@ enum SampleNode {
     }
     var status = NodeStatus(
       cluster: ClusterID(rawValue: 0x32F3_F63B_4079_6264), group: GroupID(2), replica: ids[0],
-      role: .leader, term: Term(7), leader: ids[0], firstIndex: LogIndex(900),
-      lastIndex: LogIndex(1_000), commitIndex: LogIndex(998), appliedIndex: LogIndex(997),
-      snapshotIndex: LogIndex(899), journalBytes: 32 << 20, snapshotBytes: 9 << 20,
-      configuration: ConfigNumber(12),
+      role: .leader
+    ) { status in
+      status.term = Term(7)
+      status.leader = ids[0]
+      status.firstIndex = LogIndex(900)
+      status.lastIndex = LogIndex(1_000)
+      status.commitIndex = LogIndex(998)
+      status.appliedIndex = LogIndex(997)
+      status.snapshotIndex = LogIndex(899)
+      status.journalBytes = 32 << 20
+      status.snapshotBytes = 9 << 20
+      status.configuration = ConfigNumber(12)
       // The address of the third is not known.
-      replicas: ids.prefix(2).enumerated().map {
+      status.replicas = ids.prefix(2).enumerated().map {
         ReplicaAddress(id: $0.element, peer: "10.0.0.\($0.offset + 1):7121")
-      },
-      voters: ids,
-      followers: [
+      }
+      status.voters = ids
+      status.followers = [
         NodeStatus.Follower(replica: ids[1], match: LogIndex(998), silentMilliseconds: 20),
         NodeStatus.Follower(replica: ids[2], match: LogIndex(640), silentMilliseconds: 41_500),
-      ],
-      shards: [
+      ]
+      status.shards = [
         summary(5, .settled), summary(6, .gcing), summary(7, .pulling),
         summary(8, .bePulling, isOwned: false),
-      ],
-      counters: counters.map { NodeStatus.Counter(name: $0.key, value: $0.value) },
-      disk: NodeStatus.Disk(free: 40 << 30, total: 100 << 30, room: .enough),
-      memory: .sample,
-      clock: NodeStatus.Clock(group: 1_797_000_100_000, machines: 1_797_000_101_500),
-      agreement: NodeStatus.Agreement(
-        index: LogIndex(990), agreeing: 1, differed: 1, isSplit: false),
-      level: .one, knownLevel: .two)
+      ]
+      status.counters = counters.map { NodeStatus.Counter(name: $0.key, value: $0.value) }
+      status.disk = NodeStatus.Disk(free: 40 << 30, total: 100 << 30, room: .enough)
+      status.memory = .sample
+      status.clock = NodeStatus.Clock(group: 1_797_000_100_000, machines: 1_797_000_101_500)
+      status.agreement = NodeStatus.Agreement(
+        index: LogIndex(990), agreeing: 1, differed: 1, isSplit: false)
+      status.level = .one
+      status.knownLevel = .two
+    }
     status.peers = [.init(replica: ids[1], silentMilliseconds: 400)]
     status.copies = [
       NodeStatus.CopyReport(

@@ -32,10 +32,15 @@ struct SurvivorTests {
   ) -> NodeStatus {
     NodeStatus(
       cluster: ClusterID(rawValue: 1), group: Seat.group, replica: ReplicaID(rawValue: replica),
-      role: role, term: Term(term), leader: nil, firstIndex: LogIndex(1), lastIndex: LogIndex(last),
-      commitIndex: LogIndex(last), appliedIndex: LogIndex(last), snapshotIndex: .zero,
-      journalBytes: 0, snapshotBytes: 0, configuration: .zero, replicas: [],
-      voters: voters.map { ReplicaID(rawValue: $0) }, shards: [], counters: [])
+      role: role
+    ) { status in
+      status.term = Term(term)
+      status.firstIndex = LogIndex(1)
+      status.lastIndex = LogIndex(last)
+      status.commitIndex = LogIndex(last)
+      status.appliedIndex = LogIndex(last)
+      status.voters = voters.map { ReplicaID(rawValue: $0) }
+    }
   }
 
   private func obstacle(_ statuses: [UInt64: NodeStatus]) throws -> String? {

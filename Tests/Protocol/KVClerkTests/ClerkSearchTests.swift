@@ -29,11 +29,13 @@ struct ClerkSearchTests {
         var status = NodeStatus(
           cluster: FakeCluster.clusterID, group: node.group,
           replica: ReplicaID(rawValue: UInt64(node.address.suffix(1)) ?? 0),
-          role: isLeading ? .leader : .follower, term: Term(1),
-          leader: node.knowsLeader ? ReplicaID(rawValue: 1) : nil, firstIndex: .zero,
-          lastIndex: .zero, commitIndex: .zero, appliedIndex: .zero, snapshotIndex: .zero,
-          journalBytes: 0, snapshotBytes: 0, configuration: .zero, replicas: replicas,
-          voters: replicas.map(\.id), shards: [], counters: [])
+          role: isLeading ? .leader : .follower
+        ) { status in
+          status.term = Term(1)
+          status.leader = node.knowsLeader ? ReplicaID(rawValue: 1) : nil
+          status.replicas = replicas
+          status.voters = replicas.map(\.id)
+        }
         if node.group != .none {
           status.controllers.addresses = ["c:1", "c:2", "c:3"]
         }

@@ -19,17 +19,27 @@ struct RosterTests {
     return MembershipReport(
       leader: NodeStatus(
         cluster: ClusterID(rawValue: 9), group: GroupID(1), replica: ReplicaID(rawValue: 2),
-        role: .leader, term: Term(1), leader: ReplicaID(rawValue: 2), firstIndex: LogIndex(1),
-        lastIndex: LogIndex(9), commitIndex: LogIndex(9), appliedIndex: LogIndex(9),
-        snapshotIndex: .zero, journalBytes: 0, snapshotBytes: 0, configuration: .zero,
-        replicas: Set(voters + learners + outgoing).sorted().map {
+        role: .leader
+      ) { status in
+        status.term = Term(1)
+        status.leader = ReplicaID(rawValue: 2)
+        status.firstIndex = LogIndex(1)
+        status.lastIndex = LogIndex(9)
+        status.commitIndex = LogIndex(9)
+        status.appliedIndex = LogIndex(9)
+        status.replicas = Set(voters + learners + outgoing).sorted().map {
           ReplicaAddress(id: ReplicaID(rawValue: $0), peer: names[Int($0) - 1])
-        }, voters: ids(voters), outgoing: ids(outgoing), learners: ids(learners),
-        membershipIndex: LogIndex(8), isMembershipSettled: isSettled,
-        followers: [
+        }
+        status.voters = ids(voters)
+        status.outgoing = ids(outgoing)
+        status.learners = ids(learners)
+        status.membershipIndex = LogIndex(8)
+        status.isMembershipSettled = isSettled
+        status.followers = [
           NodeStatus.Follower(
             replica: new.id, match: LogIndex(4), silentMilliseconds: 10)
-        ], shards: [], counters: []))
+        ]
+      })
   }
 
   @Test func eachStepFollowsFromTheMembershipAlone() {

@@ -21,18 +21,26 @@ struct SelfReplacementTests {
     return MembershipReport(
       leader: NodeStatus(
         cluster: ClusterID(rawValue: 9), group: GroupID(1), replica: ReplicaID(rawValue: 2),
-        role: .leader, term: Term(1), leader: ReplicaID(rawValue: 2), firstIndex: LogIndex(1),
-        lastIndex: LogIndex(9_000), commitIndex: LogIndex(9_000), appliedIndex: LogIndex(9_000),
-        snapshotIndex: .zero, journalBytes: 0, snapshotBytes: 0, configuration: .zero,
-        replicas: all.map {
+        role: .leader
+      ) { status in
+        status.term = Term(1)
+        status.leader = ReplicaID(rawValue: 2)
+        status.firstIndex = LogIndex(1)
+        status.lastIndex = LogIndex(9_000)
+        status.commitIndex = LogIndex(9_000)
+        status.appliedIndex = LogIndex(9_000)
+        status.replicas = all.map {
           ReplicaAddress(id: ReplicaID(rawValue: $0), peer: places[$0] ?? "?")
-        }, voters: ids(voters), outgoing: [], learners: ids(learners),
-        membershipIndex: LogIndex(8), isMembershipSettled: true,
-        followers: all.filter { $0 != 2 }.map {
+        }
+        status.voters = ids(voters)
+        status.learners = ids(learners)
+        status.membershipIndex = LogIndex(8)
+        status.followers = all.filter { $0 != 2 }.map {
           NodeStatus.Follower(
             replica: ReplicaID(rawValue: $0), match: LogIndex(lagging.contains($0) ? match : 9_000),
             silentMilliseconds: silent[$0] ?? 10)
-        }, shards: [], counters: []))
+        }
+      })
   }
 
   private func step(_ report: MembershipReport) -> MembershipGoal.Step {

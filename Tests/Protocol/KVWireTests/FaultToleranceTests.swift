@@ -15,12 +15,12 @@ struct FaultToleranceTests {
       ReplicaAddress(id: Self.id($0 + 1), peer: "\($1):\(7_001 + $0)")
     }
     let status = NodeStatus(
-      cluster: ClusterID(rawValue: 1), group: GroupID(1), replica: Self.id(1), role: .leader,
-      term: .zero, leader: nil, firstIndex: .zero,
-      lastIndex: .zero, commitIndex: .zero, appliedIndex: .zero, snapshotIndex: .zero,
-      journalBytes: 0, snapshotBytes: 0, configuration: .zero,
-      replicas: replicas, voters: replicas.map(\.id), outgoing: outgoing.map(Self.id), shards: [],
-      counters: [])
+      cluster: ClusterID(rawValue: 1), group: GroupID(1), replica: Self.id(1), role: .leader
+    ) { status in
+      status.replicas = replicas
+      status.voters = replicas.map(\.id)
+      status.outgoing = outgoing.map(Self.id)
+    }
     var tolerance = FaultTolerance(status)
     tolerance.working.subtract(down.map(Self.id))
     tolerance.cuts = cuts.map { Set($0.map(Self.id)) }

@@ -210,25 +210,36 @@ enum Samples {
 
   static let status: NodeStatus = {
     var status = NodeStatus(
-      cluster: ClusterID(rawValue: 0xC1), group: GroupID(2), replica: first, role: .preCandidate,
-      term: Term(3), leader: second, firstIndex: LogIndex(1), lastIndex: LogIndex(9),
-      commitIndex: LogIndex(8), appliedIndex: LogIndex(7), snapshotIndex: .zero,
-      journalBytes: 4_096,
-      snapshotBytes: 0, configuration: ConfigNumber(6), replicas: record.replicas,
-      voters: [first, second], outgoing: [first], learners: [ReplicaID(rawValue: 0xB7)],
-      membershipIndex: LogIndex(4), isMembershipSettled: false,
-      followers: [
+      cluster: ClusterID(rawValue: 0xC1), group: GroupID(2), replica: first, role: .preCandidate
+    ) { status in
+      status.term = Term(3)
+      status.leader = second
+      status.firstIndex = LogIndex(1)
+      status.lastIndex = LogIndex(9)
+      status.commitIndex = LogIndex(8)
+      status.appliedIndex = LogIndex(7)
+      status.journalBytes = 4_096
+      status.configuration = ConfigNumber(6)
+      status.replicas = record.replicas
+      status.voters = [first, second]
+      status.outgoing = [first]
+      status.learners = [ReplicaID(rawValue: 0xB7)]
+      status.membershipIndex = LogIndex(4)
+      status.isMembershipSettled = false
+      status.followers = [
         NodeStatus.Follower(replica: second, match: LogIndex(7), silentMilliseconds: 30)
-      ],
-      shards: ShardStatus.allCases.enumerated().map {
+      ]
+      status.shards = ShardStatus.allCases.enumerated().map {
         ShardSummary(
           shard: ShardID($0.offset), status: $0.element, isOwned: $0.offset == 1, keys: 3, bytes: 99
         )
-      }, counters: [NodeStatus.Counter(name: "elections", value: .max)],
-      disk: NodeStatus.Disk(free: 5, total: .max, room: .out),
-      agreement: NodeStatus.Agreement(
-        index: LogIndex(8), agreeing: 2, differed: UInt64(Int64.max), isSplit: true),
-      doubt: .damage)
+      }
+      status.counters = [NodeStatus.Counter(name: "elections", value: .max)]
+      status.disk = NodeStatus.Disk(free: 5, total: .max, room: .out)
+      status.agreement = NodeStatus.Agreement(
+        index: LogIndex(8), agreeing: 2, differed: UInt64(Int64.max), isSplit: true)
+      status.doubt = .damage
+    }
     status.copies = [
       NodeStatus.CopyReport(shard: ShardID(1), from: GroupID(2), bytes: 3, total: 9, rate: 7),
       NodeStatus.CopyReport(
