@@ -145,11 +145,11 @@ struct App {
       endpoints.map { .status(address: $0) }, timeout: min(timeout, 500_000_000))
     return zip(endpoints, outcomes).compactMap { endpoint, outcome in
       // For example, the node requires TLS or a certificate.
-      if case .failed(let error) = outcome, error.message.hasPrefix("\(endpoint): ") {
+      if case .failed(let error) = outcome, error.cause == .connection {
         return error.message
       }
       // A supervisor has no status, and sends other requests on to the controllers.
-      if case .failed(let error) = outcome, error.message.hasPrefix("\(endpoint) refused") {
+      if case .failed(let error) = outcome, error.cause == .refusal {
         return nil
       }
       guard case .reply(.status(let status)) = outcome else {

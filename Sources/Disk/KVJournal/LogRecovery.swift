@@ -104,9 +104,10 @@ struct LogRecovery {
   ) throws(RecoveryError) {
     for file in folder.files where FileNames.segmentID(file.name) != nil {
       let bytes = try folder.readEnvelope(file, .segment)
+      var isForeign = false
       do throws(Envelope.Problem) {
         let (header, salt) = try SegmentHeader.decode(bytes)
-        guard owners.include(header.owner) else { throw .damaged("") }
+        isForeign = !owners.include(header.owner)
         guard FileNames.segment(header.segment) == file.name else {
           throw .damaged("the header names another segment")
         }
@@ -114,13 +115,13 @@ struct LogRecovery {
         doubtsSeen = max(doubtsSeen, header.trust.doubts)
       } catch {
         guard case .damaged(let reason) = error else { throw RecoveryError(error, file.name) }
-        if reason.isEmpty { throw .foreign(file: file.name) }
         // Each doubt creates a segment. So assume that this unreadable header counted one doubt for
         // each segment before it.
         doubtsSeen = max(doubtsSeen, max(FileNames.segmentID(file.name) ?? 1, 1) - 1)
         dead.append(file.name)
         cut = Cut(cause: .damage, file: file.name, offset: 0, reason: reason)
       }
+      if isForeign { throw .foreign(file: file.name) }
     }
   }
 

@@ -101,7 +101,11 @@ struct FieldReader: Sendable {
     guard !name.isEmpty, colon < line.upperBound, input.bytes[colon] == UInt8(ascii: ":") else {
       throw .badRequest("badField", "a header line has no colon right after a valid name")
     }
-    guard lines.count < limits.fieldsMax else { throw tooLarge("\(limits.fieldsMax)") }
+    guard lines.count < limits.fieldsMax else {
+      var error = tooLarge("\(limits.fieldsMax)")
+      error.hasTooManyFields = true
+      throw error
+    }
     let value = try value(colon + 1..<line.upperBound, of: input.bytes)
     let field = input.bytes[name].withUnsafeBufferPointer { KnownField($0) }
     known.formUnion(KnownFields(field))

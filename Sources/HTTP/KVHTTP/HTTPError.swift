@@ -13,6 +13,8 @@ package struct HTTPError: Error, Equatable, Sendable, CustomStringConvertible {
   package var message: String
   /// What the response says besides, such as `Allow` or `Retry-After`.
   package var fields: HTTPFields
+  /// With the code `fieldsTooLarge`: whether their number is the cause, and not their size.
+  package var hasTooManyFields = false
 
   package init(
     status: Int, code: String, message: String, fields: HTTPFields = HTTPFields()

@@ -89,7 +89,7 @@ struct Greetings: Sendable {
     case .welcome, .reply: fail(connection, "it is not a supervisor")
     case .goodbye(let reason) where reason.code?.isDenial == true:
       fail(connection, reason.text, isDenied: true)
-    case .goodbye(let reason) where reason.text.contains("\(ClusterID.ofSupervisors)"):
+    case .goodbye(let reason) where reason.code == .otherCluster:
       fail(connection, "this is the port of a replica, not that of 'shardkv-server start'")
     case .goodbye(let reason): fail(connection, reason.text)
     default: fail(connection, "it has sent an unexpected message")

@@ -16,8 +16,12 @@ package struct LogEvent: Hashable, Sendable {
   package var message: String
   /// `nil`: this is not an audit event.
   package var audit: Audit?
+  /// Whether a node's history records the same in another way, as it does for leaders and for slow
+  /// requests.
+  package var isInHistory: Bool
 
-  package init(_ level: Level, _ message: String, audit: Audit? = nil) {
+  package init(_ level: Level, _ message: String, audit: Audit? = nil, isInHistory: Bool = false) {
+    self.isInHistory = isInHistory
     self.level = level
     self.message = message
     self.audit = audit

@@ -149,8 +149,8 @@ extension Node {
       effects.rarePaths.insert(.helloRefused)
       // The group looks for the replica that this one is about to replace.
       let isExpected = settings.places != nil && identity.isJoiner && hello.replica != nil
-      let isLogged = !isExpected && callers.isNews(reason, now: now.monotonic)
-      return close(connection, reason, isLogged: isLogged)
+      let isLogged = !isExpected && callers.isNews(reason.text, now: now.monotonic)
+      return close(connection, reason.text, code: reason.code, isLogged: isLogged)
     }
     guard let login = callers.logIn(hello, on: connection, settings, now: now.wall) else {
       return refuseLogin(hello, from: link.from, on: connection)
@@ -187,24 +187,26 @@ extension Node {
   }
 
   /// Why the node refuses this hello; `nil`: it accepts it.
-  private func refusal(of hello: Hello) -> String? {
+  private func refusal(of hello: Hello) -> Reason? {
     guard hello.versions.overlaps(protocolVersions) else {
       let program = hello.programVersion.prefix(32)
       let caller = program.isEmpty ? "the caller" : "the caller (shardkv \(program))"
-      return "this node supports protocol versions \(protocolVersions.lowerBound) to "
-        + "\(protocolVersions.upperBound), \(caller) supports \(hello.versions.lowerBound) to "
-        + "\(hello.versions.upperBound)"
+      return Reason(
+        "this node supports protocol versions \(protocolVersions.lowerBound) to "
+          + "\(protocolVersions.upperBound), \(caller) supports \(hello.versions.lowerBound) to "
+          + "\(hello.versions.upperBound)")
     }
     if let cluster = hello.cluster, cluster != identity.cluster {
-      return "this node belongs to cluster \(identity.cluster), not to \(cluster)"
+      return Reason(
+        "this node belongs to cluster \(identity.cluster), not to \(cluster)", .otherCluster)
     }
     guard let caller = hello.replica else { return nil }
     guard caller.group == identity.group, caller.identity == identity.groupIdentity,
       hello.cluster == identity.cluster
     else {
-      return
+      return Reason(
         "this node is a replica of group \(identity.group) (\(identity.groupIdentity)), not of "
-        + "group \(caller.group) (\(caller.identity))"
+          + "group \(caller.group) (\(caller.identity))")
     }
     guard caller.to == identity.replica else {
       return "this is replica \(identity.replica), not \(caller.to)"
@@ -212,9 +214,11 @@ extension Node {
     return nil
   }
 
-  mutating func close(_ connection: ConnectionID, _ reason: String?, isLogged: Bool = true) {
+  mutating func close(
+    _ connection: ConnectionID, _ reason: String?, code: Reason.Code? = nil, isLogged: Bool = true
+  ) {
     if let reason {
-      outbox.send(.goodbye(reason: Reason(reason)), on: connection)
+      outbox.send(.goodbye(reason: Reason(reason, code)), on: connection)
       if isLogged {
         effects.events.append(
           LogEvent(.warning, "closed \(callers[connection]?.from ?? "a connection"): \(reason)"))

@@ -41,7 +41,7 @@ extension Node {
       LogEvent(
         .warning,
         "slow: \(operation.name) of \(address(of: requester)) took \(text(nanoseconds))\(stages)"
-          + omitted))
+          + omitted, isInHistory: true))
   }
 
   /// Applies the settings that can change while the node runs.

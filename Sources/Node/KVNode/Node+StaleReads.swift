@@ -40,11 +40,6 @@ extension Node {
       applied: applied, isOfTerm: raft.term(at: applied) == raft.term)
   }
 
-  /// Whether the state has once contained everything acknowledged since this process started.
-  /// Before that, for example after a start from an old snapshot, keys may be missing that have
-  /// existed for long.
-  var knowsWhatIsCommitted: Bool { age != nil }
-
   /// The greatest possible age of the applied state, in milliseconds; `nil`: unknown. A leader
   /// counts as up to date while it believes that it leads. It stops believing this when no quorum
   /// answers.

@@ -318,10 +318,12 @@ package struct Node: Sendable {
         tell(.beganLeading(seed: random.next()))
         beginResumption()
       }
-      effects.events.append(LogEvent(.info, "became leader of term \(raft.term)"))
+      effects.events.append(
+        LogEvent(.info, "became leader of term \(raft.term)", isInHistory: true))
       tellOfCopies()
     } else if led {
-      effects.events.append(LogEvent(.info, "stopped leading in term \(raft.term)"))
+      effects.events.append(
+        LogEvent(.info, "stopped leading in term \(raft.term)", isInHistory: true))
     }
     if led { candidacy.endLeading(in: told.term, now: now.monotonic) }
     told = (raft.role, raft.term)

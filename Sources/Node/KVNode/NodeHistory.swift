@@ -169,18 +169,11 @@ extension Node {
       history.note(leader: leader, at: address, term: raft.term, now: now.wall)
     }
     for event in effects.events {
-      guard event.level >= .info, event.audit != .refusal, !isToldElsewhere(event.message) else {
+      guard event.level >= .info, event.audit != .refusal, !event.isInHistory else {
         continue
       }
       let isChange = event.audit != nil || identity.group == .none && event.level == .info
       history.note(.init(at: now.wall, isChange ? .change : .log, event.message))
     }
-  }
-
-  /// Every replica records the leaders, and the samples include slow requests, so these lines are
-  /// not repeated.
-  private func isToldElsewhere(_ message: String) -> Bool {
-    message.hasPrefix("slow: ") || message == "became leader of term \(raft.term)"
-      || message == "stopped leading in term \(raft.term)"
   }
 }

@@ -120,7 +120,7 @@ extension Clerk {
     if case .user(.redisAt) = pending.work { return finish(id, .reply(.refused(refusal))) }
     if case .node = attempt.party, pending.work.isForOneNode {
       let hint: String? = if case .wrongLeader(let hint) = refusal { hint } else { nil }
-      return fail(id, .unavailable, "\(address) refused: \(refusal)", hint: hint)
+      return fail(id, .unavailable, "\(address) refused: \(refusal)", cause: .refusal, hint: hint)
     }
     switch refusal {
     case .wrongLeader(let hint):
@@ -285,7 +285,7 @@ extension Clerk {
     operations[id]?.lastProblem = problem
     operations[id]?.lastEndpoint = address
     if mayHaveBeenApplied, pending.work.isMutation { operations[id]?.mayHaveBeenApplied = true }
-    if pending.work.isForOneNode { return fail(id, .unavailable, problem) }
+    if pending.work.isForOneNode { return fail(id, .unavailable, problem, cause: .connection) }
     if mayHaveBeenApplied, pending.work.isForOnce { return fail(id, .outcomeUnknown, problem) }
     enter(.ready, id)
   }
@@ -309,14 +309,15 @@ extension Clerk {
   }
 
   mutating func fail(
-    _ id: OperationID, _ code: ClerkError.Code, _ reason: Reason, hint: String? = nil
+    _ id: OperationID, _ code: ClerkError.Code, _ reason: Reason, cause: ClerkError.Cause? = nil,
+    hint: String? = nil
   ) {
     guard let pending = operations[id] else { return }
     var error = ClerkError(
       code: code, message: reason.text, endpoint: pending.lastEndpoint, attempts: pending.attempts,
       mayHaveBeenApplied: code == .outcomeUnknown || pending.mayHaveBeenApplied, reason: reason.code
     )
-    error.hint = hint
+    (error.cause, error.hint) = (cause, hint)
     if case .inFlight(let request) = pending.state, pending.work.isForOnce, code == .outcomeUnknown
     {
       error.openRequest = request

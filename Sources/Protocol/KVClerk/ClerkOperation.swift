@@ -98,7 +98,16 @@ package struct ClerkError: Error, Hashable, Sendable, CustomStringConvertible {
     case noRoom
   }
 
+  /// How a request for one address has failed before its time was over.
+  package enum Cause: Sendable {
+    /// The connection failed, or the node did not accept it.
+    case connection
+    /// The node has answered with a refusal.
+    case refusal
+  }
+
   package var code: Code
+  package var cause: Cause?
   /// The reason, with advice if possible.
   package var message: String
   /// The last address that was asked.

@@ -16,12 +16,14 @@ package struct Reason: Hashable, Sendable, CustomStringConvertible,
     case upgradeNeeded
     /// The node cannot read the request, or does not know a command in it.
     case unreadable
+    /// The hello names another cluster than that of the node.
+    case otherCluster
 
     /// Whether the login is the reason, so that repeating the request does not help.
     package var isDenial: Bool {
       switch self {
       case .loginRequired, .loginWrong, .rightMissing: true
-      case .upgradeNeeded, .unreadable: false
+      case .upgradeNeeded, .unreadable, .otherCluster: false
       }
     }
   }
@@ -51,6 +53,7 @@ extension Reason {
     ("asks for a log-in", .loginRequired), ("wrong user or password", .loginWrong),
     (": this needs the right to ", .rightMissing), ("until the upgrade", .upgradeNeeded),
     ("these bytes are not a valid request", .unreadable),
+    ("this node belongs to cluster ", .otherCluster),
   ]
 
   /// Reads the fields `reason` and `code`.

@@ -75,7 +75,7 @@ extension HTTPError {
   var limitSetting: String? {
     switch code {
     case "lineTooLong": "limits.line-bytes"
-    case "fieldsTooLarge": message.hasSuffix("bytes") ? "limits.field-bytes" : "limits.fields"
+    case "fieldsTooLarge": hasTooManyFields ? "limits.fields" : "limits.field-bytes"
     default: nil
     }
   }
