@@ -47,6 +47,7 @@ func program(
     name: name, dependencies: dependencies, swiftSettings: settings + optimization.settings)
 }
 
+/// Tests may also import whatever their dependencies import.
 func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
   .testTarget(
     name: name, dependencies: dependencies, swiftSettings: settings + Optimization.none.settings)
@@ -113,49 +114,14 @@ let package = Package(
           "KVSimulation", "KVTransferSimulation",
         ]),
       .plugin(name: "KVMakeConstants", capability: .buildTool(), path: "Plugins"),
-      tests(
-        "CLITests",
-        [
-          "KVArguments", "KVBackup", "KVBasics", "KVClerk", "KVClient", "KVClusterView", "KVJSON",
-          "KVLoadGenerator", "KVMachines", "KVRaftMessages", "KVShardMap", "KVSimulation", "KVWire",
-          "Raft", "shardkv-cli",
-        ]),
-      tests(
-        "KVClientTests",
-        [
-          "KVBasics", "KVClerk", "KVClient", "KVEtcdMessages", "KVEventLoop", "KVLinks",
-          "KVSessions", "KVShardMap", "KVWire", "Raft",
-        ]),
-      tests(
-        "ProgramTests",
-        [
-          "KVAccess", "KVArguments", "KVBasics", "KVDaemon", "KVEventLoop", "KVProxy", "KVServices",
-          "KVSettings", "KVTLS", "KVWire", "shardkv-proxy", "shardkv-server",
-        ]),
-      tests("RaftTests", ["KVBasics", "KVJSON", "KVRaftMessages", "Raft"]),
-      tests(
-        "ReferenceTests",
-        [
-          "KVArguments", "KVLocalCluster", "KVProxyOptions", "KVRedisCommands", "KVSettings",
-          "shardkv-cli", "shardkv-proxy", "shardkv-server",
-        ]),
-      tests(
-        "ScenarioTests",
-        [
-          "KVBalancing", "KVBasics", "KVChecksums", "KVClerk", "KVClusterView", "KVEtcdMessages",
-          "KVEtcdPort",
-          "KVHTTPAPI", "KVKeyspace", "KVLinks", "KVNode", "KVPorts", "KVRESP", "KVRaftMessages",
-          "KVRedisCommands", "KVRedisPort", "KVReports", "KVSessions", "KVShardCommands",
-          "KVShardMap", "KVSimulation", "KVWire", "Raft",
-        ]),
-      tests("ShardCtrlerTests", ["KVBasics", "KVSessions", "KVShardMap", "ShardCtrler"]),
-      tests(
-        "ShardKVTests",
-        [
-          "KVBasics", "KVDataCommands", "KVEtcdMessages", "KVJSON", "KVKeyspace",
-          "KVKeyspaceFixtures", "KVNamespaces", "KVRDB", "KVRESP", "KVRedisCommands",
-          "KVSavedShards", "KVSessions", "KVShardCommands", "KVShardMap", "ShardKV",
-        ]),
+      tests("CLITests", ["KVSimulation", "shardkv-cli"]),
+      tests("KVClientTests", ["KVClient", "Raft"]),
+      tests("ProgramTests", ["shardkv-proxy", "shardkv-server"]),
+      tests("RaftTests", ["KVJSON", "Raft"]),
+      tests("ReferenceTests", ["shardkv-cli", "shardkv-proxy", "shardkv-server"]),
+      tests("ScenarioTests", ["KVSimulation"]),
+      tests("ShardCtrlerTests", ["ShardCtrler"]),
+      tests("ShardKVTests", ["KVKeyspaceFixtures", "ShardKV"]),
       tests("TidyTests", []),
     ],
     // Shared by all other targets.
@@ -170,7 +136,7 @@ let package = Package(
         target("KVChecksums", ["CKVChecksums"], .inlined),
         target("KVJSON", ["KVBasics"], .inlined),
         tests("KVAccessTests", ["KVAccess"]),
-        tests("KVBalancingTests", ["KVBalancing", "KVBasics", "KVChecksums"]),
+        tests("KVBalancingTests", ["KVBalancing"]),
         tests("KVChecksumsTests", ["KVBasics", "KVChecksums"]),
         tests("KVJSONTests", ["KVJSON"]),
       ]),
@@ -183,9 +149,9 @@ let package = Package(
         target("KVLinks", [], .inlined),
         target("KVPorts", ["KVBasics", "KVJSON", "KVLinks"], .inlined),
         target("KVTLS", ["KVBasics", "KVJSON"]),
-        tests("KVEventLoopTests", ["KVAccess", "KVBasics", "KVEventLoop", "KVLinks"]),
-        tests("KVPortsTests", ["KVBasics", "KVLinks", "KVPorts"]),
-        tests("KVTLSTests", ["KVBasics", "KVDaemon", "KVEventLoop", "KVLinks", "KVTLS"]),
+        tests("KVEventLoopTests", ["KVEventLoop"]),
+        tests("KVPortsTests", ["KVPorts"]),
+        tests("KVTLSTests", ["KVDaemon", "KVEventLoop", "KVTLS"]),
       ]),
     // What nodes and clients send to each other, and what a log contains.
     folder(
@@ -219,27 +185,11 @@ let package = Package(
             "KVAccess", "KVBasics", "KVChecksums", "KVJSON", "KVRaftMessages", "KVSessions",
             "KVShardMap",
           ], .inlined),
-        tests(
-          "KVClerkTests",
-          [
-            "KVBasics", "KVClerk", "KVLinks", "KVRaftMessages", "KVSessions", "KVShardMap",
-            "KVWire", "Raft",
-          ]),
-        tests("KVSessionsTests", ["KVBasics", "KVSessions"]),
-        tests("KVShardMapTests", ["KVBasics", "KVShardMap"]),
-        tests(
-          "KVStoreRequestsTests",
-          [
-            "KVAccess", "KVBasics", "KVJSON", "KVKeyspace", "KVNodeFixtures", "KVRESP",
-            "KVRedisCommands", "KVRedisPort", "KVServices", "KVSessions", "KVShardCommands",
-            "KVShardMap", "KVShardService", "KVStoreRequests", "ShardKV",
-          ]),
-        tests(
-          "KVWireTests",
-          [
-            "KVAccess", "KVBasics", "KVChecksums", "KVJSON", "KVRaftMessages", "KVSessions",
-            "KVShardMap", "KVWire", "Raft",
-          ]),
+        tests("KVClerkTests", ["KVClerk", "Raft"]),
+        tests("KVSessionsTests", ["KVSessions"]),
+        tests("KVShardMapTests", ["KVShardMap"]),
+        tests("KVStoreRequestsTests", ["KVNodeFixtures", "KVStoreRequests"]),
+        tests("KVWireTests", ["KVWire", "Raft"]),
       ]),
     // Keys in memory, and Redis' commands on them.
     folder(
@@ -257,8 +207,8 @@ let package = Package(
             "CKVSharedBlock", "KVBasics", "KVRDB", "KVRESP", "KVRedisCommands", "KVSessions",
             "KVShardMap",
           ], .inlined),
-        tests("KVKeyspaceFixtures", ["KVBasics", "KVKeyspace", "KVRedisCommands", "KVShardMap"]),
-        tests("KVKeyspaceTests", ["KVBasics", "KVKeyspace", "KVKeyspaceFixtures"]),
+        tests("KVKeyspaceFixtures", ["KVKeyspace"]),
+        tests("KVKeyspaceTests", ["KVKeyspace", "KVKeyspaceFixtures"]),
       ]),
     // The log and snapshots as files.
     folder(
@@ -270,18 +220,8 @@ let package = Package(
           "KVStorage",
           ["CKVLargeBlocks", "CKVLinux", "CKVSharedBlock", "KVBasics", "KVEventLoop", "KVJournal"],
           .inlined),
-        tests(
-          "KVJournalTests",
-          [
-            "KVBasics", "KVJournal", "KVRaftMessages", "KVShardMap", "KVSimulation", "Raft",
-            "file-fuzz",
-          ]),
-        tests(
-          "KVStorageTests",
-          [
-            "CKVLargeBlocks", "CKVSharedBlock", "KVBasics", "KVEventLoop", "KVJournal",
-            "KVRaftMessages", "KVShardMap", "KVStorage", "Raft",
-          ]),
+        tests("KVJournalTests", ["KVJournal", "KVSimulation", "file-fuzz"]),
+        tests("KVStorageTests", ["KVStorage"]),
       ]),
     // The Redis protocol, its files, its port and its scripts.
     folder(
@@ -324,36 +264,14 @@ let package = Package(
         target(
           "KVServerReplies", ["KVAccess", "KVBasics", "KVRESP", "KVRedisCommands", "KVShardMap"],
           .none),
-        tests("KVACLTests", ["KVACL", "KVAccess", "KVBasics", "KVRESP", "KVRedisCommands"]),
-        tests(
-          "KVLuaTests",
-          [
-            "KVBasics", "KVLua", "KVRESP", "KVRedisCommands", "KVShardCommands", "KVShardMap",
-            "ShardKV",
-          ]),
+        tests("KVACLTests", ["KVACL"]),
+        tests("KVLuaTests", ["KVLua"]),
         tests("KVRDBTests", ["KVRDB"]),
-        tests("KVRESPTests", ["KVBasics", "KVRESP", "resp-fuzz"]),
+        tests("KVRESPTests", ["KVRESP", "resp-fuzz"]),
         tests(
-          "KVRedisCommandsTests",
-          [
-            "KVAccess", "KVBasics", "KVCommandList", "KVDataCommands", "KVFuzzing", "KVRESP",
-            "KVRedisCommands", "KVRedisSessions", "KVServerReplies", "KVShardMap", "ShardKV",
-          ]),
-        tests(
-          "KVRedisPortTests",
-          [
-            "KVACL", "KVAccess", "KVBasics", "KVDataCommands", "KVLinks", "KVNode",
-            "KVNodeFixtures", "KVRaftMessages", "KVRedisCommands", "KVRedisPort", "KVServices",
-            "KVShardCommands", "KVShardMap", "KVShardService", "KVStoreRequests", "KVWire", "Raft",
-            "ShardKV",
-          ]),
-        tests(
-          "KVScriptsTests",
-          [
-            "KVBasics", "KVClerk", "KVLinks", "KVNode", "KVNodeFixtures", "KVPorts", "KVRESP",
-            "KVRedisCommands", "KVScripts", "KVShardCommands", "KVShardMap", "KVSimulation",
-            "KVStoreRequests", "KVWire", "Raft", "ShardKV",
-          ]),
+          "KVRedisCommandsTests", ["KVFuzzing", "KVRedisCommands", "KVRedisSessions", "ShardKV"]),
+        tests("KVRedisPortTests", ["KVNodeFixtures", "KVRedisPort"]),
+        tests("KVScriptsTests", ["KVNodeFixtures", "KVScripts"]),
       ]),
     // HTTP messages, and the port for status and metrics that all programs have.
     folder(
@@ -365,8 +283,8 @@ let package = Package(
         target("KVGRPC", ["KVBasics", "KVHTTP2", "KVLinks", "KVPorts"]),
         target("KVHTTP", ["KVBasics", "KVJSON"], .inlined),
         target("KVHTTP2", ["KVBasics"]),
-        tests("KVGRPCTests", ["KVGRPC", "KVHTTP2", "KVLinks", "KVPorts"]),
-        tests("KVHTTPTests", ["KVBasics", "KVHTTP"]),
+        tests("KVGRPCTests", ["KVGRPC"]),
+        tests("KVHTTPTests", ["KVHTTP"]),
       ]),
     // etcd's API, from its messages to its keys.
     folder(
@@ -386,12 +304,7 @@ let package = Package(
         target(
           "KVNamespaces",
           ["KVBasics", "KVEtcdMessages", "KVKeyspace", "KVRedisCommands", "KVSessions"], .inlined),
-        tests(
-          "KVEtcdServiceTests",
-          [
-            "KVBasics", "KVEtcdMessages", "KVEtcdService", "KVLinks", "KVNodeFixtures", "KVPorts",
-            "KVShardCommands", "KVShardService", "ShardKV",
-          ]),
+        tests("KVEtcdServiceTests", ["KVEtcdService", "KVNodeFixtures"]),
       ]),
     // Backups, restores, exports, imports and live copies.
     folder(
@@ -433,23 +346,9 @@ let package = Package(
             "KVRedisCommands", "KVSavedShards", "KVShardCommands", "KVShardMap", "KVStoreRequests",
             "KVWire",
           ]),
-        tests(
-          "KVBackupTests",
-          ["KVBackup", "KVBasics", "KVKeyspace", "KVSavedShards", "KVShardMap", "ShardKV"]),
-        tests(
-          "KVLiveCopyTests",
-          [
-            "KVArguments", "KVBasics", "KVDataCommands", "KVJSON", "KVLiveCopy", "KVRESP",
-            "KVRedisCommands", "KVShardMap", "KVSimulation", "KVStoreRequests", "ShardKV",
-          ]),
-        tests(
-          "KVTransfersTests",
-          [
-            "KVBackup", "KVBasics", "KVClerk", "KVDataCommands", "KVJSON", "KVKeyFiles",
-            "KVKeyspace", "KVRDB", "KVRESP", "KVRedisCommands", "KVRedisPort", "KVSessions",
-            "KVShardCommands", "KVShardMap", "KVSimulation", "KVStoreRequests",
-            "KVTransferSimulation", "KVTransfers", "ShardKV", "shardkv-cli",
-          ]),
+        tests("KVBackupTests", ["KVBackup", "ShardKV"]),
+        tests("KVLiveCopyTests", ["KVArguments", "KVLiveCopy", "KVSimulation"]),
+        tests("KVTransfersTests", ["KVTransferSimulation", "KVTransfers", "shardkv-cli"]),
       ]),
     // A node of the store as a value, with its services.
     folder(
@@ -528,46 +427,11 @@ let package = Package(
             "KVPorts", "KVRESP", "KVRedisCommands", "KVShardCommands", "KVShardMap",
             "KVStoreRequests", "KVWire", "ShardKV",
           ], .inlined),
-        tests(
-          "KVHTTPAPITests",
-          [
-            "KVAccess", "KVAdmin", "KVBasics", "KVClerk", "KVEtcdMessages", "KVEtcdPort", "KVHTTP",
-            "KVHTTP2", "KVHTTPAPI", "KVJSON", "KVLinks", "KVPorts", "KVRaftMessages",
-            "KVRedisCommands", "KVShardCommands", "KVShardMap", "KVStoreRequests", "KVWire", "Raft",
-            "ShardKV",
-          ]),
-        tests(
-          "KVMetricsTests",
-          [
-            "KVAdmin", "KVBalancing", "KVBasics", "KVMachines", "KVMetrics", "KVProxy",
-            "KVProxyAdmin",
-            "KVRaftMessages", "KVReports", "KVSessions", "KVShardMap", "KVWire", "Raft",
-          ]),
-        tests(
-          "KVNodeFixtures",
-          [
-            "KVBasics", "KVClerk", "KVJournal", "KVLinks", "KVNode", "KVPorts", "KVRESP",
-            "KVRaftMessages", "KVRedisCommands", "KVScripts", "KVServices", "KVSessions",
-            "KVShardCommands", "KVShardMap", "KVShardService", "KVSimulation", "KVStoreRequests",
-            "KVWire", "Raft", "ShardKV",
-          ]),
-        tests(
-          "KVNodeTests",
-          [
-            "KVAccess", "KVBasics", "KVClerk", "KVControllerService", "KVJournal", "KVKeyspace",
-            "KVLinks", "KVMigration", "KVNode", "KVNodeFixtures", "KVPorts", "KVRaftMessages",
-            "KVRedisCommands", "KVRedisPort", "KVReplicaRecovery", "KVServices", "KVSessions",
-            "KVShardCommands", "KVShardMap", "KVShardService", "KVStoreRequests", "KVWire", "Raft",
-            "ShardKV",
-          ]),
-        tests(
-          "KVShardServiceTests",
-          [
-            "KVBackup", "KVBasics", "KVClerk", "KVKeyspace", "KVMigration", "KVNode",
-            "KVNodeFixtures", "KVPorts", "KVRESP", "KVRaftMessages", "KVRedisCommands",
-            "KVRedisPort", "KVServices", "KVSessions", "KVShardCommands", "KVShardMap",
-            "KVShardService", "KVStoreRequests", "KVTransactions", "KVWire", "Raft", "ShardKV",
-          ]),
+        tests("KVHTTPAPITests", ["KVHTTPAPI", "Raft", "ShardKV"]),
+        tests("KVMetricsTests", ["KVMetrics", "KVProxyAdmin", "KVReports"]),
+        tests("KVNodeFixtures", ["KVSimulation"]),
+        tests("KVNodeTests", ["KVNode", "KVNodeFixtures"]),
+        tests("KVShardServiceTests", ["KVNodeFixtures", "KVShardService"]),
       ]),
     // Machines that form, grow and heal a cluster by themselves.
     folder(
@@ -581,12 +445,7 @@ let package = Package(
             "KVAccess", "KVBasics", "KVClerk", "KVLinks", "KVMachines", "KVPorts", "KVServices",
             "KVShardMap", "KVWire",
           ]),
-        tests(
-          "KVMachinesTests",
-          [
-            "KVBasics", "KVMachineSimulation", "KVMachines", "KVPlanner", "KVShardMap",
-            "KVSupervisor",
-          ]),
+        tests("KVMachinesTests", ["KVMachineSimulation", "KVMachines"]),
       ]),
     // The load balancer and database proxy.
     folder(
@@ -621,30 +480,10 @@ let package = Package(
             "KVAccess", "KVAdmin", "KVBalancing", "KVBasics", "KVCommandList", "KVLinks", "KVPorts",
             "KVProxy", "KVRESP", "KVRedisCommands", "KVRedisSessions", "KVShardMap",
           ], .inlined),
-        tests(
-          "KVProxyAdminTests",
-          [
-            "KVAdmin", "KVBalancing", "KVBasics", "KVHTTP", "KVLinks", "KVPorts", "KVProxy",
-            "KVProxyAdmin",
-          ]),
-        tests(
-          "KVProxyOptionsTests",
-          [
-            "KVAccess", "KVArguments", "KVBalancing", "KVHTTPProxy", "KVMongoProxy", "KVProxy",
-            "KVProxyOptions", "KVRedisProxy", "KVSettings",
-          ]),
-        tests(
-          "KVProxyTests",
-          [
-            "KVAccess", "KVBalancing", "KVBasics", "KVChecksums", "KVHTTP", "KVHTTPProxy",
-            "KVLinks", "KVMongoProxy", "KVPorts", "KVProxy",
-          ]),
-        tests(
-          "KVRedisProxyTests",
-          [
-            "KVAccess", "KVBalancing", "KVBasics", "KVCommandList", "KVLinks", "KVProxy", "KVRESP",
-            "KVRedisCommands", "KVRedisProxy", "KVRedisSessions",
-          ]),
+        tests("KVProxyAdminTests", ["KVProxyAdmin"]),
+        tests("KVProxyOptionsTests", ["KVProxyOptions"]),
+        tests("KVProxyTests", ["KVHTTPProxy", "KVMongoProxy", "KVProxy"]),
+        tests("KVRedisProxyTests", ["KVRedisProxy"]),
       ]),
     // Shared by the programs: command lines, settings, logs, views of a cluster.
     folder(
@@ -665,9 +504,9 @@ let package = Package(
         target(
           "KVSettings", ["KVAccess", "KVArguments", "KVBasics", "KVJSON", "KVShardMap"], .none),
         tests("KVArgumentsTests", ["KVArguments"]),
-        tests("KVDaemonTests", ["KVArguments", "KVDaemon", "KVSettings"]),
-        tests("KVLocalClusterTests", ["KVArguments", "KVBasics", "KVDaemon", "KVLocalCluster"]),
-        tests("KVSettingsTests", ["KVAccess", "KVArguments", "KVBasics", "KVSettings"]),
+        tests("KVDaemonTests", ["KVDaemon"]),
+        tests("KVLocalClusterTests", ["KVLocalCluster"]),
+        tests("KVSettingsTests", ["KVSettings"]),
       ]),
     // Simulated clusters and fuzzers.
     folder(
@@ -706,13 +545,7 @@ let package = Package(
           ]),
         program("resp-fuzz", ["KVBasics", "KVFuzzing", "KVRESP"]),
         program("shardkv-client-bench", ["KVClient"]),
-        tests(
-          "KVSimulationTests",
-          [
-            "KVBasics", "KVClerk", "KVControllerService", "KVEtcdMessages", "KVJournal", "KVLinks",
-            "KVNode", "KVRaftMessages", "KVReplicaRecovery", "KVServices", "KVShardMap",
-            "KVShardService", "KVSimulation", "KVWire", "Raft",
-          ]),
+        tests("KVSimulationTests", ["KVSimulation"]),
       ]),
   ].flatMap { $0 }
 )
