@@ -9,7 +9,7 @@ PROGRAMS=(shardkv-server shardkv-cli shardkv-proxy shardkv-sim)
 usage() {
   cat <<HELP
 Usage: scripts/build.sh [--quick] [PROGRAM...]
-       scripts/build.sh --tests [TARGET...]
+       scripts/build.sh [--quick] --tests [TARGET...]
 
 Builds the named programs, or all of them, in release in .build/release:
   ${PROGRAMS[*]}

@@ -14,6 +14,7 @@ LONGEST+='|noCountIsLostAndNoLockHeldTwice'
 usage() {
   cat <<'HELP'
 Usage: scripts/test.sh [all | PASS... | TARGET...]
+       scripts/test.sh --quick TARGET...
 
 Without a pass it runs these, which need only Swift:
 
@@ -34,7 +35,7 @@ package of Tests/System/debian-packages.txt.
   random     the longest random runs of the Swift tests; with `all` they begin beside `system`
 
 A TARGET, such as RaftTests or KVWireTests, runs all tests of one module. It builds only what it needs, and so do
-`lint`, `scenarios` and `sim`.
+`lint`, `scenarios` and `sim`. With --quick it is built without optimization: much sooner, but long tests are slow.
 
 It shows progress and failures; the whole output is in .build/test-logs. The last line is the verdict, and the exit
 code is 1 if a pass failed. If CI is set, a skip is a failure, too, unless .ci/allowed-skips names it.
@@ -49,7 +50,7 @@ pass_format() {
   swift format lint --strict --recursive --parallel Package.swift Plugins Sources Tests
 }
 
-pass_build() { scripts/build.sh --tests "${targets[@]}"; }
+pass_build() { scripts/build.sh "${quick[@]}" --tests "${targets[@]}"; }
 
 # Fails if no test matches, or if the program ends before its last test.
 run_tests() {
@@ -183,6 +184,14 @@ stop_children() {
 }
 trap 'stop_children $$' EXIT
 
+quick=()
+if [[ ${1:-} == --quick ]]; then
+  quick=(--quick) SHARDKV_BIN=$PWD/.build/debug
+  shift
+  for name in "${@:-}"; do
+    if [[ $name != *Tests ]]; then echo "test.sh: --quick takes only targets, such as RaftTests" >&2 && exit 64; fi
+  done
+fi
 passes=("$@") summary='' failed=() targets=() needs_all='' early=''
 case $* in
   -h | --help | help) usage && exit ;;

@@ -39,7 +39,9 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: .build/released
-          key: released-${{ hashFiles('Tests/System/upgrade/released/**', 'scripts/build-released.sh') }}
+          # Each run adds the releases whose turn it is.
+          key: released-${{ hashFiles('scripts/build-released.sh') }}-${{ github.sha }}
+          restore-keys: released-${{ hashFiles('scripts/build-released.sh') }}-
       # Not in debian-packages.txt, where it would conflict with a Node.js of another origin.
       - run: apt-get update -qq && apt-get install -qq --no-install-recommends nodejs
       - run: .ci/run

@@ -19,7 +19,7 @@ from by_hand import Cluster
 from gateway import Gateway, Namespace, Refused, etcd_programs, revision, span, text
 from load import Load
 from processes import LUA, PATIENCE, ROOT, SERVER, Command, until, wait_for
-from released import releases
+from released import in_turn, releases
 
 FAULTS = (Refused, OSError, http.client.HTTPException)
 
@@ -336,7 +336,7 @@ def test_tokens_grow_after_a_recovery_that_has_lost_writes(start_store):
   assert (client.get("kept"), client.get("lost")) == ("yes", None)
 
 
-@pytest.mark.parametrize("release", releases(below=6))
+@pytest.mark.parametrize("release", in_turn(releases(below=6))[:1])
 def test_a_group_that_is_not_upgraded_says_so(start_store, old_programs):
   store = start_store(groups=1, controllers=1, replicas=1, programs=old_programs)
   for node in ("c1", "g1n1"):

@@ -26,8 +26,10 @@ def turn() -> int:
 
 
 def in_turn(choices: list[str]) -> list[str]:
-  """The newest release and one older one, which changes with each commit."""
-  return [choices[turn() % (len(choices) - 1)], choices[-1]]
+  """The last of these releases, after the older one whose turn it is, if that is among them. The
+  turn changes with each commit, and is the same for all tests, so that few releases are built."""
+  older = releases()[turn() % (len(LEVELS) - 1)]
+  return [release for release in choices if release in (older, choices[-1])]
 
 
 def unpack(release: str, name: str, folder: pathlib.Path) -> pathlib.Path:
@@ -36,6 +38,18 @@ def unpack(release: str, name: str, folder: pathlib.Path) -> pathlib.Path:
   archive = f"{ROOT}/Tests/System/upgrade/released/{release}/{name}.tar.xz"
   run("tar", "-xJf", archive, "-C", str(folder))
   return folder
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+  parser.addoption("--list-releases", metavar="FILE", type=pathlib.Path,
+                   help="write the releases whose programs the tests need to FILE")
+
+
+def pytest_collection_finish(session: pytest.Session) -> None:
+  if file := session.config.option.list_releases:
+    needed = {item.callspec.params["release"] for item in session.items
+              if isinstance(item, pytest.Function) and "old_programs" in item.fixturenames}
+    file.write_text("".join(f"{release}\n" for release in sorted(needed)))
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
