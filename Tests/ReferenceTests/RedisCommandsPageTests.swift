@@ -9,8 +9,8 @@ struct RedisCommandsPageTests {
       The Redis commands that nodes support, and [those of Redis 7.4 that they do
       not](#not-supported). Their arguments and replies are those of Redis 7.4, except for [these
       differences](redis.md#differences-from-redis). *Right* is what a
-      [user](../guides/security.md#rights) needs. *Level* is the [feature
-      level](../guides/upgrading.md#versions-and-feature-levels) that an upgraded cluster must have
+      [user](rules.md#rights) needs. *Level* is the [feature
+      level](compatibility.md#versions-and-feature-levels) that an upgraded cluster must have
       confirmed.
       """)
     let commands = CommandTable.standard.all.filter { $0.subcommands.isEmpty }

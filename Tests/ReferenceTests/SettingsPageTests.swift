@@ -30,21 +30,21 @@ struct SettingsPageTests {
     page.paragraph(
       """
       Nodes and proxies read their settings, passwords and certificates again on SIGHUP, and when a
-      changed file has stayed the same for a second. A reload closes the connections that it forbids:
-      those from other addresses, those without TLS or a trusted certificate, and those of Redis
-      clients when logins are switched on or off. New rules end
+      changed file has stayed the same for a second. A reload closes the connections that it
+      forbids: those from other addresses, those without TLS or a trusted certificate, and those of
+      Redis clients when logins are switched on or off. New rules end
       [what they forbid](rules.md#a-new-right-or-new-rules).
 
-      A file may be incomplete because its writer has stalled or died. In these cases nothing changes,
-      and the log and `status` say why. A start has no earlier settings to compare with, so let
-      scripts write a new file and rename it.
+      A file may be incomplete because its writer has stalled or died. In these cases nothing
+      changes, and the log and `status` say why. A start has no earlier settings to compare with, so
+      let scripts write a new file and rename it.
       """)
     page.table(
       ["File", "If you mean it"],
       [
         [
           "Settings that are empty, or in TOML that leave out a protection which is in force",
-          "Make `# end of settings` the last line, or write a value such as `require-login = false`",
+          "Make `# end of settings` the last line, or switch it off explicitly",
         ],
         [
           "A password without a newline that is shorter than the old one, and either its beginning "

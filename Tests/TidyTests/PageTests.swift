@@ -61,7 +61,7 @@ struct PageTests {
   /// Readers search the source for these names: steps of a path, and tests of a guarantee.
   @Test(arguments: [
     ("docs/internals/architecture.md", 40),
-    ("docs/reference/guarantees.md", 20), ("docs/guides/upgrading.md", 1),
+    ("docs/reference/guarantees.md", 20), ("docs/reference/compatibility.md", 1),
   ])
   func namedDeclarationsExist(page: String, least: Int) throws {
     let (types, members) = Self.declared

@@ -122,7 +122,7 @@ enum Repository {
         .filter { $0.hasSuffix(".md") || $0 == "Package.swift" }.map { try file($0) }
       return try top + files(under: "docs", endings: ["md"])
         + ["scripts", "bench", "Tests/System"].flatMap {
-          try files(under: $0, endings: ["sh", "py"])
+          try files(under: $0, endings: ["sh", "py", "md"])
         }
         + files(under: "Sources", endings: ["h", "modulemap"])
     }

@@ -38,7 +38,7 @@ package enum ServerSettings {
   private static let node = [
     Setting(
       "data", in: "node", .path, value: "DIR", example: "/var/lib/shardkv/n1",
-      help: "Data folder, created by 'init'.")
+      help: "Data folder: for 'start' that of the machine, for 'run' one that 'init' has created.")
   ]
 
   private static let listen = [
@@ -57,7 +57,9 @@ package enum ServerSettings {
     Setting(
       "controllers", in: "cluster", .addresses,
       example: "10.0.0.1:7101,10.0.0.2:7101,10.0.0.3:7101",
-      help: "Addresses of the controllers. All groups except the controllers need them.")
+      help:
+        "Addresses of the controllers, which 'run' needs for all other groups. 'start' finds them "
+        + "by itself.")
   ]
 
   /// The controllers' addresses in a node's settings file; empty if there are none or the value is
@@ -129,7 +131,8 @@ package enum ServerSettings {
         + "control group and the memory of the machine: the lower of those, less a margin. "
         + "If the data leaves less than an eighth of it (at least 32 MiB, or a "
         + "quarter if that is less), the node refuses writes that make the data grow; reads and "
-        + "deletes continue. 0: no limit at all."),
+        + "deletes continue. 0: no limit at all. For 'start' it is the memory of the whole machine."
+    ),
     Setting(
       "value-max", in: "limits", .bytes(1 << 10...Limits.valueBytesMax), example: "1MiB",
       help: "The longest value, element or message that this node accepts from its clients. If not "
@@ -197,7 +200,7 @@ package enum ServerSettings {
       "redis-routing", in: "redis", .choice(["redirect", "proxy"]), default: "redirect",
       help: "What happens when a Redis client asks for keys of another group. redirect: the node "
         + "tells the client where they are, as Redis Cluster does. proxy: the node asks that group "
-        + "itself, so that clients need not know about clusters."),
+        + "itself, so that clients need not know about clusters. The default of 'start' is proxy."),
     Setting(
       "redis-pipeline-order", in: "redis", .choice(["all", "key"]), default: "all",
       help: "Which commands of a pipeline keep their order with routing proxy and several groups. "
@@ -250,7 +253,8 @@ package enum ServerSettings {
     Setting(
       "http-listen", in: "http", key: "address", .listenAddress, example: "0.0.0.0:7211",
       help:
-        "Address for HTTP: browsers, curl and Prometheus. If not set, the node serves no HTTP."),
+        "Address for HTTP: browsers, curl and Prometheus. If not set, 'start' uses port 7200, and "
+        + "'run' serves no HTTP."),
     Setting(
       "http-hosts", in: "http", key: "hosts", .text, value: "NAME,…", example: "db1.example.org",
       help: "More host names for this node in browsers, besides its own addresses."),

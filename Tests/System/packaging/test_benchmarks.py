@@ -1,6 +1,7 @@
 """`bench/run`: each benchmark explains itself, and all end alike if a program is missing."""
 
 import os
+import pathlib
 import re
 import shutil
 
@@ -42,3 +43,13 @@ def test_without_a_tool(words, tool, folder):
   "versions --size 1 x", "transactions --seconds nan", "size 0"])
 def test_wrong_arguments(words):
   Command(RUN).expect(os.EX_USAGE, "", *words.split())
+
+
+def test_the_guide_has_the_sizes_that_are_measured():
+  def rows(text):
+    found = re.findall(r"(?m)^\| ([^|]+) \| ([\d,]+) \| [\d.]+ GiB", text)
+    return {name: int(size.replace(",", "")) for name, size in found}
+
+  measured = rows(Command(RUN).expect(0, "", "sizing", "--items", 20_000))
+  guide = rows(pathlib.Path(ROOT, "docs/guides/deploying.md").read_text())
+  assert len(guide) == 4 and measured == pytest.approx(guide, rel=0.15)
