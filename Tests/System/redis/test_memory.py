@@ -35,7 +35,8 @@ def test_a_load_stays_below_the_limit(cache, load):
     cache.fill()
   getattr(cache, load)()
   cache.check()
-  assert cache.client().info()["memory_data"] > cache.limit / 5
+  # memory_data is from the latest measurement, which may be from before the last write.
+  assert cache.client().info()["used_memory_dataset"] > cache.limit / 5
 
 
 @pytest.mark.needs(LUA)
