@@ -17,7 +17,12 @@ enum Optimization: String {
   /// they test.
   case none = "-Onone"
 
-  var settings: [SwiftSetting] { [.unsafeFlags([rawValue], .when(configuration: .release))] }
+  /// `scripts/build.sh --quick` sets the variable. A debug build would compile file by file, which
+  /// takes longer than whole modules.
+  var settings: [SwiftSetting] {
+    let level = Context.environment["SHARDKV_UNOPTIMIZED"] == nil ? self : .none
+    return [.unsafeFlags([level.rawValue], .when(configuration: .release))]
+  }
 }
 
 /// - Parameter embedded: the folders whose files become constants of the target; `nil`: the plugin

@@ -22,14 +22,13 @@ others.
 HELP
 }
 
-options=(-debug-info-format none -Xswiftc -enable-testing -Xswiftc -warnings-as-errors)
-configuration=(-c release) targets=()
+options=(-c release -debug-info-format none -Xswiftc -enable-testing -Xswiftc -warnings-as-errors)
+targets=()
 
 for argument in "$@"; do
   case $argument in
     -h | --help) usage && exit ;;
-    # The search for tests of XCTest, of which there are none, would need the index.
-    --quick) configuration=(-c debug --disable-index-store --disable-xctest) ;;
+    --quick) options+=(--scratch-path .build/quick) && export SHARDKV_UNOPTIMIZED=1 ;;
     --tests) options+=(--build-tests) PROGRAMS=() ;;
     -*) usage >&2 && exit 64 ;;
     *) targets+=("$argument") ;;
@@ -41,5 +40,6 @@ for target in "${targets[@]}"; do
     exit 64
   fi
 done
+if [[ -n ${SHARDKV_UNOPTIMIZED:-} ]]; then mkdir -p .build && ln -sfn quick/release .build/debug; fi
 # One run for several targets keeps all processors busy.
-SHARDKV_TARGETS=${targets[*]:-${PROGRAMS[*]}} exec swift build "${configuration[@]}" "${options[@]}"
+SHARDKV_TARGETS=${targets[*]:-${PROGRAMS[*]}} exec swift build "${options[@]}"

@@ -8,19 +8,30 @@ struct SettingsPageTests {
     var page = GeneratedPage(
       "Settings", source: "the programs' tables of settings",
       """
-      The settings of [nodes](#shardkv-server) and of the proxy for [HTTP](#shardkv-proxy-http),
+      The settings of [nodes](#shardkv-server) and of [the proxy](#shardkv-proxy), with
+      those of its modes for [HTTP](#shardkv-proxy-http),
       [Redis](#shardkv-proxy-redis) and [MongoDB](#shardkv-proxy-mongodb). A flag overrides a
       variable, and a variable overrides the TOML file. *Reloads* means that a change of the file
       takes effect without a restart. `shardkv-server settings` and `shardkv-proxy settings MODE`
       print a file to begin with.
       """)
     describeReloads(in: &page)
-    for (title, table) in [
-      ("shardkv-server", ServerSettings.table), ("shardkv-proxy http", HTTPTable.table),
-      ("shardkv-proxy redis", RedisTable.table), ("shardkv-proxy mongodb", MongoTable.table),
-    ] {
-      page.heading(2, title)
-      describe(table, in: &page)
+    page.heading(2, "shardkv-server")
+    describe(ServerSettings.table, in: &page) { _ in true }
+    let modes = [
+      ("http", HTTPTable.table), ("redis", RedisTable.table), ("mongodb", MongoTable.table),
+    ]
+    let shared = modes.map { Set($1.settings.map(text)) }.reduce(
+      Set(HTTPTable.table.settings.map(text))
+    ) {
+      $0.intersection($1)
+    }
+    page.heading(2, "shardkv-proxy")
+    page.paragraph("All modes of the proxy have these settings.")
+    describe(HTTPTable.table, in: &page) { shared.contains(text($0)) }
+    for (mode, table) in modes {
+      page.heading(2, "shardkv-proxy \(mode)")
+      describe(table, in: &page) { !shared.contains(text($0)) }
     }
     try page.expect(at: "docs/reference/settings.md")
   }
@@ -58,23 +69,31 @@ struct SettingsPageTests {
       ])
   }
 
-  private func describe(_ table: SettingsTable, in page: inout GeneratedPage) {
+  /// All that the page says about a setting.
+  private func text(_ setting: Setting) -> [String] {
+    [setting.name] + row(setting, isInTable: false)
+      + (setting.tables?.settings ?? []).flatMap { row($0, isInTable: true) }
+  }
+
+  private func describe(
+    _ table: SettingsTable, in page: inout GeneratedPage, where isListed: (Setting) -> Bool
+  ) {
     let head = ["Setting", "Default", "Meaning"]
     var listed = 0
     for section in table.sections {
-      let plain = table.settings(in: section).filter { $0.tables == nil }
+      let plain = table.settings(in: section).filter { $0.tables == nil && isListed($0) }
       if plain.isEmpty { continue }
       page.paragraph("`[\(section.name)]`: \(section.summary)")
       page.table(head, plain.map { row($0, isInTable: false) })
       listed += plain.count
     }
-    for setting in table.settings {
+    for setting in table.settings where isListed(setting) {
       guard let tables = setting.tables else { continue }
       page.paragraph("`[[\(setting.key)]]`: \(meaning(setting, isInTable: false))")
       page.table(head, tables.settings.map { row($0, isInTable: true) })
       listed += 1
     }
-    #expect(listed == table.settings.count)
+    #expect(listed == table.settings.count(where: isListed))
   }
 
   private func row(_ setting: Setting, isInTable: Bool) -> [String] {
