@@ -11,8 +11,8 @@ enum MachineProtections {
 
   static func save(_ given: EffectiveSettings, in path: String) throws(Failure) {
     let names = given.protectionsInUse
-    guard read(in: path) != names else { return }
-    let (draft, bytes) = ("\(path)/\(name).tmp", Array(lines(names).utf8))
+    let (draft, bytes) = (draft(in: path), Array(lines(names).utf8))
+    guard read(in: path) != names || access(draft, F_OK) == 0 else { return }
     let file = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
     defer { if file >= 0 { close(file) } }
     guard file >= 0, write(file, bytes, bytes.count) == bytes.count, fsync(file) == 0,
@@ -26,27 +26,30 @@ enum MachineProtections {
   /// explicitly is the operator's decision.
   static func require(in path: String, _ given: EffectiveSettings) throws(Failure) {
     let (file, advice) = ("\(path)/\(name)", "Run the machine with 'shardkv-server start'")
-    if let names = read(in: path) {
-      let missing = given.leavesOut(names).joined(separator: ", ")
-      guard !missing.isEmpty else { return }
+    let names = read(in: path)
+    guard names != nil || errno == ENOENT else {
+      throw Failure(.configuration, "cannot read \(file): \(String(cString: strerror(errno)))")
+    }
+    if case let missing = given.leavesOut(names ?? []).joined(separator: ", "), !missing.isEmpty {
       throw Failure(
         .configuration,
         "\(path) is a replica of a machine, and would be open to others without \(missing). "
           + "\(advice), give these settings, or remove their names from \(file)")
     }
-    guard errno == ENOENT else {
-      throw Failure(.configuration, "cannot read \(file): \(String(cString: strerror(errno)))")
-    }
-    // Version 0.4 writes no such file, and a full disk may have refused it.
-    guard hasNameFromStart(path) else { return }
+    // Version 0.4 writes no such file, and a full disk leaves only the draft of a newer one.
+    let isOutdated = access(draft(in: path), F_OK) == 0
+    guard isOutdated || names == nil && hasNameFromStart(path) else { return }
+    let waiver = isOutdated ? "delete \(draft(in: path))" : "create \(file) as an empty file"
     let likely = (given.isGiven("tls-client-ca") ? [] : ["require-login"]) + ["redis-password-file"]
     let missing = given.leavesOut(likely).joined(separator: ", ")
     guard !missing.isEmpty else { return }
     throw Failure(
       .configuration,
       "\(path) is a replica of a machine, and may be open to others without \(missing). "
-        + "\(advice), give these settings, or create \(file) as an empty file to do without them")
+        + "\(advice), give these settings, or \(waiver) to do without them")
   }
+
+  private static func draft(in path: String) -> String { "\(path)/\(name).tmp" }
 
   private static func read(in path: String) -> [String]? {
     Files.text("\(path)/\(name)", max: 4_096)?.split(separator: "\n").map(String.init)

@@ -5,14 +5,13 @@ import KVDaemon
 import KVEventLoop
 import KVMachines
 import KVReplicaRecovery
-import KVSettings
 import KVShardMap
 import KVStorage
 import KVWire
 
 /// `recover` for the folder of a stopped machine. After its start, the controllers do the rest.
-func recoverMachine(at path: String, _ command: ParsedCommand, _ given: EffectiveSettings) throws {
-  var recovery = try MachineRecovery(at: path, given)
+func recoverMachine(at path: String, _ command: ParsedCommand, _ inquiry: ReplicaInquiry) throws {
+  var recovery = try MachineRecovery(at: path, inquiry)
   guard recovery.isNeeded else {
     throw unchanged(
       path, (["no group can be recovered here."] + recovery.notes).joined(separator: "\n"))
@@ -40,7 +39,7 @@ private struct MachineRecovery {
   /// Why the other replicas stay as they are, in sentences.
   private(set) var notes: [String] = []
 
-  init(at path: String, _ given: EffectiveSettings) throws {
+  init(at path: String, _ inquiry: ReplicaInquiry) throws {
     folder = try MachineFolder(path)
     file = try MachineFolder.look(at: path, adopts: false).file
     guard let cluster = file.cluster else {
@@ -57,19 +56,22 @@ private struct MachineRecovery {
             : ". If none is left, \(kept) have older data, which can be recovered one by one: see "
               + "docs/reference/manual-clusters.md"))
     }
-    var hasController = false
-    for local in file.replicas {
-      let isUsable = try examine(local, given)
-      hasController = hasController || isUsable && local.replica.group == .none
+    let usable = try file.replicas.filter { try examine($0, inquiry) }
+    guard !usable.isEmpty else {
+      let reason = "no replica of this machine has usable data, so recover another one."
+      throw unchanged(path, ([reason] + notes).joined(separator: "\n"))
     }
-    if !hasController { try searchControllers(given) }
+    if !usable.contains(where: { $0.replica.group == .none }) { try searchControllers(inquiry) }
+    let silent =
+      survivors.flatMap(\.replica.check.silent) + (rebuildsControllers ? cluster.controllers : [])
+    try inquiry.requireDown(hostsOf: silent, among: file.machines.filter { $0 != file.address })
   }
 
   var isNeeded: Bool { !survivors.isEmpty || !unrecorded.isEmpty || rebuildsControllers }
   var host: String { file.address.hostPart }
 
   /// - Returns: whether the folder has data of its group.
-  private mutating func examine(_ local: LocalReplica, _ given: EffectiveSettings) throws -> Bool {
+  private mutating func examine(_ local: LocalReplica, _ inquiry: ReplicaInquiry) throws -> Bool {
     let path = "\(folder.path)/\(local.folder)"
     func note(_ reason: String) { notes.append("\(local.folder) stays as it is: \(reason).") }
     guard folder.has(local) else {
@@ -93,7 +95,7 @@ private struct MachineRecovery {
       note(problem)
       return replica.check.isOnlyReplica
     }
-    try replica.askOthers(given)
+    try replica.askOthers(inquiry)
     if let obstacle = replica.check.obstacle {
       note(obstacle)
     } else if !survivors.contains(where: { $0.replica.identity.group == local.replica.group }) {
@@ -103,11 +105,11 @@ private struct MachineRecovery {
   }
 
   /// The controllers may have moved to any machine since this one has last heard of them.
-  private mutating func searchControllers(_ given: EffectiveSettings) throws {
+  private mutating func searchControllers(_ inquiry: ReplicaInquiry) throws {
     let ports = file.machines.compactMap { address in
       Endpoint(address).map { "\(address.hostPart):\(MachinePorts(base: Int($0.port)).controller)" }
     }
-    let found = try statuses(at: cluster.controllers + ports, given, for: folder.path).filter {
+    let found = try inquiry.statuses(at: cluster.controllers + ports).filter {
       $0.value.group == .none && $0.value.cluster == cluster.id && $0.value.lastIndex > .zero
     }
     rebuildsControllers = found.isEmpty
@@ -180,7 +182,8 @@ private struct MachineRecovery {
 
   private mutating func note(_ count: Recoveries.Count) {
     // Controllers that both sides share choose between two recoveries of a group by themselves.
-    if count.group == .none { file.cluster?.recoveries.lineage.append(Loop.now().wall) }
+    let recovery = ControllerRecovery(time: Loop.now().wall, machine: file.id)
+    if count.group == .none { file.cluster?.recoveries.lineage.append(recovery) }
     file.cluster?.recoveries.add(count)
     let machines = file.machines
     file.cluster?.recoveries.add(formerMachines: machines)

@@ -118,6 +118,9 @@ private let recoverFlags =
     Flag("data", value: "DIR", help: "Data folder of a stopped machine or replica."),
     Flag("dry-run", variable: "", help: "Only show what would be given up and lost."),
     // A variable must not confirm the loss of replicas.
+    Flag(
+      "force", variable: "",
+      help: "Give up silent replicas even if their ports are open or their machines run."),
     Flag("yes", variable: "", help: "Do not ask for confirmation."),
     ServerSettings.fileFlag,
   ]

@@ -1,8 +1,6 @@
 import Glibc
 import KVArguments
 import KVBasics
-import KVClerk
-import KVClient
 import KVDaemon
 import KVEventLoop
 import KVJournal
@@ -20,11 +18,11 @@ func recover(_ command: ParsedCommand) throws {
   let command = InstalledMachine.complete(command)
   let path = try command.required("data")
   var source = SettingsSource(command, ServerSettings.table)
-  let given = try source.read()
-  if MachineFolder.isMachine(path) { return try recoverMachine(at: path, command, given) }
+  let inquiry = ReplicaInquiry(command, try source.read(), for: path)
+  if MachineFolder.isMachine(path) { return try recoverMachine(at: path, command, inquiry) }
   var replica = try ReplicaRecovery(at: path)
   if let problem = replica.check.problem { throw unchanged(path, problem) }
-  try replica.askOthers(given)
+  try replica.askOthers(inquiry)
   if let obstacle = replica.check.obstacle { throw unchanged(path, obstacle) }
   let group = replica.identity.group
   EventLog.put("\(path) is \(describe(replica.identity)).\n", on: STDOUT_FILENO)
@@ -81,8 +79,8 @@ struct ReplicaRecovery {
     return Result(identity: identity, recoveries: survivor.term.recoveries)
   }
 
-  mutating func askOthers(_ given: EffectiveSettings) throws {
-    let statuses = try statuses(at: check.replicas.map(\.peer), given, for: folder.path)
+  mutating func askOthers(_ inquiry: ReplicaInquiry) throws {
+    let statuses = try inquiry.statuses(at: check.replicas.map(\.peer))
     for replica in check.replicas { check.hear(statuses[replica.peer], from: replica) }
   }
 
@@ -101,32 +99,4 @@ struct ReplicaRecovery {
     try inputOutput { () throws(StorageError) in try folder.perform(begun.repairs + begun.syncs) }
     return Result(identity: begun.identity, recoveries: survivor.term.recoveries)
   }
-}
-
-/// Asks all addresses at once. Throws if a node runs but does not answer, because it may belong to
-/// a healthy majority.
-func statuses(at addresses: [String], _ given: EffectiveSettings, for path: String) throws
-  -> [String: NodeStatus]
-{
-  let addresses = Set(addresses).filter { !$0.isEmpty }.sorted()
-  if addresses.isEmpty { return [:] }
-  let loop = try ClerkLoop(asNodeWith: given, NodeSettings(given), to: addresses)
-  var statuses: [String: NodeStatus] = [:]
-  let deadline = Loop.now().monotonic + 2_000 * nanosecondsPerMillisecond
-  for address in addresses {
-    loop.submit(.status(address: address), deadline: deadline) { _, outcome in
-      if case .reply(.status(let status)) = outcome { statuses[address] = status }
-    }
-  }
-  while loop.pendingCount > 0 {
-    loop.work()
-    if loop.pendingCount > 0 { loop.wait() }
-  }
-  if statuses.count < addresses.count, let reason = loop.turnedAway {
-    throw unchanged(
-      path,
-      "another replica of the group runs, but does not report its state (\(reason)): give this "
-        + "command the node's settings with -c, or its password and certificates")
-  }
-  return statuses
 }

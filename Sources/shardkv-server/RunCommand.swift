@@ -47,7 +47,7 @@ func serve(_ command: ParsedCommand) throws {
     try given["data"] ?? command.required("data"), settings.journal,
     advertising: given["advertise"])
   let identity = recovery.identity
-  let supervised = SupervisedReplica(command, given, recovery)
+  var supervised = SupervisedReplica(command, given, recovery)
   if supervised == nil {
     try MachineProtections.require(in: folder.path, given)
   } else {

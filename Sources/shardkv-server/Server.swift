@@ -330,6 +330,7 @@ struct Server: ~Copyable {
         log.write(.info, "the cluster's replica-memory is \(sized(limit))", audit: .settings)
       }
     }
+    if supervised?.hasUnrecordedProtections == true { supervised?.noteProtections(of: given, log) }
     if node.hasLeft { supervised?.closePorts(loop) }
     if node.canServeClients { supervised?.openPorts(loop, log) }
     supervised?.notePassingSecond(knowsLeader: node.knowsLeader)

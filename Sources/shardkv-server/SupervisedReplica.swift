@@ -47,6 +47,8 @@ struct SupervisedReplica {
   private var bytes: [UInt8] = []
   private var waited = (withoutLeader: 0, withLeader: 0)
   private var isSettled = false
+  /// Whether the protections must be recorded again, because that has failed.
+  private(set) var hasUnrecordedProtections = false
 
   /// `nil`: no supervisor runs the replica.
   init?(_ command: ParsedCommand, _ given: EffectiveSettings, _ recovery: borrowing Recovery) {
@@ -70,11 +72,13 @@ struct SupervisedReplica {
   var awaitsReadiness: Bool { sockets.count + failures.count < ports.count }
 
   /// Call this whenever the settings have been read. A full disk must not stop the replica.
-  func noteProtections(of given: EffectiveSettings, _ log: EventLog) {
+  mutating func noteProtections(of given: EffectiveSettings, _ log: EventLog) {
     do {
       if let folder = given["data"] { try MachineProtections.save(given, in: folder) }
+      hasUnrecordedProtections = false
     } catch {
-      log.write(.error, error.message)
+      if !hasUnrecordedProtections { log.write(.error, "\(error.message); it is tried again") }
+      hasUnrecordedProtections = true
     }
   }
 

@@ -64,6 +64,8 @@ package enum MachineBug: UInt8, CaseIterable, Sendable {
   case rivalNeverYields
   /// Members do not greet the machines that a recovery has given up.
   case formerMachinesForgotten
+  /// Controllers give way to every recovery, even to one from a copy of a machine that runs.
+  case everyRecoveryWins
 
   /// For example, `no-second-move`.
   package var name: String {

@@ -42,6 +42,10 @@ package struct MachineFile: Hashable, Sendable {
       let old = replicas[place].replica.address
       replicas[place].replica.address = ReplicaAddress(
         id: old.id, peer: moved(old.peer), redis: moved(old.redis))
+      // If this folder is a copy, the old address leads to the controller of the original.
+      if !isWholeCluster, let index = cluster?.controllers.firstIndex(of: old.peer) {
+        cluster?.controllers[index] = moved(old.peer)
+      }
     }
     guard isWholeCluster, let controllers = cluster?.controllers else { return }
     machines = machines.map(moved)
@@ -65,6 +69,13 @@ package struct LocalReplica: Hashable, Sendable {
   package init(_ replica: PlacedReplica, folder: String, membership: UInt64?, isAdopted: Bool) {
     (self.replica, self.folder) = (replica, folder)
     (self.membership, self.isAdopted) = (membership, isAdopted)
+  }
+
+  /// Whether its group was recovered from it, and the controllers have not confirmed that yet.
+  package var isUnconfirmedSurvivor: Bool {
+    guard let membership, membership > 0 else { return false }
+    let recoveries = GroupRecord.recoveries(before: membership)
+    return membership == GroupRecord.number(ofMembershipAt: 0, recoveries: recoveries)
   }
 }
 

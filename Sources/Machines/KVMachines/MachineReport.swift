@@ -25,6 +25,8 @@ package struct MachineReport: Hashable, Sendable {
   package var founders: Int = 0
   package var condition = MachineCondition()
   package var recoveries = Recoveries()
+  /// The recovery about which the machine awaits the controllers' decision.
+  package var claim: RecoveryClaim?
   /// The ``RetiredReplica/origin`` of each retired folder that it still has.
   package var keptFolders: [KnownMembership] = []
   /// The voters that its options would give each group of a new cluster; 0: it could found none.
@@ -48,6 +50,8 @@ package struct Assignment: Hashable, Sendable {
   /// Those of its retired replicas whose data the cluster has now.
   package var dispensable: [ReplicaID] = []
   package var recoveries = Recoveries()
+  /// The recovery of the report's claim, if these controllers give way to it.
+  package var conceded: ControllerRecovery?
   /// The controllers that answer; `nil`: they have version 0.4.
   package var sender: KnownMembership?
   /// Whether the cluster has no shard group yet, so that the next answer should be fetched soon.
@@ -95,7 +99,7 @@ extension MachineReport: JSONCoded {
       "machine": machine.json, "run": run.json, "failures": failures.json,
       "settings": settings.json, "founders": founders.json, "condition": condition.json,
       "recoveries": recoveries.json, "keptFolders": keptFolders.json,
-      "wantedReplicas": wantedReplicas.json,
+      "wantedReplicas": wantedReplicas.json, "claim": claim.json,
     ])
   }
 
@@ -107,6 +111,7 @@ extension MachineReport: JSONCoded {
     recoveries = try json.read("recoveries", otherwise: Recoveries())
     keptFolders = try json.read("keptFolders", otherwise: [])
     wantedReplicas = try json.read("wantedReplicas", otherwise: 0)
+    claim = try json.read("claim")
     guard Endpoint(machine.address) != nil, machine.ports.base <= MachinePorts.baseMax else {
       throw DocumentError("'\(machine.address)' cannot be the address of a machine")
     }
@@ -119,7 +124,7 @@ extension Assignment: JSONCoded {
       "settings": settings.json, "controllers": controllers.json, "machines": machines.json,
       "newReplicas": newReplicas.json, "memberships": memberships.json, "retired": retired.json,
       "founding": isFounding.json, "dispensable": dispensable.json, "recoveries": recoveries.json,
-      "sender": sender.json,
+      "sender": sender.json, "conceded": conceded.json,
     ])
   }
 
@@ -129,6 +134,7 @@ extension Assignment: JSONCoded {
     (newReplicas, memberships) = try (json.read("newReplicas"), json.read("memberships"))
     (retired, isFounding) = try (json.read("retired"), json.read("founding"))
     (dispensable, sender) = try (json.read("dispensable", otherwise: []), json.read("sender"))
+    conceded = try json.read("conceded")
     recoveries = try json.read("recoveries", otherwise: Recoveries())
   }
 }

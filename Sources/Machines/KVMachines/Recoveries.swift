@@ -29,9 +29,9 @@ package struct Recoveries: Hashable, Sendable {
   /// In ascending order of the groups. One that was never recovered is not listed.
   private var counts: [Count] = []
 
-  /// The times of the recoveries that included the controllers, oldest first, in milliseconds since
-  /// 1970. They tell apart recoveries that did not know of each other.
-  package var lineage: [UInt64] = []
+  /// The recoveries that included the controllers, oldest first. They tell apart recoveries that
+  /// did not know of each other.
+  package var lineage: [ControllerRecovery] = []
 
   /// The addresses of the machines that the cluster had before its recoveries, the newest last.
   /// Members keep greeting them, because one that boots may know no member.

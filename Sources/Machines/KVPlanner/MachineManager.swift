@@ -35,9 +35,10 @@ package struct MachineManager: Sendable {
     followUp = RecoveryFollowUp(since: now)
   }
 
-  /// Controllers that were given up ignore the machines that know it.
+  /// Controllers ignore the machines of a rival, and those that know that they were given up.
   package mutating func hear(_ report: MachineReport, _ facts: ControllerFacts) {
-    if observations.areOvertaken(by: report) { return }
+    let isRival = facts.table?.recoveries.isRival(of: report.recoveries) ?? false
+    if isRival || observations.areOvertaken(by: report) { return }
     observations.hear(
       report, isKnown: facts.table?.machine(report.machine.id) != nil, delays(facts), bugs: bugs,
       now: facts.now.monotonic)

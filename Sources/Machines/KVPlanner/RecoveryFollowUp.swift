@@ -37,6 +37,10 @@ struct RecoveryFollowUp: Sendable {
     for id in situation.observations.machines.keys.sorted() {
       guard let report = situation.observations.report(of: id, situation.now) else { continue }
       situation.table.recoveries.add(report.recoveries)
+      guard let claim = report.claim, situation.accepts(claim) == false else { continue }
+      situation.table.recoveries.lineage.append(.veto)
+      situation.table.news.append(
+        "rejects a recovery from a copy or an outdated folder of machine \(claim.recovery.machine)")
     }
     for (identity, group) in situation.observations.groups.sorted(by: { $0.key < $1.key }) {
       let count = GroupRecord.recoveries(before: group.health.membership)
@@ -91,6 +95,22 @@ struct RecoveryFollowUp: Sendable {
 }
 
 extension Situation {
+  /// Whether these controllers give way to a recovery; `nil`: they cannot tell yet, or have decided
+  /// before.
+  ///
+  /// If its machine still reports here, it was made from a copy. If that machine has been replaced,
+  /// it was made from old data, and stays only if it has got further machines.
+  func accepts(_ claim: RecoveryClaim) -> Bool? {
+    guard observations.isComplete(now), table.recoveries.lineage.count <= claim.position else {
+      return nil
+    }
+    if bugs.contains(.everyRecoveryWins) { return true }
+    if observations.presence(of: claim.recovery.machine).isHeard(now) { return false }
+    let members = Set(table.groups.flatMap(\.replicas))
+    let replicas = table.machine(claim.recovery.machine)?.replicas ?? []
+    return !claim.isAlone || replicas.contains { members.contains($0.id) || !table.isManaged }
+  }
+
   /// Whether `recover` has created these controllers.
   var hasRebuiltControllers: Bool {
     table.recoveries.controllers.map {

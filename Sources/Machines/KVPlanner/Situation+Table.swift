@@ -168,6 +168,7 @@ extension Situation {
       KnownMembership(identity: $0.identity, number: $0.health.membership, replicas: [])
     }
     assignment.recoveries = table.recoveries
+    assignment.conceded = report.claim.flatMap { accepts($0) == true ? $0.recovery : nil }
     assignment.dispensable = report.keptFolders.filter(hasData).flatMap(\.replicas)
     assignment.machines = table.machines.map(\.address)
     assignment.isFounding = table.isManaged && configuration.number == .zero

@@ -39,10 +39,12 @@ struct Folders: Sendable {
       // The replicas of a group that has left still run, and report their membership.
       let hasEnded = assignment.retired.contains(replica.identity)
       if let known, !hasEnded, known.replicas.contains(replica.id) {
-        guard local.membership == nil, let place = file.replicas.firstIndex(of: local) else {
-          continue
-        }
+        guard local.membership == nil || local.isUnconfirmedSurvivor,
+          let place = file.replicas.firstIndex(of: local)
+        else { continue }
         file.replicas[place].membership = known.number
+      } else if local.isUnconfirmedSurvivor, known.map({ isLater($0, local) }) == true {
+        events.append(retireRival(local, in: &file, wall: wall))
       } else if hasEnded || known.map({ isLater($0, local) }) == true {
         events.append(retire(local, in: &file, isGivenUp: false, wall: wall))
       }
@@ -65,24 +67,30 @@ struct Folders: Sendable {
     }.map { retire($0, in: &file, isGivenUp: true, wall: wall) }
   }
 
-  /// Gives up the machine's own recovery for a rival one. The folders get no origin, because the
-  /// cluster lacks what their replicas have acknowledged.
+  /// Gives up the machine's own recovery for a rival one.
   /// - Returns: lines for the log.
   func yield(to rival: KnownCluster, in file: inout MachineFile, wall: UInt64) -> [LogEvent] {
     // A rival that is still alone may lack a group of which this machine has the last replica.
-    let isAlone = rival.controllers.count == 1
-    let groups = file.cluster?.recoveries.yield(to: rival.recoveries, keepsOthers: isAlone) ?? []
+    let keepsOthers = rival.controllers.count == 1 && rival.recoveries.lineage.last != .veto
+    let groups = file.cluster?.recoveries.yield(to: rival.recoveries, keepsOthers: keepsOthers)
     file.cluster?.controllers = rival.controllers
-    return file.replicas.filter { groups.contains($0.replica.group) }.map { local in
-      let retired = RetiredReplica(id: local.replica.id, folder: local.folder, time: wall)
-      file.replicas.removeAll { $0 == local }
-      file.retired.append(retired)
-      return LogEvent(
-        .error,
-        "the cluster continues from another machine's recovery of \(local.replica.group.inWords). "
-          + "What this replica has stored since its own is only in \(retired.keptFolder)",
-        audit: .administration)
+    return file.replicas.filter { groups?.contains($0.replica.group) == true }.map {
+      retireRival($0, in: &file, wall: wall)
     }
+  }
+
+  /// The folder gets no origin, because the cluster may lack what its replica has acknowledged.
+  private func retireRival(_ local: LocalReplica, in file: inout MachineFile, wall: UInt64)
+    -> LogEvent
+  {
+    let retired = RetiredReplica(id: local.replica.id, folder: local.folder, time: wall)
+    file.replicas.removeAll { $0 == local }
+    file.retired.append(retired)
+    return LogEvent(
+      .error,
+      "the cluster continues without this machine's recovery of \(local.replica.group.inWords). "
+        + "What the replica has stored may be only in \(retired.keptFolder)",
+      audit: .administration)
   }
 
   private func retire(

@@ -12,8 +12,6 @@ package struct MachineSupervisor: Sendable {
   private static let pause = second
   /// While the first write waits for the next step.
   private static let shortPause = second / 10
-  /// After so long without an answer, the controllers may have moved.
-  private static let silenceMax = 5 * second
 
   private let options: SupervisorOptions
   /// See ``MachineReport/run``.
@@ -28,6 +26,7 @@ package struct MachineSupervisor: Sendable {
   private var folders: Folders
   private var children: Children
   private var startCheck: StartCheck
+  private var contact: ControllerContact
   private var strangers = Strangers()
   private var condition = MachineCondition()
   private var actions: [SupervisorAction] = []
@@ -37,12 +36,8 @@ package struct MachineSupervisor: Sendable {
   private var nextGreeting: UInt64 = 0
   private var nextReport: UInt64 = 0
   private var nextSave: UInt64 = 0
-  /// When the controllers have last answered; `nil`: never.
-  private var answeredAt: UInt64?
   private var isFounding = true
 
-  /// What other members have named while the known controllers were silent.
-  private var otherControllers: [String] = []
   /// Set when the supervisor is to end, with the reason unless it was told to.
   private var ending: String??
   /// After a dismissal, one turn saves which replicas were given up, and one sets them aside.
@@ -61,7 +56,7 @@ package struct MachineSupervisor: Sendable {
     run = now.wall << 16 | random.next() >> 48
     (search, folders) = (ClusterSearch(options, now: now.monotonic), Folders(bugs: options.bugs))
     (startedAt, children) = (now.monotonic, Children(bugs: options.bugs))
-    waits = WaitLog(now: now.monotonic)
+    (waits, contact) = (WaitLog(now: now.monotonic), ControllerContact(now: now.monotonic))
     startCheck = StartCheck(options, saved: saved, now: now.monotonic)
     if file.cluster != nil, file.address.isEmpty { self.file.address = options.machine.address }
   }
@@ -71,7 +66,7 @@ package struct MachineSupervisor: Sendable {
     var cluster = file.cluster ?? candidate
     let known = cluster?.controllers ?? []
     let own = file.replicas.map(\.replica).filter { $0.group == .none }.map(\.address.peer)
-    cluster?.controllers += Set(own + otherControllers).subtracting(known).sorted()
+    cluster?.controllers += Set(own + contact.suggestions).subtracting(known).sorted()
     return cluster
   }
 
@@ -126,10 +121,10 @@ package struct MachineSupervisor: Sendable {
     // A disk that refuses writes must not keep a recovery secret.
     if let known = file.cluster?.recoveries { introduction.cluster?.recoveries = known }
     if saved?.cluster != nil, let known = cluster?.controllers {
-      introduction.cluster?.controllers = known.filter { !otherControllers.contains($0) }
+      introduction.cluster?.controllers = known.filter { !contact.suggestions.contains($0) }
     }
     if options.bugs.contains(.recoveriesUntold) { introduction.cluster?.recoveries = Recoveries() }
-    introduction.hasControllers = answeredAt.map { now.monotonic < $0 + Self.silenceMax } ?? false
+    introduction.hasControllers = contact.isAnswered(now: now.monotonic)
     introduction.mayFound =
       cluster == nil && !machine.address.isEmpty && search.mayFound(now.monotonic) && ending == nil
     return introduction
@@ -193,23 +188,25 @@ package struct MachineSupervisor: Sendable {
       refuse(copyOf: address)
     }
     guard let own = file.cluster ?? candidate, let theirs = other.cluster else { return }
-    switch strangers.judge(theirs, at: address, own: own, now: now.monotonic) {
+    let isLed = contact.isAnswered(now: now.monotonic)
+    switch strangers.judge(theirs, at: address, own: own, hasControllers: isLed, now: now.monotonic)
+    {
     case .ignore(let event): log(event)
     case .yield:
       if options.bugs.contains(.rivalNeverYields) { return }
-      (otherControllers, answeredAt, candidate) = ([], nil, nil)
+      contact.reset()
+      candidate = nil
       actions += folders.yield(to: theirs, in: &file, wall: now.wall).map { .log($0) }
       learn(theirs.recoveries)
     case .follow:
       if theirs.recoveries.hasLaterControllers(than: own.recoveries) {
-        (otherControllers, answeredAt) = ([], nil)
+        contact.reset()
         file.cluster?.controllers = theirs.controllers
         candidate?.controllers = theirs.controllers
       }
       learn(theirs.recoveries)
       if isCutOff, !own.recoveries.hasLaterControllers(than: theirs.recoveries) {
-        let new = theirs.controllers.filter { !otherControllers.contains($0) }
-        otherControllers = (otherControllers + new).suffix(16)
+        contact.suggest(theirs.controllers)
       }
     }
   }
@@ -251,8 +248,9 @@ package struct MachineSupervisor: Sendable {
     } else if isCutOff {
       log(.info, "the controllers answer")
     }
-    (answeredAt, isFounding, otherControllers) = (now.monotonic, assignment.isFounding, [])
-    cluster.founding = nil
+    contact.recordAnswer(now: now.monotonic)
+    strangers.follow(assignment)
+    (isFounding, cluster.founding) = (assignment.isFounding, nil)
     if !assignment.controllers.isEmpty { cluster.controllers = assignment.controllers }
     (file.cluster, file.settings, file.machines) = (
       cluster, assignment.settings, assignment.machines
@@ -309,7 +307,7 @@ package struct MachineSupervisor: Sendable {
     }
     actions += folders.nextActions(
       file, saved: saved, alive: children.alive.map(\.id),
-      isFresh: answeredAt == now.monotonic, wall: now.wall)
+      isFresh: contact.answeredAt == now.monotonic, wall: now.wall)
     guard file != saved, now.monotonic >= nextSave else { return }
     nextSave = now.monotonic + Self.pause
     actions.append(.save(file))
@@ -318,7 +316,7 @@ package struct MachineSupervisor: Sendable {
   /// Of a replica that has failed and the one that replaces it in place, only the new one runs.
   private var wantedReplicas: [LocalReplica] {
     guard ending == nil, startCheck.mayStart, let saved,
-      answeredAt != nil || saved.cluster?.founding != nil
+      contact.answeredAt != nil || saved.cluster?.founding != nil
         || !options.bugs.contains(.waitsForControllers)
     else { return [] }
     let known = file.replicas.filter { local in
@@ -331,13 +329,12 @@ package struct MachineSupervisor: Sendable {
     }
   }
 
-  private var isCutOff: Bool {
-    now.monotonic >= (answeredAt ?? startedAt + Self.silenceMax) + Self.silenceMax
-  }
+  private var isCutOff: Bool { contact.isCutOff(now: now.monotonic) }
 
   /// The first steps of a new cluster follow each other quickly.
   private var pause: UInt64 {
-    let isNew = cluster == nil || cluster?.founding != nil || answeredAt != nil && isFounding
+    let isNew =
+      cluster == nil || cluster?.founding != nil || contact.answeredAt != nil && isFounding
     return isNew && now.monotonic < waits.loggedAt + 15 * second
       ? Self.shortPause : Self.pause
   }
@@ -367,6 +364,7 @@ package struct MachineSupervisor: Sendable {
       file.settings, file.cluster?.founding?.founders.count ?? 0
     )
     (report.condition, report.recoveries) = (condition, cluster?.recoveries ?? Recoveries())
+    report.claim = strangers.claim
     let warnings = [
       folders.warning(about: file, wall: now.wall), strangers.warning(now: now.monotonic),
     ]

@@ -3,7 +3,8 @@ import KVMachines
 import KVPorts
 
 /// The machines that greet this one, but follow other controllers: those of another cluster, or
-/// those of a rival, which is a second recovery of this cluster that did not know of the first.
+/// those of a rival. That is a recovery of this cluster which did not know of another, or which
+/// the controllers have rejected.
 struct Strangers: Sendable {
   enum Verdict {
     /// The other machine is no stranger.
@@ -18,26 +19,49 @@ struct Strangers: Sendable {
   private var logged: Set<String> = []
   /// The last rival that has not yielded, and when it was heard, in monotonic nanoseconds.
   private var rival: (address: String, heardAt: UInt64)?
+  /// The recovery that the controllers must decide about, and the last one that they have accepted.
+  private(set) var claim: RecoveryClaim?
+  private var conceded: ControllerRecovery?
 
-  /// A side with several controllers never yields, since it may have served for months. Of two with
-  /// one each, the later recovery stays, because its operator has given up all other machines.
-  mutating func judge(_ theirs: KnownCluster, at address: String, own: KnownCluster, now: UInt64)
-    -> Verdict
-  {
+  /// - Parameter hasControllers: whether this machine's controllers answer it.
+  mutating func judge(
+    _ theirs: KnownCluster, at address: String, own: KnownCluster, hasControllers: Bool, now: UInt64
+  ) -> Verdict {
     guard theirs.id == own.id else {
       return ignore(
         address, "\(address) belongs to cluster \(theirs.id), but this machine to \(own.id)")
     }
     guard own.recoveries.isRival(of: theirs.recoveries) else {
       if rival?.address == address { rival = nil }
-      return .follow
+      guard hasControllers, let new = RecoveryClaim(of: theirs, after: own.recoveries),
+        new.recovery != conceded
+      else { return .follow }
+      claim = new
+      return .ignore(nil)
     }
-    let isEarlier = own.recoveries.lineage.last ?? 0 < theirs.recoveries.lineage.last ?? 0
-    if own.controllers.count == 1, theirs.controllers.count > 1 || isEarlier {
-      return .yield
-    }
+    if Self.yields(own, to: theirs) { return .yield }
     rival = (address, now)
     return ignore(address, Self.clause(about: address))
+  }
+
+  /// Takes the controllers' decision about the ``claim``. Those of version 0.4 cannot object.
+  mutating func follow(_ assignment: Assignment) {
+    guard let open = claim else { return }
+    if assignment.conceded == open.recovery || assignment.sender == nil {
+      (claim, conceded) = (nil, open.recovery)
+    } else if assignment.recoveries.lineage.count > open.position {
+      claim = nil
+    }
+  }
+
+  /// A side with several controllers never yields, since it may have served for months, and neither
+  /// does one that has rejected a recovery. Of two with one controller each, the later recovery
+  /// stays, because its operator has given up all other machines.
+  private static func yields(_ own: KnownCluster, to theirs: KnownCluster) -> Bool {
+    guard own.controllers.count == 1, let last = own.recoveries.lineage.last, last != .veto,
+      let other = theirs.recoveries.lineage.last
+    else { return false }
+    return theirs.controllers.count > 1 || other == .veto || last.time < other.time
   }
 
   /// The clause about a rival that goes on; `nil`: there is none.

@@ -59,6 +59,13 @@ struct MachineKeeper: Sendable {
 
   mutating func hear(_ report: GroupReport, _ machine: ControllerMachine) {
     guard isActive, let health = report.health, report.group != .none else { return }
+    // Of two recoveries of one group, only the one that has registered counts.
+    if GroupRecord.recoveries(before: health.membership) > 0,
+      machine.registered(report.group)?.replicas.contains(where: { health.member($0.id) != nil })
+        != true
+    {
+      return
+    }
     lead()
     let facts = facts(machine)
     manager?.hear(health, of: report.group, report.identity, level: report.level, facts)

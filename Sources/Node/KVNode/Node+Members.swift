@@ -147,7 +147,9 @@ extension Node {
     case .add(let address):
       // A new replica may have the address of a lost one, on the same machine.
       if let other = roster.members.first(where: { $0.address.peer == address.peer })?.address.id,
-        other != address.id, !isSilent(other)
+        other != address.id, !isSilent(other),
+        // Its supervisor stops it when it starts the new one.
+        !isFenced || other == identity.replica || faults[other] != .folderLost
       {
         return reply(
           requester,

@@ -30,6 +30,9 @@ package struct SurvivorCheck {
     others.append((replica, status))
   }
 
+  /// The addresses of the replicas that have not answered.
+  package var silent: [String] { others.filter { $0.status == nil }.map(\.replica.peer) }
+
   private var own: ReplicaID { recovery.identity.replica }
   private var group: GroupID { recovery.identity.group }
   private var party: String { group == .none ? "the controllers" : "group \(group)" }
@@ -66,8 +69,10 @@ package struct SurvivorCheck {
       return "replica \(leader.replica) leads \(party) without this replica"
     }
     let present = others.filter { replica, status in
-      // A new folder has no data that could be lost.
-      status.map { $0.group == group && $0.replica == replica.id && $0.lastIndex > .zero } ?? false
+      // A new folder has no data that could be lost, and a replica without a folder cannot vote.
+      status.map {
+        $0.group == group && $0.replica == replica.id && $0.lastIndex > .zero && $0.hasFolder
+      } ?? false
     }.map(\.replica)
     guard Quorum.holds(membership, agrees: { $0 == own || present.map(\.id).contains($0) }) else {
       return nil
@@ -86,7 +91,9 @@ package struct SurvivorCheck {
     var lines = ["These replicas are given up for good, because no majority of \(party) is left:"]
     for (replica, status) in others {
       let role = membership.isVoter(replica.id) ? "" : ", without a vote"
-      let state = status.map { "it answers, and has entries up to \($0.lastIndex)" }
+      let state = status.map {
+        $0.hasFolder ? "it answers, and has entries up to \($0.lastIndex)" : "its folder is gone"
+      }
       lines.append("  \(replica.id) at \(replica.peer)\(role): \(state ?? "it does not answer")")
     }
     lines += [
@@ -105,7 +112,8 @@ package struct SurvivorCheck {
       lines.append("This folder is damaged, so it may also lack data that it had acknowledged:")
       lines += recovery.notes.map { "  " + $0 }
     }
-    if let better = others.first(where: { $0.status?.lastIndex ?? .zero > last.index }) {
+    let stored = others.filter { $0.status?.hasFolder == true }
+    if let better = stored.first(where: { $0.status?.lastIndex ?? .zero > last.index }) {
       lines.append(
         "Replica \(better.replica.id) at \(better.replica.peer) has more data: recover that one "
           + "instead."
@@ -117,4 +125,8 @@ package struct SurvivorCheck {
         + "the highest index.")
     return lines
   }
+}
+
+extension NodeStatus {
+  fileprivate var hasFolder: Bool { disk?.isFolderLost != true }
 }

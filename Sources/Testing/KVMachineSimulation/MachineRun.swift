@@ -50,6 +50,7 @@ package final class MachineRun {
     }
     try rest()
     try world.checkAtRest()
+    if seed % 7 == 5 { try RecoveryRun(world).recoverByMistake() }
     guard seed % 3 == 0 else { return try emptyFounders() }
     try RecoveryRun(world).run()
   }

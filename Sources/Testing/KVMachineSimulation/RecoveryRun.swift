@@ -46,6 +46,32 @@ struct RecoveryRun {
     try awaitReplicas()
   }
 
+  /// While the cluster works, somebody recovers a copy of a machine's folder, or the folder of a
+  /// machine that was replaced long ago. No member may follow it.
+  func recoverByMistake() throws {
+    // A machine that has just started cannot ask its controllers yet.
+    guard !world.machines.contains(where: \.flaps),
+      let file = world.machines.first(where: { $0.supervisor?.introduction.hasControllers == true }
+      )?.file
+    else { return }
+    let (stray, isCopy) = (ModelMachine(number: 99, zone: 0, capacity: 1), world.random.chance(0.5))
+    stray.file = MachineFile(id: isCopy ? file.id : world.random.nextID())
+    stray.file?.address = file.address
+    stray.file?.machines = file.machines
+    stray.file?.cluster = file.cluster
+    stray.file?.cluster?.controllers = ["\(stray.host):7101"]
+    for group in world.liveGroups {
+      note(.init(group: group.id, identity: group.identity, recoveries: 1), on: stray)
+    }
+    world.note("\(stray.host) is recovered from \(isCopy ? "a copy" : "an outdated folder")")
+    world.clones.append(stray)
+    try run(seconds: 20)
+    guard isCopy || stray.supervisor?.cluster?.recoveries.lineage == [.veto] else {
+      throw BrokenRule("a recovery from an outdated folder does not give way")
+    }
+    world.clones = []
+  }
+
   /// What `shardkv-server recover` does, and `leave --give-up-data` for groups without a folder.
   private func recover(_ machine: ModelMachine, _ old: ModelControllers) {
     machine.cutPower()
@@ -107,7 +133,9 @@ struct RecoveryRun {
   }
 
   private func note(_ count: Recoveries.Count, on machine: ModelMachine) {
-    if count.group == .none { machine.file?.cluster?.recoveries.lineage.append(UInt64(world.now)) }
+    if count.group == .none, let id = machine.file?.id {
+      machine.file?.cluster?.recoveries.lineage.append(.init(time: world.moment.wall, machine: id))
+    }
     machine.file?.cluster?.recoveries.add(count)
     let machines = machine.file?.machines ?? []
     machine.file?.cluster?.recoveries.add(formerMachines: machines)

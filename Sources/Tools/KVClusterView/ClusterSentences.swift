@@ -31,10 +31,12 @@ extension ClusterView {
       }
   }
 
-  /// Controllers that a recovery has created do not know at first how many copies are wanted.
+  /// The controllers take a moment to notice a recovery, and those that it has created do not know
+  /// at first how many copies are wanted.
   private var lacksCopies: Bool {
-    machines?.lacksCopies == true
-      || isSupervised && machines?.isManaged != true
+    let wantsOne = machines.map { $0.isManaged && $0.settings.replicas == 1 } ?? false
+    return machines?.lacksCopies == true
+      || isSupervised && !wantsOne
         && groups.contains { $0.freshest?.recovered != nil && $0.voterCount == 1 }
   }
 
@@ -168,6 +170,14 @@ extension ClusterView {
           + "replicas that answer may not have all acknowledged writes: \(unavailable(view)). "
           + (names.isEmpty ? "Restore" : "Start \(names) again, or restore")
           + " the folder of one of them as it was before the damage.", false
+      )
+    }
+    if view.isStoppedByLostFolders {
+      let next = view.survivor.map { ", and then recover the one at \($0)" } ?? ""
+      return (
+        "\(name) cannot elect a leader, because too many replicas have lost their data folder: "
+          + "\(unavailable(view)). Run 'shardkv-cli backup DIR --available'\(next).",
+        false
       )
     }
     if view.isPartitioned {

@@ -77,10 +77,21 @@ package struct GroupView: Sendable {
 
   private var quorum: Int { voterCount / 2 + 1 }
 
-  /// Voters that answer.
+  /// The replicas that answer. Without a leader, one whose folder is gone is of no use, because it
+  /// can neither vote nor be recovered.
+  private var usable: [NodeStatus] {
+    leader == nil ? answered.filter { $0.disk?.isFolderLost != true } : answered
+  }
+
+  /// The voters among them.
   private var alive: [NodeStatus] {
     let voters = freshest.map { Set($0.voters) }
-    return answered.filter { voters?.contains($0.replica) ?? true }
+    return usable.filter { voters?.contains($0.replica) ?? true }
+  }
+
+  /// Whether all replicas answer, but too many of them have lost their folders.
+  var isStoppedByLostFolders: Bool {
+    silent.isEmpty && alive.count < quorum && usable.count < answered.count
   }
 
   /// Voters that answer but may not vote now.
@@ -187,7 +198,7 @@ package struct GroupView: Sendable {
   package var survivor: String? {
     guard survives < 0, alive.count < quorum else { return nil }
     // A learner may lack the last writes, but is better than nothing.
-    let candidates = alive.isEmpty ? answered.filter { $0.lastIndex > .zero } : alive
+    let candidates = alive.isEmpty ? usable.filter { $0.lastIndex > .zero } : alive
     let best = candidates.max { ($0.lastIndex, $0.replica) < ($1.lastIndex, $1.replica) }
     return replicas.first { $0.id == best?.replica && best != nil }?.address
   }

@@ -17,7 +17,8 @@ extension ClusterView {
       "stop shardkv on \(view.survivor?.hostPart ?? "one of the remaining machines"), "
       + "run 'shardkv-server recover' with its data folder, and start it again"
     let giveUp =
-      "'shardkv-cli leave \(view.group) --give-up-data' lets the group's shards start empty"
+      "run 'shardkv-server recover' on any folder that still has a replica of the group. If none "
+      + "is left, 'shardkv-cli leave \(view.group) --give-up-data' lets its shards start empty"
     return "Start the missing machines again. If most machines have new addresses, tell each with "
       + "'shardkv-server move'. If they are lost for good, "
       + "\(view.survivor != nil || view.group == .none ? recovery : giveUp): see "

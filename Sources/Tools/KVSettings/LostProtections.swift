@@ -11,7 +11,14 @@ extension EffectiveSettings {
   private static let logins = ["users", "acl-file", "redis-password-file", "password-file"]
 
   /// The names of the settings that keep strangers out.
-  package var protectionsInUse: [String] { (Self.protections + Self.logins).filter(isInUse) }
+  package var protectionsInUse: [String] {
+    (Self.protections + Self.logins).filter(isInUse) + mutualPorts
+  }
+
+  /// The settings of the ports that admit only clients with a certificate.
+  private var mutualPorts: [String] {
+    ["tls-redis", "tls-http"].filter { has($0) && self[$0] == "mutual" }
+  }
 
   /// Those of the ``protectionsInUse`` of other settings that these leave out.
   package func leavesOut(_ names: [String]) -> [String] {
@@ -24,8 +31,7 @@ extension EffectiveSettings {
   /// The protections of these settings that `new`, which is for the same table, leaves out, in
   /// words for a message. One that `new` switches off with an explicit value is not among them.
   package func protections(missingFrom new: EffectiveSettings) -> [String] {
-    let mutual = ["tls-redis", "tls-http"].filter { has($0) && self[$0] == "mutual" }
-    var names = (Self.protections.filter(isInUse) + mutual).filter { !new.isGiven($0) }
+    var names = (Self.protections.filter(isInUse) + mutualPorts).filter { !new.isGiven($0) }
     if !Self.logins.contains(where: new.isInUse) { names += Self.logins.filter(isInUse) }
     if has("routes"), Self.isCut(new.tables("routes"), from: tables("routes")) {
       names.append("the end of the routes")

@@ -78,6 +78,9 @@ struct DocumentTests {
     (report.condition.disk, report.condition.warnings) = (.init(free: 1, total: 2), ["a warning"])
     report.keptFolders = file.retired.compactMap(\.origin)
     report.recoveries.add(.init(group: replica.group, identity: replica.identity, recoveries: 1))
+    var recovered = try #require(file.cluster)
+    recovered.recoveries.lineage = [.veto, ControllerRecovery(time: 1, machine: machine.id)]
+    report.claim = RecoveryClaim(of: recovered, after: Recoveries())
     try fuzz(MachineRequest.report(report)) {
       guard case .report(let report) = $0 else { return }
       manager.hear(report, facts(table))

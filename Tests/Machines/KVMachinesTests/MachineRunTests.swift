@@ -12,8 +12,9 @@ struct MachineRunTests {
     (.retiresByOldMembership, 1), (.majorityFounds, 1), (.idFromAddresses, 1), (.createsTwice, 3),
     (.waitsForControllers, 1), (.growsDuringUpgrade, 6), (.heardIsHealthy, 1), (.disksIgnored, 5),
     (.repairWaitsForTarget, 8), (.lossIsForgotten, 8), (.deletesAllRetired, 3),
-    (.recoveriesUntold, 3), (.startsAtOnce, 54), (.cloneRuns, 1), (.noSecondStart, 26),
+    (.recoveriesUntold, 3), (.startsAtOnce, 102), (.cloneRuns, 1), (.noSecondStart, 26),
     (.recoveryUnnoticed, 3), (.rivalNeverYields, 18), (.formerMachinesForgotten, 24),
+    (.everyRecoveryWins, 5),
   ]
 
   @Test func eachBugHasASeed() { #expect(Self.finders.map(\.0) == MachineBug.allCases) }

@@ -11,7 +11,9 @@ struct StrangerTests {
     var cluster = KnownCluster(
       id: ClusterID(rawValue: 1), layout: layout,
       controllers: (0..<controllers).map { "m\(time)-\($0):7101" })
-    cluster.recoveries.lineage = [time]
+    cluster.recoveries.lineage = [
+      ControllerRecovery(time: time, machine: MachineID(rawValue: time))
+    ]
     return cluster
   }
 
@@ -21,7 +23,7 @@ struct StrangerTests {
     var strangers = Strangers()
     let verdict = try strangers.judge(
       recovered(at: theirs, controllers: 3), at: "rival:7100",
-      own: recovered(at: own, controllers: 3), now: 0)
+      own: recovered(at: own, controllers: 3), hasControllers: true, now: 0)
     guard case .ignore(let event) = verdict else {
       Issue.record("the verdict is \(verdict)")
       return
@@ -29,5 +31,14 @@ struct StrangerTests {
     #expect(event?.level == .warning)
     #expect(strangers.warning(now: 59 * second)?.hasPrefix("rival:7100 follows another") == true)
     #expect(strangers.warning(now: 60 * second) == nil)
+  }
+
+  @Test func aSingleMachineOutlastsARejectedCopyThatHasGrown() throws {
+    var (strangers, own) = (Strangers(), try recovered(at: 1, controllers: 1))
+    own.recoveries.lineage = [.veto]
+    let verdict = try strangers.judge(
+      recovered(at: 2, controllers: 3), at: "copy:7100", own: own, hasControllers: true, now: 0)
+    if case .ignore = verdict { return }
+    Issue.record("the verdict is \(verdict)")
   }
 }

@@ -63,16 +63,34 @@ def test_a_read_only_disk_fails_the_checks_until_it_works_again():
   isolated(read_only_disk)
 
 
-def test_a_deleted_folder_is_created_again(machines):
+@pytest.mark.parametrize("name", ["group-1", "controller"])
+def test_a_deleted_folder_is_created_again(machines, name):
   found(machines)
-  old = glob.glob("m3/group-1-*")
+  old = glob.glob(f"m3/{name}-*")
   shutil.rmtree(*old)
   wait_for(lambda: "was deleted" in machines.cli.attempt("status")[1], PATIENCE, "no diagnosis")
   machines.cli.expect(1, "folder is gone", "machines", "check", "127.0.0.2")
   machines.cli.expect(0, "may be stopped", "machines", "check", "127.0.0.2", "--wait")
-  assert glob.glob("m3/group-1-*") not in ([], old)
+  assert glob.glob(f"m3/{name}-*") not in ([], old)
   machines.end(2)
   assert machines.ask(3, "SET", "key", "new")
+
+
+def test_a_group_that_has_lost_two_folders_is_recovered_from_the_third(machines):
+  found(machines)
+  # A leader that keeps its folder would go on serving reads.
+  leader = re.search(r"^1 +127.0.0.(\d):", machines.cli("status"), re.MULTILINE)[1]
+  number = int(leader) % 3 + 1
+  survivor = f"127.0.0.{number}"
+  for folder in glob.glob(f"m[!{number}]/group-1-*"):
+    shutil.rmtree(folder)
+  wait_for(lambda: f"recover the one at {survivor}" in machines.cli.attempt("status")[1], PATIENCE,
+           lambda: machines.cli.attempt("status")[1])
+  machines.end(number, signal.SIGTERM)
+  SERVER.expect(0, "its folder is gone", "recover", f"--data=m{number}", "--yes")
+  machines.start(number)
+  machines.cli.wait_for("Every group survives 1 failure", "status", "--check")
+  assert machines.ask(number % 3 + 1, "GET", "key") == b"value"
 
 
 def test_a_replica_starts_when_its_file_is_corrected_also_if_sigchld_was_ignored(machines):
@@ -161,10 +179,13 @@ def test_a_replica_serves_although_it_cannot_record_its_protections(machines):
   machines.ask(1, "SET", "key", "value")
   machines.end(1, signal.SIGTERM)
   [record] = glob.glob("m1/group-1-*/protections")
-  os.remove(record)
   os.symlink("/dev/full", f"{record}.tmp")
-  machines.start(1, join=None)
+  machines.start(1, "--allow=127.0.0.0/8", join=None)
   assert machines.ask(1, "GET", "key") == b"value" and "No space left" in machines.log(1)
+  shutil.copytree(os.path.dirname(record), "copy", symlinks=True)
+  SERVER.expect(78, "may be open to others", "run", "--data=copy", "--controllers=a:1")
+  os.remove(f"{record}.tmp")
+  wait_for(lambda: pathlib.Path(record).read_text() == "allow\n", PATIENCE, "no second attempt")
 
 
 def test_an_adopted_replica_does_not_start_open(machines):
@@ -320,7 +341,7 @@ def test_of_two_recoveries_the_first_one_gives_way(machines, without_controller)
   machines.start(2)
   assert machines.ask(2, "SET", "key", "second")
   machines.start(1)
-  machines.await_line(2, "continues from another machine's recovery of group 1")
+  machines.await_line(2, "continues without this machine's recovery of group 1")
   assert machines.ask(1, "SET", "key", "first")
   wait_for(lambda: machines.ask(2, "GET", "key") == b"first", PATIENCE, lambda: machines.log(2))
   kept = re.search(r"group 1\. .* only in (\S+)", machines.log(2))[1]
@@ -362,8 +383,88 @@ def test_a_cluster_with_new_machines_outlasts_a_rival_with_more_recoveries(machi
   SERVER("recover", "--data=m1", "--yes")
   for number in (2, 4, 5, 1):
     machines.start(number)
-  machines.await_line(1, "continues from another machine's recovery of group 1")
+  machines.await_line(1, "continues without this machine's recovery of group 1")
   assert machines.ask(4, "GET", "key") == b"live" and not glob.glob("m[245]/retired-*")
+
+
+@pytest.mark.parametrize("source", ["copy", "replaced"])
+def test_a_working_cluster_rejects_a_recovery_from_a_copy_or_a_replaced_machine(machines, source):
+  found(machines)
+  members, stray = ((1, 2, 3), 4) if source == "copy" else ((1, 2, 4), 3)
+  if source == "replaced":
+    machines.end(3)
+    machines.start(4)
+    machines.cli.wait_for("survives 1 failure", "status", "--check")
+    wait_for(lambda: [len(one["replicas"]) for one in listed(machines)].count(0) == 1
+             and machines.cli.attempt("status", "--check")[0] == 0, PATIENCE, "no replacement")
+  for number in members:
+    machines.end(number, signal.SIGTERM)
+  if source == "copy":
+    shutil.copytree("m1", "m4")
+  SERVER("recover", f"--data=m{stray}", "--yes")
+  for number in members:
+    machines.start(number)
+  assert machines.ask(1, "SET", "key", "live")
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+  wait_for(lambda: sum(one["state"] == "steady" for one in listed(machines)) == 3, PATIENCE,
+           lambda: machines.cli("machines"))
+  machines.start(stray, f"--advertise={machines.addresses(stray)}")
+
+  def is_decided():
+    logs = "".join(map(machines.log, members))
+    assert "was given up" not in logs
+    return "rejects a recovery" in logs
+
+  wait_for(is_decided, PATIENCE, lambda: machines.log(1))
+  if source == "copy":
+    assert machines.processes[stray].wait(PATIENCE) == 78
+  else:
+    machines.await_line(stray, "continues without this machine's recovery of group 1")
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+  assert machines.ask(2, "GET", "key") == b"live" and is_decided()
+
+
+def test_of_two_recoveries_of_one_group_the_first_to_start_stays(machines):
+  numbers = (1, 2, 3, 4, 5)
+  for number in numbers:
+    machines.start(number, "--replicas=5", join=numbers)
+  machines.ask(1, "SET", "key", "value")
+  machines.cli.wait_for("", "status", "--check")
+  for number in numbers:
+    machines.end(number, signal.SIGTERM)
+  controllers = [number for number in numbers if glob.glob(f"m{number}/controller-*")][:3]
+  first, second = (number for number in numbers if number not in controllers)
+  for number in controllers:
+    shutil.rmtree(*glob.glob(f"m{number}/group-1-*"))
+    machines.start(number, "--replicas=5", join=numbers)
+  machines.cli.wait_for("", "machines")
+  for number in (first, second):
+    SERVER.expect(78, "its replica may be starting", "recover", f"--data=m{number}", "--yes")
+    SERVER("recover", f"--data=m{number}", "--yes", "--force")
+  machines.start(first, "--replicas=5", join=numbers)
+  assert machines.ask(first, "SET", "key", "new")
+  machines.start(second, "--replicas=5", join=numbers)
+  machines.await_line(second, "continues without this machine's recovery of group 1")
+  assert machines.ask(first, "GET", "key") == b"new" and not glob.glob(f"m{first}/retired-*")
+
+
+def test_recover_refuses_while_a_silent_replica_may_run_or_no_data_is_left(machines):
+  found(machines)
+  for number in (1, 2, 3):
+    machines.end(number, signal.SIGTERM)
+  recover = SERVER.plus("recover", "--data=m1", "--dry-run")
+  # A replica that demands TLS looks like this to a command without certificates.
+  with socket.create_server(("127.0.0.2", machines.base + 11)):
+    recover.expect(78, "accepts connections")
+    recover.expect(0, "given up for good", "--force")
+  # An empty machine at the address of a lost one is no obstacle.
+  shutil.rmtree("m2")
+  machines.start(2)
+  machines.await_line(2, "waits")
+  recover.expect(0, "given up for good")
+  for folder in glob.glob("m1/*-*"):
+    shutil.rmtree(folder)
+  recover.expect(78, "no replica of this machine has usable data")
 
 
 def give_up_a_group():

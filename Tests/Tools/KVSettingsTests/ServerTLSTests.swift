@@ -18,4 +18,10 @@ struct ServerTLSTests {
     #expect(throws: SettingsError.self) { try Server.read(start) }
     #expect(try Server.read(start + "client-ca = \"a\"\n")["tls-redis"] == "mutual")
   }
+
+  @Test func askingClientsForCertificatesIsAProtection() throws {
+    let start = "[tls]\ncert = \"c\"\nclient-ca = \"a\"\n"
+    let names = try Server.read(start + "redis = \"mutual\"\n").protectionsInUse
+    #expect(try Server.read(start).leavesOut(names) == ["tls-redis"])
+  }
 }
