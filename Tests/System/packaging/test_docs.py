@@ -148,7 +148,7 @@ def follow_redis_guide():
     machines[host].kill()
     # Each connection goes to another machine. As the page says, a client may have to reconnect.
     for _ in range(6):
-      assert client.wait_for("30\n", "GET", "visits") == "30\n"
+      assert client.wait_for("30\n", "GET", "visits").splitlines()[-1] == "30"
     printed = Command(sys.executable, "-c").wait_for("True", code.replace("6379", port))
     compare(code, printed, promised(code, "#"))
     machines[host].wait()
