@@ -7,7 +7,7 @@ import argparse
 import json
 import statistics
 
-from processes import run
+from processes import Wrong, run
 from servers import built, lacks
 from store import Store
 from systems import Etcd
@@ -17,14 +17,18 @@ LOADS = {
   "put": "put", "get": "get", "page": "a page of 100 keys", "lock": "lock and unlock",
   "watch": "a put to 1,000 watchers",
 }
-# The names in the client's document, and their units.
-FIGURES = {"rate": "/s", "processor": "µs", "p99": "ms"}
+UNITS = {"rate": "/s", "processor": "µs", "p99": "ms"}
 
 
 def measure(load: str, ports: list[int], processes: list[int], seconds: float) -> dict[str, float]:
   endpoints = ",".join(f"127.0.0.1:{port}" for port in ports)
-  return json.loads(run(built("etcd-api/main.go"), f"-endpoints={endpoints}", f"-load={load}",
-                        f"-time={seconds}s", *map(str, processes)))
+  found = json.loads(run(
+    built("etcd"), f"-endpoints={endpoints}", "-pin", "-c=8", "-P=8", f"-op={load}",
+    f"-warmup={seconds / 4}", f"-z={seconds}", *map(str, processes)))
+  if found["errors"]:
+    raise Wrong(f"{found['errors']} requests of the load {load} failed")
+  return {"rate": found["operationsPerSecond"], "processor": found["processorMicroseconds"],
+          "p99": found["latencyMs"]["p99"]}
 
 
 def work(store: Store, options: argparse.Namespace) -> int:
@@ -43,7 +47,7 @@ def work(store: Store, options: argparse.Namespace) -> int:
       rounds = [[measure(load, *system, options.seconds) for system in systems]
                 for _ in range(options.rounds)]
       line = f"{title:24}"
-      for name, unit in FIGURES.items():
+      for name, unit in UNITS.items():
         ours, theirs = (statistics.median(both[side][name] for both in rounds) for side in (0, 1))
         line += f"{ours:11,.1f}{theirs:10,.1f} {unit}{ours / theirs:7.2f}"
       print(line, flush=True)

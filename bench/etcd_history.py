@@ -13,7 +13,7 @@ from trial import Trial, lack
 
 
 def measure(port: int) -> dict[str, float]:
-  lines = run(built("etcd-history/main.go"), f"127.0.0.1:{port}").splitlines()
+  lines = run(built("etcd"), "-op=history", "-c=1", f"-endpoints=127.0.0.1:{port}").splitlines()
   return {title: float(time) for title, time in (line.split("\t") for line in lines)}
 
 

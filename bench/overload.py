@@ -31,8 +31,9 @@ LOADS = ("SET", "pipelines", "MULTI", "scripts", "pops", "native", "etcd")
 
 @dataclasses.dataclass(frozen=True)
 class Load:
-  """A request for bench/crowd, with its number of replies and the ports that take it."""
+  """A request for bench/load, with its number of replies and the ports that take it."""
 
+  protocol: str
   request: bytes
   replies: int
   ports: list[int]
@@ -42,15 +43,15 @@ def redis_load(store: Store, *commands: tuple[str, ...]) -> Load:
   text = "".join(
     f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
     for words in commands)
-  return Load(
-    text.encode(), len(commands), [store.redis_address(name)[1] for name in store.nodes(1, 2)])
+  ports = [store.redis_address(name)[1] for name in store.nodes(1, 2)]
+  return Load("redis", text.encode(), len(commands), ports)
 
 
 def etcd_load(store: Store) -> Load:
   # Digits are valid Base64.
   body = json.dumps({"key": "a2V5####", "value": base64.b64encode(VALUE.encode()).decode()})
   text = f"POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n{body}"
-  return Load(text.encode(), 0, [store.http_address(name)[1] for name in store.nodes(1, 2)])
+  return Load("http", text.encode(), 1, [store.http_address(name)[1] for name in store.nodes(1, 2)])
 
 
 def loads(store: Store) -> dict[str, Load]:
@@ -80,7 +81,8 @@ def measure(store: Store, load: Load | None, clients: int, timeout: int, warmup:
       for size in sizes]
   else:
     commands = [
-      [built("crowd/crowd.c"), clients, timeout, warmup, seconds, load.replies, *load.ports]]
+      [built("load"), "-p", load.protocol, "-o", "template", "-n", load.replies, "-c", clients,
+       "-T", timeout, "-w", warmup, "-z", seconds, "-q", *load.ports]]
 
   def run(words: list[object]) -> dict[str, float]:
     done = subprocess.run(

@@ -9,6 +9,7 @@ import binascii
 import collections
 import contextlib
 import functools
+import json
 import resource
 import statistics
 import subprocess
@@ -43,17 +44,18 @@ def measure(ports: list[int], owners: bytes, nodes: list[int], options: argparse
     with contextlib.closing(Connection(("127.0.0.1", port), PATIENCE)) as connection:
       for key in range(READ_KEYS):
         if not owners or owners[key] == place:
-          check(connection.ask("SET", f"key:{key:07}", "x" * 256))
+          check(connection.ask("SET", f"bench:{key}", "x" * 256))
   found = collections.defaultdict(list)
   for name, (command, depth, keys) in [*LOADS.items()] * options.rounds:
-    words = (command, CLIENTS * len(nodes) // 3, depth, keys, options.seconds, *ports)
+    words = (
+      built("load"), "-o", command.lower(), "-c", CLIENTS * len(nodes) // 3, "-P", depth, "-b",
+      "-r", keys, "-z", options.seconds, *["-O"] * bool(owners), *ports)
     before = {node: processor_seconds([node]) for node in nodes}
-    done = subprocess.run(
-      [built("pipeline-load/load.c"), *map(str, words)], input=owners, capture_output=True)
-    if done.returncode:
+    done = subprocess.run(list(map(str, words)), input=owners, capture_output=True)
+    if done.returncode or json.loads(done.stdout)["errors"]:
       raise Wrong(done.stderr.decode()[:300])
     busiest = max(processor_seconds([node]) - before[node] for node in nodes)
-    found[name].append(int(done.stdout) / busiest)
+    found[name].append(json.loads(done.stdout)["sent"] / busiest)
   return found
 
 
@@ -97,7 +99,7 @@ def of_redis(groups: int, options: argparse.Namespace) -> Capacities:
       await_text(server, b"master_link_status:up", "INFO")
     for server in servers:
       await_text(server, b"cluster_state:ok", "CLUSTER", "INFO")
-    slots = (binascii.crc_hqx(b"key:%07d" % key, 0) % SLOTS for key in range(100_000))
+    slots = (binascii.crc_hqx(b"bench:%d" % key, 0) % SLOTS for key in range(100_000))
     return measure(
       [server.port for server in servers[:groups]], bytes(slot * groups // SLOTS for slot in slots),
       [server.process.pid for server in servers], options)

@@ -3,9 +3,9 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <error.h>
+#include <inttypes.h>
 #include <netinet/tcp.h>
 #include <stdbool.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,6 +27,8 @@ static inline uint64_t now_ns(void) {
   return (uint64_t)time.tv_sec * 1000000000 + (uint64_t)time.tv_nsec;
 }
 
+static inline uint64_t earlier(uint64_t a, uint64_t b) { return a < b ? a : b; }
+
 static inline struct timespec time_until(uint64_t moment) {
   uint64_t now = now_ns(), rest = moment > now ? moment - now : 0;
   return (struct timespec){(time_t)(rest / 1000000000), (long)(rest % 1000000000)};
@@ -34,6 +36,12 @@ static inline struct timespec time_until(uint64_t moment) {
 
 static inline void *grown(void *memory, size_t bytes) {
   void *result = realloc(memory, bytes);
+  if (result == NULL) fail("memory");
+  return result;
+}
+
+static inline void *zeroed(size_t count, size_t size) {
+  void *result = calloc(count, size);
   if (result == NULL) fail("memory");
   return result;
 }
@@ -53,13 +61,15 @@ static inline char *room(struct bytes *bytes, size_t count) {
   return bytes->data + bytes->end;
 }
 
-/* A port of 127.0.0.1. */
-static inline struct sockaddr_in address_of(const char *port) {
-  return (struct sockaddr_in){
-      .sin_family = AF_INET,
-      .sin_port = htons((uint16_t)atoi(port)),
-      .sin_addr.s_addr = htonl(INADDR_LOOPBACK),
-  };
+/* HOST:PORT, or a port of 127.0.0.1. */
+static inline struct sockaddr_in address_of(const char *text) {
+  char host[INET_ADDRSTRLEN] = "127.0.0.1";
+  const char *colon = strrchr(text, ':');
+  if (colon != NULL) snprintf(host, sizeof host, "%.*s", (int)(colon - text), text);
+  struct sockaddr_in address = {
+      .sin_family = AF_INET, .sin_port = htons((uint16_t)atoi(colon == NULL ? text : colon + 1))};
+  if (inet_pton(AF_INET, host, &address.sin_addr) != 1) error(1, 0, "%s is not an address", text);
+  return address;
 }
 
 static inline int without_delay(int socket) {

@@ -83,7 +83,7 @@ def wait_for_port(port: int, servers: Servers) -> None:
 def load(protocol: str, port: int, work: Work, span: Span) -> list[str]:
   """The load generator of this project."""
   return [
-    built("load/load.c"), "-p", protocol, "-o", work.operation.lower(), "-c", str(work.clients),
+    built("load"), "-p", protocol, "-o", work.operation.lower(), "-c", str(work.clients),
     "-P", str(work.in_flight), "-d", str(work.value_bytes), "-r", str(work.keys),
     "-z", str(span.seconds), "-w", str(span.warmup), "-R", str(span.rate), str(port)]
 
@@ -208,7 +208,7 @@ class Etcd(Peer):
   def client(self, operation: str, work: Work, span: Span) -> list[str]:
     endpoints = ",".join(f"127.0.0.1:{self.port + i}" for i in (1, 2, 3))
     return [
-      built("etcd/main.go"), "-endpoints", endpoints, "-op", operation, "-c", str(work.clients),
+      built("etcd"), "-endpoints", endpoints, "-op", operation, "-c", str(work.clients),
       "-P", str(work.in_flight), "-d", str(work.value_bytes), "-r", str(work.keys),
       "-z", str(span.seconds), "-warmup", str(span.warmup), "-rate", str(span.rate)]
 
@@ -275,7 +275,7 @@ class Limit(Peer):
     self.operations = (operation,)
 
   def start(self) -> None:
-    program = built("limit/limit.c")
+    program = built("limit")
     followers = [str(self.port + 1), str(self.port + 2)]
     for port in followers:
       self.servers.start(program, "follow", self.mode, port, port)

@@ -158,7 +158,7 @@ def recipes(address):
   """The program in the folder `recipes`."""
   if missing := lacks(("go", ETCD_CLIENT)):
     pytest.skip(missing)
-  return Command(built("../Tests/System/etcd/recipes/main.go"), "{}:{}".format(*address))
+  return Command(built("../Tests/System/etcd/recipes"), "{}:{}".format(*address))
 
 
 def start_etcd(ports, *flags):

@@ -3,15 +3,15 @@
 import bisect
 import collections
 import dataclasses
-import functools
 import itertools
 import json
 import os
 import subprocess
 import typing
+from collections.abc import Callable
 
 from servers import built
-from store import Store, shard_of
+from store import Store
 
 # Clients of the native load, and requests that each may have under way: enough for some seconds
 # without an answer.
@@ -35,14 +35,9 @@ class Record(typing.NamedTuple):
 class Stretch:
   """What clients saw from one moment to another."""
 
-  begin: int
-  end: int
   # By kind of error.
   errors: collections.Counter[str]
   latencies: list[int]
-  # The longest times without an answered read and without an answered write, in nanoseconds.
-  read_gap: int
-  write_gap: int
 
 
 class Records:
@@ -73,16 +68,15 @@ class Records:
     """Of the requests that were due between two moments."""
     there = self.records[bisect.bisect_left(self.dues, begin) : bisect.bisect_left(self.dues, end)]
     return Stretch(
-      begin, end, collections.Counter(one.word for one in there if one.word != "OK"),
-      [one.end - one.due for one in there if one.word == "OK"],
-      self.gap(False, begin, end), self.gap(True, begin, end))
+      collections.Counter(one.word for one in there if one.word != "OK"),
+      [one.end - one.due for one in there if one.word == "OK"])
 
 
 class Load:
-  """A process that asks for something until it is told to end."""
+  """A process that sends requests until it is told to end, and writes a line for each to a file."""
 
-  def __init__(self, command: list[str], path: str) -> None:
-    self.path = path
+  def __init__(self, command: list[str], path: str, parse: Callable[[str], Record | None]) -> None:
+    self.path, self.parse = path, parse
     self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
 
   def end(self) -> None:
@@ -91,61 +85,51 @@ class Load:
       self.process.terminate()
     self.process.wait()
 
-  def lines(self) -> typing.Iterator[str]:
-    with open(self.path, encoding="utf-8") as file:
-      yield from file
-    os.remove(self.path)
-
-
-class RedisLoad(Load):
-  """Reads and writes of the keys that `fill` wrote, over Redis' protocol."""
-
-  def __init__(
-    self, store: Store, tags: list[str], keys: int, size: int, reads: float, writes: float
-  ) -> None:
-    path = os.path.join(store.folder, f"redis-{tags[0]}.records")
-    super().__init__(
-      [built("cluster-load/load.c"), ",".join(tags), str(keys), str(size), str(reads), str(writes),
-       str(TIMEOUT_SECONDS * 1000), path, *store.redis()], path)
-
   def records(self) -> Records:
-    found = []
-    for line in self.lines():
-      kind, due, end, word = line.split()
-      found.append(Record(kind == "w", int(due), int(end), word))
-    return Records(found)
+    with open(self.path, encoding="utf-8") as file:
+      found = Records([record for record in map(self.parse, file) if record])
+    os.remove(self.path)
+    return found
 
 
-def native_record(line: str) -> tuple[str, Record]:
-  """The key and what became of its request, of a line of `shardkv-cli bench --history`."""
-  one = json.loads(line)
-  word = "OK" if one["result"] == "ok" else f"native:{one['result']}"
-  return one["key"], Record(one["op"] != "get", int(one["call"]), int(one["return"]), word)
-
-
-class NativeLoad(Load):
-  """Reads and writes of keys of all shards by `shardkv-cli bench`, as many of each shard."""
-
-  def __init__(self, store: Store, shards: int, rate: float) -> None:
-    self.shards = shards
-    path = os.path.join(store.folder, "native.records")
-    super().__init__(
-      [store.client, "bench", "--clients", str(CLIENTS),
-       "--pipeline", str(PIPELINE), "--rate", str(round(rate)), "--mix", "get=50,put=50",
-       "--data-size", str(NATIVE_VALUE_BYTES), "--keys", str(NATIVE_KEYS), "--seconds", "1000000",
-       "--timeout", f"{TIMEOUT_SECONDS}s", "--history", path], path)
-
-  def records(self) -> dict[int, Records]:
-    """By shard."""
-    shard = functools.cache(lambda key: shard_of(key, self.shards))
-    found: dict[int, list[Record]] = {shard: [] for shard in range(self.shards)}
-    for key, record in map(native_record, self.lines()):
-      found[shard(key)].append(record)
-    return {shard: Records(records) for shard, records in found.items()}
+def cluster_client(store: Store, tags: list[str], keys: int, size: int, *more: object) -> list[str]:
+  words = ("-t", ",".join(tags), "-r", keys, "-d", size, "-c", 32, *more, *store.redis())
+  return [built("load"), *map(str, words)]
 
 
 def fill(store: Store, tags: list[str], keys: int, size: int) -> None:
   """Writes so many keys, `{tag}:00000000` and so on, with each of the tags by turns."""
-  subprocess.run(
-    [built("cluster-load/load.c"), ",".join(tags), str(keys), str(size), "fill", *store.redis()],
-    stdin=subprocess.DEVNULL, check=True)
+  subprocess.run(cluster_client(store, tags, keys, size, "-o", "fill", "-P", 16, "-T", 60),
+                 stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, check=True)
+
+
+def redis_load(
+  store: Store, tags: list[str], keys: int, size: int, operation: str, rate: float
+) -> Load:
+  """Uses the keys that `fill` writes. The operation is `set`, or `mixed` for as many reads."""
+
+  def parse(line: str) -> Record:
+    kind, due, end, word = line.split()
+    return Record(kind == "w", int(due), int(end), word)
+
+  path = os.path.join(store.folder, f"redis-{tags[0]}.records")
+  return Load(cluster_client(store, tags, keys, size, "-o", operation, "-R", rate, "-P", 1024,
+                             "-z", 0, "-T", TIMEOUT_SECONDS, "-l", path), path, parse)
+
+
+def native_load(store: Store, rate: float, counts: Callable[[str], bool] = lambda _: True) -> Load:
+  """Reads and writes keys of all shards by `shardkv-cli bench`. `counts` selects by their keys
+  the requests that become records."""
+
+  def parse(line: str) -> Record | None:
+    one = json.loads(line)
+    word = "OK" if one["result"] == "ok" else f"native:{one['result']}"
+    record = Record(one["op"] != "get", int(one["call"]), int(one["return"]), word)
+    return record if counts(one["key"]) else None
+
+  path = os.path.join(store.folder, "native.records")
+  return Load(
+    [store.client, "bench", "--clients", str(CLIENTS),
+     "--pipeline", str(PIPELINE), "--rate", str(round(rate)), "--mix", "get=50,put=50",
+     "--data-size", str(NATIVE_VALUE_BYTES), "--keys", str(NATIVE_KEYS), "--seconds", "1000000",
+     "--timeout", f"{TIMEOUT_SECONDS}s", "--history", path], path, parse)

@@ -1,5 +1,6 @@
 """Programs that a benchmark needs: how they are built, started and ended."""
 
+import glob
 import os
 import shutil
 import subprocess
@@ -30,21 +31,21 @@ def lacks(needs: tuple[str, ...]) -> str | None:
   return f"it needs {', '.join(missing)}; to install: apt-get install {packages}"
 
 
-def built(source: str) -> str:
-  """The program of a source file below bench/, built anew if that has changed."""
-  source = os.path.join(ROOT, "bench", source)
-  program = os.path.join(BUILT, os.path.basename(os.path.dirname(source)))
-  sources = (source, os.path.join(ROOT, "bench", "shared.h"))
-  if os.path.exists(program) and os.path.getmtime(program) > max(map(os.path.getmtime, sources)):
+def built(folder: str) -> str:
+  """The program of the C or Go files in a folder below bench/, built anew if they have changed."""
+  folder = os.path.join(ROOT, "bench", folder)
+  program = os.path.join(BUILT, os.path.basename(folder))
+  files = [*glob.glob(f"{glob.escape(folder)}/*"), os.path.join(ROOT, "bench", "shared.h")]
+  if os.path.exists(program) and os.path.getmtime(program) > max(map(os.path.getmtime, files)):
     return program
   os.makedirs(BUILT, exist_ok=True)
   # Another script may build it at the same time.
   made = f"{program}.{os.getpid()}"
-  if source.endswith(".c"):
-    run("cc", "-std=gnu11", "-O2", "-Wall", "-Wextra", "-o", made, source)
+  if sources := [file for file in files if file.endswith(".c")]:
+    run("cc", "-std=gnu11", "-O2", "-Wall", "-Wextra", "-o", made, *sources)
   else:
     run("env", "GO111MODULE=off", f"GOPATH={GO_FOLDER}", f"GOCACHE={BUILT}/go-cache",
-        "go", "build", "-o", made, source)
+        "go", "build", "-o", made, *(file for file in files if file.endswith(".go")))
   os.rename(made, program)
   return program
 

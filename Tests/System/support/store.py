@@ -27,10 +27,6 @@ def clock() -> int:
   return time.clock_gettime_ns(time.CLOCK_BOOTTIME)
 
 
-def sleep_until(moment: int) -> None:
-  time.sleep(max(0, moment - clock()) / 1e9)
-
-
 def slot(key: bytes) -> int:
   """Redis Cluster's slot of a key, or of its {tag}."""
   opening = key.find(b"{")

@@ -104,7 +104,7 @@ class Proxies:
     """A load of bench/load, which does not count what comes in the seconds of the warm-up."""
     used = processor_seconds([self.processes[kind]])
     begin = time.monotonic()
-    text = run(built("load/load.c"), "-d", str(VALUE_BYTES), "-w", str(warmup),
+    text = run(built("load"), "-d", str(VALUE_BYTES), "-w", str(warmup),
                *map(str, options), str(self.ports[kind]))
     used, took = processor_seconds([self.processes[kind]]) - used, time.monotonic() - begin
     found = json.loads(text)

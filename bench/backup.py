@@ -13,10 +13,10 @@ import os
 import threading
 import time
 
-from figures import add_options, errors_in_words, in_words, latencies, save
-from loads import Records, RedisLoad, fill
+from impact import Observation, add_options, in_words, save, start_full
+from loads import redis_load
 from processes import resident_bytes
-from store import Store, clock, tag_in
+from store import Store
 from trial import Trial
 
 SHARDS = 64
@@ -53,68 +53,31 @@ def back_up(store: Store, name: str) -> dict:
   return json.loads(store.cli("backup", os.path.join(store.folder, name), "--json"))
 
 
-def stretch(records: Records, begin: int, end: int) -> dict:
-  seen = records.between(begin, end)
-  return {
-    "seconds": round((end - begin) / 1e9, 1), "writes": len(seen.latencies),
-    **latencies(seen.latencies), "errors": dict(seen.errors),
-  }
-
-
-def measure(store: Store, options: argparse.Namespace) -> dict:
-  store.start(shards=SHARDS)
-  store.wait_settled(30)
-  tags = [tag_in(shard, SHARDS) for shard in range(SHARDS)]
-  keys = max(SHARDS, options.size // options.value_size)
-  fill(store, tags, keys, options.value_size)
+def work(store: Store, options: argparse.Namespace) -> int:
+  tags, keys = start_full(store, SHARDS, options)
   # Snapshots of what was written are over.
   time.sleep(options.quiet)
   idle = back_up(store, "idle")
-  load = RedisLoad(store, tags, keys, options.value_size, 0, options.rate)
-  try:
+  load = redis_load(store, tags, keys, options.value_size, "set", options.rate)
+  with Observation(redis=load) as seen:
     time.sleep(options.quiet / 4)
     memory = Memory(store)
-    moments = [clock()]
-    time.sleep(options.quiet)
-    without = memory.growth()
-    moments.append(clock())
-    memory = Memory(store)
-    busy = back_up(store, "busy")
-    moments.append(clock())
+    seen.rest("before", options.quiet)
+    without, memory = memory.growth(), Memory(store)
+    with seen.phase("backup"):
+      busy = back_up(store, "busy")
     growth = memory.growth()
-    time.sleep(options.quiet)
-    moments.append(clock())
-  finally:
-    load.end()
-  records = load.records()
-  names = ("before", "backup", "after")
-  return {
+    seen.rest("after", options.quiet)
+  idle_rate, busy_rate = (round(one["fileBytes"] / one["seconds"]) for one in (idle, busy))
+  print(f"idle: {idle['seconds']:.1f} s, {in_words(idle_rate)} a second")
+  print(f"while clients write: {in_words(busy_rate)} a second; the memory of a node grows by "
+        f"{growth:.1%}, and before it by {without:.1%}")
+  save(options.json, {
     "bytes": options.size, "rate": options.rate, "idleSeconds": idle["seconds"],
-    "idleBytesPerSecond": round(idle["fileBytes"] / idle["seconds"]),
-    "busyBytesPerSecond": round(busy["fileBytes"] / busy["seconds"]),
+    "idleBytesPerSecond": idle_rate, "busyBytesPerSecond": busy_rate,
     "memoryGrowthBefore": round(without, 3), "memoryGrowth": round(growth, 3),
-    **{name: stretch(records, moments[place], moments[place + 1])
-       for place, name in enumerate(names)},
-  }
-
-
-def show(result: dict) -> None:
-  print(f"{in_words(result['bytes'])}, {result['rate']:,.0f} writes a second")
-  print(f"idle: {result['idleSeconds']:.1f} s, {in_words(result['idleBytesPerSecond'])} a second")
-  print(f"while clients write: {in_words(result['busyBytesPerSecond'])} a second; the memory of a "
-        f"node grows by {result['memoryGrowth']:.1%}, and before it by "
-        f"{result['memoryGrowthBefore']:.1%}")
-  print(f"{'':10}{'seconds':>9}{'writes':>10}{'p50 ms':>9}{'p99 ms':>9}{'longest':>9}  errors")
-  for name in ("before", "backup", "after"):
-    one = result[name]
-    print(f"{name:10}{one['seconds']:9.1f}{one['writes']:10,}{one['p50Ms']:9.1f}{one['p99Ms']:9.1f}"
-          f"{one['maxMs']:9.1f}  {errors_in_words(one['errors'])}")
-
-
-def work(store: Store, options: argparse.Namespace) -> int:
-  result = measure(store, options)
-  show(result)
-  save(options.json, result)
+    "phases": seen.report(),
+  })
   return 0
 
 

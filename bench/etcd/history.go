@@ -1,11 +1,9 @@
-// Reads the history at an address of etcd's API, and prints the median milliseconds of each case.
 package main
 
 import (
 	"context"
 	"fmt"
 	"log"
-	"os"
 	"sort"
 	"time"
 
@@ -13,15 +11,7 @@ import (
 	pb "go.etcd.io/etcd/etcdserver/etcdserverpb"
 )
 
-var client *clientv3.Client
-var background = context.Background()
-
-func got[T any](value T, err error) T {
-	if err != nil {
-		log.Fatal(err)
-	}
-	return value
-}
+var historyClient *clientv3.Client
 
 // Makes so many changes of so many keys, and returns the last revision.
 func change(format string, changes, keys int) (revision int64) {
@@ -29,13 +19,13 @@ func change(format string, changes, keys int) (revision int64) {
 	for number := 0; number < changes; number++ {
 		puts = append(puts, clientv3.OpPut(fmt.Sprintf(format, number%keys), "sixteen letters."))
 		if len(puts) == 100 || len(puts) == keys {
-			revision, puts = got(client.Txn(background).Then(puts...).Commit()).Header.Revision, nil
+			revision, puts = got(historyClient.Txn(background).Then(puts...).Commit()).Header.Revision, nil
 		}
 	}
 	return revision
 }
 
-func measure(title string, rounds int64, work func(round int64)) {
+func printMedian(title string, rounds int64, work func(round int64)) {
 	var times []float64
 	for round := int64(0); round < rounds; round++ {
 		start := time.Now()
@@ -48,7 +38,7 @@ func measure(title string, rounds int64, work func(round int64)) {
 
 // Returns where the next page begins.
 func read(start, end string, count, revision int64) string {
-	keys := got(client.Get(background, start, clientv3.WithRange(end), clientv3.WithLimit(count),
+	keys := got(historyClient.Get(background, start, clientv3.WithRange(end), clientv3.WithLimit(count),
 		clientv3.WithRev(revision))).Kvs
 	if int64(len(keys)) != count || revision > 0 && keys[0].ModRevision > revision {
 		log.Fatalf("the keys from %s on are wrong", start)
@@ -63,20 +53,20 @@ func ranges() {
 	old := change("hot/%d", 10, 10)
 	change("hot/%d", 100_000, 10)
 	change("many/%d", 100_000, 100_000)
-	measure("10 unchanged keys", 201, func(round int64) { read("quiet/", "quiet0", 10, old+round) })
-	measure("10 keys with 10,000 changes each", 201, func(round int64) { read("hot/", "hot0", 10, old+round) })
-	measure("the first 10 of 100,000 changed keys", 21, func(round int64) { read("many/", "many0", 10, old+round) })
+	printMedian("10 unchanged keys", 201, func(round int64) { read("quiet/", "quiet0", 10, old+round) })
+	printMedian("10 keys with 10,000 changes each", 201, func(round int64) { read("hot/", "hot0", 10, old+round) })
+	printMedian("the first 10 of 100,000 changed keys", 21, func(round int64) { read("many/", "many0", 10, old+round) })
 	next := "many/"
-	measure("each next page of 500 of them", 200, func(int64) { next = read(next, "many0", 500, old) })
+	printMedian("each next page of 500 of them", 200, func(int64) { next = read(next, "many0", 500, old) })
 	next = "many/"
-	measure("the same at the present revision", 200, func(int64) { next = read(next, "many0", 500, 0) })
+	printMedian("the same at the present revision", 200, func(int64) { next = read(next, "many0", 500, 0) })
 }
 
 // Ends when each of 1,000 watchers has its event.
 func resume(revision int64, isPrefix bool) {
 	own, cancel := context.WithCancel(background)
 	defer cancel()
-	stream := got(pb.NewWatchClient(client.ActiveConnection()).Watch(own))
+	stream := got(pb.NewWatchClient(historyClient.ActiveConnection()).Watch(own))
 	for number := 0; number < 1_000; number++ {
 		creation := &pb.WatchCreateRequest{Key: fmt.Appendf(nil, "watched/%d/", number), StartRevision: revision}
 		if isPrefix {
@@ -89,12 +79,13 @@ func resume(revision int64, isPrefix bool) {
 	}
 }
 
-func main() {
-	client = got(clientv3.New(clientv3.Config{Endpoints: os.Args[1:]}))
+// Prints a line for each way to read the history, with its median time in milliseconds.
+func measureHistory(connected *clientv3.Client) {
+	historyClient = connected
 	ranges()
 	old := change("watched/%d/", 1_000, 1_000)
 	change("busy/%d", 30_000, 1_000)
 	change("watched/%d/", 1_000, 1_000)
-	measure("1,000 watchers of keys resume", 5, func(int64) { resume(old+1, false) })
-	measure("1,000 watchers of prefixes resume", 5, func(int64) { resume(old+1, true) })
+	printMedian("1,000 watchers of keys resume", 5, func(int64) { resume(old+1, false) })
+	printMedian("1,000 watchers of prefixes resume", 5, func(int64) { resume(old+1, true) })
 }
