@@ -85,6 +85,9 @@ package final class ClerkLoop {
   /// Why a node refused a clerk, unless another has accepted it since.
   package var turnedAway: Reason? { clients.lazy.compactMap(\.clerk.turnedAway).first }
 
+  /// Why TLS handshakes with nodes have failed since the last call.
+  package func takeFailedHandshakes() -> [String] { loop.takeFailedHandshakes() }
+
   package var configuration: Configuration? {
     clients.lazy.compactMap(\.clerk.configuration).max { $0.number < $1.number }
   }

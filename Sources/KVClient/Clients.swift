@@ -92,6 +92,9 @@ package final class Clients {
   /// Why a node refused this program.
   package var turnedAway: Reason? { host.turnedAway }
 
+  /// Why TLS handshakes with nodes have failed since the last call.
+  package func takeFailedHandshakes() -> [String] { host.takeFailedHandshakes() }
+
   /// Why waiting is useless, because no endpoint can be reached; `nil`: it may help.
   package var lack: String? {
     host.contact.isWithoutHost && !waitsForHosts ? host.contact.problem : nil

@@ -75,6 +75,11 @@ struct App {
     let user = parsed["user"].map { Array($0.utf8) }
     if let file = parsed["password-file"] {
       let password = try Secret.read(file, "password", of: "password-file", "shardkv-cli")
+      if environment["SHARDKV_PASSWORD"]?.isEmpty == false,
+        file == environment["SHARDKV_PASSWORD_FILE"]
+      {
+        Console.message("SHARDKV_PASSWORD is ignored, because SHARDKV_PASSWORD_FILE is set.")
+      }
       return Credentials(user: user, password: password)
     }
     if let password = environment["SHARDKV_PASSWORD"], !password.isEmpty {

@@ -31,12 +31,15 @@ extension App {
     if survey.configuration == nil, survey.statuses.isEmpty {
       let found = clients.isInContact ? strangers() : []
       let reason = clients.problem ?? found.joined(separator: "; ")
+      let advice =
+        clients.turnedAway != nil || !survey.refusals.isEmpty
+        ? ""
+        : "\nIs the cluster running? 'shardkv-server start' runs it on this machine; "
+          + "--endpoints selects another one."
       throw Failure(
         .unavailable,
         "no answer from \(endpoints.joined(separator: ", "))"
-          + (reason.isEmpty ? "\n" : " (\(reason))\n")
-          + "Is the cluster running? 'shardkv-server local' starts one on this machine; "
-          + "--endpoints selects another one.", because: clients.turnedAway?.code)
+          + (reason.isEmpty ? "" : " (\(reason))") + advice, because: clients.turnedAway?.code)
     }
     return survey.view
   }
@@ -76,5 +79,6 @@ extension ClusterSurvey {
         hear(outcome, to: question)
       }
     }
+    refusals += clients.takeFailedHandshakes()
   }
 }

@@ -7,8 +7,12 @@ import KVJSON
 extension App {
   /// How often the replicas are asked again whether they have stored the probe.
   private static let storeAttempts = 10
+  /// How long `--wait` goes on while no node answers. The machine that the command asks may still
+  /// be starting, but wrong addresses or certificates would keep it waiting for ever.
+  private static let silenceNanoseconds = 30_000 * nanosecondsPerMillisecond
 
-  /// `machines check HOST`. With `--wait`, only a given `--timeout` limits the time.
+  /// `machines check HOST`. With `--wait`, only a given `--timeout` limits the time for which
+  /// it waits for a cluster that answers.
   func checkMachine() throws -> ExitCode {
     guard parsed.operands.count == 2 else { throw UsageError("'machines check' needs one host") }
     guard !parsed.isOn("dry-run") else { throw UsageError("--dry-run needs a change to try") }
@@ -16,12 +20,28 @@ extension App {
     let deadline = parsed.isGiven("timeout") ? clients.now.monotonic + timeout : .max
     var line = ProgressLine(isReported: true)
     if parsed.isOn("wait") { clients.catchSignals([SIGINT, SIGTERM]) }
-    var obstacles = try obstacles(toStopping: name)
+    var answeredAt = clients.now.monotonic
+    func look() throws(Failure) -> [String] {
+      do throws(Failure) {
+        let found = try self.obstacles(toStopping: name)
+        answeredAt = clients.now.monotonic
+        return found
+      } catch {
+        let isPatient =
+          deadline < .max || clients.now.monotonic < answeredAt + Self.silenceNanoseconds
+        guard error.code == .unavailable, clients.turnedAway?.code != .tlsRequired,
+          parsed.isOn("wait"),
+          isPatient
+        else { throw error }
+        return [error.message]
+      }
+    }
+    var obstacles = try look()
     while let first = obstacles.first, parsed.isOn("wait") {
       line.show(clients.now.monotonic) { "Waiting: \(first)" }
       guard clients.takeSignals().isEmpty else { throw Failure(.interrupted, "stopped waiting") }
       guard clients.pause(milliseconds: 500, before: deadline) else { break }
-      obstacles = try self.obstacles(toStopping: name)
+      obstacles = try look()
     }
     line.clear()
     show(
@@ -33,26 +53,20 @@ extension App {
 
   /// An idle group shows only after a write which of its replicas store.
   private func obstacles(toStopping name: String) throws(Failure) -> [String] {
-    do throws(Failure) {
-      let report = try examine()
-      if let denial = report.denial { throw Failure(.usage, denial) }
-      var view = try clusterView(needsConfiguration: false)
-      guard let check = StopCheck(name, in: view) else {
-        guard view.view(of: .none)?.leader != nil else {
-          return ["The controllers have no leader."]
-        }
-        throw Failure(.usage, "there is no machine '\(name)': see 'shardkv-cli machines'")
+    let report = try examine()
+    if let denial = report.denial { throw Failure(.usage, denial) }
+    var view = try clusterView(needsConfiguration: false)
+    guard let check = StopCheck(name, in: view) else {
+      guard view.view(of: .none)?.leader != nil else {
+        return ["The controllers have no leader."]
       }
-      // Only followers that answer can be late with the probe.
-      for _ in 0..<Self.storeAttempts where view.isHealthy && !check.obstacles(in: view).isEmpty {
-        clients.pause(milliseconds: 100)
-        view = try clusterView(needsConfiguration: false)
-      }
-      return check.obstacles(in: view) + report.failures.map { "A write has failed at \($0)." }
-    } catch {
-      // The machine that this command asks may still be starting.
-      guard error.code == .unavailable, parsed.isOn("wait") else { throw error }
-      return [error.message]
+      throw Failure(.usage, "there is no machine '\(name)': see 'shardkv-cli machines'")
     }
+    // Only followers that answer can be late with the probe.
+    for _ in 0..<Self.storeAttempts where view.isHealthy && !check.obstacles(in: view).isEmpty {
+      clients.pause(milliseconds: 100)
+      view = try clusterView(needsConfiguration: false)
+    }
+    return check.obstacles(in: view) + report.failures.map { "A write has failed at \($0)." }
   }
 }

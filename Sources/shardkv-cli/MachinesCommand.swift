@@ -25,7 +25,8 @@ let machinesCommand = Command(
     Without operands: the machines by zone with their replicas, the changes that are under way or
     needed, and what each waits for.
       check    exit with 0 if this machine may be stopped now, and otherwise with 1 and the reason.
-               Each of its groups must keep a majority of replicas that store and have caught up.
+               Each of its groups must keep a majority of replicas that store and have caught up,
+               and its settings must have no mistake that would keep it from starting again.
       remove   move all replicas off these machines, which then stop for good. Refused if the others
                have no room. The replicas of a machine that is down are replaced at once.
       keep     take back a removal that is not finished.

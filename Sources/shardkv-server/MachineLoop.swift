@@ -104,6 +104,7 @@ struct MachineLoop {
     (condition.version, condition.disk) = (programVersion, folder.disk)
     _ = probe.takeChange()
     condition.hasDiskFault = probe.finding != .works
+    condition.hasWrongSettings = problems.settings != nil
     let fault = probe.finding.fault.map { "\($0.clause), so it gets no replicas" }
     condition.warnings = [fault, problems.settings, problems.file].compactMap { $0 }
     inputs.append(.measured(condition))

@@ -18,6 +18,8 @@ struct NodeEncryption {
   /// Whether the port also accepts connections without TLS.
   private var takesPlain = false
   private var files = Certificates()
+  /// Why other nodes would refuse the certificate.
+  private var unfitness: String?
   /// Connection errors with the time when each was logged, because attempts are repeated all the
   /// time.
   private var toldAt: [String: UInt64] = [:]
@@ -33,6 +35,10 @@ struct NodeEncryption {
     own.authorities = settings["tls-client-ca"]
     let mutual = try own.authorities == nil ? open : files.context(.server, own)
     nodes = mutual
+    if own.forbidsUse(by: .server) || own.authorities != nil && own.forbidsUse(by: .client) {
+      let needed = own.authorities == nil ? "serverAuth" : "both serverAuth and clientAuth"
+      unfitness = "the extended key usage of the certificate \(certificate) must allow \(needed)"
+    }
     redis =
       settings["tls-redis"] == "plain" ? nil : settings["tls-redis"] == "mutual" ? mutual : open
     if settings["tls-http"] != "plain" {
@@ -50,7 +56,7 @@ struct NodeEncryption {
   /// Applies to new connections. Closes open ones that would now be refused.
   func secure(_ loop: Loop) {
     let entrances: [(PortKind, TLSContext?, [UInt8])] = [
-      (.node, nodes, FrameCodec.encode(.goodbye(reason: Reason(Self.advice)))),
+      (.node, nodes, FrameCodec.encode(.goodbye(reason: Reason(Self.advice, .tlsRequired)))),
       (.redis, redis, Self.redisRefusal), (.sentinel, redis, Self.redisRefusal),
       (.http, http, Self.badRequest),
     ]
@@ -68,6 +74,7 @@ struct NodeEncryption {
   /// See ``Certificates/check(insteadOf:)``.
   func check(insteadOf used: NodeEncryption? = nil) throws(Failure) {
     try files.check(insteadOf: used?.files)
+    if let unfitness, used?.unfitness == nil { throw Failure(.configuration, unfitness) }
   }
 
   /// Logs why other nodes cannot be reached.
@@ -82,7 +89,8 @@ struct NodeEncryption {
   }
 
   private static let advice =
-    "this node accepts only TLS: use 'shardkv-cli --tls', or configure [tls] for a node"
+    "this node accepts only TLS: use 'shardkv-cli --tls' with --cacert, and --cert and --key if "
+    + "it needs a certificate, or configure [tls] for a node"
 
   private static let redisRefusal: [UInt8] = Array(
     "-ERR this port accepts only TLS: use 'redis-cli --tls'\r\n".utf8)

@@ -20,6 +20,8 @@ package struct MachineCondition: Hashable, Sendable {
   package var disk: Disk?
   /// Whether its disk hangs, or refuses writes.
   package var hasDiskFault: Bool = false
+  /// Whether it has refused its newest settings, with which it would not start again.
+  package var hasWrongSettings: Bool = false
   /// What its operator should know, as clauses.
   package var warnings: [String] = []
 
@@ -38,7 +40,7 @@ extension MachineCondition: JSONCoded {
   package var json: JSON {
     .fields([
       "version": version.json, "disk": disk.json, "diskFault": hasDiskFault.json,
-      "warnings": warnings.json,
+      "wrongSettings": hasWrongSettings.json, "warnings": warnings.json,
     ])
   }
 
@@ -46,6 +48,7 @@ extension MachineCondition: JSONCoded {
   package init(json: JSON) throws(DocumentError) {
     version = String((try json.read("version", otherwise: "")).prefix(64))
     (disk, hasDiskFault) = try (json.read("disk"), json.read("diskFault", otherwise: false))
+    hasWrongSettings = try json.read("wrongSettings", otherwise: false)
     warnings = (try json.read("warnings", otherwise: [String]())).prefix(Self.warningsMax.count).map
     {
       String($0.prefix(Self.warningsMax.length))

@@ -225,7 +225,9 @@ extension Situation {
   }
 
   private var neededMachine: String {
-    "a machine with \(sized(Machine.limit(forMemory: table.settings.replicaMemory))) of memory"
+    let memory = table.settings.replicaMemory
+    return "a machine with \(sized(Machine.limit(forMemory: memory))) of memory, which leaves "
+      + "\(sized(memory)) for a replica"
   }
 
   /// What a group waits for whose voter the planner cannot move.

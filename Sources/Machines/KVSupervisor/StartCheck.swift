@@ -47,7 +47,7 @@ struct StartCheck: Sendable {
   static func advice(for address: String) -> String {
     "this machine does not reach itself at \(address). If its address has changed, give the new "
       + "one with --advertise; if that of most machines has, use 'shardkv-server move'. If its "
-      + "folder is a copy, empty it"
+      + "folder is a copy, empty it. If its log reports a failure of TLS, correct that first"
   }
 
   /// Takes an answer to a greeting.

@@ -197,6 +197,8 @@ struct CertificateFunctions: Sendable {
   let free: @convention(c) (Handle?) -> Void
   /// 0 if the first certificate may have signed the second.
   let checkIssued: @convention(c) (Handle?, Handle?) -> Int32
+  /// The bits of the purposes that a certificate may be used for; all if it names none.
+  let extendedUsage: @convention(c) (Handle?) -> UInt32
   let sessionPlace: @convention(c) () -> Int32
   let verifiedFor: @convention(c) (Handle?, Int32) -> Handle?
   let finding: @convention(c) (Handle?) -> Int32
@@ -226,6 +228,7 @@ struct CertificateFunctions: Sendable {
     read = try library.find("PEM_read_bio_X509_AUX")
     free = try library.find("X509_free")
     checkIssued = try library.find("X509_check_issued")
+    extendedUsage = try library.find("X509_get_extended_key_usage")
     sessionPlace = try library.find("SSL_get_ex_data_X509_STORE_CTX_idx")
     verifiedFor = try library.find("X509_STORE_CTX_get_ex_data")
     finding = try library.find("X509_STORE_CTX_get_error")

@@ -21,6 +21,17 @@ package struct TLSSettings: Hashable, Sendable {
 
   /// All files in these settings.
   package var files: [String] { [certificate, key, authorities].compactMap(\.self) }
+
+  /// Whether the extended key usage of ``certificate`` forbids its use by this side. It is `false`
+  /// if there is no readable certificate.
+  package func forbidsUse(by side: TLSContext.Side) -> Bool {
+    guard let certificate, let library = try? OpenSSL.shared.get() else { return false }
+    let chain = library.readCertificates(in: certificate)
+    defer { for one in chain { library.certificates.free(one) } }
+    // XKU_SSL_SERVER and XKU_SSL_CLIENT in x509v3.h.
+    let needed: UInt32 = side == .server ? 0x1 : 0x2
+    return chain.first.map { library.certificates.extendedUsage($0) & needed == 0 } ?? false
+  }
 }
 
 /// The common basis of sessions. It never changes: after a certificate was replaced, a new context

@@ -53,7 +53,7 @@ extension ShardGroupService {
 
   func information(_ report: ServerReport, _ replica: ReplicaState) -> InfoFacts {
     var facts = InfoFacts(report, machine, now: replica.now)
-    facts.program = settings.redis.program
+    (facts.program, facts.cluster) = (settings.redis.program, "\(report.status.cluster)")
     if redis.servesOtherGroups { facts.databases = census.total(with: facts.databases) }
     let acknowledging =
       countsFollowers(replica)

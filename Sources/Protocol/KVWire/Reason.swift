@@ -18,12 +18,14 @@ package struct Reason: Hashable, Sendable, CustomStringConvertible,
     case unreadable
     /// The hello names another cluster than that of the node.
     case otherCluster
+    /// The node accepts only connections with TLS.
+    case tlsRequired
 
     /// Whether the login is the reason, so that repeating the request does not help.
     package var isDenial: Bool {
       switch self {
       case .loginRequired, .loginWrong, .rightMissing: true
-      case .upgradeNeeded, .unreadable, .otherCluster: false
+      case .upgradeNeeded, .unreadable, .otherCluster, .tlsRequired: false
       }
     }
   }
@@ -53,7 +55,7 @@ extension Reason {
     ("asks for a log-in", .loginRequired), ("wrong user or password", .loginWrong),
     (": this needs the right to ", .rightMissing), ("until the upgrade", .upgradeNeeded),
     ("these bytes are not a valid request", .unreadable),
-    ("this node belongs to cluster ", .otherCluster),
+    ("this node belongs to cluster ", .otherCluster), ("accepts only TLS", .tlsRequired),
   ]
 
   /// Reads the fields `reason` and `code`.

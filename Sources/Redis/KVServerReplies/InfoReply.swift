@@ -82,7 +82,7 @@ package struct InfoReply {
   private var server: [Line] {
     [
       ("redis_version", settings.redisVersion), ("shardkv_version", facts.program.version),
-      ("redis_mode", settings.mode),
+      ("shardkv_cluster", facts.cluster), ("redis_mode", settings.mode),
       ("os", facts.program.operatingSystem), ("arch_bits", "64"), ("multiplexing_api", "epoll"),
       ("process_id", "\(facts.program.processID)"), ("run_id", facts.program.runID),
       ("tcp_port", "\(settings.port)"), ("server_time_usec", "\(facts.wallMicroseconds)"),

@@ -46,6 +46,11 @@ extension ClusterView {
     if configuration == nil {
       problems = ["The controllers sent no configuration: \(problem ?? "no reason")"]
     }
+    if let refusal {
+      problems.insert(
+        "Not all nodes that run could be asked (\(refusal)). Check the password and the "
+          + "certificates, here and on their machines.", at: 0)
+    }
     let members = groups.filter(\.isMember)
     problems += members.map(fullness) + gaps.map(sentence)
     var lines = problems.compactMap(bad)
@@ -155,6 +160,10 @@ extension ClusterView {
   private func sentence(_ view: GroupView) -> (text: String, isGood: Bool) {
     let name = view.group == .none ? "The controllers" : "Group \(view.group)"
     let silent = silence(view)
+    // Advice for a lost majority would be dangerous here.
+    if refusal != nil, view.survives < 0, !view.silent.isEmpty {
+      return ("\(name): too few replicas could be asked\(silent).", false)
+    }
     if view.isStoppedByDoubt {
       let names = view.silent.joined(separator: ", ")
       if view.knowsEverything {

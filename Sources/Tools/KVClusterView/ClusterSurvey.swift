@@ -18,6 +18,8 @@ package struct ClusterSurvey: Sendable {
   private let suggestion: Configuration?
   /// By the address that was asked.
   package private(set) var statuses: [String: NodeStatus] = [:]
+  /// Why connections to nodes that run were not accepted. The caller adds failures of TLS.
+  package var refusals: [String] = []
   private var asksForConfiguration: Bool
   private var asked: Set<String> = []
   /// The replicas of the machines. A configuration names only voters, which may all be lost.
@@ -72,6 +74,9 @@ package struct ClusterSurvey: Sendable {
       if problem != nil { learn(status.controllers.configuration) }
     // A supervisor has no status, and names a node.
     case (.status(let address), .failed(let error)):
+      if let code = error.reason, code.isDenial || code == .tlsRequired {
+        refusals.append(error.message)
+      }
       guard let node = error.hint else { return }
       supervisors.insert(address)
       guard controllers.contains(address) else { return }
@@ -86,7 +91,9 @@ package struct ClusterSurvey: Sendable {
   }
 
   package var view: ClusterView {
-    ClusterView(configuration, problem, controllers: knownControllers, statuses)
+    var view = ClusterView(configuration, problem, controllers: knownControllers, statuses)
+    if view.groups.contains(where: { !$0.silent.isEmpty }) { view.refusal = refusals.min() }
+    return view
   }
 
   /// The controllers' addresses as the groups report them, or else as given, without those of other

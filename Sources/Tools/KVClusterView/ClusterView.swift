@@ -6,6 +6,9 @@ package struct ClusterView: Sendable {
   package var configuration: Configuration?
   /// Why the configuration is missing or comes from another node than a controller.
   package var problem: String?
+  /// Why a node that runs gave no status, such as a wrong password. Silent replicas may then be
+  /// healthy.
+  var refusal: String?
   /// The controllers first, then the groups in ascending order.
   package var groups: [GroupView]
   package var moves: [Move]

@@ -5,10 +5,12 @@ import KVShardMap
 import KVWire
 
 /// Whether a machine may be stopped now: each group with a voter there must keep a majority that
-/// has no fault, and that has stored a write which was made for this check.
+/// has no fault, and that has stored a write which was made for this check. The machine
+/// must also have settings with which it can start again.
 package struct StopCheck: Sendable {
   /// The addresses of the machine's replicas.
   private let addresses: Set<String>
+  private let machines: Set<MachineID>
   /// What each group had committed after that write.
   private let written: [GroupID: LogIndex]
 
@@ -21,6 +23,7 @@ package struct StopCheck: Sendable {
     let nodes = view.groups.flatMap(\.replicas).map(\.address).filter { $0.namesHost(name) }
     guard !listed.isEmpty || !nodes.isEmpty else { return nil }
     addresses = Set(listed.isEmpty ? nodes : listed.flatMap(\.replicas).map(\.address))
+    machines = Set(listed.map(\.id))
     written = view.groups.reduce(into: [:]) { $0[$1.group] = $1.leader?.commitIndex }
   }
 
@@ -28,7 +31,11 @@ package struct StopCheck: Sendable {
   package func obstacles(in view: ClusterView) -> [String] {
     // Without a configuration, the groups of the machine are unknown.
     guard view.configuration != nil else { return ["No node has sent a configuration."] }
-    return view.present.compactMap(obstacle)
+    let hasWrongSettings = (view.machines?.machines ?? []).contains {
+      machines.contains($0.id) && $0.condition.hasWrongSettings
+    }
+    let settings = "Its newest settings are wrong, so it would not start again: see its log."
+    return view.present.compactMap(obstacle) + (hasWrongSettings ? [settings] : [])
   }
 
   private func obstacle(in group: GroupView) -> String? {

@@ -34,9 +34,10 @@ package struct EventLog: Sendable {
       if event.audit != nil, let audit {
         // Only systemd's journal adds the time itself.
         Self.put(event, as: format == .journal ? .text : format, on: audit.descriptor)
-      } else if event.level >= least {
-        Self.put(event, as: format, on: descriptor)
+        // An operator looks for errors, such as refused settings, in the normal log.
+        guard event.level == .error else { continue }
       }
+      if event.level >= least { Self.put(event, as: format, on: descriptor) }
     }
   }
 

@@ -34,6 +34,11 @@ final class CopyVerification {
 
   func run() throws -> ExitCode {
     defer { line.clear() }
+    for connection in source.connections
+    where try connection.information("server")["shardkv_cluster"] == "\(target.cluster)" {
+      throw Failure(
+        .usage, "\(connection.address) is this cluster itself: give the URL of the Redis server")
+    }
     if try target.readRecord()?.isLoaded == false {
       throw Failure(.no, "the first load is not complete: wait until --follow has caught up")
     }

@@ -256,7 +256,9 @@ extension App {
       return .interrupted
     }
     var text = "\(counted(totals.stored)) restored in \(lasting(milliseconds: run.milliseconds))"
-    if totals.kept > 0 { text += "; \(grouped(totals.kept)) existing keys kept" }
+    if totals.kept > 0 {
+      text += "; \(grouped(totals.kept)) existing \(totals.kept == 1 ? "key" : "keys") kept"
+    }
     if totals.expired > 0 { text += "; \(grouped(totals.expired)) expired and skipped" }
     if isJSON {
       let document = JSON.fields([

@@ -4,6 +4,8 @@ import KVAccess
 package struct InfoFacts: Hashable, Sendable {
   package var program = ProgramFacts()
   package var process = ProcessMeasure()
+  /// The id of the shardkv cluster, in hexadecimal digits.
+  package var cluster: String = ""
   package var uptimeSeconds: Int64 = 0
   package var wallMicroseconds: Int64 = 0
 

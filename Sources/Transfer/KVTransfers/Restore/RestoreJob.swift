@@ -131,7 +131,8 @@ package struct RestoreJob {
     guard name.prefix != nil || count == 0 else {
       throw Failure(
         .no,
-        "the cluster already has \(counted(count)), but a full restore needs an empty cluster. Add "
+        "the cluster already has \(counted(count)), but a full restore needs an empty cluster. "
+          + "Delete its keys, or restore only keys, without functions and scripts: add "
           + "--database N to restore only that database, --prefix PREFIX for only the keys with "
           + "that prefix, or --prefix '' for all keys. Existing keys stay unless you add "
           + "--overwrite.")
