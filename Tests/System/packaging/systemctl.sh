@@ -11,6 +11,7 @@ stop() {
 start() {
   local command variables lines log=/var/log/units/$1.log unit=/usr/lib/systemd/system/shardkv@.service
   if [[ $1 == shardkv ]]; then unit=${unit/@/}; fi
+  if [[ ! -e $unit ]]; then unit=/usr/local${unit#/usr}; fi
   command=$(sed -n "s/%i/$1/g; s/^ExecStart=//p" "$unit")
   variables=$(sed -n 's/^EnvironmentFile=//p' "$unit" | xargs -r cat)
   echo "systemctl: $1 starts" >>"$log"

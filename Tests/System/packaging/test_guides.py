@@ -1,7 +1,7 @@
 """Runs the commands of the guides for operators as they are written, on three machines with the
-package. They begin with the last release."""
+package or the tarball."""
 
-import hashlib
+import pathlib
 import re
 import shlex
 import shutil
@@ -10,7 +10,7 @@ import pytest
 
 from hosts import Hosts, isolated
 from installed import CONFIRM, GUIDE, LOGIN, RESTART, UPGRADE, Writers, hide_hosts, make_machine
-from pages import blocks
+from pages import blocks, typed
 from processes import LUA
 
 HEALTHY = "Every group survives 1 failure."
@@ -31,12 +31,6 @@ class Note
 end
 Note.perform_async
 """
-
-
-def typed(page, heading):
-  """The commands after a prompt in the blocks of a section."""
-  return [command for block in blocks(page, "", heading)
-          for command in re.findall(r"(?m)^\$ ((?:.*\\\n)*.*)", block)]
 
 
 def on(number, script):
@@ -79,16 +73,15 @@ def save_password(shell):
 
 
 def add_users(shells):
-  """Returns the settings. The guide does not tell the password of shop."""
-  settings = re.sub("[0-9a-f]{64}", hashlib.sha256(b"shop").hexdigest(),
-                    blocks(SECURITY, "toml", "Logins")[0])
+  """Returns the settings."""
+  settings = blocks(SECURITY, "toml", "Logins")[0]
   for shell in shells.values():
     save_password(shell)
     write_settings(shell, settings)
   restart(shells)
   redis, curl, cli = typed(SECURITY, "Logins")
   shells[1].wait_for("hello", redis.replace("…", f"'{ADA}'"))
-  shells[1](curl.replace("-u shop", "--fail -u shop:shop"))
+  shells[1](curl.replace("-u shop", "--fail -u 'shop:a password for shop'"))
   shells[1].expect(0, "hello", cli)
   return settings
 
@@ -122,7 +115,7 @@ def switch_to_tls(hosts, shells, settings):
 
 def run_sidekiq(shell):
   [command] = typed(CONNECTING, "Connect")
-  command = command.replace("PASSWORD", "shop").replace("redis://", "rediss://")
+  command = command.replace("PASSWORD", "a%20password%20for%20shop").replace("redis://", "rediss://")
   shell(f"""printf %s {shlex.quote(JOBS)} > jobs.rb
     SSL_CERT_FILE=ca.pem {command} >&2 &
     trap "kill $!" EXIT
@@ -138,15 +131,15 @@ def operate(shell):
 
 def back_up_and_restore(shell):
   def run(command):
-    return shell.expect(0, "", f"export {LOGIN} {TLS}; mkdir -p /backups\n{command}")
+    return shell.expect(0, "", f"export {LOGIN} {TLS}\n{command}")
 
   run(f"{REDIS} -n 3 set job 7")
   for command in typed(BACKUPS, "Make a backup"):
     run(command)
   run("shardkv-cli put later value")
   assert "1 key changed" in run(typed(BACKUPS, "Incremental backups")[0])
-  login, entry = blocks(BACKUPS, "", "Scheduled backups")[0].splitlines()
-  shell(f"export {login} {TLS}\n" + entry.split(None, 5)[5].replace("\\%", "%"))
+  path, login, entry = blocks(BACKUPS, "", "Scheduled backups")[0].splitlines()
+  shell(f"export {path} {login} {TLS}\n" + entry.split(None, 5)[5].replace("\\%", "%"))
   flush, restore = typed(BACKUPS, "Restore one database")
   run(flush.replace("redis-cli --user ada --pass …", REDIS))
   run(restore)
@@ -155,6 +148,12 @@ def back_up_and_restore(shell):
   assert "The cluster has the same" in run(*typed(BACKUPS, "Test a restore"))
   run(f"{REDIS} flushall")
   run(*typed(BACKUPS, "Restore"))
+  assert "The cluster has the same" in run(*typed(BACKUPS, "Test a restore"))
+  moment = run("shardkv-cli backup /backups/week >/dev/null; sleep 1; date -u +%FT%TZ; sleep 1")
+  run(f"{REDIS} flushall; shardkv-cli backup /backups/week --incremental")
+  show, restore = typed(BACKUPS, "Go back to an earlier backup")
+  assert "incremental-0001" in run(show)
+  run(re.sub(r"--until \S+", f"--until {moment.split()[-1]}", restore))
   assert "The cluster has the same" in run(*typed(BACKUPS, "Test a restore"))
 
 
@@ -204,6 +203,46 @@ def follow_guides(package, old_programs):
     operate(shells[1])
     back_up_and_restore(shells[1])
     recover(hosts, shells, package, settings)
+
+
+def install_tarball(host, package, join):
+  shell = make_machine(host, package)
+  shutil.copy(next(pathlib.Path(package).parent.glob("*.tar.gz")), host.folder / "root/tmp")
+  unpack = re.sub("(?m)^# ", "", blocks(GUIDE, "", "Install and start")[0])
+  # Two groups need four cores, which the test's computer may lack.
+  shell(unpack + re.sub("SHARDKV_JOIN=.*", f"SHARDKV_JOIN={join}\nSHARDKV_CORES=4",
+                        INSTALL.partition("\n")[2]))
+  return shell.plus(f'export {LOGIN}; eval "$1"', "bash")
+
+
+def change_machines(package):
+  hide_hosts()
+  with Hosts() as hosts:
+    shells = {number: install_tarball(hosts[number], package, "10.0.0.1,10.0.0.2,10.0.0.3")
+              for number in (1, 2, 3)}
+    shells[1].wait_for("10.0.0.3", FIRST_WRITE)
+    shells[1]("shardkv-cli machines set replace-after 30s")
+    shells[1]("shardkv-cli machines set replica-memory 512MiB")
+    shells[1](*blocks(OPERATING, heading="Add groups"))
+    for number in shells:
+      hosts[number].ip("address", "delete", f"10.0.0.{number}/24", "dev", "eth0")
+      hosts[number].ip("address", "add", f"10.0.0.1{number}/24", "dev", "eth0")
+    for shell in shells.values():
+      shell(*blocks(RECOVERY, heading="Most addresses have changed"))
+    shells[2].wait_for(HEALTHY, "shardkv-cli status --check")
+    newest = install_tarball(hosts[4], package, "10.0.0.11")
+    shells[1].wait_for("10.0.0.4", "shardkv-cli machines")
+    shells[1](blocks(OPERATING, heading="Remove a machine")[0].replace("10.0.0.3", "10.0.0.13"))
+    hosts[3].kill()
+    assert "group 2" in newest.wait_for(HEALTHY, "shardkv-cli status --check; shardkv-cli machines")
+    assert newest("shardkv-cli get greeting") == "hello"
+
+
+@pytest.mark.root
+@pytest.mark.slow
+@pytest.mark.needs("ip", "unshare")
+def test_an_operator_installs_the_tarball_and_changes_the_machines(package):
+  isolated(change_machines, package)
 
 
 @pytest.mark.root

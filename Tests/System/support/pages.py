@@ -15,3 +15,9 @@ def blocks(page, language="bash", heading=None):
   found = [code for name, code in found if name == language]
   assert found, f"{page} has no block of '{language}' in {heading or 'it'}"
   return found
+
+
+def typed(page, heading):
+  """The commands after a prompt in the blocks of a section."""
+  return [command for block in blocks(page, "", heading)
+          for command in re.findall(r"(?m)^\$ ((?:.*\\\n)*.*)", block)]
