@@ -43,6 +43,8 @@ def work(store: Store, options: argparse.Namespace) -> int:
     systems = [
       ([store.http_address(node)[1] for node in nodes], [store.process(node) for node in nodes]),
       ([etcd.port + number for number in (1, 2, 3)], [one.pid for one in etcd.servers.running])]
+    for ports, _ in systems:
+      run(built("etcd"), f"-endpoints=127.0.0.1:{ports[0]}", "-op=fill")
     for load, title in LOADS.items():
       rounds = [[measure(load, *system, options.seconds) for system in systems]
                 for _ in range(options.rounds)]
