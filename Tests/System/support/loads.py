@@ -117,15 +117,20 @@ def redis_load(
                              "-z", 0, "-T", TIMEOUT_SECONDS, "-l", path), path, parse)
 
 
+def native_record(line: str) -> tuple[str, Record]:
+  """The key and what became of its request, of a line of `shardkv-cli bench --history`."""
+  one = json.loads(line)
+  word = "OK" if one["result"] == "ok" else f"native:{one['result']}"
+  return one["key"], Record(one["op"] != "get", int(one["call"]), int(one["return"]), word)
+
+
 def native_load(store: Store, rate: float, counts: Callable[[str], bool] = lambda _: True) -> Load:
   """Reads and writes keys of all shards by `shardkv-cli bench`. `counts` selects by their keys
   the requests that become records."""
 
   def parse(line: str) -> Record | None:
-    one = json.loads(line)
-    word = "OK" if one["result"] == "ok" else f"native:{one['result']}"
-    record = Record(one["op"] != "get", int(one["call"]), int(one["return"]), word)
-    return record if counts(one["key"]) else None
+    key, record = native_record(line)
+    return record if counts(key) else None
 
   path = os.path.join(store.folder, "native.records")
   return Load(
