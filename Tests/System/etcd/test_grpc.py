@@ -61,6 +61,8 @@ def test_large_requests_and_answers_and_their_limits(single):
       client.put("large", "x" * size)
 
 
+# An upload waits for memory only for a limited time, and then gets status 503.
+@pytest.mark.alone
 @pytest.mark.any_setup
 def test_other_requests_by_http2_are_served_like_those_by_http1(single):
   url = "http://{}:{}".format(*single.http_address("g1n1"))

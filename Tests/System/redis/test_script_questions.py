@@ -59,6 +59,13 @@ def test_scripts_in_a_cluster_count_the_subscribers_of_all_nodes(shape):
     subscriber.close()
 
 
+def subscribe_after(messages, subscriber, *channels):
+  """Reads the waiting messages first, because one would be taken for the answer to SUBSCRIBE."""
+  for _ in range(messages):
+    assert subscriber.receive(time.monotonic() + PATIENCE)[0].content[0].content == b"pmessage"
+  assert subscriber.ask("SUBSCRIBE", *channels).content[0].content == b"subscribe"
+
+
 @pytest.mark.shapes(routing="redirect", groups=2, asked="leader")
 def test_subscribers_behind_the_proxy_count_once(shape, ports):
   """The proxy subscribes to a pattern at each master, and to a channel at one."""
@@ -72,7 +79,7 @@ def test_subscribers_behind_the_proxy_count_once(shape, ports):
       for name in "abcd":
         assert client.ask("PUBLISH", name, 1).content == 1
         assert client.ask("EVAL", "return redis.call('publish', 'a', 1)", 1, name).content == 1
-      subscriber.ask("SUBSCRIBE", "news")
+      subscribe_after(8, subscriber, "news")
       questions = ("NUMSUB", "news"), ("NUMPAT",), ("CHANNELS",)
       for name, words in itertools.product("abcd", questions):
         script = "EVAL", "return redis.call('pubsub', unpack(ARGV))", 1, name
@@ -111,7 +118,7 @@ def test_a_channel_may_change_with_each_run(shape):
   script = "return redis.call('publish', 'at:' .. table.concat(redis.call('time')), 'a')"
   client = shape.connect()
   assert client.ask("EVAL", script, 0).content == 1
-  subscriber.ask("SUBSCRIBE", *range(1025))
+  subscribe_after(1, subscriber, *range(1025))
   assert b"Nothing was changed" in client.ask("EVAL", script, 0).content
   subscriber.close()
 
