@@ -158,7 +158,11 @@ struct ChangeDriver: Sendable {
       !situation.bugs.contains(.repairWaitsForTarget)
     else { return false }
     (layout.groups[index].step, layout.places[place].isResting) = (nil, true)
-    return Planner(layout).canRepair(group.id)
+    let planner = Planner(layout)
+    // A machine on which a change has failed is better than a dead one, but not better than
+    // another of its kind: the repair would go back and forth between them.
+    return planner.canRepair(group.id)
+      || !layout.places[place].isHeard && planner.canRepair(group.id, onResting: true)
   }
 
   // Groups.

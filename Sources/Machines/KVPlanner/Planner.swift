@@ -181,8 +181,11 @@ struct Planner {
   }
 
   /// Whether a lost or missing voter of this group can get a place now.
-  func canRepair(_ group: GroupID) -> Bool {
-    possibleMoves().contains { $0.group == group && $0.hasRoom && $0.cost.lost < 0 }
+  /// - Parameter resting: whether to look at the machines on which a change has failed instead.
+  func canRepair(_ group: GroupID, onResting resting: Bool = false) -> Bool {
+    possibleMoves(toResting: resting).contains {
+      $0.group == group && $0.hasRoom && $0.cost.lost < 0
+    }
   }
 
   /// A machine on which a change has failed is better than none.

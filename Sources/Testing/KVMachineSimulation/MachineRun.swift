@@ -40,7 +40,7 @@ package final class MachineRun {
     if seed % 4 == 0, capacity != nil, firstCount > 3, world.founding.groups == nil {
       pick().backAt = .max
       try rest()
-      guard try world.checkAtRest() else {
+      guard try judge() else {
         throw BrokenRule("there is no room for one lost machine")
       }
     }
@@ -49,7 +49,7 @@ package final class MachineRun {
       try world.tick()
     }
     try rest()
-    try world.checkAtRest()
+    try judge()
     if seed % 7 == 5 { try RecoveryRun(world).recoverByMistake() }
     guard seed % 3 == 0 else { return try emptyFounders() }
     try RecoveryRun(world).run()
@@ -118,7 +118,7 @@ package final class MachineRun {
       try world.tick()
     }
     try rest(quiet: replaceAfter + 30)
-    try world.checkAtRest()
+    try judge()
   }
 
   /// - Returns: whether the controllers have accepted the command.
@@ -143,6 +143,25 @@ package final class MachineRun {
       }
       try world.tick()
     }
+  }
+
+  /// Checks a cluster at rest. A replica that has not taken over when it was asked is left alone
+  /// for ten minutes, so leaders must only be even after that.
+  /// - Returns: whether the machines that are left have room for all groups.
+  @discardableResult
+  private func judge() throws -> Bool {
+    for _ in 0..<3 {
+      do {
+        return try world.checkAtRest()
+      } catch {
+        guard error == .unevenLeaders, let missedAt = world.missedTransfers.values.max(),
+          world.now < missedAt + 610
+        else { throw error }
+        try run(seconds: missedAt + 610 - world.now)
+        try rest(quiet: 30)
+      }
+    }
+    return try world.checkAtRest()
   }
 
   // Faults.

@@ -207,6 +207,6 @@ extension MachineWorld {
       throw BrokenRule("replicas are uneven")
     }
     let leaders = shardGroups.compactMap { group in group.voters.first { $0.id == group.leader } }
-    guard spread(leaders) <= 1 else { throw BrokenRule("leaders differ by more than one") }
+    guard spread(leaders) <= 1 else { throw .unevenLeaders }
   }
 }

@@ -6,7 +6,9 @@ import KVSupervisor
 import KVWire
 
 /// The reason why a run has failed.
-package struct BrokenRule: Error, CustomStringConvertible {
+package struct BrokenRule: Error, Equatable, CustomStringConvertible {
+  static let unevenLeaders = BrokenRule("leaders differ by more than one")
+
   package let description: String
 
   init(_ description: String) { self.description = description }
@@ -39,6 +41,8 @@ final class MachineWorld {
   private var folderCount = 0
   /// When a table, a membership or a leader was last changed on purpose.
   private(set) var actedAt = 0
+  /// The replicas that were asked to lead and have not taken over in time, and when that was.
+  private(set) var missedTransfers: [ReplicaID: Int] = [:]
   /// Whether an operator has asked for something that makes groups leave.
   var mayGroupsLeave = false
 
@@ -159,6 +163,9 @@ final class MachineWorld {
     // It may be committed much later, when the machines have changed.
     if let next = decisions.table { try check(next, of: controllers) }
     controllers.proposal = decisions.table
+    for case .members(_, _, .fenced(.transfer(let target?), _)) in decisions.orders {
+      missedTransfers[target] = now
+    }
     for order in decisions.orders where !random.chance(0.05) {
       orders.append((now + (random.chance(0.1) ? random.next(in: 1...40) : 0), cluster, order))
       if random.chance(0.2) { orders.append((now + random.next(in: 1...200), cluster, order)) }
@@ -181,6 +188,9 @@ final class MachineWorld {
         guard group.carryOut(command, running, now: now, bugs: bugs) else { continue }
         note("group \(group.id): \(command)")
         actedAt = now
+        if let leader = group.leader, missedTransfers[leader] ?? 0 >= now - 1 {
+          missedTransfers[leader] = nil
+        }
         if case .fenced(.transfer(let target?), _) = command, !wasSteady.contains(target),
           machines.contains(where: {
             $0.flaps && $0.folders.values.contains { $0.replica.id == target }

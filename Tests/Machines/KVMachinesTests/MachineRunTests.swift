@@ -19,7 +19,9 @@ struct MachineRunTests {
 
   @Test func eachBugHasASeed() { #expect(Self.finders.map(\.0) == MachineBug.allCases) }
 
-  @Test(arguments: Set(finders.map(\.1) + [66, 156, 207, 1_464, 1_746]).sorted())
+  @Test(
+    arguments: Set(finders.map(\.1) + [66, 156, 207, 1_464, 1_746, 11_733, 12_133, 12_300]).sorted()
+  )
   func machinesKeepTheRulesAndComeToRest(seed: UInt64) throws { try MachineRun(seed: seed).run() }
 
   @Test(arguments: finders)
