@@ -15,10 +15,11 @@ package enum SiblingRequest: Hashable, Sendable {
   case readiness
   /// What is left of a CLIENT PAUSE, as milliseconds and whether it only holds writes; empty: none.
   case remainingPause
+  /// Ends the wait of the client with this ID. The answer is empty unless that client waits here.
+  case unblock(Int64, withError: Bool)
 
   // These have empty answers.
   case close([Int64])
-  case unblock(Int64, withError: Bool)
   case pause(milliseconds: Int64, writesOnly: Bool)
   case unpause
   case resetStatistics

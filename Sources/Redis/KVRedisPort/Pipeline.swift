@@ -66,8 +66,6 @@ struct Pipeline: Sendable {
     var isSupplied = false
     /// Since when all its attempts have been refused, in monotonic nanoseconds.
     var refusedSince: UInt64?
-    /// Set if CLIENT UNBLOCK has come during an attempt, and ends the wait if that finds nothing.
-    var unblocking: UnblockReason?
 
     /// The answer when the time is over, whatever the command would get.
     static let reply = RESPReply.nullArray

@@ -158,7 +158,7 @@ extension RedisPort {
     retryAfter span: UInt64? = nil, isAsking: Bool = false
   ) {
     client.pipeline.phase = .blocked
-    if let reply = wait.unblocking?.reply ?? refusalToWait(of: client) {
+    if let reply = refusalToWait(of: client) {
       return endWait(of: client, with: reply)
     }
     client.pipeline.blocked?.isSupplied = false
@@ -289,19 +289,6 @@ extension RedisPort {
 
   private static let servedMax = 256
 
-  /// CLIENT UNBLOCK.
-  mutating func unblock(_ id: Int64, withError: Bool) {
-    guard let found = clientIDs.connections[id], let client = clients.take(found) else { return }
-    defer { clients.putBack(client) }
-    let unblocking: UnblockReason = withError ? .error : .timeout
-    if client.pipeline.phase == .underWay {
-      // What the attempt takes must not be lost.
-      client.pipeline.blocked?.unblocking = unblocking
-    } else {
-      endWait(of: client, with: unblocking.reply)
-    }
-  }
-
   /// Answers a blocked client that has no attempt under way.
   mutating func endWait(of client: RedisClient, with reply: RESPReply) {
     guard let wait = client.pipeline.blocked, let place = client.pipeline.run.first else { return }
@@ -333,14 +320,5 @@ extension RedisPort {
     !isPaused(client)
       && (leaderOutage.since != nil || client.pipeline.blocked?.refusedSince != nil
         || wait.subject != nil && !wait.isAsking)
-  }
-}
-
-/// How CLIENT UNBLOCK ends a wait.
-enum UnblockReason: Sendable {
-  case timeout, error
-
-  var reply: RESPReply {
-    self == .error ? .error("UNBLOCKED client unblocked via CLIENT UNBLOCK") : Pipeline.Wait.reply
   }
 }

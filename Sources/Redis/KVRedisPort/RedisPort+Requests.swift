@@ -322,7 +322,8 @@ extension RedisPort {
       case .resetStatistics: everywhere(.resetStatistics)
       case .forgetSlowRequests: everywhere(.forgetSlowRequests)
       case .forgetDenials: everywhere(.forgetDenials)
-      case .unblock(let id, let withError): everywhere(.unblock(id, withError: withError))
+      case .unblock(let id, let withError):
+        requestUnblock(.unblock(id, withError: withError), for: client)
       case .track: followTracking(of: client)
       case .monitor: followMonitoring(of: client)
       case .publish(let message):

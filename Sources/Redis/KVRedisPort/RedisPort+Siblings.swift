@@ -68,9 +68,15 @@ extension RedisPort {
       sendInvalidations(to: client)
       clients.putBack(client)
     }
-    return siblings.next(hasMonitor: !monitors.isEmpty, now: now.monotonic).map {
-      .tellNodes($0, .sibling($1), .documents([]))
+    while let (requester, request) = siblings.next(
+      hasMonitor: !monitors.isEmpty, now: now.monotonic)
+    {
+      guard case .unblock(let id, _) = request, let requester,
+        siblings.addresses.isEmpty || clientIDs.connections[id] != nil
+      else { return .tellNodes(requester, .sibling(request), .documents([])) }
+      siblingsAnswered(requester, [execute(request)])
     }
+    return nil
   }
 
   /// What to ask before the details for a client are complete; `nil`: nothing more.
@@ -124,7 +130,12 @@ extension RedisPort {
       }
       return siblings.retryInvalidations(of: client.connection, now: now.monotonic)
     case Self.changeRequest where documents.contains(Self.stillWriting):
-      return siblings.askAgainForWrites(for: requester, now: now.monotonic)
+      // A pause of no length leaves the present one as it is.
+      let question = SiblingRequest.pause(milliseconds: 0, writesOnly: true)
+      return siblings.sendSoon(question, for: requester, now: now.monotonic)
+    case Self.unblockRequest:
+      guard takeUnblockOutcomes(documents, of: client, requester) else { return }
+      fallthrough
     case Self.changeRequest:
       client.awaitedConfirmations -= 1
       guard client.awaitedConfirmations == 0 else { return }
@@ -177,7 +188,7 @@ extension RedisPort {
       for client in descriptions(of: ids) { client.write(to: &writer) }
       return writer.bytes
     case .close(let ids): closeClients(ids)
-    case .unblock(let id, let withError): unblock(id, withError: withError)
+    case .unblock(let id, let withError): return unblock(id, withError: withError)
     case .pause(let milliseconds, let writesOnly):
       let span = UInt64(max(0, milliseconds)).multipliedClamped(by: nanosecondsPerMillisecond)
       pause = ClientPause(

@@ -9,7 +9,7 @@ struct Siblings: Sendable {
   /// How often they hear that this port has a monitor. They believe it three times as long.
   private static let monitorPause = 2_000 * nanosecondsPerMillisecond
   private static let retryPause = 1_000 * nanosecondsPerMillisecond
-  private static let drainPause = 10 * nanosecondsPerMillisecond
+  private static let repeatPause = 10 * nanosecondsPerMillisecond
   private static let linesBytesMax = 1 << 20
   /// No client has this connection.
   static let pauseRequester = Requester(
@@ -35,8 +35,8 @@ struct Siblings: Sendable {
   /// The tracking clients whose invalidations may not have arrived.
   private var unsure: Set<ConnectionID> = []
   private var nextRetry = UInt64.max
-  /// Those whose CLIENT PAUSE waits for writes at a sibling, and when to ask again.
-  private var pausers = Queue<(requester: Requester, askAt: UInt64)>()
+  /// The requests that wait for something that is under way, and when to send them again.
+  private var repeats = Queue<(requester: Requester, request: SiblingRequest, at: UInt64)>()
 
   /// - Parameter requester: who gets the answers; `nil`: nobody.
   mutating func send(_ request: SiblingRequest, for requester: Requester?) {
@@ -51,10 +51,9 @@ struct Siblings: Sendable {
     send(.remainingPause, for: Self.pauseRequester)
   }
 
-  /// Asks soon whether the writes that began before a pause have ended. Not at once, because a
-  /// write may wait for an election.
-  mutating func askAgainForWrites(for requester: Requester, now: UInt64) {
-    pausers.append((requester, now + Self.drainPause))
+  /// Asks about something that was under way. Not at once, because that may wait for an election.
+  mutating func sendSoon(_ request: SiblingRequest, for requester: Requester, now: UInt64) {
+    repeats.append((requester, request, now + Self.repeatPause))
     deadline = 0
   }
 
@@ -113,11 +112,8 @@ struct Siblings: Sendable {
       if hasMonitor, !addresses.isEmpty { send(.monitor, for: nil) }
     }
     if let request = outbox.popFirst() { return request }
-    let nextAsk = pausers.first?.askAt ?? .max
-    if now >= nextAsk, let pauser = pausers.popFirst() {
-      // A pause of no length leaves the present one as it is.
-      return (pauser.requester, .pause(milliseconds: 0, writesOnly: true))
-    }
+    let nextAsk = repeats.first?.at ?? .max
+    if now >= nextAsk, let due = repeats.popFirst() { return (due.requester, due.request) }
     deadline = min(monitoredUntil, nextMonitorNotice, nextRetry, nextAsk, monitorBuffer.deadline)
     return nil
   }

@@ -109,17 +109,30 @@ struct TrackingTests {
   @Test(arguments: [("", "*-1;"), ("ERROR", "-UNBLOCKED client unblocked via CLIENT UNBLOCK;")])
   func aWaitEndsAfterTheAttemptThatIsUnderWay(option: String, answer: String) throws {
     var leader = try UpgradedLeader.make(isProxy: true)
-    let clients = (1...4).map { leader.seat.table.redis($0) }
+    let clients = (1...5).map { leader.seat.table.redis($0) }
     let ids = try clients[..<2].map {
       try leader.ask("CLIENT ID\r\nBLPOP l 0", $0).dropFirst().dropLast()
     }
     #expect(leader.seat.ask("RPUSH l a", on: clients[2]) == "")
-    for id in ids {
-      #expect(leader.seat.ask("CLIENT UNBLOCK \(id) \(option)", on: clients[3]) == ":1\r\n")
+    for (id, other) in zip(ids, clients[3...]) {
+      #expect(leader.seat.ask("CLIENT UNBLOCK \(id) \(option)", on: other) == "")
     }
     try leader.settle()
+    #expect(clients[3...].map { leader.text($0) } == [":0;", ":1;"])
     #expect(leader.text(clients[0]) == "*2;$1;l;$1;a;")
     #expect(leader.text(clients[1]) == answer)
+  }
+
+  @Test func aTransactionEndsSeveralWaits() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let clients = (1...3).map { leader.seat.table.redis($0) }
+    let ids = try clients[..<2].map {
+      try leader.ask("CLIENT ID\r\nBLPOP l 0", $0).dropFirst().dropLast()
+    }
+    let commands = ["MULTI"] + ids.map { "CLIENT UNBLOCK \($0)" } + ["EXEC", "PING"]
+    let answers = try leader.ask(commands.joined(separator: "\r\n"), clients[2])
+    #expect(answers == "+OK;+QUEUED;+QUEUED;*2;:1;:1;+PONG;")
+    #expect(clients[..<2].map { leader.text($0) } == ["*-1;", "*-1;"])
   }
 
   @Test func clientsCanAskAboutUsers() throws {
