@@ -92,6 +92,23 @@ struct RequestCostScenarios {
     }
   }
 
+  /// Slots 0 and 1 are in one shard, and the keys of slot 1 lie around those of slot 0.
+  @Test func keysOfASlotBehindThoseOfAnother() throws {
+    let tag = try #require(
+      (0...).lazy.map { "{z\($0)}" }.first { ShardLayout.slot(of: Array($0.utf8)) == 1 })
+    let wanted = ["a\(tag)", "q:\(tag)", "q:\(tag):b"]
+    let labs = try Self.sizes.map { size in
+      let lab = try FilledLab(groups: 1, size: 0, redirects: true)
+      try lab.fill(size, "MSET") { "q:{06S}:\($0) 1" }
+      for key in wanted { _ = try lab.client.ask("SET \(key) 1") }
+      return lab
+    }
+    try expectEqualCost(of: "GETKEYSINSLOT", labs) { lab in
+      let keys = try lab.client.ask("CLUSTER GETKEYSINSLOT 1 9")
+      #expect(keys == .array(wanted.map { .bulk(Array($0.utf8)) }))
+    }
+  }
+
   @Test func callsOfEtcd() throws {
     let labs = try Self.sizes.map { try EtcdLab(size: $0) }
     for method in EtcdMethod.allCases where method != .authenticate {

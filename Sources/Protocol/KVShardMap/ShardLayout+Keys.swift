@@ -49,12 +49,20 @@ extension ShardLayout {
     (shard * Self.slotCount + shardCount - 1) / shardCount
   }
 
+  /// The first name behind all those that are equal to `key` up to the end of its hash tag, and so
+  /// are in its slot; `nil`: it has no hash tag.
+  package static func name(behindTagOf key: UnsafeRawBufferPointer) -> [UInt8]? {
+    hashTag(of: key).map { key[..<$0.upperBound] + [UInt8(ascii: "}") + 1] }
+  }
+
   private static func hashedPart(of key: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
-    guard let open = key.firstIndex(of: UInt8(ascii: "{")) else { return key }
-    let tag = key[(open + 1)...]
-    guard let close = tag.firstIndex(of: UInt8(ascii: "}")), close > tag.startIndex else {
-      return key
-    }
-    return UnsafeRawBufferPointer(rebasing: tag[..<close])
+    hashTag(of: key).map { UnsafeRawBufferPointer(rebasing: key[$0]) } ?? key
+  }
+
+  private static func hashTag(of key: UnsafeRawBufferPointer) -> Range<Int>? {
+    guard let open = key.firstIndex(of: UInt8(ascii: "{")),
+      let close = key[(open + 1)...].firstIndex(of: UInt8(ascii: "}")), close > open + 1
+    else { return nil }
+    return open + 1..<close
   }
 }

@@ -263,17 +263,26 @@ extension ShardGroupMachine {
   }
 
   /// Visits the keys of a slot in order until `body` returns `false`. It passes those of the
-  /// shard's other slots that lie between them.
+  /// shard's other slots that lie between them. Hash tags can put any number of keys into one slot,
+  /// so it skips the rest of a long run with the same tag.
   private func visit(slot: Int, _ body: (ByteMap.Element) -> Bool) {
     var goesOn = true
     for shard in holders(of: slot) where goesOn {
       var left = shards[shard].keys.counters.count(inSlot: slot)
-      shards[shard].keys.map.forEach { element in
-        if left > 0, ShardLayout.slot(of: element.key) == slot {
-          goesOn = body(element)
-          left -= 1
+      var next: [UInt8]? = []
+      while left > 0, let start = next.take() {
+        var run = (slot: slot, count: 0)
+        _ = shards[shard].keys.map.forEach(from: start, to: nil, after: nil) { element in
+          let found = ShardLayout.slot(of: element.key)
+          run = (found, found == run.slot ? run.count + 1 : 1)
+          if found == slot {
+            goesOn = body(element)
+            left -= 1
+          } else if run.count >= 16 {
+            next = ShardLayout.name(behindTagOf: element.key)
+          }
+          return goesOn && left > 0 && next == nil
         }
-        return goesOn && left > 0
       }
     }
   }
