@@ -9,7 +9,8 @@ import shutil
 import pytest
 
 from hosts import Hosts, isolated
-from installed import CONFIRM, GUIDE, LOGIN, RESTART, UPGRADE, Writers, hide_hosts, make_machine
+from installed import (
+  CONFIRM, GUIDE, LOGIN, RESTART, UPGRADE, Writers, hide_hosts, log_of, make_machine)
 from pages import blocks, typed
 from processes import LUA
 
@@ -37,11 +38,18 @@ def on(number, script):
   return script.replace("10.0.0.1", f"10.0.0.{number}")
 
 
+def install_programs(host, programs):
+  """Replaces the files as a package does, so that running programs keep theirs."""
+  for name in ("shardkv-server", "shardkv-cli"):
+    path = host.folder / "root/usr/bin" / name
+    path.unlink()
+    shutil.copy(f"{programs}/{name}", path)
+
+
 def install_last_release(hosts, shells, old_programs):
   for number, shell in shells.items():
     shell(INSTALL.rpartition("systemctl")[0])
-    for name in ("shardkv-server", "shardkv-cli"):
-      shutil.copy(f"{old_programs}/{name}", hosts[number].folder / "root/usr/bin" / name)
+    install_programs(hosts[number], old_programs)
     shell(INSTALL.splitlines()[-1])
   shells[1].wait_for("10.0.0.3", FIRST_WRITE)
   shells[1].expect(0, "0.4.0", "shardkv-server --version")
@@ -54,10 +62,25 @@ def restart(shells):
   shells[1].wait_for(HEALTHY, f"{LOGIN} shardkv-cli status --check")
 
 
-def upgrade(shells):
+def install_upgrade(shells):
   for shell in shells.values():
     shell(UPGRADE.strip() + " --reinstall")
   restart(shells)
+
+
+def go_back(hosts, shells, old_programs):
+  _, commands = blocks("docs/guides/upgrading.md", heading="Going back")
+  for number in shells:
+    install_programs(hosts[number], old_programs)
+  for shell in shells.values():
+    shell(commands)
+  shells[1].wait_for(HEALTHY, f"{LOGIN} shardkv-cli status --check")
+  for number in shells:
+    assert re.findall(r"shardkv-server (\S+) supervises", log_of(hosts[number]))[-1] == "0.4.0"
+
+
+def upgrade(shells):
+  install_upgrade(shells)
   shells[1](f"export {LOGIN}\n" + CONFIRM)
   shells[2].wait_for("3", f"{LOGIN} shardkv-cli machines | grep -c ' 0.5.0 '")
 
@@ -163,12 +186,15 @@ def recover(hosts, shells, package, settings):
 
   for number in (2, 3):
     hosts[number].kill()
+    # A lost machine does not even refuse connections.
+    hosts[number].ip("link", "set", "eth0", "down")
   assert "stop shardkv on 10.0.0.1" in cli(1).attempt("status")[1] + cli(1).attempt("status")[1]
   commands = blocks(RECOVERY, heading="Most machines are lost")[0]
   assert len(commands.splitlines()) == 3
   shells[1].expect(0, "is recovered", commands.replace(
     "shardkv-server recover --data /var/lib/shardkv",
     "script -qec 'shardkv-server recover --data /var/lib/shardkv' /dev/null"), given="10.0.0.1\n")
+  assert cli(1)("get", "greeting") == "hello"
   for number in (4, 5):
     shells[number] = make_machine(hosts[number], package)
     shells[number](INSTALL.rpartition("systemctl")[0])
@@ -193,6 +219,9 @@ def follow_guides(package, old_programs):
     addresses = [(f"10.0.0.{number}", 6379) for number in shells]
     with Writers(["any"], addresses, PASSWORD) as writers:
       writers.await_writes()
+      with writers.event("Upgrade and way back"):
+        install_upgrade(shells)
+        go_back(hosts, shells, old_programs)
       with writers.event("Upgrade"):
         upgrade(shells)
       with writers.event("Adding users"):
