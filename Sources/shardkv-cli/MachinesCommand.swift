@@ -18,7 +18,7 @@ let machinesCommand = Command(
     Flag(
       "wait",
       help: "Wait until no change is left, and fail if one needs an operator. With check: wait "
-        + "until the machine may be stopped."),
+        + "until the machine may be stopped, or no node has answered for 30 seconds."),
     dryRunFlag,
   ],
   details: """

@@ -2,12 +2,13 @@ import Glibc
 import KVArguments
 import KVBasics
 import KVDaemon
+import KVJournal
 import KVSettings
 
 /// The names of the settings with which `start` has last guarded a replica. They are in a file of
 /// the replica's own folder, so that each copy of the folder has them.
 enum MachineProtections {
-  private static let name = "protections"
+  private static let name = FileNames.protections
 
   static func save(_ given: EffectiveSettings, in path: String) throws(Failure) {
     let names = given.protectionsInUse

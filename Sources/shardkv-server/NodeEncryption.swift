@@ -79,6 +79,9 @@ struct NodeEncryption {
 
   /// Logs why other nodes cannot be reached.
   mutating func tellFailures(of loop: Loop, _ log: EventLog) {
+    if let unfitness, toldAt.updateValue(loop.wokeAt, forKey: unfitness) == nil {
+      log.write(.warning, unfitness)
+    }
     for reason in loop.takeFailedHandshakes() {
       if let before = toldAt[reason], loop.wokeAt < before + Self.silenceNanoseconds { continue }
       // There are few different errors, because each contains at most an address and a date.

@@ -10,6 +10,8 @@ package enum FileNames {
   static let relocation = "relocation"
   /// See ``Survivor``.
   static let survivor = "survivor"
+  /// The settings that guard the replica of a machine. The journal ignores this file.
+  package static let protections = "protections"
   /// An empty file. It marks a controller that replaces a lost one, and that learns the
   /// configurations from the groups.
   static let rebuilt = "rebuilt"

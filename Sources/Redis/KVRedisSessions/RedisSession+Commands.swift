@@ -181,7 +181,7 @@ extension RedisSession {
         try options.check(after: tracking)
         guard facts.seesAllKeys else {
           throw CommandError(
-            "ERR keys can be tracked at the nodes of a store; with several groups, when the "
+            "ERR keys cannot be tracked through shardkv-proxy, nor over several groups until the "
               + "upgrade is confirmed")
         }
         options.add(prefixesOf: tracking)

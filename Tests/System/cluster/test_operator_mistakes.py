@@ -104,6 +104,16 @@ def test_a_certificate_that_other_machines_would_refuse_is_not_loaded(machines):
   cli.wait_for('"wrongSettings":false', "machines", "--json", *LOGIN)
 
 
+@pytest.mark.needs("openssl")
+@pytest.mark.usefixtures("certificates")
+def test_a_start_names_a_certificate_that_other_machines_would_refuse(machines):
+  with open("openssl.cnf", "a") as file:
+    file.write("extendedKeyUsage = serverAuth\n")
+  make("narrow", HOSTS)
+  start_with_tls(machines, 1, "narrow", None)
+  machines.await_line(1, "must allow both serverAuth and clientAuth")
+
+
 @pytest.mark.slow
 def test_the_check_does_not_wait_for_ever_if_no_node_answers(machines):
   machines.cli.expect(os.EX_UNAVAILABLE, "no answer", "machines", "check", "127.0.0.1", "--wait")

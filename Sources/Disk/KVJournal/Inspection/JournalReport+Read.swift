@@ -89,6 +89,8 @@ extension JournalReport {
           .relocation
         } else if file.name == FileNames.survivor {
           .survivor
+        } else if file.name == FileNames.protections {
+          .protections
         } else if file.name == FileNames.discard {
           .discard
         } else if file.name.hasSuffix(FileNames.brokenSuffix) {

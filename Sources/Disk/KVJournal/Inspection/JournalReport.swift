@@ -21,6 +21,7 @@ package struct JournalReport: Sendable {
       case unfinished = "unfinished: removed at the next start"
       case relocation = "new addresses of replicas that have moved"
       case survivor = "how the group was recovered from this replica"
+      case protections = "names of the settings that guard this replica of a machine"
       case discard = "order to discard log and snapshots at the next start"
       case keptAside = "set aside by recovery: safe to delete"
       case unknown = "not a journal file: ignored"
