@@ -66,6 +66,8 @@ package enum MachineBug: UInt8, CaseIterable, Sendable {
   case formerMachinesForgotten
   /// Controllers give way to every recovery, even to one from a copy of a machine that runs.
   case everyRecoveryWins
+  /// A voter that is being replaced in place stays down, even if its group needs it.
+  case replacedStaysDown
 
   /// For example, `no-second-move`.
   package var name: String {

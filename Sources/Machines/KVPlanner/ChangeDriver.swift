@@ -132,6 +132,12 @@ struct ChangeDriver: Sendable {
     let stalled = stall(of: change.replica, at: member?.position ?? 0, now: now)
     if situation.isEdited(group) { return "an operator has changed the group" }
     if situation.table.leaving.contains(change.machine) { return "its machine is being removed" }
+    // Otherwise the machine would need memory for both until the copy has ended.
+    if let old = change.replaces, situation.places[old] == situation.places[change.replica],
+      situation.observations.group(group, now)?.health.member(old)?.isHealthy == true
+    {
+      return "the replica that it would replace works again"
+    }
     let target = situation.observations.presence(of: change.machine)
     if target.isUnsteady(for: delays.unsteadyTarget, delays, now) {
       return "its machine is not steady"

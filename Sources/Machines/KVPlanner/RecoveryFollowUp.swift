@@ -50,13 +50,8 @@ struct RecoveryFollowUp: Sendable {
 
   private mutating func takeOver(_ group: ManagedGroup, _ situation: inout Situation) {
     guard let health = situation.observations.group(group, situation.now)?.health else { return }
-    let isRecovered =
-      GroupRecord.recoveries(before: health.membership)
-      > GroupRecord.recoveries(before: group.membership)
-    // Recovered controllers may lack the last changes of other groups.
-    guard isRecovered || situation.table.leftBehind != nil && situation.isEdited(group) else {
-      return
-    }
+    let isRecovered = situation.isRecovered(group)
+    guard situation.awaitsTakeOver(group) else { return }
     situation.table.takeOver(group.id, group.identity, health, stage: group.stage)
     guard isRecovered else { return }
     let addresses = health.members.map(\.address.peer)
@@ -109,6 +104,19 @@ extension Situation {
     let members = Set(table.groups.flatMap(\.replicas))
     let replicas = table.machine(claim.recovery.machine)?.replicas ?? []
     return !claim.isAlone || replicas.contains { members.contains($0.id) || !table.isManaged }
+  }
+
+  /// Whether the group was recovered since the table has last changed its members.
+  fileprivate func isRecovered(_ group: ManagedGroup) -> Bool {
+    guard let health = observations.group(group, now)?.health else { return false }
+    return GroupRecord.recoveries(before: health.membership)
+      > GroupRecord.recoveries(before: group.membership)
+  }
+
+  /// Whether its members differ from the table because of a recovery. Recovered controllers may
+  /// lack the last changes of other groups.
+  func awaitsTakeOver(_ group: ManagedGroup) -> Bool {
+    isRecovered(group) || table.leftBehind != nil && isEdited(group)
   }
 
   /// Whether `recover` has created these controllers.

@@ -270,7 +270,8 @@ extension Situation {
     let orphans = table.groups.map(\.id).filter { id in
       !edited.contains(id) && !layout.groups.contains { $0.id == id }
     }
-    return edited.map {
+    let recovered = table.groups.filter(awaitsTakeOver).map(\.id)
+    return edited.filter { !recovered.contains($0) }.map {
       "An operator has changed the members of \($0.inWords), so they are not repaired before "
         + "'shardkv-cli machines manage'."
     }

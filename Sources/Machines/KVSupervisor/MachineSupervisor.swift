@@ -25,6 +25,7 @@ package struct MachineSupervisor: Sendable {
   private var candidate: KnownCluster?
   private var folders: Folders
   private var children: Children
+  private var replacements: InPlaceReplacements
   private var startCheck: StartCheck
   private var contact: ControllerContact
   private var strangers = Strangers()
@@ -57,6 +58,7 @@ package struct MachineSupervisor: Sendable {
     (search, folders) = (ClusterSearch(options, now: now.monotonic), Folders(bugs: options.bugs))
     (startedAt, children) = (now.monotonic, Children(bugs: options.bugs))
     (waits, contact) = (WaitLog(now: now.monotonic), ControllerContact(now: now.monotonic))
+    replacements = InPlaceReplacements(bugs: options.bugs, now: now.monotonic)
     startCheck = StartCheck(options, saved: saved, now: now.monotonic)
     if file.cluster != nil, file.address.isEmpty { self.file.address = options.machine.address }
   }
@@ -250,6 +252,7 @@ package struct MachineSupervisor: Sendable {
     }
     contact.recordAnswer(now: now.monotonic)
     strangers.follow(assignment)
+    replacements.follow(assignment, now: now.monotonic)
     (isFounding, cluster.founding) = (assignment.isFounding, nil)
     if !assignment.controllers.isEmpty { cluster.controllers = assignment.controllers }
     (file.cluster, file.settings, file.machines) = (
@@ -266,7 +269,8 @@ package struct MachineSupervisor: Sendable {
     self.now = now
     act(on: startCheck.advance(now: now.monotonic))
     if ending == nil, cluster == nil { findCluster() }
-    actions += children.reconcile(with: wantedReplicas, now: now.monotonic)
+    let wanted = wantedReplicas()
+    actions += children.reconcile(with: wanted, now: now.monotonic)
     if let refusal = ending {
       (nextGreeting, nextReport) = (now.monotonic + Self.shortPause, .max)
       if children.alive.isEmpty, lastTurns > 0 {
@@ -313,8 +317,7 @@ package struct MachineSupervisor: Sendable {
     actions.append(.save(file))
   }
 
-  /// Of a replica that has failed and the one that replaces it in place, only the new one runs.
-  private var wantedReplicas: [LocalReplica] {
+  private mutating func wantedReplicas() -> [LocalReplica] {
     guard ending == nil, startCheck.mayStart, let saved,
       contact.answeredAt != nil || saved.cluster?.founding != nil
         || !options.bugs.contains(.waitsForControllers)
@@ -322,11 +325,7 @@ package struct MachineSupervisor: Sendable {
     let known = file.replicas.filter { local in
       saved.replicas.contains { $0.replica == local.replica }
     }
-    return known.filter { local in
-      local.isAdopted
-        && known.allSatisfy { $0.isAdopted || $0.replica.group != local.replica.group }
-        || known.last { $0.replica.group == local.replica.group } == local
-    }
+    return replacements.choose(among: known, now: now.monotonic)
   }
 
   private var isCutOff: Bool { contact.isCutOff(now: now.monotonic) }

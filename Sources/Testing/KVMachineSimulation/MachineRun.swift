@@ -22,7 +22,8 @@ package final class MachineRun {
     var random = SeededGenerator(seed: seed)
     zoneCount = [1, 1, 2, 3, 3, 4][random.next(in: 0..<6)]
     capacity = [1, 2, 4, 4, nil][random.next(in: 0..<5)]
-    firstCount = seed % 50 == 0 ? 30 : Self.losesTarget(seed) ? 3 : random.next(in: 3...9)
+    let isDirected = Self.losesTarget(seed) || Self.needsReplacedVoter(seed)
+    firstCount = seed % 50 == 0 ? 30 : isDirected ? 3 : random.next(in: 3...9)
     guard let layout = ShardLayout(mapping: .slots, shardCount: 32) else { fatalError("no layout") }
     let founding = FoundingOptions(
       join: (0..<3).map { "m\($0):7100" }, replicas: 3, groups: seed % 5 == 3 ? 1 : nil,
@@ -32,10 +33,12 @@ package final class MachineRun {
   }
 
   private static func losesTarget(_ seed: UInt64) -> Bool { seed % 25 == 8 }
+  private static func needsReplacedVoter(_ seed: UInt64) -> Bool { seed % 50 == 19 }
 
   /// Throws the rule that was broken.
   package func run() throws {
     if Self.losesTarget(seed) { return try loseTargetOfRepair() }
+    if Self.needsReplacedVoter(seed) { return try needReplacedVoter() }
     try found(replaceAfter: MachineWorld.replaceAfter)
     if seed % 4 == 0, capacity != nil, firstCount > 3, world.founding.groups == nil {
       pick().backAt = .max
@@ -75,6 +78,28 @@ package final class MachineRun {
     try run(seconds: 100)
     guard group?.voters.contains(where: { world.machine(of: $0) === lost }) == false else {
       throw BrokenRule("a repair waits for a target that has died")
+    }
+  }
+
+  /// While a voter is being replaced in place, its folder becomes readable again and another voter
+  /// dies. The group must go on.
+  private func needReplacedVoter() throws {
+    try found(replaceAfter: MachineWorld.replaceAfter)
+    let (machine, other) = (world.machines[0], world.machines[1])
+    guard let old = machine.sortedFolders.last(where: { $0.replica.group != .none }) else {
+      throw BrokenRule("\(machine.host) has no replica")
+    }
+    (old.isDamaged, machine.disk.trouble) = (true, (.diskFails, world.now))
+    machine.cutPower()
+    let end = world.now + 600
+    while machine.sortedFolders.count(where: { $0.replica.group == old.replica.group }) < 2 {
+      guard world.now < end else { throw BrokenRule("no repair begins") }
+      try world.tick()
+    }
+    (old.isDamaged, other.backAt) = (false, .max)
+    try run(seconds: 100)
+    guard old.group?.leader != nil else {
+      throw BrokenRule("a group stays down although two of its voters could run")
     }
   }
 
@@ -195,7 +220,9 @@ package final class MachineRun {
       }
     case 36..<56 where isExpendable(machine) && !machine.isGone: try lose(machine)
     case 56..<73 where world.machines.count < 30: addMachine()
-    case 73..<83 where !machine.isRemoved:
+    // The removal of an emptied machine would only concern its former id.
+    case 73..<83 where !machine.isRemoved && machine.file?.cluster != nil:
+      world.note("an operator removes \(machine.host)")
       let allowed = world.mayGroupsLeave
       world.mayGroupsLeave = true
       machine.isRemoved = try order(.remove([machine.host]))

@@ -95,8 +95,10 @@ extension MachineWorld {
 
   /// A member runs again soon after its disk has recovered.
   func checkRestarts() throws(BrokenRule) {
-    for machine in machines
-    where now - 30 == machine.disk.trouble.until && machine.upSince.map({ now > $0 + 30 }) == true {
+    // The power may have failed within this second.
+    for machine in machines where machine.supervisor != nil {
+      guard now - 30 == machine.disk.trouble.until, let since = machine.upSince, now > since + 30
+      else { continue }
       let wanted = machine.sortedFolders.last { folder in
         liveGroups.contains { $0.voters.contains { $0.id == folder.replica.id } }
       }
@@ -139,9 +141,11 @@ extension MachineWorld {
     let hosts = Set(liveGroups.flatMap(\.voters).map(\.peer.hostPart))
     let down = machines.count { isDown($0) && !$0.isOverdue && hosts.contains($0.host) }
     let areMany = down > 1 && 3 * down >= down + machines.count { !isDown($0) }
+    // Only a leader can see that it is steady.
+    let hasLeader = clusters.first?.controllers.manager != nil
     for machine in machines {
       machine.isOverdue =
-        machine.isOverdue && machine.steadyAt < now
+        machine.isOverdue && (machine.steadyAt < now || !hasLeader)
         || now + 2 >= machine.steadyAt + Self.replaceAfter * (areMany ? 6 : 1)
     }
   }

@@ -37,6 +37,7 @@ struct RecoveryRun {
       (machine.join, machine.level) = ([survivor.address], survivor.level)
       world.machines.append(machine)
     }
+    try watchAdvice()
     try awaitReplicas()
     let rival = returning.first { machine in
       world.former.groups.contains { copy(of: $0, on: machine) != nil }
@@ -151,6 +152,18 @@ struct RecoveryRun {
       world.former.groups.append(group)
     }
     world.note("the cluster is also recovered on \(machine.host)")
+  }
+
+  /// The controllers take the groups over by themselves, so they must not ask for that.
+  private func watchAdvice() throws {
+    for _ in 0..<15 {
+      try world.tick()
+      guard let controllers = world.clusters.first?.controllers,
+        let overview = controllers.manager?.overview(controllers.facts(world.moment)),
+        let advice = overview.warnings.first(where: { $0.contains("machines manage") })
+      else { continue }
+      throw BrokenRule("after a recovery, the controllers warn: \(advice)")
+    }
   }
 
   private func awaitReplicas() throws {
