@@ -49,7 +49,7 @@ final class RedisClient: PortClient, @unchecked Sendable {
   /// The answer to a request with details, until they have.
   @exclusivity(unchecked) var heldAnswer: [UInt8]?
   /// Its CLIENT UNBLOCK commands that are not decided yet. A transaction can have several.
-  @exclusivity(unchecked) var unblocks: [SiblingRequest] = []
+  @exclusivity(unchecked) var unblocks: [PendingUnblock] = []
   @exclusivity(unchecked) var siblingDetails: SiblingDetails?
   @exclusivity(unchecked) var setbacks = Setbacks()
   @exclusivity(unchecked) var pops = PopShortcut()

@@ -322,8 +322,9 @@ extension RedisPort {
       case .resetStatistics: everywhere(.resetStatistics)
       case .forgetSlowRequests: everywhere(.forgetSlowRequests)
       case .forgetDenials: everywhere(.forgetDenials)
-      case .unblock(let id, let withError):
-        requestUnblock(.unblock(id, withError: withError), for: client)
+      case .unblock(let id, let withError, let offset):
+        let request = SiblingRequest.unblock(id, withError: withError)
+        begin(PendingUnblock(request: request, answerOffset: offset), for: client)
       case .track: followTracking(of: client)
       case .monitor: followMonitoring(of: client)
       case .publish(let message):

@@ -3,6 +3,13 @@ import KVPorts
 import KVRESP
 import KVStoreRequests
 
+/// A CLIENT UNBLOCK whose outcome is not known yet.
+struct PendingUnblock: Sendable {
+  let request: SiblingRequest
+  /// Where its `:1` is in the client's held answer; `nil`: replies are switched off.
+  let answerOffset: Int?
+}
+
 /// What CLIENT UNBLOCK has found at the replica that has the other client.
 private enum UnblockOutcome: UInt8 {
   case ended
@@ -19,11 +26,12 @@ extension RedisPort {
   /// Instead of the number of a pipeline, in requests to end a wait.
   static let unblockRequest = UInt64.max - 1
 
-  mutating func requestUnblock(_ request: SiblingRequest, for client: RedisClient) {
-    client.unblocks.append(request)
+  mutating func begin(_ unblock: PendingUnblock, for client: RedisClient) {
+    client.unblocks.append(unblock)
     guard client.unblocks.count == 1 else { return }
     client.awaitedConfirmations += 1
-    siblings.send(request, for: Requester(.redis, client.connection, request: Self.unblockRequest))
+    let requester = Requester(.redis, client.connection, request: Self.unblockRequest)
+    siblings.send(unblock.request, for: requester)
   }
 
   /// - Returns: the outcome; empty: no such client waits here.
@@ -43,14 +51,14 @@ extension RedisPort {
     _ documents: [[UInt8]], of client: RedisClient, _ requester: Requester
   ) -> Bool {
     if !documents.contains(UnblockOutcome.undecided.document) {
-      client.unblocks.removeFirst()
-      let isEnded = documents.contains(UnblockOutcome.ended.document)
-      if !isEnded, client.heldAnswer == Array(":1\r\n".utf8) {
-        client.heldAnswer = Array(":0\r\n".utf8)
+      if let offset = client.unblocks.removeFirst().answerOffset,
+        !documents.contains(UnblockOutcome.ended.document)
+      {
+        client.heldAnswer?[offset + 1] = UInt8(ascii: "0")
       }
     }
     guard let next = client.unblocks.first else { return true }
-    siblings.sendSoon(next, for: requester, now: now.monotonic)
+    siblings.sendSoon(next.request, for: requester, now: now.monotonic)
     return false
   }
 }

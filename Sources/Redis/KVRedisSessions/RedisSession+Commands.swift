@@ -133,7 +133,9 @@ extension RedisSession {
         return .answer(.integer(0))
       }
       var decided = Decided.answer(.integer(1))
-      decided.effects = [.unblock(other, withError: withError)]
+      decided.effects = [
+        .unblock(other, withError: withError, answerOffset: style.isMuted ? nil : 0)
+      ]
       return decided
     case .tracking(let command):
       do throws(CommandError) {

@@ -341,7 +341,7 @@ extension RedisSession {
       case .local(let request):
         let decided = local(request, facts)
         if case .answer(let answer) = decided.decision { reply = answer }
-        done.effects += decided.effects
+        done.effects += decided.effects.map { $0.behind(bytes: writer.bytes.count) }
         done.closes = done.closes || decided.closes
       }
       writer.version = version

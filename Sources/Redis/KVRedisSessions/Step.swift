@@ -49,12 +49,19 @@ package enum SessionEffect: Hashable, Sendable {
   case resetStatistics
   case forgetSlowRequests
   case forgetDenials
-  /// End the wait of this other connection in a blocking command.
-  case unblock(Int64, withError: Bool)
+  /// End the wait of this other connection in a blocking command. The answer `:1` begins at
+  /// `answerOffset` of the step's bytes, and must become `:0` if there is no wait any more.
+  case unblock(Int64, withError: Bool, answerOffset: Int?)
   /// The connection's ``RedisSession/tracking`` has changed.
   case track
   /// The connection's ``RedisSession/isMonitor`` has changed.
   case monitor
+
+  /// The effect of a command whose answer follows so many bytes of other answers.
+  func behind(bytes: Int) -> SessionEffect {
+    guard case .unblock(let id, let withError, let offset?) = self else { return self }
+    return .unblock(id, withError: withError, answerOffset: offset + bytes)
+  }
 }
 
 /// How an answer is written, as agreed when its request arrived.

@@ -123,15 +123,28 @@ struct TrackingTests {
     #expect(leader.text(clients[1]) == answer)
   }
 
-  @Test func aTransactionEndsSeveralWaits() throws {
+  @Test func aWaitEndsWithoutAnAnswerIfRepliesAreOff() throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let (one, two) = (leader.seat.table.redis(1), leader.seat.table.redis(2))
+    let id = try leader.ask("CLIENT ID\r\nBLPOP l 0", one).dropFirst().dropLast()
+    let unblock = "CLIENT UNBLOCK \(id)"
+    let commands = ["CLIENT REPLY OFF", "MULTI", unblock, unblock, "EXEC", "CLIENT REPLY ON"]
+    #expect(try leader.ask(commands.joined(separator: "\r\n"), two) == "+OK;")
+    #expect(leader.text(one) == "*-1;")
+  }
+
+  @Test func aTransactionCountsEachWaitOnce() throws {
     var leader = try UpgradedLeader.make(isProxy: true)
     let clients = (1...3).map { leader.seat.table.redis($0) }
     let ids = try clients[..<2].map {
       try leader.ask("CLIENT ID\r\nBLPOP l 0", $0).dropFirst().dropLast()
     }
-    let commands = ["MULTI"] + ids.map { "CLIENT UNBLOCK \($0)" } + ["EXEC", "PING"]
+    let commands =
+      ["MULTI", "PING"] + [ids[0], ids[0], ids[1]].map { "CLIENT UNBLOCK \($0)" } + [
+        "EXEC", "PING",
+      ]
     let answers = try leader.ask(commands.joined(separator: "\r\n"), clients[2])
-    #expect(answers == "+OK;+QUEUED;+QUEUED;*2;:1;:1;+PONG;")
+    #expect(answers == "+OK;+QUEUED;+QUEUED;+QUEUED;+QUEUED;*4;+PONG;:1;:0;:1;+PONG;")
     #expect(clients[..<2].map { leader.text($0) } == ["*-1;", "*-1;"])
   }
 
