@@ -100,7 +100,8 @@ extension App {
       Console.message("Warning: --only-shards names shard \(last), but the last is \(count - 1).")
     }
     let (cluster, _) = try survey(client.configuration)
-    try warnOfNamesake(of: chain.newest, cluster)
+    let isSource = try cluster == chain.newest.cluster && hasMade(chain.newest)
+    if cluster == chain.newest.cluster, !isSource { warnOfNamesake(of: chain.newest) }
     let check = try checkBeforeRestore(chain, namespace)
 
     var name = RestoreName(
@@ -109,7 +110,7 @@ extension App {
     name.damagedShards = check.faults.map(\.shard)
     name.skippedKeys = isReplacing ? check.unfinishedNamespaces : []
     var job = RestoreJob(client, name, try ProgressFile(name, in: parsed["progress"]))
-    job.rate = rate
+    (job.rate, job.isIntoSource) = (rate, isSource)
     clients.catchSignals([SIGINT, SIGTERM])
     let result = try job.run(chain)
     host.clear()
@@ -239,8 +240,7 @@ extension App {
 
   /// Clients of the old cluster can connect to a new one with its name, which does not recognize
   /// their repeated writes. They only repeat a write until its time limit.
-  private func warnOfNamesake(of backup: BackupManifest, _ cluster: ClusterID) throws(Failure) {
-    guard cluster == backup.cluster, try !hasMade(backup) else { return }
+  private func warnOfNamesake(of backup: BackupManifest) {
     Console.message(
       "This is a new cluster with the name of the one in the backup. A native client that has "
         + "been repeating a write since before \(UniversalTime(milliseconds: backup.ended).text) "

@@ -22,3 +22,7 @@ def put_etcd_keys(store, values):
 def etcd_keys(store):
   """All keys with their values, versions and revisions."""
   return call(store, "range", key=b"\0", range_end=b"\0").get("kvs")
+
+
+def revision(store):
+  return int(call(store, "range", key=b"any")["header"]["revision"])

@@ -13,7 +13,7 @@ import time
 import pytest
 
 import conda
-from namespace import etcd_keys, put_etcd_keys
+from namespace import etcd_keys, put_etcd_keys, revision
 from processes import LUA, PATIENCE, ROOT, Command, run, wait_for
 from resp import request
 from sources import LIBRARY, QUICK, Follower, ours, url
@@ -64,7 +64,7 @@ def test_one_database_is_restored(store):
   store.patient("backup", "backup")
   put_etcd_keys(store, {"/key": b"new"})
   clients[0].flushall()
-  namespace = etcd_keys(store)
+  namespace, first = etcd_keys(store), revision(store)
   command = restore(store).plus("backup")
   for words, counts in (("--database 1 --prefix job:", [0, 1, 0]), ("--database 1", [0, 2, 0]),
                         ("--database 0 --overwrite", [2, 2, 0])):
@@ -75,6 +75,11 @@ def test_one_database_is_restored(store):
   command.expect(0, "2 existing keys kept", "--database", 1)
   command("--database", 1, "--overwrite")
   assert clients[1].get("other") == b"old"
+  # A jump of the revision would end the locks and watches of other applications.
+  command("--prefix", "job:")
+  assert revision(store) == first
+  command("--prefix", "")
+  assert revision(store) > first + 2**31
   for words in ("--database 16", "--database 1 --database 2", "--database 1 --only-namespace a"):
     command.expect(64, "database", *words.split())
 

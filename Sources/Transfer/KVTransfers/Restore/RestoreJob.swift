@@ -30,6 +30,8 @@ package struct RestoreJob {
   package var rate = 0
   /// The size of a log entry.
   package var entryBytes = RestoreQueue.entryBytes
+  /// Whether the backup was made of this very cluster.
+  package var isIntoSource = false
   /// New revisions continue above this one, so that old fencing tokens stay lower; `nil`: any.
   private var revisionsAbove: UInt64?
   /// They are loaded after the keys.
@@ -48,7 +50,11 @@ package struct RestoreJob {
   /// Restores a backup, with its scripts unless only a part of it is wanted.
   package func run(_ chain: BackupChain) throws(Failure) -> RestoreResult {
     var job = self
-    job.revisionsAbove = chain.newest.highestRevision + Keyspace.lostRevisionsMax
+    // Raising them ends all locks and watches. The source repeats no revision anyway, unless a
+    // namespace goes back to an old one.
+    if !isIntoSource || name.mayIncludeNamespaces {
+      job.revisionsAbove = chain.newest.highestRevision + Keyspace.lostRevisionsMax
+    }
     if name.prefix == nil {
       job.scripts = SavedScripts.fitting(chain.newest.scripts).map { .load($0) }
       if case let excess = chain.newest.scripts.count - job.scripts.count, excess > 0 {

@@ -34,6 +34,12 @@ package struct RestoreName: Hashable {
       && key != DatabaseNames.liveCopy && !(isOfDatabaseZero && DatabaseNames.isReserved(key))
   }
 
+  /// Whether the filter lets namespaces of etcd's API pass.
+  var mayIncludeNamespaces: Bool {
+    let (own, given) = (DatabaseNames.prefix(DatabaseNames.count), prefix ?? [])
+    return !isOfDatabaseZero && (own.starts(with: given) || given.starts(with: own))
+  }
+
   /// The name of the progress file.
   package var fileName: String {
     var hash = StableHash()
