@@ -87,6 +87,9 @@ private func text(ofStatus answer: [UInt8]) -> String {
       + text("requests") + (status["queued"]?.double ?? 0 > 0 ? ", queued: \(text("queued"))" : ""),
   ]
   lines += (status["problems"]?.values ?? []).compactMap { $0.scalarText.map { "problem: \($0)" } }
+  if case .string(let reason)? = status["settings"]?["problem"] {
+    lines.append("problem: the newest settings were refused: \(reason)")
+  }
   lines += (status["notices"]?.values ?? []).compactMap { $0.scalarText.map { "note: \($0)" } }
   return lines.joined(separator: "\n") + "\n" + table(of: status["backends"]?.values ?? [])
 }

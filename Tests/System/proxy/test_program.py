@@ -129,6 +129,7 @@ def test_settings_change_and_a_successor_takes_over_while_clients_ask(ports, bac
     proxy.process.send_signal(signal.SIGHUP)
     proxy.wait_for("but nothing was changed")
     assert ":2:1: 'colour'" in proxy.said() and ":4:11: balance 'best'" in proxy.said()
+    PROXY.wait_for("balance 'best'", "status", "--admin", admin)
     load.expect(second)
     save(first, second)
     proxy.process.send_signal(signal.SIGHUP)
