@@ -199,6 +199,8 @@ struct MachineFolder {
       members: new.firstMembers.isEmpty ? [new.replica.address] : new.firstMembers,
       layout: cluster.layout, incarnation: Incarnation(rawValue: .random(in: 1 ... .max)),
       isJoiner: new.firstMembers.isEmpty)
+    // A voter below the mount point would vanish when the disk returns.
+    try folder.requireInPlace()
     try delete(name)
     try Folder.openEmpty("\(folder.path)/\(name)").perform(
       Journal.format(identity, settings: JournalSettings(), isRebuilt: isRebuilt))

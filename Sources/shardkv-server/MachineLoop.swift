@@ -32,6 +32,7 @@ struct MachineLoop {
   /// Whether a replica has opened the machine's ports, or waits for other machines.
   var hasSettledReplica = false
   var hasToldReady = false
+  var hasRecordedProtections = false
 
   /// - Returns: why the machine cannot run; `nil`: it was told to stop.
   mutating func run() -> String? {
@@ -94,6 +95,7 @@ struct MachineLoop {
 
   private mutating func upkeep() {
     if source.takeChange() != nil { readSettingsAgain() }
+    if !hasRecordedProtections { recordProtections() }
     encryption.tellFailures(of: loop, log)
     var rules = AddressRules(
       allowed: given.ranges("allow"), perAddressMax: given.integer("connections-per-address"))
@@ -123,10 +125,24 @@ struct MachineLoop {
       encryption.secure(loop)
       links.change(to: settings, now: Loop.now())
       problems.settings = nil
+      recordProtections()
       inputs.append(.settingsChanged)
     } catch {
       problems.settings = "its newest settings are wrong, so a replica that ends cannot start again"
       log.write(.error, "all settings stay as they are: \(error)", audit: .settings)
+    }
+  }
+
+  /// A full disk must not stop the machine, so this is tried again each second.
+  private mutating func recordProtections() {
+    do {
+      try MachineProtections.save(source, given, inMachine: folder.path)
+      hasRecordedProtections = true
+    } catch {
+      hasRecordedProtections = false
+      if let omitted = diskErrors.admit(at: Loop.monotonic()) {
+        log.write(.error, "\(error.message)\(omitted)")
+      }
     }
   }
 

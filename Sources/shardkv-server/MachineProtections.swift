@@ -7,11 +7,33 @@ import KVSettings
 
 /// The names of the settings with which `start` has last guarded a replica. They are in a file of
 /// the replica's own folder, so that each copy of the folder has them.
+///
+/// The machine's folder has such a file, too, with the path of its settings file and the
+/// protections that this gives. So a start notices a file that was cut short, as a reload does.
 enum MachineProtections {
   private static let name = FileNames.protections
 
   static func save(_ given: EffectiveSettings, in path: String) throws(Failure) {
-    let names = given.protectionsInUse
+    try save(given.protectionsInUse, in: path)
+  }
+
+  /// Records what the settings file of the machine with this folder protects.
+  static func save(_ source: SettingsSource, _ given: EffectiveSettings, inMachine path: String)
+    throws(Failure)
+  {
+    let names = source.path.map { [$0] + given.protectionsInFile } ?? []
+    if names.count > 1 || read(in: path) != nil { try save(names, in: path) }
+  }
+
+  /// Throws if the machine's settings file may have been cut short since it was last accepted.
+  static func requireWhole(
+    _ source: SettingsSource, _ given: EffectiveSettings, inMachine path: String
+  ) throws(Failure) {
+    guard let names = read(in: path), names.first == source.path else { return }
+    try source.requireEndMark(toGiveUp: given.lacks(Array(names.dropFirst())))
+  }
+
+  private static func save(_ names: [String], in path: String) throws(Failure) {
     let (draft, bytes) = (draft(in: path), Array(lines(names).utf8))
     guard read(in: path) != names || access(draft, F_OK) == 0 else { return }
     let file = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
@@ -53,7 +75,7 @@ enum MachineProtections {
   private static func draft(in path: String) -> String { "\(path)/\(name).tmp" }
 
   private static func read(in path: String) -> [String]? {
-    Files.text("\(path)/\(name)", max: 4_096)?.split(separator: "\n").map(String.init)
+    Files.text("\(path)/\(name)", max: 4 << 20)?.split(separator: "\n").map(String.init)
   }
 
   private static func hasNameFromStart(_ path: String) -> Bool {

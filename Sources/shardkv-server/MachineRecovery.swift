@@ -132,6 +132,7 @@ private struct MachineRecovery {
         "",
         "No controller answers, so they are given up for good, and this machine gets a new one.",
         "Lost: changes of the configuration that no group knows.",
+        "Shards that were moving stay where they are, until you run 'shardkv-cli rebalance'.",
       ]
     }
     return lines + (notes.isEmpty ? [] : [""] + notes) + [

@@ -51,6 +51,9 @@ func serve(_ command: ParsedCommand) throws {
   if supervised == nil {
     try MachineProtections.require(in: folder.path, given)
   } else {
+    // The folder of a replica may be a link to another disk.
+    let machine = (command["machine-file"] ?? "").dropLast(MachineFile.name.count)
+    try MachineProtections.requireWhole(source, given, inMachine: String(machine))
     log.source = identity.group == .none ? "controller" : "group \(identity.group)"
     supervised?.noteProtections(of: given, log)
     settings.redis.showAsMachine(command)

@@ -21,6 +21,7 @@ func start(_ command: ParsedCommand) throws {
   let encryption = try NodeEncryption(given)
   let path = given["data"] ?? MachineFolder.usualName
   let found = try MachineFolder.look(at: path, adopts: command.isOn("adopt"))
+  try MachineProtections.requireWhole(source, given, inMachine: path)
   let setup = try MachineSetup(command, given, found.file)
   let settings = try setup.nodeSettings(given)
   if command.isOn("test") {

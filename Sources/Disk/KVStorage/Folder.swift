@@ -89,6 +89,17 @@ package final class Folder {
   }
 
   /// Whether the folder contains nothing but its lock.
+  /// Throws if its path leads elsewhere now, as after its disk was unmounted.
+  package func requireInPlace() throws(StorageError) {
+    var (opened, named) = (stat(), stat())
+    guard fstat(descriptor, &opened) == 0, stat(path, &named) == 0 else {
+      throw StorageError("stat", path)
+    }
+    guard (opened.st_dev, opened.st_ino) == (named.st_dev, named.st_ino) else {
+      throw StorageError("stat", path, reason: "it was replaced, or its disk was unmounted")
+    }
+  }
+
   package func isEmpty() throws(StorageError) -> Bool { try list().isEmpty }
 
   /// Applies the effects in order. After an error the process must stop.

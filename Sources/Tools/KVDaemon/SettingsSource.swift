@@ -76,14 +76,7 @@ package struct SettingsSource {
   package mutating func accept(
     _ new: EffectiveSettings, insteadOf used: EffectiveSettings
   ) throws(Failure) {
-    let missing = used.protections(missingFrom: new)
-    guard hasEndMark || missing.isEmpty else {
-      throw Failure(
-        .configuration,
-        "the settings file may be incomplete, because it no longer has "
-          + "\(missing.joined(separator: ", ")). If that is intended, add "
-          + "'\(SettingsFile.endLine)' as its last line")
-    }
+    try requireEndMark(toGiveUp: used.protections(missingFrom: new))
     var saved: [String: SavedSecret] = [:]
     for path in secrets.paths {
       let secret = SavedSecret(at: path, isACLFile: path == aclFile)
@@ -99,6 +92,21 @@ package struct SettingsSource {
     if noteChanges() { throw Failure(.configuration, "a file has changed while it was read") }
     knownSecrets = saved
   }
+
+  /// Throws if the settings file of the last reading lacks these protections, and does not show
+  /// that it is complete.
+  package func requireEndMark(toGiveUp missing: [String]) throws(Failure) {
+    guard hasEndMark || missing.isEmpty else {
+      throw Failure(
+        .configuration,
+        "the settings file may be incomplete, because it no longer has "
+          + "\(missing.joined(separator: ", ")). If that is intended, add "
+          + "'\(SettingsFile.endLine)' as its last line")
+    }
+  }
+
+  /// The path of the settings file; `nil`: there is none.
+  package var path: String? { command["config"] }
 
   /// Throws if a new process, which has nothing to compare with, would start with files that
   /// ``accept(_:insteadOf:)`` refuses. Other mistakes are left to that process, whose version may

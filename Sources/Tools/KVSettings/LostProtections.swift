@@ -47,6 +47,24 @@ extension EffectiveSettings {
     return names
   }
 
+  /// The protections that the settings file gives, as lines that ``lacks(_:)`` understands.
+  package var protectionsInFile: [String] {
+    let names = protectionsInUse.filter { if case .file = origin(of: $0) { true } else { false } }
+    return names + (has("users") ? tables("users") : []).flatMap { $0.limits(areGiven: true) }
+  }
+
+  /// Those of the ``protectionsInFile`` of earlier settings that a cut may have taken away.
+  package func lacks(_ earlier: [String]) -> [String] {
+    let last = has("users") ? tables("users").last : nil
+    return leavesOut(earlier) + (last?.limits(areGiven: false) ?? []).filter(earlier.contains)
+  }
+
+  /// What restricts a user, in words for a message.
+  private func limits(areGiven: Bool) -> [String] {
+    ["namespace", "rules"].filter { has($0) && isGiven($0) == areGiven }
+      .map { "the \($0) of \(self["name"] ?? "")" }
+  }
+
   private func isInUse(_ name: String) -> Bool {
     has(name) && (self[name] != nil || isOn(name) || !list(name).isEmpty || !tables(name).isEmpty)
   }

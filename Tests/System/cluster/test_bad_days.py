@@ -76,6 +76,43 @@ def test_a_deleted_folder_is_created_again(machines, name):
   assert machines.ask(3, "SET", "key", "new")
 
 
+def unmount_a_disk():
+  machines = Machines(7100)
+  os.mkdir("m3")
+  Command("mount")("-t", "tmpfs", "disk", "m3")
+  found(machines)
+  Command("umount")("--lazy", "m3")
+  machines.await_line(3, "cannot be created: ")
+  assert os.listdir("m3") == []
+
+
+@pytest.mark.needs("unshare", "ip")
+def test_no_replica_is_created_below_a_disk_that_was_unmounted():
+  isolated(unmount_a_disk)
+
+
+def test_a_settings_file_that_was_cut_short_opens_nothing_at_a_start(machines):
+  settings, option = pathlib.Path("settings.toml"), "--config=settings.toml"
+  pathlib.Path("ada").touch(0o600)
+  pathlib.Path("ada").write_text("a password for ada\n")
+  parts = ['[[users]]\nname = "ada"\npassword-file = "ada"\n', 'rules = "~a* +@all"\n',
+           '[access]\nallow = ["127.0.0.0/8"]\n']
+  settings.write_text("".join(parts))
+  machines.start(1, option, "--require-login=false", join=None)
+  machines.await_line(1, "accepts the machine's clients")
+  settings.write_text("".join(parts[:2]))
+  machines.await_line(1, "no longer has allow")
+  kill_replica(machines, 1)
+  machines.await_line(1, "exit code 78")
+  machines.end(1, signal.SIGTERM)
+  start = SERVER.plus(*machines.words(1, None), option, "--require-login=false")
+  start.expect(78, "no longer has allow")
+  settings.write_text(parts[0])
+  start.expect(78, "the rules of ada", "--test")
+  settings.write_text(parts[0] + "# end of settings\n")
+  start.expect(0, "valid", "--test")
+
+
 def test_a_group_that_has_lost_two_folders_is_recovered_from_the_third(machines):
   found(machines)
   # A leader that keeps its folder would go on serving reads.
@@ -306,6 +343,27 @@ def test_one_machine_recovers_the_cluster_and_shuts_the_others_out(machines, los
   SERVER.expect(78, "has no replicas", "recover", "--data=m2", "--yes")
   machines.end(1)
   assert machines.ask(5, "GET", "key") == b"new"
+
+
+def test_moves_that_were_lost_with_the_controllers_are_ordered_again(machines):
+  def shards():
+    owners = json.loads(machines.cli.wait_for("", "status", "--json"))["owners"]
+    return [owners.count(group) for group in (1, 2)]
+
+  machines.start(1, "--cores=4", "--groups=1", join=None)
+  machines.ask(1, "MSET", *(word for key in range(500) for word in (key, "v" * 10_000)))
+  machines.cli.wait_for("", "move-rate", "64KiB")
+  machines.cli.wait_for("", "machines", "set", "replica-memory", "256MiB")
+  machines.cli.wait_for("", "machines", "set", "groups", "2")
+  machines.cli.wait_for("are moving", "status")
+  machines.end(1, signal.SIGTERM)
+  shutil.rmtree(*glob.glob("m1/controller-*"))
+  SERVER.expect(0, "shardkv-cli rebalance", "recover", "--data=m1", "--yes")
+  machines.start(1, "--cores=4", "--groups=1", join=None)
+  assert machines.ask(1, "DBSIZE") == 500
+  machines.cli.wait_for("", "rebalance")
+  wait_for(lambda: shards() == [32, 32], PATIENCE, shards)
+  assert machines.ask(1, "DBSIZE") == 500
 
 
 def test_recover_waits_for_replicas_that_end_and_finishes_what_was_interrupted(machines):
