@@ -35,6 +35,7 @@ package struct ClusterDirectory: Sendable {
   private var olderGroups: Set<GroupID> = []
   /// Whether the other groups must be asked.
   private var asksOthers = false
+  private var isRoundDue = false
 
   /// `pause` is the time between two requests to another group, in nanoseconds.
   package init(_ identity: ReplicaIdentity, pause: UInt64) {
@@ -105,10 +106,12 @@ package struct ClusterDirectory: Sendable {
   package func isWatchDue(_ now: UInt64) -> Bool { now >= leaders.nextRound.addingClamped(pause) }
 
   /// Notes who leads this group.
+  /// - Parameter isUsed: whether anybody needs the map. The members are always needed, because
+  ///   answers to other nodes name this node's address.
   /// - Returns: whether it needs ``learn(_:_:)`` before it can continue.
-  package mutating func note(_ replica: ReplicaState) -> Bool {
-    leader = replica.leader
-    let isRoundDue = replica.now.monotonic >= leaders.nextRound && !replica.isDraining
+  package mutating func note(_ replica: ReplicaState, isUsed: Bool) -> Bool {
+    if isUsed { leader = replica.leader }
+    isRoundDue = isUsed && replica.now.monotonic >= leaders.nextRound && !replica.isDraining
     return isRoundDue || membership != replica.membershipRevision
   }
 
@@ -117,7 +120,7 @@ package struct ClusterDirectory: Sendable {
     members = report.status.replicas
     membership = replica.membershipRevision
     let now = replica.now.monotonic
-    guard now >= leaders.nextRound, !replica.isDraining else { return }
+    guard isRoundDue else { return }
     leaders.beginRound(now, pause: pause)
     asksOthers = true
     if replica.isLeader {

@@ -33,7 +33,7 @@ extension ShardGroupService {
       return action
     }
     let hasClients = redis.clientCount > 0 || sentinel.isActive
-    if hasClients || isWatchDue, directory.note(replica) {
+    if directory.note(replica, isUsed: hasClients || isWatchDue) {
       if redis.hasSubscribers { messages.noteUse(now: now.monotonic) }
       return .report(nil)
     }

@@ -133,6 +133,17 @@ struct TrackingTests {
     #expect(leader.text(one) == "*-1;")
   }
 
+  @Test(arguments: ["SKIP", "OFF"])
+  func aMissedWaitChangesNoAnswerThatIsLeftOut(mode: String) throws {
+    var leader = try UpgradedLeader.make(isProxy: true)
+    let clients = (1...3).map { leader.seat.table.redis($0) }
+    let id = try leader.ask("CLIENT ID\r\nBLPOP l 0", clients[0]).dropFirst().dropLast()
+    #expect(leader.seat.ask("RPUSH l a", on: clients[1]) == "")
+    let commands = "CLIENT REPLY \(mode)\r\nCLIENT UNBLOCK \(id)\r\nCLIENT REPLY ON"
+    #expect(try leader.ask(commands, clients[2]) == "+OK;")
+    #expect(leader.text(clients[0]) == "*2;$1;l;$1;a;")
+  }
+
   @Test func aTransactionCountsEachWaitOnce() throws {
     var leader = try UpgradedLeader.make(isProxy: true)
     let clients = (1...3).map { leader.seat.table.redis($0) }
