@@ -7,12 +7,20 @@ import shlex
 import shutil
 
 import pytest
-
 from hosts import Hosts, isolated
 from installed import (
-  CONFIRM, GUIDE, LOGIN, RESTART, UPGRADE, Writers, hide_hosts, log_of, make_machine)
+  CONFIRM,
+  GUIDE,
+  LOGIN,
+  RESTART,
+  UPGRADE,
+  Writers,
+  hide_hosts,
+  log_of,
+  make_machine,
+)
 from pages import blocks, typed
-from processes import LUA
+from processes import LUA, Command
 
 HEALTHY = "Every group survives 1 failure."
 PASSWORD = "a password for clients"
@@ -38,18 +46,22 @@ def on(number, script):
   return script.replace("10.0.0.1", f"10.0.0.{number}")
 
 
-def install_programs(host, programs):
-  """Replaces the files as a package does, so that running programs keep theirs."""
+def make_old_package(package, programs):
+  """Returns a package of version 0.4.0, with the programs of that release."""
+  Command("dpkg-deb")("--raw-extract", package, "old")
   for name in ("shardkv-server", "shardkv-cli"):
-    path = host.folder / "root/usr/bin" / name
-    path.unlink()
-    shutil.copy(f"{programs}/{name}", path)
+    shutil.copy(f"{programs}/{name}", "old/usr/bin")
+  control = pathlib.Path("old/DEBIAN/control")
+  control.write_text(re.sub("(?m)^Version: .*", "Version: 0.4.0", control.read_text()))
+  Command("dpkg-deb")("-Znone", "--build", "old", "shardkv_0.4.0_amd64.deb")
+  return pathlib.Path("shardkv_0.4.0_amd64.deb")
 
 
 def install_last_release(hosts, shells, old_programs):
   for number, shell in shells.items():
     shell(INSTALL.rpartition("systemctl")[0])
-    install_programs(hosts[number], old_programs)
+    for name in ("shardkv-server", "shardkv-cli"):
+      shutil.copy(f"{old_programs}/{name}", hosts[number].folder / "root/usr/bin" / name)
     shell(INSTALL.splitlines()[-1])
   shells[1].wait_for("10.0.0.3", FIRST_WRITE)
   shells[1].expect(0, "0.4.0", "shardkv-server --version")
@@ -68,15 +80,18 @@ def install_upgrade(shells):
   restart(shells)
 
 
-def go_back(hosts, shells, old_programs):
-  _, commands = blocks("docs/guides/upgrading.md", heading="Going back")
-  for number in shells:
-    install_programs(hosts[number], old_programs)
+def go_back(hosts, shells, old_package):
+  install, commands = blocks("docs/guides/upgrading.md", heading="Going back")
+  for number, shell in shells.items():
+    copy = pathlib.Path(shutil.copy(old_package, hosts[number].folder / "root/tmp"))
+    shell.expect(0, "Added SHARDKV_CONFIG", install, given="y\n")
+    copy.unlink()
   for shell in shells.values():
     shell(commands)
   shells[1].wait_for(HEALTHY, f"{LOGIN} shardkv-cli status --check")
   for number in shells:
     assert re.findall(r"shardkv-server (\S+) supervises", log_of(hosts[number]))[-1] == "0.4.0"
+  shells[1].wait_for("hello", f"redis-cli -h 10.0.0.1 --user ada --pass '{ADA}' get greeting")
 
 
 def upgrade(shells):
@@ -219,13 +234,14 @@ def follow_guides(package, old_programs):
     addresses = [(f"10.0.0.{number}", 6379) for number in shells]
     with Writers(["any"], addresses, PASSWORD) as writers:
       writers.await_writes()
-      with writers.event("Upgrade and way back"):
-        install_upgrade(shells)
-        go_back(hosts, shells, old_programs)
       with writers.event("Upgrade"):
-        upgrade(shells)
+        install_upgrade(shells)
       with writers.event("Adding users"):
         settings = add_users(shells)
+      with writers.event("Going back"):
+        go_back(hosts, shells, make_old_package(package, old_programs))
+      with writers.event("Upgrade and confirmation"):
+        upgrade(shells)
     writers.verify(addresses)
     settings = switch_to_tls(hosts, shells, settings)
     run_sidekiq(shells[1])
