@@ -102,7 +102,7 @@ extension App {
   func noteDatabases(_ list: String, of holder: String = "file") {
     Console.message(
       "The \(holder) has keys of other databases: \(list). Clients find them after SELECT, which "
-        + "needs nodes with --redis-routing proxy.")
+        + "works with the routing 'proxy', the default of 'start'.")
   }
 
   private func report(_ run: ImportRun, _ start: UInt64) throws(Failure) -> ExitCode {

@@ -67,6 +67,12 @@ extension App {
       clients.pause(milliseconds: 100)
       view = try clusterView(needsConfiguration: false)
     }
+    if parsed.isOn("wait"), check.keepsOnlyCopy(in: view) {
+      throw Failure(
+        .no,
+        "waiting cannot help: the cluster is set to one replica, so each stop of \(name) "
+          + "interrupts its clients. Restart it without the check")
+    }
     return check.obstacles(in: view) + report.failures.map { "A write has failed at \($0)." }
   }
 }

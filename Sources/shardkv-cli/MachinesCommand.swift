@@ -19,7 +19,7 @@ let machinesCommand = Command(
       "wait",
       help: "Wait until no change is left, and fail if one needs an operator. With check: wait "
         + "until the machine may be stopped, or no node has answered for 30 seconds."),
-    dryRunFlag,
+    Flag("dry-run", help: "Only show what the controllers would do."),
   ],
   details: """
     Without operands: the machines by zone with their replicas, the changes that are under way or

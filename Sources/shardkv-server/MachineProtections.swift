@@ -25,12 +25,19 @@ enum MachineProtections {
     if names.count > 1 || read(in: path) != nil { try save(names, in: path) }
   }
 
-  /// Throws if the machine's settings file may have been cut short since it was last accepted.
+  /// Throws if the machine's settings file may have been cut short or lost since it was accepted.
   static func requireWhole(
     _ source: SettingsSource, _ given: EffectiveSettings, inMachine path: String
   ) throws(Failure) {
-    guard let names = read(in: path), names.first == source.path else { return }
-    try source.requireEndMark(toGiveUp: given.lacks(Array(names.dropFirst())))
+    guard let names = read(in: path), let file = names.first else { return }
+    let missing = given.lacks(Array(names.dropFirst()))
+    if file == source.path { return try source.requireEndMark(toGiveUp: missing) }
+    // The package's settings file is only read if it exists.
+    guard source.path == nil, access(file, F_OK) != 0, !missing.isEmpty else { return }
+    throw Failure(
+      .configuration,
+      "the settings file \(file) is gone, and the machine would be open to others without "
+        + "\(missing.joined(separator: ", ")). Put it back, or delete \(path)/\(name)")
   }
 
   private static func save(_ names: [String], in path: String) throws(Failure) {

@@ -51,9 +51,7 @@ func serve(_ command: ParsedCommand) throws {
   if supervised == nil {
     try MachineProtections.require(in: folder.path, given)
   } else {
-    // The folder of a replica may be a link to another disk.
-    let machine = (command["machine-file"] ?? "").dropLast(MachineFile.name.count)
-    try MachineProtections.requireWhole(source, given, inMachine: String(machine))
+    try supervised?.requireWhole(source, given)
     log.source = identity.group == .none ? "controller" : "group \(identity.group)"
     supervised?.noteProtections(of: given, log)
     settings.redis.showAsMachine(command)

@@ -71,6 +71,12 @@ struct SupervisedReplica {
   /// Whether a port is closed that should be opened as soon as the replica can serve.
   var awaitsReadiness: Bool { sockets.count + failures.count < ports.count }
 
+  /// Throws if the machine's settings file may have been cut short since it was accepted.
+  func requireWhole(_ source: SettingsSource, _ given: EffectiveSettings) throws(Failure) {
+    let machine = String(path.dropLast("/\(MachineFile.name)".count))
+    try MachineProtections.requireWhole(source, given, inMachine: machine)
+  }
+
   /// Call this whenever the settings have been read. A full disk must not stop the replica.
   mutating func noteProtections(of given: EffectiveSettings, _ log: EventLog) {
     do {

@@ -44,6 +44,13 @@ struct ClusterSurveyTests {
     #expect(rounds(of: &survey, in: cluster).first == status("h:7101"))
   }
 
+  @Test func theSupervisorOfAReplicaIsNoController() {
+    var cluster = TestCluster()
+    cluster.statuses["i:7112"]?.controllers.addresses = ["h:7101", "127.0.0.1:7100"]
+    var survey = ClusterSurvey(controllers: ["h:7101"])
+    #expect(!rounds(of: &survey, in: cluster).joined().contains(.status(address: "127.0.0.1:7100")))
+  }
+
   @Test func aRoundEndsWithItsLastAnswer() throws {
     let cluster = TestCluster()
     var survey = ClusterSurvey(controllers: ["h:7101"], configuration: cluster.configuration)

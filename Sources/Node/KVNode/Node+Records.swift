@@ -70,7 +70,9 @@ extension Node {
     if new.http.isEncrypted != settings.http.isEncrypted, settings.http.address != nil {
       // The other replicas learn the URL from a hello.
       for connection in peers.connections(to: roster.membership) {
-        if let place = peers.place(of: connection) { dropPeer(place, "this node has a new URL") }
+        if let place = peers.place(of: connection) {
+          dropPeer(place, "reconnecting to announce the change of TLS for HTTP")
+        }
       }
     }
     settings.change(as: new, now: now.wall)

@@ -1,3 +1,4 @@
+import KVBasics
 import KVClerk
 import KVMachines
 import KVShardMap
@@ -100,7 +101,10 @@ package struct ClusterSurvey: Sendable {
   /// nodes.
   private var knownControllers: [String] {
     func isController(_ address: String) -> Bool? { statuses[address].map { $0.group == .none } }
-    let named = Set(statuses.values.flatMap(\.controllers.addresses)).subtracting(supervisors)
+    var named = Set(statuses.values.flatMap(\.controllers.addresses)).subtracting(supervisors)
+    // A replica reaches its own supervisor over loopback, which is in no certificate.
+    let remote = named.filter { Endpoint($0)?.isLoopback != true }
+    if !remote.isEmpty { named = remote }
     let given = controllers.filter { isController($0) ?? named.isEmpty }
     return given + named.subtracting(given).filter { isController($0) ?? true }.sorted()
   }

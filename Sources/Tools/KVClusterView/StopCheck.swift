@@ -38,6 +38,16 @@ package struct StopCheck: Sendable {
     return view.present.compactMap(obstacle) + (hasWrongSettings ? [settings] : [])
   }
 
+  /// Whether the machine has the only voter of a group, and the controllers plan no change.
+  package func keepsOnlyCopy(in view: ClusterView) -> Bool {
+    guard let overview = view.machines, overview.isManaged, overview.settings.replicas == 1,
+      overview.changes.isEmpty
+    else { return false }
+    return view.present.contains { group in
+      group.replicas.count == 1 && group.replicas.allSatisfy { addresses.contains($0.address) }
+    }
+  }
+
   private func obstacle(in group: GroupView) -> String? {
     let here = group.replicas.filter { addresses.contains($0.address) }
     guard !here.isEmpty else { return nil }

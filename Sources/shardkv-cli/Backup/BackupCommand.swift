@@ -122,7 +122,12 @@ extension App {
       if case .folder(let folder) = output {
         host.joinOutput()
         folder.discard()
-        let advice = error.code == .usage ? "" : ": try again"
+        let advice =
+          switch error.code {
+          case .usage: ""
+          case .damagedData where before != nil: ": make a full backup in another folder"
+          default: ": try again"
+          }
         throw Failure(
           error.code, "\(error.message)\nNo backup was written to \(folder.path)\(advice).")
       }

@@ -55,7 +55,7 @@ extension App {
       let isLoss = number > 0 && one.hasLostMostKeys(of: manifests[number - 1])
       return [
         path, one.time, grouped(one.keys), sized(one.bytes),
-        one.absent.isEmpty ? "none" : "\(one.absent.count)",
+        one.absent.isEmpty ? "none" : ranges(one.absent.map(\.index)),
         (number == 0 ? "full" : ChainFolders.name(number))
           + (isLoss ? " (most keys have gone)" : ""),
       ]

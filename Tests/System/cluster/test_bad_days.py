@@ -111,6 +111,8 @@ def test_a_settings_file_that_was_cut_short_opens_nothing_at_a_start(machines):
   start.expect(78, "the rules of ada", "--test")
   settings.write_text(parts[0] + "# end of settings\n")
   start.expect(0, "valid", "--test")
+  settings.unlink()
+  SERVER.expect(78, "settings.toml is gone", *machines.words(1, None))
 
 
 def test_a_group_that_has_lost_two_folders_is_recovered_from_the_third(machines):
@@ -275,6 +277,7 @@ def test_a_clone_that_boots_first_leaves_the_original_its_place(machines):
 
 def test_all_machines_get_new_addresses(machines):
   found(machines)
+  machines.ask(1, "SET", "large", bytes(3_000_000))
 
   def hosts(old, new):
     return "--hosts=" + ",".join(f"127.0.0.{old + step}=127.0.0.{new + step}" for step in range(3))
@@ -293,8 +296,11 @@ def test_all_machines_get_new_addresses(machines):
       move(words)
   for number in (4, 5, 6):
     machines.start(number, join=(4, 5, 6))
+  status = machines.cli.wait_for("survives 1 failure", "status", "--check")
+  # A follower fetches a long answer from the address that the leader names. That had no client.
+  leader = int(re.search(r"^1 +127.0.0.(\d):", status, re.MULTILINE)[1])
+  assert machines.ask(4 + leader % 3, "GET", "large") == bytes(3_000_000)
   assert machines.ask(5, "GET", "key") == b"value"
-  machines.cli.wait_for("survives 1 failure", "status", "--check")
   wait_for(lambda: sorted(one["address"] for one in listed(machines))
            == machines.addresses(4, 5, 6).split(","), PATIENCE, "the table has old addresses")
 
