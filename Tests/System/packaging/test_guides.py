@@ -7,6 +7,7 @@ import shlex
 import shutil
 
 import pytest
+
 from hosts import Hosts, isolated
 from installed import (
   CONFIRM,
