@@ -121,8 +121,10 @@ def test_a_group_that_has_lost_two_folders_is_recovered_from_the_third(machines)
   leader = re.search(r"^1 +127.0.0.(\d):", machines.cli("status"), re.MULTILINE)[1]
   number = int(leader) % 3 + 1
   survivor = f"127.0.0.{number}"
-  for folder in glob.glob(f"m[!{number}]/group-1-*"):
-    shutil.rmtree(folder)
+  # The follower first, or it could still elect the survivor when the leader hands over.
+  for other in (number % 3 + 1, int(leader)):
+    shutil.rmtree(*glob.glob(f"m{other}/group-1-*"))
+    machines.await_line(other, "the data folder was deleted")
   wait_for(lambda: f"recover the one at {survivor}" in machines.cli.attempt("status")[1], PATIENCE,
            lambda: machines.cli.attempt("status")[1])
   machines.end(number, signal.SIGTERM)
