@@ -88,7 +88,6 @@ package final class Folder {
     return folder
   }
 
-  /// Whether the folder contains nothing but its lock.
   /// Throws if its path leads elsewhere now, as after its disk was unmounted.
   package func requireInPlace() throws(StorageError) {
     var (opened, named) = (stat(), stat())
@@ -100,6 +99,7 @@ package final class Folder {
     }
   }
 
+  /// Whether the folder contains nothing but its lock.
   package func isEmpty() throws(StorageError) -> Bool { try list().isEmpty }
 
   /// Applies the effects in order. After an error the process must stop.
