@@ -22,7 +22,7 @@ func initialize(_ command: ParsedCommand) throws {
   }
   try inputOutput { () throws(StorageError) in
     try folder.perform(
-      Journal.format(identity, settings: JournalSettings(), isRebuilt: isRebuilt))
+      Journal.format(identity, settings: JournalSettings(), rebuild: isRebuilt ? Rebuild() : nil))
   }
   if isRebuilt {
     EventLog.put(

@@ -189,8 +189,8 @@ struct MachineFolder {
     ])
   }
 
-  /// - Parameter isRebuilt: whether it is a controller that takes the place of lost ones.
-  func create(_ new: NewReplica, as name: String, in cluster: KnownCluster, isRebuilt: Bool = false)
+  /// - Parameter rebuild: `nil` unless it is a controller that takes the place of lost ones.
+  func create(_ new: NewReplica, as name: String, in cluster: KnownCluster, rebuild: Rebuild? = nil)
     throws(StorageError)
   {
     let identity = ReplicaIdentity(
@@ -203,7 +203,7 @@ struct MachineFolder {
     try folder.requireInPlace()
     try delete(name)
     try Folder.openEmpty("\(folder.path)/\(name)").perform(
-      Journal.format(identity, settings: JournalSettings(), isRebuilt: isRebuilt))
+      Journal.format(identity, settings: JournalSettings(), rebuild: rebuild))
     try folder.perform(.syncFolder)
   }
 

@@ -3,6 +3,7 @@ import KVArguments
 import KVBasics
 import KVDaemon
 import KVEventLoop
+import KVJournal
 import KVMachines
 import KVReplicaRecovery
 import KVShardMap
@@ -36,6 +37,8 @@ private struct MachineRecovery {
   private var unrecorded: [(folder: String, replica: ReplicaRecovery.Result)] = []
   /// Whether no controller is left anywhere.
   private var rebuildsControllers = false
+  /// The feature levels of the groups that this machine has.
+  private var levels: [FeatureLevel] = []
   /// Why the other replicas stay as they are, in sentences.
   private(set) var notes: [String] = []
 
@@ -87,6 +90,7 @@ private struct MachineRecovery {
       note(error.message)
       return false
     }
+    if replica.check.level > .zero { levels.append(replica.check.level) }
     if let result = replica.earlierResult, !cluster.recoveries.includes(result.count) {
       unrecorded.append((local.folder, result))
       return true
@@ -171,7 +175,7 @@ private struct MachineRecovery {
     try inputOutput { () throws(StorageError) in
       try folder.create(
         NewReplica(replica, firstMembers: [address], membership: 0), as: replica.folderName,
-        in: cluster, isRebuilt: true)
+        in: cluster, rebuild: Rebuild(level: levels.min()))
     }
     file.replicas.append(
       LocalReplica(replica, folder: replica.folderName, membership: 0, isAdopted: false))

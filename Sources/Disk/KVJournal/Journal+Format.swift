@@ -5,15 +5,15 @@ import Raft
 extension Journal {
   /// Returns the effects with which `init` fills an empty folder. The identity is created last and
   /// by a rename, so a folder with an identity is complete.
-  /// - Parameter isRebuilt: whether this controller replaces a lost one.
+  /// - Parameter rebuild: `nil` unless this controller replaces a lost one.
   package static func format(
-    _ identity: ReplicaIdentity, settings: JournalSettings, isRebuilt: Bool = false
+    _ identity: ReplicaIdentity, settings: JournalSettings, rebuild: Rebuild? = nil
   ) -> [FileEffect] {
     let header = SegmentHeader(
       owner: SegmentHeader.Owner(identity), segment: 1, previous: 0, last: .zero,
       hardState: HardState(), prewritten: UInt64(prewrittenBytes(settings)), chain: 0)
     var effects = makeSegment(header).effects
-    if isRebuilt { effects += [.create(FileNames.rebuilt), .sync(FileNames.rebuilt)] }
+    effects += rebuild?.effects ?? []
     let bytes = IdentityFile.encode(identity)
     effects += writeIdentity(bytes, to: FileNames.identityCopy)
     effects += writeIdentity(bytes, to: FileNames.identity)

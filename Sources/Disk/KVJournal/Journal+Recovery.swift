@@ -14,7 +14,7 @@ extension Journal {
   /// The limit for the number of files that recovery has set aside.
   private static let brokenFilesMax = 8
 
-  /// Recovers a folder that ``format(_:settings:isRebuilt:)`` created, after any crash or damage,
+  /// Recovers a folder that ``format(_:settings:rebuild:)`` created, after any crash or damage,
   /// and checks every byte. If acknowledged data may be missing, the log is cut there, and
   /// ``RestoredState/trust`` says that the replica is in doubt.
   ///
@@ -84,10 +84,9 @@ extension Journal {
       trust: journal.trust)
     (state.stored, state.storedMemberships) = (log.stored, log.storedMemberships)
     return Recovery(
-      identity: identity, relocation: relocation, survivor: survivor, isRebuilt: isRebuilt(folder),
-      journal: journal, repairs: repairs, syncs: syncs,
-      state: state,
-      snapshot: snapshot?.stored, discarded: discarded, notes: notes)
+      identity: identity, relocation: relocation, survivor: survivor,
+      rebuild: try Rebuild.read(folder), journal: journal, repairs: repairs, syncs: syncs,
+      state: state, snapshot: snapshot?.stored, discarded: discarded, notes: notes)
   }
 
   /// The journal that continues the log as it was found.
@@ -102,10 +101,6 @@ extension Journal {
       last: EntryID(index: log.lastIndex, term: log.lastTerm), flushedLast: log.lastIndex,
       resetIndex: log.baseIndex, hardState: log.hardState, trust: log.trust)
     self.snapshots = Array(snapshots.valid.prefix(2).reversed())
-  }
-
-  private static func isRebuilt(_ folder: FolderFiles) -> Bool {
-    folder.size(FileNames.rebuilt) != nil
   }
 
   /// Discards the log and the snapshots as requested. The repairs first create a new segment. As

@@ -9,8 +9,8 @@ package struct Recovery: Sendable {
   /// `nil` if the group was never recovered from this replica. ``identity`` already contains the
   /// new id.
   package var survivor: Survivor?
-  /// Whether this is a new controller that replaces a lost one.
-  package var isRebuilt = false
+  /// `nil` unless this is a new controller that replaces a lost one.
+  package var rebuild: Rebuild?
   package var journal: Journal
   /// Perform all of these effects, in order, before the first turn of the event loop. They can be
   /// repeated after a crash.

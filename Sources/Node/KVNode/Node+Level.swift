@@ -27,7 +27,7 @@ extension Node {
   /// `nil`: the group has started, or must start without a level.
   var firstLevel: FeatureLevel? {
     guard level == .zero, service.configurationNumber == ConfigNumber(0),
-      let least = roster.leastKnownLevel(own: settings.level),
+      let least = roster.leastKnownLevel(own: min(settings.level, roster.firstLevelMax)),
       least > .zero
     else { return nil }
     return least

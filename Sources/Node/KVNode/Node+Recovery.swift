@@ -113,6 +113,7 @@ extension Node {
     disk = NodeDisk(journal: recovery.journal)
     roster = Roster(
       recovery.identity, relocation: recovery.relocation, survivor: recovery.survivor)
+    roster.firstLevelMax = recovery.rebuild?.level ?? .newest
     roster.copyCheck.isRequired =
       recovery.identity.group != .none && !settings.controllers.isEmpty && !settings.acceptsCopies
     raft.resumption.isAllowed = !roster.copyCheck.isRequired
@@ -139,7 +140,7 @@ extension Node {
     case .contradicted: counters.contradictions = 1
     case nil: break
     }
-    if recovery.isRebuilt { tell(.replacesLostControllers) }
+    if recovery.rebuild != nil { tell(.replacesLostControllers) }
     scheduleScrub()
     followMembership()
   }

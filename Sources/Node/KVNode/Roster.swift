@@ -17,6 +17,8 @@ struct Roster: Sendable {
   private(set) var members: [Member] = []
   /// The feature level of this group.
   private(set) var level = FeatureLevel.zero
+  /// The highest level at which this group may start, if it is new.
+  var firstLevelMax = FeatureLevel.newest
 
   /// The folders of other replicas, from their hellos.
   private var incarnations: [ReplicaID: Incarnation] = [:]

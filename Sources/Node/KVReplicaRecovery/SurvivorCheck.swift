@@ -37,6 +37,9 @@ package struct SurvivorCheck {
   private var group: GroupID { recovery.identity.group }
   private var party: String { group == .none ? "the controllers" : "group \(group)" }
 
+  /// The feature level of the group, as far as the folder has heard.
+  package var level: FeatureLevel { membership.level }
+
   package var isOnlyReplica: Bool { membership.everyone == [own] }
 
   /// Why this folder cannot be used for a recovery, whatever the others say; `nil`: it can.

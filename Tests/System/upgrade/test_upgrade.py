@@ -1,12 +1,17 @@
 """Released nodes are upgraded under load."""
 
+import glob
+import json
 import re
+import shutil
+import signal
 import time
 
 import pytest
 
 import bench
-from processes import PATIENCE, wait_for
+from processes import PATIENCE, SERVER, Command, wait_for
+from released import LEVELS, releases
 
 
 @pytest.mark.slow
@@ -38,3 +43,27 @@ def test_an_upgrade_is_rolled_back_repeated_and_confirmed(start_store, old_progr
   time.sleep(1)
   clients.finish()
   assert "rebuil" not in store.logs()
+
+
+@pytest.mark.parametrize("release", releases(since=7)[-1:])
+def test_a_recovery_does_not_confirm_an_upgrade(machines, old_programs, release):
+  def start_old():
+    machines.processes[1] = Command(f"{old_programs}/shardkv-server").start(
+      *machines.words(1, None), log="m1.log")
+
+  start_old()
+  machines.ask(1, "SET", "key", "value")
+  machines.end(1, signal.SIGTERM)
+  shutil.rmtree(*glob.glob("m1/controller-*"))
+  SERVER("recover", "--data=m1", "--yes")
+  machines.start(1, join=None)
+  machines.cli.wait_for("", "status", "--check")
+  groups = json.loads(machines.cli("upgrade", "--json"))["groups"]
+  assert [group["level"] for group in groups] == [LEVELS[release]] * 2
+  machines.end(1, signal.SIGTERM)
+  start_old()
+  machines.cli.wait_for("", "move-rate", "64KiB")
+  assert machines.ask(1, "GET", "key") == b"value"
+  machines.end(1, signal.SIGTERM)
+  machines.start(1, join=None)
+  machines.cli.wait_for("use all features", "upgrade", "--confirm")

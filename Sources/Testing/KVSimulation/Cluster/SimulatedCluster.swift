@@ -137,7 +137,8 @@ package final class SimulatedCluster {
       of: plan.groups[replica.group], member: replica.member, folder: replica.host.folder,
       isJoiner: isJoiner)
     do {
-      let effects = Journal.format(identity, settings: settings.journal, isRebuilt: isRebuilt)
+      let effects = Journal.format(
+        identity, settings: settings.journal, rebuild: isRebuilt ? Rebuild() : nil)
       for effect in effects {
         try replica.host.disk.execute(effect)
       }
