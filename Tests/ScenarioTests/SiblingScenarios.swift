@@ -20,7 +20,8 @@ struct SiblingScenarios {
   private static func tellOfSibling(_ group: Int, in lab: TransactionLab) throws {
     let other = 3 - group
     let (host, address) = try (lab.leader(group).host, lab.leader(other).member.peer)
-    host.inbox.append(.siblings([Sibling(group: lab.groups[other - 1], address: address)]))
+    let sibling = Sibling(group: lab.groups[other - 1], address: address)
+    host.inbox.append(.machine(siblings: [sibling], controllers: []))
     lab.lab.simulator.wake(host)
   }
 

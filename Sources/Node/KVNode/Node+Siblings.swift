@@ -1,4 +1,5 @@
 import KVAdmin
+import KVClerk
 import KVHTTPAPI
 import KVPorts
 import KVReports
@@ -6,7 +7,8 @@ import KVStoreRequests
 
 /// The other replicas of a machine that `shardkv-server start` runs.
 extension Node {
-  mutating func take(_ siblings: [Sibling]) {
+  mutating func take(_ siblings: [Sibling], controllers: [String]) {
+    clerk.learn(controllers: controllers)
     http.machine.siblings = siblings
     tell(.siblingsChanged(siblings.filter { $0.group != .none }.map(\.address)))
   }

@@ -25,7 +25,7 @@ package struct ClusterSurvey: Sendable {
   private var asked: Set<String> = []
   /// The replicas of the machines. A configuration names only voters, which may all be lost.
   private var supervised: [String] = []
-  /// Replicas list their supervisor among the controllers, because it knows where those are.
+  /// A replica that has not heard of the controllers yet lists its supervisor among them.
   private var supervisors: Set<String> = []
   /// Questions without an answer yet.
   private var open: Set<ClerkOperation> = []
@@ -102,7 +102,7 @@ package struct ClusterSurvey: Sendable {
   private var knownControllers: [String] {
     func isController(_ address: String) -> Bool? { statuses[address].map { $0.group == .none } }
     var named = Set(statuses.values.flatMap(\.controllers.addresses)).subtracting(supervisors)
-    // A replica reaches its own supervisor over loopback, which is in no certificate.
+    // A replica of version 0.4 may name its own supervisor on loopback, which is in no certificate.
     let remote = named.filter { Endpoint($0)?.isLoopback != true }
     if !remote.isEmpty { named = remote }
     let given = controllers.filter { isController($0) ?? named.isEmpty }

@@ -16,7 +16,7 @@ import pytest
 
 from hosts import isolated
 from machines import Machines
-from processes import PATIENCE, SERVER, Command, wait_for
+from processes import CLIENT, PATIENCE, SERVER, Command, wait_for
 
 
 def found(machines, count=3):
@@ -191,6 +191,7 @@ def test_commands_for_one_replica_recognize_a_machine(machines):
     (78, "shardkv-server start",
      ["init", "--data=m1", "--cluster=a", "--group=0", "--members=a:1"]),
     (66, "group-1-", ["journal", "inspect", "m1"]),
+    (66, "group-1-", ["journal", "verify", "m1"]),
     (64, "--hosts", ["move", "--data=m1"]),
     (78, "no group can be recovered", ["recover", "--data=m1", "--yes"]),
   ]:
@@ -351,6 +352,24 @@ def test_one_machine_recovers_the_cluster_and_shuts_the_others_out(machines, los
   SERVER.expect(78, "has no replicas", "recover", "--data=m2", "--yes")
   machines.end(1)
   assert machines.ask(5, "GET", "key") == b"new"
+
+
+@pytest.mark.slow
+def test_a_standby_knows_where_the_controllers_have_moved(machines):
+  found(machines)
+  for number in (4, 5):
+    machines.start(number)
+    machines.ask(number, "GET", "key")
+  machines.cli.wait_for("", "machines", "remove", "127.0.0.3", "--wait")
+  voters = [number for number in (1, 2, 4, 5) if glob.glob(f"m{number}/controller-*")]
+  (standby,) = {1, 2, 4, 5} - set(voters)
+  time.sleep(3)
+  for number in voters:
+    machines.end(number)
+  said = CLIENT.expect(0, "lost their majority", "--endpoints", machines.addresses(standby),
+                       "status")
+  named = re.findall(r"^controllers +127\.0\.0\.(\d):\d+ +does not answer", said, re.MULTILINE)
+  assert sorted(map(int, named)) == voters, said
 
 
 def test_moves_that_were_lost_with_the_controllers_are_ordered_again(machines):
