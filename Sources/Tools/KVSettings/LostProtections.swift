@@ -36,27 +36,26 @@ extension EffectiveSettings {
     if has("routes"), Self.isCut(new.tables("routes"), from: tables("routes")) {
       names.append("the end of the routes")
     }
-    // Only the last user can be incomplete.
-    if has("users"), let last = new.tables("users").last, let name = last["name"],
-      let old = tables("users").first(where: { $0["name"] == name })
-    {
-      names += ["namespace", "rules"]
-        .filter { last.has($0) && !last.isGiven($0) && old[$0] != last[$0] }
-        .map { "the \($0) of \(name)" }
-    }
-    return names
+    return names + new.lostLimits(of: limitsOfUsers)
   }
 
   /// The protections that the settings file gives, as lines that ``lacks(_:)`` understands.
   package var protectionsInFile: [String] {
     let names = protectionsInUse.filter { if case .file = origin(of: $0) { true } else { false } }
-    return names + (has("users") ? tables("users") : []).flatMap { $0.limits(areGiven: true) }
+    return names + limitsOfUsers
   }
 
   /// Those of the ``protectionsInFile`` of earlier settings that a cut may have taken away.
   package func lacks(_ earlier: [String]) -> [String] {
-    let last = has("users") ? tables("users").last : nil
-    return leavesOut(earlier) + (last?.limits(areGiven: false) ?? []).filter(earlier.contains)
+    leavesOut(earlier) + lostLimits(of: earlier)
+  }
+
+  private var users: [Self] { has("users") ? tables("users") : [] }
+  private var limitsOfUsers: [String] { users.flatMap { $0.limits(areGiven: true) } }
+
+  /// Only the last user can be incomplete.
+  private func lostLimits(of earlier: [String]) -> [String] {
+    (users.last?.limits(areGiven: false) ?? []).filter(earlier.contains)
   }
 
   /// What restricts a user, in words for a message.
