@@ -20,12 +20,12 @@ extension App {
     let deadline = parsed.isGiven("timeout") ? clients.now.monotonic + timeout : .max
     var line = ProgressLine(isReported: true)
     if parsed.isOn("wait") { clients.catchSignals([SIGINT, SIGTERM]) }
-    var answeredAt = clients.now.monotonic
+    var (answeredAt, mayChange) = (clients.now.monotonic, true)
     func look() throws(Failure) -> [String] {
       do throws(Failure) {
         let found = try self.obstacles(toStopping: name)
-        answeredAt = clients.now.monotonic
-        return found
+        (answeredAt, mayChange) = (clients.now.monotonic, found.mayChange)
+        return found.sentences
       } catch {
         let isPatient =
           deadline < .max || clients.now.monotonic < answeredAt + Self.silenceNanoseconds
@@ -37,7 +37,7 @@ extension App {
       }
     }
     var obstacles = try look()
-    while let first = obstacles.first, parsed.isOn("wait") {
+    while let first = obstacles.first, parsed.isOn("wait"), mayChange {
       line.show(clients.now.monotonic) { "Waiting: \(first)" }
       guard clients.takeSignals().isEmpty else { throw Failure(.interrupted, "stopped waiting") }
       guard clients.pause(milliseconds: 500, before: deadline) else { break }
@@ -52,13 +52,15 @@ extension App {
   }
 
   /// An idle group shows only after a write which of its replicas store.
-  private func obstacles(toStopping name: String) throws(Failure) -> [String] {
+  private func obstacles(toStopping name: String) throws(Failure)
+    -> (sentences: [String], mayChange: Bool)
+  {
     let report = try examine()
     if let denial = report.denial { throw Failure(.usage, denial) }
     var view = try clusterView(needsConfiguration: false)
     guard let check = StopCheck(name, in: view) else {
       guard view.view(of: .none)?.leader != nil else {
-        return ["The controllers have no leader."]
+        return (["The controllers have no leader."], true)
       }
       throw Failure(.usage, "there is no machine '\(name)': see 'shardkv-cli machines'")
     }
@@ -67,12 +69,11 @@ extension App {
       clients.pause(milliseconds: 100)
       view = try clusterView(needsConfiguration: false)
     }
-    if parsed.isOn("wait"), check.keepsOnlyCopy(in: view) {
-      throw Failure(
-        .no,
-        "waiting cannot help: the cluster is set to one replica, so each stop of \(name) "
-          + "interrupts its clients. Restart it without the check")
-    }
-    return check.obstacles(in: view) + report.failures.map { "A write has failed at \($0)." }
+    let found = check.obstacles(in: view) + report.failures.map { "A write has failed at \($0)." }
+    guard parsed.isOn("wait"), check.keepsOnlyCopy(in: view) else { return (found, true) }
+    let advice =
+      "The cluster is set to one replica, so waiting cannot help: each stop of \(name) interrupts "
+      + "its clients. Restart it without the check."
+    return (found + [advice], false)
   }
 }

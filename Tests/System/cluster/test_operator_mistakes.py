@@ -122,7 +122,9 @@ def test_the_check_does_not_wait_for_ever_if_no_node_answers(machines):
 def test_the_check_does_not_wait_for_ever_on_a_single_machine(machines):
   machines.start(1, join=None)
   machines.ask(1, "SET", "key", "value")
-  machines.cli.expect(1, "waiting cannot help", "machines", "check", "127.0.0.1", "--wait")
+  check = machines.cli.plus("machines", "check", "127.0.0.1", "--wait")
+  check.expect(1, "waiting cannot help")
+  check.expect(1, '"mayStop":false', "--json")
 
 
 def test_a_cluster_is_not_verified_against_itself(machines):
