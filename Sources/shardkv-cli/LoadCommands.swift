@@ -3,6 +3,7 @@ import KVBasics
 import KVClerk
 import KVClusterView
 import KVJSON
+import KVRedisCommands
 import KVShardMap
 import KVWire
 
@@ -132,7 +133,7 @@ extension ClusterLoad {
       let rows = keys.prefix(count).map { key in
         [
           grouped(key.hot.operations), Self.share(key.hot.operations, of: total.requests),
-          "\(key.hot.shard)", "\(key.group)", shown(key.hot.key),
+          "\(key.hot.shard)", "\(key.group)", shown(DatabaseNames.split(key.hot.key)),
         ]
       }
       lines +=

@@ -23,7 +23,9 @@ let machinesCommand = Command(
   ],
   details: """
     Without operands: the machines by zone with their replicas, the changes that are under way or
-    needed, and what each waits for.
+    needed, and what each waits for. A machine is 'starting' until the controllers' present leader
+    has heard it for long enough to give it replicas, and then 'steady'. One that falls silent is
+    'absent', and 'lost' once its replicas are to be replaced.
       check    exit with 0 if this machine may be stopped now, and otherwise with 1 and the reason.
                Each of its groups must keep a majority of replicas that store and have caught up,
                and its settings must have no mistake that would keep it from starting again.

@@ -104,8 +104,8 @@ extension KVNamespace {
       guard isOver, let other = awaited?.key else { continue }
       throw KVClientError(
         .lockHeld,
-        "the lock \(shown(name)) is held, and the next older key is \(shown(other.key)) with "
-          + shown(other.value))
+        "the lock \(shown(name)) is held, and \(shown(other.value)) is ahead in its queue, with "
+          + "the key \(shown(other.key))")
     }
   }
 

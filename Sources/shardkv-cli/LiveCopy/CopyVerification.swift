@@ -202,9 +202,7 @@ final class CopyVerification {
       let (database, name): (Int, [UInt8]) = DatabaseNames.split(key)
       return (database, name, text)
     }
-    var lines: [String] = listed.map {
-      "\(shown($0.name))\($0.database == 0 ? "" : " in database \($0.database)"): \($0.text)"
-    }
+    var lines: [String] = listed.map { "\(shown(($0.database, $0.name))): \($0.text)" }
     if differenceCount > listed.count {
       lines.append("and \(grouped(differenceCount - listed.count)) others")
     }

@@ -148,6 +148,10 @@ def test_damage_and_a_dead_group_are_reported(store):
   content[5000] ^= 4
   part.write_bytes(content)
   store.cli.expect(DAMAGED, f"{part.name}, byte ", "backup", "verify", "backup")
+  part.unlink()
+  store.cli.expect(DAMAGED, "a full backup in another folder", "backup", "backup", "--incremental")
   store.kill(*store.nodes(2))
+  store.cli.attempt("backup", "part", "--available", "--timeout", "3s")
+  store.cli.expect(0, " 4-7 ", "backup", "list", "part")
   store.cli.expect(UNAVAILABLE, "", "backup", "dead", "--timeout", "3s")
   assert not os.path.exists("dead")

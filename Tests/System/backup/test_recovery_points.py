@@ -170,6 +170,8 @@ def test_a_comparison_names_what_differs(store):
   found = json.loads(compare.expect(1, "", "--json"))["comparison"]
   assert found["missingScripts"] == 1 and found["differences"] == [
     {"key": kind, "kind": kind} for kind in ("deadline", "extra", "missing", "value")]
+  client.move("same", 5)
+  compare.expect(1, '"same" in database 5: only the cluster')
   client.flushall()
   client.function_load(LIBRARY.replace("name=copied", "name=other"))
   restore(store).expect(1, "Function one already exists", "backup")
