@@ -3,11 +3,15 @@ import KVDaemon
 
 /// The machine that the package's unit `shardkv` runs.
 enum InstalledMachine {
+  /// Whether the command is for its data folder.
+  static func isMeant(by command: ParsedCommand) -> Bool {
+    guard let path = command["data"].flatMap(Files.resolved) else { return false }
+    return path == Files.resolved(InstalledNodes.machineFolder)
+  }
+
   /// Adds the machine's settings to a command for its data folder. What the command has stays.
   static func complete(_ command: ParsedCommand) -> ParsedCommand {
-    guard let path = command["data"].flatMap(Files.resolved),
-      path == Files.resolved(InstalledNodes.machineFolder)
-    else { return command }
+    guard isMeant(by: command) else { return command }
     var command = command
     // The unit has these variables, but a command in a shell does not.
     let variables = command.command == "start" ? [:] : InstalledNodes.machineVariables()

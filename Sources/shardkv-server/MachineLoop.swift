@@ -24,6 +24,7 @@ struct MachineLoop {
   var source: SettingsSource
   var given: EffectiveSettings
   var encryption: NodeEncryption
+  var nextStart: NextStart?
   /// The results of actions, for the next turn.
   var inputs: [SupervisorInput] = []
   var diskErrors = RareLine()
@@ -96,6 +97,7 @@ struct MachineLoop {
   private mutating func upkeep() {
     if source.takeChange() != nil { readSettingsAgain() }
     if !hasRecordedProtections { recordProtections() }
+    nextStart?.check(log)
     encryption.tellFailures(of: loop, log)
     var rules = AddressRules(
       allowed: given.ranges("allow"), perAddressMax: given.integer("connections-per-address"))
@@ -106,9 +108,13 @@ struct MachineLoop {
     (condition.version, condition.disk) = (programVersion, folder.disk)
     _ = probe.takeChange()
     condition.hasDiskFault = probe.finding != .works
-    condition.hasWrongSettings = problems.settings != nil
+    let settings =
+      problems.settings
+      ?? nextStart?.problem.map { _ in "its newest settings are wrong, so it would not start again"
+      }
+    condition.hasWrongSettings = settings != nil
     let fault = probe.finding.fault.map { "\($0.clause), so it gets no replicas" }
-    condition.warnings = [fault, problems.settings, problems.file].compactMap { $0 }
+    condition.warnings = [fault, settings, problems.file].compactMap { $0 }
     inputs.append(.measured(condition))
     inputs += folder.missing(among: supervisor.retired).map { .deleted($0) }
     inputs += processes.activities

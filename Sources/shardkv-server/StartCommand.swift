@@ -15,17 +15,11 @@ import KVSupervisor
 /// data folder changes.
 func start(_ command: ParsedCommand) throws {
   HarmlessSignals.ignore()
-  let command = InstalledMachine.complete(command)
-  var source = SettingsSource(command, ServerSettings.table)
-  let given = try source.read()
-  let encryption = try NodeEncryption(given)
-  let path = given["data"] ?? MachineFolder.usualName
-  let found = try MachineFolder.look(at: path, adopts: command.isOn("adopt"))
-  try MachineProtections.requireWhole(source, given, inMachine: path)
-  let setup = try MachineSetup(command, given, found.file)
-  let settings = try setup.nodeSettings(given)
+  let nextStart = NextStart(command)
+  let settings = try StartSettings(command)
+  let (given, path, found, setup) = (settings.given, settings.path, settings.found, settings.setup)
   if command.isOn("test") {
-    try encryption.check()
+    try settings.encryption.check()
     return EventLog.put("The settings are valid.\n", on: STDOUT_FILENO)
   }
   var log = try EventLog(given)
@@ -36,7 +30,7 @@ func start(_ command: ParsedCommand) throws {
   // The lock says more than a port in use if the same command runs twice.
   var folder = found.saved == nil ? nil : try MachineFolder(path)
   let processes = try ReplicaProcesses(
-    command, given, setup, folder: path, adopted: found.file.replicas)
+    settings.command, given, setup, folder: path, adopted: found.file.replicas)
   try listen(loop, setup, processes.clientPorts)
   if folder == nil { folder = try MachineFolder(path) }
   guard let folder, try MachineFolder.read(at: path) == found.saved else {
@@ -51,10 +45,10 @@ func start(_ command: ParsedCommand) throws {
   var machine = MachineLoop(
     supervisor: supervisor,
     links: SupervisorLinks(
-      settings, greetings: .peers, clerk: .clerk, seed: .random(in: .min ... .max)),
+      settings.node, greetings: .peers, clerk: .clerk, seed: .random(in: .min ... .max)),
     loop: loop, folder: folder, probe: DiskProbe(path), processes: processes, log: log,
-    setup: setup, source: source,
-    given: given, encryption: encryption)
+    setup: setup, source: settings.source, given: given, encryption: settings.encryption,
+    nextStart: nextStart)
   guard let refusal = machine.run() else { return log.write(.info, "stopped") }
   log.write(.error, refusal)
   var failure = Failure(.configuration, refusal)

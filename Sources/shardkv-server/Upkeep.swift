@@ -27,8 +27,7 @@ struct Upkeep {
     let reason = "\(error)".split(separator: "\n").joined(separator: "; ")
     refusal = Notice(
       kind,
-      "The newest \(what) are not in use: \(reason). Correct them before the next start, which "
-        + "would use them.")
+      "The newest \(what) are not in use: \(reason). Correct them before the next start.")
   }
 
   /// The HTTP port after it was opened. Returned once.

@@ -15,7 +15,13 @@ package enum InstalledNodes {
 
   /// The variables of the unit `shardkv`; empty: there are none, or they cannot be read.
   package static func machineVariables(in folder: String = folder) -> [String: String] {
-    EnvironmentFile.variables(in: Files.text("\(folder)/\(machineFile)", max: 1 << 20) ?? "")
+    readableMachineVariables(in: folder) ?? [:]
+  }
+
+  /// The same; `nil`: their file exists, but cannot be read.
+  package static func readableMachineVariables(in folder: String = folder) -> [String: String]? {
+    guard Files.names(in: folder)?.contains(machineFile) != false else { return [:] }
+    return Files.text("\(folder)/\(machineFile)", max: 1 << 20).map(EnvironmentFile.variables)
   }
 
   /// Addresses of supervisors that are in their certificates, which loopback usually is not.

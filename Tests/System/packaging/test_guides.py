@@ -85,10 +85,11 @@ def go_back(hosts, shells, old_package):
   install, commands = blocks("docs/guides/upgrading.md", heading="Going back")
   for number, shell in shells.items():
     copy = pathlib.Path(shutil.copy(old_package, hosts[number].folder / "root/tmp"))
-    shell.expect(0, "Added SHARDKV_CONFIG", install, given="y\n")
+    removal = "apt remove --yes shardkv\n" * (number == 3)
+    shell.expect(0, "Added SHARDKV_CONFIG", removal + install, given="y\n")
     copy.unlink()
-  for shell in shells.values():
-    shell(commands)
+  for number, shell in shells.items():
+    shell(on(number, commands))
   shells[1].wait_for(HEALTHY, f"{LOGIN} shardkv-cli status --check")
   for number in shells:
     assert re.findall(r"shardkv-server (\S+) supervises", log_of(hosts[number]))[-1] == "0.4.0"
@@ -261,12 +262,27 @@ def install_tarball(host, package, join):
   return shell.plus(f'export {LOGIN}; eval "$1"', "bash")
 
 
+def make_mistakes(shell):
+  """They are in files that the unit reads only when it starts."""
+  check = "shardkv-cli machines check 10.0.0.1"
+  for mistake, correction in [
+    ("echo SHARDKV_ZONE=a:b >> machine.env", "sed -i '$d' machine.env"),
+    ("echo SHARDKV_ACL_FILE=/etc/shardkv/acl >> machine.env", "sed -i '$d' machine.env"),
+    ("echo '[acess]' > shardkv.toml", "echo '[access]' > shardkv.toml"),
+  ]:
+    shell(f"cd /etc/shardkv; {mistake}")
+    shell.wait_for("would not start again", f"! {check}")
+    shell(f"cd /etc/shardkv; {correction}")
+    shell.wait_for("may be stopped", check)
+
+
 def change_machines(package):
   hide_hosts()
   with Hosts() as hosts:
     shells = {number: install_tarball(hosts[number], package, "10.0.0.1,10.0.0.2,10.0.0.3")
               for number in (1, 2, 3)}
     shells[1].wait_for("10.0.0.3", FIRST_WRITE)
+    make_mistakes(shells[1])
     shells[1]("shardkv-cli machines set replace-after 30s")
     shells[1]("shardkv-cli machines set replica-memory 512MiB")
     shells[1](*blocks(OPERATING, heading="Add groups"))
@@ -277,7 +293,8 @@ def change_machines(package):
       shell(*blocks(RECOVERY, heading="Most addresses have changed"))
     shells[2].wait_for(HEALTHY, "shardkv-cli status --check")
     newest = install_tarball(hosts[4], package, "10.0.0.11")
-    shells[1].wait_for("10.0.0.4", "shardkv-cli machines")
+    for host in ("10.0.0.4", "10.0.0.13"):
+      shells[1].wait_for(host, "shardkv-cli machines")
     shells[1](blocks(OPERATING, heading="Remove a machine")[0].replace("10.0.0.3", "10.0.0.13"))
     hosts[3].kill()
     assert "group 2" in newest.wait_for(HEALTHY, "shardkv-cli status --check; shardkv-cli machines")
