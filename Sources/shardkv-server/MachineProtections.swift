@@ -8,10 +8,12 @@ import KVSettings
 /// The names of the settings with which `start` has last guarded a replica. They are in a file of
 /// the replica's own folder, so that each copy of the folder has them.
 ///
-/// The machine's folder has such a file, too, with the path of its settings file and the
-/// protections that this gives. So a start notices a file that was cut short, as a reload does.
+/// The machine's folder has such a file, too, with the path of its settings file, the protections
+/// that this gives, and the sizes of the files with secrets. So a start notices a file that was cut
+/// short, as a reload does.
 enum MachineProtections {
   private static let name = FileNames.protections
+  private static let sizeMark = "size: "
 
   static func save(_ given: EffectiveSettings, in path: String) throws(Failure) {
     try save(given.protectionsInUse, in: path)
@@ -22,22 +24,28 @@ enum MachineProtections {
     throws(Failure)
   {
     let names = source.path.map { [$0] + given.protectionsInFile } ?? []
-    if names.count > 1 || read(in: path) != nil { try save(names, in: path) }
+    let sizes = source.secretSizes.map { sizeMark + $0 }
+    if names.count > 1 || !sizes.isEmpty || read(in: path) != nil {
+      try save(names + sizes, in: path)
+    }
   }
 
-  /// Throws if the machine's settings file may have been cut short or lost since it was accepted.
+  /// Throws if one of the machine's files may have been cut short or lost since it was accepted.
   static func requireWhole(
     _ source: SettingsSource, _ given: EffectiveSettings, inMachine path: String
   ) throws(Failure) {
-    guard let names = read(in: path), let file = names.first else { return }
+    let lines = read(in: path) ?? []
+    try source.requireWholeSecrets(after: lines.map { String($0.trimmingPrefix(sizeMark)) })
+    let names = lines.filter { !$0.hasPrefix(sizeMark) }
     let missing = given.lacks(Array(names.dropFirst()))
-    if file == source.path { return try source.requireEndMark(toGiveUp: missing) }
-    // The package's settings file is only read if it exists.
-    guard source.path == nil, access(file, F_OK) != 0, !missing.isEmpty else { return }
+    guard let file = names.first, !missing.isEmpty else { return }
+    guard source.path == nil else { return try source.requireEndMark(toGiveUp: missing) }
+    let reason =
+      access(file, R_OK) == 0 ? "is no longer named" : errno == ENOENT ? "is gone" : "is unreadable"
     throw Failure(
       .configuration,
-      "the settings file \(file) is gone, and the machine would be open to others without "
-        + "\(missing.joined(separator: ", ")). Put it back, or delete \(path)/\(name)")
+      "the settings file \(file) \(reason), and the machine would be open to others without "
+        + "\(missing.joined(separator: ", ")). Correct that, or delete \(path)/\(name)")
   }
 
   private static func save(_ names: [String], in path: String) throws(Failure) {

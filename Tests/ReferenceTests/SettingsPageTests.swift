@@ -47,9 +47,9 @@ struct SettingsPageTests {
       [what they forbid](rules.md#a-new-right-or-new-rules).
 
       A file may be incomplete because its writer has stalled or died. In these cases nothing
-      changes, and the log and `status` say why. A machine does not start with such settings.
-      Other files and programs have nothing to compare with at a start, so let scripts write a new
-      file and rename it.
+      changes, and the log and `status` say why. A machine does not start with such files
+      either. `run` and the proxy have nothing to compare with at a start, and neither has
+      `machine.env`, so let scripts write a new file and rename it.
       """)
     page.table(
       ["File", "If you mean it"],

@@ -1,5 +1,6 @@
 import Glibc
 import KVArguments
+import KVBasics
 
 /// The content of a password file or an ACL file, as far as it shows whether its writer has
 /// finished. A line ending proves that, but many tools write none.
@@ -13,11 +14,17 @@ struct SavedSecret {
   /// The path without symbolic links; `nil`: the file does not exist.
   private let target: String?
 
-  let isACLFile: Bool
+  private let isLink: Bool
+  private let isACLFile: Bool
+  /// Of the whole file in bytes, up to a limit.
+  let size: Int
 
   init(at path: String, isACLFile: Bool = false) {
     self.isACLFile = isACLFile
     let bytes = Files.bytes(in: path, max: isACLFile ? 8 << 20 : 4 << 10) ?? []
+    size = bytes.count
+    var status = stat()
+    isLink = lstat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFLNK
     let text = utf8(ofSaved: bytes)
     if isACLFile {
       line = text.reversed().prefix { $0 != 0x0A && $0 != 0x0D }.reversed()
@@ -41,5 +48,19 @@ struct SavedSecret {
     if former.line.isEmpty { return line.count < Self.safeBytesMin }
     return line.count < former.line.count
       && (line.count < Self.safeBytesMin || former.line.starts(with: line))
+  }
+
+  /// The same for a start, which knows only the former size, so that no secret is stored.
+  func mayBeCut(afterSize former: Int) -> Bool {
+    if hasLineEnding || isLink { return false }
+    // A password may have lost only its line ending.
+    return isACLFile ? size != former : size + 2 < former && line.count < Self.safeBytesMin
+  }
+
+  func refusal(at path: String) -> Failure {
+    Failure(
+      .configuration,
+      "the \(isACLFile ? "last line" : "short password") in \(path) may be incomplete. If it is "
+        + "whole, end it with a newline")
   }
 }

@@ -81,16 +81,29 @@ package struct SettingsSource {
     for path in secrets.paths {
       let secret = SavedSecret(at: path, isACLFile: path == aclFile)
       if let former = knownSecrets[path], secret.mayBeCut(after: former) {
-        let part = secret.isACLFile ? "last line" : "short password"
-        throw Failure(
-          .configuration,
-          "the \(part) in \(path) may be incomplete. If it is whole, end it with a newline")
+        throw secret.refusal(at: path)
       }
       saved[path] = secret
     }
     // Otherwise the caller may have read something else than what was checked here.
     if noteChanges() { throw Failure(.configuration, "a file has changed while it was read") }
     knownSecrets = saved
+  }
+
+  /// The sizes of the accepted password and ACL files, as lines for
+  /// ``requireWholeSecrets(after:)``.
+  package var secretSizes: [String] { knownSecrets.map { "\($1.size) \($0)" }.sorted() }
+
+  /// Throws if a file of the first reading may have been cut short since another process had these
+  /// ``secretSizes``. Other lines are ignored.
+  package func requireWholeSecrets(after lines: [String]) throws(Failure) {
+    for line in lines {
+      let words = line.split(separator: " ", maxSplits: 1).map(String.init)
+      guard words.count == 2, let size = Int(words[0]), let secret = knownSecrets[words[1]],
+        secret.mayBeCut(afterSize: size)
+      else { continue }
+      throw secret.refusal(at: words[1])
+    }
   }
 
   /// Throws if the settings file of the last reading lacks these protections, and does not show
