@@ -99,6 +99,7 @@ extension RaftNode {
   /// none.
   package var firstIndex: LogIndex { log.base.index.next }
   package var lastIndex: LogIndex { log.last.index }
+  package var lastTerm: Term { log.last.term }
   package var lastID: EntryID { log.last }
   /// The replicated clock of the last entry, milliseconds since 1970.
   package var stamp: UInt64 { log.lastStamp }

@@ -3,7 +3,6 @@ import KVBasics
 import KVClerk
 import KVClusterView
 import KVJSON
-import KVRedisCommands
 import KVShardMap
 import KVWire
 
@@ -133,7 +132,7 @@ extension ClusterLoad {
       let rows = keys.prefix(count).map { key in
         [
           grouped(key.hot.operations), Self.share(key.hot.operations, of: total.requests),
-          "\(key.hot.shard)", "\(key.group)", shown(DatabaseNames.split(key.hot.key)),
+          "\(key.hot.shard)", "\(key.group)", shown(stored: key.hot.key),
         ]
       }
       lines +=
@@ -141,7 +140,7 @@ extension ClusterLoad {
         + table(
           ["REQUESTS/S", "SHARE", "SHARD", "GROUP", "KEY"], rows, right: [0, 1, 2, 3])
     }
-    if let advice { lines += ["", advice] }
+    if let advice = advice(naming: shown(stored:)) { lines += ["", advice] }
     return lines
   }
 

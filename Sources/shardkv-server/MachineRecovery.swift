@@ -21,8 +21,9 @@ func recoverMachine(at path: String, _ command: ParsedCommand, _ inquiry: Replic
   guard try isConfirmed(command, typing: recovery.host, "this machine's host") else { return }
   try recovery.carryOut()
   EventLog.put(
-    "\(path) is recovered. Start this machine, and then new ones with it in their --join. If "
-      + "'shardkv-cli status' still names a group without a majority, follow its advice.\n",
+    "\(path) is recovered. Start this machine, and then new ones with it in their --join "
+      + "(SHARDKV_JOIN). If 'shardkv-cli status' still names a group without a majority, follow "
+      + "its advice.\n",
     on: STDOUT_FILENO)
 }
 

@@ -114,6 +114,29 @@ struct ClusterSentencesTests {
     #expect(view.json.text.contains(#""diskFree":3145728,"diskTotal":1073741824,"diskRoom":"low""#))
   }
 
+  @Test func aGroupWithTooFewWorkingDisksStoresNothing() throws {
+    var cluster = TestCluster()
+    let id = try #require(cluster.statuses["i:7112"]).replica
+    cluster.statuses["i:7112"]?.faults[id] = .diskHangs
+    cluster.statuses["j:7113"] = nil
+    #expect(
+      cluster.view.sentences().map(\.text).contains(
+        "Group 1 cannot store writes, because too few disks work (j:7113 does not answer)."))
+  }
+
+  /// A leader that was cut off may have a longer log than the replicas that went on without it.
+  @Test func theSurvivorHasTheNewestLogAndNotTheLongest() throws {
+    var cluster = TestCluster()
+    cluster.statuses["h:7111"] = nil
+    let standby = try #require(cluster.statuses["j:7113"]).replica
+    for (address, term, index) in [("i:7112", 2, 900), ("j:7113", 3, 800)] {
+      cluster.statuses[address]?.voters.removeAll { $0 == standby }
+      cluster.statuses[address]?.lastTerm = Term(UInt64(term))
+      cluster.statuses[address]?.lastIndex = LogIndex(UInt64(index))
+    }
+    #expect(cluster.view.groups[1].survivor == "j:7113")
+  }
+
   @Test func lostDataFolderIsNamed() throws {
     var cluster = TestCluster()
     cluster.statuses["i:7112"]?.disk = NodeStatus.Disk(

@@ -104,7 +104,7 @@ extension KVNamespace {
       guard isOver, let other = awaited?.key else { continue }
       throw KVClientError(
         .lockHeld,
-        "the lock \(shown(name)) is held, and \(shown(other.value)) is ahead in its queue, with "
+        "the lock \(shown(name)) is held: \(shown(other.value)) holds it or waits ahead, with "
           + "the key \(shown(other.key))")
     }
   }

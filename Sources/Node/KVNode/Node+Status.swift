@@ -14,6 +14,7 @@ extension Node {
     status.leader = raft.leader
     status.firstIndex = raft.firstIndex
     status.lastIndex = raft.lastIndex
+    if raft.lastTerm != raft.term { status.lastTerm = raft.lastTerm }
     status.commitIndex = raft.commitIndex
     status.appliedIndex = applied
     status.snapshotIndex = raft.snapshot.index

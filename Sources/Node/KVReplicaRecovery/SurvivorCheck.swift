@@ -61,7 +61,8 @@ package struct SurvivorCheck {
     return nil
   }
 
-  /// Why the group needs no recovery, judged by the other replicas' answers; `nil`: it does.
+  /// Why the group needs no recovery from this replica, judged by the other replicas' answers;
+  /// `nil`: it does.
   package var obstacle: String? {
     let alive = others.compactMap(\.status).filter { $0.group == group }
     if let other = alive.first(where: { $0.term.recoveries > recovery.last.term.recoveries }) {
@@ -71,18 +72,39 @@ package struct SurvivorCheck {
     if let leader = alive.first(where: { $0.role == .leader && !$0.voters.contains(own) }) {
       return "replica \(leader.replica) leads \(party) without this replica"
     }
-    let present = others.filter { replica, status in
-      // A new folder has no data that could be lost, and a replica without a folder cannot vote.
-      status.map {
-        $0.group == group && $0.replica == replica.id && $0.lastIndex > .zero && $0.hasFolder
-      } ?? false
-    }.map(\.replica)
+    let present = storing.map(\.replica)
     guard Quorum.holds(membership, agrees: { $0 == own || present.map(\.id).contains($0) }) else {
-      return nil
+      return better.map {
+        "replica \($0.id) at \($0.peer) has newer data of \(party): recover that one instead"
+      }
     }
     return "a majority of \(party) still exists: "
       + present.map { "\($0.id) at \($0.peer)" }.joined(separator: ", ")
       + " \(present.count == 1 ? "runs" : "run"). Start this replica, too, and nothing is lost"
+  }
+
+  /// The others that answer with data. A new folder has none that could be lost, and a replica
+  /// without a folder cannot vote.
+  private var storing: [(replica: ReplicaAddress, status: NodeStatus)] {
+    others.compactMap { replica, status in
+      guard let status, status.group == group, status.replica == replica.id,
+        status.lastIndex > .zero, status.hasFolder
+      else { return nil }
+      return (replica, status)
+    }
+  }
+
+  /// The replica with the newest log, if that is newer than this one and can be recovered.
+  private var better: ReplicaAddress? {
+    storing.filter { replica, status in
+      // Older programs do not tell the term of their last entry.
+      let isNewer =
+        status.knownLevel > .seven
+        ? status.logPosition > (recovery.last.term, recovery.last.index)
+        : status.lastIndex > recovery.last.index
+      return isNewer
+        && (status.voters + status.outgoing + status.learners).contains(replica.id)
+    }.max { $0.status.logPosition < $1.status.logPosition }?.replica
   }
 
   /// The consequences of a recovery as lines of text: which replicas are given up, and what may be
@@ -114,13 +136,6 @@ package struct SurvivorCheck {
     if recovery.state.trust.cause != nil {
       lines.append("This folder is damaged, so it may also lack data that it had acknowledged:")
       lines += recovery.notes.map { "  " + $0 }
-    }
-    let stored = others.filter { $0.status?.hasFolder == true }
-    if let better = stored.first(where: { $0.status?.lastIndex ?? .zero > last.index }) {
-      lines.append(
-        "Replica \(better.replica.id) at \(better.replica.peer) has more data: recover that one "
-          + "instead."
-      )
     }
     lines.append(
       "If another of these folders still exists, 'shardkv-server journal inspect' shows its last "

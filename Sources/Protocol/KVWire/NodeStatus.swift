@@ -13,6 +13,8 @@ package struct NodeStatus: Hashable, Sendable {
   package var leader: ReplicaID?
   package var firstIndex = LogIndex.zero
   package var lastIndex = LogIndex.zero
+  /// The term of the entry at ``lastIndex``; zero: it is the present ``term``.
+  package var lastTerm = Term.zero
   package var commitIndex = LogIndex.zero
   package var appliedIndex = LogIndex.zero
   package var snapshotIndex = LogIndex.zero
@@ -328,5 +330,13 @@ extension Trust.Cause {
     case .tornTail: "torn"
     case .damage: "damage"
     }
+  }
+}
+
+extension NodeStatus {
+  /// Raft's order of logs: the greater one has all committed entries that the other has. A longer
+  /// log may end with entries that were never committed.
+  package var logPosition: (term: Term, index: LogIndex) {
+    (lastTerm == .zero && lastIndex > .zero ? term : lastTerm, lastIndex)
   }
 }

@@ -58,6 +58,7 @@ extension NodeStatus: WireRecord {
     .unless([], "openPorts", \.openPorts, .openPorts),
     .unless([], "notices", \.notices, .records()),
     .optional("uptimeSeconds", \.uptimeSeconds, .wide),
+    .unless(.zero, "lastTerm", \.lastTerm, .term),
     .unless(0, "lastStamp", \.lastStamp, .counter),
     // A word that this program does not know is skipped.
     WireField(

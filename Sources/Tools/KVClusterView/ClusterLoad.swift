@@ -78,7 +78,10 @@ package struct ClusterLoad: Sendable {
 
   /// What to do about a key that gets most of the requests to a group or shard, so that moving
   /// shards cannot help; `nil`: there is no such key.
-  package var advice: String? {
+  package var advice: String? { advice(naming: shown) }
+
+  /// The same, with the key as `name` shows it.
+  package func advice(naming name: ([UInt8]) -> String) -> String? {
     guard let key = keys.first, let group = groups.first(where: { $0.group == key.group }),
       let shard = shards.first(where: { $0.load.shard == key.hot.shard && $0.group == key.group })
     else { return nil }
@@ -92,7 +95,7 @@ package struct ClusterLoad: Sendable {
     } else {
       return nil
     }
-    return "Key \(shown(key.hot.key)) gets \(Self.share(key.hot.operations, of: whole)) of the "
+    return "Key \(name(key.hot.key)) gets \(Self.share(key.hot.operations, of: whole)) of the "
       + "requests to \(place), so moving shards does not help. Spread its data over several keys, "
       + "or let all replicas answer its reads ('get --from-any')."
   }

@@ -56,6 +56,7 @@ extension ClusterView {
     var lines = problems.compactMap(bad)
     let whole = members.filter {
       $0.silent.isEmpty && $0.leader != nil && $0.cutLinks.isEmpty && !$0.hasLowVoter
+        && !$0.isStoppedByDisks
     }
     let counts = Set(whole.map(\.survives))
     if lines.isEmpty, whole.count == members.count, counts.count == 1, let count = counts.first {
@@ -200,6 +201,9 @@ extension ClusterView {
       let lost = view.subject("have lost their", "has lost its")
       return ("\(lost) majority\(silent): \(consequence(view))", false)
     }
+    if view.isStoppedByDisks {
+      return ("\(name) cannot store writes, because too few disks work\(silent).", false)
+    }
     guard view.leader != nil else {
       return ("\(name): no leader right now; an election should end soon\(silent).", false)
     }
@@ -328,10 +332,9 @@ extension ClusterView {
       let isServed = configuration != nil && gaps.isEmpty
       return isServed ? "data is served, but \(rest)" : rest
     }
-    let shards = configuration?.shards.indices.filter {
-      configuration?.shards[$0].owner == view.group
-    }
-    return "shards \(ranges(shards ?? [])) are unavailable"
+    guard let shards = configuration?.shards else { return "its shards are unavailable" }
+    return "shards \(ranges(shards.indices.filter { shards[$0].owner == view.group })) are "
+      + "unavailable"
   }
 
   private func failures(_ count: Int) -> String {

@@ -11,6 +11,9 @@ import KVWire
 /// The caller sends ``nextQuestions()`` in parallel and passes each outcome to ``hear(_:to:)``
 /// until ``isComplete``.
 package struct ClusterSurvey: Sendable {
+  /// Replicas take the lowest free ports of their machine.
+  private static let possibleMax = 16
+
   private var controllers: [String]
   package private(set) var configuration: Configuration?
   /// Why the controllers gave no configuration.
@@ -27,6 +30,9 @@ package struct ClusterSurvey: Sendable {
   private var supervised: [String] = []
   /// A replica that has not heard of the controllers yet lists its supervisor among them.
   private var supervisors: Set<String> = []
+  /// Where the machines that have answered may have replicas. After a restart without a majority,
+  /// no node may know a configuration that names them.
+  private var possible: [String] = []
   /// Questions without an answer yet.
   private var open: Set<ClerkOperation> = []
 
@@ -80,6 +86,11 @@ package struct ClusterSurvey: Sendable {
       }
       guard let node = error.hint else { return }
       supervisors.insert(address)
+      if problem != nil, let base = Endpoint(address)?.port {
+        possible += MachinePorts(base: Int(base)).replicas.prefix(Self.possibleMax).map {
+          "\(node.hostPart):\($0)"
+        }
+      }
       guard controllers.contains(address) else { return }
       controllers = controllers.filter { $0 != address && $0 != node } + [node]
     default: break
@@ -111,10 +122,9 @@ package struct ClusterSurvey: Sendable {
 
   private var unasked: Set<String> {
     let replicas = configuration?.allGroups.flatMap(\.1.replicas) ?? []
-    return Set(controllers + knownControllers + replicas.map(\.peer) + supervised).union(
-      Self.unheard(of: statuses)
-    )
-    .subtracting(asked)
+    let named = Set(controllers + knownControllers + replicas.map(\.peer) + supervised)
+      .union(Self.unheard(of: statuses)).subtracting(asked)
+    return named.isEmpty && configuration == nil ? Set(possible).subtracting(asked) : named
   }
 
   /// Addresses of replicas that other nodes name and that did not answer at any address.

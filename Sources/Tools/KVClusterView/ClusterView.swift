@@ -49,6 +49,11 @@ package struct ClusterView: Sendable {
           group: group, isMember: word == "member", addresses: record.replicas.map(\.peer),
           statuses))
     }
+    if configuration == nil {
+      for group in Set(statuses.values.map(\.group)).sorted() where group != .none {
+        groups.append(GroupView(group: group, isMember: true, addresses: [], statuses))
+      }
+    }
     moves = []
     gaps = []
     moves = findMoves()

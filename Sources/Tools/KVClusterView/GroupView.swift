@@ -1,4 +1,5 @@
 import KVBasics
+import KVRaftMessages
 import KVShardMap
 import KVWire
 
@@ -92,6 +93,15 @@ package struct GroupView: Sendable {
   /// Whether all replicas answer, but too many of them have lost their folders.
   var isStoppedByLostFolders: Bool {
     silent.isEmpty && alive.count < quorum && usable.count < answered.count
+  }
+
+  /// Whether a majority runs, but too few of its disks store anything.
+  var isStoppedByDisks: Bool {
+    let faults = faults
+    let failing = alive.count {
+      [.diskHangs, .diskFails, .folderLost].contains(faults[$0.replica])
+    }
+    return alive.count >= quorum && alive.count - failing < quorum
   }
 
   /// Voters that answer but may not vote now.
@@ -197,9 +207,13 @@ package struct GroupView: Sendable {
   /// The address of the replica with the most data, if the group has lost its majority.
   package var survivor: String? {
     guard survives < 0, alive.count < quorum else { return nil }
-    // A learner may lack the last writes, but is better than nothing.
-    let candidates = alive.isEmpty ? usable.filter { $0.lastIndex > .zero } : alive
-    let best = candidates.max { ($0.lastIndex, $0.replica) < ($1.lastIndex, $1.replica) }
+    // A learner may be ahead of a voter that was down.
+    let voters = Set(alive.map(\.replica))
+    func rank(_ one: NodeStatus) -> (Term, LogIndex, Int, ReplicaID) {
+      (one.logPosition.term, one.lastIndex, voters.contains(one.replica) ? 1 : 0, one.replica)
+    }
+    let best = usable.filter { voters.contains($0.replica) || $0.lastIndex > .zero }
+      .max { rank($0) < rank($1) }
     return replicas.first { $0.id == best?.replica && best != nil }?.address
   }
 

@@ -13,8 +13,11 @@ extension ClusterView {
 
   /// The next steps for a group of machines that has lost its majority.
   func rescueOfMachines(_ view: GroupView) -> String {
+    // The data comes first, because its recovery shuts out older replicas of the group.
+    let withData = view.group == .none ? groups.dropFirst().compactMap(\.survivor).first : nil
+    let survivor = withData ?? view.survivor
     let recovery =
-      "stop shardkv on \(view.survivor?.hostPart ?? "one of the remaining machines"), "
+      "stop shardkv on \(survivor?.hostPart ?? "one of the remaining machines"), "
       + "run 'shardkv-server recover' with its data folder, and start it again"
     let giveUp =
       "run 'shardkv-server recover' on any folder that still has a replica of the group. If none "

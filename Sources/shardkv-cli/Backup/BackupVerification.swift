@@ -3,7 +3,6 @@ import KVBackup
 import KVBasics
 import KVEventLoop
 import KVJSON
-import KVRedisCommands
 import KVTransfers
 
 /// `backup verify`.
@@ -109,7 +108,7 @@ extension App {
         "The cluster differs in \(comparison.hasMore ? "more than " : "")\(counted(count))"
           + (count > shownDifferencesMax ? ", such as:" : ":"))
       lines += comparison.differences.prefix(shownDifferencesMax).map {
-        "  \(shown(DatabaseNames.split($0.key))): \($0.kind.rawValue)"
+        "  \(shown(stored: $0.key)): \($0.kind.rawValue)"
       }
     }
     if comparison.missingScripts > 0 {

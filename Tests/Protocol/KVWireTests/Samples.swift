@@ -251,7 +251,7 @@ enum Samples {
     status.version = "1.4.0"
     status.commit = "b348f7b"
     status.uptimeSeconds = 90
-    status.lastStamp = 1_763_697_600_000
+    (status.lastStamp, status.lastTerm) = (1_763_697_600_000, Term(2))
     status.groupRoom = .low
     status.controllers.addresses = ["10.0.0.7:7000", "\"c\":1"]
     status.controllers.silentMilliseconds = 0

@@ -111,8 +111,28 @@ def test_a_settings_file_that_was_cut_short_opens_nothing_at_a_start(machines):
   start.expect(78, "the rules of ada", "--test")
   settings.write_text(parts[0] + "# end of settings\n")
   start.expect(0, "valid", "--test")
+  SERVER.expect(78, "settings.toml is no longer named", *machines.words(1, None))
+  pathlib.Path("other.toml").write_text(parts[0])
+  start.expect(78, "no longer has allow", "--config=other.toml")
   settings.unlink()
   SERVER.expect(78, "settings.toml is gone", *machines.words(1, None))
+
+
+@pytest.mark.parametrize("option, whole, cut", [
+  ("acl-file", "user ada on >secret ~* +@all -flushall\n", "user ada on >secret ~* +@all"),
+  ("redis-password-file", "a password for clients\n", "a pa")])
+def test_a_secret_that_was_cut_short_opens_nothing_at_a_start(machines, option, whole, cut):
+  file, option = pathlib.Path("secret"), f"--{option}=secret"
+  file.touch(0o600)
+  file.write_text(whole)
+  machines.start(1, option, join=None)
+  machines.await_line(1, "accepts the machine's clients")
+  machines.end(1, signal.SIGTERM)
+  start = SERVER.plus(*machines.words(1, None), option, "--test")
+  file.write_text(cut)
+  start.expect(78, "may be incomplete")
+  file.write_text(cut + "\n")
+  start.expect(0, "valid")
 
 
 def test_a_group_that_has_lost_two_folders_is_recovered_from_the_third(machines):
@@ -370,6 +390,36 @@ def test_a_standby_knows_where_the_controllers_have_moved(machines):
                        "status")
   named = re.findall(r"^controllers +127\.0\.0\.(\d):\d+ +does not answer", said, re.MULTILINE)
   assert sorted(map(int, named)) == voters, said
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("order", [(4, 3), (3, 4)], ids=str)
+def test_a_standby_with_newer_data_is_recovered_instead_of_a_voter(machines, order):
+  found(machines)
+  machines.start(4)
+  machines.ask(4, "GET", "key")
+  machines.cli.wait_for("", "machines", "--wait")
+  machines.end(3)
+  machines.ask(1, "SET", "key", "new")
+  assert machines.ask(4, "GET", "key") == b"new"
+  for number in (1, 2):
+    machines.end(number)
+  machines.start(3)
+  status = CLIENT.plus("--endpoints", machines.addresses(3), "status")
+  wait_for(lambda: status.attempt()[1].count("stop shardkv on 127.0.0.4") == 2, PATIENCE,
+           lambda: status.attempt()[1])
+  for number in order:
+    machines.end(number, signal.SIGTERM)
+    said = SERVER("recover", f"--data=m{number}", "--yes")
+    assert said.count("Kept: everything") == 1
+    machines.start(number)
+    if number == order[0]:
+      wait_for(lambda: f"stop shardkv on 127.0.0.{order[1]}" in status.attempt()[1], PATIENCE,
+               lambda: status.attempt()[1])
+  assert machines.ask(4, "GET", "key") == b"new"
+  machines.start(5, join=(4,))
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+  assert machines.ask(3, "GET", "key") == b"new"
 
 
 def test_moves_that_were_lost_with_the_controllers_are_ordered_again(machines):
