@@ -52,7 +52,8 @@ struct SavedSecret {
 
   /// The same for a start, which knows only the former size, so that no secret is stored.
   func mayBeCut(afterSize former: Int) -> Bool {
-    if hasLineEnding || isLink { return false }
+    // A file that is empty or cannot be read is refused with a better reason when it is used.
+    if hasLineEnding || isLink || size == 0 { return false }
     // A password may have lost only its line ending.
     return isACLFile ? size != former : size + 2 < former && line.count < Self.safeBytesMin
   }

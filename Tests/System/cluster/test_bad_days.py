@@ -131,6 +131,9 @@ def test_a_secret_that_was_cut_short_opens_nothing_at_a_start(machines, option, 
   start = SERVER.plus(*machines.words(1, None), option, "--test")
   file.write_text(cut)
   start.expect(78, "may be incomplete")
+  file.write_text("")
+  code, said = start.attempt()
+  assert code != 0 and "may be incomplete" not in said
   file.write_text(cut + "\n")
   start.expect(0, "valid")
 
