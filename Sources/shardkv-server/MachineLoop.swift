@@ -110,7 +110,8 @@ struct MachineLoop {
     condition.hasDiskFault = probe.finding != .works
     let settings =
       problems.settings
-      ?? nextStart?.problem.map { _ in "its newest settings are wrong, so it would not start again"
+      ?? nextStart?.problem.map { _ in
+        "its newest settings are wrong, so it would not start again"
       }
     condition.hasWrongSettings = settings != nil
     let fault = probe.finding.fault.map { "\($0.clause), so it gets no replicas" }

@@ -34,14 +34,14 @@ struct StartTests {
     #expect(error("nonsense")?.mayPass == false)
   }
 
-  /// The gap is filled with what takes any text and gives none. Standard input is what tests can do
-  /// without.
-  @Test func closedStandardStreamsAreOpened() {
-    close(STDIN_FILENO)
-    openStandardStreams()
-    #expect(fcntl(STDIN_FILENO, F_GETFD) >= 0)
-    var byte: UInt8 = 0
-    #expect(read(STDIN_FILENO, &byte, 1) == 0)
-    #expect(write(STDIN_FILENO, &byte, 1) == 1)
+  /// The stream then takes any text, and gives none. This needs a process of its own, because any
+  /// other test could get the free descriptor first.
+  @Test func closedStandardStreamsAreOpened() async {
+    await #expect(processExitsWith: .success) {
+      close(STDIN_FILENO)
+      openStandardStreams()
+      var byte: UInt8 = 0
+      exit(read(STDIN_FILENO, &byte, 1) == 0 && write(STDIN_FILENO, &byte, 1) == 1 ? 0 : 1)
+    }
   }
 }
