@@ -143,6 +143,8 @@ package final class MachineRun {
       try world.tick()
     }
     try rest(quiet: replaceAfter + 30)
+    // The power can fail while a machine creates a replica. It then gets none for some time.
+    if world.hasCancelledChange { try rest(quiet: 7 * replaceAfter) }
     try judge()
   }
 

@@ -43,6 +43,8 @@ final class MachineWorld {
   private(set) var actedAt = 0
   /// The replicas that were asked to lead and have not taken over in time, and when that was.
   private(set) var missedTransfers: [ReplicaID: Int] = [:]
+  /// Whether the planner has ever given up a change.
+  private(set) var hasCancelledChange = false
   /// Whether an operator has asked for something that makes groups leave.
   var mayGroupsLeave = false
 
@@ -174,6 +176,7 @@ final class MachineWorld {
 
   func commit(_ next: MachineTable, _ controllers: ModelControllers) throws {
     if !next.news.isEmpty { actedAt = now }
+    if next.groups.contains(where: { $0.change?.cancelledAt != nil }) { hasCancelledChange = true }
     try controllers.commit(next)
   }
 
