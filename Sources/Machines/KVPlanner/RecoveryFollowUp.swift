@@ -14,7 +14,7 @@ struct RecoveryFollowUp: Sendable {
   mutating func advance(_ situation: inout Situation) {
     learn(&situation)
     if situation.bugs.contains(.recoveryUnnoticed) { return }
-    if !situation.table.isManaged, hasWaited(situation) { manageRebuilt(&situation) }
+    if !situation.table.isManaged { manageRebuilt(&situation) }
     guard situation.table.isManaged else { return }
     for group in situation.table.groups { takeOver(group, &situation) }
     guard hasWaited(situation), let machines = situation.table.leftBehind.take() else { return }
@@ -66,7 +66,9 @@ struct RecoveryFollowUp: Sendable {
     noticedAt = situation.now
   }
 
-  /// Controllers that `recover` has created again know only the machines that report.
+  /// Controllers that `recover` has created again know only the machines that report. They wait
+  /// only if a member's machine is missing, because only a managed table knows how many replicas
+  /// the groups are to have, and version 0.4 would not complete it.
   private func manageRebuilt(_ situation: inout Situation) {
     guard situation.hasRebuiltControllers,
       situation.table.settings.replicaMemory > 0, situation.configuration.number > .zero
@@ -85,6 +87,7 @@ struct RecoveryFollowUp: Sendable {
           with: PlacedReplica(group: group.id, identity: group.identity, address: member.address))
       }
     }
+    guard managed.table.leaving == situation.table.leaving || hasWaited(situation) else { return }
     situation = managed
   }
 }
