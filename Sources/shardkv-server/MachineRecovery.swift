@@ -60,22 +60,28 @@ private struct MachineRecovery {
             : ". If none is left, \(kept) have older data, which can be recovered one by one: see "
               + "docs/reference/manual-clusters.md"))
     }
-    let usable = try file.replicas.filter { try examine($0, inquiry) }
+    let (nodes, starting) = try inquiry.search(from: file.otherMachines, in: cluster.id)
+    let usable = try file.replicas.filter { try examine($0, inquiry, nodes) }
     guard !usable.isEmpty else {
       let reason = "no replica of this machine has usable data, so recover another one."
       throw unchanged(path, ([reason] + notes).joined(separator: "\n"))
     }
-    if !usable.contains(where: { $0.replica.group == .none }) { try searchControllers(inquiry) }
+    if !usable.contains(where: { $0.replica.group == .none }) {
+      try searchControllers(inquiry, nodes)
+    }
     let silent =
-      survivors.flatMap(\.replica.check.silent) + (rebuildsControllers ? cluster.controllers : [])
-    try inquiry.requireDown(hostsOf: silent, among: file.machines.filter { $0 != file.address })
+      survivors.flatMap { $0.replica.check.silent + starting }
+      + (rebuildsControllers ? cluster.controllers + starting : [])
+    try inquiry.requireDown(hostsOf: silent, among: file.otherMachines)
   }
 
   var isNeeded: Bool { !survivors.isEmpty || !unrecorded.isEmpty || rebuildsControllers }
   var host: String { file.address.hostPart }
 
   /// - Returns: whether the folder has data of its group.
-  private mutating func examine(_ local: LocalReplica, _ inquiry: ReplicaInquiry) throws -> Bool {
+  private mutating func examine(
+    _ local: LocalReplica, _ inquiry: ReplicaInquiry, _ nodes: [String: NodeStatus]
+  ) throws -> Bool {
     let path = "\(folder.path)/\(local.folder)"
     func note(_ reason: String) { notes.append("\(local.folder) stays as it is: \(reason).") }
     guard folder.has(local) else {
@@ -100,7 +106,7 @@ private struct MachineRecovery {
       note(problem)
       return replica.check.isOnlyReplica
     }
-    try replica.askOthers(inquiry)
+    try replica.askOthers(inquiry, nodes: nodes)
     if let obstacle = replica.check.obstacle {
       note(obstacle)
     } else if !survivors.contains(where: { $0.replica.identity.group == local.replica.group }) {
@@ -110,11 +116,14 @@ private struct MachineRecovery {
   }
 
   /// The controllers may have moved to any machine since this one has last heard of them.
-  private mutating func searchControllers(_ inquiry: ReplicaInquiry) throws {
+  private mutating func searchControllers(_ inquiry: ReplicaInquiry, _ nodes: [String: NodeStatus])
+    throws
+  {
     let ports = file.machines.compactMap { address in
       Endpoint(address).map { "\(address.hostPart):\(MachinePorts(base: Int($0.port)).controller)" }
     }
-    let found = try inquiry.statuses(at: cluster.controllers + ports).filter {
+    let known = try inquiry.statuses(at: cluster.controllers + ports)
+    let found = known.merging(nodes) { first, _ in first }.filter {
       $0.value.group == .none && $0.value.cluster == cluster.id && $0.value.lastIndex > .zero
     }
     rebuildsControllers = found.isEmpty

@@ -79,9 +79,11 @@ struct ReplicaRecovery {
     return Result(identity: identity, recoveries: survivor.term.recoveries)
   }
 
-  mutating func askOthers(_ inquiry: ReplicaInquiry) throws {
+  /// - Parameter nodes: those of other machines, among which the group may have further replicas.
+  mutating func askOthers(_ inquiry: ReplicaInquiry, nodes: [String: NodeStatus] = [:]) throws {
     let statuses = try inquiry.statuses(at: check.replicas.map(\.peer))
     for replica in check.replicas { check.hear(statuses[replica.peer], from: replica) }
+    check.hear(ofFurther: nodes)
   }
 
   /// Makes the replica the only member of its group.

@@ -14,6 +14,8 @@ import KVWire
 /// nothing runs, because a replica that is given up by mistake may belong to a healthy majority.
 struct ReplicaInquiry {
   private static let timeout = 2_000 * nanosecondsPerMillisecond
+  private static let advice =
+    "give this command the node's settings with -c, or its password and certificates"
 
   private let given: EffectiveSettings
   /// Whether the operator vouches that the silent replicas are lost.
@@ -32,20 +34,54 @@ struct ReplicaInquiry {
       if case .reply(.status(let status)) = outcome { status } else { nil }
     }
     let silent = outcomes.keys.filter { statuses[$0] == nil }.sorted()
-    let advice = "give this command the node's settings with -c, or its password and certificates"
     if !silent.isEmpty, let turnedAway {
-      throw unchanged(
-        path,
-        "another replica of the group runs, but does not report its state (\(turnedAway)): "
-          + advice)
+      throw refusal(of: "replica of the group", turnedAway.text)
     }
     if !isForced, let address = Self.firstListener(among: silent) {
       throw unchanged(
         path,
-        "\(address) accepts connections, but does not report its state. If it uses TLS, \(advice). "
-          + "If it is no replica, or one that hangs for good, add --force")
+        "\(address) accepts connections, but does not report its state. If it uses TLS, "
+          + "\(Self.advice). If it is no replica, or one that hangs for good, add --force")
     }
     return statuses
+  }
+
+  /// Finds the replicas of all machines that run, beginning with these supervisors. Each names one
+  /// of its replicas, and that names the others, and further machines.
+  /// - Returns: the statuses by address, and the replicas that were named on their own hosts, but
+  ///   do not answer.
+  func search(from machines: [String], in cluster: ClusterID) throws -> (
+    nodes: [String: NodeStatus], silent: [String]
+  ) {
+    var (nodes, answered) = ([String: NodeStatus](), Set<String>())
+    var (asked, next, local) = (Set<String>(), Set(machines), Set<String>())
+    while !next.isEmpty {
+      asked.formUnion(next)
+      for (address, outcome) in try ask(Array(next)).outcomes {
+        var named: [String] = []
+        switch outcome {
+        case .reply(.status(let status)) where status.cluster == cluster:
+          (nodes[address], named) = (status, status.neighbors)
+        case .reply: break
+        case .failed(let error):
+          if !isForced, error.reason?.isDenial == true || error.reason == .tlsRequired {
+            throw refusal(of: "machine", error.message)
+          }
+          guard let hint = error.hint else { continue }
+          named = [hint]
+        }
+        answered.insert(address)
+        next.formUnion(named)
+        local.formUnion(named.filter { $0.hostPart == address.hostPart })
+      }
+      next.subtract(asked)
+    }
+    return (nodes, local.subtracting(answered).sorted())
+  }
+
+  private func refusal(of party: String, _ reason: String) -> Failure {
+    unchanged(
+      path, "another \(party) runs, but does not report its state (\(reason)): \(Self.advice)")
   }
 
   /// Throws if a member of the cluster runs on the host of a silent replica, which may then be

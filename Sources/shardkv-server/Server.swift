@@ -324,9 +324,8 @@ struct Server: ~Copyable {
   private mutating func followMachine() {
     guard supervised != nil else { return }
     if let file = supervised?.takeChangedFile() {
-      let siblings = supervised?.siblings(in: file) ?? []
-      inputs.append(.machine(siblings: siblings, controllers: file.cluster?.controllers ?? []))
-      diskParts = UInt64(max(1, file.replicas.count { $0.replica.group != .none && !$0.isAdopted }))
+      if let view = supervised?.view(of: file) { inputs.append(.machine(view)) }
+      diskParts = supervised?.diskParts(in: file) ?? 1
       if let limit = supervised?.memoryLimit(in: file), memory.change(limit: limit) {
         log.write(.info, "the cluster's replica-memory is \(sized(limit))", audit: .settings)
       }

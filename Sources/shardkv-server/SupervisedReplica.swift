@@ -90,26 +90,35 @@ struct SupervisedReplica {
 
   /// The machine's file if it has changed.
   mutating func takeChangedFile() -> MachineFile? {
-    guard identity.group != .none, let new = Files.bytes(in: path, max: 4 << 20), new != bytes
-    else { return nil }
+    guard let new = Files.bytes(in: path, max: 4 << 20), new != bytes else { return nil }
     bytes = new
     return try? MachineFile(encoded: new)
   }
 
   /// The cluster's limit in bytes, if it applies.
   func memoryLimit(in file: MachineFile) -> UInt64? {
-    guard let limit = file.settings?.replicaMemory, limit > 0,
+    guard identity.group != .none, let limit = file.settings?.replicaMemory, limit > 0,
       let own = file.replicas.first(where: { $0.replica.id == identity.replica }),
       !own.isAdopted || !hasOwnLimit
     else { return nil }
     return UInt64(limit)
   }
 
+  /// The number of replicas that share the disk's room with this one, including itself.
+  func diskParts(in file: MachineFile) -> UInt64 {
+    if identity.group == .none { return 1 }
+    return UInt64(max(1, file.replicas.count { $0.replica.group != .none && !$0.isAdopted }))
+  }
+
   /// Without the machine's ports, the replica stands for itself.
-  func siblings(in file: MachineFile) -> [Sibling] {
-    file.replicas.map(\.replica).filter { !ports.isEmpty && $0.id != identity.replica }.map {
+  func view(of file: MachineFile) -> SupervisorView {
+    let others = file.replicas.map(\.replica).filter { $0.id != identity.replica }.map {
       Sibling(group: $0.group, address: $0.address.peer)
     }
+    return SupervisorView(
+      siblings: ports.isEmpty ? [] : others,
+      controllers: identity.group == .none ? [] : file.cluster?.controllers ?? [],
+      neighbors: Neighbors(replicas: others.map(\.address), machines: file.otherMachines))
   }
 
   /// Tells which of the new connections have come to the machine's HTTP port.

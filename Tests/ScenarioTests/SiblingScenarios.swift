@@ -21,7 +21,10 @@ struct SiblingScenarios {
     let other = 3 - group
     let (host, address) = try (lab.leader(group).host, lab.leader(other).member.peer)
     let sibling = Sibling(group: lab.groups[other - 1], address: address)
-    host.inbox.append(.machine(siblings: [sibling], controllers: []))
+    host.inbox.append(
+      .machine(
+        SupervisorView(
+          siblings: [sibling], controllers: [], neighbors: Neighbors(replicas: [], machines: []))))
     lab.lab.simulator.wake(host)
   }
 

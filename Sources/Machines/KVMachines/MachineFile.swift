@@ -24,6 +24,18 @@ package struct MachineFile: Hashable, Sendable {
 
   package init(id: MachineID) { self.id = id }
 
+  /// ``machines`` without this one.
+  package var otherMachines: [String] { machines.filter { $0 != address } }
+
+  /// Records a member that may have joined while this machine was down, and so have newer data. The
+  /// next assignment replaces the list.
+  package mutating func add(machine other: String) {
+    guard cluster != nil, !other.isEmpty, machines.count < Machine.countMax,
+      !machines.contains(other), !formerMachines.contains(other)
+    else { return }
+    machines.append(other)
+  }
+
   /// The addresses of the machines that recoveries have given up.
   package var formerMachines: [String] {
     cluster?.recoveries.formerMachines.filter { !machines.contains($0) } ?? []

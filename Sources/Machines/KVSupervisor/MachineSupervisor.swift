@@ -207,6 +207,7 @@ package struct MachineSupervisor: Sendable {
         candidate?.controllers = theirs.controllers
       }
       learn(theirs.recoveries)
+      if !isLed, other.machine.id != file.id { file.add(machine: other.machine.address) }
       if isCutOff, !own.recoveries.hasLaterControllers(than: theirs.recoveries) {
         contact.suggest(theirs.controllers)
       }

@@ -39,6 +39,8 @@ extension Node {
     status.knownLevel = settings.level
     status.isOfCopy = raft.trust.report.isOfCopy
     (status.copied, status.isSupervised) = (copied, settings.isSupervised)
+    status.neighbors = roster.neighbors.replicas
+    if raft.leader == nil { status.neighbors += roster.neighbors.machines }
     status.version = settings.redis.program.version
     status.commit = measures.program.commit
     status.recovered = roster.survivor.map {

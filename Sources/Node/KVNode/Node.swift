@@ -113,7 +113,7 @@ package struct Node: Sendable {
         // The callers of relays must log in again.
         effects.links += relays.closeAll()
         take(new)
-      case .machine(let siblings, let controllers): take(siblings, controllers: controllers)
+      case .machine(let view): take(view)
       case .machineClient(let connection): http.noteMachineClient(connection)
       case .stop: beginDraining()
       case .link(let link): handle(link, &clerkInputs)

@@ -43,9 +43,8 @@ package enum NodeInput: Sendable {
   case noticed([NodeStatus.Notice])
   /// New settings. Those that only apply from the start are ignored.
   indirect case settings(NodeSettings)
-  /// What the supervisor knows, if `shardkv-server start` runs this replica: the other replicas of
-  /// the machine, and the addresses of the controllers, which a follower seldom asks itself.
-  indirect case machine(siblings: [Sibling], controllers: [String])
+  /// What the supervisor knows, if `shardkv-server start` runs this replica.
+  indirect case machine(SupervisorView)
   /// This connection, which was just accepted, has come to the HTTP port of the whole machine.
   case machineClient(ConnectionID)
   /// Finish active requests, refuse new ones, transfer leadership, then ask to stop.

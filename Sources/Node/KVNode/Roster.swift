@@ -31,6 +31,7 @@ struct Roster: Sendable {
   var survivor: Survivor?
   var copyCheck = CopyCheck()
   var search = GroupSearch()
+  var neighbors = Neighbors(replicas: [], machines: [])
   /// Whether the controllers have said that no replica of the group can continue.
   var isDissolved = false
   /// The entry that this leader proposed when the controllers first said that the group was created

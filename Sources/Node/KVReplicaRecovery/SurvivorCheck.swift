@@ -11,7 +11,7 @@ import Raft
 package struct SurvivorCheck {
   private let recovery: Recovery
   private let membership: Membership
-  /// The other replicas in the folder, with the status of each; `nil`: it does not answer.
+  /// The other replicas of the group, with the status of each; `nil`: it does not answer.
   private var others: [(replica: ReplicaAddress, status: NodeStatus?)] = []
 
   package init(_ recovery: Recovery) {
@@ -28,6 +28,17 @@ package struct SurvivorCheck {
 
   package mutating func hear(_ status: NodeStatus?, from replica: ReplicaAddress) {
     others.append((replica, status))
+  }
+
+  /// Adds the replicas of the group that joined after this folder was last written.
+  /// - Parameter nodes: the statuses of any nodes, by their addresses.
+  package mutating func hear(ofFurther nodes: [String: NodeStatus]) {
+    for (address, status) in nodes.sorted(by: { $0.key < $1.key })
+    where status.cluster == recovery.identity.cluster && status.group == group
+      && status.replica != own && !others.contains(where: { $0.replica.id == status.replica })
+    {
+      others.append((ReplicaAddress(id: status.replica, peer: address), status))
+    }
   }
 
   /// The addresses of the replicas that have not answered.
@@ -73,8 +84,11 @@ package struct SurvivorCheck {
       return "replica \(leader.replica) leads \(party) without this replica"
     }
     let present = storing.map(\.replica)
-    guard Quorum.holds(membership, agrees: { $0 == own || present.map(\.id).contains($0) }) else {
-      return better.map {
+    // A majority of a membership that the group has left behind elects nobody.
+    guard Quorum.holds(membership, agrees: { $0 == own || present.map(\.id).contains($0) }),
+      better?.status.members.contains(own) != false
+    else {
+      return (better?.replica).map {
         "replica \($0.id) at \($0.peer) has newer data of \(party): recover that one instead"
       }
     }
@@ -95,16 +109,15 @@ package struct SurvivorCheck {
   }
 
   /// The replica with the newest log, if that is newer than this one and can be recovered.
-  private var better: ReplicaAddress? {
+  private var better: (replica: ReplicaAddress, status: NodeStatus)? {
     storing.filter { replica, status in
       // Older programs do not tell the term of their last entry.
       let isNewer =
         status.knownLevel > .seven
         ? status.logPosition > (recovery.last.term, recovery.last.index)
         : status.lastIndex > recovery.last.index
-      return isNewer
-        && (status.voters + status.outgoing + status.learners).contains(replica.id)
-    }.max { $0.status.logPosition < $1.status.logPosition }?.replica
+      return isNewer && status.members.contains(replica.id)
+    }.max { $0.status.logPosition < $1.status.logPosition }
   }
 
   /// The consequences of a recovery as lines of text: which replicas are given up, and what may be
@@ -147,4 +160,5 @@ package struct SurvivorCheck {
 
 extension NodeStatus {
   fileprivate var hasFolder: Bool { disk?.isFolderLost != true }
+  fileprivate var members: [ReplicaID] { voters + outgoing + learners }
 }

@@ -41,6 +41,9 @@ package struct NodeStatus: Hashable, Sendable {
   package var faults: ReplicaFaults = [:]
   /// Whether `shardkv-server start` runs it.
   package var isSupervised = false
+  /// The addresses of the other replicas of its machine and, while it has no leader, those of the
+  /// other machines. They lead to replicas that no membership of the caller names.
+  package var neighbors: [String] = []
   /// The nodes that it can only reach through others.
   package var detours: [Detour] = []
   /// The addresses of the nodes that it has been trying to reach in vain.

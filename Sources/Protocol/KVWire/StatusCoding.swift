@@ -76,6 +76,7 @@ extension NodeStatus: WireRecord {
       write: { $0.faults($1.faults) },
       read: { object, status throws(JSONError) in status.faults = try ReplicaFaults(object) }),
     .unless(false, "supervised", \.isSupervised, .flag),
+    .unless([], "neighbors", \.neighbors, .texts),
     .unless([], "unreachable", \.unreachable, .texts),
     .unless([], "machines", \.machines, .content),
     .unless([], "detours", \.detours, .records()),

@@ -11,9 +11,6 @@ import KVWire
 /// The caller sends ``nextQuestions()`` in parallel and passes each outcome to ``hear(_:to:)``
 /// until ``isComplete``.
 package struct ClusterSurvey: Sendable {
-  /// Replicas take the lowest free ports of their machine.
-  private static let possibleMax = 16
-
   private var controllers: [String]
   package private(set) var configuration: Configuration?
   /// Why the controllers gave no configuration.
@@ -30,9 +27,9 @@ package struct ClusterSurvey: Sendable {
   private var supervised: [String] = []
   /// A replica that has not heard of the controllers yet lists its supervisor among them.
   private var supervisors: Set<String> = []
-  /// Where the machines that have answered may have replicas. After a restart without a majority,
-  /// no node may know a configuration that names them.
-  private var possible: [String] = []
+  /// What supervisors and their replicas name while no controller answers. No configuration or
+  /// membership that survived may know of a replica that joined last.
+  private var neighbors: Set<String> = []
   /// Questions without an answer yet.
   private var open: Set<ClerkOperation> = []
 
@@ -78,7 +75,9 @@ package struct ClusterSurvey: Sendable {
       if !status.machines.isEmpty, let overview = try? MachineOverview(encoded: status.machines) {
         supervised = overview.machines.flatMap(\.replicas).map(\.address)
       }
-      if problem != nil { learn(status.controllers.configuration) }
+      guard problem != nil else { return }
+      learn(status.controllers.configuration)
+      neighbors.formUnion(status.neighbors)
     // A supervisor has no status, and names a node.
     case (.status(let address), .failed(let error)):
       if let code = error.reason, code.isDenial || code == .tlsRequired {
@@ -86,11 +85,7 @@ package struct ClusterSurvey: Sendable {
       }
       guard let node = error.hint else { return }
       supervisors.insert(address)
-      if problem != nil, let base = Endpoint(address)?.port {
-        possible += MachinePorts(base: Int(base)).replicas.prefix(Self.possibleMax).map {
-          "\(node.hostPart):\($0)"
-        }
-      }
+      if problem != nil { neighbors.insert(node) }
       guard controllers.contains(address) else { return }
       controllers = controllers.filter { $0 != address && $0 != node } + [node]
     default: break
@@ -122,9 +117,8 @@ package struct ClusterSurvey: Sendable {
 
   private var unasked: Set<String> {
     let replicas = configuration?.allGroups.flatMap(\.1.replicas) ?? []
-    let named = Set(controllers + knownControllers + replicas.map(\.peer) + supervised)
-      .union(Self.unheard(of: statuses)).subtracting(asked)
-    return named.isEmpty && configuration == nil ? Set(possible).subtracting(asked) : named
+    return Set(controllers + knownControllers + replicas.map(\.peer) + supervised)
+      .union(neighbors).union(Self.unheard(of: statuses)).subtracting(asked)
   }
 
   /// Addresses of replicas that other nodes name and that did not answer at any address.

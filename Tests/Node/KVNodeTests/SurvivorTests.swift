@@ -65,6 +65,27 @@ struct SurvivorTests {
     #expect(try obstacle([5: recovered])?.contains("was already used to recover group 4") == true)
   }
 
+  @Test func aReplicaThatJoinedLaterIsCompared() throws {
+    func check(_ known: NodeStatus?, _ further: NodeStatus) throws -> SurvivorCheck {
+      var check = SurvivorCheck(try recovery(folder()))
+      for replica in check.replicas {
+        check.hear(replica.id.rawValue == 5 ? known : nil, from: replica)
+      }
+      check.hear(ofFurther: ["new:7111": further])
+      return check
+    }
+    var newer = status(9, last: 8, voters: [4, 5, 9])
+    let advice = "replica 0000000000000009 at new:7111 has newer data"
+    #expect(try check(nil, newer).obstacle?.hasPrefix(advice) == true)
+    // This replica and number 5 were a majority, but only before this one was replaced.
+    #expect(try check(status(5, last: 2), newer).obstacle?.hasPrefix(advice) == true)
+    let older = try check(nil, status(9, last: 1, voters: [4, 5, 9]))
+    #expect(older.obstacle == nil)
+    #expect(older.consequences { "\($0)" }.contains { $0.contains("at new:7111") })
+    newer.cluster = ClusterID(rawValue: 77)
+    #expect(try check(nil, newer).obstacle == nil)
+  }
+
   @Test func foldersThatCannotMakeAGroupAreRefused() throws {
     let empty = try Seat()
     #expect(

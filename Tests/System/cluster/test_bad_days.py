@@ -425,6 +425,44 @@ def test_a_standby_with_newer_data_is_recovered_instead_of_a_voter(machines, ord
   assert machines.ask(3, "GET", "key") == b"new"
 
 
+@pytest.mark.slow
+def test_a_voter_learns_of_a_machine_that_joined_while_it_was_down(machines):
+  found(machines)
+  machines.end(3)
+  machines.start(4, "--zone=z0")
+  machines.ask(1, "SET", "key", "new")
+  assert machines.ask(4, "GET", "key") == b"new"
+  machines.cli.wait_for("", "machines", "--wait")
+  for number in (1, 2):
+    machines.end(number)
+  machines.start(3)
+  status = CLIENT.plus("--endpoints", machines.addresses(3), "status")
+  wait_for(lambda: status.attempt()[1].count("stop shardkv on 127.0.0.4") == 2, PATIENCE,
+           lambda: status.attempt()[1])
+  machines.end(3, signal.SIGTERM)
+  said = SERVER.attempt("recover", "--data=m3", "--yes")[1]
+  assert re.search(r"at 127.0.0.4:\d+ has newer data of group 1", said), said
+  machines.end(4, signal.SIGTERM)
+  SERVER("recover", "--data=m4", "--yes")
+  for number in (4, 3):
+    machines.start(number)
+  assert machines.ask(4, "GET", "key") == b"new"
+
+
+def test_new_controllers_manage_the_groups_before_anybody_can_go_back(machines):
+  machines.start(1, join=None)
+  machines.ask(1, "SET", "key", "value")
+  machines.cli.wait_for("", "machines", "set", "replace-after", "1h")
+  wait_for(lambda: "3600" in pathlib.Path("m1/machine").read_text(), PATIENCE, "not saved")
+  machines.end(1, signal.SIGTERM)
+  shutil.rmtree(*glob.glob("m1/controller-*"))
+  SERVER("recover", "--data=m1", "--yes")
+  machines.start(1, join=None)
+  # With this setting, a wait for further machines would take a minute.
+  wait_for(lambda: machines.log(1).count("the controllers manage all groups") == 1, 40,
+           lambda: machines.log(1))
+
+
 def test_moves_that_were_lost_with_the_controllers_are_ordered_again(machines):
   def shards():
     owners = json.loads(machines.cli.wait_for("", "status", "--json"))["owners"]
