@@ -69,17 +69,13 @@ package struct BlockedClients: Sendable {
     var trustedUntil: UInt64 = 0
   }
 
+  private let anchor = Anchor()
   private var waits: [UInt64: Wait] = [:]
   private var lines: [[UInt8]: Line] = [:]
   private var foreignLines: [ForeignWait.Subject: ForeignLine] = [:]
   private var nextOrder: UInt64 = 1
   /// Has a timer for each wait that is due at some time, and some that no longer matter.
   private var timers = TimerHeap<UInt64>()
-
-  /// Clients that have left while an attempt of theirs was under way.
-  var withdrawn: [ConnectionID] = []
-  /// The groups that have not answered their latest question.
-  var silentGroups: Set<GroupID> = []
 
   package init() {}
 
@@ -173,8 +169,20 @@ package struct BlockedClients: Sendable {
   }
 
   /// Whether a client waits to take elements of this key.
-  func hasTakers(of key: [UInt8]) -> Bool {
+  private func hasTakers(of key: [UInt8]) -> Bool {
     lines[key]?.demands.keys.contains(where: \.takesElements) ?? false
+  }
+
+  /// Whether the command may bring elements for which clients wait.
+  func mayBeServed(by command: KeyedCommand) -> Bool {
+    !isEmpty && command.growsData && Self.targets(of: command).contains(where: hasTakers)
+  }
+
+  /// The keys that may get elements. The source of a BLMOVE does not, and the clients that still
+  /// wait for it must not overtake those who were woken together with this one.
+  static func targets(of command: KeyedCommand) -> [[UInt8]] {
+    let source = command.isBlocking ? command.keys.first : nil
+    return command.keys.filter { $0 != source }
   }
 
   /// What decides how much a key has for a client.

@@ -59,18 +59,3 @@ struct ClientPause: Sendable {
     return text.flatMap { try? ScriptFlags(of: $0) }?.isReadOnly != true
   }
 }
-
-extension RedisPort {
-  /// Takes the scripts that the group knows.
-  package mutating func learn(_ scripts: ScriptTexts) { pause?.scripts = scripts }
-
-  /// Whether the next stage of the client's pipeline must wait.
-  func isPaused(_ client: RedisClient) -> Bool {
-    if siblings.awaitsPause { return true }
-    guard hasPause, let pause, now.monotonic < pause.until else { return false }
-    if client.pipeline.stage == .tail, case .held(let request)? = client.pipeline.tail {
-      return pause.holds(request, of: client.session)
-    }
-    return pause.holds(client.pipeline)
-  }
-}

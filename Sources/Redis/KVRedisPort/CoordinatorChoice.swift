@@ -3,7 +3,7 @@ import KVShardMap
 
 /// Chooses who coordinates a client's pipelines: the first of the groups whose keys it uses. So
 /// rivals meet in one queue, and no client depends on a group that it does not need.
-struct CoordinatorChoice: Sendable {
+struct CoordinatorChoice: Equatable, Sendable {
   /// A few runs lack keys of that group by chance, and would compete with its batches elsewhere.
   private static let missesMax = 3
 

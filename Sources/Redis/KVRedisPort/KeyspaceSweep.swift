@@ -56,6 +56,22 @@ struct KeyspaceSweep: Sendable {
     if command.isWrite || hasKilled { hasEffect = true }
   }
 
+  /// The leader does not understand the question.
+  /// - Returns: whether the next request will have the form of a released version.
+  mutating func askAsReleased() -> Bool {
+    switch question?.topic {
+    case .shared? where !hasEffect: sharedWrite = nil
+    case .flushEverywhere?: mayBeAtomic = false
+    case .scanFrom? where form != .withoutCursors: form = .withoutCursors
+    case .database(0, let asked)? where asked != .flush && form != .withoutDatabases:
+      form = .withoutDatabases
+    // The leader refuses something that has no other form.
+    default: return false
+    }
+    question = nil
+    return true
+  }
+
   /// Adds keys to the answer of KEYS.
   /// - Returns: `false` if it is too long now.
   mutating func add(_ keys: [[UInt8]]) -> Bool {
@@ -134,242 +150,13 @@ struct KeyspaceSweep: Sendable {
 extension KeyspaceCommand {
   /// Whether a group carries this out only if it serves all shards that it is asked about.
   var needsWholeShards: Bool { self == .flush(isAll: false) }
-}
 
-extension RedisPort {
-  /// The state before the first request of a command.
-  func beginSweep(_ command: KeyspaceCommand, database: Int) -> KeyspaceSweep {
-    var sweep = KeyspaceSweep(command, database: database, layout)
-    if settings.routing == .proxy {
-      sweep.sharedWrite = SharedWrite(command, shardCount: layout.shardCount)
-      sweep.answered = skippedGroups(for: command)
+  /// SCRIPT LOAD and SCRIPT EXISTS need no particular group, because one that lacks a script asks
+  /// the others for it.
+  var needsAnyGroup: Bool {
+    switch self {
+    case .scripts(.load), .scripts(.exists): true
+    default: false
     }
-    return sweep
-  }
-
-  /// The next request, for the group that owns the shard `sweep.next`; `nil` at the end.
-  func question(for command: KeyspaceCommand, _ sweep: inout KeyspaceSweep) -> KeyspaceQuestion? {
-    if server.knowsLevel, !server.replica.level.versionsSharedState { sweep.sharedWrite = nil }
-    if let write = sweep.sharedWrite { return write.request }
-    if settings.routing == .redirect, command.changesSharedState,
-      !configuration.shards.contains(where: { $0.owner == ownGroup })
-    {
-      // Clients also send these to masters without slots, which have no shard to wait for.
-      return topic(of: command, sweep).map { .init(topic: $0, shards: sweep.end..<sweep.end) }
-    }
-    var end = sweep.end
-    if settings.routing == .proxy || command.needsWholeShards {
-      func owner(_ shard: Int) -> GroupID { configuration.owner(of: ShardID(shard)) }
-      func isConcerned(_ shard: Int) -> Bool {
-        guard settings.routing == .proxy else { return owner(shard) == ownGroup }
-        return owner(shard) != .none && !sweep.answered.contains(owner(shard))
-      }
-      while sweep.next < sweep.end, !isConcerned(sweep.next) { sweep.next += 1 }
-      end = sweep.next
-      while end < sweep.end, owner(end) == owner(sweep.next) { end += 1 }
-    }
-    guard sweep.next < end, let topic = topic(of: command, sweep) else { return nil }
-    if case .flushEverywhere = topic { end = sweep.end }
-    return KeyspaceQuestion(topic: topic, shards: sweep.next..<end)
-  }
-
-  private func topic(of command: KeyspaceCommand, _ sweep: KeyspaceSweep)
-    -> KeyspaceQuestion.Topic?
-  {
-    switch command {
-    case .matching(let pattern):
-      if let cursor = sweep.cursor {
-        topic(of: ScanOptions(cursor: cursor, pattern: pattern, count: .max), sweep)
-      } else {
-        asksOfDatabase(sweep) ? .database(sweep.database, .matching(pattern)) : .matching(pattern)
-      }
-    case .scan(let options): topic(of: options, sweep)
-    case .count: asksOfDatabase(sweep) ? .database(sweep.database, .count) : .count
-    case .anyKey: asksOfDatabase(sweep) ? .database(sweep.database, .anyKey) : .anyKey
-    case .flush(let isAll)
-    where sweep.mayBeAtomic && settings.routing == .proxy
-      && server.replica.level.allowsAtomicFlushes:
-      .flushEverywhere(database: isAll ? nil : sweep.database)
-    case .flush(let isAll):
-      !isAll && asksOfDatabase(sweep) ? .database(sweep.database, .flush) : .flush
-    case .swap(let one, let other): .database(one, .swap(with: other))
-    case .scripts(let command): .scripts(command)
-    case .functionCounts: .scripts(.libraries(matching: nil, withCode: false))
-    case .notify(let letters): .notify(letters.text)
-    case .countInSlot, .inSlot, .statistics: nil
-    }
-  }
-
-  /// Only database 0 can have keys below level 4.
-  private func asksOfDatabase(_ sweep: KeyspaceSweep) -> Bool {
-    sweep.database != 0 || sweep.form == .newest && server.replica.level.allowsDatabases
-  }
-
-  /// Takes a result, and answers the client when no more requests are needed.
-  mutating func continueSweep(
-    with result: StoreResult, of command: KeyspaceCommand, for client: RedisClient
-  ) {
-    guard var sweep = client.pipeline.sweep.take() else { return }
-    let answer =
-      if case .matching = command {
-        foldKeys(result, into: &sweep)
-      } else {
-        fold(result, into: &sweep, of: command)
-      }
-    client.pipeline.sweep = sweep
-    if let answer {
-      finishTail(answer, of: client)
-    } else if sweep.next >= sweep.end {
-      finishSweep(sweep, of: command, for: client)
-    }
-  }
-
-  /// Answers the client when all shards are done.
-  mutating func finishSweep(
-    _ sweep: KeyspaceSweep, of command: KeyspaceCommand, for client: RedisClient
-  ) {
-    guard case .matching = command else { return finishTail(sweep.answer(to: command), of: client) }
-    finishTail(client.pipeline.nextVersion == nil ? [] : sweep.foundKeys, of: client)
-  }
-
-  /// Takes a result for KEYS.
-  /// - Returns: an error that ends the command.
-  private mutating func foldKeys(
-    _ result: StoreResult, into sweep: inout KeyspaceSweep
-  ) -> RESPReply? {
-    guard let asked = sweep.question.take() else { return .null }
-    let (keys, next): ([[UInt8]], UInt64?)
-    switch result {
-    case .keys(nil): (keys, next) = ([], ScanCursors.beginning(of: asked.shards.lowerBound))
-    case .keys(let found?): (keys, next) = (found, nil)
-    case .scannedFrom(let found, let cursor): (keys, next) = (found, cursor)
-    case .scanned(let found, let place): (keys, next) = (found, place.map { cursor(behind: $0) })
-    case .cursorLost: return .error("TRYAGAIN the keys have changed their leader during the search")
-    default: (keys, next) = ([], nil)
-    }
-    if let next { sweep.cursor = next }
-    sweep.next = next.map { ScanCursors.shard(of: $0) } ?? asked.shards.upperBound
-    if sweep.add(keys) { return nil }
-    return .error("ERR the names of all keys exceed \(Limits.commandBytesMax) bytes: use SCAN")
-  }
-
-  /// Takes a result for another command.
-  /// - Returns: the answer, if it is known before all shards are done.
-  private mutating func fold(
-    _ result: StoreResult, into sweep: inout KeyspaceSweep, of command: KeyspaceCommand
-  ) -> RESPReply? {
-    guard let asked = sweep.question else { return .null }
-    sweep.question = nil
-    if sweep.sharedWrite != nil {
-      let reply = sweep.sharedWrite?.take(result)
-      // This replica may not have applied them yet.
-      if let new = sweep.sharedWrite?.notifications, let letters = KeyNotifications(new.letters) {
-        learn(letters, version: new.version)
-      }
-      return reply
-    }
-    sweep.next = asked.shards.upperBound
-    if case .flush = command, case .count(let left) = result, left > 0 {
-      sweep.next = asked.shards.lowerBound
-      return nil
-    }
-    switch result {
-    case .count(let count): sweep.count += count
-    case .keys(let keys): if let key = keys?.first { return .bulk(key) }
-    case .scannedFrom(let keys, let next): return scanned(keys, next, sweep, command)
-    case .scanned(let keys, let next):
-      return scanned(keys, next.map { cursor(behind: $0) }, sweep, command)
-    case .cursorLost: return .error("ERR \(ScanCursors.lost)")
-    case .scripts(let reply):
-      // Only some groups may have the library, for example after a deletion that has failed.
-      if reply.isError, reply != .error(CommandError.noSuchLibrary.text) { return reply }
-      sweep.replies.append(reply)
-      // FUNCTION LOAD would fail at a group that is asked again for its later shards.
-      sweep.answered.insert(configuration.owner(of: ShardID(asked.shards.lowerBound)))
-    case .commands, .multiExec, .nativeTransaction, .versions, .values, .ok, .elsewhere,
-      .backup, .unchanged, .restore, .longAnswer, .prepared, .outcome, .observed, .changes, .census,
-      .shared:
-      break
-    }
-    // This replica may not have applied it yet.
-    if sweep.next >= sweep.end, case .notify(let letters) = command { learn(letters) }
-    return nil
-  }
-
-  // SCAN. The node that serves a shard creates the cursors that continue there and understands
-  // them; a proxy passes them on.
-
-  /// The request for the group that has the next shard.
-  private func topic(of options: ScanOptions, _ sweep: KeyspaceSweep) -> KeyspaceQuestion.Topic {
-    let looks = Int(min(options.count, Int64(settings.scanLooksMax)))
-    // Shards without an owner were skipped.
-    let cursor =
-      ScanCursors.shard(of: options.cursor) == sweep.next
-      ? options.cursor : ScanCursors.beginning(of: sweep.next)
-    if asksOfDatabase(sweep) {
-      return .database(
-        sweep.database,
-        .scan(
-          cursor: cursor, looks: looks, pattern: options.pattern,
-          kind: options.type.map { Array($0.utf8) }))
-    }
-    guard sweep.form == .withoutCursors else {
-      return .scanFrom(cursor: cursor, looks: looks, pattern: options.pattern)
-    }
-    return .scan(
-      after: cursors.key(of: cursor).flatMap(ScanCursors.below), looks: looks,
-      pattern: options.pattern)
-  }
-
-  /// The cursor that continues after a place from a leader of the released version. Only this node
-  /// knows such a cursor.
-  private mutating func cursor(behind place: ScanPlace) -> UInt64 {
-    guard let after = place.after else { return ScanCursors.beginning(of: place.shard) }
-    let cursor = cursors.cursor(shard: place.shard, key: after)
-    cursors.remember(after + [0], of: cursor)
-    return cursor
-  }
-
-  /// The leader does not understand the question.
-  /// - Returns: whether the next request will have the form of a released version.
-  func asksAsReleased(_ client: RedisClient) -> Bool {
-    if case .shared? = client.pipeline.sweep?.question?.topic {
-      guard client.pipeline.sweep?.hasEffect == false else { return false }
-      client.pipeline.sweep?.question = nil
-      client.pipeline.sweep?.sharedWrite = nil
-      client.pipeline.phase = .new
-      return true
-    }
-    if case .flushEverywhere? = client.pipeline.sweep?.question?.topic {
-      client.pipeline.sweep?.question = nil
-      client.pipeline.sweep?.mayBeAtomic = false
-      client.pipeline.phase = .new
-      return true
-    }
-    let form: KeyspaceSweep.Form
-    switch client.pipeline.sweep?.question?.topic {
-    case .scanFrom?: form = .withoutCursors
-    case .database(0, let question)? where question != .flush: form = .withoutDatabases
-    default: return false
-    }
-    // Otherwise the leader refuses something that has no other form.
-    guard client.pipeline.sweep?.form != form else { return false }
-    client.pipeline.sweep?.question = nil
-    client.pipeline.sweep?.form = form
-    client.pipeline.phase = .new
-    return true
-  }
-
-  /// One group has answered. At its end the next call continues with the next group.
-  private func scanned(
-    _ found: [[UInt8]], _ next: UInt64?, _ sweep: KeyspaceSweep, _ command: KeyspaceCommand
-  ) -> RESPReply {
-    let cursor = next ?? (sweep.next < sweep.end ? ScanCursors.beginning(of: sweep.next) : 0)
-    var isShown = true
-    // A leader without databases has only strings.
-    if case .scan(let options) = command, !asksOfDatabase(sweep) {
-      isShown = options.type.map { $0 == "string" } ?? true
-    }
-    return .array([.bulk("\(cursor)"), .array(isShown ? found.map { .bulk($0) } : [])])
   }
 }

@@ -107,27 +107,9 @@ struct Pipeline: Sendable {
   private(set) var hasWaited = false
   /// Whether a blocking command was under way after the client had closed its side.
   var hasTriedAfterClose = false
-  /// The position of a read that must be carried out alone, so that its answer can come in parts.
-  var longRead: Int?
-  /// The most commands of a run that goes to several groups at once.
-  var atomicCountMax = Int.max
-
-  /// How often its reads over several groups have found their keys changed.
-  var changedReads = 0
-  /// Whether the present run goes to several groups at once, in the order `key`.
-  var isSplitRun = false
-  /// Whether a batch has left commands open. The next run then has one group and its own request,
-  /// in which it can wait.
-  var runsAlone = false
-  /// Whether the present run is a pop that tries only its first queue.
-  var isShortcut = false
-  /// Whether another node's long answer has found no memory, so that the read must be repeated.
-  var awaitsAnswerRoom = false
-  /// Whether the present run is such a transaction.
-  var isAtomicRun: Bool {
-    get { commands.isAtomic }
-    set { commands.isAtomic = newValue }
-  }
+  var history = RunHistory()
+  /// That of the present run, until its result has arrived.
+  var scope = RunPlan.Scope.oneGroup { didSet { commands.isAtomic = scope == .atomic } }
 
   /// Begins the next group of requests, after ``clear()``.
   mutating func begin(_ number: UInt64) {
@@ -154,9 +136,7 @@ struct Pipeline: Sendable {
     phase = .new
     waitsSince = nil
     if blocked != nil { blocked = nil }
-    (hasWaited, hasTriedAfterClose, longRead, atomicCountMax) = (false, false, nil, .max)
-    (changedReads, isSplitRun, runsAlone, isShortcut) = (0, false, false, false)
-    awaitsAnswerRoom = false
+    (hasWaited, hasTriedAfterClose, history, scope) = (false, false, RunHistory(), .oneGroup)
   }
 
   /// Capacity that is kept for the next group of requests; it costs an idle client a few hundred
@@ -213,7 +193,7 @@ struct Pipeline: Sendable {
     upTo isLast: ((KeyedCommand) -> Bool)?, _ belongs: (KeyedCommand) -> Bool = { _ in true }
   ) {
     run.removeEach()
-    if let longRead, replies[longRead] == nil { return run.append(longRead) }
+    if let longRead = history.longRead, replies[longRead] == nil { return run.append(longRead) }
     if isLast == nil, !commands.isBlocking, openCount == commands.count {
       return run.append(contentsOf: 0..<commands.count)
     }
@@ -247,13 +227,13 @@ struct Pipeline: Sendable {
 
   @inline(__always)
   var runCommands: KeyedCommands {
-    run.count == commands.count && !isShortcut ? commands : partialRun()
+    run.count == commands.count && scope != .firstQueue ? commands : partialRun()
   }
 
   private func partialRun() -> KeyedCommands {
-    if isShortcut, let pop = commands[run[0]].narrowed(toKey: 0) { return [pop] }
+    if scope == .firstQueue, let pop = commands[run[0]].narrowed(toKey: 0) { return [pop] }
     var part = KeyedCommands(run.map { commands[$0] })
-    part.isAtomic = isAtomicRun
+    part.isAtomic = scope == .atomic
     return part
   }
 

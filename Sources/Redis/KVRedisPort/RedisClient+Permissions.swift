@@ -49,6 +49,15 @@ extension RedisClient {
     return subscriptions?.names.all.allSatisfy(permissions.allows) ?? true
   }
 
+  /// The error if a new login forbids the command for which it waits; `nil`: it may wait on.
+  func refusalToWait(_ clients: inout RedisConnections) -> RESPReply? {
+    guard interruptions.contains(.newLogin), let command = pipeline.firstOpen,
+      let error = session.refusal(of: command)
+    else { return nil }
+    clients.noteDenials(of: self)
+    return .error(error.text)
+  }
+
   /// Answers the open commands that a new login forbids, and gives the scripts its rules.
   /// - Returns: whether it forbids any.
   func refuseForbiddenCommands() -> Bool {

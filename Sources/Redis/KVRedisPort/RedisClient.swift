@@ -15,13 +15,7 @@ final class RedisClient: PortClient, @unchecked Sendable {
   @exclusivity(unchecked) var pipeline = Pipeline()
   /// `nil`: the client has no subscription.
   @exclusivity(unchecked) var subscriptions: ClientSubscriptions?
-  /// The names of keys that have changed since the client has read them, and that it was not told
-  /// yet.
-  @exclusivity(unchecked) var invalid: [[UInt8]] = []
-  /// Whether it must be told to forget all of them.
-  @exclusivity(unchecked) var forgetsAll = false
-  /// What it has heard before the answer that it waits for, and must hear again after that.
-  @exclusivity(unchecked) var repeats: (keys: Set<[UInt8]>, forgetsAll: Bool)?
+  @exclusivity(unchecked) var invalidations = Invalidations()
   /// Since when all its commands on keys were redirected, in monotonic nanoseconds; 0: the last one
   /// was not.
   @exclusivity(unchecked) var redirectedSince: UInt64 = 0
@@ -34,10 +28,7 @@ final class RedisClient: PortClient, @unchecked Sendable {
   /// Whether a node below feature level 6 has refused a request with CLIENT NO-TOUCH.
   @exclusivity(unchecked) var mustTouch = false
 
-  /// Whether the scripts of its pipeline may read keys that it will cache.
-  @exclusivity(unchecked) var tracksScripts = false
-  /// ``KeyTracking/changeCount`` when its present request began, if that asks for ``ReturnedKeys``.
-  @exclusivity(unchecked) var keysAskedAt: UInt64?
+  @exclusivity(unchecked) var scriptReads = ScriptReads()
   /// The commands of its transaction, which monitors see when it is carried out.
   @exclusivity(unchecked) var unshown: [MonitoredCommand] = []
   @exclusivity(unchecked) var interruptions: Interruptions = []
@@ -90,10 +81,17 @@ final class RedisClient: PortClient, @unchecked Sendable {
     parser = RequestParser(limits: limits, skipsExcess: true)
   }
 
+  /// Identifies the actions for its present pipeline.
+  @inline(__always)
+  var requester: Requester { requester(pipeline.number) }
+
+  @inline(__always)
+  func requester(_ request: UInt64) -> Requester { Requester(.redis, connection, request: request) }
+
   /// The next request of the pipeline.
   @inline(__always)
   var request: StoreRequest? {
-    let request = keysAskedAt == nil ? pipeline.request : pipeline.request?.askingForKeys
+    let request = scriptReads.isAsking ? pipeline.request?.askingForKeys : pipeline.request
     return session.isTouching || mustTouch ? request : request?.untouched
   }
 

@@ -1,5 +1,6 @@
 import KVAccess
 import KVDataCommands
+import KVRedisCommands
 
 /// Counters since the start of the process or CONFIG RESETSTAT.
 package struct RedisCounters: Sendable {
@@ -14,4 +15,23 @@ package struct RedisCounters: Sendable {
   var denials: [Denial.Cause: Int64] = [:]
   package var errors = ErrorCounts()
   var byCommand: CommandStatistics = CommandStatistics()
+
+  /// Fills in the figures of INFO.
+  func add(to information: inout InfoFacts) {
+    information.connectionsReceived = connections
+    information.connectionsRejected = rejected
+    information.commandsProcessed = commands
+    information.bytesIn = bytesIn
+    information.bytesOut = bytesOut
+    information.protocolErrors = protocolErrors
+    information.keyHits = keys.hits
+    information.keyMisses = keys.misses
+    information.expiredKeys = keys.expired
+    information.expiredFields = keys.expiredFields
+    information.evictedKeys = keys.evicted
+    information.denials = denials
+    information.errorReplies = errors.total
+    information.errors = errors.sorted.map { .init(word: $0.word, count: $0.count) }
+    information.commands = byCommand.sorted
+  }
 }

@@ -9,7 +9,12 @@ import KVStoreRequests
 extension RedisPort {
   /// The next step of a request that needs details.
   func nextForDetails(of client: RedisClient, _ requester: Requester) -> Action {
-    if let question = questionForSiblings(of: client) {
+    if !clients.siblings.addresses.isEmpty, client.siblingDetails == nil,
+      case .describe(let undescribed)? = client.pipeline.tail
+    {
+      client.siblingDetails = SiblingDetails(for: undescribed, of: client.describedIDs)
+    }
+    if !clients.siblings.addresses.isEmpty, let question = client.siblingDetails?.question {
       return .tellNodes(requester, .sibling(question), .documents([]))
     }
     let countsKeys = servesOtherGroups && client.pipeline.showsKeyCounts
@@ -41,23 +46,11 @@ extension RedisPort {
     leave(consume client)
   }
 
-  /// `nil`: this node has no such client, or it is taken out.
-  func client(withID id: Int64) -> RedisClient? {
-    clientIDs.connections[id].flatMap { clients.client(of: $0) }
-  }
-
-  /// Describes the clients with these IDs that are here; `nil`: all.
-  func descriptions(of ids: [Int64]?) -> [ClientDescription] {
-    var found = ids?.compactMap { client(withID: $0) } ?? []
-    if ids == nil { clients.forEach { found.append($0) } }
-    return found.map { $0.session.description($0.link(at: now.monotonic)) }
-  }
-
   private func details(_ information: InfoFacts, for client: RedisClient) -> ServerDetails {
     var details = ServerDetails(
       information: adding(to: information), link: client.link(at: now.monotonic),
-      otherClients: descriptions(of: client.describedIDs))
-    details.denials = denials
+      otherClients: clients.descriptions(of: client.describedIDs))
+    details.denials = clients.denials.log
     var slowLog = server.slowLog
     client.siblingDetails.take()?.add(to: &details, &slowLog)
     details.slowRequests = slowLog.requests
@@ -77,29 +70,17 @@ extension RedisPort {
   /// Adds the counters of this port.
   private func adding(to information: InfoFacts) -> InfoFacts {
     var information = information
-    information.connectedClients = clients.count
-    (information.blockedClients, information.blockingKeys) = (blocked.count, blocked.keyCount)
+    information.connectedClients = clients.table.count
+    (information.blockedClients, information.blockingKeys) = (
+      blocking.waiting.count, blocking.waiting.keyCount
+    )
     information.pausedReason =
-      pause.map { $0.writesOnly ? "client_pause_write" : "client_pause" } ?? "none"
-    information.connectionsReceived = counters.connections
-    information.connectionsRejected = counters.rejected
-    information.commandsProcessed = counters.commands
-    information.bytesIn = counters.bytesIn
-    information.bytesOut = counters.bytesOut
-    information.protocolErrors = counters.protocolErrors
-    information.keyHits = counters.keys.hits
-    information.keyMisses = counters.keys.misses
-    information.expiredKeys = counters.keys.expired
-    information.expiredFields = counters.keys.expiredFields
-    information.evictedKeys = counters.keys.evicted
-    information.denials = counters.denials
-    information.errorReplies = counters.errors.total
-    information.errors = counters.errors.sorted.map { .init(word: $0.word, count: $0.count) }
-    information.commands = counters.byCommand.sorted
+      pause.current.map { $0.writesOnly ? "client_pause_write" : "client_pause" } ?? "none"
+    clients.counters.add(to: &information)
     information.channels = server.topics.count(.channel)
     information.patterns = server.topics.count(.pattern)
-    if !siblings.addresses.isEmpty {
-      let names = [blocked.keys, server.topics.all(.channel), server.topics.all(.pattern)]
+    if !clients.siblings.addresses.isEmpty {
+      let names = [blocking.waiting.keys, server.topics.all(.channel), server.topics.all(.pattern)]
       information.nameHashes = names.map { list in
         Set(
           list.map { name in
@@ -109,11 +90,13 @@ extension RedisPort {
           })
       }
     }
-    information.trackingClients = server.tracking.clientCount
+    information.trackingClients = tracking.index.clientCount
     information.subscribers = subscriberCount
-    if hasPause || siblings.awaitsPause {
-      clients.forEach {
-        if $0.pipeline.phase == .stalled, isPaused($0) { information.blockedClients += 1 }
+    if hasPause || clients.siblings.awaitsPause {
+      clients.table.forEach {
+        if $0.pipeline.phase == .stalled, pause.holds($0, clients) {
+          information.blockedClients += 1
+        }
       }
     }
     return information

@@ -11,11 +11,6 @@ package enum LongAnswerStep: Sendable {
 
 /// Answers that are sent in parts while the client reads them.
 extension RedisPort {
-  /// The most bytes of messages that wait for the end of a long answer.
-  private static let delayedBytesMax = 32 << 20
-  /// The most bytes of messages for a client that does not read, while answers lack memory.
-  private static let unreadBytesMax = 256 << 10
-
   /// Whether a client waits for commands that change nothing.
   package func onlyReads(_ requester: Requester) -> Bool {
     clients.client(of: requester.connection).map { !$0.pipeline.isWrite } ?? false
@@ -51,22 +46,22 @@ extension RedisPort {
   /// Sends a part of the answer to the first command that a client waits for.
   private mutating func answer(_ requester: Requester, part: [UInt8], isLast: Bool) {
     guard let client = takeWaiting(requester) else { return }
-    guard client.delayed?.count ?? 0 <= Self.delayedBytesMax else {
+    guard client.delayed?.count ?? 0 <= RedisConnections.delayedBytesMax else {
       return close(client, "it reads a long answer more slowly than its messages arrive")
     }
     guard isLast else {
       if client.delayed == nil { client.delayed = [] }
-      send(part, client.connection)
+      clients.send(part, client.connection)
       return clients.putBack(consume client)
     }
     client.pipeline.phase = .new
     if client.pipeline.stage == .tail {
       finishTail(part, of: client)
     } else {
-      send(part, client.connection)
+      clients.send(part, client.connection)
       client.pipeline.noteReplyWritten()
     }
-    if let messages = client.delayed.take() { send(messages, client.connection) }
+    if let messages = client.delayed.take() { clients.send(messages, client.connection) }
     leave(consume client)
   }
 
@@ -79,31 +74,9 @@ extension RedisPort {
     close(client, "the node that has the rest of its long answer does not send it")
   }
 
-  /// Sends a message that no request has asked for, but not into the middle of a long answer.
-  mutating func push(_ bytes: [UInt8], to connection: ConnectionID) {
-    guard let client = clients.client(of: connection) else { return send(bytes, connection) }
-    push(bytes, to: client)
-  }
-
-  mutating func push(_ bytes: [UInt8], to client: RedisClient) {
-    let connection = client.connection
-    if lostSubscribers.contains(connection) { return }
-    if lacksMemoryForAnswers, client.state.isCongested,
-      client.unreadMessageBytes > Self.unreadBytesMax
-    {
-      // It is closed later, because the caller is going through the subscribers.
-      return lostSubscribers.append(connection)
-    }
-    client.unreadMessageBytes =
-      client.state.isCongested ? client.unreadMessageBytes + bytes.count : 0
-    guard let count = client.delayed?.count else { return send(bytes, connection) }
-    // Above the limit the client is closed instead of getting the next part.
-    if count <= Self.delayedBytesMax { client.delayed? += bytes }
-  }
-
   /// Closes the clients that have missed a message.
   mutating func closeLostSubscribers() {
-    while let connection = lostSubscribers.popLast() {
+    while let connection = clients.lostSubscribers.popLast() {
       guard let client = clients.take(connection) else { continue }
       close(client, "it does not read its messages, and this node has no memory for them")
     }

@@ -5,58 +5,11 @@ import KVRedisSessions
 import KVShardMap
 import KVStoreRequests
 
-/// Consecutive transactions of a pipeline that are carried out as one. The requests of the later
-/// ones stay in the parser until the result is there, so that they can run alone after a refusal.
-struct MergedTransactions: Sendable {
-  let first: Transaction
-  /// The number of commands of each later one.
-  var counts: [Int] = []
-}
-
-/// Reads the next requests of a client on copies of its parser and session.
-private struct Lookahead {
-  private static let queued = Array("+QUEUED\r\n".utf8)
-
-  var parser: RequestParser
-  var session: RedisSession
-
-  private mutating func request() -> RESPRequest? {
-    guard let request = try? parser.next(), parser.takeExcess() == nil else { return nil }
-    return request
-  }
-
-  mutating func message(_ server: SessionServer) -> ChannelMessage? {
-    guard let next = request(), next.isWord("PUBLISH", at: 0) || next.isWord("SPUBLISH", at: 0),
-      case .messages(.publish(let message), _) = session.receive(next, server).action
-    else { return nil }
-    return message
-  }
-
-  /// The transaction behind the one for which the session waits, if the store has all its replies.
-  mutating func transaction(_ server: SessionServer) -> Transaction? {
-    guard let multi = request(), multi.count == 1, multi.isWord("MULTI", at: 0) else { return nil }
-    _ = session.finishTransaction(.changed, server)
-    guard case .answer(session.style.bytes(.ok)) = session.receive(multi, server).action else {
-      return nil
-    }
-    while let next = request() {
-      switch session.receive(next, server).action {
-      case .answer(Self.queued): break
-      case .commit(let transaction) where session.awaitsOnlyStore: return transaction
-      default: return nil
-      }
-    }
-    return nil
-  }
-}
-
 /// Lets consecutive PUBLISH commands, or transactions, of a pipeline share one round trip.
 extension RedisPort {
-  /// Limits what is read ahead, in bytes with the upkeep of the arguments.
-  private static var lookaheadBytesMax: Int { 64 << 10 }
-
   private func lookahead(of client: RedisClient) -> Lookahead? {
-    guard client.parser.bufferedBytes > 0, !isMonitored, !client.session.isTracking,
+    guard client.parser.bufferedBytes > 0, monitors.isEmpty, !clients.siblings.haveMonitor,
+      !client.session.isTracking,
       !client.session.style.isMuted, server.replica.level.batchesPipelines
     else { return nil }
     return Lookahead(parser: client.parser, session: client.session)
@@ -69,12 +22,7 @@ extension RedisPort {
       case .messages(_, client.session.style)? = client.pipeline.tail,
       var ahead = lookahead(of: client)
     else { return [] }
-    var (messages, room) = ([ChannelMessage](), Self.lookaheadBytesMax)
-    while messages.count < settings.batchCommandsMax, let message = ahead.message(server) {
-      room -= message.channel.name.count + message.text.count
-      if room < 0 { break }
-      messages.append(message)
-    }
+    let messages = ahead.messages(countMax: settings.batchCommandsMax, server)
     skip(messages.count, of: client)
     return messages
   }
@@ -83,35 +31,10 @@ extension RedisPort {
   func merge(_ first: Transaction, of client: RedisClient) -> Transaction {
     guard first.conditions.isEmpty, !client.setbacks.hasFailedMerge,
       var ahead = lookahead(of: client), client.session.awaitsOnlyStore,
-      case var room = Self.lookaheadBytesMax - first.size.bytes, room > 0,
-      first.commands.allSatisfy(isOrdinary)
+      let (all, counts) = ahead.transactions(behind: first, server, topology, blocking.waiting)
     else { return first }
-    let groups = owners(of: first)
-    var (merged, commands) = (MergedTransactions(first: first), first.commands)
-    var pushed = Set(remoteQueues(of: first))
-    while let next = ahead.transaction(server), next.size.bytes <= room,
-      next.commands.allSatisfy(isOrdinary), owners(of: next) == groups
-    {
-      // Clients that wait at another node must get the elements before anything else meets them.
-      guard pushed.isEmpty || pushed.isDisjoint(with: next.keys) else { break }
-      pushed.formUnion(remoteQueues(of: next))
-      room -= next.size.bytes
-      merged.counts.append(next.commands.count)
-      for command in next.commands { commands.append(command) }
-    }
-    if !merged.counts.isEmpty { client.merged = merged }
-    return Transaction(commands: commands)
-  }
-
-  /// The keys of other leaders that may get elements.
-  private func remoteQueues(of transaction: Transaction) -> [[UInt8]] {
-    transaction.commands.filter(\.mayBringElements).flatMap(\.keys).filter {
-      !leads(layout.shard(of: $0))
-    }
-  }
-
-  private func owners(of transaction: Transaction) -> Set<GroupID> {
-    Set(transaction.keys.map { configuration.owner(of: layout.shard(of: $0)) })
+    if !counts.isEmpty { client.merged = MergedTransactions(first: first, counts: counts) }
+    return all
   }
 
   /// Answers all transactions, or lets the first start again if none was carried out.
@@ -129,7 +52,7 @@ extension RedisPort {
       (client.pipeline.tail, client.pipeline.phase) = (.commit(merged.first), .new)
       return
     }
-    for case .error(let text, _) in rest ?? [] { counters.errors.add(text) }
+    for case .error(let text, _) in rest ?? [] { clients.counters.errors.add(text) }
     var writer = ReplyWriter(version: client.session.version)
     for count in merged.counts {
       writer.write(.ok)
@@ -139,7 +62,7 @@ extension RedisPort {
       rest = rest?.dropFirst(count)
       skip(count + 2, of: client)
     }
-    send(writer.bytes, client.connection)
+    clients.send(writer.bytes, client.connection)
   }
 
   /// Removes requests from the parser that were read ahead, and counts them.
@@ -151,16 +74,7 @@ extension RedisPort {
       client.state.noteRequest()
       requestsLeft -= 1
       _ = count(request, of: client)
-      counters.byCommand.add(command, isRejected: false)
-    }
-  }
-}
-
-extension KeyedCommand {
-  fileprivate var mayBringElements: Bool {
-    switch description.group {
-    case .list, .sortedSet, .stream, .geo: growsData
-    default: description.name.hasPrefix("rename")
+      clients.counters.byCommand.add(command, isRejected: false)
     }
   }
 }

@@ -26,7 +26,7 @@ extension RedisPort {
       return .answered
     case .publish(let message):
       let messages = [message] + takeMessages(of: client)
-      let counts = messages.map { deliver($0, from: client) }
+      let counts = messages.map { MessageBroker.deliver($0, from: client, server, &clients) }
       return .action(.tellNodes(requester, .publish(messages), .counts(counts)))
     case .names(let kind, let pattern): request = .names(kind, matching: pattern)
     case .counts(let kind, let names): request = .counts(kind, names)
@@ -43,25 +43,8 @@ extension RedisPort {
 
   /// Carries out the request of another node, or this node's part of a client's request.
   package mutating func execute(_ request: MessageRequest) -> MessageAnswer {
-    switch request {
-    case .publish(let messages):
-      // Nodes of version 0.2 let their clients publish to any channel.
-      return .counts(messages.map { $0.channel.isSentinelChannel ? 0 : deliver($0, from: nil) })
-    case .names(let kind, let pattern):
-      return .names(
-        server.topics.names(
-          kind, matching: pattern.map { GlobPattern($0) }, bytesMax: settings.keysBytesMax))
-    case .counts(let kind, let names):
-      return .counts(
-        names.map { server.topics.subscriberCount(of: Subscription(kind: kind, name: $0)) })
-    case .receivers(let channels):
-      return .counts(channels.map { receiverCount(of: $0) })
-    case .fewNames(let kind):
-      guard server.topics.count(kind) <= MessageRequest.fewNamesMax else { return .names(nil) }
-      return execute(.names(kind, matching: nil))
-    case .sibling(let request): return .documents([execute(request)])
-    case .used, .lacksMemory: return .counts([])
-    }
+    if case .sibling(let request) = request { return .documents([execute(request)]) }
+    return MessageBroker.answer(request, bytesMax: settings.keysBytesMax, server, &clients)
   }
 
   /// Takes the answers of all nodes to ``Action/tellNodes(_:_:_:)``.
@@ -107,7 +90,7 @@ extension RedisPort {
   }
 
   /// Adds a line to the log.
-  package mutating func log(_ event: LogEvent) { events.append(event) }
+  package mutating func log(_ event: LogEvent) { clients.events.append(event) }
 
   package var hasSubscribers: Bool { server.topics.hasSubscribers }
 
@@ -116,60 +99,12 @@ extension RedisPort {
 
   /// Sends messages that a script has published.
   package mutating func publish(_ messages: [ChannelMessage]) {
-    for message in messages { _ = deliver(message, from: nil) }
-    outgoing += messages
+    for message in messages { broker.publish(message, from: nil, server, &clients) }
   }
 
   /// Sends messages to their subscribers on this node only.
   package mutating func deliver(_ messages: [ChannelMessage]) {
-    for message in messages { _ = deliver(message, from: nil) }
-  }
-
-  /// The next message from a transaction or script that other nodes must get.
-  mutating func takeOutgoing() -> Action {
-    let messages = outgoing
-    outgoing = []
-    return .tellNodes(nil, .publish(messages), .counts(messages.map { _ in 0 }))
-  }
-
-  /// Sends a message to its subscribers on this node.
-  /// - Parameter publisher: the client that is taken out, if it is one of this node.
-  /// - Returns: the number of subscribers.
-  mutating func deliver(_ message: ChannelMessage, from publisher: RedisClient?) -> Int {
-    let receivers = server.topics.receivers(of: message)
-    let count = count(receivers, of: message.channel)
-    for (subscription, subscribers) in receivers {
-      let answer = message.bytes(for: subscription)
-      lazy var push = [UInt8(ascii: ">")] + answer.dropFirst()
-      for subscriber in subscribers {
-        let client =
-          subscriber == publisher?.connection ? publisher : clients.client(of: subscriber)
-        guard client?.permissions?.shows(message) ?? true else { continue }
-        self.push(client?.session.version == .three ? push : answer, to: subscriber)
-      }
-    }
-    return count
-  }
-
-  private func receiverCount(of channel: Subscription) -> Int {
-    count(server.topics.receivers(of: ChannelMessage(channel: channel, text: [])), of: channel)
-  }
-
-  /// How many of these subscribers count for a message to the channel. The patterns of a proxy
-  /// count only in the group of the channel's slot, because all groups have them.
-  private func count(
-    _ receivers: [(subscription: Subscription, [ConnectionID])], of channel: Subscription
-  ) -> Int {
-    receivers.reduce(0) { sum, receiver in
-      let (subscription, subscribers) = receiver
-      guard subscription.kind == .pattern, settings.routing == .redirect,
-        !server.map.isOwn(slot: ShardLayout.slot(of: channel.name))
-      else { return sum + subscribers.count }
-      return sum
-        + subscribers.count {
-          clients.client(of: $0)?.session.clientName != Subscription.nameOfProxyClients
-        }
-    }
+    for message in messages { MessageBroker.deliver(message, from: nil, server, &clients) }
   }
 
   private mutating func subscribe(
@@ -186,7 +121,4 @@ extension RedisPort {
       fail(client, error)
     }
   }
-
-  /// Ends all subscriptions of a client without an answer.
-  mutating func endSubscriptions(of client: RedisClient) { server.topics.remove(client) }
 }

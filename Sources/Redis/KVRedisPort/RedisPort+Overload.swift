@@ -9,23 +9,45 @@ import KVStoreRequests
 /// Work that would only add to an overload: that of clients which have given up, and long answers
 /// for which there is no memory.
 extension RedisPort {
-  /// A client that closes its side sooner may only have finished sending. In nanoseconds.
-  private static var giveUpTime: UInt64 { 100 * nanosecondsPerMillisecond }
+  package var hasWithdrawn: Bool { !departures.withdrawn.isEmpty }
 
-  /// A client has closed its connection or its side of it. If it had sent everything long before,
-  /// and has waited since, its request is withdrawn from the queue in which it may be. One that
-  /// uses CLIENT REPLY may not be waiting at all.
-  mutating func noteDeparture(of client: RedisClient) {
-    guard !client.hasGivenUp, !client.pipeline.isIdle, !client.state.wasPaused,
-      client.parser.bufferedBytes == 0, !client.session.hasMuted,
-      polls.readUntil >= client.pipeline.begunAt + Self.giveUpTime
-    else { return }
-    client.interruptions.insert(.gaveUp)
-    if case .underWay = client.pipeline.phase { blocked.withdrawn.append(client.connection) }
+  /// The clients that have left, and whose requests under way must be withdrawn.
+  package mutating func takeWithdrawn() -> [ConnectionID] {
+    defer { departures.withdrawn = [] }
+    return departures.withdrawn
+  }
+
+  /// A client has closed its side of the connection. If it waits, it gets nothing more: whoever has
+  /// gone would take elements that others need.
+  mutating func noteHalfClose(of connection: ConnectionID) {
+    guard let client = clients.take(connection) else { return }
+    switch (client.pipeline.phase, client.pipeline.tail) {
+    case (.blocked, _), (.stalled, .replicas): close(client, nil)
+    default:
+      departures.noteDeparture(of: client)
+      departures.withdrawAttempt(of: client, spansGroups: servesOtherGroups, now: now.monotonic)
+      clients.putBack(client)
+    }
+  }
+
+  /// Decides about the next request of a client that has closed its side. It may only have finished
+  /// sending, so a blocking command gets what this replica can give it at once. A later attempt
+  /// could take what has arrived since.
+  /// - Returns: `false` if the request was refused.
+  mutating func admitAfterClose(_ client: RedisClient) -> Bool {
+    if servesOtherGroups { departures.noteScripts(of: client, now: now.monotonic) }
+    guard client.pipeline.takesElements else { return true }
+    let isAdmitted =
+      !client.pipeline.hasTriedAfterClose && client.pipeline.waitsSince == nil && !client.isBlocked
+      && (settings.routing == .redirect
+        || server.replica.isLeader && client.pipeline.runCommands.allSatisfy(topology.ownsKeys))
+    client.pipeline.hasTriedAfterClose = true
+    if !isAdmitted { fail(client, Self.closed) }
+    return isAdmitted
   }
 
   /// The node has more input than it has read for this turn, perhaps the end of a connection.
-  package mutating func noteUnreadInput() { polls.noteUnreadInput() }
+  package mutating func noteUnreadInput() { departures.polls.noteUnreadInput() }
 
   /// Whether a client is gone, or has closed its side after waiting in vain.
   package func hasGivenUp(_ connection: ConnectionID) -> Bool {
@@ -74,7 +96,7 @@ extension RedisPort {
   }
 
   /// Takes the decisions about the large requests that wait for memory.
-  package mutating func take(_ verdicts: MemoryVerdicts) { clients.take(verdicts) }
+  package mutating func take(_ verdicts: MemoryVerdicts) { clients.table.take(verdicts) }
 
   /// Call this with another node's answer while answers lack memory.
   /// - Returns: whether the answer is dropped, and its read repeated when there is memory.
@@ -87,7 +109,7 @@ extension RedisPort {
       clients.putBack(client)
       return false
     }
-    client.pipeline.awaitsAnswerRoom = true
+    client.pipeline.history.awaitsAnswerRoom = true
     stall(client, withoutTimeout: true)
     leave(client)
     return true

@@ -26,7 +26,11 @@ extension RedisPort {
         if client.pipeline.isEmpty { return nil }
         client.pipeline.stage = .commands
       }
-      if client.awaitedConfirmations > 0 || awaitsRemoteChanges && holdForTracking(client) {
+      if client.awaitedConfirmations > 0 { return nil }
+      // It would read keys whose changes the node does not hear of yet.
+      if tracking.awaitsRemoteChanges, client.session.isTracking, client.pipeline.phase != .underWay
+      {
+        stall(client, withoutTimeout: true)
         return nil
       }
       writeAnswers(of: client)
@@ -66,12 +70,13 @@ extension RedisPort {
           last = nil
           client.pipeline.add(client.session.refuse(request, excess))
           right = Self.directRight(&client.session)
-        } else if hasPause, pause?.beginsPipeline(with: request, of: client.session) == true {
+        } else if pause.isActive,
+          pause.current?.beginsPipeline(with: request, of: client.session) == true
+        {
           client.pipeline.hold(request)
-        } else if let right, monitors.isEmpty, !siblings.haveMonitor,
+        } else if let right, monitors.isEmpty, !clients.siblings.haveMonitor,
           let command = KeyedCommand(request, right: right), add(command, of: client)
         {
-          // `isMonitored` would copy the whole port here.
           last = command.facts
           if command.facts.isBlocking { return }
         } else {
@@ -85,8 +90,9 @@ extension RedisPort {
           right = Self.directRight(&client.session)
         }
       } catch {
-        counters.protocolErrors += 1
-        events.append(LogEvent(.warning, "Redis client \(client.from) sent \(error.summary)"))
+        clients.counters.protocolErrors += 1
+        clients.events.append(
+          LogEvent(.warning, "Redis client \(client.from) sent \(error.summary)"))
         if let reply = error.reply {
           client.pipeline.add([UInt8(ascii: "-")] + reply + [0x0D, 0x0A])
         }
@@ -103,11 +109,11 @@ extension RedisPort {
 
   /// Notes a request, and returns what it counts in limits.
   mutating func count(_ request: RESPRequest, of client: RedisClient) -> Int {
-    counters.commands += 1
+    clients.counters.commands += 1
     client.state.requestCount += 1
     client.state.lastRequestAt = now.monotonic
     let cost = request.cost
-    bytesLeft -= cost
+    clients.bytesLeft -= cost
     return cost
   }
 
@@ -141,7 +147,7 @@ extension RedisPort {
       if step.isRedirection { noteRedirection(of: client) }
     case .run(let command, let style, let mayBeStale):
       add(command, cost, style, mayBeStale, of: client)
-    case .runOnAll(.swap, let style) where settings.routing == .proxy && !hasOneOwner:
+    case .runOnAll(.swap, let style) where settings.routing == .proxy && !topology.hasOneOwner:
       client.pipeline.add(
         style.bytes(.error("ERR SWAPDB needs a cluster in which one group has all keys")))
     case .runOnAll(let command, let style):
@@ -165,7 +171,7 @@ extension RedisPort {
       }
     case .commit(let transaction):
       if client.session.isTracked {
-        for command in transaction.commands { track(command, of: client) }
+        for command in transaction.commands { tracking.track(command, of: client) }
       }
       client.pipeline.bytes += queuedBytes
       client.pipeline.tail = .commit(merge(transaction, of: client))
@@ -179,14 +185,14 @@ extension RedisPort {
 
   /// Begins the next pipeline with a request that was held, unless a pause still holds it.
   mutating func resume(_ request: RESPRequest, of client: RedisClient) -> Submission {
-    if isPaused(client) { return stall(client, withoutTimeout: true) }
+    if pause.holds(client, clients) { return stall(client, withoutTimeout: true) }
     // The commands before it were answered before the pause, and must not count as slow.
     if client.pipeline.phase == .stalled { client.pipeline.begunAt = now.monotonic }
     // The client sent the request with those commands, so it must not wait for a group again.
     let setbacks = client.setbacks
     end(client)
     client.setbacks = setbacks
-    sendInvalidations(to: client)
+    tracking.sendInvalidations(to: client, &clients)
     client.pipeline.begin(makePipelineNumber())
     client.pipeline.begunAt = now.monotonic
     receive(request, CommandTable.standard.lookUp(request), of: client)
@@ -201,10 +207,15 @@ extension RedisPort {
     var isRejected: Bool = false
     if case .answer(let bytes) = step.action, bytes.first == UInt8(ascii: "-") {
       isRejected = !client.session.wasAdmitted
-      if !isRejected { counters.byCommand.addFailure(of: command) }
+      if !isRejected { clients.counters.byCommand.addFailure(of: command) }
     }
-    if case .run = step.action {} else { counters.byCommand.add(command, isRejected: isRejected) }
-    if isMonitored || !client.unshown.isEmpty { show(request, command, step, of: client) }
+    if case .run = step.action {
+    } else {
+      clients.counters.byCommand.add(command, isRejected: isRejected)
+    }
+    if !monitors.isEmpty || clients.siblings.haveMonitor || !client.unshown.isEmpty {
+      monitors.show(request, command, step, of: client, &clients)
+    }
   }
 
   /// Carries out the effects of a step besides its answer.
@@ -213,15 +224,15 @@ extension RedisPort {
     if step.closes { client.state.isClosing = true }
     if client.session.wrongPasswords > client.wrongPasswords {
       let (limit, time): (Int, UInt64) = (settings.wrongPasswordsMax, now.monotonic)
-      events += wrongPasswords.note(of: client, limit: limit, now: time)
+      clients.events += wrongPasswords.note(of: client, limit: limit, now: time)
     }
-    if !client.session.denials.isEmpty { noteDenials(of: client) }
+    if !client.session.denials.isEmpty { clients.noteDenials(of: client) }
     execute(step.effects, of: client)
   }
 
   private mutating func noteAdministration(_ command: String, of client: RedisClient) {
     let words = command.uppercased().replacing("|", with: " ")
-    events.append(
+    clients.events.append(
       LogEvent(
         .info, "\(words), asked by \(client.session.login?.text ?? "") at \(client.from)",
         audit: .administration))
@@ -233,8 +244,8 @@ extension RedisPort {
   ) {
     client.pipeline.bytes += cost
     client.redirectedSince = 0
-    if client.session.isTracked { track(command, of: client) }
-    let isTogether = ownsAll && server.replica.level.allowsMultiShardCommands
+    if client.session.isTracked { tracking.track(command, of: client) }
+    let isTogether = topology.ownsAll && server.replica.level.allowsMultiShardCommands
     if (settings.routing == .redirect || isTogether) && !command.facts.keyPlaces.isEmpty {
       client.pipeline.add(command, style, mayBeStale: mayBeStale)
     } else {
@@ -252,15 +263,16 @@ extension RedisPort {
       var nothing = ScratchStore()
       return pipeline.add(style.bytes(nothing.run(command, now: 0)))
     }
-    let isTogether = ownsAll && server.replica.level.allowsMultiShardCommands
-    guard settings.routing == .proxy, !isTogether, layout.shard(of: command.keys) == nil else {
+    let isTogether = topology.ownsAll && server.replica.level.allowsMultiShardCommands
+    guard settings.routing == .proxy, !isTogether, topology.layout.shard(of: command.keys) == nil
+    else {
       return pipeline.add(command, style, mayBeStale: mayBeStale)
     }
     if command.keys.isUneven, !command.description.hasMovableKeys {
       pipeline.add(style.bytes(.error(CommandError.arity(command.description.name).text)))
     } else if !server.knowsLevel, !settings.bugs.contains(.levelAssumed) {
       pipeline.tail = .undivided(command, style)
-    } else if !allowsTransactions, let spread = SpreadCommand(command, layout: layout) {
+    } else if !allowsTransactions, let spread = SpreadCommand(command, layout: topology.layout) {
       pipeline.add(spread, style)
     } else if spansShards {
       pipeline.add(command, style, mayBeStale: mayBeStale)
@@ -270,7 +282,9 @@ extension RedisPort {
   }
 
   /// Whether a command can have keys of any shards.
-  var spansShards: Bool { hasOneOwner || server.replica.level.allowsCrossGroupTransactions }
+  var spansShards: Bool {
+    topology.hasOneOwner || server.replica.level.allowsCrossGroupTransactions
+  }
 
   /// Whether all groups take part in transactions. Otherwise commands are divided if they can be.
   private var allowsTransactions: Bool {
@@ -298,7 +312,7 @@ extension RedisPort {
   /// Refuses the large requests that have waited for memory for too long. Their clients stay
   /// connected.
   mutating func refuseStarved() {
-    for client in clients.takeStarved() {
+    for client in clients.table.takeStarved() {
       client.parser.abandon()
       client.session.abandonTransaction()
       clients.enqueue(client)
@@ -310,27 +324,26 @@ extension RedisPort {
   private mutating func execute(_ effects: [SessionEffect], of client: RedisClient) {
     func everywhere(_ request: SiblingRequest) {
       execute(request)
-      repeatAtSiblings(request, for: client)
+      clients.repeatAtSiblings(request, for: client)
     }
     for effect in effects {
       switch effect {
       case .closeClients(let ids): everywhere(.close(ids))
       case .pause(let milliseconds, let writesOnly):
         everywhere(.pause(milliseconds: milliseconds, writesOnly: writesOnly))
-        awaitWritesBeforePause(client)
+        pause.awaitWrites(client)
       case .unpause: everywhere(.unpause)
       case .resetStatistics: everywhere(.resetStatistics)
       case .forgetSlowRequests: everywhere(.forgetSlowRequests)
       case .forgetDenials: everywhere(.forgetDenials)
       case .unblock(let id, let withError, let offset):
         let request = SiblingRequest.unblock(id, withError: withError)
-        begin(PendingUnblock(request: request, answerOffset: offset), for: client)
-      case .track: followTracking(of: client)
-      case .monitor: followMonitoring(of: client)
-      case .publish(let message):
-        _ = deliver(message, from: client)
-        outgoing.append(message)
-      case .unsubscribe: endSubscriptions(of: client)
+        ClientUnblock.begin(
+          PendingUnblock(request: request, answerOffset: offset), for: client, &clients.siblings)
+      case .track: tracking.follow(client, spansGroups: servesOtherGroups)
+      case .monitor: monitors.follow(client, &clients)
+      case .publish(let message): broker.publish(message, from: client, server, &clients)
+      case .unsubscribe: server.topics.remove(client)
       }
     }
   }

@@ -14,9 +14,7 @@ extension RedisPort {
     package let question: Question
     fileprivate var client: RedisClient
 
-    package var requester: Requester {
-      Requester(.redis, client.connection, request: client.pipeline.number)
-    }
+    package var requester: Requester { client.requester }
 
     /// The version of the protocol for the next answer; `nil`: the client wants none.
     package var version: RESPVersion? { client.pipeline.nextVersion }
@@ -55,7 +53,7 @@ extension RedisPort {
     guard let client = takeWaiting(requester) else { return nil }
     defer { clients.putBack(client) }
     let isSimple =
-      client.pipeline.stage == .commands && !client.pipeline.isAtomicRun
+      client.pipeline.stage == .commands && client.pipeline.scope != .atomic
       && !client.pipeline.commands.facts.contains { $0.keyPlaces.count > 1 }
     return isSimple ? nil : client.pipeline.request
   }
@@ -81,7 +79,7 @@ extension RedisPort {
     _ = consume reader
     client.pipeline.phase = .new
     client.pipeline.noteWritten()
-    send(bytes, client.connection)
+    clients.send(bytes, client.connection)
     leave(client)
   }
 
@@ -102,9 +100,9 @@ extension RedisPort {
     {
       // The most frequent answer to a write needs no memory of its own.
       client.pipeline.noteWritten()
-      send(Self.okAnswer, client.connection)
+      clients.send(Self.okAnswer, client.connection)
     } else {
-      take(takeProbe(from: outcomes, for: client), for: client)
+      take(BlockingCommands.takeProbe(from: outcomes, for: client), for: client)
     }
     leave(consume client)
   }
@@ -120,14 +118,39 @@ extension RedisPort {
     leave(consume client)
   }
 
+  /// Takes the result of ``Action/batch(_:_:)``.
+  package mutating func finished(_ result: BatchResult) {
+    guard let client = takeWaiting(result.requester) else { return }
+    if result.hasTimedOut { client.setbacks.hasTimedOut = true }
+    let count = client.pipeline.history.record(batched: result.outcomes, of: client.pipeline.scope)
+    for index in 0..<count {
+      guard case .reply(let reply) = result.outcomes[index] else { continue }
+      client.pipeline.setReply(reply, at: client.pipeline.run[index])
+      client.pipeline.waitsSince = nil
+    }
+    (client.pipeline.scope, client.pipeline.phase) = (.oneGroup, .new)
+    leave(consume client)
+  }
+
+  /// Lets a pop go on with all its queues, because a write that waits for scripts could not be
+  /// withdrawn.
+  /// - Returns: `false` if the request is no shortcut.
+  package mutating func abandonShortcut(of requester: Requester) -> Bool {
+    guard let client = takeWaiting(requester) else { return false }
+    let isShortcut = client.pipeline.scope == .firstQueue
+    clients.putBack(client)
+    if isShortcut { finished(requester, [.reply(.nullArray)]) }
+    return isShortcut
+  }
+
   /// An action was not carried out.
   package mutating func refused(_ requester: Requester, _ refusal: ActionRefusal) {
     guard let client = takeWaiting(requester) else { return }
     if client.hasGivenUp { return dismiss(client, after: refusal) }
-    if client.pipeline.stage == .commands, client.pipeline.isAtomicRun, refusal != .unknown {
+    if client.pipeline.stage == .commands, client.pipeline.scope == .atomic, refusal != .unknown {
       // The commands for the other groups may be possible.
-      _ = divideAtomicRun(after: [], &client.pipeline)
-      client.pipeline.phase = .new
+      client.pipeline.history.recordUndone([])
+      (client.pipeline.scope, client.pipeline.phase) = (.oneGroup, .new)
       return leave(consume client)
     }
     switch refusal {
@@ -151,7 +174,9 @@ extension RedisPort {
     case .invalid(let text):
       // Nothing else is refused in this way: servers of the previous version cannot even read the
       // command.
-      if !asksAsReleased(client), !refuseForSize(client), !refuseForLevel(client, above: .zero) {
+      if client.pipeline.sweep?.askAsReleased() == true {
+        client.pipeline.phase = .new
+      } else if !refuseForSize(client), !refuseForLevel(client, above: .zero) {
         fail(client, CommandError("ERR \(text)"))
       }
     case .failed(let text): giveUp(client, .unavailable(text))
@@ -187,7 +212,7 @@ extension RedisPort {
   mutating func leave(_ client: consuming RedisClient) {
     endFinishedAttempt(of: client)
     writeAnswers(of: client)
-    sendInvalidations(to: client)
+    tracking.sendInvalidations(to: client, &clients)
     let rests =
       client.pipeline.isIdle && client.parser.bufferedBytes == 0 && !client.state.isClosing
       && !client.state.isPaused
@@ -227,7 +252,8 @@ extension RedisPort {
 
   /// Assigns the answers to their commands, and repeats the commands whose keys have moved.
   private mutating func take(_ outcomes: ArraySlice<CommandOutcome>, for client: RedisClient) {
-    let outcomes = client.keysAskedAt == nil ? outcomes : takeKeys(from: outcomes, for: client)
+    let outcomes =
+      client.scriptReads.isAsking ? tracking.takeKeys(from: outcomes, for: client) : outcomes
     guard client.pipeline.stage == .commands, client.pipeline.run.count == outcomes.count else {
       // This is how a leader sends back a transaction that has waited for memory or a script.
       guard case .commit? = client.pipeline.tail, outcomes == [.later] else {
@@ -236,18 +262,24 @@ extension RedisPort {
       stall(client, withoutTimeout: true)
       return
     }
-    if client.pipeline.isAtomicRun, divideAtomicRun(after: outcomes, &client.pipeline) { return }
+    if client.pipeline.scope == .atomic {
+      client.pipeline.scope = .oneGroup
+      guard outcomes.contains(where: \.isReply) else {
+        return client.pipeline.history.recordUndone(outcomes)
+      }
+    }
     var isOpen = false
     for (place, outcome) in zip(client.pipeline.run, outcomes) {
       switch outcome {
       case .reply(let reply):
-        if client.pipeline.commands.facts[place].isBlocking {
-          if !isFinal(reply, at: place, client) || block(client, after: reply) { return }
+        if client.pipeline.commands.facts[place].isBlocking, goesOn(client, after: reply, at: place)
+        {
+          return
         }
         client.pipeline.waitsSince = nil
         if case .error(let text, _) = reply { client.setbacks.note(error: text) }
         if reply.isTooLong, needsParts(at: place, client.pipeline, outcomes) {
-          client.pipeline.longRead = place
+          client.pipeline.history.longRead = place
         } else if case .null = reply, client.pipeline.commands.facts[place].isBlocking {
           client.pipeline.setReply(Pipeline.Wait.reply, at: place)
         } else {
@@ -274,6 +306,21 @@ extension RedisPort {
     if isOpen { stall(client) }
   }
 
+  /// Takes the reply to the blocking command at this position.
+  /// - Returns: whether the client waits, or the command is submitted again with all its queues.
+  private mutating func goesOn(_ client: RedisClient, after reply: RESPReply, at place: Int) -> Bool
+  {
+    let wasShortcut = client.pipeline.scope == .firstQueue
+    client.pipeline.scope = .oneGroup
+    if servesOtherGroups || wasShortcut,
+      !client.pops.take(reply, to: client.pipeline.commands[place], wasShortcut: wasShortcut),
+      !settings.bugs.contains(.shortcutsFinal)
+    {
+      return true
+    }
+    return blocking.block(client, after: reply, at: server.replica.level, topology, &clients)
+  }
+
   /// Whether a read has found no room among other commands, none of which has overtaken it.
   private func needsParts(
     at place: Int, _ pipeline: Pipeline, _ outcomes: ArraySlice<CommandOutcome>
@@ -286,7 +333,7 @@ extension RedisPort {
   /// Writes the known answers of the first stage, and ends a pipeline without a second one.
   mutating func writeAnswers(of client: RedisClient) {
     guard client.pipeline.stage == .commands else { return }
-    send(client.pipeline.takeAnswers(&counters), client.connection)
+    clients.send(client.pipeline.takeAnswers(&clients.counters), client.connection)
     guard client.pipeline.openCount == 0 else { return }
     if client.pipeline.tail == nil { return end(client) }
     client.pipeline.stage = .tail
@@ -295,12 +342,12 @@ extension RedisPort {
   }
 
   mutating func finish(_ result: Transaction.Result, of client: RedisClient) {
-    let result = client.keysAskedAt == nil ? result : takeKeys(from: result, for: client)
-    if !client.unshown.isEmpty { showTransaction(of: client, result) }
+    let result = client.scriptReads.isAsking ? tracking.takeKeys(from: result, for: client) : result
+    if !client.unshown.isEmpty { monitors.showTransaction(of: client, result, &clients) }
     if case .failed(let error) = result { client.setbacks.note(error: error.text) }
     if let merged = client.merged.take() { return finish(merged, result, of: client) }
     if case .applied(let replies) = result {
-      for case .error(let text, _) in replies { counters.errors.add(text) }
+      for case .error(let text, _) in replies { clients.counters.errors.add(text) }
     }
     let step = client.session.finishTransaction(result, server)
     switch step.action {
@@ -315,8 +362,8 @@ extension RedisPort {
   }
 
   mutating func finishTail(_ bytes: [UInt8], of client: RedisClient) {
-    counters.errors.add(answer: bytes)
-    send(bytes, client.connection)
+    clients.counters.errors.add(answer: bytes)
+    clients.send(bytes, client.connection)
     client.tailRequest = nil
     end(client)
   }
@@ -324,7 +371,7 @@ extension RedisPort {
   /// Ends the pipeline of a client whose answers are written.
   mutating func end(_ client: RedisClient) {
     let took: UInt64 = client.pipeline.hasWaited ? 0 : now.monotonic - client.pipeline.begunAt
-    counters.byCommand.add(client.pipeline.commands.facts, nanoseconds: took)
+    clients.counters.byCommand.add(client.pipeline.commands.facts, nanoseconds: took)
     let microseconds = Int64(clamping: took) / 1_000
     if microseconds >= SlowLog.microsecondsMin, let command = client.pipeline.firstCommand {
       server.slowLog.add(
@@ -332,7 +379,7 @@ extension RedisPort {
         address: client.from, client: client.session.clientName)
     }
     client.pipeline.clear()
-    if client.tracksScripts { (client.tracksScripts, client.keysAskedAt) = (false, nil) }
+    if client.scriptReads.areTracked { client.scriptReads = ScriptReads() }
     if client.parser.bufferedBytes == 0 { client.setbacks = RedisClient.Setbacks() }
   }
 
@@ -345,31 +392,6 @@ extension RedisPort {
     case .replicas(let count)?: finishTail(count.style.bytes(reply), of: client)
     case .messages(_, let style)?: finishTail(style.bytes(reply), of: client)
     case .watch?, .commit?, .describe?, .transfer?, .held?, nil: break
-    }
-  }
-}
-
-extension RedisPort.Question {
-  /// `nil`: it consists of something else.
-  package var commands: KeyedCommands? {
-    switch self {
-    case .store(let request): request.keyedCommands
-    case .commands(let commands, _): commands
-    case .slots: nil
-    }
-  }
-
-  @inline(__always)
-  package var scansKeys: Bool {
-    if case .commands(let commands, _) = self { return commands.scansKeys }
-    return commands?.scansKeys == true
-  }
-
-  package var keys: [[UInt8]] {
-    switch self {
-    case .store(let request): request.keys
-    case .commands(let commands, _): commands.flatMap(\.keys)
-    case .slots: []
     }
   }
 }

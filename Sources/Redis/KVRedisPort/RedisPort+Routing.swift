@@ -16,25 +16,19 @@ extension RedisPort {
 
   mutating func submit(_ client: RedisClient) -> Submission {
     if !client.interruptions.isEmpty, refusesRequests(of: client) { return .answered }
-    let requester = Requester(.redis, client.connection, request: client.pipeline.number)
+    let requester = client.requester
     switch client.pipeline.stage == .tail ? client.pipeline.tail : nil {
     case .describe?: return .action(nextForDetails(of: client, requester))
     case .held(let request)?: return resume(request, of: client)
     default: break
     }
-    if !health.failed.isEmpty, refuseForFailedGroups(client) { return .answered }
-    (client.pipeline.isSplitRun, client.pipeline.isShortcut) = (false, false)
-    if client.pipeline.stage == .commands, !servesOtherGroups, blocked.isEmpty {
-      client.pipeline.chooseRun(upTo: nil)
-    } else {
-      choose(&client.pipeline, isTouching: client.session.isTouching)
-      client.pipeline.isShortcut = servesOtherGroups && takesShortcut(client)
-    }
-    if client.tracksScripts { askForKeys(of: client) }
+    if !topology.health.failed.isEmpty, refuseForFailedGroups(client) { return .answered }
+    let plan = plan(for: client)
+    if client.scriptReads.areTracked { tracking.askForKeys(of: client, at: replica.level) }
     if server.lacksMap || !server.knowsLevel && dependsOnLevel(client.pipeline) {
       return stall(client)
     }
-    if client.state.isFinished, !admitAfterClose(client, requester) { return .answered }
+    if client.state.isFinished, !admitAfterClose(client) { return .answered }
     if client.pipeline.stage == .tail {
       switch client.pipeline.tail {
       case .keyspace(let command, _)?
@@ -42,7 +36,7 @@ extension RedisPort {
         // The shard has no owner.
         let sweep =
           client.pipeline.sweep
-          ?? KeyspaceSweep(command, database: client.pipeline.database, layout)
+          ?? KeyspaceSweep(command, database: client.pipeline.database, topology.layout)
         finishSweep(sweep, of: command, for: client)
         return .answered
       case .undivided(let command, let style)?:
@@ -52,7 +46,7 @@ extension RedisPort {
         client.pipeline.stage = .commands
         return .answered
       case .watch(let keys)?
-      where settings.routing == .proxy && !spansShards && layout.shard(ofAll: keys) == nil:
+      where settings.routing == .proxy && !spansShards && topology.layout.shard(ofAll: keys) == nil:
         fail(client, .crossShard)
         return .answered
       case .transfer(let options)?: return .action(.transfer(requester, options))
@@ -60,11 +54,11 @@ extension RedisPort {
       default: break
       }
     }
-    if isPaused(client) { return stall(client, withoutTimeout: true) }
+    if pause.holds(client, clients) { return stall(client, withoutTimeout: true) }
     if client.pipeline.stage == .tail, case .messages(let command, _)? = client.pipeline.tail {
       return submit(command, of: client, requester)
     }
-    if settings.routing == .proxy, let submission = forward(client, requester) { return submission }
+    if settings.routing == .proxy, let submission = follow(plan, for: client) { return submission }
     if !replica.level.allowsLargeValues, refuseForSize(client) { return .answered }
     if replica.level < .newest, refuseForLevel(client, above: replica.level) { return .answered }
     guard replica.isLeader else {
@@ -130,101 +124,58 @@ extension RedisPort {
   private static let checkedBytesMin = 1 << 20
   private static let extraBytesMax = 8 << 20
 
-  /// Selects the commands that are carried out together.
-  /// - Parameter isTouching: whether they count as uses of their keys, as locks always do.
-  func choose(_ pipeline: inout Pipeline, isTouching: Bool) {
-    switch (pipeline.stage, pipeline.tail) {
-    case (.commands, _):
-      guard settings.routing == .proxy, !ownsAll, let first = pipeline.firstOpen else {
-        return pipeline.chooseRun(upTo: { mayServe($0) })
-      }
-      let order = isTouching && !pipeline.runsAlone ? settings.pipelineOrder : nil
-      pipeline.isAtomicRun = order == .all && chooseAtomicRun(&pipeline)
-      pipeline.isSplitRun = order == .key && chooseSplitRun(&pipeline)
-      if !pipeline.isAtomicRun, !pipeline.isSplitRun { chooseRun(&pipeline, from: first) }
-    case (.tail, .keyspace(let command, _)):
-      var sweep = pipeline.sweep ?? beginSweep(command, database: pipeline.database)
-      sweep.question = question(for: command, &sweep)
-      pipeline.sweep = sweep
-    case (.tail, _), (.idle, _): break
+  @inline(__always)
+  private func plan(for client: RedisClient) -> RunPlan {
+    if client.pipeline.stage == .tail, case .keyspace(let command, _)? = client.pipeline.tail {
+      planSweep(of: command, for: client)
     }
-  }
-
-  /// Selects the next commands for the group of the first.
-  private func chooseRun(_ pipeline: inout Pipeline, from first: KeyedCommand) {
-    func owner(_ command: KeyedCommand) -> GroupID {
-      configuration.owner(
-        of: command.keys.isEmpty ? Self.keyless : layout.shard(ofKey: 0, in: command.keys))
-    }
-    func spansGroups(_ command: KeyedCommand) -> Bool {
-      command.facts.keyPlaces.count > 1 && !configuration.hasOneOwner(command)
-    }
-    let (group, isSpanning) = (owner(first), spansGroups(first))
-    func belongs(_ command: KeyedCommand) -> Bool {
-      owner(command) == group && spansGroups(command) == isSpanning
-    }
-    if settings.bugs.contains(.pipelinesReordered) { return pipeline.chooseAll(belongs) }
-    pipeline.chooseRun(upTo: { mayServe($0) }, belongs)
-  }
-
-  /// The shard that determines the group for the pipeline; `nil`: this node's own group.
-  private func shard(of pipeline: Pipeline) -> ShardID? {
-    if let question = pipeline.sweep?.question { return ShardID(question.shards.lowerBound) }
-    if pipeline.stage == .commands, let place = pipeline.run.first,
-      case let first = pipeline.commands[place], !first.keys.isEmpty
-    {
-      if first.facts.keyPlaces.count == 1 { return layout.shard(of: first.keys) }
-      // Workers name the same queues in any order, and must meet at one coordinator.
-      let places = first.keys.indices.prefix(first.choosesQueue && !pipeline.isShortcut ? .max : 1)
-      return places.lazy.map { layout.shard(ofKey: $0, in: first.keys) }.min()
-    }
-    if let key = pipeline.keys.first { return layout.shard(of: key) }
-    return pipeline.runsScript || pipeline.isKeylessTransaction ? Self.keyless : nil
-  }
-
-  /// Whose group runs scripts and transactions without keys: always the same one, so that what
-  /// works does not depend on the node that a client has chosen.
-  private static let keyless = ShardID(0)
-
-  /// Whether this node leads the group that owns the shard.
-  func leads(_ shard: ShardID?) -> Bool {
-    guard let shard else { return true }
-    return replica.isLeader && configuration.owner(of: shard) == ownGroup
+    let planner = RunPlanner(
+      routing: settings.routing, order: settings.pipelineOrder, level: replica.level,
+      isLeader: replica.isLeader, hasRoom: replica.room == .enough || replica.room == .awaited,
+      lacksMemoryForAnswers: clients.lacksMemoryForAnswers,
+      hasUnownedShards: server.hasUnownedShards,
+      reordersPipelines: settings.bugs.contains(.pipelinesReordered))
+    let traits = RunPlanner.Client(
+      isTouching: client.session.isTouching, isFinished: client.state.isFinished,
+      pops: client.pops, coordinator: client.coordinator)
+    return planner.plan(&client.pipeline, of: traits, topology, blocking.waiting)
   }
 
   /// `nil`: this node carries the request out, or coordinates it.
-  private mutating func forward(_ client: RedisClient, _ requester: Requester) -> Submission? {
-    defer { client.pipeline.runsAlone = false }
-    let shard = coordinator(for: client) ?? shard(of: client.pipeline)
-    let isHere = leads(shard)
-    if !isHere, postponesAttempt(of: client, at: shard) { return stall(client) }
-    if client.pipeline.awaitsAnswerRoom, lacksAnswerRoom(for: client) {
+  private mutating func follow(_ plan: RunPlan, for client: RedisClient) -> Submission? {
+    (client.coordinator, client.pipeline.history.runsAlone) = (plan.coordinator, false)
+    if plan.route != .local, client.isBlocked,
+      blocking.postponesAttempt(
+        of: client, at: plan.shard, knowsLeader: replica.leader != nil, topology)
+    {
+      return stall(client)
+    }
+    if client.pipeline.history.awaitsAnswerRoom, lacksAnswerRoom(for: client) {
       return stall(client, withoutTimeout: true)
     }
-    if client.pipeline.stage == .commands,
-      !isHere || client.pipeline.isAtomicRun || client.pipeline.isSplitRun, mayBatch(client)
-    {
-      return .action(.batch(requester, client.pipeline.runCommands))
+    switch plan.route {
+    case .local: return nil
+    case .batched: return .action(.batch(client.requester, client.pipeline.runCommands))
+    case .forwarded: return forward(client, to: plan.shard)
     }
-    return isHere ? nil : askOthers(client, requester, shard)
   }
 
   /// Sends the request to the group that has the keys.
-  private mutating func askOthers(_ client: RedisClient, _ requester: Requester, _ shard: ShardID?)
-    -> Submission
-  {
+  private mutating func forward(_ client: RedisClient, to shard: ShardID?) -> Submission {
     guard let request = client.request, let shard else {
       fail(client, CommandError("ERR this server cannot forward this command to other servers"))
       return .answered
     }
-    if configuration.owner(of: shard) == .none { return stall(client) }
+    if topology.configuration.owner(of: shard) == .none { return stall(client) }
     if !fits(client, at: .newest) { return .answered }
     // Values that are copied between groups are combined in the thread for scripts.
-    let copies = request.keyedCommands.map { $0.createsData && !configuration.canSplit($0) }
+    let copies = request.keyedCommands.map {
+      $0.createsData && !topology.configuration.canSplit($0)
+    }
     return .action(
       .ask(
-        requester, shard, request: request.encoded(), isWrite: request.isWrite,
-        isLong: request.needsScriptEngine && sweepWithoutGroup(client.pipeline) == nil
+        client.requester, shard, request: request.encoded(), isWrite: request.isWrite,
+        isLong: request.needsScriptEngine && sweepPlanner.skippingGroup(client.pipeline) == nil
           || copies == true))
   }
 
@@ -254,7 +205,9 @@ extension RedisPort {
       let isUnknowing = !replica.isLeader && !replica.isCaughtUp
       if isUnknowing, answersHere(client.pipeline, client.session) {
         fail(client, Self.loading)
-      } else if replica.leader != nil, configuration.owner(of: Self.keyless) == .none {
+      } else if replica.leader != nil,
+        topology.configuration.owner(of: RunPlanner.keylessShard) == .none
+      {
         fail(client, Self.noGroup)
       } else {
         fail(client, replica.leader == nil ? Self.noLeader : Self.notReady)
@@ -265,6 +218,12 @@ extension RedisPort {
     client.pipeline.phase = .stalled
     stalled.append(client.connection)
     return .waits
+  }
+
+  /// Lets a blocked client wait on, whose attempt was certainly not carried out.
+  /// - Returns: whether it waits.
+  mutating func continueWaiting(_ client: RedisClient) -> Bool {
+    blocking.continueWaiting(client, pause, topology, &clients)
   }
 
   /// Redirects the client, because another replica is the leader.

@@ -15,11 +15,11 @@ extension RedisPort {
     let deadline =
       stopDeadline ?? now.monotonic + settings.stopMilliseconds * nanosecondsPerMillisecond
     stopDeadline = deadline
-    for connection in blocked.connections {
+    for connection in blocking.waiting.connections {
       if let client = clients.take(connection) { close(client, nil) }
     }
     guard now.monotonic >= deadline else { return }
-    while let client = clients.nextReady() {
+    while let client = clients.table.nextReady() {
       if case .underWay = client.pipeline.phase {
         clients.putBack(client)
       } else {
@@ -37,7 +37,9 @@ extension RedisPort {
   @inline(never)
   mutating func sendClientsAway() {
     var remaining: [ConnectionID] = []
-    clients.forEach { if !$0.state.isClosing || $0.isBlocked { remaining.append($0.connection) } }
+    clients.table.forEach {
+      if !$0.state.isClosing || $0.isBlocked { remaining.append($0.connection) }
+    }
     for connection in remaining {
       guard let client = clients.take(connection) else { continue }
       client.state.isClosing = true
@@ -52,7 +54,7 @@ extension RedisPort {
   package var hasLastWrites: Bool {
     guard server.replica.isDraining else { return false }
     var isFound = false
-    clients.forEach { client in
+    clients.table.forEach { client in
       if case .underWay = client.pipeline.phase, client.pipeline.isWrite { isFound = true }
     }
     return isFound

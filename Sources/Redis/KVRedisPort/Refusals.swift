@@ -55,6 +55,22 @@ extension RedisPort {
     }
   }
 
+  /// Refuses the next commands for groups that have failed, so that a client waits only once.
+  /// - Returns: whether there were any.
+  mutating func refuseForFailedGroups(_ client: RedisClient) -> Bool {
+    guard client.setbacks.hasTimedOut else { return false }
+    let error = CommandError.unavailable("the group with these keys does not answer")
+    func hasFailed(_ key: [UInt8]) -> Bool {
+      topology.health.failed.contains(topology.owner(ofKey: key))
+    }
+    guard client.pipeline.stage == .tail else {
+      return client.pipeline.refuse(with: error) { $0.keys.contains(where: hasFailed) }
+    }
+    guard client.pipeline.keys.contains(where: hasFailed) else { return false }
+    fail(client, error)
+    return true
+  }
+
   /// Checks whether there is enough space for a pipeline's writes; `nil`: it may be submitted.
   mutating func checkCapacity(_ client: RedisClient) -> Submission? {
     switch server.replica.room {

@@ -19,7 +19,6 @@ struct SessionServer: ServerFacts, Sendable {
   var hasConfiguration = false
   var details: ServerDetails?
   var topics = Topics()
-  var tracking = KeyTracking()
   var slowLog = SlowLog()
   /// Whether another group cannot take part in transactions yet.
   var knowsOlderGroup = false

@@ -11,6 +11,10 @@ struct Siblings: Sendable {
   private static let retryPause = 1_000 * nanosecondsPerMillisecond
   private static let repeatPause = 10 * nanosecondsPerMillisecond
   private static let linesBytesMax = 1 << 20
+  /// Instead of the number of a pipeline, in requests that none waits for.
+  static let changeRequest: UInt64 = 0
+  static let invalidationRequest = UInt64.max
+  static let unblockRequest = UInt64.max - 1
   /// No client has this connection.
   static let pauseRequester = Requester(
     .redis, ConnectionID(PortKind(rawValue: .max), 0), request: 0)

@@ -100,6 +100,7 @@ package struct ScriptScheduler: Sendable {
       && unconfirmed.values.reduce(0) { $0 + $1.results.replyBytes } <= Self.replyBytesMax
   }
   /// Whether a request waits for an answer.
+  @inline(__always)
   package var isBusy: Bool {
     main.isBusy || slow.isBusy || !held.isEmpty || !ran.isEmpty || !unconfirmed.isEmpty
       || !search.isEmpty || !large.isEmpty || !postponed.jobs.isEmpty || !abandoned.isEmpty

@@ -94,6 +94,7 @@ struct RemoteWaits: Sendable {
   var isEmpty: Bool { held.isEmpty }
   var keys: [[UInt8]] { held.keys }
   /// When ``takeDue(_:now:)`` has something to do.
+  @inline(__always)
   var deadline: UInt64 { min(held.deadline, checkTimes.first?.at ?? .max) }
 
   /// Holds another node's question until there is something.

@@ -22,33 +22,37 @@ private enum UnblockOutcome: UInt8 {
 
 /// CLIENT UNBLOCK. Its answer is held until the wait has ended, and becomes 0 if the other client
 /// has got an element first.
-extension RedisPort {
-  /// Instead of the number of a pipeline, in requests to end a wait.
-  static let unblockRequest = UInt64.max - 1
-
-  mutating func begin(_ unblock: PendingUnblock, for client: RedisClient) {
+enum ClientUnblock {
+  static func begin(
+    _ unblock: PendingUnblock, for client: RedisClient, _ siblings: inout Siblings
+  ) {
     client.unblocks.append(unblock)
     guard client.unblocks.count == 1 else { return }
     client.awaitedConfirmations += 1
-    let requester = Requester(.redis, client.connection, request: Self.unblockRequest)
-    siblings.send(unblock.request, for: requester)
+    siblings.send(unblock.request, for: client.requester(Siblings.unblockRequest))
   }
 
+  /// Ends the wait of the client with this ID.
   /// - Returns: the outcome; empty: no such client waits here.
-  mutating func unblock(_ id: Int64, withError: Bool) -> [UInt8] {
-    guard let found = clientIDs.connections[id], let client = clients.take(found) else { return [] }
+  static func execute(
+    _ id: Int64, withError: Bool, _ blocking: inout BlockingCommands,
+    _ clients: inout RedisConnections
+  ) -> [UInt8] {
+    guard let found = clients.ids.connections[id], let client = clients.take(found) else {
+      return []
+    }
     defer { clients.putBack(client) }
     guard client.isBlocked else { return [] }
     guard client.pipeline.phase != .underWay else { return UnblockOutcome.undecided.document }
     let error = RESPReply.error("UNBLOCKED client unblocked via CLIENT UNBLOCK")
-    endWait(of: client, with: withError ? error : Pipeline.Wait.reply)
+    blocking.endWait(of: client, with: withError ? error : Pipeline.Wait.reply, &clients)
     return UnblockOutcome.ended.document
   }
 
   /// Takes the outcomes of the client's first request.
   /// - Returns: whether all its requests are decided.
-  mutating func takeUnblockOutcomes(
-    _ documents: [[UInt8]], of client: RedisClient, _ requester: Requester
+  static func take(
+    _ documents: [[UInt8]], for client: RedisClient, _ siblings: inout Siblings, now: UInt64
   ) -> Bool {
     if !documents.contains(UnblockOutcome.undecided.document) {
       if let offset = client.unblocks.removeFirst().answerOffset,
@@ -58,7 +62,7 @@ extension RedisPort {
       }
     }
     guard let next = client.unblocks.first else { return true }
-    siblings.sendSoon(next.request, for: requester, now: now.monotonic)
+    siblings.sendSoon(next.request, for: client.requester(Siblings.unblockRequest), now: now)
     return false
   }
 }

@@ -1,0 +1,108 @@
+import KVBasics
+import KVRESP
+import KVRedisCommands
+import KVRedisSessions
+import KVShardMap
+import KVStoreRequests
+
+/// Consecutive transactions of a pipeline that are carried out as one. The requests of the later
+/// ones stay in the parser until the result is there, so that they can run alone after a refusal.
+struct MergedTransactions: Sendable {
+  let first: Transaction
+  /// The number of commands of each later one.
+  let counts: [Int]
+}
+
+/// Reads the next requests of a client on copies of its parser and session.
+struct Lookahead {
+  /// Limits what is read ahead, in bytes with the upkeep of the arguments.
+  private static let bytesMax = 64 << 10
+  private static let queued = Array("+QUEUED\r\n".utf8)
+
+  var parser: RequestParser
+  var session: RedisSession
+
+  private mutating func request() -> RESPRequest? {
+    guard let request = try? parser.next(), parser.takeExcess() == nil else { return nil }
+    return request
+  }
+
+  /// The messages of the next PUBLISH commands.
+  mutating func messages(countMax: Int, _ server: SessionServer) -> [ChannelMessage] {
+    var (messages, bytesLeft) = ([ChannelMessage](), Self.bytesMax)
+    while messages.count < countMax, let message = message(server) {
+      bytesLeft -= message.channel.name.count + message.text.count
+      if bytesLeft < 0 { break }
+      messages.append(message)
+    }
+    return messages
+  }
+
+  private mutating func message(_ server: SessionServer) -> ChannelMessage? {
+    guard let next = request(), next.isWord("PUBLISH", at: 0) || next.isWord("SPUBLISH", at: 0),
+      case .messages(.publish(let message), _) = session.receive(next, server).action
+    else { return nil }
+    return message
+  }
+
+  /// Joins a transaction with those behind it that have the same groups.
+  /// - Returns: all commands, and how many each later transaction has; `nil`: it must run alone.
+  mutating func transactions(
+    behind first: Transaction, _ server: SessionServer, _ topology: Topology,
+    _ blocked: BlockedClients
+  ) -> (all: Transaction, counts: [Int])? {
+    func mayShare(_ transaction: Transaction) -> Bool {
+      transaction.commands.allSatisfy { $0.mayShareTransaction(beside: blocked) }
+    }
+    func owners(_ transaction: Transaction) -> Set<GroupID> {
+      Set(transaction.keys.map(topology.owner(ofKey:)))
+    }
+    /// The keys of other leaders that may get elements.
+    func remoteQueues(_ transaction: Transaction) -> [[UInt8]] {
+      transaction.commands.filter(\.mayBringElements).flatMap(\.keys).filter {
+        !server.replica.isLeader || topology.owner(ofKey: $0) != topology.ownGroup
+      }
+    }
+    var bytesLeft = Self.bytesMax - first.size.bytes
+    guard bytesLeft > 0, mayShare(first) else { return nil }
+    let groups = owners(first)
+    var (commands, counts, pushed) = (first.commands, [Int](), Set(remoteQueues(first)))
+    while let next = transaction(server), next.size.bytes <= bytesLeft, mayShare(next),
+      owners(next) == groups
+    {
+      // Clients that wait at another node must get the elements before anything else meets them.
+      guard pushed.isEmpty || pushed.isDisjoint(with: next.keys) else { break }
+      pushed.formUnion(remoteQueues(next))
+      bytesLeft -= next.size.bytes
+      counts.append(next.commands.count)
+      for command in next.commands { commands.append(command) }
+    }
+    return (Transaction(commands: commands), counts)
+  }
+
+  /// The transaction behind the one for which the session waits, if the store has all its replies.
+  private mutating func transaction(_ server: SessionServer) -> Transaction? {
+    guard let multi = request(), multi.count == 1, multi.isWord("MULTI", at: 0) else { return nil }
+    _ = session.finishTransaction(.changed, server)
+    guard case .answer(session.style.bytes(.ok)) = session.receive(multi, server).action else {
+      return nil
+    }
+    while let next = request() {
+      switch session.receive(next, server).action {
+      case .answer(Self.queued): break
+      case .commit(let transaction) where session.awaitsOnlyStore: return transaction
+      default: return nil
+      }
+    }
+    return nil
+  }
+}
+
+extension KeyedCommand {
+  fileprivate var mayBringElements: Bool {
+    switch description.group {
+    case .list, .sortedSet, .stream, .geo: growsData
+    default: description.name.hasPrefix("rename")
+    }
+  }
+}

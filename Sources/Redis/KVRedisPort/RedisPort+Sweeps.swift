@@ -1,0 +1,52 @@
+import KVRedisCommands
+import KVStoreRequests
+
+/// Commands on all keys.
+extension RedisPort {
+  var sweepPlanner: SweepPlanner {
+    SweepPlanner(
+      topology: topology, routing: settings.routing, level: server.replica.level,
+      knowsLevel: server.knowsLevel, scanLooksMax: settings.scanLooksMax)
+  }
+
+  /// Prepares the next question of the client's command.
+  @inline(never)
+  func planSweep(of command: KeyspaceCommand, for client: RedisClient) {
+    let planner = sweepPlanner
+    var sweep = client.pipeline.sweep ?? planner.begin(command, database: client.pipeline.database)
+    sweep.question = planner.question(for: command, &sweep, cursors)
+    client.pipeline.sweep = sweep
+  }
+
+  /// Takes a result, and answers the client when no more requests are needed.
+  mutating func continueSweep(
+    with result: StoreResult, of command: KeyspaceCommand, for client: RedisClient
+  ) {
+    guard var sweep = client.pipeline.sweep.take() else { return }
+    var planner = sweepPlanner
+    let answer = planner.take(result, into: &sweep, of: command, &cursors)
+    if let new = planner.notifications { learn(new.letters, version: new.version) }
+    client.pipeline.sweep = sweep
+    if let answer {
+      finishTail(answer, of: client)
+    } else if sweep.next >= sweep.end {
+      finishSweep(sweep, of: command, for: client)
+    }
+  }
+
+  /// Answers the client when all shards are done.
+  mutating func finishSweep(
+    _ sweep: KeyspaceSweep, of command: KeyspaceCommand, for client: RedisClient
+  ) {
+    guard case .matching = command else { return finishTail(sweep.answer(to: command), of: client) }
+    finishTail(client.pipeline.nextVersion == nil ? [] : sweep.foundKeys, of: client)
+  }
+
+  /// Goes on without a group that has not answered.
+  /// - Returns: `false` if the command needs it.
+  func skipGroup(for client: RedisClient) -> Bool {
+    guard let sweep = sweepPlanner.skippingGroup(client.pipeline) else { return false }
+    (client.pipeline.sweep, client.pipeline.phase) = (sweep, .new)
+    return true
+  }
+}
