@@ -7,6 +7,8 @@ import KVJSON
 extension App {
   /// How often the replicas are asked again whether they have stored the probe.
   private static let storeAttempts = 10
+  /// How long it can take until the controllers hear of a file that was edited just before.
+  private static let reportNanoseconds = 3_000 * nanosecondsPerMillisecond
   /// How long `--wait` goes on while no node answers. The machine that the command asks may still
   /// be starting, but wrong addresses or certificates would keep it waiting for ever.
   private static let silenceNanoseconds = 30_000 * nanosecondsPerMillisecond
@@ -36,12 +38,20 @@ extension App {
         return [error.message]
       }
     }
-    var obstacles = try look()
+    let settledAt = clients.now.monotonic + Self.reportNanoseconds
+    func settledLook() throws(Failure) -> [String] {
+      let (startedAt, found) = (clients.now.monotonic, try look())
+      guard found.isEmpty, startedAt < settledAt else { return found }
+      let left = settledAt - min(settledAt, clients.now.monotonic)
+      clients.pause(milliseconds: .init(left / nanosecondsPerMillisecond))
+      return try look()
+    }
+    var obstacles = try settledLook()
     while let first = obstacles.first, parsed.isOn("wait"), mayChange {
       line.show(clients.now.monotonic) { "Waiting: \(first)" }
       guard clients.takeSignals().isEmpty else { throw Failure(.interrupted, "stopped waiting") }
       guard clients.pause(milliseconds: 500, before: deadline) else { break }
-      obstacles = try look()
+      obstacles = try settledLook()
     }
     line.clear()
     show(

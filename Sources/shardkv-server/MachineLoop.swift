@@ -97,7 +97,10 @@ struct MachineLoop {
   private mutating func upkeep() {
     if source.takeChange() != nil { readSettingsAgain() }
     if !hasRecordedProtections { recordProtections() }
-    nextStart?.check(log)
+    if var next = nextStart {
+      next.check(after: given, encryption, loop, log)
+      nextStart = next
+    }
     encryption.tellFailures(of: loop, log)
     var rules = AddressRules(
       allowed: given.ranges("allow"), perAddressMax: given.integer("connections-per-address"))

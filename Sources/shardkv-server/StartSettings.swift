@@ -26,5 +26,6 @@ struct StartSettings {
     try MachineProtections.requireWhole(source, given, inMachine: path)
     setup = try MachineSetup(command, given, found.file)
     node = try setup.nodeSettings(given)
+    try EventLog.checkFiles(of: given)
   }
 }

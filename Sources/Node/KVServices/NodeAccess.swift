@@ -50,7 +50,7 @@ package struct NodeAccess: Hashable, Sendable {
   }
 
   /// The passwords that are accepted from nodes.
-  var nodePasswords: [[UInt8]] {
+  package var nodePasswords: [[UInt8]] {
     [nodePassword, otherNodePassword, nextNodePassword].compactMap { $0 }
   }
 

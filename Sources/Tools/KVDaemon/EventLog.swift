@@ -75,13 +75,28 @@ package struct EventLog: Sendable {
     }
   }
 
+  /// Throws if a log file of these settings could not be opened. It creates none.
+  package static func checkFiles(of settings: EffectiveSettings) throws(Failure) {
+    for path in [settings["log-file"], settings["audit-log"]].compactMap(\.self) {
+      let descriptor = Glibc.open(path, O_WRONLY | O_APPEND | O_CLOEXEC | O_NOCTTY | O_NONBLOCK)
+      if descriptor >= 0 {
+        close(descriptor)
+        continue
+      }
+      let folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
+      guard errno == ENOENT, access(folder, W_OK | X_OK) == 0 else { throw failure(toOpen: path) }
+    }
+  }
+
+  private static func failure(toOpen path: String) -> Failure {
+    let reason = String(cString: strerror(errno))
+    return Failure(.configuration, "cannot open the log file \(path): \(reason)")
+  }
+
   private static func open(_ path: String) throws(Failure) -> Int32 {
     let flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK
     let descriptor = Glibc.open(path, flags, 0o640)
-    guard descriptor >= 0 else {
-      throw Failure(
-        .configuration, "cannot open the log file \(path): \(String(cString: strerror(errno)))")
-    }
+    guard descriptor >= 0 else { throw failure(toOpen: path) }
     return descriptor
   }
 

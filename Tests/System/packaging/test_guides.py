@@ -266,12 +266,13 @@ def make_mistakes(shell):
   """They are in files that the unit reads only when it starts."""
   check = "shardkv-cli machines check 10.0.0.1"
   for mistake, correction in [
-    ("echo SHARDKV_ZONE=a:b >> machine.env", "sed -i '$d' machine.env"),
-    ("echo SHARDKV_ACL_FILE=/etc/shardkv/acl >> machine.env", "sed -i '$d' machine.env"),
+    *((f"echo SHARDKV_{line} >> machine.env", "sed -i '$d' machine.env") for line in [
+      "ZONE=a:b", "ACL_FILE=/etc/shardkv/acl", "AUDIT_LOG=/missing/audit.log",
+      "LISTEN=10.0.0.9:7100", "REDIS_LISTEN=10.0.0.9:6379", "ADVERTISE=10.0.0.9:7100",
+      "NODE_PASSWORD_FILE=/etc/shardkv/password"]),
     ("echo '[acess]' > shardkv.toml", "echo '[access]' > shardkv.toml"),
   ]:
-    shell(f"cd /etc/shardkv; {mistake}")
-    shell.wait_for("would not start again", f"! {check}")
+    assert "would not start again" in shell(f"cd /etc/shardkv; {mistake}; ! {check}")
     shell(f"cd /etc/shardkv; {correction}")
     shell.wait_for("may be stopped", check)
 
