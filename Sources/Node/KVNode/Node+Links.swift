@@ -98,6 +98,8 @@ extension Node {
     case (.peer(let caller), .state(let report)):
       counters.messagesReceived += 1
       heard(report, from: caller.from)
+    // The old address may still lead here. The answer to this replica's own claim decides.
+    case (.peer, .dismissal) where roster.claimedIncarnation != .unknown: close(connection, nil)
     case (.peer, .dismissal(let reason)): leave(because: reason)
     case (.peer(let caller), .alive(let heard, let wish, let faults)):
       linkWatch.take(faults, from: caller.from)
