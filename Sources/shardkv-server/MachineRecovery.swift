@@ -38,6 +38,8 @@ private struct MachineRecovery {
   private var unrecorded: [(folder: String, replica: ReplicaRecovery.Result)] = []
   /// Whether no controller is left anywhere.
   private var rebuildsControllers = false
+  /// The groups that need no other machine to be recovered before the controllers.
+  private var settledGroups: Set<GroupID> = [.none]
   /// The feature levels of the groups that this machine has.
   private var levels: [FeatureLevel] = []
   /// Why the other replicas stay as they are, in sentences.
@@ -60,7 +62,8 @@ private struct MachineRecovery {
             : ". If none is left, \(kept) have older data, which can be recovered one by one: see "
               + "docs/reference/manual-clusters.md"))
     }
-    let (nodes, starting) = try inquiry.search(from: file.otherMachines, in: cluster.id)
+    let found = try inquiry.search(from: file.otherMachines, in: cluster.id)
+    let (nodes, starting) = (found.nodes, found.starting)
     let usable = try file.replicas.filter { try examine($0, inquiry, nodes) }
     guard !usable.isEmpty else {
       let reason = "no replica of this machine has usable data, so recover another one."
@@ -69,13 +72,17 @@ private struct MachineRecovery {
     if !usable.contains(where: { $0.replica.group == .none }) {
       try searchControllers(inquiry, nodes)
     }
+    if recoversControllers { prepareControllers(nodes, isForced: inquiry.isForced) }
     let silent =
       survivors.flatMap { $0.replica.check.silent + starting }
       + (rebuildsControllers ? cluster.controllers + starting : [])
-    try inquiry.requireDown(hostsOf: silent, among: file.otherMachines)
+    try inquiry.requireDown(hostsOf: silent, among: found.machines)
   }
 
   var isNeeded: Bool { !survivors.isEmpty || !unrecorded.isEmpty || rebuildsControllers }
+  private var recoversControllers: Bool {
+    rebuildsControllers || survivors.contains { $0.replica.identity.group == .none }
+  }
   var host: String { file.address.hostPart }
 
   /// - Returns: whether the folder has data of its group.
@@ -100,13 +107,16 @@ private struct MachineRecovery {
     if replica.check.level > .zero { levels.append(replica.check.level) }
     if let result = replica.earlierResult, !cluster.recoveries.includes(result.count) {
       unrecorded.append((local.folder, result))
+      settledGroups.insert(local.replica.group)
       return true
     }
     if let problem = replica.check.problem {
       note(problem)
+      if replica.check.isOnlyReplica { settledGroups.insert(local.replica.group) }
       return replica.check.isOnlyReplica
     }
     try replica.askOthers(inquiry, nodes: nodes)
+    if !replica.check.isOutdated { settledGroups.insert(local.replica.group) }
     if let obstacle = replica.check.obstacle {
       note(obstacle)
     } else if !survivors.contains(where: { $0.replica.identity.group == local.replica.group }) {
@@ -128,11 +138,38 @@ private struct MachineRecovery {
     }
     rebuildsControllers = found.isEmpty
     guard !found.values.contains(where: { $0.role == .leader }),
-      let best = found.max(by: { ($0.value.lastIndex, $0.key) < ($1.value.lastIndex, $1.key) })
+      let best = found.sorted(by: { $0.key < $1.key }).max(by: {
+        $0.value.logPosition < $1.value.logPosition
+      })
     else { return }
     notes.append(
       "The controllers have no leader. If their majority is lost for good, also run this command "
         + "on \(best.key.hostPart), which has one of them.")
+  }
+
+  /// The controllers may have missed configurations, and would then give the shards of a group that
+  /// they do not know back to an earlier owner. So they get the newest one that runs anywhere, and
+  /// come last: only a group with a leader has applied all that its log has.
+  private mutating func prepareControllers(_ nodes: [String: NodeStatus], isForced: Bool) {
+    let stored = nodes.filter { $0.value.group != .none && $0.value.lastIndex > .zero }
+    let led = stored.values.filter {
+      $0.role == .leader && $0.appliedIndex >= $0.recovered?.last ?? .zero
+    }
+    let ready = settledGroups.union(led.map(\.group))
+    let first = stored.filter { !ready.contains($0.value.group) }.max {
+      ($1.value.group, $0.value.logPosition.term, $0.value.lastIndex, $0.key)
+        < ($0.value.group, $1.value.logPosition.term, $1.value.lastIndex, $1.key)
+    }
+    guard !isForced, let (address, status) = first else {
+      let known = stored.values.compactMap(\.controllers.configuration)
+      return file.foundConfiguration = known.max { $0.number < $1.number }
+    }
+    survivors.removeAll { $0.replica.identity.group == .none }
+    rebuildsControllers = false
+    notes.append(
+      "The controllers are not recovered yet, because group \(status.group) has no leader, and may "
+        + "know configurations that they lack. First recover and start \(address.hostPart), and "
+        + "then follow 'shardkv-cli status'. If its replica cannot be used, add --force.")
   }
 
   var consequences: [String] {
@@ -158,6 +195,7 @@ private struct MachineRecovery {
 
   /// If this is interrupted, the same command does the rest.
   mutating func carryOut() throws {
+    if recoversControllers { try save() }
     for (name, result) in unrecorded { try record(result, in: name) }
     for (name, replica) in survivors { try record(replica.carryOut(), in: name) }
     if rebuildsControllers { try createController() }

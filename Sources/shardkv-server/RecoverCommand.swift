@@ -4,6 +4,7 @@ import KVBasics
 import KVDaemon
 import KVEventLoop
 import KVJournal
+import KVMachines
 import KVNode
 import KVReplicaRecovery
 import KVServices
@@ -22,8 +23,14 @@ func recover(_ command: ParsedCommand) throws {
   if MachineFolder.isMachine(path) { return try recoverMachine(at: path, command, inquiry) }
   var replica = try ReplicaRecovery(at: path)
   if let problem = replica.check.problem { throw unchanged(path, problem) }
-  try replica.askOthers(inquiry)
+  let parent = "\(path)/.."
+  let machines =
+    try (MachineFolder.isMachine(parent) ? MachineFolder.read(at: parent) : nil)?.otherMachines
+    ?? []
+  let found = try inquiry.search(from: machines, in: replica.identity.cluster)
+  try replica.askOthers(inquiry, nodes: found.nodes)
   if let obstacle = replica.check.obstacle { throw unchanged(path, obstacle) }
+  try inquiry.requireDown(hostsOf: replica.check.silent + found.starting, among: found.machines)
   let group = replica.identity.group
   EventLog.put("\(path) is \(describe(replica.identity)).\n", on: STDOUT_FILENO)
   EventLog.put(lines(replica.consequences), on: STDOUT_FILENO)
@@ -80,7 +87,7 @@ struct ReplicaRecovery {
   }
 
   /// - Parameter nodes: those of other machines, among which the group may have further replicas.
-  mutating func askOthers(_ inquiry: ReplicaInquiry, nodes: [String: NodeStatus] = [:]) throws {
+  mutating func askOthers(_ inquiry: ReplicaInquiry, nodes: [String: NodeStatus]) throws {
     let statuses = try inquiry.statuses(at: check.replicas.map(\.peer))
     for replica in check.replicas { check.hear(statuses[replica.peer], from: replica) }
     check.hear(ofFurther: nodes)

@@ -13,13 +13,23 @@ import KVWire
 /// Asks other replicas for their state before a recovery. Silence counts as death only where
 /// nothing runs, because a replica that is given up by mistake may belong to a healthy majority.
 struct ReplicaInquiry {
+  /// What runs on the other machines.
+  struct Survivors {
+    /// The addresses of all supervisors that are known now.
+    var machines: [String]
+    /// The statuses of their replicas, by address.
+    var nodes: [String: NodeStatus] = [:]
+    /// The replicas that were named on their own hosts, but do not answer.
+    var starting: [String] = []
+  }
+
   private static let timeout = 2_000 * nanosecondsPerMillisecond
   private static let advice =
     "give this command the node's settings with -c, or its password and certificates"
 
   private let given: EffectiveSettings
   /// Whether the operator vouches that the silent replicas are lost.
-  private let isForced: Bool
+  let isForced: Bool
   /// The folder that is to be recovered, for messages.
   private let path: String
 
@@ -29,7 +39,7 @@ struct ReplicaInquiry {
 
   /// Asks all addresses at once. Throws if something runs at one, but does not answer.
   func statuses(at addresses: [String]) throws -> [String: NodeStatus] {
-    let (outcomes, turnedAway) = try ask(addresses)
+    let (outcomes, turnedAway, _) = try ask(addresses)
     let statuses = outcomes.compactMapValues { outcome -> NodeStatus? in
       if case .reply(.status(let status)) = outcome { status } else { nil }
     }
@@ -37,31 +47,33 @@ struct ReplicaInquiry {
     if !silent.isEmpty, let turnedAway {
       throw refusal(of: "replica of the group", turnedAway.text)
     }
-    if !isForced, let address = Self.firstListener(among: silent) {
-      throw unchanged(
-        path,
-        "\(address) accepts connections, but does not report its state. If it uses TLS, "
-          + "\(Self.advice). If it is no replica, or one that hangs for good, add --force")
-    }
+    try requireClosedPorts(at: silent)
     return statuses
+  }
+
+  private func requireClosedPorts(at silent: [String]) throws {
+    guard !isForced, let address = Self.firstListener(among: silent) else { return }
+    throw unchanged(
+      path,
+      "\(address) accepts connections, but does not report its state. If it uses TLS, "
+        + "\(Self.advice). If it is no replica, or one that hangs for good, add --force")
   }
 
   /// Finds the replicas of all machines that run, beginning with these supervisors. Each names one
   /// of its replicas, and that names the others, and further machines.
-  /// - Returns: the statuses by address, and the replicas that were named on their own hosts, but
-  ///   do not answer.
-  func search(from machines: [String], in cluster: ClusterID) throws -> (
-    nodes: [String: NodeStatus], silent: [String]
-  ) {
-    var (nodes, answered) = ([String: NodeStatus](), Set<String>())
+  /// Throws if one of them hangs, or does not let this command log in.
+  func search(from machines: [String], in cluster: ClusterID) throws -> Survivors {
+    var (found, answered) = (Survivors(machines: machines), Set<String>())
     var (asked, next, local) = (Set<String>(), Set(machines), Set<String>())
     while !next.isEmpty {
       asked.formUnion(next)
-      for (address, outcome) in try ask(Array(next)).outcomes {
+      let (outcomes, _, late) = try ask(Array(next))
+      try requireClosedPorts(at: late)
+      for (address, outcome) in outcomes {
         var named: [String] = []
         switch outcome {
         case .reply(.status(let status)) where status.cluster == cluster:
-          (nodes[address], named) = (status, status.neighbors)
+          (found.nodes[address], named) = (status, status.neighbors)
         case .reply: break
         case .failed(let error):
           if !isForced, error.reason?.isDenial == true || error.reason == .tlsRequired {
@@ -69,6 +81,7 @@ struct ReplicaInquiry {
           }
           guard let hint = error.hint else { continue }
           named = [hint]
+          found.machines.append(address)
         }
         answered.insert(address)
         next.formUnion(named)
@@ -76,7 +89,8 @@ struct ReplicaInquiry {
       }
       next.subtract(asked)
     }
-    return (nodes, local.subtracting(answered).sorted())
+    found.starting = local.subtracting(answered).sorted()
+    return found
   }
 
   private func refusal(of party: String, _ reason: String) -> Failure {
@@ -101,22 +115,28 @@ struct ReplicaInquiry {
         + "says that the replica cannot run, add --force")
   }
 
+  /// - Returns: `late`: the addresses that have neither answered nor refused at once.
   private func ask(_ addresses: [String]) throws -> (
-    outcomes: [String: ClerkOutcome], turnedAway: Reason?
+    outcomes: [String: ClerkOutcome], turnedAway: Reason?, late: [String]
   ) {
     let addresses = Set(addresses).filter { !$0.isEmpty }.sorted()
-    if addresses.isEmpty { return ([:], nil) }
+    if addresses.isEmpty { return ([:], nil, []) }
     let loop = try ClerkLoop(asNodeWith: given, NodeSettings(given), to: addresses)
-    var outcomes: [String: ClerkOutcome] = [:]
+    var (outcomes, late) = ([String: ClerkOutcome](), [String]())
     let deadline = Loop.monotonic() + Self.timeout
+    // The clerk gives a connection up before the deadline if no welcome comes.
+    let lateAt = Loop.monotonic() + Self.timeout / 5
     for address in addresses {
-      loop.submit(.status(address: address), deadline: deadline) { outcomes[address] = $1 }
+      loop.submit(.status(address: address), deadline: deadline) { _, outcome in
+        outcomes[address] = outcome
+        if case .failed = outcome, Loop.monotonic() >= lateAt { late.append(address) }
+      }
     }
     while loop.pendingCount > 0 {
       loop.work()
       if loop.pendingCount > 0 { loop.wait() }
     }
-    return (outcomes, loop.turnedAway)
+    return (outcomes, loop.turnedAway, late.sorted())
   }
 
   /// An address that accepts plain TCP connections; `nil`: none does.

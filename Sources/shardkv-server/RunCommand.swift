@@ -55,7 +55,7 @@ func serve(_ command: ParsedCommand) throws {
     log.source = identity.group == .none ? "controller" : "group \(identity.group)"
     supervised?.noteProtections(of: given, log)
     settings.redis.showAsMachine(command)
-    settings.isSupervised = true
+    (settings.isSupervised, settings.foundConfiguration) = (true, supervised?.foundConfiguration)
   }
   try completeControllers(in: &settings, identity)
   let own = recovery.ownAddress.map { [$0.peer, $0.redis] } ?? []

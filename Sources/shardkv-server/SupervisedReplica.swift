@@ -88,6 +88,14 @@ struct SupervisedReplica {
     }
   }
 
+  /// See ``MachineFile/foundConfiguration``.
+  var foundConfiguration: Configuration? {
+    guard identity.group == .none, let bytes = Files.bytes(in: path, max: 4 << 20) else {
+      return nil
+    }
+    return (try? MachineFile(encoded: bytes))?.foundConfiguration
+  }
+
   /// The machine's file if it has changed.
   mutating func takeChangedFile() -> MachineFile? {
     guard let new = Files.bytes(in: path, max: 4 << 20), new != bytes else { return nil }

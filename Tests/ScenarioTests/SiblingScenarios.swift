@@ -1,4 +1,5 @@
 import KVHTTPAPI
+import KVNode
 import KVRESP
 import Testing
 

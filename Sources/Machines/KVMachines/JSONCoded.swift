@@ -174,3 +174,20 @@ extension ShardLayout: JSONCoded {
     self = layout
   }
 }
+
+extension Configuration: JSONCoded {
+  package var json: JSON {
+    var writer = ByteWriter()
+    writer.configuration(self)
+    return .string(Base64.text(writer.bytes))
+  }
+
+  package init(json: JSON) throws(DocumentError) {
+    var reader = ByteReader(Base64.decode(Array(try String(json: json).utf8)) ?? [])
+    do {
+      self = try reader.configuration()
+    } catch {
+      throw DocumentError("the configuration cannot be read: \(error)")
+    }
+  }
+}

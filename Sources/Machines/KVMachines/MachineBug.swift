@@ -68,6 +68,8 @@ package enum MachineBug: UInt8, CaseIterable, Sendable {
   case everyRecoveryWins
   /// A voter that is being replaced in place stays down, even if its group needs it.
   case replacedStaysDown
+  /// New controllers do not retire the replicas of a group that was lost with the old ones.
+  case givenUpGroupStays
 
   /// For example, `no-second-move`.
   package var name: String {

@@ -21,6 +21,9 @@ package struct MachineFile: Hashable, Sendable {
   /// The replicas that have left their groups, the oldest first. They are listed even after their
   /// folders are deleted, so that none is created twice.
   package var retired: [RetiredReplica] = []
+  /// The newest configuration that `recover` has found on other machines, until the controllers
+  /// have answered. They may know neither it nor its groups.
+  package var foundConfiguration: Configuration?
 
   package init(id: MachineID) { self.id = id }
 
@@ -115,7 +118,7 @@ extension MachineFile: JSONCoded {
     .fields([
       "format": Self.format.json, "id": id.json, "address": address.json, "cluster": cluster.json,
       "settings": settings.json, "machines": machines.json, "replicas": replicas.json,
-      "retired": retired.json,
+      "retired": retired.json, "foundConfiguration": foundConfiguration.json,
     ])
   }
 
@@ -128,6 +131,7 @@ extension MachineFile: JSONCoded {
     (address, cluster) = try (json.read("address"), json.read("cluster"))
     (settings, machines) = try (json.read("settings"), json.read("machines"))
     (replicas, retired) = try (json.read("replicas"), json.read("retired"))
+    foundConfiguration = try json.read("foundConfiguration")
     // The supervisor renames and deletes these folders.
     for name in replicas.map(\.folder) + retired.compactMap(\.folder)
     where ["", ".", ".."].contains(name) || name.contains("/") {

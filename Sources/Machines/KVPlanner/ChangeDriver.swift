@@ -196,9 +196,7 @@ struct ChangeDriver: Sendable {
     func enter(_ stage: ManagedGroup.Stage) { situation.table.groups[index].stage = stage }
     func retire(_ news: String) {
       situation.table.groups.remove(at: index)
-      situation.table.retired =
-        (situation.table.retired + [group.identity]).suffix(MachineTable.historyMax)
-      situation.table.givenUp = situation.table.retired.filter(situation.wasGivenUp)
+      situation.retire(group.identity)
       situation.table.news.append("group \(group.id) \(news)")
     }
     switch (group.stage, situation.configuration.keeps(group)) {

@@ -17,7 +17,9 @@ struct RecoveryFollowUp: Sendable {
     if !situation.table.isManaged { manageRebuilt(&situation) }
     guard situation.table.isManaged else { return }
     for group in situation.table.groups { takeOver(group, &situation) }
+    if !situation.bugs.contains(.givenUpGroupStays) { retireGivenUpGroups(&situation) }
     guard hasWaited(situation), let machines = situation.table.leftBehind.take() else { return }
+    adoptMissedGroups(&situation)
     for machine in machines.compactMap(situation.table.machine)
     where !situation.observations.presence(of: machine.id).isHeard(situation.now)
       && !situation.table.leaving.contains(machine.id)
@@ -66,6 +68,38 @@ struct RecoveryFollowUp: Sendable {
     noticedAt = situation.now
   }
 
+  /// Controllers from an outdated folder do not know the groups and machines that came later.
+  private func adoptMissedGroups(_ situation: inout Situation) {
+    let (configuration, last) = (situation.configuration, situation.table.lastGroup)
+    for (id, record) in configuration.groups.sorted(by: { $0.key < $1.key })
+    where id > last && !configuration.goal.leaving.contains(id)
+      && !situation.table.groups.contains(where: { $0.id == id })
+      && situation.table.recoveries.controllers != nil
+    {
+      guard let health = situation.observations.group(record.identity, situation.now)?.health
+      else { continue }
+      situation.table.takeOver(id, record.identity, health, size: situation.table.settings.replicas)
+      situation.table.lastGroup = id
+      situation.table.settings.groups = situation.table.groupCount
+      situation.table.news.append("takes over \(id.inWords), which it has missed")
+    }
+    situation.addMachinesOfUnknownMembers()
+  }
+
+  /// New controllers have never managed a group that was lost with the old ones. If its machines
+  /// return, they must set its replicas aside all the same.
+  private func retireGivenUpGroups(_ situation: inout Situation) {
+    if situation.configuration.givenUp.isEmpty { return }
+    for replica in situation.table.machines.flatMap(\.replicas)
+    where situation.configuration.givenUp.contains(replica.identity)
+      && !situation.table.retired.contains(replica.identity)
+      && !situation.table.groups.contains(where: { $0.identity == replica.identity })
+    {
+      situation.retire(replica.identity)
+      situation.table.lastGroup = max(situation.table.lastGroup, replica.group)
+    }
+  }
+
   /// Controllers that `recover` has created again know only the machines that report. They wait
   /// only if a member's machine is missing, because only a managed table knows how many replicas
   /// the groups are to have, and version 0.4 would not complete it.
@@ -81,13 +115,12 @@ struct RecoveryFollowUp: Sendable {
     for (index, group) in managed.table.groups.enumerated() {
       managed.table.groups[index].size = max(
         group.size, group.id == .none ? min(replicas, 3) : replicas)
-      for member in managed.observations.group(group, managed.now)?.health.members ?? []
-      where managed.places[member.id] == nil {
-        managed.table.addLostMachine(
-          with: PlacedReplica(group: group.id, identity: group.identity, address: member.address))
-      }
     }
-    guard managed.table.leaving == situation.table.leaving || hasWaited(situation) else { return }
+    managed.addMachinesOfUnknownMembers()
+    if !hasWaited(situation) {
+      guard managed.table.leaving == situation.table.leaving else { return }
+      managed.table.leftBehind = []
+    }
     situation = managed
   }
 }
@@ -122,6 +155,18 @@ extension Situation {
     isRecovered(group) || table.leftBehind != nil && isEdited(group)
   }
 
+  /// Lists the machines that never reported to these controllers, so that their replicas are
+  /// replaced.
+  fileprivate mutating func addMachinesOfUnknownMembers() {
+    for group in table.groups {
+      for member in observations.group(group, now)?.health.members ?? []
+      where places[member.id] == nil && group.replicas.contains(member.id) {
+        table.addLostMachine(
+          with: PlacedReplica(group: group.id, identity: group.identity, address: member.address))
+      }
+    }
+  }
+
   /// Whether `recover` has created these controllers.
   var hasRebuiltControllers: Bool {
     table.recoveries.controllers.map {
@@ -134,13 +179,13 @@ extension MachineTable {
   /// Lets the planner place the replicas of a group, beginning with the members that it has.
   mutating func takeOver(
     _ id: GroupID, _ identity: GroupIdentity, _ health: GroupHealth,
-    stage: ManagedGroup.Stage = .member
+    stage: ManagedGroup.Stage = .member, size: Int = 0
   ) {
     let known = groups.first { $0.identity == identity }
     let voters = health.members.filter(\.isVoter).map(\.id)
     var group = ManagedGroup(id: id, identity: identity, stage: stage, voters: voters)
     group.standbys = health.members.filter { !$0.isVoter }.map(\.id)
-    (group.size, group.membership) = (max(known?.size ?? 0, voters.count), health.membership)
+    (group.size, group.membership) = (max(known?.size ?? size, voters.count), health.membership)
     groups.removeAll { $0.id == id }
     groups.insert(group, at: groups.count { $0.id < id })
   }

@@ -15,7 +15,8 @@ extension Situation {
         + "To add a machine, start it with an empty folder"
     }
     guard table.machine(machine.id) == nil else { return nil }
-    if table.isManaged, wasGivenUp(report) {
+    let awaitsSurvivors = !table.isManaged || hasRebuiltControllers && table.leftBehind != nil
+    if !awaitsSurvivors, wasGivenUp(report) {
       return "this machine was given up in a recovery. To add it again, empty its data folder"
     }
     if table.machines.count >= Machine.countMax {
@@ -93,6 +94,12 @@ extension Situation {
       }
       table.machines.removeAll { $0.id == machine.id }
     }
+  }
+
+  /// Records that a group has ended, so that its replicas stop.
+  mutating func retire(_ group: GroupIdentity) {
+    table.retired = (table.retired + [group]).suffix(MachineTable.historyMax)
+    table.givenUp = table.retired.filter(wasGivenUp)
   }
 
   /// Commits to a step of `layout`, which must be this situation's.

@@ -177,6 +177,7 @@ package struct MachineSupervisor: Sendable {
         file.retired[place].folder = nil
       }
     case .measured(let new):
+      if new.hasWrongSettings, !condition.hasWrongSettings { nextReport = 0 }
       (condition, folders.isDiskShort) = (new, new.disk.map { $0.free < $0.total / 4 } ?? false)
     case .settingsChanged: children.endPauses()
     case .reload: actions += children.reload()
@@ -254,7 +255,7 @@ package struct MachineSupervisor: Sendable {
     contact.recordAnswer(now: now.monotonic)
     strangers.follow(assignment)
     replacements.follow(assignment, now: now.monotonic)
-    (isFounding, cluster.founding) = (assignment.isFounding, nil)
+    (isFounding, cluster.founding, file.foundConfiguration) = (assignment.isFounding, nil, nil)
     if !assignment.controllers.isEmpty { cluster.controllers = assignment.controllers }
     (file.cluster, file.settings, file.machines) = (
       cluster, assignment.settings, assignment.machines

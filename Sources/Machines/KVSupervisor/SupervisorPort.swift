@@ -28,6 +28,8 @@ struct SupervisorPort: Sendable {
   var settings: NodeSettings
   private var callers: [ConnectionID: Caller] = [:]
   private var hints = 0
+  /// The address of the last other member that has greeted this machine.
+  private var lastMember: String?
   private var refusals = RareLine()
   /// The owner takes these.
   var effects: [LinkEffect] = []
@@ -115,6 +117,9 @@ struct SupervisorPort: Sendable {
     else { return .refused(.invalid("this is not a greeting")) }
     results.append(.greeted(by: other))
     var own = supervisor.introduction
+    if other.cluster?.id == own.cluster?.id, other.machine.id != own.machine.id {
+      lastMember = other.machine.address
+    }
     // A socket for all addresses names IPv4 callers in the form of IPv6.
     let host = callers[connection]?.from.hostPart ?? ""
     own.callerHost =
@@ -128,6 +133,9 @@ struct SupervisorPort: Sendable {
     // That one answers even if all other machines are lost.
     if case .status = request, let own = supervisor.runningReplica {
       return .refused(.wrongLeader(hint: own))
+    }
+    if case .status = request, let lastMember, !supervisor.introduction.hasControllers {
+      return .refused(.wrongLeader(hint: lastMember))
     }
     let controllers = supervisor.cluster?.controllers ?? []
     hints += 1

@@ -24,11 +24,12 @@ package struct ControllerService: NodeService {
   /// The newest configuration at the last check, with its fingerprint.
   private var newest: (configuration: Configuration, fingerprint: UInt64)?
   private var lost = LostConfigurations()
+  private let found: Configuration?
   private var machines: MachineKeeper
 
   package init(identity: ReplicaIdentity, settings: NodeSettings) {
     layout = identity.layout
-    bugs = settings.bugs
+    (bugs, found) = (settings.bugs, settings.foundConfiguration)
     machine = ControllerMachine(layout: identity.layout)
     machines = MachineKeeper(controllers: identity.groupIdentity)
     if settings.places != nil { lost.origin = .automatic }
@@ -218,7 +219,7 @@ package struct ControllerService: NodeService {
 
   package mutating func leaderProposals(_ leader: LeaderContext) -> [[UInt8]] {
     if isBehind {
-      let command = lost.command(machine, leader, level: level)
+      let command = lost.command(machine, leader, level: level, found: found)
       return command.map { [ControllerMachine.encode($0)] } ?? []
     }
     guard lost.obstacle(machine) == nil else { return [] }

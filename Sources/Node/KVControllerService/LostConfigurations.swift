@@ -183,8 +183,10 @@ struct LostConfigurations: Sendable {
   }
 
   /// The next command to propose; `nil`: none at the moment.
+  /// - Parameter found: a configuration of a group that may not be registered, or may not answer.
   mutating func command(
-    _ machine: ControllerMachine, _ leader: LeaderContext, level: FeatureLevel
+    _ machine: ControllerMachine, _ leader: LeaderContext, level: FeatureLevel,
+    found: Configuration?
   ) -> ControllerMachine.Command? {
     guard isBehind, let until else { return nil }
     let silent = silent(machine)
@@ -203,6 +205,11 @@ struct LostConfigurations: Sendable {
         findings.append(.warning(contradiction))
         return nil
       }
+    }
+    if let found, found.number > machine.current.number,
+      known.values.allSatisfy({ $0.number < found.number })
+    {
+      known[.none] = found
     }
     tries += 1
     if tries <= Self.triesMax,

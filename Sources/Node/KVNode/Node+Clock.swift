@@ -39,7 +39,7 @@ extension Node {
   }
 
   var isClockWanted: Bool {
-    guard raft.role == .leader, !refusesWrites, clockWatch.entry.map({ $0 <= applied }) ?? true
+    guard raft.isLeader, !refusesWrites, clockWatch.entry.map({ $0 <= applied }) ?? true
     else { return false }
     let demand = service.clockDemand
     return comparison.isDue || demand.isAwaited

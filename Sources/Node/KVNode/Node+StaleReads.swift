@@ -47,7 +47,7 @@ extension Node {
   var age: UInt64? {
     // The log may lack acknowledged entries.
     if raft.isInDoubt { return nil }
-    if raft.role == .leader { return raft.isReadyToServe ? 0 : nil }
+    if raft.isLeader { return raft.isReadyToServe ? 0 : nil }
     guard let since = freshness.since else { return nil }
     let age = now.monotonic - min(since, now.monotonic)
     // Rounded up, so that the age is never too low.

@@ -90,7 +90,7 @@ extension Node {
       if raft.role == .leader {
         let silence = clerk.controllersOweSince.map { elapsed(since: $0) } ?? 0
         report.silentMilliseconds = silence / nanosecondsPerMillisecond
-        isCutOff = silence / nanosecondsPerMillisecond >= Self.silenceMax
+        isCutOff = silence / nanosecondsPerMillisecond >= Self.silenceMax || service.isBehind
       }
     }
     if isCutOff, service.configurationNumber > .zero {

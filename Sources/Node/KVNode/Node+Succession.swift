@@ -18,7 +18,7 @@ extension Node {
   /// Whether a request must wait until the leader is known. A replica that has left the group is
   /// not told about its next leader, so there it does not wait.
   var holdsRequests: Bool {
-    if raft.role == .leader {
+    if raft.isLeader {
       return isTransferring && !settings.bugs.contains(.writesDuringTransfer)
     }
     return raft.leader == nil && !raft.isRemoved

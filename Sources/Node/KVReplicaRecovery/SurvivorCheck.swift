@@ -84,10 +84,7 @@ package struct SurvivorCheck {
       return "replica \(leader.replica) leads \(party) without this replica"
     }
     let present = storing.map(\.replica)
-    // A majority of a membership that the group has left behind elects nobody.
-    guard Quorum.holds(membership, agrees: { $0 == own || present.map(\.id).contains($0) }),
-      better?.status.members.contains(own) != false
-    else {
+    guard hasMajority else {
       return (better?.replica).map {
         "replica \($0.id) at \($0.peer) has newer data of \(party): recover that one instead"
       }
@@ -95,6 +92,16 @@ package struct SurvivorCheck {
     return "a majority of \(party) still exists: "
       + present.map { "\($0.id) at \($0.peer)" }.joined(separator: ", ")
       + " \(present.count == 1 ? "runs" : "run"). Start this replica, too, and nothing is lost"
+  }
+
+  /// Whether a replica with newer data answers, and the group has no majority with this one.
+  package var isOutdated: Bool { !hasMajority && better != nil }
+
+  /// A majority of a membership that the group has left behind elects nobody.
+  private var hasMajority: Bool {
+    let present = storing.map(\.replica.id)
+    return Quorum.holds(membership, agrees: { $0 == own || present.contains($0) })
+      && better?.status.members.contains(own) != false
   }
 
   /// The others that answer with data. A new folder has none that could be lost, and a replica

@@ -4,6 +4,7 @@ import KVHTTPAPI
 import KVJournal
 import KVMigration
 import KVRedisPort
+import KVShardMap
 import Raft
 
 /// The settings of one node. Times are in milliseconds of the monotonic clock.
@@ -16,6 +17,8 @@ package struct NodeSettings: Sendable {
   package var places: GroupPlaces?
   /// Whether `shardkv-server start` runs this replica.
   package var isSupervised = false
+  /// For a recovered controller: a configuration that groups knew at the time of the recovery.
+  package var foundConfiguration: Configuration?
   /// What to do about a folder that its group cannot use any more, as a sentence without its end.
   package var replacementAdvice: String {
     isSupervised

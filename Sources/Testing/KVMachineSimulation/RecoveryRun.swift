@@ -45,6 +45,13 @@ struct RecoveryRun {
     if let rival, world.random.chance(0.3) { recoverRival(rival, controllers) }
     try bringBack(returning, survivor: survivor)
     try awaitReplicas()
+    let givenUp = world.clusters.first?.controllers.configuration.givenUp ?? []
+    for machine in world.machines where machine.supervisor?.introduction.hasControllers == true {
+      guard
+        machine.file?.replicas.contains(where: { givenUp.contains($0.replica.identity) }) == true
+      else { continue }
+      throw BrokenRule("\(machine.host) keeps its place for a group that was given up")
+    }
   }
 
   /// While the cluster works, somebody recovers a copy of a machine's folder, or the folder of a

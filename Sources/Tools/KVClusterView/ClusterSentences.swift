@@ -329,7 +329,9 @@ extension ClusterView {
   private func unavailable(_ view: GroupView) -> String {
     if view.group == .none {
       let rest = "no group can join or leave, and no shard can move"
-      let isServed = configuration != nil && gaps.isEmpty
+      let isServed =
+        configuration != nil && gaps.isEmpty
+        && !groups.contains { $0.freshest?.recovered?.isBehind == true }
       return isServed ? "data is served, but \(rest)" : rest
     }
     guard let shards = configuration?.shards else { return "its shards are unavailable" }

@@ -100,6 +100,7 @@ package struct ClusterSurvey: Sendable {
   package var view: ClusterView {
     var view = ClusterView(configuration, problem, controllers: knownControllers, statuses)
     if view.groups.contains(where: { !$0.silent.isEmpty }) { view.refusal = refusals.min() }
+    view.runningHosts = Set(supervisors.map(\.hostPart))
     return view
   }
 

@@ -9,6 +9,8 @@ package struct ClusterView: Sendable {
   /// Why a node that runs gave no status, such as a wrong password. Silent replicas may then be
   /// healthy.
   var refusal: String?
+  /// The hosts whose supervisors have answered.
+  var runningHosts: Set<String> = []
   /// The controllers first, then the groups in ascending order.
   package var groups: [GroupView]
   package var moves: [Move]

@@ -22,7 +22,14 @@ extension ClusterView {
     let giveUp =
       "run 'shardkv-server recover' on any folder that still has a replica of the group. If none "
       + "is left, 'shardkv-cli leave \(view.group) --give-up-data' lets its shards start empty"
-    return "Start the missing machines again. If most machines have new addresses, tell each with "
+    let running = Set(view.silent.map(\.hostPart)).intersection(runningHosts).sorted()
+    let first =
+      running.isEmpty
+      ? ""
+      : "The machine runs, but not its replica, on \(running.joined(separator: " and ")). Its log "
+        + "names the cause, such as a disk that refuses writes: correct that first. "
+    return first
+      + "Start the missing machines again. If most machines have new addresses, tell each with "
       + "'shardkv-server move'. If they are lost for good, "
       + "\(view.survivor != nil || view.group == .none ? recovery : giveUp): see "
       + "docs/guides/disaster-recovery.md."

@@ -14,7 +14,7 @@ struct MachineRunTests {
     (.repairWaitsForTarget, 8), (.lossIsForgotten, 8), (.deletesAllRetired, 3),
     (.recoveriesUntold, 3), (.startsAtOnce, 102), (.cloneRuns, 1), (.noSecondStart, 26),
     (.recoveryUnnoticed, 3), (.rivalNeverYields, 18), (.formerMachinesForgotten, 24),
-    (.everyRecoveryWins, 5), (.replacedStaysDown, 19),
+    (.everyRecoveryWins, 5), (.replacedStaysDown, 19), (.givenUpGroupStays, 6),
   ]
 
   @Test func eachBugHasASeed() { #expect(Self.finders.map(\.0) == MachineBug.allCases) }
@@ -23,6 +23,7 @@ struct MachineRunTests {
     arguments: Set(
       finders.map(\.1) + [
         66, 156, 207, 1_464, 1_746, 11_733, 12_133, 12_300, 30_592, 30_809, 32_164, 32_692, 50_050,
+        60_471,
       ]
     ).sorted()
   )

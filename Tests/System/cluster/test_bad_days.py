@@ -1,15 +1,19 @@
 """Machines with bad disks, bad files and bad parents, their operators' mistakes, and recoveries."""
 
+import contextlib
 import fcntl
 import glob
 import json
 import os
 import pathlib
 import re
+import select
 import shutil
 import signal
 import socket
+import socketserver
 import subprocess
+import threading
 import time
 
 import pytest
@@ -301,6 +305,38 @@ def test_a_clone_that_boots_first_leaves_the_original_its_place(machines):
   assert machines.ask(1, "GET", "key") == b"value"
 
 
+@contextlib.contextmanager
+def forwarded(source, target):
+  """Passes the connections to one address on to another."""
+
+  class Handler(socketserver.BaseRequestHandler):
+    def handle(self):
+      with contextlib.suppress(OSError), socket.create_connection(target) as other:
+        ends = {self.request: other, other: self.request}
+        while data := (ready := select.select(list(ends), [], [])[0][0]).recv(1 << 16):
+          ends[ready].sendall(data)
+
+  class Server(socketserver.ThreadingTCPServer):
+    allow_reuse_address = daemon_threads = True
+
+  with Server(source, Handler) as server:
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    yield
+    server.shutdown()
+
+
+def test_a_machine_moves_although_its_old_address_still_leads_to_it(machines):
+  found(machines)
+  machines.end(3, signal.SIGTERM)
+  os.rename("m3", "m6")
+  with contextlib.ExitStack() as stack:
+    for port in (machines.base + offset for offset in (0, 1, 11)):
+      stack.enter_context(forwarded(("127.0.0.3", port), ("127.0.0.6", port)))
+    machines.start(6, f"--advertise={machines.addresses(6)}")
+    machines.cli.wait_for(f"127.0.0.6:{machines.base + 11}", "status", "--check")
+  assert "exit code 79" not in machines.log(6) and " error " not in machines.log(6)
+
+
 def test_all_machines_get_new_addresses(machines):
   found(machines)
   machines.ask(1, "SET", "large", bytes(3_000_000))
@@ -396,8 +432,7 @@ def test_a_standby_knows_where_the_controllers_have_moved(machines):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("order", [(4, 3), (3, 4)], ids=str)
-def test_a_standby_with_newer_data_is_recovered_instead_of_a_voter(machines, order):
+def test_a_standby_with_newer_data_is_recovered_instead_of_a_voter(machines):
   found(machines)
   machines.start(4)
   machines.ask(4, "GET", "key")
@@ -411,14 +446,15 @@ def test_a_standby_with_newer_data_is_recovered_instead_of_a_voter(machines, ord
   status = CLIENT.plus("--endpoints", machines.addresses(3), "status")
   wait_for(lambda: status.attempt()[1].count("stop shardkv on 127.0.0.4") == 2, PATIENCE,
            lambda: status.attempt()[1])
-  for number in order:
+  machines.end(3, signal.SIGTERM)
+  SERVER.expect(78, "First recover and start 127.0.0.4", "recover", "--data=m3", "--yes")
+  machines.start(3)
+  for number in (4, 3):
+    wait_for(lambda host=number: f"stop shardkv on 127.0.0.{host}" in status.attempt()[1], PATIENCE,
+             lambda: status.attempt()[1])
     machines.end(number, signal.SIGTERM)
-    said = SERVER("recover", f"--data=m{number}", "--yes")
-    assert said.count("Kept: everything") == 1
+    assert SERVER("recover", f"--data=m{number}", "--yes").count("Kept: everything") == 1
     machines.start(number)
-    if number == order[0]:
-      wait_for(lambda: f"stop shardkv on 127.0.0.{order[1]}" in status.attempt()[1], PATIENCE,
-               lambda: status.attempt()[1])
   assert machines.ask(4, "GET", "key") == b"new"
   machines.start(5, join=(4,))
   machines.cli.wait_for("survives 1 failure", "status", "--check")
@@ -440,13 +476,80 @@ def test_a_voter_learns_of_a_machine_that_joined_while_it_was_down(machines):
   wait_for(lambda: status.attempt()[1].count("stop shardkv on 127.0.0.4") == 2, PATIENCE,
            lambda: status.attempt()[1])
   machines.end(3, signal.SIGTERM)
-  said = SERVER.attempt("recover", "--data=m3", "--yes")[1]
-  assert re.search(r"at 127.0.0.4:\d+ has newer data of group 1", said), said
+  machines.processes[4].send_signal(signal.SIGSTOP)
+  SERVER.expect(78, "accepts connections, but does not report", "recover", "--data=m3", "--yes")
+  machines.processes[4].send_signal(signal.SIGCONT)
+  for folder in (*glob.glob("m3/group-1-*"), "m3"):
+    said = SERVER.attempt("recover", f"--data={folder}", "--yes")[1]
+    assert re.search(r"at 127.0.0.4:\d+ has newer data of group 1", said), said
   machines.end(4, signal.SIGTERM)
   SERVER("recover", "--data=m4", "--yes")
   for number in (4, 3):
     machines.start(number)
   assert machines.ask(4, "GET", "key") == b"new"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("reboots", [False, True])
+def test_a_group_that_the_surviving_controller_never_knew_keeps_its_shards(machines, reboots):
+  keys = [f"key{number}" for number in range(40)]
+  found(machines)
+  machines.ask(1, "MSET", *(word for key in keys for word in (key, "old")))
+  machines.end(1)
+  for number in (4, 5, 6, 7):
+    machines.start(number, "--cores=2")
+  wait_for(lambda: len(listed(machines)) == 7, PATIENCE, lambda: machines.cli("machines"))
+  machines.cli.wait_for("", "machines", "set", "groups", "2", "--wait")
+  machines.ask(2, "MSET", *(word for key in keys for word in (key, "new")))
+  newer = next(number for number in (4, 5, 6, 7) if glob.glob(f"m{number}/group-2-*")
+               and not glob.glob(f"m{number}/controller-*"))
+  assert machines.ask(newer, "MGET", *keys) == [b"new"] * len(keys)
+  owners = json.loads(machines.cli("status", "--json"))["owners"]
+  moved = [key for key in keys
+           if json.loads(machines.cli("where", key, "--json"))["group"] == 2]
+  time.sleep(1)
+  for number in list(machines.processes):
+    if number != newer or reboots:
+      machines.end(number)
+  for number in (1, newer) if reboots else (1,):
+    machines.start(number, *(["--cores=2"] if number == newer else []))
+  cli = CLIENT.plus("--endpoints", machines.addresses(1))
+  cli.wait_for("Group 2 has lost its majority", "status")
+  for number in (1, newer, 1):
+    machines.end(number, signal.SIGTERM)
+    recover = SERVER.plus("recover", f"--data=m{number}", "--yes")
+    wait_for(lambda recover=recover: recover.attempt()[0] == 0, PATIENCE, recover.attempt)
+    machines.start(number, *(["--cores=2"] if number == newer else []))
+    machines.await_line(number, "was recovered")
+  assert moved and machines.ask(1, "MGET", *moved) == [b"new"] * len(moved)
+  assert json.loads(cli.wait_for("", "status", "--json"))["owners"] == owners
+  machines.await_line(1, "takes over group 2")
+
+
+def test_status_names_machines_that_run_without_their_replicas(machines):
+  found(machines)
+  for number in (2, 3):
+    machines.end(number)
+  for number in (2, 3):
+    for folder in glob.glob(f"m{number}/*-*"):
+      shutil.rmtree(folder)
+    machines.start(number)
+  machines.cli.wait_for("not its replica, on 127.0.0.2 and 127.0.0.3", "status")
+
+
+def test_a_member_without_replicas_leads_status_to_the_others(machines):
+  found(machines)
+  machines.cli.wait_for("", "machines", "pause", "1h")
+  machines.start(4)
+  machines.await_line(4, "has joined cluster")
+  for number in (1, 2):
+    machines.end(number)
+  machines.end(3)
+  shutil.rmtree(*glob.glob("m3/controller-*"))
+  machines.start(3)
+  status = CLIENT.plus("--endpoints", machines.addresses(4), "status")
+  wait_for(lambda: "stop shardkv on 127.0.0.3" in status.attempt()[1], PATIENCE,
+           lambda: status.attempt()[1])
 
 
 def test_new_controllers_manage_the_groups_before_anybody_can_go_back(machines):
