@@ -107,7 +107,8 @@ def test_a_rebuild_does_not_bring_back_a_policy_that_was_removed(ports, stale, i
     (old,), (other,) = cluster.groups[stale], cluster.groups[3 - stale]
     cluster.join()
     cli("eviction", "allkeys-lru")
-    wait_for_policy(old, "allkeys-lru")
+    for node in (old, other):
+      wait_for_policy(node, "allkeys-lru")
     old.program.kill()
     cli("eviction", "noeviction")
     wait_for_policy(other, "noeviction")
