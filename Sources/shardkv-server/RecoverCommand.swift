@@ -30,7 +30,9 @@ func recover(_ command: ParsedCommand) throws {
   let found = try inquiry.search(from: machines, in: replica.identity.cluster)
   try replica.askOthers(inquiry, nodes: found.nodes)
   if let obstacle = replica.check.obstacle { throw unchanged(path, obstacle) }
-  try inquiry.requireDown(hostsOf: replica.check.silent + found.starting, among: found.machines)
+  // The operator has named this folder, and so answers for the replicas that it lists.
+  let unlisted = found.starting.filter { !replica.check.silent.contains($0) }
+  try inquiry.requireDown(hostsOf: unlisted, among: found.machines)
   let group = replica.identity.group
   EventLog.put("\(path) is \(describe(replica.identity)).\n", on: STDOUT_FILENO)
   EventLog.put(lines(replica.consequences), on: STDOUT_FILENO)

@@ -262,7 +262,7 @@ def install_tarball(host, package, join):
   return shell.plus(f'export {LOGIN}; eval "$1"', "bash")
 
 
-def make_mistakes(shell):
+def make_mistakes(shell, other):
   """They are in files that the unit reads only when it starts."""
   check = "shardkv-cli machines check 10.0.0.1"
   for mistake, correction in [
@@ -272,9 +272,10 @@ def make_mistakes(shell):
       "NODE_PASSWORD_FILE=/etc/shardkv/password"]),
     ("echo '[acess]' > shardkv.toml", "echo '[access]' > shardkv.toml"),
   ]:
-    assert "would not start again" in shell(f"cd /etc/shardkv; {mistake}; ! {check}")
+    shell(f"cd /etc/shardkv; {mistake}")
+    assert "would not start again" in other(f"! {check}")
     shell(f"cd /etc/shardkv; {correction}")
-    shell.wait_for("may be stopped", check)
+    other.wait_for("may be stopped", check)
 
 
 def change_machines(package):
@@ -283,7 +284,7 @@ def change_machines(package):
     shells = {number: install_tarball(hosts[number], package, "10.0.0.1,10.0.0.2,10.0.0.3")
               for number in (1, 2, 3)}
     shells[1].wait_for("10.0.0.3", FIRST_WRITE)
-    make_mistakes(shells[1])
+    make_mistakes(shells[1], shells[2])
     shells[1]("shardkv-cli machines set replace-after 30s")
     shells[1]("shardkv-cli machines set replica-memory 512MiB")
     shells[1](*blocks(OPERATING, heading="Add groups"))
