@@ -82,6 +82,11 @@ extension ControllerMachine {
     for (place, wanted) in later.shards.enumerated() {
       let isReached = max(wanted.since, wanted.left) <= next.number
       next.shards[place] = isReached ? wanted : current.shards[place]
+      // Usually its source has had it from the beginning. A replica of that group that was down,
+      // and returns only now, can then follow from the configuration that it has.
+      if !isReached, current.number == .zero, later.groups[wanted.source] != nil {
+        next.shards[place] = ShardAssignment(owner: wanted.source, since: next.number)
+      }
       let owner = next.shards[place].owner
       if next.groups[owner] == nil { next.groups[owner] = current.groups[owner] }
     }

@@ -74,6 +74,12 @@ struct NextStart {
       guard let address = next.given[name], address != present[name],
         address != next.found.file.address || name == "listen", let endpoint = Endpoint(address)
       else { continue }
+      let origin = next.given.origin(of: name)
+      if ["listen", "advertise"].contains(name), endpoint.isLoopback,
+        next.found.file.otherMachines.contains(where: { Endpoint($0)?.isLoopback == false })
+      {
+        throw Failure(.configuration, "\(origin): the other machines cannot reach \(address)")
+      }
       // This process has the present port.
       let port = present[name].flatMap { Endpoint($0) }.map { Int($0.port) } ?? usualPort
       let probe = Int(endpoint.port) == port ? "\(address.hostPart):0" : address
@@ -81,7 +87,6 @@ struct NextStart {
         lookups.updateValue(Self.obstacle(toListeningAt: probe, loop), forKey: probe)
       }
       guard case let reason?? = lookups[probe] else { continue }
-      let origin = next.given.origin(of: name)
       throw Failure(.configuration, "\(origin): this machine cannot use \(address) (\(reason))")
     }
   }

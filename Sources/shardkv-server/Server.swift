@@ -333,7 +333,8 @@ struct Server: ~Copyable {
     if supervised?.hasUnrecordedProtections == true { supervised?.noteProtections(of: given, log) }
     if node.hasLeft { supervised?.closePorts(loop) }
     if node.canServeClients { supervised?.openPorts(loop, log) }
-    supervised?.notePassingSecond(knowsLeader: node.knowsLeader)
+    supervised?.notePassingSecond(
+      knowsLeader: node.knowsLeader, awaitsControllers: node.awaitsControllers)
   }
 
   private mutating func openLatePort() {

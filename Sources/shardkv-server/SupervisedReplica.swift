@@ -33,8 +33,9 @@ extension RedisSettings {
 struct SupervisedReplica {
   /// Tells the supervisor that the machine's ports are open, or will not be without other machines.
   static let settledSignal = SIGUSR2
-  /// It is sent after so many seconds without a leader, or with one.
-  private static let patience = (withoutLeader: 5, withLeader: 300)
+  /// It is sent after so many seconds without a leader, or with one. The controllers that a
+  /// recovered replica needs may be recovered only after this machine has started.
+  private static let patience = (withoutLeader: 5, withLeader: 300, withoutControllers: 20)
 
   private let supervisor = getppid()
   private let path: String
@@ -46,6 +47,7 @@ struct SupervisedReplica {
   private var failures: Set<String> = []
   private var bytes: [UInt8] = []
   private var waited = (withoutLeader: 0, withLeader: 0)
+  private var secondsWithoutControllers = 0
   private var isSettled = false
   /// Whether the protections must be recorded again, because that has failed.
   private(set) var hasUnrecordedProtections = false
@@ -161,11 +163,14 @@ struct SupervisedReplica {
   }
 
   /// Call this once a second.
-  mutating func notePassingSecond(knowsLeader: Bool) {
+  mutating func notePassingSecond(knowsLeader: Bool, awaitsControllers: Bool) {
     guard !isSettled, identity.group != .none else { return }
     waited =
       knowsLeader ? (0, waited.withLeader + 1) : (waited.withoutLeader + 1, waited.withLeader)
-    if ports.isEmpty || !failures.isEmpty || waited.withoutLeader > Self.patience.withoutLeader
+    secondsWithoutControllers = awaitsControllers ? secondsWithoutControllers + 1 : 0
+    if ports.isEmpty || !failures.isEmpty
+      || secondsWithoutControllers > Self.patience.withoutControllers
+      || waited.withoutLeader > Self.patience.withoutLeader
       || waited.withLeader > Self.patience.withLeader
     {
       settle()

@@ -16,6 +16,9 @@ package struct MachineFile: Hashable, Sendable {
   package var settings: PlannerSettings?
   /// The addresses of the cluster's supervisors.
   package var machines: [String] = []
+  /// Those of further members. They may have joined while this machine was down, and so have newer
+  /// data. The next assignment names them among the ``machines``.
+  package var newcomers: [String] = []
   /// The oldest first.
   package var replicas: [LocalReplica] = []
   /// The replicas that have left their groups, the oldest first. They are listed even after their
@@ -27,16 +30,15 @@ package struct MachineFile: Hashable, Sendable {
 
   package init(id: MachineID) { self.id = id }
 
-  /// ``machines`` without this one.
-  package var otherMachines: [String] { machines.filter { $0 != address } }
+  /// ``machines`` and ``newcomers`` without this one.
+  package var otherMachines: [String] { (machines + newcomers).filter { $0 != address } }
 
-  /// Records a member that may have joined while this machine was down, and so have newer data. The
-  /// next assignment replaces the list.
+  /// Records a member that has greeted this machine while no controller answers.
   package mutating func add(machine other: String) {
-    guard cluster != nil, !other.isEmpty, machines.count < Machine.countMax,
-      !machines.contains(other), !formerMachines.contains(other)
+    guard cluster != nil, !other.isEmpty, newcomers.count < Machine.countMax,
+      !(machines + newcomers).contains(other)
     else { return }
-    machines.append(other)
+    newcomers.append(other)
   }
 
   /// The addresses of the machines that recoveries have given up.
@@ -118,7 +120,8 @@ extension MachineFile: JSONCoded {
     .fields([
       "format": Self.format.json, "id": id.json, "address": address.json, "cluster": cluster.json,
       "settings": settings.json, "machines": machines.json, "replicas": replicas.json,
-      "retired": retired.json, "foundConfiguration": foundConfiguration.json,
+      "retired": retired.json, "newcomers": newcomers.json,
+      "foundConfiguration": foundConfiguration.json,
     ])
   }
 
@@ -131,6 +134,7 @@ extension MachineFile: JSONCoded {
     (address, cluster) = try (json.read("address"), json.read("cluster"))
     (settings, machines) = try (json.read("settings"), json.read("machines"))
     (replicas, retired) = try (json.read("replicas"), json.read("retired"))
+    newcomers = try json.read("newcomers", otherwise: [])
     foundConfiguration = try json.read("foundConfiguration")
     // The supervisor renames and deletes these folders.
     for name in replicas.map(\.folder) + retired.compactMap(\.folder)

@@ -73,7 +73,9 @@ package struct MachineSupervisor: Sendable {
   }
 
   /// The addresses of other supervisors that this one knows.
-  package var machines: [String] { Set(options.founding.join + file.machines).sorted() }
+  package var machines: [String] {
+    Set(options.founding.join + file.machines + file.newcomers).sorted()
+  }
 
   /// Why the machine takes no part in a cluster, as a sentence; `nil`: it does.
   package var obstacle: String? {
@@ -100,6 +102,7 @@ package struct MachineSupervisor: Sendable {
 
   /// The address of a replica that has a process, if possible of a controller.
   var runningReplica: String? { children.alive.min { $0.group < $1.group }?.address.peer }
+  var storedReplica: String? { file.replicas.first?.replica.address.peer }
 
   /// The latest time for the next turn, in monotonic nanoseconds.
   package var nextDeadline: UInt64 {
@@ -210,7 +213,7 @@ package struct MachineSupervisor: Sendable {
       learn(theirs.recoveries)
       if !isLed, other.machine.id != file.id { file.add(machine: other.machine.address) }
       if isCutOff, !own.recoveries.hasLaterControllers(than: theirs.recoveries) {
-        contact.suggest(theirs.controllers)
+        contact.suggest(theirs.controllers.filter { !own.controllers.contains($0) })
       }
     }
   }
@@ -257,9 +260,8 @@ package struct MachineSupervisor: Sendable {
     replacements.follow(assignment, now: now.monotonic)
     (isFounding, cluster.founding, file.foundConfiguration) = (assignment.isFounding, nil, nil)
     if !assignment.controllers.isEmpty { cluster.controllers = assignment.controllers }
-    (file.cluster, file.settings, file.machines) = (
-      cluster, assignment.settings, assignment.machines
-    )
+    (file.cluster, file.settings) = (cluster, assignment.settings)
+    (file.machines, file.newcomers) = (assignment.machines, [])
     learn(assignment.recoveries)
     actions += folders.follow(assignment, in: &file, wall: now.wall).map { .log($0) }
   }

@@ -134,8 +134,11 @@ struct SupervisorPort: Sendable {
     if case .status = request, let own = supervisor.runningReplica {
       return .refused(.wrongLeader(hint: own))
     }
-    if case .status = request, let lastMember, !supervisor.introduction.hasControllers {
-      return .refused(.wrongLeader(hint: lastMember))
+    // A replica that is about to start must not be overlooked in a recovery.
+    if case .status = request, !supervisor.introduction.hasControllers,
+      let next = supervisor.storedReplica ?? lastMember
+    {
+      return .refused(.wrongLeader(hint: next))
     }
     let controllers = supervisor.cluster?.controllers ?? []
     hints += 1

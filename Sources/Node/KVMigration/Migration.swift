@@ -169,7 +169,7 @@ package struct Migration: Sendable {
     }
     var operations: [(BackgroundRequest.Key, ClerkOperation)] = []
     // Controllers that replace lost ones cannot tell a group what it missed before they have asked.
-    if !isBehind || registration.areControllersEmpty, let request = registration.request(leader) {
+    if !isBehind || registration.areControllersUnaware, let request = registration.request(leader) {
       operations.append((.registration, request))
     }
     let pause = Int(settings.pollMilliseconds * nanosecondsPerMillisecond)

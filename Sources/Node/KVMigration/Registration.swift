@@ -20,8 +20,9 @@ struct Registration: Sendable {
   private var registered: (term: Term, record: GroupRecord)?
   /// Whether the controllers have got a report.
   var hasReported = false
-  /// Whether their last answer was that they have no configuration at all.
-  private(set) var areControllersEmpty: Bool = false
+  /// Whether their last answer was a configuration from before this group joined, although
+  /// they have no later one.
+  private(set) var areControllersUnaware = false
   private var introducedAt: UInt64 = 0
   private var nextRepeat: UInt64 = 0
 
@@ -41,7 +42,7 @@ struct Registration: Sendable {
 
   /// Registers again, because recovered controllers may have forgotten the registration.
   mutating func repeatIfUnknown(in theirs: Configuration, own: Configuration, now: UInt64) {
-    areControllersEmpty = theirs.number == .zero && own.number > .zero
+    areControllersUnaware = theirs.number < own.number && theirs.record(of: group) == nil
     guard let registered else { return }
     if let known = theirs.record(of: group) {
       if known.membershipIndex < registered.record.membershipIndex { self.registered = nil }

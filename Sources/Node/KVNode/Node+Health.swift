@@ -16,6 +16,9 @@ extension Node {
   /// Whether its group has a leader, as far as this replica knows.
   package var knowsLeader: Bool { raft.leader != nil }
 
+  /// Whether a recovered replica has applied its log, and needs the controllers before it serves.
+  package var awaitsControllers: Bool { service.isBehind && applied >= raft.commitIndex }
+
   /// Whether the replica stops, or was removed from its group.
   package var hasLeft: Bool { succession.isDraining || raft.isRemoved }
 

@@ -334,7 +334,9 @@ extension ClusterView {
         && !groups.contains { $0.freshest?.recovered?.isBehind == true }
       return isServed ? "data is served, but \(rest)" : rest
     }
-    guard let shards = configuration?.shards else { return "its shards are unavailable" }
+    guard let shards = configuration?.shards, configuration?.record(of: view.group) != nil else {
+      return "its shards are unavailable"
+    }
     return "shards \(ranges(shards.indices.filter { shards[$0].owner == view.group })) are "
       + "unavailable"
   }

@@ -51,8 +51,10 @@ package struct ClusterView: Sendable {
           group: group, isMember: word == "member", addresses: record.replicas.map(\.peer),
           statuses))
     }
-    if configuration == nil {
-      for group in Set(statuses.values.map(\.group)).sorted() where group != .none {
+    // Without controllers, no node may be able to tell of the groups that came last.
+    if problem != nil || configuration == nil {
+      let last = groups.map(\.group).max() ?? .none
+      for group in Set(statuses.values.map(\.group)).sorted() where group > last {
         groups.append(GroupView(group: group, isMember: true, addresses: [], statuses))
       }
     }

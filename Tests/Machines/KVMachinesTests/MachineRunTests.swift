@@ -14,7 +14,7 @@ struct MachineRunTests {
     (.repairWaitsForTarget, 8), (.lossIsForgotten, 8), (.deletesAllRetired, 3),
     (.recoveriesUntold, 3), (.startsAtOnce, 102), (.cloneRuns, 1), (.noSecondStart, 26),
     (.recoveryUnnoticed, 3), (.rivalNeverYields, 18), (.formerMachinesForgotten, 24),
-    (.everyRecoveryWins, 5), (.replacedStaysDown, 19), (.givenUpGroupStays, 6),
+    (.everyRecoveryWins, 5), (.replacedStaysDown, 19), (.givenUpGroupStays, 9),
   ]
 
   @Test func eachBugHasASeed() { #expect(Self.finders.map(\.0) == MachineBug.allCases) }

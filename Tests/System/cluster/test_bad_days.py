@@ -490,8 +490,10 @@ def test_a_voter_learns_of_a_machine_that_joined_while_it_was_down(machines):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("reboots", [False, True])
-def test_a_group_that_the_surviving_controller_never_knew_keeps_its_shards(machines, reboots):
+@pytest.mark.parametrize("survivors", ["running", "rebooted", "late", "forgotten"])
+def test_a_group_that_the_surviving_controller_never_knew_keeps_its_shards(machines, survivors):
+  """If machine 1 is late, new controllers have made up the configurations that it has. The newer
+  group is forgotten if its machine starts only after the recovery."""
   keys = [f"key{number}" for number in range(40)]
   found(machines)
   machines.ask(1, "MSET", *(word for key in keys for word in (key, "old")))
@@ -509,21 +511,43 @@ def test_a_group_that_the_surviving_controller_never_knew_keeps_its_shards(machi
            if json.loads(machines.cli("where", key, "--json"))["group"] == 2]
   time.sleep(1)
   for number in list(machines.processes):
-    if number != newer or reboots:
+    if number != newer or survivors in ("rebooted", "forgotten"):
       machines.end(number)
-  for number in (1, newer) if reboots else (1,):
+  cli = CLIENT.plus("--endpoints", machines.addresses(1, newer))
+
+  def start(number):
     machines.start(number, *(["--cores=2"] if number == newer else []))
-  cli = CLIENT.plus("--endpoints", machines.addresses(1))
-  cli.wait_for("Group 2 has lost its majority", "status")
-  for number in (1, newer, 1):
+
+  def recover(number, advice="stop shardkv on 127.0.0.{}"):
+    cli.wait_for(advice.format(number), "status")
     machines.end(number, signal.SIGTERM)
-    recover = SERVER.plus("recover", f"--data=m{number}", "--yes")
-    wait_for(lambda recover=recover: recover.attempt()[0] == 0, PATIENCE, recover.attempt)
-    machines.start(number, *(["--cores=2"] if number == newer else []))
-    machines.await_line(number, "was recovered")
+    command = SERVER.plus("recover", f"--data=m{number}", "--yes")
+    wait_for(lambda: command.attempt()[0] == 0, PATIENCE, command.attempt)
+    start(number)
+
+  if survivors == "late":
+    recover(newer)
+    machines.await_line(newer, "restored configurations")
+    start(1)
+    recover(1)
+  elif survivors == "forgotten":
+    start(1)
+    recover(1)
+    machines.await_line(1, "no group knows a configuration")
+    start(newer)
+    recover(newer, advice="has a replica of group 2, which the recovered controllers do not know")
+    wait_for(lambda: machines.ask(1, "GET", moved[0]) == b"new", PATIENCE, lambda: machines.log(1))
+  else:
+    for number in (1, newer) if survivors == "rebooted" else (1,):
+      start(number)
+    cli.wait_for("Group 2 has lost its majority", "status")
+    for number in (1, newer, 1):
+      recover(number)
   assert moved and machines.ask(1, "MGET", *moved) == [b"new"] * len(moved)
   assert json.loads(cli.wait_for("", "status", "--json"))["owners"] == owners
-  machines.await_line(1, "takes over group 2")
+  assert machines.ask(1, "DBSIZE") == len(keys) + 1
+  if survivors in ("running", "rebooted"):
+    machines.await_line(1, "takes over group 2")
 
 
 def test_status_names_machines_that_run_without_their_replicas(machines):

@@ -269,7 +269,7 @@ def make_mistakes(shell, other):
     *((f"echo SHARDKV_{line} >> machine.env", "sed -i '$d' machine.env") for line in [
       "ZONE=a:b", "ACL_FILE=/etc/shardkv/acl", "AUDIT_LOG=/missing/audit.log",
       "LISTEN=10.0.0.9:7100", "REDIS_LISTEN=10.0.0.9:6379", "ADVERTISE=10.0.0.9:7100",
-      "NODE_PASSWORD_FILE=/etc/shardkv/password"]),
+      "LISTEN=127.0.0.1:7100", "NODE_PASSWORD_FILE=/etc/shardkv/password"]),
     ("echo '[acess]' > shardkv.toml", "echo '[access]' > shardkv.toml"),
   ]:
     shell(f"cd /etc/shardkv; {mistake}")
