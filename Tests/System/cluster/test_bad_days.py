@@ -453,7 +453,9 @@ def test_a_standby_with_newer_data_is_recovered_instead_of_a_voter(machines):
     wait_for(lambda host=number: f"stop shardkv on 127.0.0.{host}" in status.attempt()[1], PATIENCE,
              lambda: status.attempt()[1])
     machines.end(number, signal.SIGTERM)
-    assert SERVER("recover", f"--data=m{number}", "--yes").count("Kept: everything") == 1
+    # It refuses while the other machine is starting.
+    said = SERVER.wait_for("is recovered", "recover", f"--data=m{number}", "--yes")
+    assert said.count("Kept: everything") == 1
     machines.start(number)
   assert machines.ask(4, "GET", "key") == b"new"
   machines.start(5, join=(4,))
@@ -502,11 +504,16 @@ def test_a_group_that_the_surviving_controller_never_knew_keeps_its_shards(machi
     machines.start(number, "--cores=2")
   wait_for(lambda: len(listed(machines)) == 7, PATIENCE, lambda: machines.cli("machines"))
   machines.cli.wait_for("", "machines", "set", "groups", "2", "--wait")
+
+  def balanced():
+    status = json.loads(machines.cli.wait_for("", "status", "--json"))
+    return status["owners"].count(2) == 32 and not status["moves"] and status["owners"]
+
+  owners = wait_for(balanced, PATIENCE, lambda: machines.cli("status"))
   machines.ask(2, "MSET", *(word for key in keys for word in (key, "new")))
   newer = next(number for number in (4, 5, 6, 7) if glob.glob(f"m{number}/group-2-*")
                and not glob.glob(f"m{number}/controller-*"))
   assert machines.ask(newer, "MGET", *keys) == [b"new"] * len(keys)
-  owners = json.loads(machines.cli("status", "--json"))["owners"]
   moved = [key for key in keys
            if json.loads(machines.cli("where", key, "--json"))["group"] == 2]
   time.sleep(1)
@@ -521,8 +528,7 @@ def test_a_group_that_the_surviving_controller_never_knew_keeps_its_shards(machi
   def recover(number, advice="stop shardkv on 127.0.0.{}"):
     cli.wait_for(advice.format(number), "status")
     machines.end(number, signal.SIGTERM)
-    command = SERVER.plus("recover", f"--data=m{number}", "--yes")
-    wait_for(lambda: command.attempt()[0] == 0, PATIENCE, command.attempt)
+    SERVER.wait_for("is recovered", "recover", f"--data=m{number}", "--yes")
     start(number)
 
   if survivors == "late":
