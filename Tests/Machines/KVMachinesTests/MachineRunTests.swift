@@ -7,14 +7,15 @@ struct MachineRunTests {
   /// Each bug with a seed that finds it.
   static let finders: [(MachineBug, UInt64)] = [
     (.targetHasGroup, 1), (.ordersUnfenced, 2), (.changesNotCounted, 1), (.equalCostMoves, 1),
-    (.leaderToUnsteady, 2), (.noSecondMove, 59), (.zonesBlockRepair, 1), (.reportRestartsDelay, 4),
-    (.zonesIgnored, 2), (.noSpareRoom, 32), (.noLongerDelay, 30), (.lossesLowerGroups, 1),
-    (.retiresByOldMembership, 1), (.majorityFounds, 1), (.idFromAddresses, 1), (.createsTwice, 3),
-    (.waitsForControllers, 1), (.growsDuringUpgrade, 6), (.heardIsHealthy, 1), (.disksIgnored, 5),
+    (.leaderToUnsteady, 30), (.noSecondMove, 5012), (.zonesBlockRepair, 17),
+    (.reportRestartsDelay, 4),
+    (.zonesIgnored, 2), (.noSpareRoom, 32), (.noLongerDelay, 9), (.lossesLowerGroups, 1),
+    (.retiresByOldMembership, 2), (.majorityFounds, 2), (.idFromAddresses, 4), (.createsTwice, 5),
+    (.waitsForControllers, 1), (.growsDuringUpgrade, 6), (.heardIsHealthy, 5), (.disksIgnored, 5),
     (.repairWaitsForTarget, 8), (.lossIsForgotten, 8), (.deletesAllRetired, 3),
-    (.recoveriesUntold, 3), (.startsAtOnce, 102), (.cloneRuns, 1), (.noSecondStart, 26),
-    (.recoveryUnnoticed, 3), (.rivalNeverYields, 18), (.formerMachinesForgotten, 24),
-    (.everyRecoveryWins, 5), (.replacedStaysDown, 19), (.givenUpGroupStays, 9),
+    (.recoveriesUntold, 3), (.startsAtOnce, 102), (.cloneRuns, 2), (.noSecondStart, 12),
+    (.recoveryUnnoticed, 3), (.rivalNeverYields, 3), (.formerMachinesForgotten, 21),
+    (.everyRecoveryWins, 40), (.replacedStaysDown, 19), (.givenUpGroupStays, 9),
   ]
 
   @Test func eachBugHasASeed() { #expect(Self.finders.map(\.0) == MachineBug.allCases) }
