@@ -25,7 +25,7 @@ extension ControllerMachine {
     let goals: [PlacementGoal] = newest.groupIDs.map { answers[$0]?.goal ?? PlacementGoal() }
     if let command = restoringSettings(of: goals, id, level) { return command }
     let later = known.filter { $0.number > current.number }.min { $0.number < $1.number }
-    var next = later.map { $0.number == current.number.next ? $0 : step(towards: $0) } ?? newest
+    var next = later.map { current.step(towards: $0) } ?? newest
     next.number = current.number.next
     next.move = nil
     if next.number != newest.number || !level.allowsShardCopies { next.goal = PlacementGoal() }
@@ -69,32 +69,5 @@ extension ControllerMachine {
   private func isNews(_ newest: Configuration) -> Bool {
     newest.number > current.number
       || newest.number == current.number && newest.shards != current.shards
-  }
-
-  /// A configuration that no group has any more, between the newest one here and a later one: each
-  /// shard has the owner that the later one implies for that time, otherwise its present owner. Its
-  /// cause and time are unknown.
-  private func step(towards later: Configuration) -> Configuration {
-    var next = later
-    next.number = current.number.next
-    next.cause = .created
-    next.madeAt = 0
-    for (place, wanted) in later.shards.enumerated() {
-      let isReached = max(wanted.since, wanted.left) <= next.number
-      next.shards[place] = isReached ? wanted : current.shards[place]
-      // Usually its source has had it from the beginning. A replica of that group that was down,
-      // and returns only now, can then follow from the configuration that it has.
-      if !isReached, current.number == .zero, later.groups[wanted.source] != nil {
-        next.shards[place] = ShardAssignment(owner: wanted.source, since: next.number)
-      }
-      let owner = next.shards[place].owner
-      if next.groups[owner] == nil { next.groups[owner] = current.groups[owner] }
-    }
-    next.departed = [:]
-    for shard in next.shards where shard.source != .none && next.groups[shard.source] == nil {
-      next.departed[shard.source] =
-        later.record(of: shard.source) ?? current.record(of: shard.source)
-    }
-    return next
   }
 }

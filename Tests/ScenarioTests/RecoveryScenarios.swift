@@ -195,6 +195,74 @@ struct RecoveryScenarios {
     try stage.lab.check()
   }
 
+  /// The survivor of group 1 has missed several moves of each shard, and returns only when new
+  /// controllers have made up the configurations that it has.
+  @Test("a late survivor follows new controllers", arguments: 1...6)
+  func lateSurvivor(seed: UInt64) throws {
+    let stage = try ShardedLab.with2025(groups: 3, seed: seed)
+    let (lab, group) = (stage.lab, stage.groups[0])
+    try stage.join(1)
+    let old = try lab.settledConfiguration()
+    try lab.run(milliseconds: 500)
+    let servers = lab.servers(of: group)
+    lab.stop(servers[2])
+    try stage.join(2)
+    for _ in 0..<30 {
+      _ = try lab.settledConfiguration()
+      let (shard, next) = (ShardID(lab.random(0...11)), stage.groups[lab.random(0...2)])
+      if try lab.query().owner(of: shard) != next { try lab.move(shard, to: next) }
+    }
+    let newest = try lab.settledConfiguration()
+    #expect(!old.showsAllMoves(of: group, in: newest))
+    try lab.run(milliseconds: 500)
+    for server in servers.prefix(2) + lab.servers(of: .none) { lab.stop(server) }
+    start(stage, isRebuilt: true)
+    while try lab.query().number < newest.number { try lab.run(milliseconds: 100) }
+    _ = try lab.cluster.recoverGroup(from: servers[2])
+    lab.start(servers[2])
+
+    // A shard that has left and returned keeps the keys that the survivor has.
+    let arrived = (0..<12).filter {
+      newest.shards[$0].owner == group && newest.shards[$0].since > old.number
+    }
+    for key in stage.model.indices {
+      let shard = newest.layout.shard(of: Array("\(key)".utf8))
+      if arrived.contains(shard.index), old.owner(of: shard) != group { stage.model[key] = "" }
+    }
+    try stage.checkAndAppend()
+    let notices = try #require(servers[2].node?.status().notices).map(\.text)
+    let list = ranges(arrived).split(separator: " ").joined(separator: ",")
+    #expect(notices.count == 1 && notices[0].contains("--only-shards \(list)'"), "\(notices)")
+    try stage.leave(0)
+    _ = try lab.settledConfiguration()
+    try stage.checkAndAppend()
+    try lab.check()
+  }
+
+  /// Group 1 has lost nothing, but was down while the others exchanged shards.
+  @Test func aGroupThatWasDownFollowsNewControllers() throws {
+    let stage = try ShardedLab.with2025(groups: 3)
+    let lab = stage.lab
+    try stage.join(1, 2)
+    let old = try lab.settledConfiguration()
+    let shard = try #require(old.shards.firstIndex { $0.owner == stage.groups[1] })
+    try lab.run(milliseconds: 500)
+    stage.stop(0)
+    for next in [2, 1, 2] {
+      try lab.move(ShardID(shard), to: stage.groups[next])
+      try lab.run(milliseconds: 2_000)
+    }
+    let newest = try lab.query()
+    for server in lab.servers(of: .none) { lab.stop(server) }
+    start(stage, isRebuilt: true)
+    while try lab.query().number < newest.number { try lab.run(milliseconds: 100) }
+    stage.start(0)
+    try stage.leave(0)
+    _ = try lab.settledConfiguration()
+    try stage.checkAndAppend()
+    try lab.check()
+  }
+
   /// What no group knows any more is not made up.
   @Test func rebuiltControllersKnowWhatLedToTheLastConfiguration() throws {
     let (stage, newest) = try loseControllers(seed: 1)

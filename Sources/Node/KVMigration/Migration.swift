@@ -34,7 +34,7 @@ package struct Migration: Sendable {
   package var level = FeatureLevel.zero
   private var registration: Registration
   private var poll = ConfigurationPoll() { didSet { schedule() } }
-  private var controllers = ControllerHistory()
+  private var controllers: ControllerHistory
   private var copies: ShardCopies { didSet { schedule() } }
   private var orphans = OrphanShards()
   private var shared = SharedStateSync()
@@ -60,6 +60,7 @@ package struct Migration: Sendable {
     self.identity = identity
     self.settings = settings
     registration = Registration(group: identity.group)
+    controllers = ControllerHistory(group: identity.group)
     copies = ShardCopies(group: identity.group)
   }
 
@@ -96,13 +97,7 @@ package struct Migration: Sendable {
     if let problem = controllers.problem {
       status.notices.append(NodeStatus.Notice("controllers", problem))
     }
-    if recovery.cause == .copies {
-      status.notices.append(
-        NodeStatus.Notice(
-          "copies",
-          "This group continues from copies of its folders. It serves clients when the controllers "
-            + "and the other groups have told it which shards it has given away since then."))
-    }
+    status.notices += recovery.notices(machine)
     if status.controllers.configuration != nil {
       status.controllers.configuration = newestConfiguration(machine)
     }
@@ -192,7 +187,7 @@ package struct Migration: Sendable {
 
   private mutating func configurationRequest(_ machine: ShardGroupMachine) -> ClerkOperation {
     let present = machine.configuration.number
-    let wanted = controllers.isAskedForPresent ? present : machine.wantedConfiguration
+    let wanted = controllers.wanted(present: present, next: machine.wantedConfiguration)
     // A group without any configuration has no level yet, but must say who it is.
     guard level.allowsShardCopies || present == .zero else { return .query(wanted) }
     let (moves, loads) = poll.takeNews()
@@ -347,9 +342,11 @@ package struct Migration: Sendable {
       return commands
     }
     if let theirs {
-      guard let adoption = adopt(theirs, request, machine, now: now) else { return [] }
+      guard let next = successor(from: theirs, request, machine, now: now),
+        let adoption = adopt(next, machine, now: now)
+      else { return [] }
       guard level.versionsSharedState else { return [adoption] }
-      return SharedStateSync.commands(before: theirs, machine) + [adoption]
+      return SharedStateSync.commands(before: next, machine) + [adoption]
     }
     if isNewest {
       controllers.confirm()
@@ -358,27 +355,33 @@ package struct Migration: Sendable {
     return []
   }
 
-  /// The command that adopts a configuration from the controllers; `nil`: none now.
-  private mutating func adopt(
-    _ next: Configuration, _ request: BackgroundRequest, _ machine: ShardGroupMachine, now: UInt64
-  ) -> Command? {
-    orphans.givenUp = next.givenUp
+  /// The configuration that follows from the controllers' answer; `nil`: none now.
+  private mutating func successor(
+    from given: Configuration, _ request: BackgroundRequest, _ machine: ShardGroupMachine,
+    now: UInt64
+  ) -> Configuration? {
+    orphans.givenUp = given.givenUp
     if case .report(_, let report) = request.operation, report.level.allowsShardCopies {
       registration.hasReported = true
     }
-    switch controllers.compare(next, with: machine.configuration) {
-    case .shared: break
-    case .unclear:
-      controllers.isAskedForPresent = true
-      poll.askSoon(now: now)
-      return nil
-    case .other:
-      controllers.isAskedForPresent = false
-      if let news = controllers.takeNews() { findings.append(.warning(news)) }
-      return nil
+    let isNewest = request.getsNewest(given)
+    switch controllers.compare(
+      given, isNewest: isNewest, with: machine.configuration, hasForgotten: recovery.hasLostData)
+    {
+    case .shared(let next):
+      // Only the newest configuration has a goal.
+      if case .report = request.operation, isNewest, next == given { copies.learn(given) }
+      return next
+    case .unclear: poll.askSoon(now: now)
+    case .other: if let news = controllers.takeNews() { findings.append(.warning(news)) }
     }
-    // Only the newest configuration has a goal.
-    if case .report = request.operation, request.getsNewest(next) { copies.learn(next) }
+    return nil
+  }
+
+  /// The command that adopts a configuration; `nil`: none now.
+  private mutating func adopt(_ next: Configuration, _ machine: ShardGroupMachine, now: UInt64)
+    -> Command?
+  {
     let kept = machine.keptShards(
       returningIn: next, givenUp: level.allowsGivingUpData ? orphans.givenUp : [])
     guard machine.canAdopt(next, keeping: kept) else {

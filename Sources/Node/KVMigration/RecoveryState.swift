@@ -3,6 +3,7 @@ import KVClerk
 import KVKeyspace
 import KVShardCommands
 import KVShardMap
+import KVWire
 import ShardKV
 
 /// What a group does not know that was recovered from one replica or continues from copies of its
@@ -37,12 +38,36 @@ struct RecoveryState: Sendable {
   /// Reports about shards that nobody has any more, until the group has committed to go on without
   /// them.
   private var lostShards: [ShardID: GroupFinding] = [:]
+  /// The shards that the group serves without their lost keys, each with the configuration in which
+  /// it left its source.
+  private var incomplete: [ShardID: ConfigNumber] = [:]
   /// What this group had of each shard, in case the source has no data any more.
   private var kept: [ShardID: KeptShard] = [:]
   /// The revision above which those of this group continue; `nil`: not chosen yet.
   private var leastRevision: UInt64?
   /// When to search again.
   private var nextSearch: UInt64 = 0
+
+  /// Whether the group is catching up after a certain loss of data.
+  var hasLostData: Bool { cause == .recovery || cause == .copies }
+
+  /// What `status` tells the operator.
+  func notices(_ machine: ShardGroupMachine) -> [NodeStatus.Notice] {
+    if cause == .copies {
+      let text =
+        "This group continues from copies of its folders. It serves clients when the controllers "
+        + "and the other groups have told it which shards it has given away since then."
+      return [NodeStatus.Notice("copies", text)]
+    }
+    let shards = incomplete.filter { machine.configuration.shards[$0.index].left == $1 }
+    if shards.isEmpty { return [] }
+    let list = ranges(shards.keys.map(\.index)).split(separator: " ").joined(separator: ",")
+    let text =
+      "Shards moved to group \(machine.group) after the data from which it was recovered, so their "
+      + "keys are missing or outdated. 'shardkv-cli restore DIR --only-shards \(list)' brings back "
+      + "what a backup has. This notice ends when the replica restarts."
+    return [NodeStatus.Notice("lost", text)]
+  }
 
   // Catching up.
 
@@ -157,7 +182,9 @@ struct RecoveryState: Sendable {
   /// replaced without knowing it may be wrong about them, but can commit nothing.
   mutating func takeLostShards(_ machine: ShardGroupMachine) -> [GroupFinding] {
     let settled = lostShards.keys.sorted().filter { !machine.awaitsData($0) }
-    for shard in settled { kept[shard] = nil }
+    for shard in settled {
+      (kept[shard], incomplete[shard]) = (nil, machine.configuration.shards[shard.index].left)
+    }
     return settled.compactMap { lostShards.removeValue(forKey: $0) }
   }
 

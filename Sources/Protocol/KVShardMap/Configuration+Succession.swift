@@ -19,4 +19,38 @@ extension Configuration {
         now == later || max(later.since, later.left) > number
       }
   }
+
+  /// Whether `later` shows each move to or from the group since this configuration. A shard
+  /// remembers only its last move.
+  package func showsAllMoves(of group: GroupID, in later: Configuration) -> Bool {
+    zip(shards, later.shards).allSatisfy { now, later in
+      now == later || (now.owner == group) == (later.source == group)
+    }
+  }
+
+  /// The next configuration on the way to a later one, if those in between are lost. Each shard has
+  /// the owner that the later one implies for that time, otherwise its present owner. The cause and
+  /// time of such a step are unknown.
+  /// - Parameter group: a group that is to follow the steps. It first gives away its shards that
+  ///   have moved more than once.
+  package func step(towards later: Configuration, for group: GroupID? = nil) -> Configuration {
+    if later.number == number.next { return later }
+    var next = later
+    (next.number, next.cause, next.madeAt) = (number.next, .created, 0)
+    (next.move, next.goal, next.departed) = (nil, PlacementGoal(), [:])
+    for (place, (now, wanted)) in zip(shards, later.shards).enumerated() {
+      if now.owner == group, wanted != now, wanted.source != group {
+        let heir = wanted.owner == group ? wanted.source : wanted.owner
+        next.shards[place] = now.handedOver(to: heir, in: next.number)
+      } else if max(wanted.since, wanted.left) > next.number {
+        next.shards[place] = now
+      }
+      let owner = next.shards[place].owner
+      if next.groups[owner] == nil { next.groups[owner] = groups[owner] ?? later.departed[owner] }
+    }
+    for shard in next.shards where shard.source != .none && next.groups[shard.source] == nil {
+      next.departed[shard.source] = later.record(of: shard.source) ?? record(of: shard.source)
+    }
+    return next
+  }
 }
