@@ -18,6 +18,9 @@ struct RecoveryFollowUp: Sendable {
     guard situation.table.isManaged else { return }
     for group in situation.table.groups { takeOver(group, &situation) }
     if !situation.bugs.contains(.givenUpGroupStays) { retireGivenUpGroups(&situation) }
+    if situation.table.leftBehind == nil, !situation.missedGroups.isEmpty {
+      (situation.table.leftBehind, noticedAt) = ([], situation.now)
+    }
     guard hasWaited(situation), let machines = situation.table.leftBehind.take() else { return }
     adoptMissedGroups(&situation)
     for machine in machines.compactMap(situation.table.machine)
@@ -68,18 +71,10 @@ struct RecoveryFollowUp: Sendable {
     noticedAt = situation.now
   }
 
-  /// Controllers from an outdated folder do not know the groups and machines that came later.
   private func adoptMissedGroups(_ situation: inout Situation) {
-    let (configuration, last) = (situation.configuration, situation.table.lastGroup)
-    for (id, record) in configuration.groups.sorted(by: { $0.key < $1.key })
-    where id > last && !configuration.goal.leaving.contains(id)
-      && !situation.table.groups.contains(where: { $0.id == id })
-      && situation.table.recoveries.controllers != nil
-    {
-      guard let health = situation.observations.group(record.identity, situation.now)?.health
-      else { continue }
-      situation.table.takeOver(id, record.identity, health, size: situation.table.settings.replicas)
-      situation.table.lastGroup = id
+    for (id, identity, health) in situation.missedGroups {
+      situation.table.takeOver(id, identity, health, size: situation.table.settings.replicas)
+      situation.table.lastGroup = max(situation.table.lastGroup, id)
       situation.table.settings.groups = situation.table.groupCount
       situation.table.news.append("takes over \(id.inWords), which it has missed")
     }
@@ -153,6 +148,21 @@ extension Situation {
   /// lack the last changes of other groups.
   func awaitsTakeOver(_ group: ManagedGroup) -> Bool {
     isRecovered(group) || table.leftBehind != nil && isEdited(group)
+  }
+
+  /// Controllers from an outdated folder do not know the groups that came later. These are the ones
+  /// that report now. A group that an operator runs by hand has no majority on machines.
+  fileprivate var missedGroups: [(id: GroupID, identity: GroupIdentity, health: GroupHealth)] {
+    guard table.recoveries.controllers != nil else { return [] }
+    return configuration.groups.sorted { $0.key < $1.key }.compactMap { id, record in
+      guard !configuration.goal.leaving.contains(id), !table.retired.contains(record.identity),
+        !table.groups.contains(where: { $0.id == id }),
+        let health = observations.group(record.identity, now)?.health,
+        case let voters = health.members.filter(\.isVoter),
+        2 * voters.count(where: { places[$0.id] != nil }) > voters.count
+      else { return nil }
+      return (id, record.identity, health)
+    }
   }
 
   /// Lists the machines that never reported to these controllers, so that their replicas are

@@ -540,6 +540,7 @@ def test_a_group_that_the_surviving_controller_never_knew_keeps_its_shards(machi
     start(1)
     recover(1)
     machines.await_line(1, "no group knows a configuration")
+    machines.await_line(1, "was given up, and is to be removed")
     start(newer)
     recover(newer, advice="has a replica of group 2, which the recovered controllers do not know")
     wait_for(lambda: machines.ask(1, "GET", moved[0]) == b"new", PATIENCE, lambda: machines.log(1))
@@ -552,7 +553,7 @@ def test_a_group_that_the_surviving_controller_never_knew_keeps_its_shards(machi
   assert moved and machines.ask(1, "MGET", *moved) == [b"new"] * len(moved)
   assert json.loads(cli.wait_for("", "status", "--json"))["owners"] == owners
   assert machines.ask(1, "DBSIZE") == len(keys) + 1
-  if survivors in ("running", "rebooted"):
+  if survivors != "late":
     machines.await_line(1, "takes over group 2")
 
 
