@@ -125,7 +125,8 @@ private struct MachineRecovery {
     return true
   }
 
-  /// The controllers may have moved to any machine since this one has last heard of them.
+  /// The controllers may have moved to any machine since this one has last heard of them. The
+  /// usual ports are asked too, because `nodes` lacks the replicas of a supervisor that has ended.
   private mutating func searchControllers(_ inquiry: ReplicaInquiry, _ nodes: [String: NodeStatus])
     throws
   {
@@ -147,27 +148,15 @@ private struct MachineRecovery {
         + "on \(best.key.hostPart), which has one of them.")
   }
 
-  /// The controllers may have missed configurations, and would then give the shards of a group that
-  /// they do not know back to an earlier owner. So they get the newest one that runs anywhere, and
-  /// come last: only a group with a leader has applied all that its log has.
   private mutating func prepareControllers(_ nodes: [String: NodeStatus], isForced: Bool) {
-    let stored = nodes.filter { $0.value.group != .none && $0.value.lastIndex > .zero }
-    let led = stored.values.filter {
-      $0.role == .leader && $0.appliedIndex >= $0.recovered?.last ?? .zero
-    }
-    let ready = settledGroups.union(led.map(\.group))
-    let first = stored.filter { !ready.contains($0.value.group) }.max {
-      ($1.value.group, $0.value.logPosition.term, $0.value.lastIndex, $0.key)
-        < ($0.value.group, $1.value.logPosition.term, $1.value.lastIndex, $1.key)
-    }
-    guard !isForced, let (address, status) = first else {
-      let known = stored.values.compactMap(\.controllers.configuration)
-      return file.foundConfiguration = known.max { $0.number < $1.number }
+    let check = ControllerCheck(nodes, settled: settledGroups)
+    guard !isForced, let (group, address) = check.pending else {
+      return file.foundConfiguration = check.configuration
     }
     survivors.removeAll { $0.replica.identity.group == .none }
     rebuildsControllers = false
     notes.append(
-      "The controllers are not recovered yet, because group \(status.group) has no leader, and may "
+      "The controllers are not recovered yet, because group \(group) has no leader, and may "
         + "know configurations that they lack. First recover and start \(address.hostPart), and "
         + "then follow 'shardkv-cli status'. If its replica cannot be used, add --force.")
   }

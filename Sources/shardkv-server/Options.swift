@@ -67,8 +67,9 @@ let options = CommandLineTable(
           the data that may be missing, and asks for confirmation. If no controller is left, it
           creates one. Then start the machine, and new ones as usual: the controllers remove the
           lost machines, and give each group its replicas back. A group is left alone if starting
-          this machine could restore its majority, or if a replica with newer data answers. Given
-          the folder of one replica, the command recovers only that group.
+          this machine could restore its majority, or if a replica with newer data answers. The
+          controllers come last, so you may have to run it twice on one machine. Given the folder of
+          one replica, the command recovers only that group.
           To ask the other replicas, it needs the password and certificates of the nodes. For
           /var/lib/shardkv it finds them in /etc/shardkv.
         """),

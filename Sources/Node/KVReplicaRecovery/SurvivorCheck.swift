@@ -154,7 +154,7 @@ package struct SurvivorCheck {
         "This replica had no vote, so its group did not wait for it, and it may lack much more.")
     }
     if recovery.state.trust.cause != nil {
-      lines.append("This folder is damaged, so it may also lack data that it had acknowledged:")
+      lines.append("This folder is damaged or a copy, so it may lack data that it acknowledged:")
       lines += recovery.notes.map { "  " + $0 }
     }
     lines.append(

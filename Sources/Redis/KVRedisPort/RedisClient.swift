@@ -35,7 +35,7 @@ final class RedisClient: PortClient, @unchecked Sendable {
   /// The request of a ``Pipeline/Tail`` that is neither on keys nor held, for a new login to check.
   @exclusivity(unchecked) var tailRequest: RESPRequest?
   /// How many changes of its requests are not in force yet: at the other replicas of the machine,
-  /// or here during a ``PauseDrain``.
+  /// or here, while ``Pausing`` waits for earlier commands.
   @exclusivity(unchecked) var awaitedConfirmations = 0
   /// The answer to a request with details, until they have.
   @exclusivity(unchecked) var heldAnswer: [UInt8]?

@@ -86,6 +86,21 @@ struct SurvivorTests {
     #expect(try check(nil, newer).obstacle == nil)
   }
 
+  @Test func theControllersWaitForGroupsWithoutALeader() {
+    var nodes = [
+      "a": status(4, last: 9), "b": status(5, last: 3, term: 2), "c": status(6, last: 0, term: 3),
+    ]
+    nodes["b"]?.lastTerm = Term(2)
+    nodes["a"]?.lastTerm = Term(1)
+    #expect(ControllerCheck(nodes, settled: []).pending?.address == "b")
+    #expect(ControllerCheck(nodes, settled: [Seat.group]).pending == nil)
+    nodes["b"]?.role = .leader
+    #expect(ControllerCheck(nodes, settled: []).pending == nil)
+    // A recovered leader knows its configurations only when it has applied its log.
+    nodes["b"]?.recovered = NodeStatus.Recovered(at: 1, last: LogIndex(4), isBehind: true)
+    #expect(ControllerCheck(nodes, settled: []).pending?.group == Seat.group)
+  }
+
   @Test func foldersThatCannotMakeAGroupAreRefused() throws {
     let empty = try Seat()
     #expect(
