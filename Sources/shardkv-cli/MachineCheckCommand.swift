@@ -7,8 +7,9 @@ import KVJSON
 extension App {
   /// How often the replicas are asked again whether they have stored the probe.
   private static let storeAttempts = 10
-  /// How long it can take until the controllers hear of a file that was edited just before.
-  private static let reportNanoseconds = 3_000 * nanosecondsPerMillisecond
+  /// How long to wait without `--wait` for a report on files that were edited just before.
+  private static let reportNanoseconds = 10_000 * nanosecondsPerMillisecond
+  private static let missingReport = "It has not reported yet that its newest settings are right."
   /// How long `--wait` goes on while no node answers. The machine that the command asks may still
   /// be starting, but wrong addresses or certificates would keep it waiting for ever.
   private static let silenceNanoseconds = 30_000 * nanosecondsPerMillisecond
@@ -22,10 +23,11 @@ extension App {
     let deadline = parsed.isGiven("timeout") ? clients.now.monotonic + timeout : .max
     var line = ProgressLine(isReported: true)
     if parsed.isOn("wait") { clients.catchSignals([SIGINT, SIGTERM]) }
-    var (answeredAt, mayChange) = (clients.now.monotonic, true)
+    let begunAt = clients.now.monotonic
+    var (answeredAt, mayChange) = (begunAt, true)
     func look() throws(Failure) -> [String] {
       do throws(Failure) {
-        let found = try self.obstacles(toStopping: name)
+        let found = try self.obstacles(toStopping: name, since: begunAt)
         (answeredAt, mayChange) = (clients.now.monotonic, found.mayChange)
         return found.sentences
       } catch {
@@ -38,20 +40,17 @@ extension App {
         return [error.message]
       }
     }
-    let settledAt = clients.now.monotonic + Self.reportNanoseconds
-    func settledLook() throws(Failure) -> [String] {
-      let (startedAt, found) = (clients.now.monotonic, try look())
-      guard found.isEmpty, startedAt < settledAt else { return found }
-      let left = settledAt - min(settledAt, clients.now.monotonic)
-      clients.pause(milliseconds: .init(left / nanosecondsPerMillisecond))
-      return try look()
+    var obstacles = try look()
+    while obstacles == [Self.missingReport],
+      clients.pause(milliseconds: 250, before: begunAt + Self.reportNanoseconds)
+    {
+      obstacles = try look()
     }
-    var obstacles = try settledLook()
     while let first = obstacles.first, parsed.isOn("wait"), mayChange {
       line.show(clients.now.monotonic) { "Waiting: \(first)" }
       guard clients.takeSignals().isEmpty else { throw Failure(.interrupted, "stopped waiting") }
       guard clients.pause(milliseconds: 500, before: deadline) else { break }
-      obstacles = try settledLook()
+      obstacles = try look()
     }
     line.clear()
     show(
@@ -62,11 +61,12 @@ extension App {
   }
 
   /// An idle group shows only after a write which of its replicas store.
-  private func obstacles(toStopping name: String) throws(Failure)
+  private func obstacles(toStopping name: String, since begunAt: UInt64) throws(Failure)
     -> (sentences: [String], mayChange: Bool)
   {
     let report = try examine()
     if let denial = report.denial { throw Failure(.usage, denial) }
+    let elapsed = Int((clients.now.monotonic - begunAt) / nanosecondsPerMillisecond)
     var view = try clusterView(needsConfiguration: false)
     guard let check = StopCheck(name, in: view) else {
       guard view.view(of: .none)?.leader != nil else {
@@ -80,6 +80,9 @@ extension App {
       view = try clusterView(needsConfiguration: false)
     }
     let found = check.obstacles(in: view) + report.failures.map { "A write has failed at \($0)." }
+    if found.isEmpty, check.awaitsReport(in: view.machines, after: elapsed) {
+      return ([Self.missingReport], true)
+    }
     guard parsed.isOn("wait"), check.keepsOnlyCopy(in: view) else { return (found, true) }
     let advice =
       "The cluster is set to one replica, so waiting cannot help: each stop of \(name) interrupts "

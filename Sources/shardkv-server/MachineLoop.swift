@@ -117,6 +117,7 @@ struct MachineLoop {
         "its newest settings are wrong, so it would not start again"
       }
     condition.hasWrongSettings = settings != nil
+    condition.hasUnreadSettings = source.hasPendingChange
     let fault = probe.finding.fault.map { "\($0.clause), so it gets no replicas" }
     condition.warnings = [fault, settings, problems.file].compactMap { $0 }
     inputs.append(.measured(condition))

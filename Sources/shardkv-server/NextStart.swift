@@ -18,11 +18,14 @@ struct NextStart {
     let settingsFile = InstalledNodes.file(of: "shardkv")
   }
 
+  /// How long a failed lookup is not repeated, in nanoseconds. One may take seconds.
+  private static let lookupPause = 30_000 * nanosecondsPerMillisecond
+
   private let atStart = Origins()
   /// Why the next start would fail; `nil`: no reason is known.
   private(set) var problem: String?
-  /// Why addresses with host names cannot be used. A lookup may take seconds, so it is done once.
-  private var lookups: [String: String?] = [:]
+  /// Why addresses with host names cannot be used, and when that was found out.
+  private var lookups: [String: (obstacle: String?, time: UInt64)] = [:]
 
   /// `nil`: the machine is not that of the package.
   init?(_ command: ParsedCommand) {
@@ -83,21 +86,31 @@ struct NextStart {
       // This process has the present port.
       let port = present[name].flatMap { Endpoint($0) }.map { Int($0.port) } ?? usualPort
       let probe = Int(endpoint.port) == port ? "\(address.hostPart):0" : address
-      if lookups[probe] == nil || AddressRange(endpoint.host) != nil {
-        lookups.updateValue(Self.obstacle(toListeningAt: probe, loop), forKey: probe)
+      guard let reason = obstacle(toListeningAt: probe, loop) else { continue }
+      // Behind a router, a machine does not have the address at which others reach it.
+      if name == "advertise",
+        obstacle(toListeningAt: "\(next.found.file.address.hostPart):0", loop) != nil
+      {
+        continue
       }
-      guard case let reason?? = lookups[probe] else { continue }
       throw Failure(.configuration, "\(origin): this machine cannot use \(address) (\(reason))")
     }
   }
 
-  private static func obstacle(toListeningAt address: String, _ loop: Loop) -> String? {
+  private mutating func obstacle(toListeningAt address: String, _ loop: Loop) -> String? {
+    if let known = lookups[address], Endpoint(address).flatMap({ AddressRange($0.host) }) == nil,
+      known.obstacle == nil || Loop.monotonic() < known.time + Self.lookupPause
+    {
+      return known.obstacle
+    }
+    var obstacle: String?
     do throws(LoopError) {
       _ = try loop.freeAddress(address)
-      return nil
     } catch {
-      return "\(error)"
+      obstacle = "\(error)"
     }
+    lookups[address] = (obstacle, Loop.monotonic())
+    return obstacle
   }
 
   private func checkPassword(of next: StartSettings, after present: EffectiveSettings) throws {

@@ -1,5 +1,6 @@
 import KVBasics
 import KVClusterView
+import KVMachines
 import KVNode
 import KVShardMap
 import KVWire
@@ -49,6 +50,29 @@ struct HealthScenarios {
     #expect(try !view().isHealthy && view().view(of: GroupID(1))?.survives == 0)
     try lab.run(milliseconds: 18_000)
     #expect(try fault == nil && view().isHealthy && mayStop(leader))
+  }
+
+  @Test func theCheckWaitsForAReportOnTheNewestFiles() throws {
+    var overview = MachineOverview(settings: PlannerSettings(), isManaged: true)
+    overview.machines = [
+      MachineOverview.Entry(
+        id: MachineID(rawValue: 1), name: "a", address: "a:7100", zone: "", state: .steady,
+        capacity: 1)
+    ]
+    var view = try view()
+    view.groups[0].replicas[try lab.leader(of: .none)].status?.machines = overview.encoded()
+    let check = try #require(StopCheck("a", in: view))
+    func awaits(age: Int?, after elapsed: Int) -> Bool {
+      overview.machines[0].reportAge = age
+      return check.awaitsReport(in: overview, after: elapsed)
+    }
+    #expect(awaits(age: 0, after: 1_000) && !awaits(age: 400, after: 2_000))
+    #expect(awaits(age: 4_000, after: 4_000), "a supervisor that is slow")
+    #expect(awaits(age: nil, after: 2_900) && !awaits(age: nil, after: 3_000))
+    overview.machines[0].condition.hasUnreadSettings = true
+    #expect(awaits(age: 0, after: 9_000))
+    overview.machines[0].state = .absent
+    #expect(!awaits(age: 9_000, after: 0))
   }
 
   @Test(arguments: [ReplicaFault.diskHangs, .diskFails, .folderLost])

@@ -22,6 +22,8 @@ package struct MachineCondition: Hashable, Sendable {
   package var hasDiskFault: Bool = false
   /// Whether it has refused its newest settings, with which it would not start again.
   package var hasWrongSettings: Bool = false
+  /// Whether a file has changed that it has not read again yet.
+  package var hasUnreadSettings: Bool = false
   /// What its operator should know, as clauses.
   package var warnings: [String] = []
 
@@ -40,7 +42,8 @@ extension MachineCondition: JSONCoded {
   package var json: JSON {
     .fields([
       "version": version.json, "disk": disk.json, "diskFault": hasDiskFault.json,
-      "wrongSettings": hasWrongSettings.json, "warnings": warnings.json,
+      "wrongSettings": hasWrongSettings.json, "unreadSettings": hasUnreadSettings.json,
+      "warnings": warnings.json,
     ])
   }
 
@@ -49,6 +52,7 @@ extension MachineCondition: JSONCoded {
     version = String((try json.read("version", otherwise: "")).prefix(64))
     (disk, hasDiskFault) = try (json.read("disk"), json.read("diskFault", otherwise: false))
     hasWrongSettings = try json.read("wrongSettings", otherwise: false)
+    hasUnreadSettings = try json.read("unreadSettings", otherwise: false)
     warnings = (try json.read("warnings", otherwise: [String]())).prefix(Self.warningsMax.count).map
     {
       String($0.prefix(Self.warningsMax.length))

@@ -50,6 +50,8 @@ package struct MachineOverview: Hashable, Sendable {
     package var memory: Int = 0
     /// As it was last reported.
     package var condition = MachineCondition()
+    /// How long ago that was, in milliseconds; `nil`: unknown.
+    package var reportAge: Int?
     package var replicas: [Replica] = []
 
     package init(
@@ -119,6 +121,7 @@ extension MachineOverview.Entry: JSONCoded {
       "memory": memory.json, "version": condition.version.json, "disk": condition.disk.json,
       "diskFault": condition.hasDiskFault.json, "warnings": condition.warnings.json,
       "wrongSettings": condition.hasWrongSettings.json,
+      "unreadSettings": condition.hasUnreadSettings.json, "reportAgeMs": reportAge.json,
     ])
   }
 
@@ -127,7 +130,7 @@ extension MachineOverview.Entry: JSONCoded {
       id: json.read("id"), name: json.read("name"), address: json.read("address"),
       zone: json.read("zone"), state: json.read("state"), capacity: json.read("capacity"))
     (replicas, memory) = try (json.read("replicas"), json.read("memory", otherwise: 0))
-    condition = try MachineCondition(json: json)
+    (condition, reportAge) = try (MachineCondition(json: json), json.read("reportAgeMs"))
   }
 }
 

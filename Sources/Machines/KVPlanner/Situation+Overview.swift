@@ -47,6 +47,9 @@ extension Situation {
       state: state, capacity: place.capacity)
     entry.memory = machine.memory
     entry.condition = observations.machines[machine.id]?.report.condition ?? entry.condition
+    entry.reportAge = observations.presence(of: machine.id).run.map {
+      Int((now - min(now, $0.upperBound)) / nanosecondsPerMillisecond)
+    }
     let failures = observations.report(of: machine.id, now)?.failures ?? []
     entry.replicas = machine.replicas.sorted { $0.group < $1.group }.compactMap { replica in
       let group = table.groups.first { $0.identity == replica.identity }

@@ -8,6 +8,9 @@ import KVWire
 /// has no fault, and that has stored a write which was made for this check. The machine
 /// must also have settings with which it can start again.
 package struct StopCheck: Sendable {
+  /// A supervisor looks at its files once a second, so a report can be so much older than it seems.
+  private static let reportLagMilliseconds = 1_500
+
   /// The addresses of the machine's replicas.
   private let addresses: Set<String>
   private let machines: Set<MachineID>
@@ -36,6 +39,17 @@ package struct StopCheck: Sendable {
     }
     let settings = "Its newest settings are wrong, so it would not start again: see its log."
     return view.present.compactMap(obstacle) + (hasWrongSettings ? [settings] : [])
+  }
+
+  /// Whether a machine that runs has not reported yet on the files as they were at the beginning of
+  /// the check. Controllers that do not tell the age of a report get three seconds.
+  /// - Parameter elapsed: the milliseconds from that beginning until `overview` was asked for.
+  package func awaitsReport(in overview: MachineOverview?, after elapsed: Int) -> Bool {
+    (overview?.machines ?? []).contains { machine in
+      let age = machine.reportAge ?? Self.reportLagMilliseconds
+      return machines.contains(machine.id) && [.steady, .starting].contains(machine.state)
+        && (machine.condition.hasUnreadSettings || age > elapsed - Self.reportLagMilliseconds)
+    }
   }
 
   /// Whether the machine has the only voter of a group, and the controllers plan no change.

@@ -32,6 +32,9 @@ package struct SettingsSource {
     noteChanges() ? nil : pendingChange.take()
   }
 
+  /// Whether ``takeChange()`` has seen a change that it has not returned yet.
+  package var hasPendingChange: Bool { pendingChange != nil }
+
   /// Whether a file has changed since the last call or reading.
   private mutating func noteChanges() -> Bool {
     let changes = [
