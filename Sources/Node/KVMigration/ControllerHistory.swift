@@ -1,4 +1,5 @@
 import KVShardMap
+import KVWire
 
 /// Whether the controllers are the ones whose configurations a group has followed so far.
 ///
@@ -23,7 +24,7 @@ struct ControllerHistory: Sendable {
   /// The group's latest configuration that the controllers are known to have, too.
   private var confirmed: ConfigNumber?
   /// Why the group does not follow the controllers, in words; `nil`: it does.
-  private(set) var problem: String?
+  private var problem: String?
   private var isProblemTold = false
   /// Whether the controllers are asked for the present configuration instead of the next one: to
   /// compare it, or because the next one waits for a shard to arrive. Only the present
@@ -36,6 +37,9 @@ struct ControllerHistory: Sendable {
   private var adopted = ConfigNumber.zero
 
   init(group: GroupID) { self.group = group }
+
+  /// What `status` tells the operator.
+  var notices: [NodeStatus.Notice] { problem.map { [NodeStatus.Notice("controllers", $0)] } ?? [] }
 
   /// The configuration to ask for; `nil`: the newest.
   func wanted(present: ConfigNumber, next: ConfigNumber?) -> ConfigNumber? {

@@ -94,10 +94,7 @@ package struct Migration: Sendable {
 
   /// Adds notices and the progress of copies to a leader's status.
   package func report(to status: inout NodeStatus, _ machine: ShardGroupMachine) {
-    if let problem = controllers.problem {
-      status.notices.append(NodeStatus.Notice("controllers", problem))
-    }
-    status.notices += recovery.notices(machine)
+    status.notices += controllers.notices + recovery.notices(machine)
     if status.controllers.configuration != nil {
       status.controllers.configuration = newestConfiguration(machine)
     }
