@@ -18,6 +18,7 @@ struct RecoveryFollowUp: Sendable {
     guard situation.table.isManaged else { return }
     for group in situation.table.groups { takeOver(group, &situation) }
     if !situation.bugs.contains(.givenUpGroupStays) { retireGivenUpGroups(&situation) }
+    giveUpUnknownGroups(&situation)
     if situation.table.leftBehind == nil, !situation.missedGroups.isEmpty {
       (situation.table.leftBehind, noticedAt) = ([], situation.now)
     }
@@ -92,6 +93,27 @@ struct RecoveryFollowUp: Sendable {
     {
       situation.retire(replica.identity)
       situation.table.lastGroup = max(situation.table.lastGroup, replica.group)
+    }
+  }
+
+  /// A recovered group may have acknowledged writes to the shards of a group that came later than
+  /// all that the members know. So that one cannot return, and its folders are set aside.
+  private func giveUpUnknownGroups(_ situation: inout Situation) {
+    let configuration = situation.configuration
+    guard situation.table.recoveries.controllers != nil, configuration.hasRecoveredGroup,
+      configuration.groups.values.allSatisfy({
+        situation.observations.group($0.identity, situation.now) != nil
+      })
+    else { return }
+    for replica in situation.table.machines.flatMap(\.replicas)
+    where replica.group != .none && !situation.table.retired.contains(replica.identity)
+      && configuration.record(of: replica.group)?.identity != replica.identity
+      && !situation.table.groups.contains(where: { $0.identity == replica.identity })
+    {
+      situation.table.givenUp.append(replica.identity)
+      situation.retire(replica.identity)
+      situation.table.news.append(
+        "gives up an earlier group \(replica.group), which has returned after the recovery")
     }
   }
 

@@ -274,7 +274,13 @@ extension Situation {
       !edited.contains(id) && !layout.groups.contains { $0.id == id }
     }
     let recovered =
-      table.groups.filter(awaitsTakeOver).map(\.id) + (table.leftBehind == nil ? [] : others)
+      table.groups.filter(awaitsTakeOver).map(\.id)
+      + others.filter { id in
+        // Recovered controllers take such a group over when it reports.
+        table.leftBehind != nil
+          || table.recoveries.controllers != nil
+            && configuration.groups[id].flatMap { observations.group($0.identity, now) } == nil
+      }
     return edited.filter { !recovered.contains($0) }.map {
       "An operator has changed the members of \($0.inWords), so they are not repaired before "
         + "'shardkv-cli machines manage'."
@@ -282,21 +288,7 @@ extension Situation {
       + orphans.map {
         "The replicas of \($0.inWords) are not repaired, because one runs without "
           + "'shardkv-server start'."
-      } + forgottenGroups
-  }
-
-  /// The groups that came after all that recovered controllers know.
-  private var forgottenGroups: [String] {
-    guard table.recoveries.controllers != nil else { return [] }
-    let last = (configuration.groupIDs + configuration.departed.keys).reduce(table.lastGroup, max)
-    return table.machines.flatMap { machine in
-      machine.replicas.filter { $0.group > last && !table.retired.contains($0.identity) }.map {
-        "Machine \(machine.name) has a replica of group \($0.group), which the recovered "
-          + "controllers do not know, so the cluster may serve older values of its keys. "
-          + "'shardkv-server recover' on that machine brings the group back, and loses later "
-          + "writes to its shards."
       }
-    }
   }
 
   /// A machine whose options ask for several copies, in a cluster that was founded with one.

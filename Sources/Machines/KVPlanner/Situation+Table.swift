@@ -7,8 +7,13 @@ extension Situation {
   /// Why a machine cannot be a member; `nil`: it can.
   func refusal(of report: MachineReport) -> String? {
     let machine = report.machine
-    if table.removed.contains(where: { $0.id == machine.id }) {
-      return "this machine was removed from the cluster. To add it again, empty its data folder"
+    let mustStay = machine.replicas.contains(where: isNeeded)
+    let advice =
+      (table.recoveries.controllers != nil || wasGivenUp(report)
+        ? "Its data folder may have writes that the cluster lost in a recovery. " : "")
+      + "To add it again, empty its data folder"
+    if !mustStay, table.removed.contains(where: { $0.id == machine.id }) {
+      return "this machine was removed from the cluster. \(advice)"
     }
     if let address = observations.original(of: report) {
       return "this data folder is a copy of that of the machine at \(address), which still runs. "
@@ -16,8 +21,8 @@ extension Situation {
     }
     guard table.machine(machine.id) == nil else { return nil }
     let awaitsSurvivors = !table.isManaged || hasRebuiltControllers && table.leftBehind != nil
-    if !awaitsSurvivors, wasGivenUp(report) {
-      return "this machine was given up in a recovery. To add it again, empty its data folder"
+    if !awaitsSurvivors, !mustStay, wasGivenUp(report) {
+      return "this machine was given up in a recovery. \(advice)"
     }
     if table.machines.count >= Machine.countMax {
       return "the cluster has \(Machine.countMax) machines, which is the limit"
@@ -27,6 +32,17 @@ extension Situation {
     return "this machine has too little memory: a replica of this cluster has \(sized(needed)), "
       + "for which a machine needs \(sized(Machine.limit(forMemory: needed))). "
       + "'shardkv-cli machines set replica-memory' can lower that"
+  }
+
+  /// Whether a member may need this replica: one without a leader, or one that is not taken over
+  /// yet. Recovered controllers may have removed its machine, because they did not know of it.
+  private func isNeeded(_ replica: PlacedReplica) -> Bool {
+    guard table.recoveries.controllers != nil,
+      configuration.groups[replica.group]?.identity == replica.identity,
+      !table.recoveries.hasGivenUp(replica.group, replica.identity, membership: 0)
+    else { return false }
+    return !table.groups.contains { $0.identity == replica.identity }
+      || observations.isComplete(now) && observations.group(replica.identity, now) == nil
   }
 
   /// Controllers that a recovery has created have never known the machines that it gave up. Such a
@@ -64,6 +80,7 @@ extension Situation {
         table.machines[place] = machine
       } else if refusal(of: report) == nil {
         machine.replicas.sort { $0.id < $1.id }
+        table.removed.removeAll { $0.id == id }
         table.machines.insert(machine, at: table.machines.count { $0.id < id })
         let zone = machine.zone.isEmpty ? "" : " in zone \(machine.zone)"
         table.news.append("machine \(machine.name)\(zone) has joined")

@@ -24,6 +24,7 @@ package struct ControllerService: NodeService {
   /// The newest configuration at the last check, with its fingerprint.
   private var newest: (configuration: Configuration, fingerprint: UInt64)?
   private var lost = LostConfigurations()
+  private var fence = RecoveryFence()
   private let found: Configuration?
   private var machines: MachineKeeper
 
@@ -46,6 +47,7 @@ package struct ControllerService: NodeService {
     case .replacesLostControllers: lost.origin = .rebuilt
     case .endedLeading:
       lost.endLeading()
+      fence = RecoveryFence()
       machines.endLeading()
     default: break
     }
@@ -99,7 +101,8 @@ package struct ControllerService: NodeService {
     case .report(let wanted, let report):
       reports.note(report)
       machines.hear(report, machine)
-      lost.hear(wanted, from: report.group, machine)
+      fence.hear(report, machine)
+      lost.hear(fence.excludes(report, machine) ? nil : wanted, from: report.group, machine)
       let current = machine.configuration(nil)
       if newest?.configuration != current { newest = (current, current.fingerprint) }
       return .read
@@ -161,7 +164,9 @@ package struct ControllerService: NodeService {
 
   private func answer(_ body: Request.Body) -> Reply.Body {
     switch body {
-    case .report(let number, let report) where machine.isMadeAgain(report):
+    case .report(_, let report) where fence.holds(report, machine): return .refused(.notReady)
+    case .report(let number, let report)
+    where machine.isMadeAgain(report) || fence.dismisses(report, machine):
       var answer = machine.configuration(number)
       answer.givenUp.insert(report.identity)
       return .configuration(answer, controllers: [])
@@ -207,7 +212,9 @@ package struct ControllerService: NodeService {
   }
 
   package mutating func backgroundRequests(_ leader: LeaderContext) -> [BackgroundRequest] {
-    lost.backgroundRequests(machine, leader) + machines.takeRequests(machine, leader)
+    fence.mayLackConfigurations =
+      leader.term.recoveries > 0 || lost.origin == .rebuilt || machines.knowsRecoveredControllers
+    return lost.backgroundRequests(machine, leader) + machines.takeRequests(machine, leader)
   }
 
   package mutating func finished(
@@ -266,6 +273,7 @@ package struct ControllerService: NodeService {
 
   package func report(to status: inout NodeStatus) {
     if let overview = machines.overview(machine) { status.machines = overview.encoded() }
+    if let text = fence.notice(machine) { status.notices.append(NodeStatus.Notice("fence", text)) }
     if case .refused(.invalid(let reason))? = lost.obstacle(machine) {
       status.notices.append(NodeStatus.Notice("controllers", "\(reason)."))
     } else if lost.isLearning(machine), lost.origin == .rebuilt || lost.obstacle(machine) != nil {

@@ -33,6 +33,8 @@ struct MachineKeeper: Sendable {
   /// A table that a newer program has written must not be replaced.
   private var isActive: Bool { level.managesMachines && (table != nil || version == 0) }
 
+  var knowsRecoveredControllers: Bool { table?.recoveries.controllers != nil }
+
   private func facts(_ machine: ControllerMachine) -> ControllerFacts {
     ControllerFacts(table: table, configuration: machine.configuration(nil), level: level, now: now)
   }

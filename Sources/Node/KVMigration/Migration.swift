@@ -38,7 +38,7 @@ package struct Migration: Sendable {
   private var copies: ShardCopies { didSet { schedule() } }
   private var orphans = OrphanShards()
   private var shared = SharedStateSync()
-  private var recovery = RecoveryState() { didSet { isBehind = recovery.cause != nil } }
+  package var recovery = RecoveryState() { didSet { isBehind = recovery.cause != nil } }
   private var activity = ClientActivity()
   /// Whether this node has time left.
   package var hasIdleTime = false
@@ -94,7 +94,7 @@ package struct Migration: Sendable {
 
   /// Adds notices and the progress of copies to a leader's status.
   package func report(to status: inout NodeStatus, _ machine: ShardGroupMachine) {
-    status.notices += controllers.notices + recovery.notices(machine)
+    status.notices += controllers.notices + recovery.notices
     if status.controllers.configuration != nil {
       status.controllers.configuration = newestConfiguration(machine)
     }
@@ -192,7 +192,7 @@ package struct Migration: Sendable {
       group: identity.group, identity: identity.groupIdentity, level: level,
       ready: copies.ready(machine), finished: moves, loads: loads, known: copies.fingerprint,
       follows: present)
-    report.health = poll.health
+    (report.health, report.isRecovering) = (poll.health, recovery.cause == .recovery)
     if machine.datedEviction.changedAt > copies.newest?.goal.evictionChangedAt ?? 0 {
       report.eviction = machine.datedEviction
     }

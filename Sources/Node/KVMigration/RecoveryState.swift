@@ -9,7 +9,7 @@ import ShardKV
 /// What a group does not know that was recovered from one replica or continues from copies of its
 /// folders: configurations, and steps of migrations that only the lost data contained. Times are
 /// monotonic nanoseconds.
-struct RecoveryState: Sendable {
+package struct RecoveryState: Sendable {
   typealias Command = ShardCommand
 
   /// Why the replica must first find out what the group did after its last entry.
@@ -51,21 +51,25 @@ struct RecoveryState: Sendable {
   /// Whether the group is catching up after a certain loss of data.
   var hasLostData: Bool { cause == .recovery || cause == .copies }
 
-  /// What `status` tells the operator.
-  func notices(_ machine: ShardGroupMachine) -> [NodeStatus.Notice] {
-    if cause == .copies {
-      let text =
-        "This group continues from copies of its folders. It serves clients when the controllers "
-        + "and the other groups have told it which shards it has given away since then."
-      return [NodeStatus.Notice("copies", text)]
-    }
+  /// What a leader's status tells the operator.
+  var notices: [NodeStatus.Notice] {
+    guard cause == .copies else { return [] }
+    let text =
+      "This group continues from copies of its folders. It serves clients when the controllers "
+      + "and the other groups have told it which shards it has given away since then."
+    return [NodeStatus.Notice("copies", text)]
+  }
+
+  /// What the recovered replica tells the operator, also when another one leads by then.
+  package func lossNotices(_ machine: ShardGroupMachine) -> [NodeStatus.Notice] {
     let shards = incomplete.filter { machine.configuration.shards[$0.index].left == $1 }
     if shards.isEmpty { return [] }
     let list = ranges(shards.keys.map(\.index)).split(separator: " ").joined(separator: ",")
     let text =
       "Shards moved to group \(machine.group) after the data from which it was recovered, so their "
-      + "keys are missing or outdated. 'shardkv-cli restore DIR --only-shards \(list)' brings back "
-      + "what a backup has. This notice ends when the replica restarts."
+      + "keys are missing or outdated. 'shardkv-cli restore DIR --only-shards \(list)' adds the "
+      + "missing ones from a backup, and with --overwrite also replaces the others. This notice "
+      + "ends when the replica restarts."
     return [NodeStatus.Notice("lost", text)]
   }
 

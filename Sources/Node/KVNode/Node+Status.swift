@@ -47,7 +47,7 @@ extension Node {
       NodeStatus.Recovered(at: $0.madeAt, last: $0.last.index, isBehind: service.isBehind)
     }
     status.openPorts = settings.openPorts
-    status.notices = counters.notices + settings.accessNotices
+    status.notices = counters.notices + settings.accessNotices + usage.notices
     // A replica that catches up has not reached its group's level.
     if applied > .zero, applied >= raft.commitIndex, let notice = settings.rulesNotice(at: level) {
       status.notices.append(notice)

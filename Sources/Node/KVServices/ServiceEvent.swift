@@ -151,6 +151,8 @@ package struct ServiceUsage: Sendable {
   package var blockedClients = 0
   /// Whether other nodes are still fetching streamed replies that only this node has.
   package var offersStreams = false
+  /// For the operator, whether or not this replica leads.
+  package var notices: [NodeStatus.Notice] = []
 
   package init() {}
 }

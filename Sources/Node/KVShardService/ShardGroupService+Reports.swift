@@ -22,6 +22,7 @@ extension ShardGroupService {
     usage.hasLocks = !machine.locks.isEmpty
     (usage.blockedClients, usage.hasLastWrites) = (redis.blockedCount, redis.hasLastWrites)
     usage.offersStreams = reads.streams.hasOffers
+    usage.notices = migration.recovery.lossNotices(machine)
     return usage
   }
 

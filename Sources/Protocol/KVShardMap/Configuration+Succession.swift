@@ -20,6 +20,16 @@ extension Configuration {
       }
   }
 
+  /// Whether a member was recovered from one replica, and has served clients since. It registers
+  /// only then.
+  package var hasRecoveredGroup: Bool { groups.values.contains { $0.recoveries > 0 } }
+
+  /// Whether a replica belongs to a group that has left: this configuration lacks the group, and
+  /// was made after the replica's last entry at `lastStamp`, in milliseconds since 1970.
+  package func hasOutlived(_ group: GroupID, lastStamp: UInt64) -> Bool {
+    group != .none && groups[group] == nil && lastStamp > 0 && lastStamp < madeAt
+  }
+
   /// Whether `later` shows each move to or from the group since this configuration. A shard
   /// remembers only its last move.
   package func showsAllMoves(of group: GroupID, in later: Configuration) -> Bool {

@@ -87,6 +87,8 @@ package struct GroupReport: Hashable, Sendable {
   package var eviction: DatedPolicies?
   /// Included about once a second, from feature level 7 on.
   package var health: GroupHealth?
+  /// Whether the group was recovered from one replica, and serves no clients yet.
+  package var isRecovering = false
 
   package init(
     group: GroupID, identity: GroupIdentity, level: FeatureLevel, ready: [ReadyShard] = [],

@@ -80,6 +80,7 @@ extension FrameWriter {
     if let follows = report.follows { wide("follows", follows.rawValue) }
     if let dated = report.eviction { eviction(dated) }
     if let health = report.health { object("health") { $0.health(health) } }
+    if report.isRecovering { flag("recovering", true) }
   }
 
   mutating func finishedMove(_ move: FinishedMove) {
@@ -145,6 +146,7 @@ extension GroupReport {
     follows = object.has("follows") ? try object.configNumber("follows") : nil
     eviction = object.has("evictionChangedAt") ? try DatedPolicies(object) : nil
     health = object.has("health") ? try GroupHealth(object.object("health")) : nil
+    isRecovering = object.has("recovering") ? try object.flag("recovering") : false
   }
 }
 

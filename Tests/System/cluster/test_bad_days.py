@@ -495,7 +495,7 @@ def test_a_voter_learns_of_a_machine_that_joined_while_it_was_down(machines):
 @pytest.mark.parametrize("survivors", ["running", "rebooted", "late", "forgotten"])
 def test_a_group_that_the_surviving_controller_never_knew_keeps_its_shards(machines, survivors):
   """If machine 1 is late, new controllers have made up the configurations that it has. The newer
-  group is forgotten if its machine starts only after the recovery."""
+  group is forgotten and given up if its machine starts only after the recovery."""
   keys = [f"key{number}" for number in range(40)]
   found(machines)
   machines.ask(1, "MSET", *(word for key in keys for word in (key, "old")))
@@ -525,8 +525,8 @@ def test_a_group_that_the_surviving_controller_never_knew_keeps_its_shards(machi
   def start(number):
     machines.start(number, *(["--cores=2"] if number == newer else []))
 
-  def recover(number, advice="stop shardkv on 127.0.0.{}"):
-    cli.wait_for(advice.format(number), "status")
+  def recover(number):
+    cli.wait_for(f"stop shardkv on 127.0.0.{number}", "status")
     machines.end(number, signal.SIGTERM)
     SERVER.wait_for("is recovered", "recover", f"--data=m{number}", "--yes")
     start(number)
@@ -541,9 +541,13 @@ def test_a_group_that_the_surviving_controller_never_knew_keeps_its_shards(machi
     recover(1)
     machines.await_line(1, "no group knows a configuration")
     machines.await_line(1, "was given up, and is to be removed")
+    machines.ask(1, "MSET", *(word for key in keys for word in (key, "recovered")))
     start(newer)
-    recover(newer, advice="has a replica of group 2, which the recovered controllers do not know")
-    wait_for(lambda: machines.ask(1, "GET", moved[0]) == b"new", PATIENCE, lambda: machines.log(1))
+    machines.await_line(1, "gives up an earlier group 2")
+    cli.wait_for("may have data that the cluster lacks", "status")
+    assert not glob.glob(f"m{newer}/group-2-*")
+    assert machines.ask(1, "MGET", *keys) == [b"recovered"] * len(keys)
+    return
   else:
     for number in (1, newer) if survivors == "rebooted" else (1,):
       start(number)
@@ -555,6 +559,29 @@ def test_a_group_that_the_surviving_controller_never_knew_keeps_its_shards(machi
   assert machines.ask(1, "DBSIZE") == len(keys) + 1
   if survivors != "late":
     machines.await_line(1, "takes over group 2")
+
+
+@pytest.mark.slow
+def test_the_replica_of_a_group_that_has_left_does_not_delay_a_recovery(machines):
+  for number in (1, 2, 3):
+    machines.start(number, "--cores=4", "--groups=2")
+  machines.ask(1, "MSET", *(word for key in range(40) for word in (key, "old")))
+  machines.cli.wait_for("", "machines", "set", "replace-after", "15s")
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+  machines.end(1)
+  machines.start(4, "--cores=4")
+  time.sleep(3)
+  machines.cli.wait_for("", "machines", "set", "groups", "1", "--wait")
+  wait_for(lambda: not glob.glob("m3/group-2-*"), PATIENCE, lambda: machines.log(3))
+  machines.ask(3, "MSET", *(word for key in range(40) for word in (key, "new")))
+  assert machines.ask(3, "GET", 0) == b"new"
+  time.sleep(1)
+  for number in (2, 3, 4):
+    machines.end(number)
+  machines.start(1, "--cores=4", "--groups=2")
+  SERVER.wait_for("is recovered", "recover", "--data=m3", "--yes")
+  machines.start(3, "--cores=4", "--groups=2")
+  assert machines.ask(3, "MGET", *range(40)) == [b"new"] * 40
 
 
 def test_status_names_machines_that_run_without_their_replicas(machines):
