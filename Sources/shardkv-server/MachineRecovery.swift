@@ -115,6 +115,11 @@ private struct MachineRecovery {
       if replica.check.isOnlyReplica { settledGroups.insert(local.replica.group) }
       return replica.check.isOnlyReplica
     }
+    let newest = ControllerCheck.newestConfiguration(of: nodes)
+    if newest?.hasOutlived(local.replica.group, lastStamp: replica.check.lastStamp) == true {
+      note("its group has left the cluster")
+      return true
+    }
     try replica.askOthers(inquiry, nodes: nodes)
     if !replica.check.isOutdated { settledGroups.insert(local.replica.group) }
     if let obstacle = replica.check.obstacle {
@@ -149,7 +154,8 @@ private struct MachineRecovery {
   }
 
   private mutating func prepareControllers(_ nodes: [String: NodeStatus], isForced: Bool) {
-    let check = ControllerCheck(nodes, settled: settledGroups)
+    let own = survivors.first { $0.replica.identity.group == .none }?.replica.check
+    let check = ControllerCheck(nodes, settled: settledGroups, lastStamp: own?.lastStamp ?? 0)
     guard !isForced, let (group, address) = check.pending else {
       return file.foundConfiguration = check.configuration
     }

@@ -51,6 +51,11 @@ package struct SurvivorCheck {
   /// The feature level of the group, as far as the folder has heard.
   package var level: FeatureLevel { membership.level }
 
+  /// The time of the folder's last entry, in milliseconds since 1970.
+  package var lastStamp: UInt64 {
+    max(recovery.state.entries.last?.stamp ?? 0, recovery.state.snapshot?.stamp ?? 0)
+  }
+
   package var isOnlyReplica: Bool { membership.everyone == [own] }
 
   /// Why this folder cannot be used for a recovery, whatever the others say; `nil`: it can.
@@ -132,7 +137,6 @@ package struct SurvivorCheck {
   /// - Parameter time: formats a time in milliseconds since 1970.
   package func consequences(_ time: (UInt64) -> String) -> [String] {
     let last = recovery.last
-    let stamp = max(recovery.state.entries.last?.stamp ?? 0, recovery.state.snapshot?.stamp ?? 0)
     var lines = ["These replicas are given up for good, because no majority of \(party) is left:"]
     for (replica, status) in others {
       let role = membership.isVoter(replica.id) ? "" : ", without a vote"
@@ -142,11 +146,12 @@ package struct SurvivorCheck {
       lines.append("  \(replica.id) at \(replica.peer)\(role): \(state ?? "it does not answer")")
     }
     lines += [
-      "Kept: everything up to entry \(last.index) of term \(last.term), written at \(time(stamp)).",
+      "Kept: everything up to entry \(last.index) of term \(last.term), "
+        + "written at \(time(lastStamp)).",
       "Lost: what was acknowledged after that: "
         + (group == .none
           ? "changes of the configuration that no group knows."
-          : "writes, and shards that arrived from other groups.")
+          : "writes, also this group's part of transactions, and shards from other groups.")
         + " This replica cannot tell whether there was any.",
     ]
     if !membership.isVoter(own) {

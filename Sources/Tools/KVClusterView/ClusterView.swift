@@ -54,7 +54,10 @@ package struct ClusterView: Sendable {
     // Without controllers, no node may be able to tell of the groups that came last.
     if problem != nil || configuration == nil {
       let last = groups.map(\.group).max() ?? .none
-      for group in Set(statuses.values.map(\.group)).sorted() where group > last {
+      let later = statuses.values.filter {
+        configuration?.hasOutlived($0.group, lastStamp: $0.lastStamp) != true
+      }
+      for group in Set(later.map(\.group)).sorted() where group > last {
         groups.append(GroupView(group: group, isMember: true, addresses: [], statuses))
       }
     }

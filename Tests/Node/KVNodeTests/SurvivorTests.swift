@@ -94,6 +94,9 @@ struct SurvivorTests {
     nodes["a"]?.lastTerm = Term(1)
     #expect(ControllerCheck(nodes, settled: []).pending?.address == "b")
     #expect(ControllerCheck(nodes, settled: [Seat.group]).pending == nil)
+    for node in ["a", "b"] { nodes[node]?.lastStamp = 10_000 }
+    #expect(ControllerCheck(nodes, settled: [], lastStamp: 11_000).pending != nil)
+    #expect(ControllerCheck(nodes, settled: [], lastStamp: 13_000).pending == nil)
     nodes["b"]?.role = .leader
     #expect(ControllerCheck(nodes, settled: []).pending == nil)
     // A recovered leader knows its configurations only when it has applied its log.
