@@ -13,6 +13,9 @@ struct GivenUpData: Hashable {
   var lost: [Int] = []
   /// Shards that another group still has, because the lost group had not fetched them yet.
   var kept: [Int] = []
+  /// Whether another group was recovered. It may have missed that shards moved away completely, and
+  /// then continues them with its old keys.
+  var mayBeOutdated = false
 
   /// - Parameters:
   ///   - next: the configuration without these groups.
@@ -20,6 +23,7 @@ struct GivenUpData: Hashable {
   init(_ groups: [GroupID], in next: Configuration, _ view: ClusterView) {
     var frozen: Set<ShardID> = []
     for other in view.groups where !groups.contains(other.group) {
+      if other.group != .none, other.freshest?.recovered != nil { mayBeOutdated = true }
       for report in other.freshest?.shards ?? [] where report.status == .bePulling {
         frozen.insert(report.shard)
       }
@@ -40,6 +44,9 @@ extension App {
   /// How long nodes may try to connect to the replicas of a lost group, in nanoseconds.
   private static let reachPatience = 3_000 * nanosecondsPerMillisecond
 
+  private static let outdatedKeys =
+    "A group that was recovered may continue some of these shards with keys from before they moved."
+
   func giveUp(_ groups: [GroupID]) throws -> ExitCode {
     let command = ControlCommand.giveUp(groups)
     let view = try lostGroups(groups)
@@ -50,6 +57,7 @@ extension App {
     }
     let data = GivenUpData(groups, in: next, view)
     for line in consequences(of: data, groups, view) { Console.message(line) }
+    if data.mayBeOutdated { Console.message(Self.outdatedKeys) }
     if !parsed.isOn("yes") {
       let what = groups.count == 1 ? "the group's number" : "the groups' numbers"
       try confirm(typing: Self.names(groups), what)
@@ -68,10 +76,12 @@ extension App {
       "emptyShards": .array(data.lost.map { .integer($0) }),
     ])
     Console.line(isJSON ? document.text : text, after: text)
-    if !data.lost.isEmpty {
+    let shards = data.lost + (data.mayBeOutdated ? data.kept : [])
+    if !shards.isEmpty {
       Console.message(
         "To fill the empty shards from a backup, run 'shardkv-cli restore DIR --only-shards "
-          + "\(ranges(data.lost).split(separator: " ").joined(separator: ","))'")
+          + "\(ranges(shards).split(separator: " ").joined(separator: ","))'"
+          + (data.mayBeOutdated ? ". \(Self.outdatedKeys) Add --overwrite to replace them." : ""))
     }
     return .done
   }
