@@ -73,6 +73,13 @@ struct HealthScenarios {
     #expect(awaits(age: 0, after: 9_000))
     overview.machines[0].state = .absent
     #expect(!awaits(age: 9_000, after: 0))
+    // A replica that still answers shows that the machine is not down.
+    overview.machines[0].replicas = [
+      .init(group: GroupID(1), address: follower.member.peer, role: .voter, problem: nil)
+    ]
+    view.groups[0].replicas[try lab.leader(of: .none)].status?.machines = overview.encoded()
+    #expect(
+      StopCheck("a", in: view)?.obstacles(in: view).first?.hasPrefix("Its supervisor") == true)
   }
 
   @Test(arguments: [ReplicaFault.diskHangs, .diskFails, .folderLost])

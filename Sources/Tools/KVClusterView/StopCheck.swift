@@ -38,7 +38,19 @@ package struct StopCheck: Sendable {
       machines.contains($0.id) && $0.condition.hasWrongSettings
     }
     let settings = "Its newest settings are wrong, so it would not start again: see its log."
+    let silence = "Its supervisor does not report, so nobody has checked its settings."
     return view.present.compactMap(obstacle) + (hasWrongSettings ? [settings] : [])
+      + (runsUnreported(in: view) ? [silence] : [])
+  }
+
+  /// Whether replicas of the machine answer although the controllers do not hear from it.
+  private func runsUnreported(in view: ClusterView) -> Bool {
+    (view.machines?.machines ?? []).contains {
+      machines.contains($0.id) && [.absent, .lost].contains($0.state)
+    }
+      && view.groups.flatMap(\.replicas).contains {
+        addresses.contains($0.address) && $0.status != nil
+      }
   }
 
   /// Whether a machine that runs has not reported yet on the files as they were at the beginning of
