@@ -42,6 +42,8 @@ private struct MachineRecovery {
   private var settledGroups: Set<GroupID> = [.none]
   /// The feature levels of the groups that this machine has.
   private var levels: [FeatureLevel] = []
+  /// The hosts of the other machines whose replicas have answered, in ascending order.
+  private var compared: [String] = []
   /// Why the other replicas stay as they are, in sentences.
   private(set) var notes: [String] = []
 
@@ -62,8 +64,14 @@ private struct MachineRecovery {
             : ". If none is left, \(kept) have older data, which can be recovered one by one: see "
               + "docs/reference/manual-clusters.md"))
     }
-    let found = try inquiry.search(from: file.otherMachines, in: cluster.id)
+    let callers = try inquiry.membersThatGreet(file, in: cluster.id)
+    let found = try inquiry.search(from: file.otherMachines + callers, in: cluster.id)
     let (nodes, starting) = (found.nodes, found.starting)
+    compared = Set(nodes.keys.map(\.hostPart)).sorted()
+    // After its start, the machine tells them of the recovery.
+    for machine in found.machines where compared.contains(machine.hostPart) {
+      file.add(machine: machine)
+    }
     let usable = try file.replicas.filter { try examine($0, inquiry, nodes) }
     guard !usable.isEmpty else {
       let reason = "no replica of this machine has usable data, so recover another one."
@@ -168,7 +176,15 @@ private struct MachineRecovery {
   }
 
   var consequences: [String] {
-    var lines = ["\(folder.path) is machine \(host) of cluster \(cluster.id)."]
+    var lines = [
+      "\(folder.path) is machine \(host) of cluster \(cluster.id).",
+      compared.isEmpty
+        ? "No other machine answers."
+        : "Other machines that answer: \(compared.joined(separator: ", ")).",
+      "If further machines are left, start them first, or name them with --join. Otherwise their "
+        + "newer data is lost"
+        + (recoversControllers ? ", with all groups that only they know." : "."),
+    ]
     for (name, replica) in survivors { lines += ["", "\(name):"] + replica.consequences }
     for (name, _) in unrecorded {
       lines += ["", "\(name) is already recovered, and the machine's file will record that."]

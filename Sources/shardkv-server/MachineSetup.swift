@@ -52,7 +52,7 @@ struct MachineSetup {
   }
 
   /// Hosts without a port have the usual one.
-  private static func joinList(_ text: String?) throws(UsageError) -> [String] {
+  static func joinList(_ text: String?) throws(UsageError) -> [String] {
     guard let text else { return [] }
     var list: [String] = []
     for item in Endpoint.items(typed: text.lowercased()) {

@@ -70,6 +70,8 @@ let options = CommandLineTable(
           this machine could restore its majority, or if a replica with newer data answers. The
           controllers come last, so you may have to run it twice on one machine. Given the folder of
           one replica, the command recovers only that group.
+          Start all other machines that are left first. The command listens at this machine's port
+          for a few seconds, to find those that have joined while it was down.
           To ask the other replicas, it needs the password and certificates of the nodes. For
           /var/lib/shardkv it finds them in /etc/shardkv.
         """),
@@ -117,6 +119,9 @@ private let moveFlags = [
 private let recoverFlags =
   [
     Flag("data", value: "DIR", help: "Data folder of a stopped machine or replica."),
+    Flag(
+      "join", value: "HOST[:PORT],…",
+      help: "Further machines to ask, in case they neither know this one nor are known to it."),
     Flag("dry-run", variable: "", help: "Only show what would be given up and lost."),
     // A variable must not confirm the loss of replicas.
     Flag(

@@ -19,7 +19,7 @@ func recover(_ command: ParsedCommand) throws {
   let command = InstalledMachine.complete(command)
   let path = try command.required("data")
   var source = SettingsSource(command, ServerSettings.table)
-  let inquiry = ReplicaInquiry(command, try source.read(), for: path)
+  let inquiry = try ReplicaInquiry(command, try source.read(), for: path)
   if MachineFolder.isMachine(path) { return try recoverMachine(at: path, command, inquiry) }
   var replica = try ReplicaRecovery(at: path)
   if let problem = replica.check.problem { throw unchanged(path, problem) }

@@ -8,6 +8,8 @@ import KVLinks
 import KVMachines
 import KVServices
 import KVSettings
+import KVShardMap
+import KVSupervisor
 import KVWire
 
 /// Asks other replicas for their state before a recovery. Silence counts as death only where
@@ -32,9 +34,28 @@ struct ReplicaInquiry {
   let isForced: Bool
   /// The folder that is to be recovered, for messages.
   private let path: String
+  /// The addresses of `--join`.
+  private let join: [String]
 
-  init(_ command: ParsedCommand, _ given: EffectiveSettings, for path: String) {
+  init(_ command: ParsedCommand, _ given: EffectiveSettings, for path: String) throws(UsageError) {
     (self.given, isForced, self.path) = (given, command.isOn("force"), path)
+    join = try MachineSetup.joinList(command["join"])
+  }
+
+  /// The addresses of the members that greet a stopped machine. Throws if some may be missing.
+  func membersThatGreet(_ file: MachineFile, in cluster: ClusterID) throws -> [String] {
+    do {
+      let rollCall = try GreetingListener.listen(as: file, in: cluster, given)
+      if !isForced, let problem = rollCall.problem { throw refusal(of: "machine", problem) }
+      return rollCall.members.sorted()
+    } catch let error as LoopError {
+      if isForced { return [] }
+      throw unchanged(
+        path,
+        "this command must listen at the machine's port, to find the machines that have joined "
+          + "while it was down (\(error)). Free that port, or name these machines with --join and "
+          + "add --force")
+    }
   }
 
   /// Asks all addresses at once. Throws if something runs at one, but does not answer.
@@ -59,10 +80,11 @@ struct ReplicaInquiry {
         + "\(Self.advice). If it is no replica, or one that hangs for good, add --force")
   }
 
-  /// Finds the replicas of all machines that run, beginning with these supervisors. Each names one
-  /// of its replicas, and that names the others, and further machines.
+  /// Finds the replicas of all machines that run, beginning with these supervisors and those of
+  /// `--join`. Each names one of its replicas, and that names the others, and further machines.
   /// Throws if one of them hangs, or does not let this command log in.
   func search(from machines: [String], in cluster: ClusterID) throws -> Survivors {
+    let machines = machines + join
     var (found, answered) = (Survivors(machines: machines), Set<String>())
     var (asked, next, local) = (Set<String>(), Set(machines), Set<String>())
     while !next.isEmpty {

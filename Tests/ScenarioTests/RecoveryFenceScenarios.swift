@@ -12,7 +12,9 @@ struct RecoveryFenceScenarios {
 
   init() throws { stage = try ShardedLab.with2025(groups: 2) }
 
-  private func missMovesAndRecover(isLost: Bool = true, _ move: () throws -> Void) throws {
+  private func missMovesAndRecover(
+    isLost: Bool = true, milliseconds: Int = 10_000, _ move: () throws -> Void
+  ) throws {
     _ = try lab.settledConfiguration()
     try lab.run(milliseconds: 500)
     let survivors = [GroupID.none, stage.groups[0]].map { lab.servers(of: $0)[2] }
@@ -27,7 +29,7 @@ struct RecoveryFenceScenarios {
       _ = try lab.cluster.recoverGroup(from: survivor)
       lab.start(survivor)
     }
-    try lab.run(milliseconds: 10_000)
+    try lab.run(milliseconds: milliseconds)
   }
 
   private func moveOneMoreShard() throws {
@@ -48,6 +50,18 @@ struct RecoveryFenceScenarios {
     stage.start(1)
     try stage.checkAndAppend()
     #expect(isServing && stage.servedShards(of: 1) == 7)
+  }
+
+  @Test(arguments: [0, 2_000])
+  func anUnknownGroupThatStartsWithTheRecoveredOnesKeepsItsShards(delay: Int) throws {
+    try missMovesAndRecover(isLost: false, milliseconds: delay) {
+      try stage.join(1)
+      try stage.checkAndAppend()
+    }
+    stage.start(1)
+    try lab.run(milliseconds: 15_000)
+    #expect(lab.servers(of: stage.groups[1]).allSatisfy { $0.host.dismissal == nil })
+    #expect(isServing && stage.servedShards(of: 1) == 6)
   }
 
   @Test(arguments: [true, false])

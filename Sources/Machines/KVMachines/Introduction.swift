@@ -17,6 +17,8 @@ package struct Introduction: Hashable, Sendable {
   package var hasControllers: Bool = false
   /// In an answer: the host from which the request came.
   package var callerHost: String = ""
+  /// In an answer: whether the machine would refuse the caller's node password after its restart.
+  package var refusesPassword: Bool = false
 
   package init(machine: Machine, run: UInt64, options: FoundingOptions) {
     (self.machine, self.run, self.options) = (machine, run, options)
@@ -75,7 +77,7 @@ extension Introduction: JSONCoded {
     .fields([
       "machine": machine.json, "run": run.json, "options": options.json, "cluster": cluster.json,
       "mayFound": mayFound.json, "callerHost": callerHost.json,
-      "hasControllers": hasControllers.json,
+      "hasControllers": hasControllers.json, "refusesPassword": refusesPassword.json,
     ])
   }
 
@@ -85,6 +87,7 @@ extension Introduction: JSONCoded {
     (cluster, mayFound) = try (json.read("cluster"), json.read("mayFound"))
     callerHost = try json.read("callerHost")
     hasControllers = try json.read("hasControllers", otherwise: false)
+    refusesPassword = try json.read("refusesPassword", otherwise: false)
   }
 }
 

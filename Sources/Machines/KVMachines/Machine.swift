@@ -41,6 +41,12 @@ package struct Machine: Hashable, Sendable {
   /// The most machines of a cluster.
   package static let countMax = 256
 
+  /// Why a machine cannot run whose original answers at this address.
+  package static func refusal(ofCopyOf address: String) -> String {
+    "this data folder is a copy of that of the machine at \(address), which still runs. To add a "
+      + "machine, start it with an empty folder"
+  }
+
   package var id: MachineID
   /// The `host:port` of its supervisor; empty while the machine does not know its host.
   package var address: String

@@ -70,6 +70,8 @@ package enum MachineBug: UInt8, CaseIterable, Sendable {
   case replacedStaysDown
   /// New controllers do not retire the replicas of a group that was lost with the old ones.
   case givenUpGroupStays
+  /// Members without controllers do not greet the machines that were removed while they were down.
+  case removedMachinesForgotten
 
   /// For example, `no-second-move`.
   package var name: String {

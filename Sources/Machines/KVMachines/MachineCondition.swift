@@ -22,8 +22,10 @@ package struct MachineCondition: Hashable, Sendable {
   package var hasDiskFault: Bool = false
   /// Whether it has refused its newest settings, with which it would not start again.
   package var hasWrongSettings: Bool = false
-  /// Whether a file has changed that it has not read again yet.
+  /// Whether a file has changed that it has not read again, or not tried on other machines yet.
   package var hasUnreadSettings: Bool = false
+  /// The addresses of the machines that do not accept its newest node password.
+  package var refusedBy: [String] = []
   /// What its operator should know, as clauses.
   package var warnings: [String] = []
 
@@ -43,7 +45,7 @@ extension MachineCondition: JSONCoded {
     .fields([
       "version": version.json, "disk": disk.json, "diskFault": hasDiskFault.json,
       "wrongSettings": hasWrongSettings.json, "unreadSettings": hasUnreadSettings.json,
-      "warnings": warnings.json,
+      "refusedBy": refusedBy.json, "warnings": warnings.json,
     ])
   }
 
@@ -53,6 +55,7 @@ extension MachineCondition: JSONCoded {
     (disk, hasDiskFault) = try (json.read("disk"), json.read("diskFault", otherwise: false))
     hasWrongSettings = try json.read("wrongSettings", otherwise: false)
     hasUnreadSettings = try json.read("unreadSettings", otherwise: false)
+    refusedBy = Array((try json.read("refusedBy", otherwise: [String]())).prefix(Machine.countMax))
     warnings = (try json.read("warnings", otherwise: [String]())).prefix(Self.warningsMax.count).map
     {
       String($0.prefix(Self.warningsMax.length))

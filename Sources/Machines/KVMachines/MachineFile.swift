@@ -19,6 +19,8 @@ package struct MachineFile: Hashable, Sendable {
   /// Those of further members. They may have joined while this machine was down, and so have newer
   /// data. The next assignment names them among the ``machines``.
   package var newcomers: [String] = []
+  /// See ``MachineTable/removedWhileDown``.
+  package var removedMachines: [String] = []
   /// The oldest first.
   package var replicas: [LocalReplica] = []
   /// The replicas that have left their groups, the oldest first. They are listed even after their
@@ -120,7 +122,7 @@ extension MachineFile: JSONCoded {
     .fields([
       "format": Self.format.json, "id": id.json, "address": address.json, "cluster": cluster.json,
       "settings": settings.json, "machines": machines.json, "replicas": replicas.json,
-      "retired": retired.json, "newcomers": newcomers.json,
+      "retired": retired.json, "newcomers": newcomers.json, "removedMachines": removedMachines.json,
       "foundConfiguration": foundConfiguration.json,
     ])
   }
@@ -135,6 +137,7 @@ extension MachineFile: JSONCoded {
     (settings, machines) = try (json.read("settings"), json.read("machines"))
     (replicas, retired) = try (json.read("replicas"), json.read("retired"))
     newcomers = try json.read("newcomers", otherwise: [])
+    removedMachines = try json.read("removedMachines", otherwise: [])
     foundConfiguration = try json.read("foundConfiguration")
     // The supervisor renames and deletes these folders.
     for name in replicas.map(\.folder) + retired.compactMap(\.folder)

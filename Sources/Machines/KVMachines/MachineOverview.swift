@@ -120,7 +120,7 @@ extension MachineOverview.Entry: JSONCoded {
       "state": state.json, "capacity": capacity.json, "replicas": replicas.json,
       "memory": memory.json, "version": condition.version.json, "disk": condition.disk.json,
       "diskFault": condition.hasDiskFault.json, "warnings": condition.warnings.json,
-      "wrongSettings": condition.hasWrongSettings.json,
+      "wrongSettings": condition.hasWrongSettings.json, "refusedBy": condition.refusedBy.json,
       "unreadSettings": condition.hasUnreadSettings.json, "reportAgeMs": reportAge.json,
     ])
   }

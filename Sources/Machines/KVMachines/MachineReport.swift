@@ -41,6 +41,10 @@ package struct Assignment: Hashable, Sendable {
   /// The addresses of the controllers, and those of all supervisors.
   package var controllers: [String] = []
   package var machines: [String] = []
+  /// See ``MachineTable/removedWhileDown``.
+  package var removed: [String] = []
+  /// Whether a shard group reports no leader, and so may need a recovery.
+  package var lacksLeader: Bool = false
   /// The replicas that the machine is to create, unless it has done so before.
   package var newReplicas: [NewReplica] = []
   /// Committed memberships of the groups that the machine has. They may be outdated.
@@ -124,7 +128,8 @@ extension Assignment: JSONCoded {
       "settings": settings.json, "controllers": controllers.json, "machines": machines.json,
       "newReplicas": newReplicas.json, "memberships": memberships.json, "retired": retired.json,
       "founding": isFounding.json, "dispensable": dispensable.json, "recoveries": recoveries.json,
-      "sender": sender.json, "conceded": conceded.json,
+      "sender": sender.json, "conceded": conceded.json, "removed": removed.json,
+      "lacksLeader": lacksLeader.json,
     ])
   }
 
@@ -134,7 +139,8 @@ extension Assignment: JSONCoded {
     (newReplicas, memberships) = try (json.read("newReplicas"), json.read("memberships"))
     (retired, isFounding) = try (json.read("retired"), json.read("founding"))
     (dispensable, sender) = try (json.read("dispensable", otherwise: []), json.read("sender"))
-    conceded = try json.read("conceded")
+    (conceded, removed) = try (json.read("conceded"), json.read("removed", otherwise: []))
+    lacksLeader = try json.read("lacksLeader", otherwise: false)
     recoveries = try json.read("recoveries", otherwise: Recoveries())
   }
 }

@@ -23,6 +23,9 @@ package struct MachineTable: Hashable, Sendable {
   package var lost: [MachineID] = []
   /// The machines that were removed and cannot return, the newest last.
   package var removed: [Machine] = []
+  /// The addresses of those that were down then, the newest last. They still have their replicas,
+  /// from which somebody may recover the cluster.
+  package var removedWhileDown: [String] = []
   /// In ascending order, beginning with the controllers.
   package var groups: [ManagedGroup] = []
   /// The groups that have ended, the newest last.
@@ -106,6 +109,7 @@ extension MachineTable: JSONCoded {
       "removed": removed.json, "groups": groups.json, "retired": retired.json,
       "lastGroup": lastGroup.json, "news": news.json, "lost": lost.json, "givenUp": givenUp.json,
       "recoveries": recoveries.json, "leftBehind": leftBehind.json,
+      "removedWhileDown": removedWhileDown.json,
     ])
   }
 
@@ -118,6 +122,7 @@ extension MachineTable: JSONCoded {
     (news, leftBehind) = try (json.read("news"), json.read("leftBehind"))
     (lost, givenUp) = try (json.read("lost", otherwise: []), json.read("givenUp", otherwise: []))
     recoveries = try json.read("recoveries", otherwise: Recoveries())
+    removedWhileDown = try json.read("removedWhileDown", otherwise: [])
   }
 }
 

@@ -12,6 +12,8 @@ package struct Recoveries: Hashable, Sendable {
     package var recoveries: UInt64
     /// How often the controllers were created again, each time with another identity.
     package var rebuilds: Int
+    /// Whether a shard group is known to have served clients since the last of these recoveries.
+    package var hasServed: Bool = false
 
     package init(group: GroupID, identity: GroupIdentity, recoveries: UInt64, rebuilds: Int = 0) {
       (self.group, self.identity) = (group, identity)
@@ -67,6 +69,9 @@ package struct Recoveries: Hashable, Sendable {
     let known = counts[place]
     if known.identity == new.identity {
       counts[place].recoveries = max(known.recoveries, new.recoveries)
+      counts[place].hasServed = [known, new].contains {
+        $0.hasServed && $0.recoveries == counts[place].recoveries
+      }
       counts[place].rebuilds = max(known.rebuilds, new.rebuilds)
     } else if new.rebuilds > known.rebuilds {
       counts[place] = new
@@ -82,6 +87,16 @@ package struct Recoveries: Hashable, Sendable {
   /// Whether each side has had a recovery of the controllers that the other has not.
   package func isRival(of other: Recoveries) -> Bool {
     zip(lineage, other.lineage).contains { $0 != $1 }
+  }
+
+  /// Whether a group has served clients after a recovery that `other` has not had.
+  package func hasServedGroup(unknownTo other: Recoveries) -> Bool {
+    counts.contains { $0.hasServed && other.count(of: $0.identity) < $0.recoveries }
+  }
+
+  /// How often a group has continued from one replica.
+  package func count(of group: GroupIdentity) -> UInt64 {
+    counts.first { $0.identity == group }?.recoveries ?? 0
   }
 
   /// Takes the counts of a rival in the place of its own.
@@ -128,7 +143,7 @@ extension Recoveries.Count: JSONCoded {
   package var json: JSON {
     .fields([
       "group": group.json, "identity": identity.json, "recoveries": recoveries.json,
-      "rebuilds": rebuilds.json,
+      "rebuilds": rebuilds.json, "served": hasServed.json,
     ])
   }
 
@@ -136,6 +151,7 @@ extension Recoveries.Count: JSONCoded {
     try self.init(
       group: json.read("group"), identity: json.read("identity"),
       recoveries: json.read("recoveries"), rebuilds: json.read("rebuilds"))
+    hasServed = try json.read("served", otherwise: false)
   }
 }
 

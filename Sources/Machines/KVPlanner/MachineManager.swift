@@ -189,6 +189,16 @@ package struct MachineManager: Sendable {
     return situation.lackOfRoom(inGroups: count)
   }
 
+  /// A replica on a machine that runs, of a group that has no leader and is unknown to these
+  /// controllers. If they were recovered, that group may have been created after all they know.
+  /// - Parameter recovered: the groups that wait for the result. `recover` has examined all
+  ///   replicas of their machines, and of that of the controllers, so these do not count.
+  package func unknownReplica(besides recovered: Set<GroupID>, _ facts: ControllerFacts)
+    -> PlacedReplica?
+  {
+    facts.table.flatMap { situation($0, facts).unknownReplica(besides: recovered) }
+  }
+
   /// The peer addresses of the shard groups' leaders that report now, in ascending order.
   package func leaders(now: UInt64) -> [String] {
     observations.groups.keys.compactMap { identity in

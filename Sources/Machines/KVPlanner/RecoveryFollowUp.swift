@@ -50,7 +50,10 @@ struct RecoveryFollowUp: Sendable {
     }
     for (identity, group) in situation.observations.groups.sorted(by: { $0.key < $1.key }) {
       let count = GroupRecord.recoveries(before: group.health.membership)
-      situation.table.recoveries.add(.init(group: group.id, identity: identity, recoveries: count))
+      var known = Recoveries.Count(group: group.id, identity: identity, recoveries: count)
+      // A recovered group is heard only after its registration, and registers when it serves.
+      known.hasServed = group.id != .none
+      situation.table.recoveries.add(known)
     }
   }
 
@@ -105,11 +108,7 @@ struct RecoveryFollowUp: Sendable {
         situation.observations.group($0.identity, situation.now) != nil
       })
     else { return }
-    for replica in situation.table.machines.flatMap(\.replicas)
-    where replica.group != .none && !situation.table.retired.contains(replica.identity)
-      && configuration.record(of: replica.group)?.identity != replica.identity
-      && !situation.table.groups.contains(where: { $0.identity == replica.identity })
-    {
+    for replica in situation.table.machines.flatMap(\.replicas) where situation.isUnknown(replica) {
       situation.table.givenUp.append(replica.identity)
       situation.retire(replica.identity)
       situation.table.news.append(
@@ -157,6 +156,24 @@ extension Situation {
     let members = Set(table.groups.flatMap(\.replicas))
     let replicas = table.machine(claim.recovery.machine)?.replicas ?? []
     return !claim.isAlone || replicas.contains { members.contains($0.id) || !table.isManaged }
+  }
+
+  /// Whether the replica belongs to a shard group of which these controllers have never heard.
+  fileprivate func isUnknown(_ replica: PlacedReplica) -> Bool {
+    replica.group != .none && !table.retired.contains(replica.identity)
+      && configuration.record(of: replica.group)?.identity != replica.identity
+      && !table.groups.contains { $0.identity == replica.identity }
+  }
+
+  /// See ``MachineManager/unknownReplica(besides:_:)``.
+  func unknownReplica(besides recovered: Set<GroupID>) -> PlacedReplica? {
+    observations.machines.keys.sorted()
+      .filter { $0 != table.recoveries.lineage.last?.machine }
+      .compactMap { observations.report(of: $0, now)?.machine.replicas }
+      .filter { !$0.contains { recovered.contains($0.group) } }.joined()
+      .first {
+        isUnknown($0) && !wasGivenUp($0.identity) && observations.group($0.identity, now) == nil
+      }
   }
 
   /// Whether the group was recovered since the table has last changed its members.

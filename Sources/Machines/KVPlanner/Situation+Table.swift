@@ -7,7 +7,7 @@ extension Situation {
   /// Why a machine cannot be a member; `nil`: it can.
   func refusal(of report: MachineReport) -> String? {
     let machine = report.machine
-    let mustStay = machine.replicas.contains(where: isNeeded)
+    let mustStay = machine.replicas.contains { isNeeded($0, report.recoveries) }
     let advice =
       (table.recoveries.controllers != nil || wasGivenUp(report)
         ? "Its data folder may have writes that the cluster lost in a recovery. " : "")
@@ -15,10 +15,7 @@ extension Situation {
     if !mustStay, table.removed.contains(where: { $0.id == machine.id }) {
       return "this machine was removed from the cluster. \(advice)"
     }
-    if let address = observations.original(of: report) {
-      return "this data folder is a copy of that of the machine at \(address), which still runs. "
-        + "To add a machine, start it with an empty folder"
-    }
+    if let address = observations.original(of: report) { return Machine.refusal(ofCopyOf: address) }
     guard table.machine(machine.id) == nil else { return nil }
     let awaitsSurvivors = !table.isManaged || hasRebuiltControllers && table.leftBehind != nil
     if !awaitsSurvivors, !mustStay, wasGivenUp(report) {
@@ -36,9 +33,13 @@ extension Situation {
 
   /// Whether a member may need this replica: one without a leader, or one that is not taken over
   /// yet. Recovered controllers may have removed its machine, because they did not know of it.
-  private func isNeeded(_ replica: PlacedReplica) -> Bool {
+  /// A member may also have just been recovered from a machine that was removed long ago.
+  private func isNeeded(_ replica: PlacedReplica, _ theirs: Recoveries) -> Bool {
+    guard configuration.groups[replica.group]?.identity == replica.identity else { return false }
+    if theirs.count(of: replica.identity) > table.recoveries.count(of: replica.identity) {
+      return true
+    }
     guard table.recoveries.controllers != nil,
-      configuration.groups[replica.group]?.identity == replica.identity,
       !table.recoveries.hasGivenUp(replica.group, replica.identity, membership: 0)
     else { return false }
     return !table.groups.contains { $0.identity == replica.identity }
@@ -100,6 +101,10 @@ extension Situation {
         guard machine.replicas.isEmpty || !observations.presence(of: machine.id).isHeard(now)
         else { continue }
         table.leaving.removeAll { $0 == machine.id }
+        if !machine.replicas.isEmpty {
+          let others = table.removedWhileDown.filter { $0 != machine.address }
+          table.removedWhileDown = (others + [machine.address]).suffix(MachineTable.historyMax)
+        }
         var removed = machine
         removed.replicas = []
         table.removed = (table.removed + [removed]).suffix(MachineTable.historyMax)
@@ -195,6 +200,10 @@ extension Situation {
     assignment.conceded = report.claim.flatMap { accepts($0) == true ? $0.recovery : nil }
     assignment.dispensable = report.keptFolders.filter(hasData).flatMap(\.replicas)
     assignment.machines = table.machines.map(\.address)
+    assignment.removed = table.removedWhileDown
+    assignment.lacksLeader =
+      observations.isComplete(now)
+      && configuration.groups.values.contains { observations.group($0.identity, now) == nil }
     assignment.isFounding = table.isManaged && configuration.number == .zero
     for identity in report.machine.replicas.map(\.identity) {
       // A supervisor of version 0.4 would delete the folder.

@@ -25,7 +25,7 @@ struct Greetings: Sendable {
   private static let idleTime = 10 * second
 
   private let portKind: PortKind
-  var credentials: Credentials?
+  private(set) var credentials: Credentials?
   private var links: [ConnectionID: Link] = [:]
   private var lastNumber: UInt64 = 0
   /// The owner takes these.
@@ -33,6 +33,13 @@ struct Greetings: Sendable {
   var results: [SupervisorInput] = []
 
   init(portKind: PortKind) { self.portKind = portKind }
+
+  /// Closes the connections of an earlier login, so that the next answers are about the new one.
+  mutating func logIn(with new: Credentials?) {
+    guard new != credentials else { return }
+    effects += links.keys.sorted().map { .close($0) }
+    (credentials, links) = (new, [:])
+  }
 
   mutating func greet(_ address: String, as own: Introduction, now: UInt64) {
     if let (connection, link) = links.first(where: { $0.value.address == address }) {

@@ -29,6 +29,7 @@ package struct MachineSupervisor: Sendable {
   private var startCheck: StartCheck
   private var contact: ControllerContact
   private var strangers = Strangers()
+  private var round: GreetingRound
   private var condition = MachineCondition()
   private var actions: [SupervisorAction] = []
 
@@ -59,7 +60,9 @@ package struct MachineSupervisor: Sendable {
     (startedAt, children) = (now.monotonic, Children(bugs: options.bugs))
     (waits, contact) = (WaitLog(now: now.monotonic), ControllerContact(now: now.monotonic))
     replacements = InPlaceReplacements(bugs: options.bugs, now: now.monotonic)
-    startCheck = StartCheck(options, saved: saved, now: now.monotonic)
+    (startCheck, round) = (
+      StartCheck(options, saved: saved, now: startedAt), GreetingRound(options)
+    )
     if file.cluster != nil, file.address.isEmpty { self.file.address = options.machine.address }
   }
 
@@ -149,10 +152,12 @@ package struct MachineSupervisor: Sendable {
       }
     case .answered(let address, let other):
       hear(other, at: address)
+      round.note(address, refusesPassword: other.refusesPassword)
       search.take(other, from: address, now: now.monotonic)
       act(on: startCheck.take(other, from: address, own: introduction))
     case .unreachable(let address, let reason, let isDenied):
       search.take(problem: reason, of: address, isDenied: isDenied)
+      round.note(address, refusesPassword: isDenied)
       act(on: startCheck.take(silenceOf: address))
     case .reported(.assignment(let assignment)): follow(assignment)
     case .reported(.dismissal(let reason, let recoveries)):
@@ -182,7 +187,9 @@ package struct MachineSupervisor: Sendable {
     case .measured(let new):
       if new.hasWrongSettings, !condition.hasWrongSettings { nextReport = 0 }
       (condition, folders.isDiskShort) = (new, new.disk.map { $0.free < $0.total / 4 } ?? false)
-    case .settingsChanged: children.endPauses()
+    case .settingsChanged:
+      children.endPauses()
+      round.noteNewSettings(in: file)
     case .reload: actions += children.reload()
     case .stop: ending = ending ?? .some(nil)
     }
@@ -237,11 +244,7 @@ package struct MachineSupervisor: Sendable {
   }
 
   private mutating func refuse(copyOf address: String) {
-    ending =
-      ending
-      ?? .some(
-        "this data folder is a copy of that of the machine at \(address), which still runs. To add "
-          + "a machine, start it with an empty folder")
+    ending = ending ?? .some(Machine.refusal(ofCopyOf: address))
   }
 
   private mutating func follow(_ assignment: Assignment) {
@@ -262,6 +265,7 @@ package struct MachineSupervisor: Sendable {
     if !assignment.controllers.isEmpty { cluster.controllers = assignment.controllers }
     (file.cluster, file.settings) = (cluster, assignment.settings)
     (file.machines, file.newcomers) = (assignment.machines, [])
+    (file.removedMachines, round.lacksLeader) = (assignment.removed, assignment.lacksLeader)
     learn(assignment.recoveries)
     actions += folders.follow(assignment, in: &file, wall: now.wall).map { .log($0) }
   }
@@ -344,15 +348,9 @@ package struct MachineSupervisor: Sendable {
 
   private mutating func greet() {
     nextGreeting = now.monotonic + (cluster == nil ? 2 * pause : Self.pause)
-    var addresses = options.founding.join + (startCheck.address.map { [$0] } ?? [])
-    if !options.bugs.contains(.formerMachinesForgotten) { addresses += file.formerMachines }
-    if isCutOff || !startCheck.mayStart {
-      addresses += machines
-    } else if !file.machines.isEmpty {
-      // Any of them may know of a recovery, or need to.
-      addresses.append(file.machines[Int(now.monotonic / Self.pause % UInt64(file.machines.count))])
-    }
-    actions += Set(addresses).sorted().map { .greet($0) }
+    let isSettled = startCheck.mayStart && contact.isAnswered(now: now.monotonic)
+    let others = round.addresses(in: file, isSettled: isSettled, now: now.monotonic)
+    actions += Set(others + (startCheck.address.map { [$0] } ?? [])).sorted().map { .greet($0) }
   }
 
   private mutating func report() {
@@ -367,6 +365,7 @@ package struct MachineSupervisor: Sendable {
       file.settings, file.cluster?.founding?.founders.count ?? 0
     )
     (report.condition, report.recoveries) = (condition, cluster?.recoveries ?? Recoveries())
+    round.report(to: &report.condition, in: file)
     report.claim = strangers.claim
     let warnings = [
       folders.warning(about: file, wall: now.wall), strangers.warning(now: now.monotonic),

@@ -57,11 +57,17 @@ struct Strangers: Sendable {
   /// A side with several controllers never yields, since it may have served for months, and neither
   /// does one that has rejected a recovery. Of two with one controller each, the later recovery
   /// stays, because its operator has given up all other machines.
+  ///
+  /// But a side stays if only it has recovered a group, and that has served clients. The rival's
+  /// controllers would take that group over, and may take away shards with its new writes.
   private static func yields(_ own: KnownCluster, to theirs: KnownCluster) -> Bool {
     guard own.controllers.count == 1, let last = own.recoveries.lineage.last, last != .veto,
       let other = theirs.recoveries.lineage.last
     else { return false }
-    return theirs.controllers.count > 1 || other == .veto || last.time < other.time
+    if theirs.controllers.count > 1 || other == .veto { return true }
+    let haveTheyServed = theirs.recoveries.hasServedGroup(unknownTo: own.recoveries)
+    let hasServed = own.recoveries.hasServedGroup(unknownTo: theirs.recoveries)
+    return haveTheyServed == hasServed ? last.time < other.time : haveTheyServed
   }
 
   /// The clause about a rival that goes on; `nil`: there is none.

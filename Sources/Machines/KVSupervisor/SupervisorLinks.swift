@@ -32,13 +32,13 @@ package struct SupervisorLinks: Sendable {
   package init(_ settings: NodeSettings, greetings: PortKind, clerk: PortKind, seed: UInt64) {
     (port, self.greetings) = (SupervisorPort(settings), Greetings(portKind: greetings))
     (kinds, self.seed) = ((greetings, clerk), seed)
-    self.greetings.credentials = settings.access.credentials
+    self.greetings.logIn(with: settings.access.credentials)
   }
 
   /// Applies the logins of new settings.
   package mutating func change(to settings: NodeSettings, now: Moment) {
     port.settings.change(as: settings, now: now.wall)
-    greetings.credentials = port.settings.access.credentials
+    greetings.logIn(with: port.settings.access.credentials)
     clerk?.logIn(with: greetings.credentials)
   }
 

@@ -17,13 +17,15 @@ struct SupervisorPort: Sendable {
     var decoder = FrameDecoder(limits: .greeting)
     /// `nil` before its hello.
     var isSupervisor: Bool?
+    /// The node password that it would send after a restart.
+    var nextPassword: [UInt8]?
     var closeAt: UInt64
   }
 
   private static let helloTime = 5 * second
   private static let idleTime = 60 * second
   /// Far more than a greeting or a request for the controllers has.
-  private static let requestBytesMax = 256 << 10
+  static let requestBytesMax = 256 << 10
 
   var settings: NodeSettings
   private var callers: [ConnectionID: Caller] = [:]
@@ -101,6 +103,7 @@ struct SupervisorPort: Sendable {
     }
     let cluster = isSupervisor ? .ofSupervisors : supervisor.cluster?.id ?? .ofSupervisors
     callers[connection]?.isSupervisor = isSupervisor
+    callers[connection]?.nextPassword = hello.credentials?.nextPassword
     callers[connection]?.decoder.limits = .conversation
     callers[connection]?.closeAt = now.monotonic + Self.idleTime
     let id = supervisor.introduction.machine.id.rawValue
@@ -124,6 +127,9 @@ struct SupervisorPort: Sendable {
     let host = callers[connection]?.from.hostPart ?? ""
     own.callerHost =
       host.hasPrefix("[::ffff:") && host.contains(".") ? String(host.dropFirst(8).dropLast()) : host
+    if let next = callers[connection]?.nextPassword, settings.access.requiresLogin {
+      own.refusesPassword = !settings.access.accepts(nodePassword: next)
+    }
     return .machines(own.encoded())
   }
 

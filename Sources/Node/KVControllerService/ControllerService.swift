@@ -101,8 +101,12 @@ package struct ControllerService: NodeService {
     case .report(let wanted, let report):
       reports.note(report)
       machines.hear(report, machine)
-      fence.hear(report, machine)
+      fence.hear(report, machine, now: machines.now.monotonic)
       lost.hear(fence.excludes(report, machine) ? nil : wanted, from: report.group, machine)
+      if report.isRecovering {
+        fence.isAboutToLearn = lost.isAboutToLearn(machine)
+        fence.unknownReplica = machines.unknownReplica(besides: fence.waiting, machine)
+      }
       let current = machine.configuration(nil)
       if newest?.configuration != current { newest = (current, current.fingerprint) }
       return .read

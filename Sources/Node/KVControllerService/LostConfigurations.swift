@@ -96,6 +96,11 @@ struct LostConfigurations: Sendable {
             + "--rebuild' in a cluster made by hand")))
   }
 
+  /// Whether a group knows later configurations that the controllers are about to take back.
+  func isAboutToLearn(_ machine: ControllerMachine) -> Bool {
+    canLearn(machine) && ahead.values.contains { $0 > machine.current.number }
+  }
+
   /// Controllers without any configuration may belong to another cluster with the same name.
   private func canLearn(_ machine: ControllerMachine) -> Bool {
     !isContradicted && (mayReplaceOthers || machine.current.number > .zero)

@@ -184,6 +184,13 @@ struct MachineKeeper: Sendable {
     return manager?.refusal(ofLeaving: groups, facts(machine))
   }
 
+  /// See ``MachineManager/unknownReplica(besides:_:)``.
+  func unknownReplica(besides recovered: Set<GroupID>, _ machine: ControllerMachine)
+    -> PlacedReplica?
+  {
+    manager?.unknownReplica(besides: recovered, facts(machine))
+  }
+
   /// The peer addresses of the shard groups' leaders that have reported lately.
   var leaders: [String] { manager?.leaders(now: now.monotonic) ?? [] }
 

@@ -61,8 +61,8 @@ package struct NodeAccess: Hashable, Sendable {
     return !accepts(nodePassword: next)
   }
 
-  /// The same without an array, since each request asks.
-  func accepts(nodePassword password: [UInt8]) -> Bool {
+  /// Whether it is one of the ``nodePasswords``. This needs no array, since each request asks.
+  package func accepts(nodePassword password: [UInt8]) -> Bool {
     password == nodePassword || password == otherNodePassword || password == nextNodePassword
   }
 

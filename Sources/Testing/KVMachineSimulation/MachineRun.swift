@@ -1,6 +1,7 @@
 import KVBasics
 import KVMachines
 import KVShardMap
+import KVSupervisor
 
 /// The life of one cluster, from one seed: machines found it, fail, flap, return, join and are
 /// removed, and their disks go bad; then it must come to rest in a good layout. In the end its
@@ -22,7 +23,8 @@ package final class MachineRun {
     var random = SeededGenerator(seed: seed)
     zoneCount = [1, 1, 2, 3, 3, 4][random.next(in: 0..<6)]
     capacity = [1, 2, 4, 4, nil][random.next(in: 0..<5)]
-    let isDirected = Self.losesTarget(seed) || Self.needsReplacedVoter(seed)
+    let isDirected =
+      Self.losesTarget(seed) || Self.needsReplacedVoter(seed) || Self.outdatesSurvivor(seed)
     firstCount = seed % 50 == 0 ? 30 : isDirected ? 3 : random.next(in: 3...9)
     guard let layout = ShardLayout(mapping: .slots, shardCount: 32) else { fatalError("no layout") }
     let founding = FoundingOptions(
@@ -34,11 +36,13 @@ package final class MachineRun {
 
   private static func losesTarget(_ seed: UInt64) -> Bool { seed % 25 == 8 }
   private static func needsReplacedVoter(_ seed: UInt64) -> Bool { seed % 50 == 19 }
+  private static func outdatesSurvivor(_ seed: UInt64) -> Bool { seed % 50 == 37 }
 
   /// Throws the rule that was broken.
   package func run() throws {
     if Self.losesTarget(seed) { return try loseTargetOfRepair() }
     if Self.needsReplacedVoter(seed) { return try needReplacedVoter() }
+    if Self.outdatesSurvivor(seed) { return try outdateSurvivor() }
     try found(replaceAfter: MachineWorld.replaceAfter)
     if seed % 4 == 0, capacity != nil, firstCount > 3, world.founding.groups == nil {
       pick().backAt = .max
@@ -100,6 +104,33 @@ package final class MachineRun {
     try run(seconds: 100)
     guard old.group?.leader != nil else {
       throw BrokenRule("a group stays down although two of its voters could run")
+    }
+  }
+
+  /// A machine is down while others join, and may be removed. Then a majority is lost, and somebody
+  /// recovers that machine. It must hear of all that are left.
+  private func outdateSurvivor() throws {
+    try found(replaceAfter: MachineWorld.replaceAfter)
+    let survivor = world.machines[0]
+    survivor.backAt = .max
+    for number in 3..<world.random.next(in: 8...14) {
+      world.machines.append(ModelMachine(number: number, zone: number, capacity: 6))
+      world.machines.last?.join = [world.machines[1].address]
+    }
+    try rest()
+    world.mayGroupsLeave = true
+    if world.random.chance(0.7) { survivor.isRemoved = try order(.remove([survivor.host])) }
+    try rest(quiet: 30)
+    let lost = world.liveGroups[world.random.next(in: 0..<world.liveGroups.count)]
+    for voter in lost.voters.dropFirst() { world.machine(of: voter)?.backAt = .max }
+    try run(seconds: 20)
+    if world.random.chance(0.5) { for machine in world.machines { machine.cutPower() } }
+    try run(seconds: 10)
+    survivor.callers = []
+    try run(seconds: Int(RollCall.duration / 1_000_000_000))
+    for machine in world.machines
+    where machine.supervisor != nil && survivor.callers?.contains(machine.address) != true {
+      throw BrokenRule("a recovery of \(survivor.host) would overlook \(machine.host)")
     }
   }
 

@@ -307,8 +307,9 @@ final class MachineWorld {
   }
 
   private func greet(_ address: String, from machine: ModelMachine) -> [SupervisorInput] {
-    guard let other = machines.first(where: { $0.address == address }),
-      other === machine || areConnected(machine, other),
+    let other = machines.first { $0.address == address }
+    other?.callers?.insert(machine.address)
+    guard let other, other === machine || areConnected(machine, other),
       let own = machine.supervisor?.introduction, var answer = other.supervisor?.introduction
     else { return [.unreachable(address: address, reason: "no answer", isDenied: false)] }
     other.supervisor?.take(.greeted(by: own), now: moment)

@@ -25,6 +25,9 @@ final class ModelMachine {
   var supervisor: MachineSupervisor?
   var inbox: [(at: Int, input: SupervisorInput)] = []
 
+  /// The machines that have greeted it while `recover` listens at its port; `nil`: that does not.
+  var callers: Set<String>?
+
   /// It is down until then; `Int.max`: for good.
   var backAt = 0
   /// It runs, but reaches no other machine until then.

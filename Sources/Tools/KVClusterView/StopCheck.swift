@@ -40,7 +40,21 @@ package struct StopCheck: Sendable {
     let settings = "Its newest settings are wrong, so it would not start again: see its log."
     let silence = "Its supervisor does not report, so nobody has checked its settings."
     return view.present.compactMap(obstacle) + (hasWrongSettings ? [settings] : [])
-      + (runsUnreported(in: view) ? [silence] : [])
+      + (runsUnreported(in: view) ? [silence] : []) + passwordObstacles(in: view)
+  }
+
+  /// After a restart, a machine sends and accepts only its newest node password.
+  private func passwordObstacles(in view: ClusterView) -> [String] {
+    let running = (view.machines?.machines ?? []).filter { ![.absent, .lost].contains($0.state) }
+    return running.flatMap { caller in
+      running.filter { other in
+        caller.condition.refusedBy.contains(other.address)
+          && (machines.contains(caller.id) || machines.contains(other.id))
+      }.map {
+        "\($0.name) does not accept the newest node password of \(caller.name): first give all "
+          + "machines the same one."
+      }
+    }
   }
 
   /// Whether replicas of the machine answer although the controllers do not hear from it.

@@ -7,15 +7,16 @@ struct MachineRunTests {
   /// Each bug with a seed that finds it.
   static let finders: [(MachineBug, UInt64)] = [
     (.targetHasGroup, 1), (.ordersUnfenced, 2), (.changesNotCounted, 1), (.equalCostMoves, 1),
-    (.leaderToUnsteady, 30), (.noSecondMove, 5012), (.zonesBlockRepair, 17),
-    (.reportRestartsDelay, 4),
+    (.leaderToUnsteady, 26), (.noSecondMove, 5012), (.zonesBlockRepair, 17),
+    (.reportRestartsDelay, 2),
     (.zonesIgnored, 2), (.noSpareRoom, 32), (.noLongerDelay, 9), (.lossesLowerGroups, 1),
-    (.retiresByOldMembership, 2), (.majorityFounds, 2), (.idFromAddresses, 4), (.createsTwice, 5),
-    (.waitsForControllers, 1), (.growsDuringUpgrade, 6), (.heardIsHealthy, 5), (.disksIgnored, 5),
+    (.retiresByOldMembership, 2), (.majorityFounds, 6), (.idFromAddresses, 5), (.createsTwice, 5),
+    (.waitsForControllers, 1), (.growsDuringUpgrade, 4), (.heardIsHealthy, 5), (.disksIgnored, 5),
     (.repairWaitsForTarget, 8), (.lossIsForgotten, 8), (.deletesAllRetired, 3),
-    (.recoveriesUntold, 3), (.startsAtOnce, 102), (.cloneRuns, 2), (.noSecondStart, 12),
-    (.recoveryUnnoticed, 3), (.rivalNeverYields, 3), (.formerMachinesForgotten, 21),
+    (.recoveriesUntold, 3), (.startsAtOnce, 3), (.cloneRuns, 2), (.noSecondStart, 12),
+    (.recoveryUnnoticed, 3), (.rivalNeverYields, 5), (.formerMachinesForgotten, 9),
     (.everyRecoveryWins, 40), (.replacedStaysDown, 19), (.givenUpGroupStays, 9),
+    (.removedMachinesForgotten, 37),
   ]
 
   @Test func eachBugHasASeed() { #expect(Self.finders.map(\.0) == MachineBug.allCases) }

@@ -33,6 +33,25 @@ struct StrangerTests {
     #expect(strangers.warning(now: 60 * second) == nil)
   }
 
+  /// The other side's controllers may know that the group has given its shards away.
+  @Test(arguments: [true, false])
+  func theEarlierRecoveryStaysIfOnlyItsGroupHasServed(hasServed: Bool) throws {
+    var (first, later) = try (recovered(at: 1, controllers: 1), recovered(at: 2, controllers: 1))
+    var count = Recoveries.Count(
+      group: GroupID(1), identity: GroupIdentity(rawValue: 1), recoveries: 1)
+    first.recoveries.add(count)
+    count.hasServed = hasServed
+    first.recoveries.add(count)
+    later.recoveries.add(
+      .init(group: GroupID(2), identity: GroupIdentity(rawValue: 2), recoveries: 1))
+    func yields(_ own: KnownCluster, to theirs: KnownCluster) -> Bool {
+      var strangers = Strangers()
+      let verdict = strangers.judge(theirs, at: "a:7100", own: own, hasControllers: true, now: 0)
+      return if case .yield = verdict { true } else { false }
+    }
+    #expect(yields(later, to: first) == hasServed && yields(first, to: later) != hasServed)
+  }
+
   @Test func aSingleMachineOutlastsARejectedCopyThatHasGrown() throws {
     var (strangers, own) = (Strangers(), try recovered(at: 1, controllers: 1))
     own.recoveries.lineage = [.veto]

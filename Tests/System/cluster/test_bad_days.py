@@ -19,25 +19,13 @@ import time
 import pytest
 
 from hosts import isolated
-from machines import Machines
+from machines import Machines, found, listed
 from processes import CLIENT, PATIENCE, SERVER, Command, wait_for
-
-
-def found(machines, count=3):
-  for number in range(1, count + 1):
-    machines.start(number)
-  machines.ask(1, "SET", "key", "value")
-  machines.cli.wait_for("", "machines", "set", "replace-after", "15s")
-  machines.cli.wait_for("survives 1 failure", "status", "--check")
 
 
 def kill_replica(machines, number):
   started = machines.log(number).rpartition("group 1: shardkv-server")[2]
   os.kill(int(re.search(r"process (\d+)", started)[1]), signal.SIGKILL)
-
-
-def listed(machines):
-  return json.loads(machines.cli.wait_for("", "machines", "--json"))["machines"]
 
 
 def read_only_disk():
@@ -489,76 +477,6 @@ def test_a_voter_learns_of_a_machine_that_joined_while_it_was_down(machines):
   for number in (4, 3):
     machines.start(number)
   assert machines.ask(4, "GET", "key") == b"new"
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("survivors", ["running", "rebooted", "late", "forgotten"])
-def test_a_group_that_the_surviving_controller_never_knew_keeps_its_shards(machines, survivors):
-  """If machine 1 is late, new controllers have made up the configurations that it has. The newer
-  group is forgotten and given up if its machine starts only after the recovery."""
-  keys = [f"key{number}" for number in range(40)]
-  found(machines)
-  machines.ask(1, "MSET", *(word for key in keys for word in (key, "old")))
-  machines.end(1)
-  for number in (4, 5, 6, 7):
-    machines.start(number, "--cores=2")
-  wait_for(lambda: len(listed(machines)) == 7, PATIENCE, lambda: machines.cli("machines"))
-  machines.cli.wait_for("", "machines", "set", "groups", "2", "--wait")
-
-  def balanced():
-    status = json.loads(machines.cli.wait_for("", "status", "--json"))
-    return status["owners"].count(2) == 32 and not status["moves"] and status["owners"]
-
-  owners = wait_for(balanced, PATIENCE, lambda: machines.cli("status"))
-  machines.ask(2, "MSET", *(word for key in keys for word in (key, "new")))
-  newer = next(number for number in (4, 5, 6, 7) if glob.glob(f"m{number}/group-2-*")
-               and not glob.glob(f"m{number}/controller-*"))
-  assert machines.ask(newer, "MGET", *keys) == [b"new"] * len(keys)
-  moved = [key for key in keys
-           if json.loads(machines.cli("where", key, "--json"))["group"] == 2]
-  time.sleep(1)
-  for number in list(machines.processes):
-    if number != newer or survivors in ("rebooted", "forgotten"):
-      machines.end(number)
-  cli = CLIENT.plus("--endpoints", machines.addresses(1, newer))
-
-  def start(number):
-    machines.start(number, *(["--cores=2"] if number == newer else []))
-
-  def recover(number):
-    cli.wait_for(f"stop shardkv on 127.0.0.{number}", "status")
-    machines.end(number, signal.SIGTERM)
-    SERVER.wait_for("is recovered", "recover", f"--data=m{number}", "--yes")
-    start(number)
-
-  if survivors == "late":
-    recover(newer)
-    machines.await_line(newer, "restored configurations")
-    start(1)
-    recover(1)
-  elif survivors == "forgotten":
-    start(1)
-    recover(1)
-    machines.await_line(1, "no group knows a configuration")
-    machines.await_line(1, "was given up, and is to be removed")
-    machines.ask(1, "MSET", *(word for key in keys for word in (key, "recovered")))
-    start(newer)
-    machines.await_line(1, "gives up an earlier group 2")
-    cli.wait_for("may have data that the cluster lacks", "status")
-    assert not glob.glob(f"m{newer}/group-2-*")
-    assert machines.ask(1, "MGET", *keys) == [b"recovered"] * len(keys)
-    return
-  else:
-    for number in (1, newer) if survivors == "rebooted" else (1,):
-      start(number)
-    cli.wait_for("Group 2 has lost its majority", "status")
-    for number in (1, newer, 1):
-      recover(number)
-  assert moved and machines.ask(1, "MGET", *moved) == [b"new"] * len(moved)
-  assert json.loads(cli.wait_for("", "status", "--json"))["owners"] == owners
-  assert machines.ask(1, "DBSIZE") == len(keys) + 1
-  if survivors != "late":
-    machines.await_line(1, "takes over group 2")
 
 
 @pytest.mark.slow

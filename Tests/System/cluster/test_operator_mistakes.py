@@ -66,6 +66,24 @@ def test_machines_that_refuse_the_password_are_not_taken_for_lost(machines):
                       SHARDKV_PASSWORD_FILE="p2")
 
 
+def test_no_machine_may_restart_until_all_have_the_new_password(machines):
+  files = {number: pathlib.Path(f"p{number}") for number in (0, 1, 2, 3)}
+  for number, file in files.items():
+    file.touch(0o600)
+    file.write_text("the old password of the nodes\n")
+    if number:
+      machines.start(number, "--require-login", f"--node-password-file={file}")
+  check = machines.cli.plus("--password-file=p0", "machines", "check")
+  check.wait_for("may be stopped", "127.0.0.1")
+  files[1].write_text("the new password of the nodes\n")
+  lacking, changed = machines.addresses(3), machines.addresses(1)
+  for machine in (changed, lacking):
+    check.expect(1, f"{lacking} does not accept the newest node password of {changed}", machine)
+  for number in (2, 3):
+    files[number].write_text("the new password of the nodes\n")
+  check.expect(0, "may be stopped", "127.0.0.1", "--wait")
+
+
 @pytest.mark.needs("openssl")
 @pytest.mark.usefixtures("certificates")
 def test_machines_with_a_wrong_certificate_are_not_taken_for_lost(machines):

@@ -1,6 +1,7 @@
 """The fixture `machines`: they run `shardkv-server start`, each on its own loopback address."""
 
 import contextlib
+import json
 import pathlib
 import signal
 
@@ -50,6 +51,19 @@ class Machines:
 
   def await_line(self, number, text):
     wait_for(lambda: text in self.log(number), PATIENCE, lambda: self.log(number))
+
+
+def found(machines, count=3):
+  """Starts a cluster that has one key, and replaces a lost machine after 15 s."""
+  for number in range(1, count + 1):
+    machines.start(number)
+  machines.ask(1, "SET", "key", "value")
+  machines.cli.wait_for("", "machines", "set", "replace-after", "15s")
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+
+
+def listed(machines):
+  return json.loads(machines.cli.wait_for("", "machines", "--json"))["machines"]
 
 
 @pytest.fixture
