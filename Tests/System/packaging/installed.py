@@ -23,12 +23,6 @@ LOGIN = "SHARDKV_PASSWORD_FILE=/etc/shardkv/node-password"
 CLIENT_SECONDS = 1
 
 
-def hide_hosts():
-  """The names of the hosts then end with this process, even if it is killed."""
-  os.makedirs("/run/netns", exist_ok=True)
-  Command("mount")("-t", "tmpfs", "tmpfs", "/run/netns")
-
-
 def make_machine(host, package):
   """Returns a shell of its root, who has the package and no Swift. The logs of its units are
   beside the host's folder, so they outlast a test that fails."""

@@ -8,8 +8,8 @@ import shutil
 
 import pytest
 
-from hosts import Hosts, isolated
-from installed import GUIDE, LOGIN, Writers, hide_hosts, make_machine
+from hosts import Hosts, hide_hosts, isolated
+from installed import GUIDE, LOGIN, Writers, make_machine
 from pages import blocks
 
 HEALTHY = "Every group survives 1 failure."

@@ -8,7 +8,7 @@ import shutil
 
 import pytest
 
-from hosts import Hosts, isolated
+from hosts import Hosts, hide_hosts, isolated
 from installed import (
   CONFIRM,
   GUIDE,
@@ -16,7 +16,6 @@ from installed import (
   RESTART,
   UPGRADE,
   Writers,
-  hide_hosts,
   log_of,
   make_machine,
 )

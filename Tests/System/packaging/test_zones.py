@@ -19,13 +19,12 @@ import time
 import pytest
 
 from client import Client
-from hosts import isolated
+from hosts import hide_hosts, isolated
 from installed import (
   GUIDE,
   LOGIN,
   RESTART,
   Writers,
-  hide_hosts,
   log_of,
   make_machine,
   note,

@@ -86,6 +86,12 @@ def hosts():
     yield made
 
 
+def hide_hosts():
+  """Call this inside `isolated`. The names of the hosts then end with it, even if it is killed."""
+  os.makedirs("/run/netns", exist_ok=True)
+  Command("mount")("-t", "tmpfs", "tmpfs", "/run/netns")
+
+
 def isolated(function, *arguments):
   """Calls a function of a test's module with its own network, mounts and processes, all of which
   end with it. It gets its arguments as strings, and no fixtures."""
