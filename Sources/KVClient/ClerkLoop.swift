@@ -40,9 +40,12 @@ package final class ClerkLoop {
   /// Requests that were neither completed nor cancelled.
   @exclusivity(unchecked) package private(set) var pendingCount = 0
 
-  /// - Parameter certificates: `nil`: no TLS.
+  /// - Parameters:
+  ///   - cluster: `nil`: that of the first node which answers.
+  ///   - certificates: `nil`: no TLS.
   package init(
-    endpoints: [String], clients count: Int = 1, settings: ClerkSettings = ClerkSettings(),
+    endpoints: [String], cluster: ClusterID? = nil, clients count: Int = 1,
+    settings: ClerkSettings = ClerkSettings(),
     limits: LoopLimits = .store, certificates: ClientCertificates? = nil
   ) {
     loop = Loop(limits: limits)
@@ -54,7 +57,7 @@ package final class ClerkLoop {
     clients = (0..<count).map { number in
       Client(
         clerk: Clerk(
-          settings: settings, controllers: endpoints, cluster: nil,
+          settings: settings, controllers: endpoints, cluster: cluster,
           portKind: PortKind(rawValue: UInt32(number)), seed: .random(in: .min ... .max)))
     }
     secure()

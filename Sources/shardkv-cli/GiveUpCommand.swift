@@ -145,6 +145,12 @@ extension App {
     let silent = groups.flatMap { view.view(of: $0)?.silent.sorted() ?? [] }
       .joined(separator: ", ")
     var lines = ["Nobody can reach \(silent)."]
+    for group in groups {
+      guard let folders = view.retiredFolders(of: group) else { continue }
+      lines.append(
+        "Older data of group \(group) is in \(folders). 'shardkv-server recover' can continue the "
+          + "group from such a folder, but only until it is given up.")
+    }
     if !data.lost.isEmpty {
       lines.append(
         "Lost for good: the data of \(named(shards: data.lost)), which will start empty.")

@@ -9,6 +9,8 @@ extension App {
   private static let storeAttempts = 10
   /// How long to wait without `--wait` for a report on files that were edited just before.
   private static let reportNanoseconds = 10_000 * nanosecondsPerMillisecond
+  /// How long a refused login is repeated. A machine reads a new password file within that time.
+  private static let loginNanoseconds = 4_000 * nanosecondsPerMillisecond
   private static let missingReport = "It has not reported yet that its newest settings are right."
   /// How long `--wait` goes on while no node answers. The machine that the command asks may still
   /// be starting, but wrong addresses or certificates would keep it waiting for ever.
@@ -40,7 +42,18 @@ extension App {
         return [error.message]
       }
     }
-    var obstacles = try look()
+    func firstLook() throws(Failure) -> [String] {
+      while true {
+        do throws(Failure) {
+          return try look()
+        } catch {
+          guard clients.turnedAway?.code?.isDenial == true,
+            clients.pause(milliseconds: 500, before: begunAt + Self.loginNanoseconds)
+          else { throw error }
+        }
+      }
+    }
+    var obstacles = try firstLook()
     while obstacles == [Self.missingReport],
       clients.pause(milliseconds: 250, before: begunAt + Self.reportNanoseconds)
     {
@@ -74,8 +87,7 @@ extension App {
       }
       throw Failure(.usage, "there is no machine '\(name)': see 'shardkv-cli machines'")
     }
-    // Only followers that answer can be late with the probe.
-    for _ in 0..<Self.storeAttempts where view.isHealthy && !check.obstacles(in: view).isEmpty {
+    for _ in 0..<Self.storeAttempts where check.awaitsWrite(in: view) {
       clients.pause(milliseconds: 100)
       view = try clusterView(needsConfiguration: false)
     }

@@ -4,14 +4,17 @@ import KVDaemon
 /// The machine that the package's unit `shardkv` runs.
 enum InstalledMachine {
   /// Whether the command is for its data folder.
-  static func isMeant(by command: ParsedCommand) -> Bool {
-    guard let path = command["data"].flatMap(Files.resolved) else { return false }
+  static func isMeant(by command: ParsedCommand) -> Bool { has(command["data"]) }
+
+  private static func has(_ folder: String?) -> Bool {
+    guard let path = folder.flatMap(Files.resolved) else { return false }
     return path == Files.resolved(InstalledNodes.machineFolder)
   }
 
   /// Adds the machine's settings to a command for its data folder. What the command has stays.
-  static func complete(_ command: ParsedCommand) -> ParsedCommand {
-    guard isMeant(by: command) else { return command }
+  /// - Parameter folder: that of the machine, if the command names one within it.
+  static func complete(_ command: ParsedCommand, forFolder folder: String? = nil) -> ParsedCommand {
+    guard has(folder ?? command["data"]) else { return command }
     var command = command
     // The unit has these variables, but a command in a shell does not.
     let variables = command.command == "start" ? [:] : InstalledNodes.machineVariables()

@@ -21,7 +21,7 @@ struct MachineFolder {
     var notes: [String] = []
   }
 
-  private let folder: Folder
+  private var folder: Folder
 
   var path: String { folder.path }
 
@@ -177,7 +177,28 @@ struct MachineFolder {
     exists("\(local.folder)/identity") || exists("\(local.folder)/lock")
   }
 
+  /// Whether somebody has deleted the machine's file.
+  var lacksFile: Bool { lacks(MachineFile.name) }
+
+  /// The files of a disk that was unmounted do not count.
+  private func lacks(_ name: String) -> Bool {
+    !exists(name) && errno == ENOENT && (try? folder.requireInPlace()) != nil
+  }
+
+  /// The replicas whose folders are gone. Other errors do not count.
+  func missing(among replicas: [LocalReplica]) -> [ReplicaID] {
+    replicas.filter { !has($0) && errno == ENOENT && exists(MachineFile.name) }.map(\.replica.id)
+  }
+
   // Changes.
+
+  /// Locks the folder again if somebody has emptied it.
+  /// - Returns: whether that was the case.
+  mutating func restoreLock() -> Bool {
+    guard lacks("lock"), let new = try? Folder(path) else { return false }
+    folder = new
+    return true
+  }
 
   func save(_ file: MachineFile) throws(StorageError) {
     let draft = MachineFile.name + ".new"
@@ -210,6 +231,17 @@ struct MachineFolder {
   func setAside(_ retired: RetiredReplica) throws(StorageError) {
     guard let name = retired.folder, exists(name), !exists(retired.keptFolder) else { return }
     try folder.perform([.rename(name, to: retired.keptFolder), .syncFolder])
+  }
+
+  /// The present name of a retired replica's folder; `nil`: it is deleted.
+  func name(of retired: RetiredReplica) -> String? {
+    retired.folder.flatMap { [retired.keptFolder, $0].first(where: exists) }
+  }
+
+  /// Undoes ``setAside(_:)``.
+  func putBack(_ retired: RetiredReplica) throws(StorageError) {
+    guard let name = retired.folder, exists(retired.keptFolder) else { return }
+    try folder.perform([.rename(retired.keptFolder, to: name), .syncFolder])
   }
 
   /// Deletes a replica's folder if it exists. If it is a link, that stays, without files.

@@ -16,7 +16,7 @@ struct MachineLoop {
   var supervisor: MachineSupervisor
   var links: SupervisorLinks
   let loop: Loop
-  let folder: MachineFolder
+  var folder: MachineFolder
   var probe: DiskProbe
   var processes: ReplicaProcesses
   var log: EventLog
@@ -25,6 +25,8 @@ struct MachineLoop {
   var given: EffectiveSettings
   var encryption: NodeEncryption
   var nextStart: NextStart?
+  /// The machine's file as it was last written.
+  var saved: MachineFile?
   /// The results of actions, for the next turn.
   var inputs: [SupervisorInput] = []
   var diskErrors = RareLine()
@@ -96,7 +98,9 @@ struct MachineLoop {
 
   private mutating func upkeep() {
     if source.takeChange() != nil { readSettingsAgain() }
-    if !hasRecordedProtections { recordProtections() }
+    if folder.restoreLock() || !hasRecordedProtections { recordProtections() }
+    // Without this file, the next start would refuse the folder.
+    if let saved, folder.lacksFile { carryOut(.save(saved), now: Loop.now()) }
     if var next = nextStart {
       next.check(after: given, encryption, loop, log)
       nextStart = next
@@ -122,6 +126,7 @@ struct MachineLoop {
     condition.warnings = [fault, settings, problems.file].compactMap { $0 }
     inputs.append(.measured(condition))
     inputs += folder.missing(among: supervisor.retired).map { .deleted($0) }
+    inputs.append(.missing(folder.missing(among: supervisor.replicas)))
     inputs += processes.activities
   }
 
@@ -164,7 +169,7 @@ struct MachineLoop {
       case .report(let report): links.send(report, supervisor, now: now)
       case .save(let file):
         try folder.save(file)
-        problems.file = nil
+        (saved, problems.file) = (file, nil)
         inputs.append(.saved(file))
       case .create(let new, let name, let cluster):
         try folder.create(new, as: name, in: cluster)

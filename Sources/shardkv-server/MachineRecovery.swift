@@ -11,8 +11,11 @@ import KVStorage
 import KVWire
 
 /// `recover` for the folder of a stopped machine. After its start, the controllers do the rest.
-func recoverMachine(at path: String, _ command: ParsedCommand, _ inquiry: ReplicaInquiry) throws {
-  var recovery = try MachineRecovery(at: path, inquiry)
+/// - Parameter retired: the name of a retired folder from which its group is to continue.
+func recoverMachine(
+  at path: String, retired: String? = nil, _ command: ParsedCommand, _ inquiry: ReplicaInquiry
+) throws {
+  var recovery = try MachineRecovery(at: path, retired: retired, inquiry)
   guard recovery.isNeeded else {
     throw unchanged(
       path, (["no group can be recovered here."] + recovery.notes).joined(separator: "\n"))
@@ -36,6 +39,10 @@ private struct MachineRecovery {
   private var survivors: [(folder: String, replica: ReplicaRecovery)] = []
   /// The replicas that an interrupted command has recovered without telling the machine's file.
   private var unrecorded: [(folder: String, replica: ReplicaRecovery.Result)] = []
+  /// The retired replica that the operator has chosen, and the present name of its folder.
+  private var chosen: (retired: RetiredReplica, folder: String)?
+  /// See ``RollCall/members``.
+  private var callers: [String: Introduction] = [:]
   /// Whether no controller is left anywhere.
   private var rebuildsControllers = false
   /// The groups that need no other machine to be recovered before the controllers.
@@ -47,13 +54,14 @@ private struct MachineRecovery {
   /// Why the other replicas stay as they are, in sentences.
   private(set) var notes: [String] = []
 
-  init(at path: String, _ inquiry: ReplicaInquiry) throws {
+  init(at path: String, retired: String?, _ inquiry: ReplicaInquiry) throws {
     folder = try MachineFolder(path)
     file = try MachineFolder.look(at: path, adopts: false).file
     guard let cluster = file.cluster else {
       throw unchanged(path, "this machine has not joined a cluster")
     }
     self.cluster = cluster
+    if let retired { try choose(retired) }
     guard !file.replicas.isEmpty else {
       let kept = file.retired.filter { $0.folder != nil }.map(\.keptFolder).joined(separator: ", ")
       throw unchanged(
@@ -61,11 +69,10 @@ private struct MachineRecovery {
         "this machine has no replicas, so recover another one"
           + (kept.isEmpty
             ? ""
-            : ". If none is left, \(kept) have older data, which can be recovered one by one: see "
-              + "docs/reference/manual-clusters.md"))
+            : ". If none is left, run this command with a retired folder: \(kept)"))
     }
-    let callers = try inquiry.membersThatGreet(file, in: cluster.id)
-    let found = try inquiry.search(from: file.otherMachines + callers, in: cluster.id)
+    callers = try inquiry.membersThatGreet(file, in: cluster.id)
+    let found = try inquiry.search(from: file.otherMachines + callers.keys.sorted(), in: cluster.id)
     let (nodes, starting) = (found.nodes, found.starting)
     compared = Set(nodes.keys.map(\.hostPart)).sorted()
     // After its start, the machine tells them of the recovery.
@@ -84,7 +91,13 @@ private struct MachineRecovery {
     let silent =
       survivors.flatMap { $0.replica.check.silent + starting }
       + (rebuildsControllers ? cluster.controllers + starting : [])
-    try inquiry.requireDown(hostsOf: silent, among: found.machines)
+    let groups = survivors.map(\.replica.identity.group) + (rebuildsControllers ? [.none] : [])
+    let unclear = found.machines.filter { address in
+      callers[address]?.storedReplicas?.contains {
+        groups.contains($0.group) && nodes[$0.address.peer] == nil
+      } ?? true
+    }
+    try inquiry.requireDown(hostsOf: silent, among: unclear, in: cluster.id)
   }
 
   var isNeeded: Bool { !survivors.isEmpty || !unrecorded.isEmpty || rebuildsControllers }
@@ -92,6 +105,34 @@ private struct MachineRecovery {
     rebuildsControllers || survivors.contains { $0.replica.identity.group == .none }
   }
   var host: String { file.address.hostPart }
+
+  /// Lists a retired replica again, with a port that no other one has.
+  private mutating func choose(_ name: String) throws(Failure) {
+    let path = "\(folder.path)/\(name)"
+    guard let retired = file.retired.first(where: { $0.keptFolder == name }),
+      let present = folder.name(of: retired)
+    else { throw unchanged(path, "the machine has no such retired folder") }
+    let replica = try ReplicaRecovery(at: "\(folder.path)/\(present)", isRetired: true)
+    let (group, identity) = (replica.identity.group, replica.identity.groupIdentity)
+    guard group != .none else {
+      throw unchanged(
+        path, "the groups know more than a retired controller: recover \(folder.path)")
+    }
+    guard replica.check.position.0.recoveries >= cluster.recoveries.count(of: identity) else {
+      throw unchanged(path, "group \(group) has been recovered from another replica since")
+    }
+    let taken = Set(file.replicas.map(\.replica.address.peer))
+    let machine = Machine(
+      id: file.id, address: file.address, zone: "", memory: 0, cores: 1, level: .newest)
+    guard let address = machine.address(for: retired.id, of: group, avoiding: taken) else {
+      throw unchanged(path, "the machine has no free port for another replica")
+    }
+    chosen = (retired, present)
+    file.replicas.append(
+      LocalReplica(
+        PlacedReplica(group: group, identity: identity, address: address), folder: present,
+        membership: nil, isAdopted: false))
+  }
 
   /// - Returns: whether the folder has data of its group.
   private mutating func examine(
@@ -106,7 +147,7 @@ private struct MachineRecovery {
     try MachineFolder.requireStopped(local.folder, in: folder.path)
     var replica: ReplicaRecovery
     do throws(Failure) {
-      replica = try ReplicaRecovery(at: path)
+      replica = try ReplicaRecovery(at: path, isRetired: local.folder == chosen?.folder)
     } catch {
       guard error.code == .damagedData else { throw error }
       note(error.message)
@@ -129,10 +170,25 @@ private struct MachineRecovery {
       return true
     }
     try replica.askOthers(inquiry, nodes: nodes)
+    for (machine, caller) in callers.sorted(by: { $0.key < $1.key }) where !inquiry.isForced {
+      for kept in caller.keptFolders where kept.identity == local.replica.identity {
+        for id in kept.replicas {
+          let place = "\(RetiredReplica.keptFolder(of: id)) on \(machine.hostPart)"
+          replica.hear(ofRetired: id, number: kept.number, place: place)
+        }
+      }
+    }
     if !replica.check.isOutdated { settledGroups.insert(local.replica.group) }
     if let obstacle = replica.check.obstacle {
       note(obstacle)
-    } else if !survivors.contains(where: { $0.replica.identity.group == local.replica.group }) {
+      return true
+    }
+    // A machine has two replicas of a group while one replaces the other.
+    let same = survivors.firstIndex { $0.replica.identity.group == local.replica.group }
+    if let same, survivors[same].replica.check.position >= replica.check.position {
+      note("\(survivors[same].folder) has all its data")
+    } else {
+      if let same { survivors.remove(at: same) }
       survivors.append((local.folder, replica))
     }
     return true
@@ -146,7 +202,7 @@ private struct MachineRecovery {
     let ports = file.machines.compactMap { address in
       Endpoint(address).map { "\(address.hostPart):\(MachinePorts(base: Int($0.port)).controller)" }
     }
-    let known = try inquiry.statuses(at: cluster.controllers + ports)
+    let known = try inquiry.statuses(at: cluster.controllers + ports, in: cluster.id)
     let found = known.merging(nodes) { first, _ in first }.filter {
       $0.value.group == .none && $0.value.cluster == cluster.id && $0.value.lastIndex > .zero
     }
@@ -206,13 +262,30 @@ private struct MachineRecovery {
 
   /// If this is interrupted, the same command does the rest.
   mutating func carryOut() throws {
+    // The file lists a retired replica again only when it is recovered.
+    let unlisted = file.replicas.first { $0.folder == chosen?.folder }
+    file.replicas.removeAll { $0 == unlisted }
     if recoversControllers { try save() }
     for (name, result) in unrecorded { try record(result, in: name) }
-    for (name, replica) in survivors { try record(replica.carryOut(), in: name) }
+    for (name, replica) in survivors {
+      let place = name == unlisted?.folder ? unlisted?.replica.address : nil
+      try record(replica.carryOut(at: place), in: name)
+    }
     if rebuildsControllers { try createController() }
   }
 
   private mutating func record(_ result: ReplicaRecovery.Result, in name: String) throws(Failure) {
+    var name = name
+    if let (retired, present) = chosen, present == name, let original = retired.folder {
+      try inputOutput { () throws(StorageError) in try folder.putBack(retired) }
+      let replica = PlacedReplica(
+        group: result.identity.group, identity: result.identity.groupIdentity,
+        address: result.address)
+      file.replicas.append(
+        LocalReplica(replica, folder: original, membership: nil, isAdopted: false))
+      file.forgetFolder(of: retired.id)
+      name = original
+    }
     guard let place = file.replicas.firstIndex(where: { $0.folder == name }) else { return }
     file.replicas[place].replica.address.id = result.identity.replica
     file.replicas[place].membership = GroupRecord.number(

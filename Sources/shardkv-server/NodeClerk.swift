@@ -1,3 +1,4 @@
+import KVBasics
 import KVClerk
 import KVClient
 import KVServices
@@ -6,7 +7,8 @@ import KVSettings
 extension ClerkLoop {
   /// Asks other nodes with the password and the certificates of a node that does not serve yet.
   convenience init(
-    asNodeWith given: EffectiveSettings, _ settings: NodeSettings, to endpoints: [String]
+    asNodeWith given: EffectiveSettings, _ settings: NodeSettings, to endpoints: [String],
+    in cluster: ClusterID? = nil
   ) throws {
     var clerkSettings: ClerkSettings = ClerkSettings()
     clerkSettings.credentials = settings.access.credentials
@@ -16,6 +18,7 @@ extension ClerkLoop {
         KVClient.TLS(
           authorities: given["tls-ca"], certificate: given["tls-cert"], key: given["tls-key"]))
     }
-    self.init(endpoints: endpoints, settings: clerkSettings, certificates: certificates)
+    self.init(
+      endpoints: endpoints, cluster: cluster, settings: clerkSettings, certificates: certificates)
   }
 }

@@ -69,7 +69,8 @@ let options = CommandLineTable(
           lost machines, and give each group its replicas back. A group is left alone if starting
           this machine could restore its majority, or if a replica with newer data answers. The
           controllers come last, so you may have to run it twice on one machine. Given the folder of
-          one replica, the command recovers only that group.
+          one replica, the command recovers only that group. Given a machine's folder retired-ID,
+          it recovers the machine, and lets that replica's group continue from its older data.
           Start all other machines that are left first. The command listens at this machine's port
           for a few seconds, to find those that have joined while it was down.
           To ask the other replicas, it needs the password and certificates of the nodes. For

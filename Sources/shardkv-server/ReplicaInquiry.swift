@@ -42,14 +42,16 @@ struct ReplicaInquiry {
     join = try MachineSetup.joinList(command["join"])
   }
 
-  /// The addresses of the members that greet a stopped machine. Throws if some may be missing.
-  func membersThatGreet(_ file: MachineFile, in cluster: ClusterID) throws -> [String] {
+  /// The ``RollCall/members`` that greet a stopped machine. Throws if some may be missing.
+  func membersThatGreet(_ file: MachineFile, in cluster: ClusterID) throws -> [String:
+    Introduction]
+  {
     do {
       let rollCall = try GreetingListener.listen(as: file, in: cluster, given)
       if !isForced, let problem = rollCall.problem { throw refusal(of: "machine", problem) }
-      return rollCall.members.sorted()
+      return rollCall.members
     } catch let error as LoopError {
-      if isForced { return [] }
+      if isForced { return [:] }
       throw unchanged(
         path,
         "this command must listen at the machine's port, to find the machines that have joined "
@@ -59,13 +61,17 @@ struct ReplicaInquiry {
   }
 
   /// Asks all addresses at once. Throws if something runs at one, but does not answer.
-  func statuses(at addresses: [String]) throws -> [String: NodeStatus] {
-    let (outcomes, turnedAway, _) = try ask(addresses)
+  func statuses(at addresses: [String], in cluster: ClusterID) throws -> [String: NodeStatus] {
+    let (outcomes, turnedAway, late) = try ask(addresses, in: cluster)
     let statuses = outcomes.compactMapValues { outcome -> NodeStatus? in
       if case .reply(.status(let status)) = outcome { status } else { nil }
     }
-    let silent = outcomes.keys.filter { statuses[$0] == nil }.sorted()
-    if !silent.isEmpty, let turnedAway {
+    // Another cluster may have taken over the address of a lost replica.
+    let silent = outcomes.filter { address, outcome in
+      guard case .failed(let error) = outcome else { return statuses[address] == nil }
+      return error.reason != .otherCluster || late.contains(address)
+    }.keys.sorted()
+    if !silent.isEmpty, let turnedAway, turnedAway.code != .otherCluster {
       throw refusal(of: "replica of the group", turnedAway.text)
     }
     try requireClosedPorts(at: silent)
@@ -89,12 +95,12 @@ struct ReplicaInquiry {
     var (asked, next, local) = (Set<String>(), Set(machines), Set<String>())
     while !next.isEmpty {
       asked.formUnion(next)
-      let (outcomes, _, late) = try ask(Array(next))
+      let (outcomes, _, late) = try ask(Array(next), in: cluster)
       try requireClosedPorts(at: late)
       for (address, outcome) in outcomes {
         var named: [String] = []
         switch outcome {
-        case .reply(.status(let status)) where status.cluster == cluster:
+        case .reply(.status(let status)):
           (found.nodes[address], named) = (status, status.neighbors)
         case .reply: break
         case .failed(let error):
@@ -123,27 +129,30 @@ struct ReplicaInquiry {
   /// Throws if a member of the cluster runs on the host of a silent replica, which may then be
   /// about to start.
   /// - Parameter machines: the addresses of the other supervisors.
-  func requireDown(hostsOf silent: [String], among machines: [String]) throws {
+  func requireDown(hostsOf silent: [String], among machines: [String], in cluster: ClusterID) throws
+  {
     if isForced { return }
     let hosts = Set(silent.map(\.hostPart))
     // A member names another address to ask, whereas an empty machine closes the connection.
-    let running = try ask(machines.filter { hosts.contains($0.hostPart) }).outcomes.filter {
-      if case .failed(let error) = $0.value { error.cause == .refusal } else { false }
-    }
+    let running = try ask(machines.filter { hosts.contains($0.hostPart) }, in: cluster).outcomes
+      .filter {
+        if case .failed(let error) = $0.value { error.cause == .refusal } else { false }
+      }
     guard let address = running.keys.min() else { return }
     throw unchanged(
       path,
-      "the machine at \(address) runs, so its replica may be starting. Wait for it. If its log "
-        + "says that the replica cannot run, add --force")
+      "the machine at \(address) runs, so its replica may be starting ("
+        + Set(silent.filter { $0.hostPart == address.hostPart }).sorted().joined(separator: ", ")
+        + "). Wait for it. If its log says that the replica cannot run, add --force")
   }
 
   /// - Returns: `late`: the addresses that have neither answered nor refused at once.
-  private func ask(_ addresses: [String]) throws -> (
+  private func ask(_ addresses: [String], in cluster: ClusterID) throws -> (
     outcomes: [String: ClerkOutcome], turnedAway: Reason?, late: [String]
   ) {
     let addresses = Set(addresses).filter { !$0.isEmpty }.sorted()
     if addresses.isEmpty { return ([:], nil, []) }
-    let loop = try ClerkLoop(asNodeWith: given, NodeSettings(given), to: addresses)
+    let loop = try ClerkLoop(asNodeWith: given, NodeSettings(given), to: addresses, in: cluster)
     var (outcomes, late) = ([String: ClerkOutcome](), [String]())
     let deadline = Loop.monotonic() + Self.timeout
     // The clerk gives a connection up before the deadline if no welcome comes.

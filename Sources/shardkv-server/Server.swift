@@ -276,6 +276,7 @@ struct Server: ~Copyable {
       if let change = source.takeChange() { readSettingsAgain(change) }
       restrictPorts()
       if let probe = storage.takeProbe() { inputs.append(probe) }
+      storage.require(node.indispensableFiles, log)
       openLatePort()
       followMachine()
       tellOfThisProcess()

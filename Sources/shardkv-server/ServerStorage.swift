@@ -17,6 +17,8 @@ struct ServerStorage {
   private let results = Mailbox<NodeInput>()
   private let watch: FolderWatch?
   private var probe: DiskProbe
+  /// `nil` once a file was deleted.
+  private var files: FileWatch?
 
   /// Wakes the loop when there are results.
   var wakeup: Wakeup { results.wakeup }
@@ -29,7 +31,7 @@ struct ServerStorage {
     folder.closeFiles()
     let results = results
     let watch = FolderWatch(folder.path)
-    (self.watch, probe) = (watch, DiskProbe(folder.path))
+    (self.watch, probe, files) = (watch, DiskProbe(folder.path), FileWatch(folder.path))
     watch?.start { results.send(.folderLost) }
     let failed: @Sendable (StorageError) -> Void = { error in
       log.write(.error, error.description)
@@ -52,6 +54,14 @@ struct ServerStorage {
 
   /// Call this once a second; `nil`: the disk is as before.
   mutating func takeProbe() -> NodeInput? { probe.takeChange().map { .diskProbed($0.fault) } }
+
+  /// Call this once a second. A folder that lacks one of these files is as good as lost.
+  mutating func require(_ needed: [String], _ log: EventLog) {
+    guard let name = files?.check(needed) else { return }
+    files = nil
+    log.write(.error, "somebody has deleted \(folder.path)/\(name), which this replica needs")
+    results.send(.folderLost)
+  }
 
   func takeResults() -> [NodeInput] { results.takeAll() }
 

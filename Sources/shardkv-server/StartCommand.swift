@@ -48,7 +48,7 @@ func start(_ command: ParsedCommand) throws {
       settings.node, greetings: .peers, clerk: .clerk, seed: .random(in: .min ... .max)),
     loop: loop, folder: folder, probe: DiskProbe(path), processes: processes, log: log,
     setup: setup, source: settings.source, given: given, encryption: settings.encryption,
-    nextStart: nextStart)
+    nextStart: nextStart, saved: found.saved)
   guard let refusal = machine.run() else { return log.write(.info, "stopped") }
   log.write(.error, refusal)
   var failure = Failure(.configuration, refusal)

@@ -281,7 +281,8 @@ struct ClusterSentencesTests {
       sentence()
         == "Group 1 cannot elect a leader, because h:7111, i:7112 may lack data, and the replicas "
         + "that answer may not have all acknowledged writes: shards 0-1 are unavailable. Restore "
-        + "the folder of one of them as it was before the damage.")
+        + "the folder of one of them as it was before the damage. If that is impossible, stop the "
+        + "replica at j:7113 and run 'shardkv-server recover' on its folder.")
     #expect(!cluster.view.isHealthy)
   }
 

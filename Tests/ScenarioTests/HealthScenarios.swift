@@ -45,6 +45,10 @@ struct HealthScenarios {
     try lab.makeClient().put("key", "value")
     // The check does not wait for the lag to last.
     #expect(try !mayStop(leader) && mayStop(follower))
+    func awaitsWrite(_ replica: SimulatedCluster.Replica) throws -> Bool? {
+      try StopCheck(replica.member.peer, in: view())?.awaitsWrite(in: view())
+    }
+    #expect(try awaitsWrite(leader) == true && awaitsWrite(follower) == false)
     try lab.run(milliseconds: 5_500)
     #expect(fault == .behind && follower.node?.status().faults == [follower.member.id: .behind])
     #expect(try !view().isHealthy && view().view(of: GroupID(1))?.survives == 0)

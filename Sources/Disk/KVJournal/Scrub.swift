@@ -166,6 +166,13 @@ extension Journal {
       || snapshots.contains { FileNames.snapshot($0.metadata.last) == name }
   }
 
+  /// The files without which a start would lack data: the newest snapshot, and the log after it.
+  package var indispensableFiles: [String] {
+    let last = snapshots.last?.metadata.last
+    let covered = segments.dropFirst().prefix { $0.lastBefore <= last?.index ?? .zero }.count
+    return segments.dropFirst(covered).map(\.name) + (last.map { [FileNames.snapshot($0)] } ?? [])
+  }
+
   /// Whether the file is a snapshot, but not the newest one.
   package func isOlderSnapshot(file name: String) -> Bool {
     snapshots.dropLast().contains { FileNames.snapshot($0.metadata.last) == name }

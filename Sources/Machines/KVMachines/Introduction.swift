@@ -15,6 +15,10 @@ package struct Introduction: Hashable, Sendable {
   package var mayFound: Bool = false
   /// Whether the controllers have lately answered it.
   package var hasControllers: Bool = false
+  /// Its replicas whose folders exist; `nil`: it does not tell.
+  package var storedReplicas: [PlacedReplica]?
+  /// See ``MachineFile/keptFolders``.
+  package var keptFolders: [KnownMembership] = []
   /// In an answer: the host from which the request came.
   package var callerHost: String = ""
   /// In an answer: whether the machine would refuse the caller's node password after its restart.
@@ -78,6 +82,7 @@ extension Introduction: JSONCoded {
       "machine": machine.json, "run": run.json, "options": options.json, "cluster": cluster.json,
       "mayFound": mayFound.json, "callerHost": callerHost.json,
       "hasControllers": hasControllers.json, "refusesPassword": refusesPassword.json,
+      "keptFolders": keptFolders.json, "storedReplicas": storedReplicas.json,
     ])
   }
 
@@ -87,6 +92,8 @@ extension Introduction: JSONCoded {
     (cluster, mayFound) = try (json.read("cluster"), json.read("mayFound"))
     callerHost = try json.read("callerHost")
     hasControllers = try json.read("hasControllers", otherwise: false)
+    storedReplicas = try json.read("storedReplicas")
+    keptFolders = try json.read("keptFolders", otherwise: [])
     refusesPassword = try json.read("refusesPassword", otherwise: false)
   }
 }

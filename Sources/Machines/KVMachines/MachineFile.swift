@@ -43,6 +43,16 @@ package struct MachineFile: Hashable, Sendable {
     newcomers.append(other)
   }
 
+  /// Records that a retired replica has no folder any more.
+  package mutating func forgetFolder(of replica: ReplicaID) {
+    if let place = retired.firstIndex(where: { $0.id == replica }) { retired[place].folder = nil }
+  }
+
+  /// The ``RetiredReplica/origin`` of each retired folder that the machine still has.
+  package var keptFolders: [KnownMembership] {
+    retired.filter { $0.folder != nil }.compactMap(\.origin)
+  }
+
   /// The addresses of the machines that recoveries have given up.
   package var formerMachines: [String] {
     cluster?.recoveries.formerMachines.filter { !machines.contains($0) } ?? []
@@ -113,7 +123,8 @@ package struct RetiredReplica: Hashable, Sendable {
   }
 
   /// The name of its folder until that is deleted.
-  package var keptFolder: String { Self.prefix + id.description }
+  package var keptFolder: String { Self.keptFolder(of: id) }
+  package static func keptFolder(of replica: ReplicaID) -> String { prefix + replica.description }
   package static let prefix = "retired-"
 }
 

@@ -37,6 +37,14 @@ package struct MachineOverview: Hashable, Sendable {
     }
   }
 
+  /// The folder of a replica that has left its group, with the data that it had then.
+  package struct RetiredFolder: Hashable, Sendable {
+    package var group: GroupID
+    package var name: String
+
+    package init(group: GroupID, name: String) { (self.group, self.name) = (group, name) }
+  }
+
   package struct Entry: Hashable, Sendable {
     package var id: MachineID
     package var name: String
@@ -53,6 +61,8 @@ package struct MachineOverview: Hashable, Sendable {
     /// How long ago that was, in milliseconds; `nil`: unknown.
     package var reportAge: Int?
     package var replicas: [Replica] = []
+    /// Those from which a member could be recovered.
+    package var retired: [RetiredFolder] = []
 
     package init(
       id: MachineID, name: String, address: String, zone: String, state: State, capacity: Int
@@ -122,6 +132,7 @@ extension MachineOverview.Entry: JSONCoded {
       "diskFault": condition.hasDiskFault.json, "warnings": condition.warnings.json,
       "wrongSettings": condition.hasWrongSettings.json, "refusedBy": condition.refusedBy.json,
       "unreadSettings": condition.hasUnreadSettings.json, "reportAgeMs": reportAge.json,
+      "retired": retired.json,
     ])
   }
 
@@ -131,6 +142,15 @@ extension MachineOverview.Entry: JSONCoded {
       zone: json.read("zone"), state: json.read("state"), capacity: json.read("capacity"))
     (replicas, memory) = try (json.read("replicas"), json.read("memory", otherwise: 0))
     (condition, reportAge) = try (MachineCondition(json: json), json.read("reportAgeMs"))
+    retired = try json.read("retired", otherwise: [])
+  }
+}
+
+extension MachineOverview.RetiredFolder: JSONCoded {
+  package var json: JSON { .fields(["group": group.json, "name": name.json]) }
+
+  package init(json: JSON) throws(DocumentError) {
+    try self.init(group: json.read("group"), name: json.read("name"))
   }
 }
 

@@ -27,7 +27,7 @@ package struct MachineReport: Hashable, Sendable {
   package var recoveries = Recoveries()
   /// The recovery about which the machine awaits the controllers' decision.
   package var claim: RecoveryClaim?
-  /// The ``RetiredReplica/origin`` of each retired folder that it still has.
+  /// See ``MachineFile/keptFolders``.
   package var keptFolders: [KnownMembership] = []
   /// The voters that its options would give each group of a new cluster; 0: it could found none.
   package var wantedReplicas: Int = 0

@@ -50,7 +50,14 @@ extension Situation {
     entry.reportAge = observations.presence(of: machine.id).run.map {
       Int((now - min(now, $0.upperBound)) / nanosecondsPerMillisecond)
     }
-    let failures = observations.report(of: machine.id, now)?.failures ?? []
+    let report = observations.report(of: machine.id, now)
+    entry.retired = (report?.keptFolders ?? []).compactMap { kept in
+      guard let group = configuration.groups.first(where: { $1.identity == kept.identity })?.key,
+        let replica = kept.replicas.first, !table.recoveries.hasGivenUp(kept)
+      else { return nil }
+      return .init(group: group, name: RetiredReplica.keptFolder(of: replica))
+    }
+    let failures = report?.failures ?? []
     entry.replicas = machine.replicas.sorted { $0.group < $1.group }.compactMap { replica in
       let group = table.groups.first { $0.identity == replica.identity }
       let health = observations.group(replica.identity, now)?.health

@@ -98,6 +98,7 @@ package struct MachineSupervisor: Sendable {
       && (cluster != nil || !search.awaitsOthers(now.monotonic))
   }
 
+  package var replicas: [LocalReplica] { file.replicas }
   package var retired: [RetiredReplica] { file.retired }
 
   /// The settings of the cluster as they were last saved.
@@ -125,7 +126,10 @@ package struct MachineSupervisor: Sendable {
   /// What the machine tells other supervisors.
   package var introduction: Introduction {
     var introduction = Introduction(machine: machine, run: run, options: options.founding)
-    introduction.cluster = saved?.cluster
+    (introduction.cluster, introduction.keptFolders) = (saved?.cluster, file.keptFolders)
+    introduction.storedReplicas = replicas.map(\.replica).filter {
+      !folders.missing.contains($0.id)
+    }
     // A disk that refuses writes must not keep a recovery secret.
     if let known = file.cluster?.recoveries { introduction.cluster?.recoveries = known }
     if saved?.cluster != nil, let known = cluster?.controllers {
@@ -180,10 +184,8 @@ package struct MachineSupervisor: Sendable {
       }
     case .examined(let replica, let activity):
       actions += children.note(activity: activity, of: replica)
-    case .deleted(let replica):
-      if let place = file.retired.firstIndex(where: { $0.id == replica }) {
-        file.retired[place].folder = nil
-      }
+    case .missing(let replicas): folders.missing = replicas
+    case .deleted(let replica): file.forgetFolder(of: replica)
     case .measured(let new):
       if new.hasWrongSettings, !condition.hasWrongSettings { nextReport = 0 }
       (condition, folders.isDiskShort) = (new, new.disk.map { $0.free < $0.total / 4 } ?? false)
@@ -366,12 +368,11 @@ package struct MachineSupervisor: Sendable {
     )
     (report.condition, report.recoveries) = (condition, cluster?.recoveries ?? Recoveries())
     round.report(to: &report.condition, in: file)
-    report.claim = strangers.claim
+    (report.claim, report.keptFolders) = (strangers.claim, file.keptFolders)
     let warnings = [
       folders.warning(about: file, wall: now.wall), strangers.warning(now: now.monotonic),
     ]
     report.condition.warnings += warnings.compactMap { $0 }
-    report.keptFolders = file.retired.filter { $0.folder != nil }.compactMap(\.origin)
     let founding = options.founding
     if founding.join.count >= founding.replicas { report.wantedReplicas = founding.replicas }
     actions.append(.report(report))

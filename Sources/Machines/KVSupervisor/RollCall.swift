@@ -26,8 +26,8 @@ package struct RollCall: Sendable {
   private let cluster: ClusterID
   private let settings: NodeSettings
   private var callers: [ConnectionID: Caller] = [:]
-  /// The addresses of the members that have called.
-  package private(set) var members: Set<String> = []
+  /// The members that have called, by their addresses.
+  package private(set) var members: [String: Introduction] = [:]
   /// Why a supervisor that has called may be missing from the ``members``; `nil`: none is.
   package private(set) var problem: String?
 
@@ -83,6 +83,6 @@ package struct RollCall: Sendable {
       other.cluster?.id == cluster, Endpoint(other.machine.address) != nil,
       members.count < Machine.countMax
     else { return }
-    members.insert(other.machine.address)
+    members[other.machine.address] = other
   }
 }

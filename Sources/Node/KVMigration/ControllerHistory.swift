@@ -75,9 +75,8 @@ struct ControllerHistory: Sendable {
     if given.number < present.number {
       return refuse(
         "this group uses configuration \(present.number), but the controllers know none after "
-          + "\(given.number). The group keeps serving its shards, and follows no new configuration "
-          + "until the controllers know its own. If all controllers were lost, see "
-          + "docs/guides/disaster-recovery.md")
+          + "\(given.number). The group follows no new configuration until the controllers know "
+          + "its own. If all controllers were lost, see docs/guides/disaster-recovery.md")
     }
     if given.number == present.number {
       guard given.isPast(of: present) else {

@@ -22,6 +22,9 @@ extension Node {
   /// Whether the replica stops, or was removed from its group.
   package var hasLeft: Bool { succession.isDraining || raft.isRemoved }
 
+  /// See ``Journal/indispensableFiles``.
+  package var indispensableFiles: [String] { disk.journal.indispensableFiles }
+
   /// `nil` while the membership may still be reverted.
   var health: GroupHealth? {
     guard let record else { return nil }

@@ -38,10 +38,13 @@ extension Recovery {
   ///
   /// - Parameters:
   ///   - replica: its new id, which no replica has had before.
+  ///   - place: where it is to listen, if not at its present address.
   ///   - now: milliseconds since 1970.
   /// - Returns: `nil` if the group has no terms left.
-  package func survivor(as replica: ReplicaID, now: UInt64) -> Survivor? {
-    guard let own = ownAddress, let term = lastTerm.afterRecovery else { return nil }
+  package func survivor(as replica: ReplicaID, at place: ReplicaAddress? = nil, now: UInt64)
+    -> Survivor?
+  {
+    guard let own = place ?? ownAddress, let term = lastTerm.afterRecovery else { return nil }
     let address = ReplicaAddress(id: replica, peer: own.peer, redis: own.redis, http: own.http)
     let member = Member(
       address: address, incarnation: identity.incarnation, level: membership?.level ?? .zero)
@@ -58,6 +61,13 @@ extension Recovery {
     let snapshot = state.snapshot?.last ?? .zero
     guard let entry = state.entries.last?.id, entry.index > snapshot.index else { return snapshot }
     return entry
+  }
+
+  /// The number of the newest membership in the folder.
+  var membershipNumber: UInt64 {
+    let entry = (state.storedMemberships + state.entries).last { $0.kind == .membership }
+    let index = entry?.index ?? state.snapshot?.membershipIndex ?? .zero
+    return GroupRecord.number(ofMembershipAt: index.rawValue, recoveries: last.term.recoveries)
   }
 
   private var lastTerm: Term { max(last.term, state.hardState.term) }

@@ -13,9 +13,13 @@ package struct SurvivorCheck {
   private let membership: Membership
   /// The other replicas of the group, with the status of each; `nil`: it does not answer.
   private var others: [(replica: ReplicaAddress, status: NodeStatus?)] = []
+  /// Whether the operator has chosen this folder although its replica has left the group.
+  private let isRetired: Bool
+  /// A retired folder on another machine that may have newer data, in words.
+  private var retiredElsewhere: String?
 
-  package init(_ recovery: Recovery) {
-    self.recovery = recovery
+  package init(_ recovery: Recovery, isRetired: Bool = false) {
+    (self.recovery, self.isRetired) = (recovery, isRetired)
     membership =
       recovery.membership
       ?? Membership(first: recovery.identity.members, isJoiner: recovery.identity.isJoiner)
@@ -41,6 +45,16 @@ package struct SurvivorCheck {
     }
   }
 
+  /// Notes the folder of a replica that has left the group. Nothing runs there that could tell its
+  /// last entry, but it is older than this one if this one has seen it leave.
+  /// - Parameters:
+  ///   - number: that of a membership which had the replica.
+  ///   - place: the folder and its machine, in words.
+  package mutating func hear(ofRetired replica: ReplicaID, number: UInt64, place: String) {
+    guard membership.includes(replica) || recovery.membershipNumber < number else { return }
+    retiredElsewhere = retiredElsewhere ?? place
+  }
+
   /// The addresses of the replicas that have not answered.
   package var silent: [String] { others.filter { $0.status == nil }.map(\.replica.peer) }
 
@@ -50,6 +64,9 @@ package struct SurvivorCheck {
 
   /// The feature level of the group, as far as the folder has heard.
   package var level: FeatureLevel { membership.level }
+
+  /// The term and index of the folder's last entry.
+  package var position: (Term, LogIndex) { (recovery.last.term, recovery.last.index) }
 
   /// The time of the folder's last entry, in milliseconds since 1970.
   package var lastStamp: UInt64 {
@@ -70,7 +87,7 @@ package struct SurvivorCheck {
       let before = recovery.survivor.map { " since entry \($0.last)" } ?? ""
       return "this replica is the only one of \(party)\(before), so no recovery is needed: start it"
     }
-    if !membership.includes(own) {
+    if !membership.includes(own), !isRetired {
       return "\(party) had removed this replica: recover one of "
         + membership.voters.map { "\($0)" }.joined(separator: ", ")
     }
@@ -82,8 +99,9 @@ package struct SurvivorCheck {
   package var obstacle: String? {
     let alive = others.compactMap(\.status).filter { $0.group == group }
     if let other = alive.first(where: { $0.term.recoveries > recovery.last.term.recoveries }) {
-      return "replica \(other.replica) was already used to recover \(party): delete this folder, "
-        + "and let a new replica join"
+      return "replica \(other.replica) was already used to recover \(party). This folder cannot "
+        + "return, but keep it: up to entry \(recovery.last.index), it may have writes that the "
+        + "cluster lacks"
     }
     if let leader = alive.first(where: { $0.role == .leader && !$0.voters.contains(own) }) {
       return "replica \(leader.replica) leads \(party) without this replica"
@@ -93,18 +111,24 @@ package struct SurvivorCheck {
       return (better?.replica).map {
         "replica \($0.id) at \($0.peer) has newer data of \(party): recover that one instead"
       }
+        ?? retiredElsewhere.map {
+          "\($0) may have newer data of \(party) than entry \(recovery.last.index) here. Stop that "
+            + "machine, and run this command with that folder. If it shows an older entry, repeat "
+            + "it here with --force"
+        }
     }
     return "a majority of \(party) still exists: "
       + present.map { "\($0.id) at \($0.peer)" }.joined(separator: ", ")
       + " \(present.count == 1 ? "runs" : "run"). Start this replica, too, and nothing is lost"
   }
 
-  /// Whether a replica with newer data answers, and the group has no majority with this one.
-  package var isOutdated: Bool { !hasMajority && better != nil }
+  /// Whether another machine has newer data, and the group has no majority with this replica.
+  package var isOutdated: Bool { !hasMajority && (better != nil || retiredElsewhere != nil) }
 
-  /// A majority of a membership that the group has left behind elects nobody.
+  /// A majority of a membership that the group has left behind elects nobody, and neither does one
+  /// that needs damaged replicas.
   private var hasMajority: Bool {
-    let present = storing.map(\.replica.id)
+    let present = storing.filter { $0.status.doubt != .damage }.map(\.replica.id)
     return Quorum.holds(membership, agrees: { $0 == own || present.contains($0) })
       && better?.status.members.contains(own) != false
   }
@@ -126,7 +150,7 @@ package struct SurvivorCheck {
       // Older programs do not tell the term of their last entry.
       let isNewer =
         status.knownLevel > .seven
-        ? status.logPosition > (recovery.last.term, recovery.last.index)
+        ? status.logPosition > position
         : status.lastIndex > recovery.last.index
       return isNewer && status.members.contains(replica.id)
     }.max { $0.status.logPosition < $1.status.logPosition }
@@ -141,7 +165,9 @@ package struct SurvivorCheck {
     for (replica, status) in others {
       let role = membership.isVoter(replica.id) ? "" : ", without a vote"
       let state = status.map {
-        $0.hasFolder ? "it answers, and has entries up to \($0.lastIndex)" : "its folder is gone"
+        if $0.replica != replica.id || $0.group != group { return "another replica has its port" }
+        return $0.hasFolder
+          ? "it answers, and has entries up to \($0.lastIndex)" : "its folder is gone"
       }
       lines.append("  \(replica.id) at \(replica.peer)\(role): \(state ?? "it does not answer")")
     }
@@ -154,7 +180,9 @@ package struct SurvivorCheck {
           : "writes, also this group's part of transactions, and shards from other groups.")
         + " This replica cannot tell whether there was any.",
     ]
-    if !membership.isVoter(own) {
+    if isRetired {
+      lines.append("This replica had left its group, so it lacks all that was written since.")
+    } else if !membership.isVoter(own) {
       lines.append(
         "This replica had no vote, so its group did not wait for it, and it may lack much more.")
     }

@@ -179,7 +179,8 @@ extension ClusterView {
         "\(name) cannot elect a leader, because \(addresses(view.doubtful)) may lack data, and the "
           + "replicas that answer may not have all acknowledged writes: \(unavailable(view)). "
           + (names.isEmpty ? "Restore" : "Start \(names) again, or restore")
-          + " the folder of one of them as it was before the damage.", false
+          + " the folder of one of them as it was before the damage. If that is impossible, "
+          + "\(recoveryAdvice(view)).", false
       )
     }
     if view.isStoppedByLostFolders {
@@ -292,12 +293,17 @@ extension ClusterView {
     let subject = view.group == .none ? "them" : "its nodes"
     let rescue = lastResort(view)
     guard rescue.isEmpty else { return "\(unavailable(view)). Start \(subject) again.\(rescue)" }
-    let (stop, folder) =
-      view.survivor.map { ("stop the replica at \($0) and ", "its folder") }
-      ?? ("", "the folder that is left")
     return
-      "\(unavailable(view)). Start \(subject) again. If the "
-      + "folders of a majority are lost for good, \(stop)run 'shardkv-server recover' on \(folder)."
+      "\(unavailable(view)). Start \(subject) again. If the folders of a majority are lost for "
+      + "good, \(recoveryAdvice(view))."
+  }
+
+  /// Where to run `recover`, as a clause.
+  private func recoveryAdvice(_ view: GroupView) -> String {
+    if isSupervised { return recoveryOfMachine(view) }
+    return view.survivor.map {
+      "stop the replica at \($0) and run 'shardkv-server recover' on its folder"
+    } ?? "run 'shardkv-server recover' on the folder that is left"
   }
 
   /// What to do if no folder of a group is left; empty while a replica answers.

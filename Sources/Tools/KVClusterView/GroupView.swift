@@ -166,10 +166,13 @@ package struct GroupView: Sendable {
   package var cutLinks: [(one: Replica, other: Replica)] {
     // A copy can delay all other messages to its receiver.
     let copying = faults.filter { $0.value == .behind }.keys
+    // One that has lost its whole log may not know the present members.
+    let emptied = answered.filter { $0.doubt == .damage && $0.lastIndex == .zero }.map(\.replica)
+    let excused = copying + emptied
     func misses(_ one: Replica, _ other: Replica) -> Bool {
       guard let one = one.status, let other = other.status?.replica else { return false }
-      return one.unheard.contains(other) && !copying.contains(one.replica)
-        && !copying.contains(other)
+      return one.unheard.contains(other) && !excused.contains(one.replica)
+        && !excused.contains(other)
     }
     return replicas.indices.flatMap { place in
       replicas[(place + 1)...].filter { misses(replicas[place], $0) || misses($0, replicas[place]) }
@@ -204,13 +207,14 @@ package struct GroupView: Sendable {
     }
   }
 
-  /// The address of the replica with the most data, if the group has lost its majority.
+  /// The address of the replica with the most data, if a majority is lost or damaged.
   package var survivor: String? {
-    guard survives < 0, alive.count < quorum else { return nil }
+    guard survives < 0, !knowsEverything else { return nil }
     // A learner may be ahead of a voter that was down.
     let voters = Set(alive.map(\.replica))
     func rank(_ one: NodeStatus) -> (Term, LogIndex, Int, ReplicaID) {
-      (one.logPosition.term, one.lastIndex, voters.contains(one.replica) ? 1 : 0, one.replica)
+      let standing = (voters.contains(one.replica) ? 1 : 0) + (one.doubt == .damage ? 0 : 2)
+      return (one.logPosition.term, one.lastIndex, standing, one.replica)
     }
     let best = usable.filter { voters.contains($0.replica) || $0.lastIndex > .zero }
       .max { rank($0) < rank($1) }

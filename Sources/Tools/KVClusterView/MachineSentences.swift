@@ -11,17 +11,31 @@ extension ClusterView {
   /// Whether the nodes that answer belong to machines.
   var isSupervised: Bool { groups.flatMap(\.replicas).contains { $0.status?.isSupervised == true } }
 
-  /// The next steps for a group of machines that has lost its majority.
-  func rescueOfMachines(_ view: GroupView) -> String {
+  /// The retired folders of a group on the machines that run, in words; `nil`: there are none.
+  package func retiredFolders(of group: GroupID) -> String? {
+    let places = (machines?.machines ?? []).flatMap { machine in
+      machine.retired.filter { $0.group == group }.map { "\($0.name) on \(machine.name)" }
+    }
+    return places.isEmpty ? nil : places.joined(separator: ", ")
+  }
+
+  /// Which machine to recover for a group, as a clause.
+  func recoveryOfMachine(_ view: GroupView) -> String {
     // The data comes first, because its recovery shuts out older replicas of the group.
     let withData = view.group == .none ? groups.dropFirst().compactMap(\.survivor).first : nil
     let survivor = withData ?? view.survivor
-    let recovery =
-      "stop shardkv on \(survivor?.hostPart ?? "one of the remaining machines"), "
+    return "stop shardkv on \(survivor?.hostPart ?? "one of the remaining machines"), "
       + "run 'shardkv-server recover' with its data folder, and start it again"
+  }
+
+  /// The next steps for a group of machines that has lost its majority.
+  func rescueOfMachines(_ view: GroupView) -> String {
+    let folder =
+      retiredFolders(of: view.group).map { "a retired folder with older data of the group: \($0)" }
+      ?? "any folder that still has a replica of the group"
     let giveUp =
-      "run 'shardkv-server recover' on any folder that still has a replica of the group. If none "
-      + "is left, 'shardkv-cli leave \(view.group) --give-up-data' lets its shards start empty"
+      "run 'shardkv-server recover' on \(folder). If none is left, 'shardkv-cli leave "
+      + "\(view.group) --give-up-data' lets its shards start empty"
     let running = Set(view.silent.map(\.hostPart)).intersection(runningHosts).sorted()
     let first =
       running.isEmpty
@@ -31,7 +45,7 @@ extension ClusterView {
     return first
       + "Start the missing machines again. If most machines have new addresses, tell each with "
       + "'shardkv-server move'. If they are lost for good, "
-      + "\(view.survivor != nil || view.group == .none ? recovery : giveUp): see "
+      + "\(view.survivor != nil || view.group == .none ? recoveryOfMachine(view) : giveUp): see "
       + "docs/guides/disaster-recovery.md."
   }
 

@@ -10,6 +10,7 @@ import KVWire
 package struct StopCheck: Sendable {
   /// A supervisor looks at its files once a second, so a report can be so much older than it seems.
   private static let reportLagMilliseconds = 1_500
+  private static let lateness = "it has not stored the latest write"
 
   /// The addresses of the machine's replicas.
   private let addresses: Set<String>
@@ -118,6 +119,14 @@ package struct StopCheck: Sendable {
     guard let follower = group.leader?.followers.first(where: { $0.replica == status.replica }),
       follower.match < written[group.group] ?? .zero
     else { return nil }
-    return "it has not stored the latest write"
+    return Self.lateness
+  }
+
+  /// Whether a replica without a fault has not stored the write yet, which may take a moment.
+  package func awaitsWrite(in view: ClusterView) -> Bool {
+    view.present.contains { group in
+      obstacle(in: group) != nil
+        && group.replicas.contains { problem(of: $0, in: group) == Self.lateness }
+    }
   }
 }

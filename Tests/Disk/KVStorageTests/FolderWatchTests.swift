@@ -24,6 +24,17 @@ struct FolderWatchTests {
     #expect(watch.isLost)
   }
 
+  @Test func aFileIsDeletedIfItHasExistedAndIsStillNeeded() {
+    var record = FileWatch.Record()
+    let rounds: [([String: Bool], [String])] = [
+      (["new": false, "old": true, "log": true], ["new", "old", "log"]),
+      (["new": false, "old": false, "log": true], ["new", "old", "log"]),
+      (["new": false, "old": false, "log": false], ["new", "log"]),
+      (["new": false, "log": false], ["new", "log"]),
+    ]
+    #expect(rounds.map { record.take($0, needed: $1) } == [nil, nil, nil, "log"])
+  }
+
   @Test func folderIsLostWhenAnotherIsInItsPlace() throws {
     let scratch = try Scratch()
     _ = try Self.make(scratch.data)

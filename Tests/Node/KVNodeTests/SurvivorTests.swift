@@ -59,10 +59,14 @@ struct SurvivorTests {
         + "this replica, too, and nothing is lost")
     // Folders that were made anew at the old addresses have nothing.
     #expect(try obstacle([4: status(4, last: 0), 5: status(5, last: 0)]) == nil)
+    var damaged = status(5, last: 1)
+    damaged.doubt = .damage
+    #expect(try obstacle([5: damaged]) == nil)
     let elsewhere = status(9, last: 8, role: .leader, voters: [7, 8, 9])
     #expect(try obstacle([5: elsewhere])?.contains("leads group 4 without this replica") == true)
     let recovered = status(9, last: 8, term: 1_000_000_001, role: .leader, voters: [9])
     #expect(try obstacle([5: recovered])?.contains("was already used to recover group 4") == true)
+    #expect(try obstacle([5: recovered])?.contains("but keep it") == true)
   }
 
   @Test func aReplicaThatJoinedLaterIsCompared() throws {

@@ -55,17 +55,54 @@ def test_a_read_only_disk_fails_the_checks_until_it_works_again():
   isolated(read_only_disk)
 
 
-@pytest.mark.parametrize("name", ["group-1", "controller"])
-def test_a_deleted_folder_is_created_again(machines, name):
+@pytest.mark.parametrize("name, files", [
+  ("group-1", "*"), ("controller", "*"), ("group-1", "*.log")])
+def test_a_deleted_folder_is_created_again(machines, name, files):
   found(machines)
   old = glob.glob(f"m3/{name}-*")
-  shutil.rmtree(*old)
+  if files == "*":
+    shutil.rmtree(*old)
+  else:
+    time.sleep(2)
+    os.remove(*pathlib.Path(*old).glob(files))
   wait_for(lambda: "was deleted" in machines.cli.attempt("status")[1], PATIENCE, "no diagnosis")
   machines.cli.expect(1, "folder is gone", "machines", "check", "127.0.0.2")
   machines.cli.expect(0, "may be stopped", "machines", "check", "127.0.0.2", "--wait")
   assert glob.glob(f"m3/{name}-*") not in ([], old)
   machines.end(2)
   assert machines.ask(3, "SET", "key", "new")
+
+
+def test_a_machine_whose_folder_was_emptied_keeps_its_protections(machines):
+  pathlib.Path("settings.toml").write_text('[access]\nallow = ["127.0.0.0/8"]\n')
+  machines.start(1, "--config=settings.toml", join=None)
+  machines.ask(1, "SET", "key", "value")
+  for name in ("protections", "machine", "lock"):
+    os.remove(f"m1/{name}")
+  wait_for(lambda: {"protections", "machine"} <= set(os.listdir("m1")), PATIENCE,
+           lambda: machines.log(1))
+  SERVER.expect(78, "in use by another process", "recover", "--data=m1", "--yes")
+  machines.end(1, signal.SIGTERM)
+  SERVER.expect(78, "would be open to others without allow", *machines.words(1, None))
+
+
+def test_status_names_the_machine_to_recover_if_a_majority_is_damaged(machines):
+  found(machines)
+  for number in (1, 2, 3):
+    machines.end(number, signal.SIGTERM)
+  for log in glob.glob("m[23]/*/*.log"):
+    os.remove(log)
+  for number in (1, 2, 3):
+    machines.start(number)
+  machines.cli.wait_for("If that is impossible, stop shardkv on 127.0.0.1", "status")
+  # By now they have not heard each other for long enough.
+  time.sleep(6)
+  assert "is cut" not in machines.cli("status")
+  machines.end(1, signal.SIGTERM)
+  SERVER("recover", "--data=m1", "--yes")
+  machines.start(1)
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+  assert machines.ask(2, "GET", "key") == b"value"
 
 
 def unmount_a_disk():
@@ -502,6 +539,43 @@ def test_the_replica_of_a_group_that_has_left_does_not_delay_a_recovery(machines
   assert machines.ask(3, "MGET", *range(40)) == [b"new"] * 40
 
 
+@pytest.mark.slow
+def test_a_lost_group_continues_from_the_newest_retired_folder(machines):
+  """Machine 1 was replaced while it was down, and machine 2 later, while it ran."""
+  found(machines)
+  machines.end(1)
+  machines.start(4, "--cores=2")
+  machines.cli.wait_for("", "machines", "remove", "127.0.0.1", "--wait")
+  machines.ask(2, "SET", "key", "new")
+  [newer] = glob.glob("m2/group-1-*")
+  retired = f"retired-{newer[-16:]}"
+  machines.end(2)
+  machines.start(5, "--cores=2")
+  wait_for(lambda: glob.glob("m5/controller-*"), PATIENCE, lambda: machines.cli("machines"))
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+  machines.cli.wait_for("", "machines", "pause", "1h")
+  machines.start(2)
+  wait_for(lambda: os.path.exists(f"m2/{retired}"), PATIENCE, lambda: machines.log(2))
+  for number in (3, 4, 5):
+    machines.end(number)
+    shutil.rmtree(*glob.glob(f"m{number}/group-1-*"))
+    machines.start(number, "--cores=2")
+  machines.cli.wait_for(f"{retired} on 127.0.0.2", "status")
+  machines.cli.wait_for(f"{retired} on 127.0.0.2", "leave", 1, "--give-up-data", succeeds=False)
+  SERVER.wait_for(f"{retired} on 127.0.0.2", "recover", "--data=m1", "--dry-run", succeeds=False)
+  machines.end(2, signal.SIGTERM)
+  before = pathlib.Path("m2/machine").read_bytes()
+  recover = SERVER.plus("recover", f"--data=m2/{retired}/", "--yes")
+  recover.wait_for("had left its group")
+  # As if it had been interrupted before its last step.
+  pathlib.Path("m2/machine").write_bytes(before)
+  recover.expect(0, "is already recovered")
+  machines.start(2)
+  assert machines.ask(2, "GET", "key") == b"new"
+  machines.cli.wait_for("", "machines", "resume")
+  machines.cli.wait_for("survives 1 failure", "status", "--check")
+
+
 def test_status_names_machines_that_run_without_their_replicas(machines):
   found(machines)
   for number in (2, 3):
@@ -694,8 +768,8 @@ def test_of_two_recoveries_of_one_group_the_first_to_start_stays(machines):
     machines.start(number, "--replicas=5", join=numbers)
   machines.cli.wait_for("", "machines")
   for number in (first, second):
-    SERVER.expect(78, "its replica may be starting", "recover", f"--data=m{number}", "--yes")
-    SERVER("recover", f"--data=m{number}", "--yes", "--force")
+    # It refuses until the others have told it that their folders are gone.
+    SERVER.wait_for("is recovered", "recover", f"--data=m{number}", "--yes")
   machines.start(first, "--replicas=5", join=numbers)
   assert machines.ask(first, "SET", "key", "new")
   machines.start(second, "--replicas=5", join=numbers)
@@ -712,6 +786,13 @@ def test_recover_refuses_while_a_silent_replica_may_run_or_no_data_is_left(machi
   with socket.create_server(("127.0.0.2", machines.base + 11)):
     recover.expect(78, "accepts connections")
     recover.expect(0, "given up for good", "--force")
+  lock = pathlib.Path(*glob.glob("m2/group-1-*"), "lock")
+  lock.unlink()
+  lock.mkdir()
+  machines.start(2)
+  machines.await_line(2, "exit code 78")
+  recover.expect(78, "its replica may be starting")
+  machines.end(2)
   # An empty machine at the address of a lost one is no obstacle.
   shutil.rmtree("m2")
   machines.start(2)
@@ -720,6 +801,19 @@ def test_recover_refuses_while_a_silent_replica_may_run_or_no_data_is_left(machi
   for folder in glob.glob("m1/*-*"):
     shutil.rmtree(folder)
   recover.expect(78, "no replica of this machine has usable data")
+
+
+def test_another_cluster_at_the_lost_addresses_does_not_prevent_a_recovery(machines):
+  found(machines)
+  for number in (1, 2, 3):
+    machines.end(number, signal.SIGTERM)
+  for number in (2, 3):
+    shutil.rmtree(f"m{number}")
+    machines.start(number, f"--advertise={machines.addresses(number)}", join=None)
+    machines.ask(number, "SET", "key", "other")
+  assert SERVER("recover", "--data=m1", "--yes").count("Kept: everything") == 2
+  machines.start(1)
+  assert machines.ask(1, "GET", "key") == b"value"
 
 
 def give_up_a_group():

@@ -82,6 +82,10 @@ def test_no_machine_may_restart_until_all_have_the_new_password(machines):
   for number in (2, 3):
     files[number].write_text("the new password of the nodes\n")
   check.expect(0, "may be stopped", "127.0.0.1", "--wait")
+  # The command sends this one before the machines have read it.
+  for file in files.values():
+    file.write_text("a third password of the nodes\n")
+  check.expect(0, "may be stopped", "127.0.0.1", "--wait")
 
 
 @pytest.mark.needs("openssl")
