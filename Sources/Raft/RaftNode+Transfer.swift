@@ -113,7 +113,12 @@ extension RaftNode {
   /// disk may fill the others at the same time, so older reports about their space are not trusted.
   package var heirWithRoom: ReplicaID? {
     guard isRefusingAppends || !hasRoom && groupHasRoom else { return nil }
-    return heir { $0.hasRoom && $0.roomTick >= room.lacksSince + Self.roomNewsTicks }
+    return heir {
+      // Without its files a leader may be unable to bring a follower up to date. Reads would then
+      // wait for one transfer after the other, although only they can still save the data.
+      $0.hasRoom && $0.roomTick >= room.lacksSince + Self.roomNewsTicks
+        && (!hasLostDisk || $0.match == log.last.index)
+    }
   }
 
   /// After this time every replica has checked its disk and reported the result.

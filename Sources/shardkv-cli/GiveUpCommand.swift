@@ -113,6 +113,13 @@ extension App {
       // A replica without entries has lost its folder, too.
       let own = lost.replicas.filter { $0.status?.lastIndex ?? .zero > .zero }
         .map { (replica: $0.address, by: "") }
+      let silent = Set(lost.silent.map(\.hostPart))
+      if !parsed.isOn("force"), let host = view.hostsStoring(group).first(where: silent.contains) {
+        throw refusal(
+          "\(host) runs and has a folder of group \(group), so its data may not be lost. "
+            + "'shardkv-cli machines' says why the replica does not run. If its folder cannot be "
+            + "used, add --force")
+      }
       let others = reached(group, record, view)
       guard let found = (own + others).first else { continue }
       throw refusal(

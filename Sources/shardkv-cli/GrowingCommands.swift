@@ -25,7 +25,8 @@ let growingCommands = [
         "give-up-data",
         help:
           "Remove groups whose replicas are all lost, with their data: their shards start empty in "
-          + "other groups. Refused while any replica answers this command or another node."),
+          + "other groups. Refused while any replica answers this command or another node, and "
+          + "without --force while a machine runs that has the folder of one."),
       Flag("yes", help: "With --give-up-data: do not ask for confirmation."),
       waitFlag, expectFlag, dryRunFlag,
     ],

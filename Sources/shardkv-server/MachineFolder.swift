@@ -66,6 +66,11 @@ struct MachineFolder {
       && ReplicaID(hexadecimal: String(name.suffix(16))) != nil
   }
 
+  /// The same for the folder at a path.
+  static func hasNameFromStart(_ path: String) -> Bool {
+    (Files.resolved(path) ?? path).split(separator: "/").last.map { isOwnName(String($0)) } ?? false
+  }
+
   /// - Parameter adopts: whether to take over replicas that the file does not list.
   static func look(at path: String, adopts: Bool) throws(Failure) -> Contents {
     let saved = try read(at: path)
@@ -185,9 +190,9 @@ struct MachineFolder {
     !exists(name) && errno == ENOENT && (try? folder.requireInPlace()) != nil
   }
 
-  /// The replicas whose folders are gone. Other errors do not count.
-  func missing(among replicas: [LocalReplica]) -> [ReplicaID] {
-    replicas.filter { !has($0) && errno == ENOENT && exists(MachineFile.name) }.map(\.replica.id)
+  /// The replicas whose folders are not known to be gone.
+  func stored(among replicas: [LocalReplica]) -> [LocalReplica] {
+    replicas.filter { has($0) || errno != ENOENT || !exists(MachineFile.name) }
   }
 
   // Changes.

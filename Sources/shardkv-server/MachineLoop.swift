@@ -120,13 +120,13 @@ struct MachineLoop {
       ?? nextStart?.problem.map { _ in
         "its newest settings are wrong, so it would not start again"
       }
+    condition.storedReplicas = folder.stored(among: supervisor.replicas).map(\.replica.address.peer)
     condition.hasWrongSettings = settings != nil
     condition.hasUnreadSettings = source.hasPendingChange
     let fault = probe.finding.fault.map { "\($0.clause), so it gets no replicas" }
     condition.warnings = [fault, settings, problems.file].compactMap { $0 }
     inputs.append(.measured(condition))
     inputs += folder.missing(among: supervisor.retired).map { .deleted($0) }
-    inputs.append(.missing(folder.missing(among: supervisor.replicas)))
     inputs += processes.activities
   }
 

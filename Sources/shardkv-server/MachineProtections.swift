@@ -76,7 +76,7 @@ enum MachineProtections {
     }
     // Version 0.4 writes no such file, and a full disk leaves only the draft of a newer one.
     let isOutdated = access(draft(in: path), F_OK) == 0
-    guard isOutdated || names == nil && hasNameFromStart(path) else { return }
+    guard isOutdated || names == nil && MachineFolder.hasNameFromStart(path) else { return }
     let waiver = isOutdated ? "delete \(draft(in: path))" : "create \(file) as an empty file"
     let likely = (given.isGiven("tls-client-ca") ? [] : ["require-login"]) + ["redis-password-file"]
     let missing = given.leavesOut(likely).joined(separator: ", ")
@@ -91,11 +91,5 @@ enum MachineProtections {
 
   private static func read(in path: String) -> [String]? {
     Files.text("\(path)/\(name)", max: 4 << 20)?.split(separator: "\n").map(String.init)
-  }
-
-  private static func hasNameFromStart(_ path: String) -> Bool {
-    (Files.resolved(path) ?? path).split(separator: "/").last.map {
-      MachineFolder.isOwnName(String($0))
-    } ?? false
   }
 }

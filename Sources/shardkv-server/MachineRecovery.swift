@@ -49,7 +49,7 @@ private struct MachineRecovery {
   private var settledGroups: Set<GroupID> = [.none]
   /// The feature levels of the groups that this machine has.
   private var levels: [FeatureLevel] = []
-  /// The hosts of the other machines whose replicas have answered, in ascending order.
+  /// The hosts of the other machines that have answered or called, in ascending order.
   private var compared: [String] = []
   /// Why the other replicas stay as they are, in sentences.
   private(set) var notes: [String] = []
@@ -74,7 +74,7 @@ private struct MachineRecovery {
     callers = try inquiry.membersThatGreet(file, in: cluster.id)
     let found = try inquiry.search(from: file.otherMachines + callers.keys.sorted(), in: cluster.id)
     let (nodes, starting) = (found.nodes, found.starting)
-    compared = Set(nodes.keys.map(\.hostPart)).sorted()
+    compared = Set((Array(nodes.keys) + callers.keys).map(\.hostPart)).sorted()
     // After its start, the machine tells them of the recovery.
     for machine in found.machines where compared.contains(machine.hostPart) {
       file.add(machine: machine)
@@ -169,6 +169,12 @@ private struct MachineRecovery {
       note("its group has left the cluster")
       return true
     }
+    if local.folder == chosen?.folder, let newest,
+      newest.record(of: local.replica.group)?.identity != local.replica.identity
+    {
+      note("its group is no member of the cluster")
+      return true
+    }
     try replica.askOthers(inquiry, nodes: nodes)
     for (machine, caller) in callers.sorted(by: { $0.key < $1.key }) where !inquiry.isForced {
       for kept in caller.keptFolders where kept.identity == local.replica.identity {
@@ -179,7 +185,7 @@ private struct MachineRecovery {
       }
     }
     if !replica.check.isOutdated { settledGroups.insert(local.replica.group) }
-    if let obstacle = replica.check.obstacle {
+    if let obstacle = replica.obstacle(isForced: inquiry.isForced) {
       note(obstacle)
       return true
     }

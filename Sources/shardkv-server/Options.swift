@@ -127,7 +127,8 @@ private let recoverFlags =
     // A variable must not confirm the loss of replicas.
     Flag(
       "force", variable: "",
-      help: "Give up silent replicas even if their ports are open or their machines run."),
+      help: "Give up replicas even if their ports are open or their machines run, and newer data "
+        + "that is only in memory or in a retired folder."),
     Flag("yes", variable: "", help: "Do not ask for confirmation."),
     ServerSettings.fileFlag,
   ]

@@ -30,7 +30,7 @@ func recover(_ command: ParsedCommand) throws {
   let machines = try parent.flatMap { try MachineFolder.read(at: $0) }?.otherMachines ?? []
   let found = try inquiry.search(from: machines, in: replica.identity.cluster)
   try replica.askOthers(inquiry, nodes: found.nodes)
-  if let obstacle = replica.check.obstacle { throw unchanged(path, obstacle) }
+  if let obstacle = replica.obstacle(isForced: inquiry.isForced) { throw unchanged(path, obstacle) }
   // The operator has named this folder, and so answers for the replicas that it lists.
   let unlisted = found.starting.filter { !replica.check.silent.contains($0) }
   try inquiry.requireDown(hostsOf: unlisted, among: found.machines, in: replica.identity.cluster)
@@ -104,6 +104,11 @@ struct ReplicaRecovery {
     let statuses = try inquiry.statuses(at: check.replicas.map(\.peer), in: identity.cluster)
     for replica in check.replicas { check.hear(statuses[replica.peer], from: replica) }
     check.hear(ofFurther: nodes)
+  }
+
+  /// Why the group is not to be recovered from this replica; `nil`: it is.
+  func obstacle(isForced: Bool) -> String? {
+    check.obstacle ?? (isForced ? nil : check.unsavedData)
   }
 
   /// See ``SurvivorCheck/hear(ofRetired:number:place:)``.

@@ -203,7 +203,11 @@ func requireReplica(at path: String, advice: String) throws(Failure) {
 /// Recovers a folder without changing it. Throws with advice if it cannot be used.
 func openFolder(_ path: String, _ settings: JournalSettings) throws(Failure) -> (Folder, Recovery) {
   // Opening creates the lock file, which must not appear in a folder without a replica.
-  try requireReplica(at: path, advice: "create one with 'shardkv-server init --data \(path) …'")
+  let advice =
+    MachineFolder.hasNameFromStart(path)
+    ? "the controllers replace it while its group has a majority"
+    : "create one with 'shardkv-server init --data \(path) …'"
+  try requireReplica(at: path, advice: advice)
   let folder = try inputOutput(.configuration) { () throws(StorageError) in try Folder(path) }
   return (folder, try recover(folder, settings))
 }

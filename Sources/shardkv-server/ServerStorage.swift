@@ -17,14 +17,14 @@ struct ServerStorage {
   private let results = Mailbox<NodeInput>()
   private let watch: FolderWatch?
   private var probe: DiskProbe
-  /// `nil` once a file was deleted.
+  /// `nil` once a file is lost.
   private var files: FileWatch?
 
   /// Wakes the loop when there are results.
   var wakeup: Wakeup { results.wakeup }
 
-  /// Starts the threads. Their first error is logged and ends the process, unless the folder is
-  /// gone: then the node has the only copy of its data.
+  /// Starts the threads. Their first error is logged and ends the process, unless the folder or a
+  /// file is gone: then the node has the only copy of its data.
   init(_ folder: Folder, syncsInThread: Bool, _ log: EventLog) {
     self.folder = folder
     // Recovery has opened files that another thread may delete.
@@ -35,7 +35,7 @@ struct ServerStorage {
     watch?.start { results.send(.folderLost) }
     let failed: @Sendable (StorageError) -> Void = { error in
       log.write(.error, error.description)
-      if watch?.isLost == true { return results.send(.folderLost) }
+      if error.code == ENOENT || watch?.isLost == true { return results.send(.folderLost) }
       _exit(ExitCode.inputOutput.rawValue)
     }
     StorageThread.startBackground(
@@ -59,7 +59,8 @@ struct ServerStorage {
   mutating func require(_ needed: [String], _ log: EventLog) {
     guard let name = files?.check(needed) else { return }
     files = nil
-    log.write(.error, "somebody has deleted \(folder.path)/\(name), which this replica needs")
+    log.write(
+      .error, "somebody has deleted or changed \(folder.path)/\(name), which this replica needs")
     results.send(.folderLost)
   }
 
@@ -87,7 +88,7 @@ struct ServerStorage {
       try folder.perform(effects)
       return true
     } catch {
-      guard watch?.isLost == true else { throw error }
+      guard error.code == ENOENT || watch?.isLost == true else { throw error }
       results.send(.folderLost)
       return false
     }

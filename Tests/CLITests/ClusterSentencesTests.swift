@@ -284,6 +284,11 @@ struct ClusterSentencesTests {
         + "the folder of one of them as it was before the damage. If that is impossible, stop the "
         + "replica at j:7113 and run 'shardkv-server recover' on its folder.")
     #expect(!cluster.view.isHealthy)
+    for index in 1...3 {
+      cluster.statuses[TestCluster.address(1, index)]?.doubt = .damage
+      cluster.statuses[TestCluster.address(1, index)]?.lastIndex = .zero
+    }
+    #expect(cluster.view.view(of: GroupID(1))?.survivor == nil)
   }
 
   @Test func portsThatAskForNothingAreNamed() throws {

@@ -93,6 +93,23 @@ struct HealthScenarios {
     #expect(try fault == kind && !view().isHealthy && !mayStop(leader))
   }
 
+  @Test func aFollowerThatCannotCatchUpDoesNotDelayReadsOfDataThatIsOnlyInMemory() throws {
+    let client = lab.makeClient()
+    lab.stop(follower)
+    try client.put("key", "value")
+    for server in lab.servers(of: GroupID(1)) where server.host.isUp {
+      server.host.inbox.append(.folderLost)
+    }
+    lab.start(follower)
+    follower.host.syncStall = 60_000_000_000
+    for _ in 0..<5 {
+      try lab.run(milliseconds: 700)
+      let begin = lab.simulator.now
+      #expect(try client.get("key") == "value")
+      #expect(lab.simulator.now - begin < 200_000_000)
+    }
+  }
+
   @Test func aFullDiskFailsTheChecks() throws {
     lab.simulator.leaveRoom(0, on: follower.host)
     try lab.run(milliseconds: 2_500)

@@ -99,6 +99,8 @@ private struct BackgroundHost {
       try folder.perform(effect)
       return .done
     } catch {
+      // Somebody else has deleted a file that was no longer needed.
+      if case .remove = effect, error.code == ENOENT { return .done }
       guard error.isForLackOfRoom else { throw error }
       return .noRoom
     }

@@ -13,6 +13,8 @@ package struct MachineCondition: Hashable, Sendable {
 
   /// The most warnings, and the most characters of each.
   private static let warningsMax = (count: 16, length: 500)
+  /// Far more replicas than a machine has ports for.
+  private static let replicasMax = 256
 
   /// The version of its program; empty: unknown.
   package var version: String = ""
@@ -26,6 +28,8 @@ package struct MachineCondition: Hashable, Sendable {
   package var hasUnreadSettings: Bool = false
   /// The addresses of the machines that do not accept its newest node password.
   package var refusedBy: [String] = []
+  /// The addresses of its replicas whose folders exist.
+  package var storedReplicas: [String] = []
   /// What its operator should know, as clauses.
   package var warnings: [String] = []
 
@@ -45,7 +49,7 @@ extension MachineCondition: JSONCoded {
     .fields([
       "version": version.json, "disk": disk.json, "diskFault": hasDiskFault.json,
       "wrongSettings": hasWrongSettings.json, "unreadSettings": hasUnreadSettings.json,
-      "refusedBy": refusedBy.json, "warnings": warnings.json,
+      "refusedBy": refusedBy.json, "storedReplicas": storedReplicas.json, "warnings": warnings.json,
     ])
   }
 
@@ -56,6 +60,8 @@ extension MachineCondition: JSONCoded {
     hasWrongSettings = try json.read("wrongSettings", otherwise: false)
     hasUnreadSettings = try json.read("unreadSettings", otherwise: false)
     refusedBy = Array((try json.read("refusedBy", otherwise: [String]())).prefix(Machine.countMax))
+    storedReplicas = Array(
+      (try json.read("storedReplicas", otherwise: [String]())).prefix(Self.replicasMax))
     warnings = (try json.read("warnings", otherwise: [String]())).prefix(Self.warningsMax.count).map
     {
       String($0.prefix(Self.warningsMax.length))

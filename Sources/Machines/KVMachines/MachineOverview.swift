@@ -132,7 +132,7 @@ extension MachineOverview.Entry: JSONCoded {
       "diskFault": condition.hasDiskFault.json, "warnings": condition.warnings.json,
       "wrongSettings": condition.hasWrongSettings.json, "refusedBy": condition.refusedBy.json,
       "unreadSettings": condition.hasUnreadSettings.json, "reportAgeMs": reportAge.json,
-      "retired": retired.json,
+      "retired": retired.json, "storedReplicas": condition.storedReplicas.json,
     ])
   }
 

@@ -13,8 +13,6 @@ struct Folders: Sendable {
 
   let bugs: MachineBugs
   var isDiskShort = false
-  /// The listed replicas whose folders are gone.
-  var missing: [ReplicaID] = []
   /// The replicas to create, and why that has failed.
   private var wanted: [NewReplica] = []
   private(set) var failures: [MachineReport.Failure] = []

@@ -128,7 +128,7 @@ package struct MachineSupervisor: Sendable {
     var introduction = Introduction(machine: machine, run: run, options: options.founding)
     (introduction.cluster, introduction.keptFolders) = (saved?.cluster, file.keptFolders)
     introduction.storedReplicas = replicas.map(\.replica).filter {
-      !folders.missing.contains($0.id)
+      condition.storedReplicas.contains($0.address.peer)
     }
     // A disk that refuses writes must not keep a recovery secret.
     if let known = file.cluster?.recoveries { introduction.cluster?.recoveries = known }
@@ -184,7 +184,6 @@ package struct MachineSupervisor: Sendable {
       }
     case .examined(let replica, let activity):
       actions += children.note(activity: activity, of: replica)
-    case .missing(let replicas): folders.missing = replicas
     case .deleted(let replica): file.forgetFolder(of: replica)
     case .measured(let new):
       if new.hasWrongSettings, !condition.hasWrongSettings { nextReport = 0 }

@@ -40,8 +40,6 @@ package enum SupervisorInput: Sendable {
   case examined(ReplicaID, activity: UInt64)
   /// The folder of a retired replica is gone.
   case deleted(ReplicaID)
-  /// Once a second: the listed replicas whose folders are gone.
-  case missing([ReplicaID])
   /// Once a second: the version, the disk, and the warnings about settings and files.
   case measured(MachineCondition)
   /// The settings were read again, and are valid.

@@ -122,6 +122,22 @@ package struct SurvivorCheck {
       + " \(present.count == 1 ? "runs" : "run"). Start this replica, too, and nothing is lost"
   }
 
+  /// Why a recovery would throw away writes that only the memory of another replica has; `nil`: it
+  /// would not.
+  package var unsavedData: String? {
+    let holder = others.first { replica, status in
+      status.map {
+        $0.replica == replica.id && !$0.hasFolder && $0.commitIndex > recovery.last.index
+      } ?? false
+    }
+    return holder.map {
+      "the replica at \($0.replica.peer) has lost its folder, but has newer data of \(party) in "
+        + "its memory. Start this replica first, so that a leader sends it that data. If it stays "
+        + "behind, run 'shardkv-cli backup DIR --available', repeat this command with --force, "
+        + "and restore that backup with --overwrite"
+    }
+  }
+
   /// Whether another machine has newer data, and the group has no majority with this replica.
   package var isOutdated: Bool { !hasMajority && (better != nil || retiredElsewhere != nil) }
 

@@ -216,8 +216,10 @@ package struct GroupView: Sendable {
       let standing = (voters.contains(one.replica) ? 1 : 0) + (one.doubt == .damage ? 0 : 2)
       return (one.logPosition.term, one.lastIndex, standing, one.replica)
     }
-    let best = usable.filter { voters.contains($0.replica) || $0.lastIndex > .zero }
-      .max { rank($0) < rank($1) }
+    let best = usable.filter {
+      voters.contains($0.replica) && $0.doubt != .damage || $0.lastIndex > .zero
+    }
+    .max { rank($0) < rank($1) }
     return replicas.first { $0.id == best?.replica && best != nil }?.address
   }
 

@@ -11,6 +11,16 @@ extension ClusterView {
   /// Whether the nodes that answer belong to machines.
   var isSupervised: Bool { groups.flatMap(\.replicas).contains { $0.status?.isSupervised == true } }
 
+  /// The hosts of the machines that run and have the folder of a replica of this group.
+  package func hostsStoring(_ group: GroupID) -> [String] {
+    (machines?.machines ?? []).filter { machine in
+      [.steady, .starting].contains(machine.state)
+        && machine.replicas.contains {
+          $0.group == group && machine.condition.storedReplicas.contains($0.address)
+        }
+    }.map(\.address.hostPart)
+  }
+
   /// The retired folders of a group on the machines that run, in words; `nil`: there are none.
   package func retiredFolders(of group: GroupID) -> String? {
     let places = (machines?.machines ?? []).flatMap { machine in
@@ -19,8 +29,17 @@ extension ClusterView {
     return places.isEmpty ? nil : places.joined(separator: ", ")
   }
 
-  /// Which machine to recover for a group, as a clause.
+  /// What to recover for a group of machines, as a clause.
   func recoveryOfMachine(_ view: GroupView) -> String {
+    guard view.survivor != nil || view.group == .none else {
+      let folder =
+        retiredFolders(of: view.group).map {
+          "a retired folder with older data of the group: \($0)"
+        }
+        ?? "any folder that still has a replica of the group"
+      return "run 'shardkv-server recover' on \(folder). If none is left, 'shardkv-cli leave "
+        + "\(view.group) --give-up-data' lets its shards start empty"
+    }
     // The data comes first, because its recovery shuts out older replicas of the group.
     let withData = view.group == .none ? groups.dropFirst().compactMap(\.survivor).first : nil
     let survivor = withData ?? view.survivor
@@ -30,13 +49,9 @@ extension ClusterView {
 
   /// The next steps for a group of machines that has lost its majority.
   func rescueOfMachines(_ view: GroupView) -> String {
-    let folder =
-      retiredFolders(of: view.group).map { "a retired folder with older data of the group: \($0)" }
-      ?? "any folder that still has a replica of the group"
-    let giveUp =
-      "run 'shardkv-server recover' on \(folder). If none is left, 'shardkv-cli leave "
-      + "\(view.group) --give-up-data' lets its shards start empty"
-    let running = Set(view.silent.map(\.hostPart)).intersection(runningHosts).sorted()
+    let running = runningHosts.union(hostsStoring(view.group)).intersection(
+      view.silent.map(\.hostPart)
+    ).sorted()
     let first =
       running.isEmpty
       ? ""
@@ -45,8 +60,7 @@ extension ClusterView {
     return first
       + "Start the missing machines again. If most machines have new addresses, tell each with "
       + "'shardkv-server move'. If they are lost for good, "
-      + "\(view.survivor != nil || view.group == .none ? recoveryOfMachine(view) : giveUp): see "
-      + "docs/guides/disaster-recovery.md."
+      + "\(recoveryOfMachine(view)): see docs/guides/disaster-recovery.md."
   }
 
   /// What an operator should know about the machines.

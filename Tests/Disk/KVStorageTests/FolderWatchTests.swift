@@ -35,6 +35,24 @@ struct FolderWatchTests {
     #expect(rounds.map { record.take($0, needed: $1) } == [nil, nil, nil, "log"])
   }
 
+  @Test(arguments: [
+    FileEffect.remove("wal-1.log"), .rename("copy", to: "wal-1.log"),
+    .truncate("wal-1.log", size: 1),
+  ])
+  func aSegmentIsLostIfSomebodyChangesIt(effect: FileEffect) throws {
+    let scratch = try Scratch()
+    let folder = try Self.make(scratch.data)
+    let names = ["wal-1.log", "snap-1"]
+    for name in names + ["copy", "new"] {
+      try folder.perform([.create(name), .write(name, offset: 0, bytes: [1, 2, 3])])
+    }
+    var inspector = FileWatch.Inspector(scratch.data)
+    #expect(inspector.inspect(names) == ["wal-1.log": true, "snap-1": true])
+    try folder.perform([effect, .rename("new", to: "snap-1")])
+    #expect(inspector.inspect(names) == ["wal-1.log": false, "snap-1": true])
+    #expect(inspector.inspect([]).isEmpty)
+  }
+
   @Test func folderIsLostWhenAnotherIsInItsPlace() throws {
     let scratch = try Scratch()
     _ = try Self.make(scratch.data)

@@ -69,6 +69,16 @@ struct SurvivorTests {
     #expect(try obstacle([5: recovered])?.contains("but keep it") == true)
   }
 
+  @Test(arguments: [1, 8] as [UInt64])
+  func newerDataInTheMemoryOfAReplicaIsNotThrownAway(last: UInt64) throws {
+    var (check, other) = (SurvivorCheck(try recovery(folder())), status(5, last: last))
+    other.disk = .init(free: 0, total: 0, room: .out, isFolderLost: true)
+    for replica in check.replicas {
+      check.hear(replica.id == other.replica ? other : nil, from: replica)
+    }
+    #expect(check.obstacle == nil && (check.unsavedData != nil) == (last == 8))
+  }
+
   @Test func aReplicaThatJoinedLaterIsCompared() throws {
     func check(_ known: NodeStatus?, _ further: NodeStatus) throws -> SurvivorCheck {
       var check = SurvivorCheck(try recovery(folder()))

@@ -17,6 +17,7 @@ import threading
 import time
 
 import pytest
+import redis
 
 from hosts import isolated
 from machines import Machines, found, listed
@@ -585,6 +586,9 @@ def test_status_names_machines_that_run_without_their_replicas(machines):
       shutil.rmtree(folder)
     machines.start(number)
   machines.cli.wait_for("not its replica, on 127.0.0.2 and 127.0.0.3", "status")
+  assert "server init" not in machines.log(2)
+  machines.end(1, signal.SIGTERM)
+  SERVER.wait_for("that answer: 127.0.0.2, 127.0.0.3.", "recover", "--data=m1", "--dry-run")
 
 
 def test_a_member_without_replicas_leads_status_to_the_others(machines):
@@ -814,6 +818,34 @@ def test_another_cluster_at_the_lost_addresses_does_not_prevent_a_recovery(machi
   assert SERVER("recover", "--data=m1", "--yes").count("Kept: everything") == 2
   machines.start(1)
   assert machines.ask(1, "GET", "key") == b"value"
+
+
+def test_a_group_is_not_given_up_while_a_machine_runs_with_its_folder(machines):
+  machines.start(1, join=None)
+  machines.ask(1, "SET", "key", "value")
+  machines.end(1, signal.SIGTERM)
+  with socket.create_server(("127.0.0.1", machines.base + 11)):
+    machines.start(1, join=None)
+    machines.cli.wait_for("a port is in use", "machines")
+    machines.cli.expect(0, "The machine runs, but not its replica", "status")
+    machines.cli.expect(1, "has a folder of group 1", "leave", 1, "--give-up-data", "--yes")
+  assert machines.ask(1, "GET", "key") == b"value"
+
+
+def test_a_replica_keeps_its_data_in_memory_if_its_files_vanish_under_load(machines):
+  machines.start(1, "--snapshot-bytes=1MiB", join=None)
+  machines.ask(1, "SET", "key", "value")
+  client = machines.client(1)
+
+  def is_noticed():
+    for file in glob.glob("m1/group-1-*/s[np]*"):
+      pathlib.Path(file).unlink(missing_ok=True)
+    with contextlib.suppress(redis.RedisError):
+      client.set("large", bytes(1 << 20))
+    return "only in memory" in machines.log(1)
+
+  wait_for(is_noticed, PATIENCE, lambda: machines.log(1))
+  assert client.get("key") == b"value" and "exit code" not in machines.log(1)
 
 
 def give_up_a_group():
