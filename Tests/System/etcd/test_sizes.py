@@ -129,6 +129,7 @@ def peak_mib(store, without_files=False):
   return (peak - files if without_files else peak) >> 10
 
 
+@pytest.mark.quiet
 def test_many_large_puts_wait_for_memory(start_store):
   store = start_store(groups=1, controllers=1, replicas=1, memory_max="256MiB")
   target = "{}:{}".format(*store.http_address("g1n1"))

@@ -34,6 +34,9 @@ class Site:
     machines.cli.wait_for("", "machines", "set", "groups", "2", "--wait")
     self.cli = machines.cli
     self.owners = wait_for(self.balanced, PATIENCE, lambda: machines.cli("status"))
+    # The new machines may have had standbys of group 1, whose folders `recover` would prefer.
+    for folder in glob.glob("m?/retired-*"):
+      shutil.rmtree(folder)
     self.write(2, "new")
     self.newer = next(number for number in (4, 5, 6, 7)
                       if self.has(number, "group-2") and not self.has(number, "controller"))
@@ -41,7 +44,7 @@ class Site:
     self.moved = [key for key in KEYS
                   if json.loads(machines.cli("where", key, "--json"))["group"] == 2]
     self.cli = CLIENT.plus("--endpoints", machines.addresses(1, self.newer))
-    time.sleep(1)
+    time.sleep(2)
 
   def balanced(self):
     status = json.loads(self.cli.wait_for("", "status", "--json"))
