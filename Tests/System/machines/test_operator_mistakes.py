@@ -74,11 +74,14 @@ def test_no_machine_may_restart_until_all_have_the_new_password(machines):
     if number:
       machines.start(number, "--require-login", f"--node-password-file={file}")
   check = machines.cli.plus("--password-file=p0", "machines", "check")
+  machines.cli.wait_for("survives 1 failure", "--password-file=p0", "status", "--check")
   check.wait_for("may be stopped", "127.0.0.1")
   files[1].write_text("the new password of the nodes\n")
   lacking, changed = machines.addresses(3), machines.addresses(1)
+  # No check may pass, but the first ones may name only the machine that has answered first.
+  refusal = f"{lacking} does not accept the newest node password of {changed}"
   for machine in (changed, lacking):
-    check.expect(1, f"{lacking} does not accept the newest node password of {changed}", machine)
+    check.wait_for(refusal, machine, succeeds=False)
   for number in (2, 3):
     files[number].write_text("the new password of the nodes\n")
   check.expect(0, "may be stopped", "127.0.0.1", "--wait")
