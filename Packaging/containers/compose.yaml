@@ -12,6 +12,7 @@ x-machine: &machine
   environment: # Options of shardkv-server and shardkv-cli.
     SHARDKV_DATA: /data/machine
     SHARDKV_JOIN: kv1,kv2,kv3
+    SHARDKV_MAPPING: databases
     SHARDKV_ENDPOINTS: kv1:7100,kv2:7100,kv3:7100
     SHARDKV_NODE_PASSWORD_FILE: /run/secrets/node-password
     SHARDKV_REDIS_PASSWORD_FILE: /run/secrets/password

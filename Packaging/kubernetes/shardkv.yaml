@@ -7,6 +7,7 @@ metadata:
   name: shardkv-settings
 data: # Options of shardkv-server and shardkv-cli. They apply to pods that start after a change.
   SHARDKV_JOIN: shardkv-0.shardkv-pods,shardkv-1.shardkv-pods,shardkv-2.shardkv-pods
+  SHARDKV_MAPPING: databases
   SHARDKV_ENDPOINTS: shardkv-0.shardkv-pods:7100,shardkv-1.shardkv-pods:7100,shardkv-2.shardkv-pods:7100
   SHARDKV_HTTP_HOSTS: shardkv-clients
   SHARDKV_NODE_PASSWORD_FILE: /run/secrets/shardkv/node-password

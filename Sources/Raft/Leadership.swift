@@ -29,6 +29,8 @@ struct Leadership: Sendable {
   var round: UInt64 = 0
   /// Whether the newest round goes to all followers, and not only to those that answer first.
   var asksEveryone = true
+  /// The first of the rounds that go to all followers.
+  var firstRoundForAll: UInt64 = 0
   /// When each round was sent that no quorum has answered yet; only needed for the lease.
   var roundTimes: [RoundTime] = []
   /// The node's tick at which the last round began.

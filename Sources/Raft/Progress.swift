@@ -26,6 +26,8 @@ struct Progress: Sendable {
   var bytesInFlight = 0
   /// The highest commit index that was sent.
   var commitSent = LogIndex.zero
+  /// Whether it must hear of commits at once, and not with the next tick.
+  var hasListeners = false
   /// The node's ticks at the last message from the follower and to it.
   var heardTick: UInt64
   var sentTick: UInt64

@@ -30,7 +30,9 @@ extension RaftNode {
   /// in doubt drops it at once.
   package mutating func readAnywhere(context: UInt64) {
     if standing == .leader { return read(context: context) }
-    guard leader != nil, !isInDoubt, followerReads.waiting.count < Self.followerReadsMax else {
+    guard leader != nil, !isInDoubt || settings.bugs.contains(.readIndexInDoubt),
+      followerReads.waiting.count < Self.followerReadsMax
+    else {
       upcoming.reads.append(.dropped(context: context))
       return
     }
@@ -51,15 +53,20 @@ extension RaftNode {
 
   /// The message belongs to the present term, and only its leader can have confirmed anything.
   mutating func handleReadIndexReply(
-    _ number: UInt64, index: LogIndex?, from sender: ReplicaID
+    _ number: UInt64, index: LogIndex?, clock: UInt64, from sender: ReplicaID
   ) {
     guard standing != .leader, leader == sender,
       let position = followerReads.asked.firstIndex(where: { $0.number == number })
     else { return }
     let question = followerReads.asked.remove(at: position)
+    // The index is committed, but later entries of this log may be those of another leader.
+    if let index, !isRestoring {
+      let isTrusted = settings.bugs.contains(.readIndexCommitsUnverified)
+      commit(upTo: isTrusted ? index : min(index, following.verified))
+    }
     for context in question.contexts {
       if let index, index.rawValue <= raftNumberMax {
-        upcoming.reads.append(.confirmed(context: context, index: index))
+        upcoming.reads.append(.confirmed(context: context, index: index, clock: clock))
       } else {
         upcoming.reads.append(.dropped(context: context))
       }

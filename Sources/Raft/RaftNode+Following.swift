@@ -125,7 +125,7 @@ extension RaftNode {
     AppendReply(
       outcome: outcome, round: round, wall: now.wall,
       promise: settings.leaseReads ? settings.promiseMilliseconds : 0, trust: trust.report,
-      hasRoom: hasRoom)
+      hasRoom: hasRoom, hasListeners: hasListeners)
   }
 
   mutating func payOwedReply() {

@@ -4,6 +4,8 @@ import KVRaftMessages
 extension RaftNode {
   /// The most reads that may wait for their round.
   private static let waitingReadsMax = 1 << 16
+  /// The most rounds without an answer. Further reads wait, and share the next one.
+  private static let openRoundsMax = 64
 
   /// Requests an index at which a read is linearizable (ReadIndex, thesis §6.4). The answer is in
   /// ``Ready/reads``. A leader answers once a quorum has replied to a round of messages that was
@@ -25,11 +27,26 @@ extension RaftNode {
   /// no answer. Nor does any replica while this leader may not serve clients itself.
   mutating func handleReadIndex(_ context: UInt64, from sender: ReplicaID) {
     let read = Leadership.Read(context: context, from: sender)
-    if standing == .leader, membership.includes(sender), !leadership.isResuming {
-      begin(read)
-    } else {
-      answer(read, index: nil)
+    guard standing == .leader, membership.includes(sender), !leadership.isResuming else {
+      return answer(read, index: nil)
     }
+    let knowsCommits = isReadyToServe || settings.bugs.contains(.readIndexBeforeOwnTerm)
+    if knowsCommits, isQuorum(with: sender) {
+      answer(read, index: commitIndex)
+    } else {
+      begin(read)
+    }
+  }
+
+  /// Whether this leader and the sender of a question are a quorum. The question has left in this
+  /// term after its reads had begun, so it proves as much as the sender's answer to a round.
+  private func isQuorum(with sender: ReplicaID) -> Bool {
+    if settings.bugs.contains(.readIndexWithoutQuorum) { return true }
+    guard membership.outgoing.isEmpty, let position = leadership.position(of: sender),
+      isCounted(position) && leadership.peers[position].suspicion == nil
+        || settings.bugs.contains(.readIndexInDoubt)
+    else { return false }
+    return Quorum.holds(membership) { $0 == id || $0 == sender }
   }
 
   private mutating func begin(_ read: Leadership.Read) {
@@ -45,11 +62,10 @@ extension RaftNode {
   }
 
   /// Begins a round for the waiting reads, unless no entry of this term is committed yet, because
-  /// until then a leader does not know everything that is committed. Reads that arrive during a
-  /// round wait for its end and share the next one, but wait for at most one tick.
+  /// until then a leader does not know everything that is committed. Rounds overlap, so that no
+  /// read waits for that of another.
   mutating func openReadRound() {
-    guard !leadership.waitingReads.isEmpty,
-      leadership.readBatches.isEmpty || leadership.roundTick < ticks,
+    guard !leadership.waitingReads.isEmpty, leadership.readBatches.count < Self.openRoundsMax,
       isReadyToServe || settings.bugs.contains(.readBeforeOwnTerm)
     else { return }
     openRound()
@@ -64,7 +80,9 @@ extension RaftNode {
     leadership.round += 1
     leadership.roundTick = ticks
     leadership.isDue = true
-    if leadership.round % Self.roundsPerChoice == 0 || !isNearQuorum { askEveryone() }
+    if leadership.round % Self.roundsPerChoice == 0 || !leadership.asksEveryone && !isNearQuorum {
+      askEveryone()
+    }
     guard settings.leaseReads else { return }
     // A round that was sent so long ago cannot extend the lease any more.
     let (lease, time) = (settings.leaseNanoseconds, now.monotonic)
@@ -87,13 +105,12 @@ extension RaftNode {
   }
 
   /// A round with every heartbeat renews the lease. If a round is not answered within a tick, all
-  /// followers are asked, and the reads that wait for it continue.
+  /// followers are asked.
   mutating func tickRounds() {
     if settings.leaseReads, ticks - leadership.roundTick >= UInt64(settings.heartbeatTicks) {
       openRound()
     }
     if awaitsNear, leadership.roundTick < ticks { askEveryone() }
-    if !leadership.waitingReads.isEmpty { leadership.isDue = true }
   }
 
   // Which followers a round is sent to. Only the answers of a quorum count, and each further
@@ -105,7 +122,7 @@ extension RaftNode {
 
   private mutating func askEveryone() {
     for position in leadership.peers.indices { leadership.peers[position].isNear = false }
-    leadership.asksEveryone = true
+    (leadership.asksEveryone, leadership.firstRoundForAll) = (true, leadership.round)
     leadership.isDue = true
   }
 
@@ -116,7 +133,7 @@ extension RaftNode {
     }
   }
 
-  /// A follower has answered the newest round.
+  /// A follower has answered a round that went to all.
   mutating func answeredRound(_ position: Int) {
     guard leadership.asksEveryone, membership.isVoter(leadership.peers[position].id) else { return }
     leadership.peers[position].isNear = true
@@ -157,7 +174,7 @@ extension RaftNode {
       batch.reads.removeAll(keepingUpTo: 64)
       leadership.spareReads = batch.reads
     }
-    if leadership.readBatches.isEmpty, !leadership.waitingReads.isEmpty { leadership.isDue = true }
+    if !leadership.waitingReads.isEmpty { leadership.isDue = true }
   }
 
   /// The leadership has ended, so clients must repeat their reads.
@@ -172,7 +189,8 @@ extension RaftNode {
 
   private mutating func answer(_ read: Leadership.Read, index: LogIndex?) {
     if let from = read.from {
-      send(.readIndexReply(context: read.context, index: index), to: from)
+      let clock = index == nil ? 0 : nextStamp()
+      send(.readIndexReply(context: read.context, index: index, clock: clock), to: from)
     } else if let index {
       upcoming.reads.append(.confirmed(context: read.context, index: index))
     } else {

@@ -121,10 +121,18 @@ extension RaftNode {
       let isAsked = leadership.asksEveryone || leadership.peers[position].isNear
       if leadership.peers[position].isHeartbeatDue
         || isAsked && leadership.peers[position].roundSent < leadership.round
+        || awaitsCommit(position)
       {
         sendHeartbeat(to: position)
       }
     }
+  }
+
+  /// Whether clients of a follower wait for a commit that it has not heard of. Other followers are
+  /// told with the next tick, because a message for each commit wakes up two processes.
+  private func awaitsCommit(_ position: Int) -> Bool {
+    leadership.peers[position].hasListeners && leadership.peers[position].phase == .replicate
+      && leadership.peers[position].commitSent < commitIndex
   }
 
   private mutating func replicate(to position: Int) {
@@ -203,7 +211,7 @@ extension RaftNode {
     let isNews = answered > leadership.peers[position].roundAnswered
     if isNews {
       leadership.peers[position].roundAnswered = answered
-      if answered == leadership.round { answeredRound(position) }
+      if answered >= leadership.firstRoundForAll { answeredRound(position) }
     }
     if settings.leaseReads, promise >= settings.promiseMilliseconds,
       answered > leadership.peers[position].roundPromised
@@ -219,6 +227,7 @@ extension RaftNode {
     if hasForgotten(reply, at: former) { return tellOfDoubt(former) }
     guard let position = note(reply.trust, at: former) else { return }
     leadership.peers[position].hasRoom = reply.hasRoom
+    leadership.peers[position].hasListeners = reply.hasListeners
     if reply.hasRoom { leadership.peers[position].roomTick = ticks }
     hear(
       position, round: reply.round, wall: reply.wall, promise: reply.promise, trust: reply.trust)

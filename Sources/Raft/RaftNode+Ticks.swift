@@ -36,7 +36,7 @@ extension RaftNode {
     guard leadership.transfer == nil, heirWithRoom == nil, hearsQuorum(at: ticks + 1) else {
       return 1
     }
-    if awaitsNear || !leadership.waitingReads.isEmpty { return 1 }
+    if awaitsNear { return 1 }
     var first = UInt64.max
     if awaitsDisk {
       first = UInt64(clamping: max(settings.diskPatienceTicks - timers.diskWait, 1))

@@ -8,6 +8,8 @@ package struct RaftNode: Sendable {
   let settings: RaftSettings
   /// Lowers the limits for entries that are kept and sent, in bytes. The shell sets this.
   package var bufferBytesMax = Int.max
+  /// See ``AppendReply/hasListeners``. The shell sets this.
+  package var hasListeners = false
   private let anchor = Anchor()
   var generator: SeededGenerator
 
@@ -266,8 +268,8 @@ package struct RaftNode: Sendable {
     case .snapshot(let chunk): handle(chunk, from: message.from)
     case .snapshotReply(let reply): handle(reply, from: message.from)
     case .readIndex(let context): handleReadIndex(context, from: message.from)
-    case .readIndexReply(let context, let index):
-      handleReadIndexReply(context, index: index, from: message.from)
+    case .readIndexReply(let context, let index, let clock):
+      handleReadIndexReply(context, index: index, clock: clock, from: message.from)
     case .timeoutNow: handleTimeoutNow(from: message.from)
     case .removed: break
     }

@@ -82,8 +82,9 @@ package struct Ready: Sendable {
 
 /// The answer to ``RaftNode/read(context:)`` and ``RaftNode/readAnywhere(context:)``.
 package enum ReadOutcome: Hashable, Sendable {
-  /// The read is linearizable once everything up to `index` is applied.
-  case confirmed(context: UInt64, index: LogIndex)
+  /// The read is linearizable once everything up to `index` is applied. `clock` is the group's
+  /// clock when another replica confirmed it, in milliseconds since 1970; 0: not known.
+  case confirmed(context: UInt64, index: LogIndex, clock: UInt64 = 0)
   /// The leadership was lost or never confirmed, so the client must repeat the read, at another
   /// replica.
   case dropped(context: UInt64)

@@ -46,6 +46,9 @@ package struct GroupReports: Sendable {
         costs[load.shard] = LoadPlan.cost(
           reads: load.reads, writes: load.writes, bytes: load.bytes)
       }
+      for (shard, bytes) in report.sizes {
+        costs[shard, default: 0] += SpreadPlan.cost(storedBytes: bytes)
+      }
       next.loads = costs
       next.loadsAt = nil
     }
@@ -124,7 +127,9 @@ package struct GroupReports: Sendable {
     _ machine: ControllerMachine, _ context: PlanningContext, _ now: UInt64
   ) -> Configuration? {
     let configuration = machine.current
-    guard configuration.goal.balancesLoad else {
+    let spreadsDatabases =
+      configuration.layout.mapping == .databases && configuration.groups.count > 1
+    guard configuration.goal.balancesLoad || spreadsDatabases else {
       nextLook = nil
       watch = LoadWatch()
       return nil

@@ -70,7 +70,10 @@ struct LoadWatch: Sendable {
     guard let costs else { return [] }
     var rules = LoadPlan.Rules(movesMax: Self.movesPerMinuteMax - begun.count)
     if isCalm { rules.begin += Self.calmness }
-    let moves = configuration.movesByLoad(costs, rules)
+    var moves = configuration.goal.balancesLoad ? configuration.movesByLoad(costs, rules) : []
+    if moves.isEmpty, rules.movesMax > 0, let move = configuration.moveOfDatabase(costs) {
+      moves = [move]
+    }
     if finding?.isEven != moves.isEmpty { finding = (moves.isEmpty, now) }
     guard let finding, now - finding.since >= Self.patience else { return [] }
     isCalm = finding.isEven

@@ -341,6 +341,13 @@ extension Configuration {
       owners: shards.map(\.owner.rawValue), loads: loads, groups: placementGroups, rules: rules)
   }
 
+  /// The move of a database that these costs require, by shard.
+  func moveOfDatabase(_ costs: [Double]) -> LoadPlan.Move? {
+    SpreadPlan.move(
+      of: layout.placedDatabases.map(\.shard.index), owners: shards.map(\.owner.rawValue),
+      costs: costs, groups: placementGroups)
+  }
+
   func owners(after moves: [LoadPlan.Move]) -> [GroupID] {
     var owners = shards.map(\.owner)
     for move in moves { owners[move.shard] = GroupID(move.to) }

@@ -113,7 +113,7 @@ extension App {
     let owner = configuration.owner(of: shard)
     let group = view.groups.first { $0.group == owner && $0.group != .none }
     let state = group?.report(of: shard)?.status.name
-    let slot = configuration.layout.mapping == .slots ? ShardLayout.slot(of: key) : nil
+    let slot = configuration.layout.mapping.followsSlots ? ShardLayout.slot(of: key) : nil
     let addresses = configuration.groups[owner]?.replicas.map(\.peer) ?? []
     let next = configuration.nextOwner(of: shard)
     let plan = next == owner ? "" : "  (until group \(next) has a copy of the shard)"

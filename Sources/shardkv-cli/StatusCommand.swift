@@ -31,6 +31,7 @@ extension App {
     lines += section(
       ["GROUP", "STATUS", "SHARDS", "KEYS", "DATA"],
       view.shardRows(isDetailed: parsed.isOn("details")), right: [3, 4])
+    lines += section(["GROUP", "DATABASES"], view.databaseRows(), right: [])
     return lines + (view.moves.isEmpty ? [] : section(view.moveTable()))
   }
 
@@ -83,6 +84,15 @@ extension ClusterView {
           status.disk.map { sized($0.free) } ?? "", status.disk?.left.map { sized($0) } ?? "",
         ]
       }
+    }
+  }
+
+  fileprivate func databaseRows() -> [[String]] {
+    Dictionary(grouping: databases, by: \.group).sorted { $0.key < $1.key }.map { group, places in
+      let texts = places.map { place in
+        "\(place.database)" + (place.bytes.map { $0 < 1 << 20 ? "" : " (\(sized($0)))" } ?? "")
+      }
+      return [group == .none ? "none" : "\(group)", texts.joined(separator: ", ")]
     }
   }
 

@@ -32,11 +32,11 @@ extension ReplicaIdentity {
       replica = try Self.identity("replica-id", command)
       members = try Self.members(command, replica)
     }
-    let mapping = try command.choice("mapping", of: ["slots", "first-byte"])
+    let mapping = try command.choice("mapping", of: ShardLayout.Mapping.allCases.map(\.name))
     let shards = try command.integer("shards", in: 1...ShardLayout.shardCountMax)
     guard
       let layout = ShardLayout(
-        mapping: mapping == "first-byte" ? .firstByte : .slots,
+        mapping: mapping.flatMap(ShardLayout.Mapping.init(name:)) ?? .slots,
         shardCount: shards ?? ShardLayout.shardCountDefault)
     else { throw UsageError("--shards is out of range") }
     self.init(

@@ -75,7 +75,7 @@ struct JournalText {
     var lines: [String] = []
     if let identity = report.identity {
       lines.append("Owner      \(describe(identity)), incarnation \(identity.incarnation)")
-      let mapping = identity.layout.mapping == .slots ? "slots" : "first byte"
+      let mapping = identity.layout.mapping.name.replacing("-", with: " ")
       lines.append("Keys      \(identity.layout.shardCount) shards by \(mapping)")
       let members = identity.members.map { "\($0.id)=\($0.peer)" }.joined(separator: " ")
       lines.append("\(identity.isJoiner ? "Joins as " : "Members ")  \(members)")

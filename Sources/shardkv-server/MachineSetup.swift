@@ -87,7 +87,9 @@ struct MachineSetup {
     // With few shards for each group, some would have half as many again as others.
     let usual = groups ?? .max > 8 ? 256 : ShardLayout.shardCountDefault
     let shards = try command.integer("shards", in: 1...ShardLayout.shardCountMax) ?? usual
-    guard let layout = ShardLayout(mapping: .slots, shardCount: shards), groups ?? 1 <= shards
+    let name = try command.choice("mapping", of: ["slots", "databases"])
+    let mapping = name.flatMap(ShardLayout.Mapping.init(name:)) ?? .slots
+    guard let layout = ShardLayout(mapping: mapping, shardCount: shards), groups ?? 1 <= shards
     else {
       throw UsageError("--shards must be at least the number of groups")
     }

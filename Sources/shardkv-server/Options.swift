@@ -178,7 +178,8 @@ private let initFlags = [
   Flag(
     "mapping", value: "NAME", default: "slots",
     help:
-      "How keys map to shards: slots (as in Redis Cluster) or first-byte. It can never change."),
+      "How keys map to shards: slots (as in Redis Cluster), databases (the same, but each of the "
+      + "databases 1 to 15 stays in one group) or first-byte. It can never change."),
 ]
 
 /// The options of `init`, except those for decisions that are made once.

@@ -294,7 +294,7 @@ private func listenForRedis(
   guard identity.group != .none, let endpoint = wanted ?? (own.isEmpty ? nil : own) else {
     return nil
   }
-  guard identity.layout.mapping == .slots || settings.redis.routing == .proxy else {
+  guard identity.layout.mapping.followsSlots || settings.redis.routing == .proxy else {
     throw Failure(
       .configuration,
       "this cluster maps keys to shards by their first byte, but Redis clients expect slots: "

@@ -44,6 +44,11 @@ enum StartOptions {
         "At the founding: the number of shards, which can never change. Default: 64, or 256 for "
         + "auto and for more than 8 groups."),
     Flag(
+      "mapping", value: "NAME",
+      help:
+        "At the founding: with 'databases', each of the databases 1 to 15 stays in one group, and "
+        + "only database 0 is spread. It can never change. Default: slots, which spreads all."),
+    Flag(
       "cores", value: "N",
       help: "The cores to use; a data replica takes two. Default: all that this process may use."),
     Flag(

@@ -18,9 +18,9 @@ enum SimulatorProgram {
   private static let focusFlag = Flag(
     "focus", value: "WHAT",
     help: "Use with every seed what only some use: parts (of long commands), transactions, "
-      + "pipelines, stored-log, memory, fields or namespaces; or a run of another kind: "
-      + "transfers (backups and restores) or links (cut links and restarts). Default: what the "
-      + "planted bug needs")
+      + "pipelines, stored-log, memory, fields, namespaces, follower-reads or databases; or a "
+      + "run of another kind: transfers (backups and restores) or links (cut links and "
+      + "restarts). Default: what the planted bug needs")
 
   static let table = CommandLineTable(
     program: "shardkv-sim",

@@ -20,7 +20,7 @@ struct ClusterJSONTests {
     #expect(
       names == [
         "cluster", "configuration", "policy", "healthy", "available", "unserved", "summary",
-        "groups", "moves", "mapping", "shardCount", "owners", "load",
+        "groups", "moves", "mapping", "databases", "shardCount", "owners", "load",
         "configurationIsCurrent", "configurationAgeMs", "configurationMadeAtMs",
       ])
     #expect(values["mapping"] == #""first-byte""#)

@@ -64,7 +64,7 @@ extension Cluster {
   func outcome(of context: UInt64) -> ReadOutcome? {
     reads.map(\.outcome).first {
       switch $0 {
-      case .confirmed(context, _), .dropped(context): true
+      case .confirmed(context, _, _), .dropped(context): true
       default: false
       }
     }
@@ -72,7 +72,7 @@ extension Cluster {
 
   func note(_ outcome: ReadOutcome, on number: Int) {
     reads.append((number, outcome))
-    if case .confirmed(let context, let index) = outcome, let floor = readFloors[context],
+    if case .confirmed(let context, let index, _) = outcome, let floor = readFloors[context],
       index < floor
     {
       fail("node \(number) reads at \(index) what was at \(floor) before")

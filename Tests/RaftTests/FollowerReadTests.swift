@@ -108,7 +108,7 @@ struct FollowerReadTests {
     #expect(bench.sent.isEmpty, "nothing of its term is committed yet")
     bench.acknowledge(2, 1)
     bench.acknowledge(3, 1, round: 1)
-    #expect(bench.sent.map(\.body).contains(.readIndexReply(context: 5, index: LogIndex(1))))
+    #expect(answers(bench) == [5: LogIndex(1)])
     bench.forget()
     bench.node.step(
       Message(
@@ -116,9 +116,15 @@ struct FollowerReadTests {
         body: .readIndex(context: 6)))
     bench.drain()
     #expect(bench.sent.map(\.body) == [.readIndexReply(context: 6, index: nil)])
+    bench.forget()
     bench.hear(2, term: term, .readIndex(context: 7))
-    bench.append(from: 3, term: term + 1, after: .zero)
-    #expect(bench.sent.map(\.body).contains(.readIndexReply(context: 7, index: nil)))
+    #expect(answers(bench) == [7: LogIndex(1)] && bench.sent.count == 1, "the two are a quorum")
+  }
+
+  private func answers(_ bench: Bench) -> [UInt64: LogIndex] {
+    bench.sent.reduce(into: [:]) {
+      if case .readIndexReply(let context, let index, _) = $1.body { $0[context] = index }
+    }
   }
 
   /// J18: followers and learners serve reads that see everything that was applied before.

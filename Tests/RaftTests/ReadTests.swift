@@ -71,23 +71,18 @@ struct ReadTests {
     #expect(bench.outcomes == [.heard, .matched(LogIndex(1))])
   }
 
-  /// What comes while a round is under way goes together in the next one.
-  @Test func oneRoundAtATime() {
+  /// Up to 64 are open. The reads after those share the next one.
+  @Test func roundsOverlap() {
     var bench = Bench.led()
-    bench.node.read(context: 1)
-    bench.drain()
-    bench.forget()
-    for context: UInt64 in 2...4 {
+    for context: UInt64 in 1...70 {
       bench.node.read(context: context)
       bench.drain()
     }
-    #expect(bench.sent.isEmpty)
-    bench.acknowledge(2, 1, round: 1)
-    #expect(bench.reads == [.confirmed(context: 1, index: LogIndex(1))])
-    #expect(bench.appends(to: 2).map(\.round) == [2])
+    #expect(bench.appends(to: 2).last?.round == 64)
     bench.acknowledge(2, 1, round: 2)
-    #expect(
-      bench.reads == (2...4).map { .confirmed(context: UInt64($0), index: LogIndex(1)) })
+    #expect(bench.reads == [1, 2].map { .confirmed(context: $0, index: LogIndex(1)) })
+    bench.acknowledge(2, 1, round: 65)
+    #expect(bench.reads.count == 70)
   }
 
   /// A round that nobody answers holds up the next reads for a tick at most.
@@ -182,7 +177,7 @@ struct ReadTests {
     let leader = try cluster.checkOneLeader()
     cluster.turn(leader) { $0.read(context: 3) }
     cluster.run(milliseconds: 20)
-    guard case .confirmed(3, let index) = cluster.reads.last?.outcome else {
+    guard case .confirmed(3, let index, _) = cluster.reads.last?.outcome else {
       Issue.record("the read was not confirmed")
       return
     }

@@ -377,7 +377,7 @@ extension Message {
     case .snapshotReply(let reply):
       return "wants section \(reply.nextSection) of the snapshot up to \(reply.snapshot)"
     case .readIndex: return "read at which index?"
-    case .readIndexReply(_, let index):
+    case .readIndexReply(_, let index, _):
       return index.map { "read at \($0)" } ?? "no read"
     case .timeoutNow: return "campaign now"
     case .removed(let index): return "you were removed at \(index)"

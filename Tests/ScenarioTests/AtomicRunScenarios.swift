@@ -163,13 +163,14 @@ struct AtomicRunScenarios {
     #expect(try client.error(of: line) == "")
   }
 
-  /// Each script takes half a second, at two coordinators.
+  /// Each script takes half a second, at two coordinators. They differ, so they share no batch.
   @Test func clientsOfBusyKeysWaitWithoutAnError() throws {
     two.lab.simulator.timing.background = 250_000_000...250_000_000
     var replies: [RESPReply] = []
     for number in 0..<12 {
       let pair = number % 2 == 0 ? "\(keys[0]) \(keys[1])" : "\(keys[1]) \(keys[0])"
-      try two.client(at: 1 + number % 2).begin("EVAL incr,k2;incr,k1 3 \(pair) own\(number)") {
+      let line = "EVAL echo,\(number);incr,k2;incr,k1 3 \(pair) own\(number)"
+      try two.client(at: 1 + number % 2).begin(line) {
         if case .reply(let reply) = $0 { replies.append(reply) }
       }
     }

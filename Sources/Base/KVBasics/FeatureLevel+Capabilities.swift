@@ -228,6 +228,12 @@ extension FeatureLevel {
   /// KEYS, SCAN, DBSIZE, RANDOMKEY, FLUSHDB, FLUSHALL, PUBSUB and SCRIPT LOAD within MULTI.
   package static let keylessCalls = eight
   package var allowsKeylessCalls: Bool { self >= .keylessCalls }
+  /// A leader tells its time with a read index, so that followers can answer their clients' reads.
+  package var readsAtFollowers: Bool { self >= .eight }
+  /// A leader keeps the order of the clients that wait for its keys at other nodes.
+  package var ordersWaiters: Bool { self >= .eight }
+  /// The program knows the mapping that keeps each of the databases 1 to 15 in one shard.
+  package var placesDatabases: Bool { self >= .eight }
 
   /// The namespaces of etcd's API.
   package static let namespaces: FeatureLevel = six

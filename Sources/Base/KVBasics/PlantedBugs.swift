@@ -185,6 +185,27 @@ package enum PlantedBug: UInt8, CaseIterable, Comparable, Sendable {
   case shortcutsFinal
   /// Workers that share a question to another group do not ask again after one of them is served.
   case sharedQuestionsEnd
+  /// A leader does not ask which clients have waited longer at other nodes.
+  case remoteWaitersOvertaken
+  /// Elements stay reserved for the clients of a node that does not come for them.
+  case turnsNeverEnd
+
+  // Reads at followers.
+
+  /// A leader answers a read index at once although it and the sender are no quorum.
+  case readIndexWithoutQuorum
+  /// A leader answers a read index at once before an entry of its term is committed.
+  case readIndexBeforeOwnTerm
+  /// A replica in doubt asks for a read index, and its leader counts it.
+  case readIndexInDoubt
+  /// A read index commits entries that the follower has not compared with the leader's log.
+  case readIndexCommitsUnverified
+  /// A follower hides expired keys that no entry has removed yet.
+  case followerHidesExpiredKeys
+  /// A follower reads at the time of its last entry, and not at the leader's time.
+  case followerIgnoresLeaderTime
+  /// A follower answers a read although it has not applied the read index.
+  case laggingFollowerAnswers
 
   // Entries that are only on the disk.
 

@@ -40,6 +40,8 @@ package struct CommandCall {
   package var seed: UInt64 = 0
   /// Whether the group owns all shards, so that it can read keys that are not named.
   package var ownsAll = false
+  /// Otherwise, if it can read those of a database that is in one shard: whether a key is locked.
+  package var isLockedInDatabase: (([UInt8]) -> Bool)?
   /// Whether the client can wait for elements: not in a transaction or script.
   package var mayWait = false
   /// What has happened to the keys; `nil`: nobody wants to know.
@@ -195,6 +197,13 @@ package struct CommandCall {
   }
 
   func keyspace(_ key: Int) -> Keyspace { shards[shard(key)].keys }
+
+  /// Whether the group has all keys with this beginning, because they are in one shard with the
+  /// command's first key.
+  func hasDatabase(of prefix: [UInt8]) -> Bool {
+    let database = prefix.withUnsafeBytes(DatabasePrefix.database(amongOthers:)) ?? 0
+    return isLockedInDatabase != nil && layout.shard(ofDatabase: database)?.index == shard(1)
+  }
 
   /// The keyspace that has, or would have, a key that is no argument.
   func keyspace(named name: [UInt8]) -> Keyspace { shards[layout.shard(of: name).index].keys }

@@ -39,9 +39,10 @@ extension CommandCall {
   ) throws(CommandError) -> [UInt8]? {
     if pattern == [UInt8(ascii: "#")] { return element }
     guard let star = pattern.firstIndex(of: UInt8(ascii: "*")) else { return nil }
-    guard ownsAll else {
+    guard ownsAll || hasDatabase(of: Array(pattern[..<star])) else {
       throw CommandError(
-        "ERR BY and GET read keys of other names, which only a cluster with one group can do")
+        "ERR BY and GET read keys of other names, which only a cluster with one group can do, or a "
+          + "database that stays in one group")
     }
     // A field of a hash follows `->` behind the star.
     let rest = pattern[(star + 1)...]
@@ -50,6 +51,9 @@ extension CommandCall {
     }
     let name = pattern[..<star] + element + rest[..<(arrow ?? rest.endIndex)]
     patternKeys?.pointee.append(Array(name))
+    if isLockedInDatabase?(Array(name)) == true {
+      throw CommandError("TRYAGAIN a transaction over several databases has locked one of the keys")
+    }
     let keys = keyspace(named: Array(name))
     return Array(name).withUnsafeBytes { name in
       guard let arrow else {

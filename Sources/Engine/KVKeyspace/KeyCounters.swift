@@ -48,7 +48,7 @@ package struct KeyCounters: Sendable {
   /// Adds to the numbers of the key's database.
   @inline(__always)
   mutating func add(_ more: Database, of key: UnsafeRawBufferPointer) {
-    guard key.first == 0, let number = DatabaseNames.database(amongOthers: key) else { return }
+    guard key.first == 0, let number = DatabasePrefix.database(amongOthers: key) else { return }
     if databases.isEmpty { databases = Array(repeating: Database(), count: DatabaseNames.count) }
     databases[0].add(more)
     if number > 0 { databases[number].add(more) }

@@ -60,6 +60,15 @@ package enum NamespaceOperation: Sendable {
     }
   }
 
+  /// Whether it only reads replicated state, so that a follower can answer it.
+  package var isForAnyReplica: Bool {
+    switch unlimited {
+    case .keys(let operation): !operation.isWrite
+    case .leases, .revision, .locks, .held, .size: true
+    default: false
+    }
+  }
+
   /// Whether it must be applied only once. Repeating a renewal does no harm, and without a number
   /// it does not wait behind the other writes of its client.
   package var needsNumber: Bool { if case .renew = unlimited { false } else { isWrite } }

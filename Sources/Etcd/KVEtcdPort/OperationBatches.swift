@@ -19,6 +19,8 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
   /// Operations share a request only if they can share its fate.
   private enum Lane: Sendable {
     case read
+    /// A read that only the leader can answer.
+    case leaderRead
     /// A read that the leader holds.
     case wait
     case renewal
@@ -30,7 +32,8 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
         switch operation.unlimited {
         case .changes(let request) where request.waits: .wait
         case .renew: .renewal
-        default: operation.growsData ? .growth : operation.isWrite ? .cleanup : .read
+        case _ where operation.isForAnyReplica: .read
+        default: operation.growsData ? .growth : operation.isWrite ? .cleanup : .leaderRead
         }
     }
   }
@@ -74,7 +77,9 @@ struct OperationBatches<Purpose: Sendable>: Sendable {
         key: request.name.key, work: request.encoded(),
         isNumbered: request.operations.contains(where: \.needsNumber))
       let deadline: UInt64 = now.monotonic + settings.timeout
-      sent[clerk.submit(operation, tag: settings.tag, deadline: deadline, now: now)] = batch
+      let id = clerk.submit(operation, tag: settings.tag, deadline: deadline, now: now)
+      if batch.lane == .read { clerk.offerToNode(id) }
+      sent[id] = batch
     }
     unsent.removeAll(keepingCapacity: true)
   }

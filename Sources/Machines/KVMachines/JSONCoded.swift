@@ -164,13 +164,22 @@ extension ReplicaAddress: JSONCoded {
 
 extension ShardLayout: JSONCoded {
   package var json: JSON {
-    .fields(["shards": shardCount.json, "byFirstByte": (mapping == .firstByte).json])
+    // Released supervisors need the other field, so they cannot mistake this mapping for theirs.
+    if mapping == .databases {
+      return .fields(["shards": shardCount.json, "byDatabase": true.json])
+    }
+    return .fields(["shards": shardCount.json, "byFirstByte": (mapping == .firstByte).json])
   }
 
   package init(json: JSON) throws(DocumentError) {
-    let (isByFirstByte, count): (Bool, Int) = try (json.read("byFirstByte"), json.read("shards"))
-    guard let layout = ShardLayout(mapping: isByFirstByte ? .firstByte : .slots, shardCount: count)
-    else { throw DocumentError("shards: \(count) is out of range") }
+    let count: Int = try json.read("shards")
+    var mapping = Mapping.databases
+    if try !json.read("byDatabase", otherwise: false) {
+      mapping = try json.read("byFirstByte") ? .firstByte : .slots
+    }
+    guard let layout = ShardLayout(mapping: mapping, shardCount: count) else {
+      throw DocumentError("shards: \(count) is out of range")
+    }
     self = layout
   }
 }

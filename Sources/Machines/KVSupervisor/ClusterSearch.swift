@@ -218,7 +218,7 @@ extension FoundingOptions {
       [
         ("--join", options.join.joined(separator: ",")), ("--replicas", "\(options.replicas)"),
         ("--groups", options.groups.map { "\($0)" } ?? "auto"),
-        ("--shards", "\(options.layout.shardCount)"),
+        ("--shards", "\(options.layout.shardCount)"), ("--mapping", options.layout.mapping.name),
       ]
     }
     return zip(flags(self), flags(other)).first { $0.1 != $1.1 }.map {

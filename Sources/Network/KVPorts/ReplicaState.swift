@@ -28,6 +28,8 @@ package struct ReplicaState: Sendable {
   package var isCaughtUp = false
   /// Whether it contains everything that was acknowledged half a second ago.
   package var isCurrent = true
+  /// Whether it is a follower that can answer linearizable reads from its own state.
+  package var readsAsFollower = false
   /// Whether the replica is no longer a member of its group.
   package var isRemoved = false
   /// Whether entries that are not applied yet must be read from the disk first.

@@ -14,6 +14,8 @@ package struct Requester: Hashable, Sendable {
     case coordinator, participant
     /// Reads over several groups.
     case reader
+    /// The node's clerk, for a read of an HTTP or etcd client.
+    case clerk
   }
 
   package let origin: Origin

@@ -245,6 +245,7 @@ package struct HTTPAPI: Sendable {
     _ clerk: inout Clerk
   ) {
     let id = clerk.submit(operation, for: .http, deadline: deadline, now: now)
+    if case .get = operation { clerk.offerToNode(id) }
     questions[id] = question
     port.heldBytes += question.bytes
   }

@@ -66,3 +66,17 @@ struct ConfigurationPoll: Sendable {
     return now < (postponed?.since ?? 0) + Self.postponement
   }
 }
+
+extension GroupReport {
+  /// Adds what the controllers need from the state of the group.
+  /// - Parameter newest: the newest configuration that they have sent.
+  mutating func addFacts(of machine: ShardGroupMachine, beyond newest: Configuration?) {
+    if machine.datedEviction.changedAt > newest?.goal.evictionChangedAt ?? 0 {
+      eviction = machine.datedEviction
+    }
+    guard loads != nil, machine.layout.mapping == .databases else { return }
+    for shard in machine.report() where shard.isOwned {
+      sizes[shard.shard] = UInt64(clamping: shard.bytes)
+    }
+  }
+}

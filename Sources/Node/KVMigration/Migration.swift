@@ -193,9 +193,7 @@ package struct Migration: Sendable {
       ready: copies.ready(machine), finished: moves, loads: loads, known: copies.fingerprint,
       follows: present)
     (report.health, report.isRecovering) = (poll.health, recovery.cause == .recovery)
-    if machine.datedEviction.changedAt > copies.newest?.goal.evictionChangedAt ?? 0 {
-      report.eviction = machine.datedEviction
-    }
+    report.addFacts(of: machine, beyond: copies.newest)
     return .report(wanted, report)
   }
 

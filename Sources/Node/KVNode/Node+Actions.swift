@@ -37,6 +37,7 @@ extension Node {
       if capacity.memory.holdsWrites, awaitsMemory { state.room = .awaited }
       hasBegun = true
     }
+    clerk.takesOwnReads = state.readsAsFollower
     while http.hasWork, let action = nextHTTPAction() {
       switch action {
       case .note(let denials): for (denial, from) in denials { note(denial, from: from) }
@@ -48,15 +49,15 @@ extension Node {
         hasBegun = true
       }
     }
-    return hasBegun
+    if state.readsAsFollower { takeReadsOfClerk() }
+    return hasBegun || waiters.reads.hasNew
   }
 
   mutating func execute(_ action: consuming ServiceAction, _ state: ReplicaState) {
     switch consume action {
     case .propose(let write): propose(write)
-    case .read(var requester):
-      (requester.operation, requester.since) = (RequestOperation.redisRead.rawValue, now.monotonic)
-      waiters.reads.add(Reader(requester: requester, request: nil))
+    case .read(let requester): read(for: requester, mayDecline: false)
+    case .readAsFollower(let requester): read(for: requester, mayDecline: true)
     case .reply(let requester, let body): reply(requester, body)
     case .redirect(let requester): reply(requester, .refused(.wrongLeader(hint: leaderAddress)))
     case .report(let requester): tell(.reported(requester, serverReport, state))
@@ -71,6 +72,13 @@ extension Node {
           refusesGrowth: refusesGrowth, room: scriptRoom()))
     case .scripts(let order): effects.scripts.append(order)
     }
+  }
+
+  @inline(__always)
+  private mutating func read(for requester: Requester, mayDecline: Bool) {
+    var requester = requester
+    (requester.operation, requester.since) = (RequestOperation.redisRead.rawValue, now.monotonic)
+    waiters.reads.add(Reader(requester: requester, request: nil, mayDecline: mayDecline))
   }
 
   mutating func propose(_ write: consuming ProposedWrite) {
@@ -115,6 +123,10 @@ extension Node {
       state.room = seeksCapacity ? .sought : refusesWrites ? .noWrites : .noGrowth
     }
     state.isOverloaded = isOverloaded
+    state.readsAsFollower =
+      !state.isLeader && state.leader != nil && level.readsAtFollowers && state.isCaughtUp
+      && state.isCurrent && !state.isDraining && !state.isOverloaded
+      && applied >= waiters.reads.missedIndex && identity.group != .none
     return state
   }
 

@@ -202,6 +202,11 @@ extension Node {
       return Reason(
         "this node belongs to cluster \(identity.cluster), not to \(cluster)", .otherCluster)
     }
+    if identity.layout.mapping == .databases, hello.replica != nil || hello.takesParts,
+      !(hello.replica?.level ?? hello.level).placesDatabases
+    {
+      return "this cluster keeps each database in one group: upgrade the node that calls"
+    }
     guard let caller = hello.replica else { return nil }
     guard caller.group == identity.group, caller.identity == identity.groupIdentity,
       hello.cluster == identity.cluster

@@ -1,7 +1,10 @@
+import KVClerk
 import KVHTTPAPI
+import KVMetrics
 import KVPorts
 import KVServices
 import KVShardMap
+import KVWire
 import Raft
 
 /// Linearizable reads. They need an index that is not older than any of them. A leader gets it from
@@ -16,6 +19,53 @@ extension Node {
       return reply(requester, .refused(.overloaded))
     }
     waiters.reads.add(Reader(requester: requester, request: request))
+  }
+
+  /// Begins the reads of HTTP and etcd clients whose keys this follower has.
+  mutating func takeReadsOfClerk() {
+    while let (id, operation) = clerk.takeOwnRead() {
+      let configuration = service.configuration
+      var request: ServiceRequest?
+      switch operation {
+      case .get(let key, _) where configuration.owner(ofKey: key) == identity.group:
+        request = .native(.get(key: key))
+      case .namespace(let key, let work, _) where configuration.owner(ofKey: key) == identity.group:
+        request = ServiceRequest(.redis(configuration.layout.shard(of: key), work: work))
+      default: break
+      }
+      guard let request else {
+        clerk.resolve(id, with: nil)
+        continue
+      }
+      var requester = Requester(part: .clerk, request: id.rawValue)
+      (requester.operation, requester.since) = (Self.operation(of: request), now.monotonic)
+      waiters.reads.add(Reader(requester: requester, request: request, mayDecline: true))
+    }
+  }
+
+  private static func operation(of request: ServiceRequest) -> Int {
+    guard case .native(let body) = request else {
+      return RequestOperation(.redis(ShardID(0), work: [])).rawValue
+    }
+    return RequestOperation(body).rawValue
+  }
+
+  /// Sends the reads to the leader whose index this follower has not applied in the turn of its
+  /// answer. It lacks entries, or has many to apply.
+  mutating func declineLateReads() {
+    for reader in waiters.reads.takeImpatient() {
+      if settings.bugs.contains(.laggingFollowerAnswers) { serve(reader) } else { decline(reader) }
+    }
+  }
+
+  /// This does not count as a failed request, because the leader will answer it.
+  private mutating func decline(_ reader: Reader) {
+    effects.rarePaths.insert(.followerReadDeclined)
+    if reader.requester.origin == .clerk {
+      clerk.resolve(OperationID(rawValue: reader.requester.request), with: nil)
+    } else {
+      tell(.refused(reader.requester, .refused(.notReady)))
+    }
   }
 
   /// Asks for one index for all reads of this turn.
@@ -35,8 +85,9 @@ extension Node {
 
   mutating func finishRead(_ outcome: ReadOutcome) {
     switch outcome {
-    case .confirmed(let context, let index):
-      guard let (count, since) = waiters.reads.confirm(context, at: index) else { return }
+    case .confirmed(let context, let index, let clock):
+      guard let (count, since) = waiters.reads.confirm(context, at: index, leaderTime: clock)
+      else { return }
       measures.readIndexes.record(nanoseconds: elapsed(since: since))
       if settings.tellsWhatIsApplied { effects.readsConfirmed.append((context, index)) }
       if raft.role != .leader {
@@ -63,6 +114,7 @@ extension Node {
     switch reader.requester.origin {
     case .native: callers.noteQueued(reader.requester, now: now.monotonic)
     case .redis: break
+    case .clerk: return decline(reader)
     default: return serve(reader)
     }
     waiters.slow.append(reader)
@@ -134,7 +186,8 @@ extension Node {
   private mutating func answer(_ reader: Reader, hasWaited: Bool) {
     let requester = reader.requester
     var context = ReadContext(applied: applied)
-    context.hasWaited = hasWaited
+    (context.hasWaited, context.mayDecline) = (hasWaited, reader.mayDecline)
+    if reader.mayDecline { context.time = reader.leaderTime }
     switch reader.request {
     case .native?: break
     case .peer?:
@@ -153,6 +206,7 @@ extension Node {
       waiters.slow.noteScan(bytes: bytes)
       if let body { reply(requester, body) } else { measure(requester, .ok) }
     case .wait(let wait): waiters.locked.append(BlockedRequest(reader, wait, now: now.monotonic))
+    case .declined: decline(reader)
     }
   }
 
@@ -167,6 +221,8 @@ extension Node {
     for reader in readers {
       if settings.bugs.contains(.readsOutliveLeadership), reader.request != nil {
         answer(reader, hasWaited: true)
+      } else if reader.mayDecline {
+        decline(reader)
       } else if reader.request?.isForAnyReplica == true {
         reply(reader.requester, .refused(.noLeader))
       } else {

@@ -22,6 +22,7 @@ extension Node {
       case .scripts: "a batch of scripts"
       case .coordinator, .participant: "a transaction over several groups"
       case .reader: "a read over several groups"
+      case .clerk: "an HTTP or etcd client"
       }
     return address ?? "a client that has left"
   }

@@ -1,6 +1,7 @@
 import KVAccess
 import KVBackup
 import KVBasics
+import KVClerk
 import KVLinks
 import KVMetrics
 import KVPorts
@@ -182,6 +183,9 @@ extension Node {
     switch requester.origin {
     case .native: break
     case .http: return http.refused(requester, body)
+    case .clerk:
+      let isRefusal = if case .refused = body { true } else { false }
+      return clerk.resolve(OperationID(rawValue: requester.request), with: isRefusal ? nil : body)
     case .redis, .scripts, .coordinator, .participant, .reader:
       return tell(.refused(requester, body))
     }

@@ -88,4 +88,6 @@ package enum RarePath: UInt8, CaseIterable, Sendable {
   case appliedFromDisk
   /// A write waited until memory was freed.
   case awaitedMemory
+  /// A follower left a read to its leader that it had begun to answer itself.
+  case followerReadDeclined
 }

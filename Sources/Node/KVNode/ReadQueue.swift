@@ -7,6 +7,11 @@ struct Reader: Sendable {
   var requester: Requester
   /// `nil`: a client of the service, which keeps its own request.
   var request: ServiceRequest?
+  /// Whether the leader is asked instead if this follower cannot answer at once.
+  var mayDecline = false
+  /// The group's clock when the leader confirmed a follower's read, in milliseconds since 1970; 0:
+  /// unknown.
+  var leaderTime: UInt64 = 0
 }
 
 /// Clients that wait for linearizable reads. All reads of one turn share one index, from a round of
@@ -35,6 +40,8 @@ struct ReadQueue: Sendable {
   /// Empty, with the memory of served rounds.
   private var spares: [[Reader]] = []
   private var nextContext: UInt64 = 1
+  /// The latest index that a follower could not apply at once. It lags until it has.
+  private(set) var missedIndex = LogIndex.zero
 
   /// The number of all waiting reads.
   @inline(__always)
@@ -56,9 +63,16 @@ struct ReadQueue: Sendable {
   }
 
   /// - Returns: the number of reads that this concerns; `nil` if none waits for it any more.
-  mutating func confirm(_ context: UInt64, at index: LogIndex) -> (readers: Int, since: UInt64)? {
+  mutating func confirm(_ context: UInt64, at index: LogIndex, leaderTime: UInt64) -> (
+    readers: Int, since: UInt64
+  )? {
     guard let place = rounds.firstIndex(where: { $0.context == context }) else { return nil }
     rounds[place].index = index
+    if leaderTime > 0 {
+      for reader in rounds[place].readers.indices {
+        rounds[place].readers[reader].leaderTime = leaderTime
+      }
+    }
     return (rounds[place].readers.count, rounds[place].since)
   }
 
@@ -74,6 +88,20 @@ struct ReadQueue: Sendable {
       return rounds.remove(at: place).readers
     }
     return nil
+  }
+
+  /// Removes and returns the confirmed readers that would rather ask the leader than wait until
+  /// their index is applied.
+  mutating func takeImpatient() -> [Reader] {
+    var taken: [Reader] = []
+    for place in rounds.indices {
+      guard let index = rounds[place].index else { continue }
+      missedIndex = max(missedIndex, index)
+      taken += rounds[place].readers.filter(\.mayDecline)
+      rounds[place].readers.removeAll(where: \.mayDecline)
+    }
+    if !taken.isEmpty { rounds.removeAll { $0.readers.isEmpty } }
+    return taken
   }
 
   /// Keeps the memory of served readers for the next ones.

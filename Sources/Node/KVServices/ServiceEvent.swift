@@ -82,6 +82,9 @@ package enum ServiceAction: Sendable {
   case propose(ProposedWrite)
   /// Confirm the present state, then call ``NodeService/read(_:of:_:)``.
   case read(Requester)
+  /// The same at a follower. If it cannot answer at once, the requester is refused as not ready,
+  /// and must ask the leader.
+  case readAsFollower(Requester)
   /// Send this answer to a native requester.
   indirect case reply(Requester, Reply.Body)
   /// Tell a native requester who leads.
@@ -111,6 +114,8 @@ package struct ServiceDemand: Sendable {
   package var awaitsClock = false
   /// Whether the leader must commit nothing from the end of this turn on.
   package var pausesCommits = false
+  /// Whether clients wait for changes of keys.
+  package var hasListeners = false
 
   package init() {}
 }

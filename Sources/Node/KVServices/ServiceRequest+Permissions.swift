@@ -21,7 +21,7 @@ extension ServiceRequest {
       return .peer(.namespace(request), shard, bytes: bytes)
     case .peer(.cut, _, _): throw rules.backupDenial
     case .peer(.transaction, _, _), .peer(.message, _, _), .peer(.answerPart, _, _),
-      .peer(.withdrawal, _, _), .peer(.changes, _, _):
+      .peer(.withdrawal, _, _), .peer(.changes, _, _), .peer(.waits, _, _):
       throw rules.internalDenial
     }
     return self

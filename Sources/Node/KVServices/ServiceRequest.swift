@@ -1,5 +1,6 @@
 import KVAccess
 import KVBasics
+import KVLinks
 import KVMachines
 import KVRaftMessages
 import KVShardMap
@@ -89,6 +90,8 @@ package enum ReadResult: Sendable {
   indirect case scanned(bytes: Int, Reply.Body?)
   /// Read again when the read is no longer blocked.
   case wait(Wait)
+  /// A read with ``ReadContext/mayDecline`` must go to the leader.
+  case declined
 }
 
 /// What a request waits for. The node keeps it for half a second at most, and asks
@@ -110,6 +113,9 @@ package enum Wait: Sendable {
   case shards(Range<Int>, upTo: UInt64)
   /// Pipelines have locks.
   case pipelines
+  /// The elements for a blocking command from this connection belong to clients that have waited
+  /// longer.
+  indirect case turn(StoreRequest, ConnectionID)
 
   /// The keys of a request that waits until none of them is locked; otherwise empty.
   package var keys: [[UInt8]] {
@@ -160,8 +166,10 @@ package struct LocalContext: Sendable {
 package struct ReadContext: Sendable {
   /// The last entry in the state.
   package var applied: LogIndex
-  /// The present time of the group's clock on a leader, otherwise 0.
+  /// The present time of the group's clock as the leader has it; 0: unknown.
   package var time: UInt64 = 0
+  /// Whether a follower reads for a client that can also ask the leader.
+  package var mayDecline = false
   package var form = AnswerForm.parts
   /// Whether the read has waited for locks, so that newer ones must not delay it again.
   package var hasWaited = false

@@ -28,6 +28,7 @@ extension ShardGroupService {
     if !writes.isEmpty, let action = propose(writes.takeServed(level)) { return action }
     if !clockReads.isEmpty, let action = serveClockReads(replica) { return action }
     if let requester = forwarding.takeLocalRead() { return .read(requester) }
+    if nextWaitWork <= now.monotonic || isViewOfWaitsOld(replica) { continueWaits(replica, &clerk) }
     if hasWorkForOtherNodes { sendToOtherNodes(&clerk) }
     if scripts.isBusy || !outbox.isEmpty, let action = nextOfScripts(replica, &clerk) {
       return action
@@ -84,6 +85,7 @@ extension ShardGroupService {
     tracking.isActive || redis.tracksKeys || notifier.isWaiting || reads.keyUses.areWaiting
       || memory.lacking > 0 || !remoteStreams.isEmpty || redis.hasKeysToCheck
       || redis.hasForeignWaits || now.monotonic >= remoteWaits.deadline
+      || !isLeading && traffic.isReportOfFollowerDue(now: now.monotonic)
   }
 
   @inline(never)
@@ -94,6 +96,10 @@ extension ShardGroupService {
       notifier.send(to: directory.nodesOfOtherGroups(machine.configuration), &clerk, now)
     }
     if reads.keyUses.areWaiting { reads.keyUses.send(to: directory.otherMembers, &clerk, now) }
+    if !isLeading, let reads = traffic.takeReport(ofFollower: identity.replica, now: now.monotonic)
+    {
+      clerk.tell(directory.otherMembers, MessageRequest.traffic(reads).encoded(), now: now)
+    }
     if memory.lacking > 0, !isLeading, !machine.evictionPolicies.isEmpty {
       shortage.report(memory, to: directory.otherMembers, &clerk, now)
     }
@@ -108,7 +114,9 @@ extension ShardGroupService {
       redis.continueUnasked(wait.subject)
     }
     guard now.monotonic >= remoteWaits.deadline else { return }
-    for (node, reply) in remoteWaits.takeDue(machine, now: now.monotonic) { complete(node, reply) }
+    for (node, reply) in remoteWaits.takeDue(machine, lines, now: now.monotonic) {
+      complete(node, reply)
+    }
   }
 
   // The Redis port.
@@ -128,6 +136,7 @@ extension ShardGroupService {
       } else {
         return .read(requester)
       }
+    case .readAsFollower(let requester): return .readAsFollower(requester)
     case .readApplied(let requester):
       if let reader = redis.takeReader(requester) { answer(reader, now: machine.clock) }
     case .ask(let requester, let shard, let request, let isWrite, let isLong):
@@ -202,8 +211,12 @@ extension ShardGroupService {
       return nil
     }
     if scripts.isRunning, redis.abandonShortcut(of: requester) { return nil }
-    leadership?.traffic.countWrites(request)
+    traffic.countWrites(request)
     if machine.findsNothing(request, level) { return .read(requester) }
+    if lines.hasRemote, !hasTurn(request, of: .init(node: nil, number: redis.waiter(requester))) {
+      redis.finished(requester, [.reply(.nullArray)])
+      return nil
+    }
     if machine.needsDryRun(request, level) {
       addScripts(request, of: requester)
       return nil
@@ -213,11 +226,6 @@ extension ShardGroupService {
       growingWrite(request, of: requester) ?? serveBlocked(by: request, of: requester)
         ?? (isAlone ? ProposedWrite(request, for: requester, level) : nil)
         ?? writes.add(request, of: requester, level, now: now.monotonic))
-  }
-
-  mutating func serveBlocked(by request: StoreRequest, of requester: Requester) -> ProposedWrite? {
-    guard redis.hasBlocked, let blocked = redis.takeBlocked(behind: request) else { return nil }
-    return writes.serve(blocked, by: request, of: requester, level)
   }
 
   @inline(__always)

@@ -23,7 +23,7 @@ extension ShardGroupService {
       return .taken
     }
     let reply: Reply.Body = answer(request, applied: applied)
-    leadership?.traffic.countRead(request.name.key, bytes: reply.contentBytes)
+    traffic.countRead(request.name.key, bytes: reply.contentBytes)
     let keys: Int = machine.namespace(request.name)?.scans(of: request).reduce(0, +) ?? 0
     // Going through a key takes about as long as going through 16 bytes of a list.
     return keys > 0 ? .scanned(bytes: 16 * keys, reply) : .reply(reply)

@@ -10,6 +10,13 @@ extension ShardGroupService {
   package mutating func read(
     _ request: ServiceRequest?, of requester: Requester, _ context: ReadContext
   ) -> ReadResult {
+    var context = context
+    if settings.bugs.contains(.followerIgnoresLeaderTime), context.mayDecline {
+      context.time = machine.clock
+    }
+    if context.mayDecline, needsLeader(request, of: requester, time: context.time) {
+      return .declined
+    }
     let mayWait = !machine.locks.isEmpty && !context.hasWaited
     if mayWait, let wait = locks(before: request, of: requester) { return .wait(wait) }
     let time = max(context.time, machine.clock)
@@ -17,7 +24,7 @@ extension ShardGroupService {
     case nil where requester.origin == .redis:
       guard let reader = redis.takeReader(requester) else { break }
       // A key that has expired by the group's clock may still exist in the log.
-      if machine.nextDeadline < context.time || !machine.locks.isEmpty,
+      if !context.mayDecline, machine.nextDeadline < context.time || !machine.locks.isEmpty,
         machine.hasDeadline(of: reader.question.keys, before: context.time)
       {
         clockReads.add(nil, of: requester, context)
@@ -33,7 +40,7 @@ extension ShardGroupService {
     case .native(.get(let key))?:
       let reply = machine.reply(toReadOf: key)
       if case .value(let value, _, _) = reply {
-        leadership?.traffic.countRead(key, bytes: value.count)
+        traffic.countRead(key, bytes: value.count)
         if machine.recordsUse { reads.keyUses.add(machine.noteUse(of: [key])) }
       }
       return .reply(reply)
@@ -58,6 +65,34 @@ extension ShardGroupService {
     return .taken
   }
 
+  /// Whether a follower must leave a confirmed read to its leader, which alone can add the entry
+  /// that expires a key, and hears at once when a lock ends or a shard arrives.
+  /// - Parameter time: the group's clock at the leader; 0: unknown.
+  private mutating func needsLeader(
+    _ request: ServiceRequest?, of requester: Requester, time: UInt64
+  )
+    -> Bool
+  {
+    guard time > 0 else { return true }
+    if machine.ownsAll, machine.awaitedCount == 0, machine.locks.isEmpty,
+      machine.nextDeadline >= time
+    {
+      return false
+    }
+    var keys: [[UInt8]] = []
+    switch request {
+    case .native(.get(let key))?: keys = [key]
+    case .peer(.namespace(let request), _, _)?: return machine.namespace(request.name) == nil
+    default:
+      guard let reader = redis.takeReader(requester) else { return false }
+      keys = reader.question.keys
+      redis.putBack(reader)
+    }
+    return machine.standing(of: keys) != .served || machine.mayChange(keys)
+      || machine.hasDeadline(of: keys, before: time)
+        && !settings.bugs.contains(.followerHidesExpiredKeys)
+  }
+
   /// Answers a confirmed read of one of the service's own parts.
   private mutating func answerPart(_ requester: Requester, _ context: ReadContext, now: UInt64) {
     guard let request = transactions.question(of: requester) else {
@@ -66,7 +101,7 @@ extension ShardGroupService {
     if machine.hasDeadline(of: request.keys, before: context.time) {
       return clockReads.add(request, of: requester, context)
     }
-    complete(requester, .result(reads.result(of: request, &machine, &leadership, now: now)))
+    complete(requester, .result(reads.result(of: request, &machine, &traffic, now: now)))
     redis.count(reads.takeCounts())
   }
 
@@ -120,7 +155,7 @@ extension ShardGroupService {
   mutating func answer(_ reader: consuming RedisPort.Reader, now: UInt64) {
     defer { redis.count(reads.takeCounts()) }
     // The commands are released before the pipeline is emptied, which then keeps its memory.
-    if let answers = reads.write(reader.question, &machine, &leadership, now: now) {
+    if let answers = reads.write(reader.question, &machine, &traffic, now: now) {
       return redis.answer(reader, written: answers)
     }
     switch reader.question {
@@ -140,7 +175,7 @@ extension ShardGroupService {
       if case .keyspace(let question) = request {
         read(question, inParts: inParts && !reader.filtersKeys, now: now)
       } else {
-        reads.read(request, inParts: inParts, &machine, &leadership, now: now, self.now)
+        reads.read(request, inParts: inParts, &machine, &traffic, now: now, self.now)
       }
     switch reading {
     case nil: redis.postpone(reader)
@@ -184,7 +219,7 @@ extension ShardGroupService {
       return .redis(answer(question, now: now, bytesMax: reads.keysBytesMax(form)).encoded())
     }
     defer { redis.count(reads.takeCounts()) }
-    switch reads.read(request, form, &machine, &leadership, now: now) {
+    switch reads.read(request, form, &machine, &traffic, now: now) {
     case .result(let result):
       // A shard has moved since the read was admitted. A client that reads several keys would
       // conclude from `elsewhere` that this group is not upgraded.

@@ -35,7 +35,7 @@ extension ShardGroupService {
     if let text = mixedKeys.notice(machine) {
       status.notices.append(NodeStatus.Notice("keys", text))
     }
-    guard let traffic = leadership?.traffic else { return }
+    guard isLeading else { return }
     if machine.suspendsExpiry { status.notices.append(.liveCopy) }
     if let notice = machine.restoreNotice { status.notices.append(notice) }
     if let text = transactions.notice(LockReport(machine, now: now)) {
@@ -46,7 +46,7 @@ extension ShardGroupService {
 
   package mutating func report(to reading: inout NodeReading) {
     redis.updateLoads()
-    reading.shards = leadership?.traffic.measures ?? measures
+    reading.shards = traffic.measures
     reading.etcd.leases = namespaces.leaseCount
     reading.transactions = transactions.reading(LockReport(machine, now: now))
     reading.redis = RedisReading(redis, settings.redis, scripts, now: now.monotonic)

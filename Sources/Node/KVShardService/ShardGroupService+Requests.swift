@@ -25,6 +25,7 @@ extension ShardGroupService {
     case .peer(.answerPart(let part), _, _): return .reply(reads.part(part, now))
     case .peer(.message(let message), _, _):
       if case .used(let keys) = message { machine.noteUse(of: keys, isReported: true) }
+      if case .traffic(let reads) = message, isLeading { traffic.add(reads, now: now.monotonic) }
       if case .lacksMemory(let bytes, let data) = message, isLeading {
         shortage.note(bytes, data: data, now: now.monotonic)
       }
@@ -66,6 +67,12 @@ extension ShardGroupService {
       return .wait(.data(request, orScripts: false))
     }
     let admission = decide(request, nonce: random.next())
+    if lines.hasRemote, case .propose = admission,
+      case .peer(.store(.commands(let commands)), _, _) = request, commands.isBlocking,
+      let delay = awaitTurn(commands, of: requester, mayWait: context.mayWait)
+    {
+      return delay
+    }
     switch (admission, request) {
     case (.propose(_, grows: true), _) where context.awaitsMemory: return .wait(.memory)
     case (.taken, .peer(.store(let request), _, _))
@@ -85,7 +92,7 @@ extension ShardGroupService {
       guard case .propose(let entry, let grows) = admission,
         context.acceptsWrite(thatGrows: grows)
       else { break }
-      leadership?.traffic.countWrites(request)
+      traffic.countWrites(request)
       if case .native = request, nativeWrites.add(entry, of: requester, level) {
         return (nativeWrites.isFull ? nativeWrites.take(level) : nil).map { .share($0) } ?? .taken
       }
@@ -112,6 +119,7 @@ extension ShardGroupService {
     switch work {
     case .store(.commands(let commands)) where commands.batching != nil || commands.isBlocking:
       return machine.sendBack(commands, of: requester, transactions, level)
+    case .waits(let report): return take(report, from: requester)
     case .cut(let request):
       guard case .pause(1...) = request.step else { return nil }
       transactions.refusePipelines(until: now.monotonic + holdNanoseconds)
@@ -145,6 +153,8 @@ extension ShardGroupService {
     case .scripts: scripts.holdsLargeWrites
     case .memory: false
     case .pipelines: transactions.hasPipelines(machine.locks)
+    case .turn(let request, let node):
+      !hasTurn(request, of: .init(node: node, number: request.keyedCommands?.waiter ?? 0))
     case .keys(let keys): machine.mayChange(keys)
     case .shards(let shards, let serial): machine.hasLocks(in: shards, upTo: serial)
     }
@@ -164,7 +174,7 @@ extension ShardGroupService {
       coordinate(request, of: requester)
     } else if case .keyspace(let question) = request, case .supply(let command) = question.topic {
       let answer = remoteWaits.hold(
-        command, of: requester, machine, countMax: settings.requestsMax, now: now.monotonic)
+        command, of: requester, machine, lines, countMax: settings.requestsMax, now: now.monotonic)
       if let answer { complete(requester, answer) } else { machine.listsEvents = true }
     } else {
       addScripts(request, of: requester)
@@ -188,7 +198,7 @@ extension ShardGroupService {
     guard transactions.take(message, of: requester, now: now.monotonic) else {
       return complete(requester, .refused(.overloaded))
     }
-    leadership?.traffic.countWrites(.commands(message.newWrites(machine.locks)))
+    traffic.countWrites(.commands(message.newWrites(machine.locks)))
   }
 
   mutating func withdraw(_ request: UInt64?, on connection: ConnectionID) {
@@ -205,8 +215,7 @@ extension ShardGroupService {
     guard var answer else { return machine.refusal(of: shard) }
     if case .piece(var piece) = answer {
       if piece.next == nil {
-        measures.noteBackup(of: shard, at: now.wall)
-        leadership?.traffic.measures.noteBackup(of: shard, at: now.wall)
+        traffic.measures.noteBackup(of: shard, at: now.wall)
       }
       piece.isOfLeader = isLeading
       answer = .piece(piece)

@@ -18,6 +18,9 @@ extension ShardGroupService {
     let output = machine.apply(
       index: entry.index.rawValue, stamp: entry.stamp, payload: entry.payload)
     machine.rules = level
+    if lines.hasAttempts, let requester {
+      for requester in [requester] + others.map(\.requester) { lines.noteApplied(requester) }
+    }
     publishChanges(by: others.isEmpty ? requester : nil)
     switch output {
     case .commands(let outcomes):
@@ -38,9 +41,10 @@ extension ShardGroupService {
     case .done:
       namespaces.needsReview = true
       migration.noteStep(machine)
+      lines.follow(machine.configuration.number)
       // The next result in this turn may already need the new owner of its keys.
       if redis.clientCount > 0 { refreshMap() }
-      for move in machine.finishedMoves { leadership?.traffic.measures.record(move) }
+      for move in machine.finishedMoves where isLeading { traffic.measures.record(move) }
     default: break
     }
     switch machine.completion(of: entry, output, pipelineReplies, level) {
@@ -92,9 +96,10 @@ extension ShardGroupService {
   /// Tells subscribers, blocked clients and clients with caches what was applied.
   /// - Parameter requester: the only one that waits for the entry.
   private mutating func publishChanges(by requester: Requester?) {
-    // As in Redis, replicas do not count what their leader has done.
-    let counts = machine.takeKeyCounts()
-    if isLeading { redis.count(counts) }
+    var counts = machine.takeKeyCounts()
+    // A command counts where it is answered, but each replica removes its keys.
+    if !isLeading { (counts.hits, counts.misses) = (0, 0) }
+    redis.count(counts)
     redis.learn(machine.evictionPolicies)
     followNotifications()
     defer { machine.listsEvents = needsEvents }
@@ -110,8 +115,9 @@ extension ShardGroupService {
     }
     if tracking.isActive { tracking.add(events) }
     if events.contains(where: { $0.kind == .flushed }) { checkAllAwaited() }
-    if redis.hasBlocked { for event in events { wakeClients(waitingFor: event.key) } }
-    if !remoteWaits.isEmpty { answerWaits(for: events.map(\.key)) }
+    if redis.hasBlocked || !remoteWaits.isEmpty || lines.hasRemote {
+      serveWaiters(of: events.map(\.key))
+    }
     let messages = notifier.messages(for: events)
     guard !messages.isEmpty else { return }
     redis.deliver(messages)
@@ -129,7 +135,7 @@ extension ShardGroupService {
 
   private var needsEvents: Bool {
     notifier.inForce.areSent || redis.hasBlocked || redis.tracksKeys || !remoteWaits.isEmpty
-      || tracking.isActive
+      || tracking.isActive || lines.hasRemote
   }
 
   private mutating func noteLocks(unlocked keys: [[UInt8]]) {
@@ -140,23 +146,6 @@ extension ShardGroupService {
     redis.retryNow()
     // Their last attempts may have failed because of the lock.
     if redis.hasBlocked { for key in keys { wakeClients(waitingFor: key) } }
-  }
-
-  /// Checks all keys for which clients wait, here or at other nodes, after a change that does not
-  /// name its keys.
-  private mutating func checkAllAwaited() {
-    for key in redis.awaitedKeys { wakeClients(waitingFor: key) }
-    answerWaits(for: remoteWaits.keys)
-  }
-
-  mutating func wakeClients(waitingFor key: [UInt8]) {
-    guard redis.isAwaited(key) else { return }
-    redis.wake(key) { [machine] in machine.supply(of: key, for: $0) }
-  }
-
-  private mutating func answerWaits(for keys: [[UInt8]]) {
-    let answers = remoteWaits.takeSupplied(keys, machine, now: now.monotonic)
-    for (node, answer) in answers { complete(node, answer) }
   }
 
   // Snapshots and comparisons.

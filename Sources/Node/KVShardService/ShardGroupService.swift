@@ -26,10 +26,8 @@ package struct ShardGroupService: NodeService {
   var now = Moment(monotonic: 0, wall: 0)
   var random: SeededGenerator
   package var machine: ShardGroupMachine
-  /// `nil`: this replica does not lead.
-  var leadership: LeaderState?
-  /// The counters at the end of this replica's last leadership.
-  var measures: ShardMeasures
+  var traffic: ShardTraffic
+  var isLeading = false
   var memory = MemoryAllowance()
 
   // Redis clients.
@@ -46,6 +44,9 @@ package struct ShardGroupService: NodeService {
   var pipelineReplies = PipelineReplies()
   var remoteStreams = RemoteStreams()
   var remoteWaits = RemoteWaits()
+  var waitReporter = WaitReporter()
+  /// Empty unless this replica leads.
+  var lines = WaitingLines()
   var tracking = RemoteTracking()
   var census = KeyCensus()
   var transfer: ClientTransfer = ClientTransfer()
@@ -76,7 +77,9 @@ package struct ShardGroupService: NodeService {
     machine = ShardGroupMachine(
       group: identity.group, identity: identity.groupIdentity, layout: identity.layout,
       limits: settings.machineLimits, bugs: settings.bugs)
-    measures = ShardMeasures(shardCount: identity.layout.shardCount)
+    traffic = ShardTraffic(
+      layout: identity.layout, measures: ShardMeasures(shardCount: identity.layout.shardCount),
+      now: 0, seed: identity.replica.rawValue)
     directory = ClusterDirectory(
       identity, pause: settings.redis.leaderQuestionMilliseconds * nanosecondsPerMillisecond)
     redis = RedisPort(
@@ -95,8 +98,6 @@ package struct ShardGroupService: NodeService {
     keyspace.cursors.keyedHash = settings.cursorHash
   }
 
-  var isLeading: Bool { if case .some = leadership { true } else { false } }
-
   package mutating func beginTurn(_ now: Moment) {
     self.now = now
     hasActed = false
@@ -105,7 +106,7 @@ package struct ShardGroupService: NodeService {
     transactions.beginTurn()
     if backups.isActive { backups.expire(now: now.monotonic) }
     if namespaces.needsReview { reviewNamespaces() }
-    leadership?.traffic.advance(to: now.monotonic)
+    traffic.advance(to: now.monotonic)
     redis.beginTurn(now)
     if !reads.streams.isEmpty { for part in reads.takeParts(redis, now) { redis.take(part) } }
   }
@@ -140,7 +141,9 @@ package struct ShardGroupService: NodeService {
     case .memoryMeasured(let allowance): measured(allowance)
     case .memoryDecided(let verdicts): take(verdicts)
     case .memoryChanged(let isShort): memoryChanged(isShort: isShort)
-    case .withdrawn(let request, let connection): withdraw(request, on: connection)
+    case .withdrawn(let request, let connection):
+      if request == nil { lines.forget(connection) }
+      withdraw(request, on: connection)
     case .refused(let requester, let refusal): complete(requester, .reply(refusal))
     case .answered(let owner, let operation, let outcome): answered(owner, operation, outcome)
     case .siblingsChanged(let addresses): redis.siblingAddresses = addresses
@@ -161,6 +164,7 @@ package struct ShardGroupService: NodeService {
     case .inputLeft: redis.noteUnreadInput()
     case .idleTimeChanged(let isLeft):
       (migration.hasIdleTime, backups.hasIdleTime) = (isLeft, isLeft)
+      scripts.commitWait.hasIdleTime = isLeft
     case .scriptWrites(let areInParts): scripts.isInParts = areInParts
     case .outageEnded(let duration): namespaces.noteOutage(of: duration, now: now.monotonic)
     case .wasBusy(let begin, let duration):
@@ -194,6 +198,9 @@ package struct ShardGroupService: NodeService {
     case .notifications: notifier.answered(operation, outcome)
     case .remoteStreams: redis.take(remoteStreams.answered(operation, outcome, now: now.monotonic))
     case .remoteWaits: redis.continueWait(after: remoteWaits.answered(operation, outcome))
+    case .waitReports:
+      waitReporter.answered(operation, outcome, now: now.monotonic)
+      redis.learn(groupsWithOrder: waitReporter.groupsWithOrder)
     case .remoteChanges:
       redis.invalidate(remote: tracking.feeds.answered(operation, outcome, now: now.monotonic))
     case .census:
@@ -216,7 +223,7 @@ package struct ShardGroupService: NodeService {
       case .result(let result): redis.finished(requester, result)
       case .reply(let refusal): redis.refused(requester, ActionRefusal(refusal))
       }
-    case .native, .http: outbox.append(.reply(requester, completion.reply))
+    case .native, .http, .clerk: outbox.append(.reply(requester, completion.reply))
     case .scripts:
       scripts.complete(requester, completion, now: now.monotonic)
       takeScriptEffects()
@@ -233,6 +240,9 @@ package struct ShardGroupService: NodeService {
     if awaitsMemory { demand.reservations = reservations }
     (demand.nextWork, demand.awaitsClock) = (nextWork, !clockReads.isEmpty)
     demand.pausesCommits = backups.isActive && backups.pausesCommits
+    demand.hasListeners =
+      !isLeading
+      && (redis.hasBlocked || redis.tracksKeys || redis.hasSubscribers && notifier.inForce.areSent)
     return demand
   }
 
@@ -241,9 +251,10 @@ package struct ShardGroupService: NodeService {
     if !outbox.isEmpty || !nativeWrites.isEmpty || !writes.isEmpty { return 0 }
     if batches.isWaiting || pipelines.deadline == 0 { return 0 }
     if redis.wantsTurn || !reads.streams.isEmpty && reads.streams.goOn(redis) { return 0 }
-    var time = UInt64.max
+    var time = nextWaitWork
+    if time == 0 { return 0 }
     if transactions.isActive {
-      if isLeading { time = transactions.deadline(machine.locks, now: now.monotonic) }
+      if isLeading { time = min(time, transactions.deadline(machine.locks, now: now.monotonic)) }
       if time == 0 || transactions.hasActions { return 0 }
     }
     if sentinel.isActive {

@@ -69,6 +69,9 @@ struct TransactionAttempt: Sendable {
     self.groupsWithoutTerms = groupsWithoutTerms
     (bugs, begunAt) = (context.bugs, context.now.monotonic)
     groups = jobs[0].groups(in: configuration)
+    if jobs[0].transaction.commands.runsScript {
+      for job in jobs.dropFirst() { groups.formUnion(job.groups(in: configuration)) }
+    }
     commands = jobs.commands
     scriptTimes = ScriptTimes(
       time: time, after: scriptTime, asks: commands.runsScript && context.level.ordersScriptTimes)

@@ -130,7 +130,8 @@ struct TransactionJob: BacklogJob {
     guard case .keyspace(let question) = request,
       case .flushEverywhere(let database) = question.topic
     else { return nil }
-    let shards = configuration.shards.indices.map { ShardID($0) }
+    let only = database.flatMap(configuration.layout.shard(ofDatabase:))
+    let shards = only.map { [$0] } ?? configuration.shards.indices.map { ShardID($0) }
     return Dictionary(grouping: shards) { configuration.owner(of: $0) }
       .filter { $0.key != .none }.mapValues { FlushScope(database: database, shards: $0) }
   }
@@ -143,6 +144,13 @@ struct TransactionJob: BacklogJob {
     if let scopes = flushScopes(in: configuration) { return Set(scopes.keys) }
     return foundGroups.filter { configuration.groups[$0] != nil }
       .union(shards.members.lazy.map { configuration.owner(of: $0) })
+  }
+
+  /// Whether both are one call of the same script.
+  func callsScript(of other: TransactionJob) -> Bool {
+    let (own, others) = (transaction.commands, other.transaction.commands)
+    return own.count == 1 && others.count == 1 && own.runsScript && others.runsScript
+      && own[0].arguments[1] == others[0].arguments[1]
   }
 
   /// Whether it is the attempt of a client that waits for elements.

@@ -30,10 +30,14 @@ struct TransactionQueue: Sendable {
       (runsScripts, isFull) = (job.transaction.commands.runsScript, job.isAlone)
     }
 
-    func accepts(_ job: TransactionJob, _ groups: Set<GroupID>, _ size: Int) -> Bool {
-      guard !isFull, !job.isAlone, groups == self.groups, bytes + size <= batchBytesMax,
-        job.mayWait == jobs[0].mayWait
+    /// - Parameter isRival: whether the job has one of the batch's claims.
+    func accepts(_ job: TransactionJob, _ groups: Set<GroupID>, _ size: Int, isRival: Bool) -> Bool
+    {
+      guard !isFull, !job.isAlone, bytes + size <= batchBytesMax, job.mayWait == jobs[0].mayWait
       else { return false }
+      // Otherwise calls that share a counter or a queue would commit one after the other.
+      if isRival, job.callsScript(of: jobs[0]) { return true }
+      guard groups == self.groups else { return false }
       guard runsScripts || job.transaction.commands.runsScript else { return true }
       return jobs.count < scriptsMax
         && (job.claims == jobs[0].claims || Set(job.claims) == Set(jobs[0].claims))
@@ -137,7 +141,9 @@ struct TransactionQueue: Sendable {
     let groups = job.groups(in: configuration)
     let size = job.transaction.commands.argumentBytes
     for place in batches.indices
-    where rivals.allSatisfy({ $0 == place }) && batches[place].accepts(job, groups, size) {
+    where rivals.allSatisfy({ $0 == place })
+      && batches[place].accepts(job, groups, size, isRival: !rivals.isEmpty)
+    {
       batches[place].add(job, bytes: size)
       return place
     }

@@ -11,7 +11,8 @@ extension Clerk {
   private static let answerTimeMax: UInt64 = 5_000 * nanosecondsPerMillisecond
 
   /// Lets an operation outlast its deadline, by ten minutes at most: as long as the node that has
-  /// its request says that it works or sends long answers, and see ``wasBusy(since:for:)``.
+  /// its request says that it works or sends long answers, as long as the requests before it make
+  /// progress, and see ``wasBusy(since:for:)``.
   package mutating func waitForBusyNodes(_ id: OperationID) {
     guard let slot = operations.slot(of: id) else { return }
     operations.items[slot].patience = Pending.Patience(
@@ -55,13 +56,31 @@ extension Clerk {
   mutating func expireOrExtend(_ id: OperationID) {
     guard let pending = operations[id], let patience = pending.patience else { return expire(id) }
     let excusedUntil: UInt64 = max(
-      pending.excusedUntil, openAttempt(of: pending).map { excuse(for: $0, pending) } ?? 0)
+      pending.excusedUntil, queueDeadline(of: pending),
+      openAttempt(of: pending).map { excuse(for: $0, pending) } ?? 0)
     let answerDeadline: UInt64 = answerDeadline(of: pending, patience)
     if answerDeadline > now.monotonic { operations[id]?.sendBy = 0 }
     let deadline: UInt64 = min(max(pending.deadline, excusedUntil, answerDeadline), patience.until)
     guard deadline > now.monotonic else { return expire(id) }
     timers.push(.deadline(id), at: deadline)
     extendedUntil = max(extendedUntil, deadline)
+  }
+
+  /// Until when an operation may wait for its turn on a connection; 0: it does not wait for that.
+  private func queueDeadline(of pending: Pending) -> UInt64 {
+    guard case .queued = pending.state, let index = pending.patience?.endpoint,
+      endpoints[index].advancedAt > 0
+    else { return 0 }
+    return endpoints[index].advancedAt + Self.answerTimeMax
+  }
+
+  /// The time that a request has spent behind others that made progress does not count.
+  @inline(__always)
+  mutating func restartTimeAfterQueue(_ slot: Int, on index: Int) {
+    guard let patience = operations.items[slot].patience, operations.items[slot].attempts == 0,
+      endpoints[index].advancedAt > patience.submittedAt
+    else { return }
+    operations.items[slot].deadline += endpoints[index].advancedAt - patience.submittedAt
   }
 
   /// Until when the node that has the request may take for its answer.

@@ -47,6 +47,7 @@ extension Clerk {
   /// Assigns an operation to an endpoint, which sends it as soon as possible.
   mutating func post(_ id: OperationID, _ party: Party, at index: Int) {
     let ticket = enter(.queued, id)
+    if let slot = operations.slot(of: id) { operations.items[slot].patience?.endpoint = index }
     if endpoints[index].connection == nil { connect(index) }
     if isOpen(index),
       endpoints[index].queue.isEmpty && endpoints[index].large.windowQueue.isEmpty
@@ -132,6 +133,7 @@ extension Clerk {
       endpoints[index].large.requestDeadline = now.monotonic + patience
     }
     if needsWindow { endpoints[index].large.window.append((request, byteCount)) }
+    restartTimeAfterQueue(slot, on: index)
     operations.items[slot].attempts += 1
     operations.items[slot].lastEndpoint = endpoints[index].address
     _ = operations.items[slot].enter(.inFlight(request))
@@ -295,6 +297,7 @@ extension Clerk {
     case .pending(let requests) where endpoints[index].welcome != nil:
       for request in requests where attempts[request]?.connection == connection {
         attempts[request]?.confirmedAt = now.monotonic
+        endpoints[index].advancedAt = now.monotonic
       }
     case .goodbye(let reason):
       let isStranger = endpoints[index].welcome == nil && endpoints[index].relay == nil

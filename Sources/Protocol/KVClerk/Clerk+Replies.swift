@@ -28,6 +28,7 @@ extension Clerk {
       return handle(refusal, of: pending, id, attempt)
     }
     if !isRouted { parties[attempt.party]?.leaderless = 0 }
+    if work.isForOnce { endpoints[index].advancedAt = now.monotonic }
     if case .controllers = attempt.party { refreshing.owedSince = nil }
     guard work.isAnswered(by: reply.body) else {
       operations[id]?.mayHaveBeenApplied = work.isMutation
@@ -325,7 +326,7 @@ extension Clerk {
     finish(id, .failed(error))
   }
 
-  private mutating func finish(_ id: OperationID, _ outcome: ClerkOutcome) {
+  mutating func finish(_ id: OperationID, _ outcome: ClerkOutcome) {
     if let slot = operations.slot(of: id), case .user = operations.items[slot].work {
       effects.finished.append((id, outcome, operations.items[slot].tag))
     }

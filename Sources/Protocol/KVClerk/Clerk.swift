@@ -36,6 +36,9 @@ package struct Clerk: Sendable {
   /// Callers' operations. Without any, the clerk's own requests pause, too.
   var userCount = 0
   var ready = Queue<Ticket>()
+  /// See ``offerToNode(_:)``.
+  package var takesOwnReads = false
+  var ownReads = Queue<Ticket>()
 
   /// Open requests by id.
   var attempts = Slab(
@@ -62,7 +65,7 @@ package struct Clerk: Sendable {
   var slowness = Slowness()
 
   /// The latest time for the next ``turn(_:_:)``, in monotonic nanoseconds.
-  package private(set) var nextDeadline: UInt64?
+  package internal(set) var nextDeadline: UInt64?
 
   /// The latest deadline that ``waitForBusyNodes(_:)`` has led to, in monotonic nanoseconds.
   package internal(set) var extendedUntil: UInt64 = 0

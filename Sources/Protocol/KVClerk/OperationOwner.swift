@@ -11,7 +11,7 @@ package enum OperationOwner: UInt8, Sendable {
 
   // Parts of a shard group's service.
   case forwarding, directory, messages, notifications, remoteStreams, remoteWaits, scriptSearch
-  case transactions, departures, remoteChanges, census, transfer, batches, pipelines
+  case transactions, departures, remoteChanges, census, transfer, batches, pipelines, waitReports
 }
 
 extension Clerk {

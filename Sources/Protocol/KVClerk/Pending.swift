@@ -54,6 +54,8 @@ struct Pending {
   struct Patience {
     let submittedAt: UInt64
     let until: UInt64
+    /// The endpoint at which it has last waited to be sent.
+    var endpoint: Int?
   }
 
   let work: Work
@@ -209,6 +211,8 @@ struct ServerLink {
   /// Those of them that do not count towards the limit.
   var exempt = 0
   var lastReceived: UInt64 = 0
+  /// When the node last carried out a write, or said that it works on one; 0: never.
+  var advancedAt: UInt64 = 0
   /// Failures since the last reply.
   var failures = 0
   /// It refused the last login.

@@ -24,8 +24,9 @@ package struct Message: Hashable, Sendable {
     case snapshotReply(SnapshotReply)
     /// A follower asks its leader for a read index.
     case readIndex(context: UInt64)
-    /// The leader's confirmed index for ``readIndex(context:)``; `nil`: ask again.
-    case readIndexReply(context: UInt64, index: LogIndex?)
+    /// The leader's confirmed index for ``readIndex(context:)``; `nil`: ask again. `clock` is the
+    /// group's clock at the leader, in milliseconds since 1970; 0: not told.
+    case readIndexReply(context: UInt64, index: LogIndex?, clock: UInt64 = 0)
     /// The leader asks an up-to-date voter to start an election at once (thesis §3.10).
     case timeoutNow
     /// The leader tells a former member that the membership at this index, which is committed, does
@@ -133,11 +134,14 @@ package struct AppendReply: Hashable, Sendable {
   package var trust: TrustReport
   /// Whether the follower's disk has enough free space.
   package var hasRoom: Bool
+  /// Whether clients of the follower wait for changes, so that it must hear of commits at once.
+  package var hasListeners: Bool
 
   package init(
     outcome: Outcome, round: UInt64, wall: UInt64, promise: UInt64 = 0,
-    trust: TrustReport = .sound, hasRoom: Bool = true
+    trust: TrustReport = .sound, hasRoom: Bool = true, hasListeners: Bool = false
   ) {
+    self.hasListeners = hasListeners
     self.outcome = outcome
     self.round = round
     self.wall = wall

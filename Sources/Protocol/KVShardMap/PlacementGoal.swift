@@ -89,6 +89,9 @@ package struct GroupReport: Hashable, Sendable {
   package var health: GroupHealth?
   /// Whether the group was recovered from one replica, and serves no clients yet.
   package var isRecovering = false
+  /// The bytes of keys and values in the group's shards. Included with the loads if the layout
+  /// keeps databases in one shard each.
+  package var sizes: [ShardID: UInt64] = [:]
 
   package init(
     group: GroupID, identity: GroupIdentity, level: FeatureLevel, ready: [ReadyShard] = [],

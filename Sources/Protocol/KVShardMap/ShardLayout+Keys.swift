@@ -14,6 +14,24 @@ extension ShardLayout {
     switch mapping {
     case .slots: shard(ofSlot: Self.slot(of: key))
     case .firstByte: ShardID(Int(key.first ?? 0) % shardCount)
+    case .databases:
+      DatabasePrefix.database(amongOthers: key).flatMap(shard(ofDatabase:))
+        ?? shard(ofSlot: Self.slot(of: key))
+    }
+  }
+
+  /// The shard with all keys of a database; `nil`: they are spread.
+  package func shard(ofDatabase database: Int) -> ShardID? {
+    guard mapping == .databases, 1..<DatabasePrefix.count ~= database else { return nil }
+    // Groups begin with ranges of shards. With the bits of their numbers reversed, consecutive
+    // databases are as far apart as possible.
+    let place = (0..<4).reduce(0) { $0 << 1 | (database - 1) >> $1 & 1 }
+    return ShardID(place * shardCount / DatabasePrefix.count)
+  }
+
+  /// The databases that are in one shard each, in ascending order.
+  package var placedDatabases: [(database: Int, shard: ShardID)] {
+    (1..<DatabasePrefix.count).compactMap { number in shard(ofDatabase: number).map { (number, $0) }
     }
   }
 
@@ -65,4 +83,8 @@ extension ShardLayout {
     else { return nil }
     return open + 1..<close
   }
+}
+
+extension Configuration {
+  package func owner(ofKey key: [UInt8]) -> GroupID { owner(of: layout.shard(of: key)) }
 }

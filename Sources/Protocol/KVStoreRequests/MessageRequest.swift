@@ -19,10 +19,12 @@ package enum MessageRequest: Hashable, Sendable {
   /// The answer is ``MessageAnswer/documents(_:)``.
   case sibling(SiblingRequest)
   /// How many clients would get a message to each channel, or have each pattern. Programs below
-  /// feature level 8 refuse this and the next.
+  /// feature level 8 refuse this and the following ones.
   case receivers([Subscription])
   /// All names that have subscribers; `nil` if there are more than ``fewNamesMax``.
   case fewNames(Subscription.Kind)
+  /// For the leader of the same group. The answer is empty.
+  case traffic(FollowerTraffic)
 
   package static let fewNamesMax = 1_024
 }
@@ -123,6 +125,9 @@ extension MessageRequest {
     case .fewNames(let kind):
       writer.u8(8)
       writer.u8(UInt8(kind.rawValue))
+    case .traffic(let traffic):
+      writer.u8(9)
+      traffic.write(to: &writer)
     }
     return writer.bytes
   }
@@ -155,6 +160,7 @@ extension MessageRequest {
       }
       self = .receivers(subscriptions)
     case 8: self = .fewNames(try Self.kind(&reader))
+    case 9: self = .traffic(try FollowerTraffic(from: &reader))
     default: throw .malformed(field: "kind of request", offset: reader.offset)
     }
     try reader.finish("request")

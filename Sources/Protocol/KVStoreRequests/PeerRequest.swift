@@ -13,6 +13,7 @@ package enum PeerRequest: Sendable {
   case changes(ChangesRequest)
   case cut(CutRequest)
   case namespace(NamespaceRequest)
+  case waits(WaitReport)
 
   /// The first byte of every request.
   static let dialect: UInt8 = 1
@@ -28,6 +29,8 @@ package enum PeerRequest: Sendable {
     case namespace = 19
     /// Programs below level 7 answer that they cannot read these.
     case provenBackup = 24, batch, preparePipeline
+    /// Programs below level 8 answer that they cannot read these.
+    case waits = 27, attemptOfWaiter
   }
 
   /// Throws if the kind is unknown, or its fields are invalid.
@@ -35,7 +38,7 @@ package enum PeerRequest: Sendable {
     var reader = ByteReader(bytes)
     switch try reader.kindOfWork() {
     case .entry, .versions, .keyspace, .backup, .transact, .values, .atomicRun, .observe,
-      .provenBackup, .batch:
+      .provenBackup, .batch, .attemptOfWaiter:
       self = .store(try StoreRequest(encoded: bytes))
     case .prepare, .prepareWithTerms, .prepareFlush, .preparePipeline, .resolve, .outcome:
       self = .transaction(try TransactionMessage(encoded: bytes))
@@ -45,6 +48,7 @@ package enum PeerRequest: Sendable {
     case .changes: self = .changes(try ChangesRequest(encoded: bytes))
     case .cut: self = .cut(try CutRequest(encoded: bytes))
     case .namespace: self = .namespace(try NamespaceRequest(encoded: bytes))
+    case .waits: self = .waits(try WaitReport(encoded: bytes))
     }
   }
 
@@ -58,6 +62,7 @@ package enum PeerRequest: Sendable {
     case .changes(let request): request.encoded()
     case .cut(let request): request.encoded()
     case .namespace(let request): request.encoded()
+    case .waits(let report): report.encoded()
     }
   }
 
@@ -67,7 +72,7 @@ package enum PeerRequest: Sendable {
     case .store(let request): request.right
     case .cut: .read
     case .namespace(let request): request.isWrite ? .write : .read
-    case .transaction, .message, .answerPart, .withdrawal, .changes: .administer
+    case .transaction, .message, .answerPart, .withdrawal, .changes, .waits: .administer
     }
   }
 }

@@ -16,6 +16,10 @@ extension StoreRequest {
     case .nativeTransaction(let request):
       writer.kindOfWork(.transact)
       writer.numberedTransaction(request)
+    case .commands(let commands) where commands.waiter != 0:
+      writer.kindOfWork(.attemptOfWaiter)
+      writer.varint(commands.waiter)
+      writer.blob(entry(levelOfForm))
     case .commands, .multiExec, .restore:
       var entry = entry(levelOfForm)
       writer.kindOfWork(keyedCommands?.isAtomic == true ? .atomicRun : .entry)
@@ -83,6 +87,13 @@ extension StoreRequest {
       case .restore(let keys): self = .restore(keys)
       default: throw .malformed(field: "commands", offset: reader.offset)
       }
+    case .attemptOfWaiter:
+      let (waiter, place) = (try reader.varint("waiter"), try reader.place("commands"))
+      guard
+        case .commands(var commands, _) = try ShardCommand.decode(bytes, in: place, level: .newest)
+      else { throw .malformed(field: "commands", offset: reader.offset) }
+      commands.waiter = waiter
+      self = .commands(commands)
     case .batch:
       let batching = KeyedCommands.Batching(rawValue: try reader.u8("kind of batch"))
       var commands = try Self.nonblockingCommands(&reader)

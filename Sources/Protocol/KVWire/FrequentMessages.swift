@@ -47,7 +47,7 @@ extension Message {
           out.append(text: "\",\"promise\":\"")
           out.append(decimal: reply.promise)
         }
-        out.append(text: "\"}")
+        out.append(text: reply.hasListeners ? "\",\"listeners\":true}" : "\"}")
       }
       FrameHeader.complete(&bytes, frameAt: start, jsonEnd: bytes.count)
     default: return false
@@ -99,8 +99,11 @@ extension Message.Body {
       guard let milliseconds = text.decimal() else { return nil }
       promise = milliseconds
     }
-    guard text.skip("\"}"), text.isAtEnd else { return nil }
-    self = .appendReply(AppendReply(outcome: outcome, round: round, wall: wall, promise: promise))
+    let hasListeners = !text.skip("\"}")
+    guard !hasListeners || text.skip("\",\"listeners\":true}"), text.isAtEnd else { return nil }
+    self = .appendReply(
+      AppendReply(
+        outcome: outcome, round: round, wall: wall, promise: promise, hasListeners: hasListeners))
   }
 
   fileprivate init?(append text: inout TemplateReader, _ frame: FrameBytes) throws(JSONError) {

@@ -53,9 +53,10 @@ extension Message {
       writer.wide("wall", reply.wall)
       writer.trust(reply.trust)
     case .readIndex(let context): writer.wide("context", context)
-    case .readIndexReply(let context, let index):
+    case .readIndexReply(let context, let index, let clock):
       writer.wide("context", context)
       if let index { writer.wide("index", index.rawValue) }
+      if clock > 0 { writer.wide("clock", clock) }
     case .timeoutNow: break
     case .removed(let index): writer.wide("index", index.rawValue)
     }
@@ -127,7 +128,8 @@ extension Message {
     case "readIndexReply":
       body = .readIndexReply(
         context: try object.wide("context"),
-        index: object.has("index") ? try object.logIndex("index") : nil)
+        index: object.has("index") ? try object.logIndex("index") : nil,
+        clock: try object.optionalCounter("clock"))
     case "timeoutNow": body = .timeoutNow
     case "removed": body = .removed(at: try object.logIndex("index"))
     case let word: throw .unknownType(word.description)
@@ -160,6 +162,7 @@ extension FrameWriter {
     if reply.promise > 0 { wide("promise", reply.promise) }
     trust(reply.trust)
     if !reply.hasRoom { flag("hasRoom", false) }
+    if reply.hasListeners { flag("listeners", true) }
   }
 
   fileprivate mutating func trust(_ report: TrustReport) {
@@ -197,7 +200,8 @@ extension AppendReply {
     self.init(
       outcome: outcome, round: try object.counter("round"), wall: try object.counter("wall"),
       promise: try object.optionalCounter("promise"), trust: try object.trust(),
-      hasRoom: object.has("hasRoom") ? try object.flag("hasRoom") : true)
+      hasRoom: object.has("hasRoom") ? try object.flag("hasRoom") : true,
+      hasListeners: object.has("listeners") ? try object.flag("listeners") : false)
   }
 }
 

@@ -83,7 +83,9 @@ extension FrameWriter {
 
   mutating func configuration(_ configuration: Configuration) {
     wide("number", configuration.number.rawValue)
-    constant("mapping", configuration.layout.mapping == .slots ? "slots" : "firstByte")
+    constant("mapping", configuration.layout.mapping.followsSlots ? "slots" : "firstByte")
+    // Released clients skip this field, and still find the keys of database 0.
+    if configuration.layout.mapping == .databases { flag("databases", true) }
     array("shards", configuration.shards) { writer, shard in
       writer.object { writer in
         writer.number("owner", shard.owner.rawValue)
@@ -151,7 +153,9 @@ extension Configuration {
   init(_ object: JSONObject) throws(JSONError) {
     let mapping: ShardLayout.Mapping
     switch try object.word("mapping") {
-    case "slots": mapping = .slots
+    case "slots":
+      let placesDatabases = object.has("databases") ? try object.flag("databases") : false
+      mapping = placesDatabases ? .databases : .slots
     case "firstByte": mapping = .firstByte
     case let word: throw .badField("mapping", problem: "is unknown: \"\(word)\"")
     }

@@ -10,7 +10,7 @@ package struct BlockedClients: Sendable {
     package let client: Requester
     package let command: KeyedCommand
     /// Higher for clients that began later; unique.
-    let order: UInt64
+    package let order: UInt64
     /// In monotonic nanoseconds.
     let until: UInt64
     /// When to try again without being woken, in monotonic nanoseconds.
@@ -22,6 +22,7 @@ package struct BlockedClients: Sendable {
     let subject: ForeignWait.Subject?
     /// Whether ``retryAt`` counts only if the other groups do not answer.
     var isAsking = false
+    package var isForeign: Bool { subject != nil }
     private let streams: [[UInt8]: StreamDemand]
     let keys: [[UInt8]]
 
@@ -48,7 +49,9 @@ package struct BlockedClients: Sendable {
     var group: [UInt8]? { streams.first?.value.group }
 
     fileprivate func demand(for key: [UInt8]) -> Demand {
-      Demand(kind: command.description.group, takesElements: takesElements, stream: streams[key])
+      Demand(
+        kind: command.description.group, takesElements: takesElements, isForeign: isForeign,
+        stream: streams[key])
     }
   }
 
@@ -189,6 +192,7 @@ package struct BlockedClients: Sendable {
   fileprivate struct Demand: Hashable {
     let kind: CommandDescription.Group
     let takesElements: Bool
+    let isForeign: Bool
     let stream: StreamDemand?
   }
 
@@ -216,6 +220,13 @@ package struct BlockedClients: Sendable {
       taken[wait.group] = before + 1
       found.append(wait)
     }
+    for wait in found { remove(wait.order) }
+    return found
+  }
+
+  /// Takes out the clients that wait for a key and for which this is true.
+  package mutating func take(waitingFor key: [UInt8], where isMeant: (Wait) -> Bool) -> [Wait] {
+    let found = (lines[key]?.orders ?? []).compactMap { waits[$0] }.filter(isMeant)
     for wait in found { remove(wait.order) }
     return found
   }

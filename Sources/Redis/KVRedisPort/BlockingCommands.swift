@@ -19,6 +19,8 @@ import KVStoreRequests
 struct BlockingCommands: Sendable {
   /// A client whose next attempt is carried out right behind a write.
   typealias Served = (client: Requester, commands: KeyedCommands)
+  /// How many clients, from the given one on, have waited for a key longer than all at other nodes.
+  typealias Turns = (_ key: [UInt8], BlockedClients.Wait) -> Int
 
   /// The time until the next attempt of a client whose last one was refused.
   private static let retryNanoseconds = 500 * nanosecondsPerMillisecond
@@ -32,6 +34,13 @@ struct BlockingCommands: Sendable {
   var leaderOutage = LeaderOutage()
   /// What other groups must be asked for. The owner takes these.
   var questions: [ForeignWait] = []
+  /// What the leaders of the keys must be told. The owner takes these, too.
+  var changes: [WaitChange] = []
+  /// The groups whose leaders know which clients wait here.
+  var groupsWithOrder: Set<GroupID> = []
+  /// Whether the leader of this node's own group must say when a client with keys of several groups
+  /// may try again. Otherwise this node would wake it before clients that have waited longer.
+  var asksOwnLeader = false
   /// The groups that have not answered their latest question.
   private var silentGroups: Set<GroupID> = []
 
@@ -67,7 +76,8 @@ struct BlockingCommands: Sendable {
     else { return false }
     let now = clients.now.monotonic
     let wait =
-      client.pipeline.blocked ?? .init(order: waiting.makeOrder(), until: timeout.end(after: now))
+      client.pipeline.blocked
+      ?? .init(order: waiting.makeOrder(), since: now, until: timeout.end(after: now))
     guard wait.until > now else { return false }
     client.pipeline.blocked = wait
     client.pipeline.blocked?.refusedSince = nil
@@ -78,6 +88,11 @@ struct BlockingCommands: Sendable {
       takesElements: command.isWrite && !isForeign
         && !command.mayMixCollections(in: topology.layout, at: level))
     entry.isAsking = isForeign
+    if command.isWrite {
+      if client.reportedWait != wait.order { giveUpPlace(of: client) }
+      client.reportedWait = wait.order
+      changes.append(.waits(wait.order, command, since: wait.since))
+    }
     add(entry, of: client, &clients)
     if isForeign {
       askOtherGroups(for: ForeignWait.Subject(command), command, topology)
@@ -105,8 +120,14 @@ struct BlockingCommands: Sendable {
     let entry = BlockedClients.Wait(
       client.requester, command, order: wait.order, until: wait.until,
       retryAt: now + Self.retryNanoseconds, isForeign: !topology.ownsKeys(of: command))
+    // Elements must not wait for a client that cannot take them.
+    giveUpPlace(of: client)
     add(entry, of: client, &clients)
     return true
+  }
+
+  mutating func giveUpPlace(of client: RedisClient) {
+    if let order = client.reportedWait.take() { changes.append(.ended(order)) }
   }
 
   private mutating func add(
@@ -127,6 +148,7 @@ struct BlockingCommands: Sendable {
   ) {
     guard let wait = client.pipeline.blocked, let place = client.pipeline.run.first else { return }
     waiting.remove(wait.order)
+    giveUpPlace(of: client)
     client.pipeline.setReply(reply, at: place)
     client.pipeline.phase = .new
     clients.enqueue(client)
@@ -135,6 +157,7 @@ struct BlockingCommands: Sendable {
   /// The client has left.
   mutating func remove(_ client: RedisClient) {
     if let wait = client.pipeline.blocked { waiting.remove(wait.order) }
+    giveUpPlace(of: client)
   }
 
   /// Answers the clients whose new logins forbid their commands.
@@ -177,12 +200,15 @@ struct BlockingCommands: Sendable {
 
   // Waking.
 
-  /// Lets the first clients try again that wait for a key. `supply` says how many clients with a
-  /// command could get something now.
+  /// Lets the first clients try again that wait for a key. `supply` says how many clients like the
+  /// given one, from that one on, could get something now.
   mutating func wake(
-    _ key: [UInt8], _ supply: (KeyedCommand) -> Int, _ clients: inout RedisConnections
+    _ key: [UInt8], _ supply: (BlockedClients.Wait) -> Int, _ clients: inout RedisConnections
   ) {
-    let woken = waiting.take(waitingFor: key) { supply($0.command) }
+    let asksLeader = asksOwnLeader
+    let woken = waiting.take(waitingFor: key) {
+      asksLeader && $0.isForeign && $0.command.isWrite ? 0 : supply($0)
+    }
     if !woken.isEmpty, waiting.isAwaited(key) {
       keyChecks.addLater(key, now: clients.now.monotonic)
     }
@@ -203,32 +229,37 @@ struct BlockingCommands: Sendable {
 
   /// Takes the first clients that wait for elements which this request may bring.
   /// - Returns: `nil` if the request cannot bring any.
-  mutating func take(behind request: StoreRequest, _ clients: inout RedisConnections) -> [Served]? {
+  mutating func take(
+    behind request: StoreRequest, _ turns: Turns, _ clients: inout RedisConnections
+  ) -> [Served]? {
     switch request {
     case .commands(let commands) where commands.contains { waiting.mayBeServed(by: $0) }:
-      take(behind: commands, &clients)
-    case .multiExec(let transaction): take(behind: transaction.commands, &clients)
-    case .nativeTransaction(let request): take(behind: request.transaction.commands, &clients)
+      take(behind: commands, turns, &clients)
+    case .multiExec(let transaction): take(behind: transaction.commands, turns, &clients)
+    case .nativeTransaction(let request):
+      take(behind: request.transaction.commands, turns, &clients)
     case .commands, .versions, .values, .keyspace, .backup, .restore, .observe: nil
     }
   }
 
-  private mutating func take(behind commands: KeyedCommands, _ clients: inout RedisConnections)
+  private mutating func take(
+    behind commands: KeyedCommands, _ turns: Turns, _ clients: inout RedisConnections
+  )
     -> [Served]
   {
     var served: [BlockedClients.Wait] = []
-    for command in commands { take(behind: command, into: &served, &clients) }
+    for command in commands { take(behind: command, turns, into: &served, &clients) }
     // A BLMOVE may itself bring something for others.
     var next = 0
     while next < served.count {
-      take(behind: served[next].command, into: &served, &clients)
+      take(behind: served[next].command, turns, into: &served, &clients)
       next += 1
     }
     return served.map { ($0.client, Self.withProbe($0.command)) }
   }
 
   private mutating func take(
-    behind command: KeyedCommand, into served: inout [BlockedClients.Wait],
+    behind command: KeyedCommand, _ turns: Turns, into served: inout [BlockedClients.Wait],
     _ clients: inout RedisConnections
   ) {
     guard waiting.mayBeServed(by: command) else { return }
@@ -236,7 +267,7 @@ struct BlockingCommands: Sendable {
     let most = min(command.arguments.count, Self.servedMax)
     for key in BlockedClients.targets(of: command) {
       let waits = waiting.take(waitingFor: key) { wait in
-        !wait.takesElements ? 0 : wait.group == nil ? most : 1
+        !wait.takesElements ? 0 : min(wait.group == nil ? most : 1, turns(key, wait))
       }
       for wait in waits {
         guard let client = clients.take(wait.client.connection) else { continue }
@@ -274,7 +305,7 @@ struct BlockingCommands: Sendable {
   ) {
     // This node sees its own group's keys change, but not what a shard brings along.
     keyChecks.addAtOnce(command.awaitedKeys)
-    var groups: Set = [topology.ownGroup]
+    var groups: Set = asksOwnLeader && command.isWrite ? [] : [topology.ownGroup]
     let all = command.awaitedKeys.map { topology.layout.shard(of: $0) }
     let others = all.filter { groups.insert(topology.configuration.owner(of: $0)).inserted }
     // Without any question the clients would poll.

@@ -9,6 +9,19 @@ struct CoordinatorChoice: Equatable, Sendable {
 
   private var group = GroupID.none
   private var misses = 0
+  /// The slots of the first keys of its last script.
+  private var scriptSlots: [Int] = []
+  private static let scriptKeysMax = 16
+
+  /// The shard whose group gets a script with these keys. A key that the client's last script has
+  /// used is probably that of other clients, too, whose calls must meet this one.
+  mutating func choose(forScriptWith keys: CommandKeys, _ layout: ShardLayout) -> ShardID? {
+    let places = keys.indices.prefix(Self.scriptKeysMax)
+    let slots = places.map { ShardLayout.slot(of: keys.arguments.bytes, in: keys.range($0)) }
+    defer { scriptSlots = slots }
+    let repeated = places.filter { scriptSlots.contains(slots[$0]) }
+    return (repeated.isEmpty ? [0] : repeated).map { layout.shard(ofKey: $0, in: keys) }.min()
+  }
 
   /// - Returns: a shard of the coordinator's group; `nil`: none of the groups answers.
   mutating func choose(

@@ -43,8 +43,9 @@ struct KeyspaceSweep: Sendable {
 
   init(_ command: KeyspaceCommand, database: Int, _ layout: ShardLayout) {
     self.database = database
+    let only = command.onlyShard(inDatabase: database, layout)?.index
     next = if case .scan(let options) = command { ScanCursors.shard(of: options.cursor) } else { 0 }
-    end = layout.shardCount
+    (next, end) = (max(next, only ?? 0), only.map { $0 + 1 } ?? layout.shardCount)
   }
 
   /// Notes whether a group has done something. One that serves only some of the shards has flushed

@@ -27,22 +27,28 @@ struct Lookahead {
     return request
   }
 
-  /// The messages of the next PUBLISH commands.
-  mutating func messages(countMax: Int, _ server: SessionServer) -> [ChannelMessage] {
-    var (messages, bytesLeft) = ([ChannelMessage](), Self.bytesMax)
-    while messages.count < countMax, let message = message(server) {
-      bytesLeft -= message.channel.name.count + message.text.count
-      if bytesLeft < 0 { break }
-      messages.append(message)
-    }
-    return messages
+  static func publishes(_ request: RESPRequest) -> Bool {
+    request.isWord("PUBLISH", at: 0) || request.isWord("SPUBLISH", at: 0)
   }
 
-  private mutating func message(_ server: SessionServer) -> ChannelMessage? {
-    guard let next = request(), next.isWord("PUBLISH", at: 0) || next.isWord("SPUBLISH", at: 0),
-      case .messages(.publish(let message), _) = session.receive(next, server).action
-    else { return nil }
-    return message
+  /// The number of requests up to the last PUBLISH that only PUBLISH commands and short writes
+  /// separate from the first one.
+  mutating func countMessages(behind first: RESPRequest, countMax: Int, _ server: SessionServer)
+    -> Int
+  {
+    guard case .messages(.publish, _) = session.receive(first, server).action else { return 0 }
+    var (seen, joining, bytesLeft) = (0, 0, Self.bytesMax)
+    while seen < countMax, let next = request(), next.cost <= bytesLeft,
+      Self.publishes(next) || CommandTable.standard.lookUp(next)?.isOnKeys == true
+    {
+      (seen, bytesLeft) = (seen + 1, bytesLeft - next.cost)
+      switch session.receive(next, server).action {
+      case .messages(.publish, _): joining = seen
+      case .run(let command, _, _) where command.mayOvertakeMessages: break
+      default: return joining
+      }
+    }
+    return joining
   }
 
   /// Joins a transaction with those behind it that have the same groups.
@@ -99,6 +105,12 @@ struct Lookahead {
 }
 
 extension KeyedCommand {
+  /// A worker that gets a job may publish at once, and must not be heard before an earlier message.
+  /// A long reply could not be sent in parts while an earlier one is missing.
+  fileprivate var mayOvertakeMessages: Bool {
+    isWrite && repliesBriefly && !runsScript && !isBlocking && !mayBringElements
+  }
+
   fileprivate var mayBringElements: Bool {
     switch description.group {
     case .list, .sortedSet, .stream, .geo: growsData

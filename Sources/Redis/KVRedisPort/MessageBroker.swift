@@ -55,7 +55,7 @@ struct MessageBroker: Sendable {
     case .fewNames(let kind):
       guard server.topics.count(kind) <= MessageRequest.fewNamesMax else { return .names(nil) }
       return .names(server.topics.names(kind, matching: nil, bytesMax: bytesMax))
-    case .sibling, .used, .lacksMemory: return .counts([])
+    case .sibling, .used, .lacksMemory, .traffic: return .counts([])
     }
   }
 

@@ -14,6 +14,8 @@ struct Pipeline: Sendable {
     case commands(Int, ReplyStyle)
     /// The answers of the next commands, combined to one.
     case joined(SpreadCommand, ReplyStyle)
+    /// The answer for the next of the ``Pipeline/messages``, which is known last.
+    case published
   }
 
   /// A request that is handled alone, because later ones depend on it or because it concerns all
@@ -61,6 +63,7 @@ struct Pipeline: Sendable {
     /// Its place among all that wait.
     let order: UInt64
     /// In monotonic nanoseconds.
+    let since: UInt64
     let until: UInt64
     /// Whether one of the keys had something when the command was tried again.
     var isSupplied = false
@@ -91,6 +94,8 @@ struct Pipeline: Sendable {
   /// Whether a replica that is not the leader may answer all commands.
   private(set) var mayBeStale = true
   var tail: Tail?
+  /// The messages of PUBLISH commands among the others. The tail sends them together.
+  private(set) var messages: [ChannelMessage] = []
   /// The database of a command on all keys.
   var database = 0
   /// The progress of a command on all keys.
@@ -130,7 +135,7 @@ struct Pipeline: Sendable {
     openCount = 0
     bytes = 0
     mayBeStale = true
-    if tail != nil { tail = nil }
+    if tail != nil { (tail, messages) = (nil, []) }
     if sweep != nil { sweep = nil }
     stage = .idle
     phase = .new
@@ -177,6 +182,12 @@ struct Pipeline: Sendable {
     items.append(.joined(spread, style))
     for part in spread.parts { add(part) }
     mayBeStale = false
+  }
+
+  mutating func add(_ message: ChannelMessage, _ style: ReplyStyle) {
+    if messages.isEmpty { tail = .messages(.publish(message), style) }
+    items.append(.published)
+    messages.append(message)
   }
 
   private mutating func add(_ command: KeyedCommand) {
@@ -285,6 +296,17 @@ struct Pipeline: Sendable {
     return writer.bytes
   }
 
+  /// Takes one answer for each of the ``messages``.
+  mutating func answerMessages(_ answers: [[UInt8]]) {
+    var answers = answers.makeIterator()
+    for place in items.indices {
+      guard case .published = items[place], let answer = answers.next() else { continue }
+      if answer.first == UInt8(ascii: "-") { errors.append(answer) }
+      items[place] = .bytes(answer)
+    }
+    messages = []
+  }
+
   /// The style of all answers, if they can be written together: none blocks or has a reply.
   @inline(__always)
   var styleOfAll: ReplyStyle? {
@@ -338,6 +360,7 @@ struct Pipeline: Sendable {
   ) -> Bool {
     switch item {
     case .bytes(let bytes): writer.bytes += bytes
+    case .published: return false
     case .commands(let count, let style):
       writer.version = style.version
       for written in 0..<count {

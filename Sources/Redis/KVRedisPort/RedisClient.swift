@@ -47,6 +47,8 @@ final class RedisClient: PortClient, @unchecked Sendable {
   /// Set while it tries again for keys of other groups, so that other waiting clients leave it an
   /// element.
   @exclusivity(unchecked) var foreignAttempt: (order: UInt64, subject: ForeignWait.Subject)?
+  /// The number of its wait, while leaders keep a place for it.
+  @exclusivity(unchecked) var reportedWait: UInt64?
   @exclusivity(unchecked) var coordinator = CoordinatorChoice()
   /// The transactions that are carried out together with that of the pipeline.
   @exclusivity(unchecked) var merged: MergedTransactions?

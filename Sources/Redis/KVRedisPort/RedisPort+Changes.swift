@@ -1,6 +1,8 @@
+import KVBasics
 import KVLinks
 import KVPorts
 import KVRedisCommands
+import KVShardMap
 import KVStoreRequests
 
 /// Changes of keys, as the replica reports them for blocked and for tracking clients.
@@ -22,19 +24,35 @@ extension RedisPort {
     blocking.keyChecks.takeDue(now: now.monotonic)
   }
 
-  /// Lets the first clients try again that wait for a key. `supply` says how many clients with a
-  /// command could get something now.
-  package mutating func wake(_ key: [UInt8], _ supply: (KeyedCommand) -> Int) {
+  /// Lets the first clients try again that wait for a key. `supply` says how many clients like the
+  /// given one, from that one on, could get something now.
+  package mutating func wake(_ key: [UInt8], _ supply: (BlockedClients.Wait) -> Int) {
     blocking.wake(key, supply, &clients)
   }
 
   /// Lets the first clients try again that wait for elements which this request may bring. Carry
   /// out their commands right behind it, in this order.
+  /// - Parameter turns: how many clients, from the given one on, have waited for a key longer than
+  ///   all at other nodes.
   /// - Returns: `nil` if the request cannot bring any.
   package mutating func takeBlocked(
-    behind request: StoreRequest
+    behind request: StoreRequest, turns: (_ key: [UInt8], BlockedClients.Wait) -> Int
   ) -> [(client: Requester, commands: KeyedCommands)]? {
-    blocking.take(behind: request, &clients)
+    blocking.take(behind: request, turns, &clients)
+  }
+
+  package var hasWaitChanges: Bool { !blocking.changes.isEmpty }
+
+  package mutating func takeWaitChanges() -> [WaitChange] { exchange(&blocking.changes, with: []) }
+
+  /// Takes the groups whose leaders know which clients wait here.
+  package mutating func learn(groupsWithOrder: Set<GroupID>) {
+    blocking.groupsWithOrder = groupsWithOrder
+  }
+
+  /// The number of a client's wait; 0: it has not waited for its present command.
+  package func waiter(_ requester: Requester) -> UInt64 {
+    clients.client(of: requester.connection)?.reportedWait ?? 0
   }
 
   package var hasForeignWaits: Bool { !blocking.questions.isEmpty }

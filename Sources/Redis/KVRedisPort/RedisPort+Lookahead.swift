@@ -5,7 +5,7 @@ import KVRedisSessions
 import KVShardMap
 import KVStoreRequests
 
-/// Lets consecutive PUBLISH commands, or transactions, of a pipeline share one round trip.
+/// Lets the PUBLISH commands, or consecutive transactions, of a pipeline share one round trip.
 extension RedisPort {
   private func lookahead(of client: RedisClient) -> Lookahead? {
     guard client.parser.bufferedBytes > 0, monitors.isEmpty, !clients.siblings.haveMonitor,
@@ -15,16 +15,15 @@ extension RedisPort {
     return Lookahead(parser: client.parser, session: client.session)
   }
 
-  /// Takes the PUBLISH commands behind the present one.
-  mutating func takeMessages(of client: RedisClient) -> [ChannelMessage] {
+  /// How many requests behind a PUBLISH may join its pipeline: more of them, and the writes between
+  /// them. All messages are sent after the last write. `nil`: the PUBLISH must be handled alone.
+  func countJoining(_ request: RESPRequest, of client: RedisClient) -> Int? {
     // A subscriber would get its own messages before the earlier answers.
-    guard client.subscriptions == nil,
-      case .messages(_, client.session.style)? = client.pipeline.tail,
-      var ahead = lookahead(of: client)
-    else { return [] }
-    let messages = ahead.messages(countMax: settings.batchCommandsMax, server)
-    skip(messages.count, of: client)
-    return messages
+    guard Lookahead.publishes(request), client.subscriptions == nil, !pause.isActive,
+      client.awaitedConfirmations == 0, var ahead = lookahead(of: client)
+    else { return nil }
+    let count = ahead.countMessages(behind: request, countMax: settings.batchCommandsMax, server)
+    return count > 0 ? count : nil
   }
 
   /// The transaction with those behind it that have the same groups.
@@ -65,14 +64,20 @@ extension RedisPort {
     clients.send(writer.bytes, client.connection)
   }
 
+  mutating func takeReadAhead(of client: RedisClient) -> RESPRequest? {
+    let request = try? client.parser.next()
+    invariant(request != nil, "a request that was read ahead is missing")
+    client.state.noteRequest()
+    requestsLeft -= 1
+    return request
+  }
+
   /// Removes requests from the parser that were read ahead, and counts them.
   private mutating func skip(_ number: Int, of client: RedisClient) {
     for _ in 0..<number {
-      guard let request = try? client.parser.next(),
+      guard let request = takeReadAhead(of: client),
         let command = CommandTable.standard.lookUp(request)
-      else { return invariant(false, "a request that was read ahead is missing") }
-      client.state.noteRequest()
-      requestsLeft -= 1
+      else { return }
       _ = count(request, of: client)
       clients.counters.byCommand.add(command, isRejected: false)
     }

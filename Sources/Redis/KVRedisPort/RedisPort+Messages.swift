@@ -25,7 +25,7 @@ extension RedisPort {
       finishTail(server.topics.unsubscribe(client, kind, names), of: client)
       return .answered
     case .publish(let message):
-      let messages = [message] + takeMessages(of: client)
+      let messages = client.pipeline.messages.isEmpty ? [message] : client.pipeline.messages
       let counts = messages.map { MessageBroker.deliver($0, from: client, server, &clients) }
       return .action(.tellNodes(requester, .publish(messages), .counts(counts)))
     case .names(let kind, let pattern): request = .names(kind, matching: pattern)
@@ -55,7 +55,13 @@ extension RedisPort {
       return clients.putBack(client)
     }
     if case .publish = command, case .counts(let counts) = answer {
-      finishTail(counts.flatMap { style.bytes(.integer(Int64($0))) }, of: client)
+      var answers = counts.map { style.bytes(.integer(Int64($0))) }
+      if !client.pipeline.messages.isEmpty {
+        client.pipeline.answerMessages(answers)
+        answers = [client.pipeline.takeAnswers(&clients.counters)]
+      }
+      clients.send(answers.flatMap(\.self), client.connection)
+      finishTail([UInt8](), of: client)
     } else {
       finishTail(client.reply(answer, to: command), of: client)
     }

@@ -87,7 +87,9 @@ extension RedisPort {
 
   private func dropTail(of client: RedisClient) {
     guard client.pipeline.tail.take() != nil else { return }
-    client.pipeline.add(client.session.style.bytes(.error(Self.abandoned.text)))
+    let error = client.session.style.bytes(.error(Self.abandoned.text))
+    guard !client.pipeline.messages.isEmpty else { return client.pipeline.add(error) }
+    client.pipeline.answerMessages(client.pipeline.messages.map { _ in error })
   }
 
   private static var abandoned: CommandError {

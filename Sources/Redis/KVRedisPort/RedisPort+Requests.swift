@@ -81,6 +81,10 @@ extension RedisPort {
           if command.facts.isBlocking { return }
         } else {
           let command = CommandTable.standard.lookUp(request)
+          if command?.group == .pubsub, let count = countJoining(request, of: client) {
+            last = nil
+            return receive(request, command, withNext: count, of: client)
+          }
           if let command, !command.isOnKeys, client.mustHold(command) {
             return client.pipeline.hold(request)
           }
@@ -100,6 +104,18 @@ extension RedisPort {
         // A close without an error is queued, too, so that it comes after the active requests.
         if client.pipeline.isEmpty { client.pipeline.items.append(.bytes([])) }
       }
+    }
+  }
+
+  /// Takes a PUBLISH, and so many requests behind it, which were read ahead.
+  private mutating func receive(
+    _ first: RESPRequest, _ description: CommandDescription?, withNext count: Int,
+    of client: RedisClient
+  ) {
+    receive(first, description, joinsMessages: true, of: client)
+    for _ in 0..<count {
+      guard let request = takeReadAhead(of: client) else { return }
+      receive(request, CommandTable.standard.lookUp(request), joinsMessages: true, of: client)
     }
   }
 
@@ -132,7 +148,8 @@ extension RedisPort {
 
   /// - Parameter description: `nil`: the command is unknown.
   private mutating func receive(
-    _ request: RESPRequest, _ description: CommandDescription?, of client: RedisClient
+    _ request: RESPRequest, _ description: CommandDescription?, joinsMessages: Bool = false,
+    of client: RedisClient
   ) {
     let cost = count(request, of: client)
     let queuedBytes = client.session.queuedBytes
@@ -159,6 +176,9 @@ extension RedisPort {
       if !server.replica.level.allowsLargeValues, Self.size(of: request).needsLargeValues {
         let error = server.knowsLevel ? CommandError.needsHigherLimits : Self.loading
         client.pipeline.add(style.bytes(.error(error.text)))
+      } else if joinsMessages, case .publish(let message) = command {
+        (client.pipeline.bytes, client.tailRequest) = (client.pipeline.bytes + cost, request)
+        client.pipeline.add(message, style)
       } else {
         client.pipeline.bytes += cost
         (client.pipeline.tail, client.tailRequest) = (.messages(command, style), request)

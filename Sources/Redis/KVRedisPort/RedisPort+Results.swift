@@ -147,6 +147,10 @@ extension RedisPort {
   package mutating func refused(_ requester: Requester, _ refusal: ActionRefusal) {
     guard let client = takeWaiting(requester) else { return }
     if client.hasGivenUp { return dismiss(client, after: refusal) }
+    if client.pipeline.history.isAtFollower {
+      (client.pipeline.history.needsLeader, client.pipeline.phase) = (true, .new)
+      return leave(consume client)
+    }
     if client.pipeline.stage == .commands, client.pipeline.scope == .atomic, refusal != .unknown {
       // The commands for the other groups may be possible.
       client.pipeline.history.recordUndone([])
@@ -171,6 +175,9 @@ extension RedisPort {
     case .invalid where !client.session.isTouching && !client.mustTouch:
       client.mustTouch = true
       client.pipeline.phase = .new
+    case .invalid where client.reportedWait != nil && !blocking.groupsWithOrder.isEmpty:
+      // The keys may have moved to a group that does not know the attempts of waiting clients.
+      (blocking.groupsWithOrder, client.pipeline.phase) = ([], .new)
     case .invalid(let text):
       // Nothing else is refused in this way: servers of the previous version cannot even read the
       // command.
@@ -362,8 +369,13 @@ extension RedisPort {
   }
 
   mutating func finishTail(_ bytes: [UInt8], of client: RedisClient) {
-    clients.counters.errors.add(answer: bytes)
-    clients.send(bytes, client.connection)
+    if client.pipeline.messages.isEmpty {
+      clients.counters.errors.add(answer: bytes)
+      clients.send(bytes, client.connection)
+    } else {
+      client.pipeline.answerMessages(client.pipeline.messages.map { _ in bytes })
+      clients.send(client.pipeline.takeAnswers(&clients.counters), client.connection)
+    }
     client.tailRequest = nil
     end(client)
   }

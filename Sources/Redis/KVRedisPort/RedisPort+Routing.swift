@@ -131,7 +131,8 @@ extension RedisPort {
     }
     let planner = RunPlanner(
       routing: settings.routing, order: settings.pipelineOrder, level: replica.level,
-      isLeader: replica.isLeader, hasRoom: replica.room == .enough || replica.room == .awaited,
+      isLeader: replica.isLeader, readsAsFollower: replica.readsAsFollower,
+      hasRoom: replica.room == .enough || replica.room == .awaited,
       lacksMemoryForAnswers: clients.lacksMemoryForAnswers,
       hasUnownedShards: server.hasUnownedShards,
       reordersPipelines: settings.bugs.contains(.pipelinesReordered))
@@ -144,6 +145,7 @@ extension RedisPort {
   /// `nil`: this node carries the request out, or coordinates it.
   private mutating func follow(_ plan: RunPlan, for client: RedisClient) -> Submission? {
     (client.coordinator, client.pipeline.history.runsAlone) = (plan.coordinator, false)
+    client.pipeline.history.isAtFollower = plan.route == .follower
     if plan.route != .local, client.isBlocked,
       blocking.postponesAttempt(
         of: client, at: plan.shard, knowsLeader: replica.leader != nil, topology)
@@ -155,6 +157,7 @@ extension RedisPort {
     }
     switch plan.route {
     case .local: return nil
+    case .follower: return .action(.readAsFollower(client.requester))
     case .batched: return .action(.batch(client.requester, client.pipeline.runCommands))
     case .forwarded: return forward(client, to: plan.shard)
     }
@@ -162,12 +165,18 @@ extension RedisPort {
 
   /// Sends the request to the group that has the keys.
   private mutating func forward(_ client: RedisClient, to shard: ShardID?) -> Submission {
-    guard let request = client.request, let shard else {
+    guard var request = client.request, let shard else {
       fail(client, CommandError("ERR this server cannot forward this command to other servers"))
       return .answered
     }
     if topology.configuration.owner(of: shard) == .none { return stall(client) }
     if !fits(client, at: .newest) { return .answered }
+    if let waiter = client.reportedWait, case .commands(var commands) = request,
+      blocking.groupsWithOrder.contains(topology.configuration.owner(of: shard))
+    {
+      commands.waiter = waiter
+      request = .commands(commands)
+    }
     // Values that are copied between groups are combined in the thread for scripts.
     let copies = request.keyedCommands.map {
       $0.createsData && !topology.configuration.canSplit($0)
@@ -206,7 +215,7 @@ extension RedisPort {
       if isUnknowing, answersHere(client.pipeline, client.session) {
         fail(client, Self.loading)
       } else if replica.leader != nil,
-        topology.configuration.owner(of: RunPlanner.keylessShard) == .none
+        topology.configuration.owner(of: ShardID(0)) == .none
       {
         fail(client, Self.noGroup)
       } else {

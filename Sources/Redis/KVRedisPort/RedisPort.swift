@@ -37,6 +37,8 @@ package struct RedisPort: Sendable {
     case write(Requester, StoreRequest)
     /// Confirm the present state, and answer ``takeReader(_:)`` from it.
     case read(Requester)
+    /// The same at a follower. If it cannot answer, it refuses, and the leader is asked.
+    case readAsFollower(Requester)
     /// Answer ``takeReader(_:)`` from the applied state.
     case readApplied(Requester)
     /// Ask the group that owns the shard, with an encoded ``StoreRequest``. Send a write only once:
@@ -111,6 +113,7 @@ package struct RedisPort: Sendable {
     server = SessionServer(
       settings: settings.server(port: settings.machinePort ?? Endpoint(address)?.port ?? 0),
       routing: settings.routing)
+    server.placesDatabases = layout.mapping == .databases
   }
 
   var now: Moment { clients.now }
@@ -194,6 +197,7 @@ package struct RedisPort: Sendable {
   package mutating func next(_ replica: ReplicaState) -> Action? {
     (server.replica, clients.now) = (replica, replica.now)
     blocking.leaderOutage.note(hasLeader: replica.leader != nil, now: now.monotonic)
+    blocking.asksOwnLeader = !replica.isLeader && replica.level.ordersWaiters
     if broker.hasOutgoing { return broker.takeOutgoing() }
     if now.monotonic >= clients.siblings.deadline, let action = nextForSiblings() { return action }
     if now.monotonic >= departures.deadline { departures.withdrawScripts(&clients) }
@@ -357,7 +361,10 @@ package struct RedisPort: Sendable {
   /// Call this when a client may have got a reply or an error.
   @inline(__always)
   mutating func endFinishedAttempt(of client: RedisClient) {
-    guard client.foreignAttempt != nil, !client.isBlocked else { return }
+    guard client.reportedWait != nil || client.foreignAttempt != nil, !client.isBlocked else {
+      return
+    }
+    blocking.giveUpPlace(of: client)
     blocking.endAttempt(of: client, topology, settings.bugs)
   }
 

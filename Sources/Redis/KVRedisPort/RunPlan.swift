@@ -21,6 +21,8 @@ struct RunPlan: Equatable, Sendable {
   enum Route: Sendable {
     /// This node carries the run out, or coordinates it.
     case local
+    /// This follower reads from its own state, once the leader has confirmed that.
+    case follower
     /// It gets a request of its own, in which it can wait.
     case forwarded
     /// It shares requests with the runs of other clients.
@@ -48,6 +50,10 @@ struct RunHistory: Sendable {
   var longRead: Int?
   /// Whether another node's long answer has found no memory, so that the read must be repeated.
   var awaitsAnswerRoom = false
+  /// Whether the run under way has the route `follower`.
+  var isAtFollower = false
+  /// Whether this follower could not answer a read. The rest then goes to the leader.
+  var needsLeader = false
 
   /// Records that no command of an atomic run was carried out.
   mutating func recordUndone(_ outcomes: ArraySlice<CommandOutcome>) {

@@ -16,9 +16,13 @@ struct RunPlanner: Sendable {
     var coordinator = CoordinatorChoice()
   }
 
-  /// Whose group runs scripts and transactions without keys: always the same one, so that what
-  /// works does not depend on the node that a client has chosen.
-  static var keylessShard: ShardID { ShardID(0) }
+  /// Whose group runs a script or a transaction without keys: always the same one for a database,
+  /// so that what works does not depend on the node that a client has chosen.
+  static func shard(ofKeyless command: KeyedCommand?, _ layout: ShardLayout) -> ShardID {
+    let database = command.map { $0.runsScript ? ScriptCommand.database(of: $0.arguments) : 0 }
+    return layout.shard(ofDatabase: database ?? 0) ?? ShardID(0)
+  }
+
   /// Fewer changes of groups take less time one after the other than as an atomic run.
   private static var stepsMin: Int { 3 }
   /// Longer runs for one group gain nothing from a shared request.
@@ -30,6 +34,8 @@ struct RunPlanner: Sendable {
   var order: RedisSettings.PipelineOrder
   var level: FeatureLevel
   var isLeader: Bool
+  /// See ``ReplicaState/readsAsFollower``.
+  var readsAsFollower = false
   /// Whether the node's own group accepts writes. If not, the node would refuse the commands of an
   /// atomic run that are for other groups, too.
   var hasRoom = true
@@ -133,7 +139,8 @@ struct RunPlanner: Sendable {
     func owner(_ command: KeyedCommand) -> GroupID {
       topology.configuration.owner(
         of: command.keys.isEmpty
-          ? Self.keylessShard : topology.layout.shard(ofKey: 0, in: command.keys))
+          ? Self.shard(ofKeyless: command, topology.layout)
+          : topology.layout.shard(ofKey: 0, in: command.keys))
     }
     func spansGroups(_ command: KeyedCommand) -> Bool {
       command.facts.keyPlaces.count > 1 && !topology.configuration.hasOneOwner(command)
@@ -160,11 +167,22 @@ struct RunPlanner: Sendable {
     {
       plan.shard = plan.coordinator.choose(for: commands, topology.configuration, topology.health)
     }
+    if plan.shard == nil, !topology.hasOneOwner, pipeline.stage == .commands, pipeline.runsScript,
+      let first = pipeline.firstOpen, first.runsScript, first.facts.keyPlaces.count > 1
+    {
+      plan.shard = plan.coordinator.choose(forScriptWith: first.keys, topology.layout)
+    }
     if plan.shard == nil { plan.shard = Self.shard(of: &pipeline, topology.layout) }
     if let shard = plan.shard,
       !isLeader || topology.configuration.owner(of: shard) != topology.ownGroup
     {
       plan.route = .forwarded
+    }
+    if readsAsFollower, plan.route == .forwarded, plan.scope == .oneGroup,
+      Self.readsOwnKeys(&pipeline, at: plan.shard, topology)
+    {
+      plan.route = .follower
+      return
     }
     guard pipeline.stage == .commands else { return }
     if plan.scope == .split
@@ -173,6 +191,22 @@ struct RunPlanner: Sendable {
     {
       plan.route = .batched
     }
+  }
+
+  /// Whether the next stage only reads keys of this node's group, and names them.
+  private static func readsOwnKeys(
+    _ pipeline: inout Pipeline, at shard: ShardID?, _ topology: Topology
+  )
+    -> Bool
+  {
+    guard !pipeline.isWrite, !pipeline.runsScript, !pipeline.history.needsLeader,
+      pipeline.sweep == nil
+    else { return false }
+    if topology.ownsAll { return true }
+    guard shard.map(topology.configuration.owner(of:)) == topology.ownGroup else { return false }
+    return pipeline.stage == .commands
+      ? topology.configuration.canSplit(pipeline.runCommands)
+      : pipeline.keys.allSatisfy { topology.owner(ofKey: $0) == topology.ownGroup }
   }
 
   /// The shard that determines the group for the pipeline; `nil`: this node's own group.
@@ -188,7 +222,11 @@ struct RunPlanner: Sendable {
       return places.lazy.map { layout.shard(ofKey: $0, in: first.keys) }.min()
     }
     if let key = pipeline.keys.first { return layout.shard(of: key) }
-    return pipeline.runsScript || pipeline.isKeylessTransaction ? keylessShard : nil
+    guard pipeline.runsScript || pipeline.isKeylessTransaction else { return nil }
+    if pipeline.stage == .tail, case .commit(let transaction)? = pipeline.tail {
+      return shard(ofKeyless: transaction.commands.first, layout)
+    }
+    return shard(ofKeyless: pipeline.firstOpen, layout)
   }
 
   private func fitsBatch(_ pipeline: inout Pipeline, _ topology: Topology) -> Bool {

@@ -24,6 +24,8 @@ struct SessionServer: ServerFacts, Sendable {
   var knowsOlderGroup = false
   /// Whether the node's own group has all keys.
   var ownsAll = false
+  /// Whether each of the databases 1 to 15 is in one shard.
+  var placesDatabases = false
 
   /// Whether the replica has just started and does not know the owners of all keys yet. A shard
   /// without an owner may then only be old information.
@@ -38,8 +40,9 @@ struct SessionServer: ServerFacts, Sendable {
   var wallMicroseconds: Int64 { Int64(clamping: replica.now.wall).multipliedClamped(by: 1_000) }
 
   var seesAllKeys: Bool { ownsAll || routing == .redirect || replica.level.allowsRemoteTracking }
-  func refusal(ofCall command: CommandDescription) -> CommandError? {
-    if KeyedCommand.allKeysCallNames.contains(command.name),
+  func refusal(ofCall command: CommandDescription, in database: Int) -> CommandError? {
+    let needsOneShard = placesDatabases && database != 0 && command.name != "flushall"
+    if KeyedCommand.allKeysCallNames.contains(command.name), !needsOneShard,
       map.groups.count(where: { !$0.slots.isEmpty }) > 1
     {
       return .needsOneGroup

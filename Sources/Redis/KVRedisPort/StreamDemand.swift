@@ -8,6 +8,9 @@ package struct StreamDemand: Hashable, Sendable {
   private let count: Int
   private let id: [UInt8]
 
+  /// Whether a consumer asks for entries that its group has not read.
+  var wantsNewEntries: Bool { id == [UInt8(ascii: ">")] }
+
   /// The demand of XREAD or XREADGROUP for each of its keys; empty for other commands.
   static func all(of command: KeyedCommand) -> [[UInt8]: StreamDemand] {
     guard command.description.group == .stream, let options = try? StreamReadOptions(command) else {

@@ -35,7 +35,7 @@ struct Topology: Sendable {
 
   mutating func learn(_ map: ClusterMap) { health = LeaderAvailability(map, configuration) }
 
-  func owner(ofKey key: [UInt8]) -> GroupID { configuration.owner(of: layout.shard(of: key)) }
+  func owner(ofKey key: [UInt8]) -> GroupID { configuration.owner(ofKey: key) }
 
   /// Whether this node's group has all keys of the command, so that the node sees them change.
   func ownsKeys(of command: KeyedCommand) -> Bool {

@@ -41,7 +41,9 @@ extension RedisSession {
       throw CommandError("ERR the arguments of a transaction have at most \(limits.bytesMax) bytes")
     }
     let isCall = KeyedCommand.keylessCallNames.contains(description.name)
-    if isCall, let refusal = facts.refusal(ofCall: description) { throw refusal }
+    if isCall, let refusal = facts.refusal(ofCall: description, in: selectedDatabase) {
+      throw refusal
+    }
     let isForAll =
       Self.concernsAllShards(description)
       || description.name == "config|set" && KeyspaceCommand.setsNotifications(arguments)
@@ -221,7 +223,7 @@ extension RedisSession {
   private static func countsKeysInStore(_ queue: [Queued], _ facts: some ServerFacts) -> Bool {
     queue.contains { $0.description.flags.contains(.write) || $0.description.runsScript }
       && CommandTable.standard.command(named: Array("dbsize".utf8)).map {
-        facts.refusal(ofCall: $0) == nil
+        facts.refusal(ofCall: $0, in: 0) == nil
       } == true
   }
 

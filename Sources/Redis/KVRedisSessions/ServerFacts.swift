@@ -20,7 +20,7 @@ package protocol ServerFacts {
   /// Whether this server hears of all changes of the keys that its clients read.
   var seesAllKeys: Bool { get }
   /// Why a transaction cannot have this one of ``KeyedCommand/keylessCallNames``; `nil`: it can.
-  func refusal(ofCall command: CommandDescription) -> CommandError?
+  func refusal(ofCall command: CommandDescription, in database: Int) -> CommandError?
 
   /// How many clients of this server get a message. It is only asked for messages that are
   /// published in a transaction.
@@ -49,7 +49,7 @@ package struct ServerDetails: Sendable {
 
 extension ServerFacts {
   /// For a server whose keys are in several places.
-  package func refusal(ofCall command: CommandDescription) -> CommandError? {
+  package func refusal(ofCall command: CommandDescription, in database: Int) -> CommandError? {
     KeyedCommand.allKeysCallNames.contains(command.name)
       ? .needsOneGroup : CommandError("ERR '\(command.name)' is not allowed in a transaction")
   }

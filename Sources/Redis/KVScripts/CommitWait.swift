@@ -1,33 +1,18 @@
-import KVBasics
+/// Lets the next batch of scripts wait until the entry of the last one is applied, while the node
+/// has no time to spare. A batch that begins earlier applies that entry to its copy of the state,
+/// and the leader must then copy all that the entry changes.
+package struct CommitWait: Sendable {
+  /// The latest batch with an entry, until that is applied or refused.
+  private var openBatch: UInt64?
+  package var hasIdleTime = false
 
-/// Lets the next batch of scripts wait until the entry of the last one is applied. Otherwise it
-/// would apply that entry to its copy of the state, and the leader would have to copy all that the
-/// entry changes. That costs more than the wait, unless commits are slow. Times are monotonic
-/// nanoseconds.
-struct CommitWait: Sendable {
-  private static let timeMax = 20 * nanosecondsPerMillisecond
+  var isWaiting: Bool { openBatch != nil && !hasIdleTime }
 
-  /// The latest batch with an entry, and when that was proposed.
-  private var latest: (batch: UInt64, at: UInt64)?
-  /// Whether the last entry was applied within ``timeMax``.
-  private var areCommitsQuick = false
-  /// When the wait ends; `UInt64.max`: there is none.
-  private(set) var deadline = UInt64.max
-
-  var isWaiting: Bool { deadline < .max }
-
-  mutating func proposed(_ batch: UInt64, now: UInt64) {
-    latest = (batch, now)
-    deadline = areCommitsQuick ? now + Self.timeMax : .max
-  }
+  mutating func proposed(_ batch: UInt64) { openBatch = batch }
 
   /// The entry of a batch was applied or refused.
-  mutating func completed(_ batch: UInt64, now: UInt64) {
-    guard let latest, latest.batch == batch else { return }
-    (self.latest, areCommitsQuick, deadline) = (nil, now < latest.at + Self.timeMax, .max)
-  }
+  mutating func completed(_ batch: UInt64) { if openBatch == batch { openBatch = nil } }
 
-  mutating func expire(now: UInt64) {
-    if now >= deadline { (areCommitsQuick, deadline) = (false, .max) }
-  }
+  /// The replica no longer leads.
+  mutating func abandon() { openBatch = nil }
 }

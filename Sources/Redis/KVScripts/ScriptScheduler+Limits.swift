@@ -6,7 +6,7 @@ extension ScriptScheduler {
   /// When to look at the running scripts again.
   @inline(__always)
   package var deadline: UInt64 {
-    min(commitWait.deadline, main.hasBatch || slow.hasBatch ? nextLimit : held.resumeAt)
+    main.hasBatch || slow.hasBatch ? nextLimit : held.resumeAt
   }
 
   private var nextLimit: UInt64 {

@@ -63,7 +63,7 @@ package struct ScriptScheduler: Sendable {
   var search = ScriptSearch()
   var large = LargeScripts()
   var engine = EngineMemory()
-  var commitWait = CommitWait()
+  package var commitWait = CommitWait()
   var held = HeldWrites()
   /// Whether other work than ``held`` waits for the batch in the main lane.
   var isAwaited = false
@@ -305,7 +305,7 @@ package struct ScriptScheduler: Sendable {
       effects.append(.coordinate(job.requester, job.request))
     }
     if results.entry == nil { return nil }
-    commitWait.proposed(results.number, now: now)
+    commitWait.proposed(results.number)
     return commitStep(applied: .zero)
   }
 
@@ -328,7 +328,6 @@ package struct ScriptScheduler: Sendable {
       return abandoned.popLast().map { .order(.stop($0)) }
     }
     if let number = abandoned.popLast() { return .order(.stop(number)) }
-    commitWait.expire(now: now)
     if let step = commitStep(applied: applied) { return step }
     if let write = held.take(isBlocked: isRunning, now: now) { return .propose(write) }
     return watch(now: now).map { .order($0) }
@@ -352,7 +351,7 @@ package struct ScriptScheduler: Sendable {
 
   /// Takes the result of a ``Step``: ``StoreResult/ok`` if the batch counts.
   package mutating func complete(_ requester: Requester, _ completion: Completion, now: UInt64) {
-    commitWait.completed(requester.request, now: now)
+    commitWait.completed(requester.request)
     guard let batch = unconfirmed.removeValue(forKey: requester.request) else { return }
     switch completion {
     case .result(.ok):
@@ -389,7 +388,8 @@ package struct ScriptScheduler: Sendable {
     let jobs =
       main.abandon() + slow.abandon() + ran.flatMap(\.answered) + search.abandon() + large.abandon()
       + postponed.jobs
-    (ran, postponed.jobs, commitWait) = ([], [], CommitWait())
+    (ran, postponed.jobs) = ([], [])
+    commitWait.abandon()
     engine.finished(wanting: nil)
     for requester in jobs.map(\.requester) + held.removeAll() {
       effects.append(.complete(requester, .refused(.notReady)))

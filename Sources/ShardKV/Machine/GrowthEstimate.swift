@@ -165,7 +165,7 @@ extension ShardGroupMachine {
 extension ShardGroupMachine {
   /// The keys that a command reads by the patterns of BY and GET.
   func patternKeys(of command: KeyedCommand) -> [[UInt8]] {
-    guard command.facts.flags.contains(.readsPatterns), ownsAll,
+    guard command.facts.flags.contains(.readsPatterns), ownsAll || layout.mapping == .databases,
       command.arguments.dropFirst(2).contains(where: { $0.contains(UInt8(ascii: "*")) })
     else { return [] }
     var keys: [[UInt8]] = []

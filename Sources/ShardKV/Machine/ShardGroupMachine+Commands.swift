@@ -258,7 +258,10 @@ extension ShardGroupMachine {
   {
     var budget = ReplyBudget(replyBytesMax, isDivisible: false)
     var call = makeCall(now: time)
-    if let seed { (call.seed, call.mayWait, call.ownsAll) = (seed | 1 << 63, true, false) }
+    if let seed {
+      (call.seed, call.mayWait) = (seed | 1 << 63, true)
+      (call.ownsAll, call.isLockedInDatabase) = (false, nil)
+    }
     var home: Int?
     if layout.mapping == .slots, case .one(let slot) = command.facts.slots {
       home = layout.shard(ofSlot: slot).index
@@ -307,15 +310,23 @@ extension ShardGroupMachine {
   private func makeCall(now: UInt64) -> CommandCall {
     var call = CommandCall(layout, limits, now: now, rules: rules)
     call.ownsAll = ownsAll
+    if layout.mapping == .databases { call.isLockedInDatabase = lockCheck }
     call.buffer = joined.map { .passUnretained($0) }
     if listsEvents { call.events = [] }
     return call
   }
 
   func makeReadingCall(now: UInt64) -> CommandCall {
-    CommandCall(
+    var call = CommandCall(
       reading: shards, layout, limits, now: now, ownsAll: ownsAll, salt: salt,
       countingDatabases: eviction.countingDatabases, temporaryBytesMax: temporaryBytesMax)
+    if layout.mapping == .databases { call.isLockedInDatabase = lockCheck }
+    return call
+  }
+
+  private var lockCheck: ([UInt8]) -> Bool {
+    if locks.isEmpty { return { _ in false } }
+    return { [locks] in locks.isLocked($0) }
   }
 
   /// - Returns: `nil` if there is no space for the reply now; then nothing was changed.

@@ -233,7 +233,7 @@ extension ShardGroupMachine {
       for _ in 0..<max(1, Self.sampleSize * index.count / keys) {
         _ = index.withAnyElement(&random) { element in
           let deadline = Keyspace.deadline(ofPlace: element.key)
-          let database = DatabaseNames.database(amongOthers: Keyspace.key(ofPlace: element.key))
+          let database = DatabasePrefix.database(amongOthers: Keyspace.key(ofPlace: element.key))
           lives[database ?? 0, default: []].append(deadline - min(clock, deadline))
         }
       }
@@ -258,8 +258,9 @@ extension ShardGroupMachine {
   /// The served shards that can have keys of a slot.
   private func holders(of slot: Int) -> [Int] {
     guard 0..<ShardLayout.slotCount ~= slot else { return [] }
-    // With other mappings, the keys of a slot are in all shards.
-    return layout.mapping == .slots ? [layout.shard(ofSlot: slot).index].filter(isServed) : served
+    // Otherwise the keys of a slot are in all shards.
+    return layout.mapping.followsSlots
+      ? [layout.shard(ofSlot: slot).index].filter(isServed) : served
   }
 
   /// Visits the keys of a slot in order until `body` returns `false`. It passes those of the

@@ -235,7 +235,7 @@ package struct ScriptRun: Sendable {
     case .keyspace(.scripts(.load(let text))): reply = load(text, &engine)
     case .keyspace(let call):
       // A group may have joined since the command was queued. The others must not run without it.
-      if !stage.hasAllKeys { isOver = true }
+      if stage.shards(for: call) == nil { isOver = true }
       reply = stage.answer(call, flushingBy: command)
     case .messages(let question): reply = stage.answer(question)
     case .server(.info): reply = stage.keyspaceSection

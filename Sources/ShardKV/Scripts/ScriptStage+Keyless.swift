@@ -2,12 +2,29 @@ import KVACL
 import KVBasics
 import KVRESP
 import KVRedisCommands
+import KVShardMap
 import KVStoreRequests
 
 /// Commands of scripts that name no keys.
 extension ScriptStage {
   /// Whether no other group has keys.
   var hasAllKeys: Bool { machine.ownsAll && planner == nil }
+
+  /// The shards with all keys that a command of the present database concerns; `nil`: other groups
+  /// have some.
+  func shards(for command: KeyspaceCommand) -> Range<Int>? {
+    guard let shard = onlyShard(for: command) else {
+      return hasAllKeys ? machine.shards.indices : nil
+    }
+    // If the shard has just left, the command must be sent to its new owner.
+    let assignment = machine.configuration.shards[shard.index]
+    return assignment.owner == machine.group || assignment.source == machine.group
+      ? shard.index..<shard.index + 1 : nil
+  }
+
+  private func onlyShard(for command: KeyspaceCommand) -> ShardID? {
+    planner == nil ? command.onlyShard(inDatabase: database, machine.layout) : nil
+  }
 
   mutating func answer(_ request: RedisRequest, _ description: CommandDescription) -> RESPReply {
     switch request {
@@ -40,11 +57,12 @@ extension ScriptStage {
   mutating func answer(_ command: KeyspaceCommand, flushingBy call: KeyedCommand? = nil)
     -> RESPReply
   {
-    guard hasAllKeys else { return .error(CommandError.needsOneGroup.text) }
-    guard machine.locks.isEmpty, machine.areServed(machine.shards.indices) else {
-      return interrupt(.notReady)
-    }
-    for shard in machine.shards.indices { _ = use(shard) }
+    guard let shards = shards(for: command) else { return .error(CommandError.needsOneGroup.text) }
+    let isLocked =
+      onlyShard(for: command) == nil
+      ? !machine.locks.isEmpty : machine.hasLocks(in: shards, upTo: .max)
+    guard !isLocked, machine.areServed(shards) else { return interrupt(.notReady) }
+    for shard in shards { _ = use(shard) }
     switch command {
     case .count: return .integer(Int64(machine.keyCount(database: database)))
     case .anyKey:

@@ -30,6 +30,7 @@ extension ClusterView {
           ])
         }),
       "mapping": configuration.map { .string($0.layout.mapping.name) } ?? .null,
+      "databases": .array(databases.map(\.json)),
       "shardCount": configuration.map { .integer($0.layout.shardCount) } ?? .null,
       "owners": configuration.map {
         .array($0.shards.map { .integer(Int($0.owner.rawValue)) })

@@ -67,6 +67,7 @@ extension ClusterView {
     lines += groups.flatMap(replacements).compactMap(bad)
     lines += members.flatMap(networkSentences).compactMap(bad)
     lines += groups.flatMap(details).compactMap(bad)
+    lines += databases.map(\.warning).compactMap(bad)
     lines += openPorts()
     lines += notices() + machineSentences()
     if let copySentence { lines.append((copySentence, true)) }

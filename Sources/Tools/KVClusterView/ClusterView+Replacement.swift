@@ -25,7 +25,7 @@ extension ClusterView {
         } ?? "--cluster NAME --group \(view.group)"
       let isDefault = layout.shardCount == ShardLayout.shardCountDefault
       let shards = isDefault ? "" : " --shards \(layout.shardCount)"
-      let mapping = layout.mapping == .slots ? "" : " --mapping first-byte"
+      let mapping = layout.mapping == .slots ? "" : " --mapping \(layout.mapping.name)"
       let told = identity == nil ? ", which prints the id NEW" : ""
       let silence = lasting(seconds: Int(follower.silentMilliseconds / 1_000))
       return "\(lost.peer) has been silent for \(silence). If its folder is lost for good, create "

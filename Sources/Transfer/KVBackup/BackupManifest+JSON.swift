@@ -106,7 +106,7 @@ extension BackupManifest {
     }
     let mapping = try object.text("mapping")
     guard
-      let known = [ShardLayout.Mapping.slots, .firstByte].first(where: { $0.name == mapping }),
+      let known = ShardLayout.Mapping(name: mapping),
       let layout = ShardLayout(mapping: known, shardCount: shards.count)
     else { throw .badField("mapping", problem: "is unknown, or there are no shards") }
     self.init(

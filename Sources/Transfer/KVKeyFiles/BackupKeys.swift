@@ -76,6 +76,23 @@ package struct BackupKeys: RestoreSource {
     return part
   }
 
+  /// Reads all remaining keys, and returns how many bytes of memory the wanted ones need at least,
+  /// by the number of their database.
+  package mutating func memoryBytes(ofKeys isWanted: ([UInt8]) -> Bool) throws(BackupFault) -> [Int]
+  {
+    var bytes = Array(repeating: 0, count: DatabasePrefix.count)
+    while let entry = try next() {
+      guard isWanted(entry.key) else { continue }
+      let database = entry.key.withUnsafeBytes(DatabasePrefix.database(amongOthers:)) ?? 0
+      bytes[database] += entry.key.count + entry.value.count + Self.keyOverheadMin
+      while let part = try nextPart() { bytes[database] += part.count }
+    }
+    return bytes
+  }
+
+  /// What the store needs for each key besides its name and value, in bytes.
+  private static let keyOverheadMin = 48
+
   /// Reads all remaining keys, and returns the sorted numbers of the databases in which a name has
   /// this prefix.
   package mutating func databases(withPrefix prefix: [UInt8]) throws(BackupFault) -> [Int] {

@@ -65,8 +65,8 @@ let restoreCommand = Command(
     days, it starts from the beginning. If the cluster has the id of the backup's, restart native
     clients whose timeout is longer than the age of the backup: they could repeat a write.
 
-    Exit codes: 1 if the cluster does not fit or a script was not restored, 65 if the backup is
-    damaged, 69 if the command gives up, 73 if the servers are full.
+    Exit codes: 1 if the cluster or a database does not fit or a script was not restored, 65 if
+    the backup is damaged, 69 if the command gives up, 73 if the servers are full.
 
     Examples: shardkv-cli restore /backups/monday
               shardkv-cli restore /backups/week --until 2026-12-20T14:02Z
@@ -109,6 +109,8 @@ extension App {
     (name.shards, name.only, name.isOfDatabaseZero) = (shards, namespace?.key, filter.database == 0)
     name.damagedShards = check.faults.map(\.shard)
     name.skippedKeys = isReplacing ? check.unfinishedNamespaces : []
+    try checkDatabasesFit(
+      BackupKeys(chain, without: name.damagedShards), name, client.configuration)
     var job = RestoreJob(client, name, try ProgressFile(name, in: parsed["progress"]))
     (job.rate, job.isIntoSource) = (rate, isSource)
     clients.catchSignals([SIGINT, SIGTERM])
@@ -125,6 +127,26 @@ extension App {
       throw Failure(.no, "the cluster already has this namespace: add --overwrite to replace it")
     }
     return report(result)
+  }
+
+  /// A database that stays in one group cannot use the memory of the others.
+  private func checkDatabasesFit(_ backup: BackupKeys, _ name: RestoreName, _ target: Configuration)
+    throws(Failure)
+  {
+    guard target.layout.mapping == .databases else { return }
+    var keys = backup
+    let needed = try Self.reading { () throws(BackupFault) in
+      try keys.memoryBytes { name.includes($0, in: target.layout) }
+    }
+    for place in try clusterView(needsConfiguration: true).databases {
+      guard let most = place.bytesMax, needed[place.database] > most else { continue }
+      throw Failure(
+        .no,
+        "database \(place.database) needs at least \(sized(needed[place.database])) of memory, but "
+          + "it stays in group \(place.group), which has \(sized(most)) for data. Give that "
+          + "group's replicas more memory, or restore into a cluster with '--mapping slots'.\n"
+          + "Nothing was stored.")
+    }
   }
 
   /// Names the databases in which the prefix would match, because a wrong one is the usual cause.

@@ -132,18 +132,17 @@ struct ReadPathTests {
   @Test func roundThatMeetsAHigherTermIsDropped() throws {
     var seat = try Seat()
     let term = try seat.lead()
-    seat.table.take([
-      seat.mail(.get(key: Seat.key)), try seat.mail(5, term: term, .readIndex(context: 77)),
-    ])
+    seat.table.take([seat.mail(.get(key: Seat.key))])
     let round = try #require(try seat.sent(to: 4).compactMap(Seat.round).last)
     seat.table.pause(milliseconds: 3_000)
     seat.table.take([
       try seat.mail(5, term: term + 1, Seat.append(after: Seat.id(3, term), commit: 3)),
       try seat.mail(4, term: term, Seat.matched(3, round: round)),
+      try seat.mail(4, term: term, .readIndex(context: 77)),
     ])
     #expect(try seat.answers() == [.refused(.wrongLeader(hint: "127.0.0.1:7113"))])
-    let confirmed = try seat.sent(to: 5).contains {
-      if case .readIndexReply(77, .some) = $0.body { true } else { false }
+    let confirmed = try seat.sent(to: 4).contains {
+      if case .readIndexReply(77, .some, _) = $0.body { true } else { false }
     }
     #expect(!confirmed)
   }

@@ -143,7 +143,7 @@ struct HeldShardTests {
     var seat = try Seat()
     let first = try Self.begin(&seat)
     #expect(first.logIndex == 4 && !first.isOfLeader)
-    #expect(seat.table.service.measures.backups.isEmpty)
+    #expect(seat.table.service.traffic.measures.backups.isEmpty)
     #expect(try Self.records(first).map(\.key) == [Seat.key, Self.keys[0]])
     let change = Seat.entry(5, 1, Self.write(Self.keys[1], 2, 4))
     seat.table.take([
@@ -163,7 +163,7 @@ struct HeldShardTests {
       return
     }
     #expect(entry.key == Self.keys[1] && entry.value.allSatisfy { $0 == 1 })
-    #expect(seat.table.service.measures.backups.map(\.shard) == [ShardID(3)])
+    #expect(seat.table.service.traffic.measures.backups.map(\.shard) == [ShardID(3)])
     // All was given, and nothing is held any longer.
     #expect(try Self.answer(try seat.table.ask(Self.body(next), on: seat.client)) == .lost)
   }

@@ -120,11 +120,15 @@ struct ClientPartsTests {
     let isHeld = try ["b", "d", "b"].enumerated().map { place, key in
       waits.hold(
         try command("BLPOP \(key) 0").arguments, of: client(UInt64(place), .native), group.machine,
-        countMax: 2, now: 0) == nil
+        WaitingLines(), countMax: 2, now: 0) == nil
     }
     try group.run("LPUSH b x")
-    let supplied = waits.takeSupplied([bytes("b"), bytes("d")], group.machine, now: 0).map(\.0)
-    let due = [second / 2 - 1, second / 2].map { waits.takeDue(group.machine, now: $0).map(\.0) }
+    let supplied = waits.takeSupplied(
+      [bytes("b"), bytes("d")], group.machine, WaitingLines(), now: 0
+    ).map(\.0)
+    let due = [second / 2 - 1, second / 2].map {
+      waits.takeDue(group.machine, WaitingLines(), now: $0).map(\.0)
+    }
     #expect(isHeld == [true, true, false] && supplied == [client(0, .native)])
     #expect(due == [[], [client(1, .native)]])
   }

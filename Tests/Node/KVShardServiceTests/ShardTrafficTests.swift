@@ -22,7 +22,7 @@ struct ShardTrafficTests {
     let identity = try #require(LoneNode<ShardGroupService>.identity(group: 1, others: []))
     let service = ShardGroupService(identity: identity, settings: NodeSettings())
     return ShardTraffic(
-      layout: try #require(layout), measures: service.measures, now: 1, seed: 1)
+      layout: try #require(layout), measures: service.traffic.measures, now: 1, seed: 1)
   }
 
   /// The letters a to d are of the shards 1, 2, 3 and 0.

@@ -57,6 +57,19 @@ struct BusyNodeTests {
     #expect(cluster.reply(id) == .redis([8]))
   }
 
+  @Test(arguments: [false, true]) func onlyTimeWithoutProgressCountsInAQueue(hangs: Bool) {
+    leader.script = { _ in hangs ? .silence : .late(.redis([8]), by: 1_000 * millisecond) }
+    let write = ClerkOperation.redis(
+      ShardID(0), work: .init(repeating: 7, count: 1 << 20), isWrite: true)
+    let (ids, start) = (
+      (0..<20).map { _ in cluster.submit(write, for: 5_000 * millisecond) }, cluster.now
+    )
+    for id in ids { cluster.clerk.waitForBusyNodes(id) }
+    cluster.runUntilFinished()
+    #expect(ids.count { cluster.reply($0) == .redis([8]) } == (hangs ? 0 : 20))
+    #expect((cluster.now - start < 6_000 * millisecond) == hangs)
+  }
+
   @Test func aClientOfASlowLeaderDoesNotLookForAnother() {
     var delays: [UInt64] = [1_800, 700]
     leader.script = { _ in .late(.redis([8]), by: (delays.popLast() ?? 0) * millisecond) }

@@ -95,7 +95,7 @@ struct CodingTests {
     }
     #expect(throws: ByteError.self) { try manyShards.shardLayout("layout") }
     var strangeMapping = bytes {
-      $0.u8(2)
+      $0.u8(3)
       $0.varint(10)
     }
     #expect(throws: ByteError.self) { try strangeMapping.shardLayout("layout") }

@@ -66,6 +66,20 @@ struct ShardLayoutTests {
     #expect(layout.shard(of: [255, 1]) == ShardID(5))
   }
 
+  @Test func eachDatabaseButTheFirstHasOneShard() throws {
+    let layout = try #require(ShardLayout(mapping: .databases, shardCount: 64))
+    let slots = try #require(ShardLayout(mapping: .slots, shardCount: 64))
+    #expect(
+      layout.placedDatabases.map(\.shard.index)
+        == [0, 32, 16, 48, 8, 40, 24, 56, 4, 36, 20, 52, 12, 44, 28])
+    #expect(layout.shard(of: Array("\0db2\0{a}b".utf8)) == ShardID(32))
+    #expect(layout.shard(of: Array("\0db15\0".utf8)) == ShardID(28))
+    for name in ["", "a", "{a}b", "\0db", "\0db2", "\0db02\0a", "\0db0\0a", "\0db16\0a"] {
+      #expect(layout.shard(of: Array(name.utf8)) == slots.shard(of: Array(name.utf8)))
+    }
+    #expect(slots.placedDatabases.isEmpty)
+  }
+
   @Test func aLayoutHasBetweenOneAndTheGreatestNumberOfShards() {
     #expect(ShardLayout(mapping: .slots, shardCount: 0) == nil)
     #expect(ShardLayout(mapping: .slots, shardCount: -1) == nil)

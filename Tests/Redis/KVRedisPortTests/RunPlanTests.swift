@@ -16,6 +16,7 @@ struct RunPlanTests {
   enum Condition: Sendable {
     case redirect, follower, orderKey, oneGroup, levelFive, noMemory, noRoom, noTouch
     case suspectedGroup, waitingClient, luckyPops, leftOpen, changedThrice, tooLongFour
+    case reader, declined
   }
 
   struct Row: Sendable, CustomTestStringConvertible {
@@ -44,6 +45,14 @@ struct RunPlanTests {
     Row("GET a", [.leftOpen], is: "1 oneGroup forwarded 2"),
     Row("SET a \(String(repeating: "v", count: 40_000))", is: "1 oneGroup forwarded 2"),
     Row("EVAL script 0", [.follower], is: "1 oneGroup forwarded 1"),
+    // A follower that is up to date reads its own group's keys.
+    Row("GET b; MGET b c", [.reader], is: "2 oneGroup follower 1"),
+    Row("GET a; GET b", [.reader, .oneGroup], is: "2 oneGroup follower 1"),
+    Row("GET b", [.reader, .declined], is: "1 oneGroup batched 1"),
+    Row("GET b; SET c 1", [.reader], is: "2 oneGroup batched 1"),
+    Row("GET a", [.reader], is: "1 oneGroup batched 2"),
+    Row("MGET b a", [.reader], is: "1 oneGroup forwarded 1"),
+    Row("EVAL_RO script 1 b", [.reader], is: "1 oneGroup forwarded 1"),
     // A command over several groups goes to the group of its first key.
     Row("MSET b 1 a 2; GET b", is: "1 oneGroup local 1"),
     Row("MSET a 1 b 2", is: "1 oneGroup forwarded 2"),
@@ -90,12 +99,23 @@ struct RunPlanTests {
     }
     let planner = RunPlanner(
       routing: has(.redirect) ? .redirect : .proxy, order: has(.orderKey) ? .key : .all,
-      level: has(.levelFive) ? .five : .newest, isLeader: !has(.follower), hasRoom: !has(.noRoom),
+      level: has(.levelFive) ? .five : .newest, isLeader: !has(.follower) && !has(.reader),
+      readsAsFollower: has(.reader), hasRoom: !has(.noRoom),
       lacksMemoryForAnswers: has(.noMemory))
     let topology = try topology(row.conditions)
     let plan = planner.plan(&pipeline, of: client, topology, blocked)
     let group = plan.shard.map { "\(topology.configuration.owner(of: $0))" } ?? "-"
     #expect("\(pipeline.run.count) \(plan.scope) \(plan.route) \(group)" == row.plan)
+  }
+
+  @Test func callsOfAScriptMeetAtTheKeyThatTheyShare() throws {
+    var choice = CoordinatorChoice()
+    let topology = try topology([])
+    let groups = try ["b a", "c a", "d a", "b c"].map { keys in
+      choice.choose(forScriptWith: try command("EVAL script 2 \(keys)").keys, topology.layout)
+        .map { "\(topology.configuration.owner(of: $0))" }
+    }
+    #expect(groups == ["1", "2", "2", "1"])
   }
 
   @Test func aBatchCountsUpToTheFirstCommandThatMustKeepItsOrder() {
@@ -113,6 +133,7 @@ struct RunPlanTests {
 
   private func history(_ conditions: Set<Condition>) -> RunHistory {
     var history = RunHistory()
+    history.needsLeader = conditions.contains(.declined)
     if conditions.contains(.leftOpen) { _ = history.record(batched: [.later], of: .oneGroup) }
     if conditions.contains(.tooLongFour) {
       history.recordUndone(.init(repeating: .later, count: 8))

@@ -14,7 +14,10 @@ HISTORY = Command("awk", "-f", pathlib.Path(__file__).with_name("make-history.aw
   ("--first 21", (40, 1000)), ("--seconds 20 --focus transactions", (60, 2000)),
   ("--seconds 20 --focus fields", (30, 1000)), ("--seconds 20 --focus namespaces", (30, 3000)),
   ("--focus transfers", (30, 2000)), ("--seconds 8 --focus pipelines", (30, 3000)),
-], ids=["everything", "transactions", "fields", "namespaces", "transfers", "pipelines"])
+  ("--seconds 20 --focus follower-reads", (20, 3000)),
+  ("--seconds 20 --focus databases", (15, 1000)),
+], ids=["everything", "transactions", "fields", "namespaces", "transfers", "pipelines",
+        "follower-reads", "databases"])
 def test_random_clusters(size, options, seeds):
   # At the low priority of this folder, a seed may wait for a processor for minutes.
   SIM.expect(0, "failures=0", "run", "--seeds", size(*seeds), "--seed-timeout", "20m",

@@ -93,66 +93,82 @@ struct RemoteWaits: Sendable {
   /// Whether no other node waits here.
   var isEmpty: Bool { held.isEmpty }
   var keys: [[UInt8]] { held.keys }
-  /// When ``takeDue(_:now:)`` has something to do.
+  /// When ``takeDue(_:_:now:)`` has something to do.
   @inline(__always)
   var deadline: UInt64 { min(held.deadline, checkTimes.first?.at ?? .max) }
 
   /// Holds another node's question until there is something.
   /// - Returns: the answer if it is not held.
   mutating func hold(
-    _ arguments: RESPRequest, of node: Requester, _ machine: ShardGroupMachine, countMax: Int,
-    now: UInt64
+    _ arguments: RESPRequest, of node: Requester, _ machine: ShardGroupMachine,
+    _ lines: WaitingLines,
+    countMax: Int, now: UInt64
   ) -> Completion? {
     guard let command = KeyedCommand(arguments), command.isBlocking else {
       return .reply(ServiceRequest.unreadable)
     }
     guard held.count < countMax else { return .refused(.overloaded) }
-    if machine.hasSupply(for: command) { return Self.answer(to: command, sharedBy: 1, machine) }
+    let share = Self.share(of: node, for: command, among: 1, machine, lines)
+    if share > 0 { return .result(.count(share)) }
     let order = held.makeOrder()
     held.add(BlockedClients.Wait(node, command, order: order, until: now + holdNanoseconds))
     return nil
   }
 
-  /// Tells a node its share of what there is for a command.
-  private static func answer(
-    to command: KeyedCommand, sharedBy nodes: Int, _ machine: ShardGroupMachine
-  )
-    -> Completion
-  {
-    let supply = command.awaitedKeys.reduce(0) {
-      $0 + min(machine.supply(of: $1, for: command), supplyMax)
+  /// For how many clients of a node there is something: for those that have their turn, and for
+  /// its part of the rest.
+  private static func share(
+    of node: Requester, for command: KeyedCommand, among nodes: Int, _ machine: ShardGroupMachine,
+    _ lines: WaitingLines
+  ) -> Int {
+    var (own, spare) = (0, 0)
+    for key in command.awaitedKeys {
+      let supply = min(machine.supply(of: key, for: command), supplyMax)
+      let turns = lines.turns(of: key, for: command, at: node.connection, supply: supply)
+      (own, spare) = (own + turns.own, spare + turns.spare)
     }
-    return .result(.count((supply + nodes - 1) / nodes))
+    return own + (spare + nodes - 1) / nodes
   }
 
   /// The answers for the nodes for which one of these keys has something now.
-  mutating func takeSupplied(_ keys: [[UInt8]], _ machine: ShardGroupMachine, now: UInt64)
+  mutating func takeSupplied(
+    _ keys: [[UInt8]], _ machine: ShardGroupMachine, _ lines: WaitingLines, now: UInt64
+  )
     -> [(Requester, Completion)]
   {
-    keys.flatMap { takeSupplied(by: $0, factor: 1, machine, now: now) }
+    keys.flatMap { takeSupplied(by: $0, factor: 1, machine, lines, now: now) }
   }
 
   private mutating func takeSupplied(
-    by key: [UInt8], factor: Int, _ machine: ShardGroupMachine, now: UInt64
+    by key: [UInt8], factor: Int, _ machine: ShardGroupMachine, _ lines: WaitingLines, now: UInt64
   ) -> [(Requester, Completion)] {
     guard held.isAwaited(key) else { return [] }
     let count = held.count
-    let woken = held.take(waitingFor: key) {
-      min(machine.supply(of: key, for: $0.command), count) * factor
+    func turns(_ question: BlockedClients.Wait) -> (own: Int, spare: Int) {
+      let (command, node) = (question.command, question.client.connection)
+      return lines.turns(
+        of: key, for: command, at: node, supply: machine.supply(of: key, for: command))
     }
+    var woken = lines.hasRemote ? held.take(waitingFor: key, where: { turns($0).own > 0 }) : []
+    woken += held.take(waitingFor: key) { min(turns($0).spare, count) * factor }
     if !woken.isEmpty, held.isAwaited(key) {
       checks[key] = Check(at: now + Self.checkDelay, factor: min(2 * factor, count))
       checkTimes.append((key, now + Self.checkDelay))
     }
-    return woken.map { ($0.client, Self.answer(to: $0.command, sharedBy: woken.count, machine)) }
+    return woken.map {
+      let share = Self.share(of: $0.client, for: $0.command, among: woken.count, machine, lines)
+      return ($0.client, .result(.count(share)))
+    }
   }
 
   /// The answers for the nodes that have waited for long enough, or while a key had something.
-  mutating func takeDue(_ machine: ShardGroupMachine, now: UInt64) -> [(Requester, Completion)] {
+  mutating func takeDue(_ machine: ShardGroupMachine, _ lines: WaitingLines, now: UInt64) -> [(
+    Requester, Completion
+  )] {
     var supplied: [(Requester, Completion)] = []
     while checkTimes.first?.at ?? .max <= now, let (key, at) = checkTimes.popFirst() {
       guard checks[key]?.at == at, let check = checks.removeValue(forKey: key) else { continue }
-      supplied += takeSupplied(by: key, factor: check.factor, machine, now: now)
+      supplied += takeSupplied(by: key, factor: check.factor, machine, lines, now: now)
     }
     return supplied + held.takeDue(now: now).map { ($0.client, .result(.count(0))) }
   }

@@ -3,6 +3,7 @@ import KVBasics
 import KVDataCommands
 import KVMetrics
 import KVRESP
+import KVRaftMessages
 import KVRedisCommands
 import KVServices
 import KVShardCommands
@@ -10,9 +11,10 @@ import KVShardMap
 import KVStoreRequests
 import KVWire
 
-/// The requests of clients to the shards of a leader, and their most frequent keys.
+/// The requests of clients to the shards of a replica, and their most frequent keys. A leader's
+/// rates include the reads that its followers answer.
 struct ShardTraffic: Sendable {
-  private static let hotKeysMax = 32
+  private static let hotKeysMax = FollowerTraffic.keysMax
 
   private let layout: ShardLayout
   private var meter: LoadMeter
@@ -23,19 +25,28 @@ struct ShardTraffic: Sendable {
   private var keys: HotKeys
   /// When to report the load to the controllers again, in monotonic nanoseconds.
   private var nextReport: UInt64
+  /// The latest report of each follower, and until when it counts.
+  private var followers: [UInt64: (traffic: FollowerTraffic, until: UInt64)] = [:]
+  /// At a follower: when it reports next, and ``operations`` at its last report.
+  private var ownReport = (at: UInt64(0), operations: UInt64(0), hadLoad: false)
 
   private static let reportPause = 1_000 * nanosecondsPerMillisecond
   /// A new leader measures for so long before its first report, because the rates of a short time
   /// would be misleading.
   private static let firstReportPause = 5_000 * nanosecondsPerMillisecond
 
-  /// Rates count from now on, so a new leader begins again.
+  /// Rates count from now on.
   init(layout: ShardLayout, measures: ShardMeasures, now: UInt64, seed: UInt64) {
     self.measures = measures
     self.layout = layout
     meter = LoadMeter(shards: layout.shardCount, now: now)
     keys = HotKeys(now: now, seed: seed)
     nextReport = now + Self.firstReportPause
+  }
+
+  /// The replica has another role, so its rates begin again.
+  mutating func restart(now: UInt64, seed: UInt64) {
+    self = ShardTraffic(layout: layout, measures: measures, now: now, seed: seed)
   }
 
   /// Call this once in each turn; monotonic nanoseconds.
@@ -177,20 +188,56 @@ struct ShardTraffic: Sendable {
   mutating func takeReport(now: UInt64) -> [ShardLoad]? {
     guard nextReport <= now else { return nil }
     nextReport = now + Self.reportPause
+    followers = followers.filter { $0.value.until > now }
     return loads
+  }
+
+  @inline(__always)
+  func isReportOfFollowerDue(now: UInt64) -> Bool {
+    (operations > ownReport.operations || ownReport.hadLoad) && now >= ownReport.at
+  }
+
+  /// What a follower must tell its leader now, if anything.
+  mutating func takeReport(ofFollower replica: ReplicaID, now: UInt64) -> FollowerTraffic? {
+    guard isReportOfFollowerDue(now: now) else { return nil }
+    var report = FollowerTraffic(replica: replica.rawValue)
+    report.loads = loads.filter { $0.reads > 0 }
+    for key in hotKeys { report.keys[key.key] = key.operations }
+    ownReport = (now + Self.reportPause, operations, !report.loads.isEmpty)
+    return report.loads.isEmpty ? nil : report
+  }
+
+  /// Takes the report of a follower.
+  mutating func add(_ traffic: FollowerTraffic, now: UInt64) {
+    guard followers.count < Limits.replicasPerGroupMax || followers[traffic.replica] != nil
+    else { return }
+    followers[traffic.replica] = (traffic, now + 3 * Self.reportPause)
   }
 
   /// The loads in ascending order of shards, without unused shards.
   var loads: [ShardLoad] {
-    meter.loads.map {
+    let own = meter.loads.map {
       ShardLoad(shard: ShardID($0.shard), reads: $0.reads, writes: $0.writes, bytes: $0.bytes)
     }
+    let all = own + followers.values.flatMap(\.traffic.loads)
+    return Dictionary(all.filter { $0.shard.index < layout.shardCount }.map { ($0.shard, $0) }) {
+      ShardLoad(
+        shard: $0.shard, reads: $0.reads + $1.reads, writes: $0.writes, bytes: $0.bytes + $1.bytes)
+    }.values.sorted { $0.shard < $1.shard }
   }
 
   /// The keys with the most requests first.
   var hotKeys: [NodeStatus.HotKey] {
-    keys.hottest(Self.hotKeysMax).map {
-      NodeStatus.HotKey(key: $0.bytes, shard: ShardID($0.shard), operations: $0.operations)
+    var rates = Dictionary(keys.hottest(Self.hotKeysMax).map { ($0.bytes, $0.operations) }) {
+      $0 + $1
+    }
+    for (_, follower) in followers.sorted(by: { $0.key < $1.key }) {
+      rates.merge(follower.traffic.keys) { $0 + $1 }
+    }
+    return rates.sorted {
+      $0.value != $1.value ? $0.value > $1.value : $0.key.lexicographicallyPrecedes($1.key)
+    }.prefix(Self.hotKeysMax).map {
+      NodeStatus.HotKey(key: $0.key, shard: layout.shard(of: $0.key), operations: $0.value)
     }
   }
 }

@@ -11,7 +11,7 @@ import KVWire
 import ShardKV
 
 /// Reads keys from the applied state, within the memory that answers have. A read changes only
-/// statistics: the uses of keys in the state machine, and a leader's traffic. `now` is the time of
+/// statistics: the uses of keys in the state machine, and the traffic. `now` is the time of
 /// the replicated clock, in milliseconds since 1970.
 struct StateReader: Sendable {
   enum Reading {
@@ -21,6 +21,8 @@ struct StateReader: Sendable {
   }
 
   var level = FeatureLevel.zero
+  /// A random number that tells this leadership from all others; `nil`: the replica does not lead.
+  var leadership: UInt64?
   var budget = AnswerBudget()
   var streams = OutgoingStreams()
   var keyUses = KeyUses()
@@ -65,7 +67,7 @@ struct StateReader: Sendable {
   /// The answers as a client gets them; `nil`: ask for the result.
   mutating func write(
     _ question: RedisPort.Question, _ machine: inout ShardGroupMachine,
-    _ leadership: inout LeaderState?, now: UInt64
+    _ traffic: inout ShardTraffic, now: UInt64
   ) -> [UInt8]? {
     guard case .commands(let commands, let version) = question else { return nil }
     var counts = KeyCounts()
@@ -78,7 +80,7 @@ struct StateReader: Sendable {
       commands, version, room: room, bytesMax: bytesMax, now: now, spansShards: spansShards, &counts
     )
     guard let answers else { return nil }
-    leadership?.traffic.countReads(commands, sizes: answers.sizes)
+    traffic.countReads(commands, sizes: answers.sizes)
     if machine.recordsUse { keyUses.add(machine.noteUse(of: commands)) }
     self.counts += counts
     budget.spend(answers.bytes.count)
@@ -90,12 +92,12 @@ struct StateReader: Sendable {
   /// Reads for a Redis client of this node; `nil`: it must wait until answers have more memory.
   mutating func read(
     _ request: StoreRequest, inParts: Bool, _ machine: inout ShardGroupMachine,
-    _ leadership: inout LeaderState?, now: UInt64, _ turn: Moment
+    _ traffic: inout ShardTraffic, now: UInt64, _ turn: Moment
   )
     -> Reading?
   {
     guard request.keyedCommands != nil, budget.bytesMax < Limits.commandBytesMax else {
-      return read(request, inParts ? .parts : .whole, &machine, &leadership, now: now)
+      return read(request, inParts ? .parts : .whole, &machine, &traffic, now: now)
     }
     var streamed: KeyedCommand?
     if inParts, streams.hasRoom, case .commands(let commands) = request {
@@ -103,7 +105,7 @@ struct StateReader: Sendable {
     }
     let bytesMax = min(
       budget.bytesMax, streamed == nil ? .max : OutgoingStreams.shortBytesMax)
-    let short = result(of: request, &machine, &leadership, now: now, bytesMax: bytesMax)
+    let short = result(of: request, &machine, &traffic, now: now, bytesMax: bytesMax)
     // With several shards, a transaction that only reads has no other reason to fail.
     let isFailed = if case .multiExec(.result(.failed)) = short { true } else { false }
     guard short.isTooLong || isFailed && level.allowsMultiShardCommands else {
@@ -113,27 +115,27 @@ struct StateReader: Sendable {
       return .stream(answer)
     }
     if budget.delays(now: turn.monotonic) { return nil }
-    return .result(result(of: request, &machine, &leadership, now: now))
+    return .result(result(of: request, &machine, &traffic, now: now))
   }
 
   /// Decides whether a read is answered at once, or in parts.
   mutating func read(
     _ request: StoreRequest, _ form: AnswerForm, _ machine: inout ShardGroupMachine,
-    _ leadership: inout LeaderState?, now: UInt64
+    _ traffic: inout ShardTraffic, now: UInt64
   ) -> Reading {
     if case .commands(let commands) = request, commands.batching != nil {
-      return .result(result(ofBatch: commands, &machine, &leadership, now: now))
+      return .result(result(ofBatch: commands, &machine, &traffic, now: now))
     }
     if form == .parts, case .commands(let commands) = request, let first = commands.first,
       streams.hasRoom, StreamedReply.isPossible(for: first)
     {
       let short = result(
-        of: request, &machine, &leadership, now: now, bytesMax: OutgoingStreams.shortBytesMax)
+        of: request, &machine, &traffic, now: now, bytesMax: OutgoingStreams.shortBytesMax)
       guard short.isTooLong else { return .result(short) }
       if let answer = machine.longAnswer(to: first, now: now) { return .stream(answer) }
     }
     return .result(
-      result(of: request, &machine, &leadership, now: now, bytesMax: Self.bytesMax(form)))
+      result(of: request, &machine, &traffic, now: now, bytesMax: Self.bytesMax(form)))
   }
 
   /// The most bytes of the replies to a batch. Nobody reserves memory for them, and each client may
@@ -144,13 +146,13 @@ struct StateReader: Sendable {
 
   private mutating func result(
     ofBatch commands: KeyedCommands, _ machine: inout ShardGroupMachine,
-    _ leadership: inout LeaderState?, now: UInt64
+    _ traffic: inout ShardTraffic, now: UInt64
   ) -> StoreResult {
     var found = StoreResult.commands([])
-    guard let number = leadership?.number else { return found }
+    guard let number = leadership else { return found }
     if commands.batching != .versions {
       found = result(
-        of: .commands(commands), &machine, &leadership, now: now,
+        of: .commands(commands), &machine, &traffic, now: now,
         bytesMax: Self.bytesMax(ofBatch: commands))
     }
     if commands.batching == .replies { return found }
@@ -161,7 +163,7 @@ struct StateReader: Sendable {
   /// The result of a request that only reads.
   /// - Parameter bytesMax: a limit for the answer that is lower than that of the state machine.
   mutating func result(
-    of request: StoreRequest, _ machine: inout ShardGroupMachine, _ leadership: inout LeaderState?,
+    of request: StoreRequest, _ machine: inout ShardGroupMachine, _ traffic: inout ShardTraffic,
     now: UInt64, bytesMax: Int = .max
   ) -> StoreResult {
     var counts = KeyCounts()
@@ -173,7 +175,7 @@ struct StateReader: Sendable {
         commands, now: now, spansShards: spansShards, bytesMax: bytesMax, &counts)
       // A blocking command that finds something after all has taken it from a copy of the state.
       if commands.isWrite, !outcomes.tookNothing { outcomes = outcomes.map { _ in .later } }
-      leadership?.traffic.countReads(commands, outcomes)
+      traffic.countReads(commands, outcomes)
       keyUses.add(machine.noteUse(of: commands))
       self.counts += counts
       return .commands(outcomes)
@@ -189,10 +191,10 @@ struct StateReader: Sendable {
       return machine.values(of: keys, now: now, bytesMax: bytesMax).map { .values($0) }
         ?? .elsewhere
     case .observe(let question):
-      guard let number = leadership?.number else { return .observed(.changed) }
+      guard let number = leadership else { return .observed(.changed) }
       let answer = machine.observe(question, now: now, leadership: number, &counts)
       if case .seen(let trial, _) = answer, trial.holds {
-        leadership?.traffic.countReads(question.commands, trial.replies.map { .reply($0) })
+        traffic.countReads(question.commands, trial.replies.map { .reply($0) })
         keyUses.add(machine.noteUse(of: question.commands))
         self.counts += counts
       }

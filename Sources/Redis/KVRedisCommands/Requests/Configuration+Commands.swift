@@ -28,3 +28,14 @@ extension Configuration {
       && commands.indices.allSatisfy { owner(ofCommand: $0, in: commands) != nil }
   }
 }
+
+extension KeyspaceCommand {
+  /// The shard with all keys that it concerns in a database; `nil`: there is no such shard.
+  package func onlyShard(inDatabase database: Int, _ layout: ShardLayout) -> ShardID? {
+    switch self {
+    case .matching, .scan, .count, .anyKey: layout.shard(ofDatabase: database)
+    case .flush(let isAll): isAll ? nil : layout.shard(ofDatabase: database)
+    case .swap, .countInSlot, .inSlot, .statistics, .scripts, .functionCounts, .notify: nil
+    }
+  }
+}

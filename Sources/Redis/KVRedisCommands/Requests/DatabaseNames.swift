@@ -1,14 +1,14 @@
 import KVRESP
+import KVShardMap
 
 /// The names under which the keys of numbered databases are stored. Those of database 0 have their
 /// own names, and those of others longer ones: in database 3, `name` is `\0db3\0name`. So
 /// transfers, snapshots and backups need to know nothing about databases, and native clients reach
 /// the keys by their longer names.
 package enum DatabaseNames {
-  /// The number of databases, as in Redis' default settings.
-  package static let count = 16
+  package static var count: Int { DatabasePrefix.count }
 
-  private static let mark: [UInt8] = [0] + Array("db".utf8)
+  private static let mark = DatabasePrefix.mark
 
   /// All stored names of other databases than 0 are in this range.
   package static let others = NameRange(
@@ -34,18 +34,6 @@ package enum DatabaseNames {
       1..<count ~= number
     else { return (0, name) }
     return (number, Array(name[(end + 1)...]))
-  }
-
-  /// For a stored name in ``others``, the database whose ``names(of:)`` contain it, or 0 if those
-  /// of none do. `nil` for all other names.
-  package static func database(amongOthers name: UnsafeRawBufferPointer) -> Int? {
-    func digit(_ index: Int) -> Int? {
-      index < name.count && name[index] &- UInt8(ascii: "0") < 10 ? Int(name[index] & 15) : nil
-    }
-    guard name.starts(with: mark), let first = digit(mark.count) else { return nil }
-    let second = digit(mark.count + 1)
-    let (number, end) = second.map { (10 * first + $0, mark.count + 2) } ?? (first, mark.count + 1)
-    return first > 0 && number < count && end < name.count && name[end] == 0 ? number : 0
   }
 
   /// Whether a key of database 0 with this name would be taken for one of another database, or for

@@ -21,6 +21,9 @@ package struct KeyedCommands: Sendable {
   /// For the writes of a transaction over several groups: the latest time that TIME has given to
   /// its scripts, in microseconds since 1970; 0: none. Only groups of feature level 8 get it.
   package var scriptTime: UInt64 = 0
+  /// For a further attempt of a blocking command: the number under which its node has reported the
+  /// waiting client; 0: none. Not part of an entry.
+  package var waiter: UInt64 = 0
 
   /// What a node wants for the commands of several clients, which it has forwarded together. The
   /// numbers are sent to other nodes.

@@ -61,6 +61,8 @@ package final class GroupWatch {
   @exclusivity(unchecked) private var committed = LogIndex.zero
   private let ledger: WriteLedger
   var didMigrate = false
+  /// The highest stamp that a replica has applied, in milliseconds since 1970.
+  @exclusivity(unchecked) var appliedClock: UInt64 = 0
   /// The parts of long commands that were seen in the log.
   private var parts: [CommandParts.Lane: [UInt8]] = [:]
   /// The chunks of moving shards that were seen in the log.

@@ -12,6 +12,8 @@ import KVWire
 package protocol SimulatedNode: SimulatedProcess {
   /// The node's state after its last turn.
   var observation: NodeObservation { get }
+  /// The replicated clock of its state, in milliseconds since 1970.
+  var appliedClock: UInt64 { get }
   func stateHash() -> UInt64
   func shardReports() -> [ShardSummary]
   /// Whether the state has parts of a long command.
@@ -81,6 +83,8 @@ package final class NodeProcess: SimulatedNode {
     observation = NodeObservation(&node)
     return effects
   }
+
+  package var appliedClock: UInt64 { node.service.clock }
 
   package func stateHash() -> UInt64 { node.service.stateHash() }
 

@@ -254,6 +254,7 @@ package final class SimulatedCluster {
     let watch = watches[position]
     let observation = node.observation
     let wasFurthest = watch.furthest
+    watch.appliedClock = max(watch.appliedClock, node.appliedClock)
     let before = watch.membershipShown(by: host.index)
     host.doubts = observation.trust.doubts
     if host.isDamaged, host.sync == nil, observation.trust.cause == nil {

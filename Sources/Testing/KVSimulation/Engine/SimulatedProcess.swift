@@ -41,6 +41,11 @@ package struct HostClock: Sendable {
     driftsSince = time
   }
 
+  /// The monotonic clock has stood still for so many nanoseconds, as in a paused virtual machine.
+  package mutating func lose(_ nanoseconds: UInt64, until time: UInt64) {
+    (gained, driftsSince) = (gain(at: time - nanoseconds) - Int64(nanoseconds), time)
+  }
+
   private func gain(at time: UInt64) -> Int64 {
     // Without the rest, a slow clock would step back once in each millisecond.
     let (whole, rest) = (time - min(time, driftsSince)).quotientAndRemainder(dividingBy: 1_000_000)

@@ -6,6 +6,9 @@ extension SwarmOptions {
   package enum Focus: String, CaseIterable, Sendable {
     case parts, transactions, pipelines, memory, fields, namespaces
     case storedLog = "stored-log"
+    case followerReads = "follower-reads"
+    /// Databases that stay in one group, while shards move.
+    case databases
     /// Backups, restores, exports and imports, which have a run of their own.
     case transfers
     /// Cut links and restarts, which have one, too.
@@ -18,6 +21,7 @@ extension SwarmOptions {
       case PlantedBug.oldEntriesSetClock...: self = .links
       case PlantedBug.slowWatchersSkip...: self = .namespaces
       case PlantedBug.readsReplacedEntries...: self = .storedLog
+      case PlantedBug.readIndexWithoutQuorum...: self = .followerReads
       case PlantedBug.pipelineReadsUnchecked...: self = .pipelines
       case PlantedBug.readsIgnoreLocks...: self = .transactions
       case PlantedBug.snapshotWithoutParts...: self = .parts
@@ -47,6 +51,21 @@ extension SwarmOptions {
   mutating func focusOnNamespaces() {
     (historyBytes, upgradePause) = (seed % 4 == 0 ? 32 << 10 : 1 << 10, 0)
     if controlPause == 0 { controlPause = 1_500 }
+  }
+
+  /// Adds Redis clients that read at any replica, and lets all native clients do so.
+  mutating func focusOnFollowerReads() {
+    (redisReaders, anywhereClients, upgradePause, memoryPause) = (3, clients, 0, 0)
+    groups = groups.map { max(3, $0) }
+    if seed % 3 == 0 { groups[0] = 5 }
+    if seed % 2 == 0 { (groups, controlPause, rivalPause, losesGroup) = ([groups[0]], 0, 0, false) }
+  }
+
+  /// Adds Redis clients that use whole databases, whose shards move.
+  mutating func focusOnDatabases() {
+    if groups.count == 1 { groups.append(3) }
+    (mapping, databaseClients, upgradePause, memoryPause) = (.databases, 3, 0, 0)
+    if controlPause == 0 { controlPause = 1_000 }
   }
 
   /// Spends the time of a run on the pipelines and pops of Redis clients.

@@ -179,6 +179,9 @@ package struct SwarmOptions: Sendable {
   var onlyPipelines = false
   /// The number of clients of the kind ``SwarmFieldClient``.
   package var fieldClients: Int = 0
+  /// The numbers of clients of the kinds ``SwarmRedisReader`` and ``SwarmDatabaseClient``.
+  var redisReaders = 0
+  var databaseClients = 0
   /// The most bytes of a namespace's history; 0: no namespace is used.
   package var historyBytes: Int = 0
 
@@ -218,6 +221,8 @@ package struct SwarmOptions: Sendable {
     if focus == .pipelines { focusOnPipelines() }
     if focus == .fields { focusOnFields() }
     if focus == .namespaces { focusOnNamespaces() }
+    if focus == .followerReads { focusOnFollowerReads() }
+    if focus == .databases { focusOnDatabases() }
     slowsFollower = Self.drawSlowFollower(seed: seed) && hasSlowSnapshots && !putsBackCopies
   }
 

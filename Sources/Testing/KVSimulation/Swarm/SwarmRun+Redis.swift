@@ -27,6 +27,7 @@ extension SwarmRun {
     if simulator.failure == nil { sendPipelines(holders, &generator) }
     if options.onlyPipelines {
       if simulator.failure == nil { waitTogether(holders, &generator) }
+      if simulator.failure == nil { WaiterOrder(self, holders).run() }
       return interruptPipelines(holders, &generator)
     }
     if simulator.failure == nil { askEmptyNode(holders, &generator) }

@@ -17,6 +17,7 @@ package final class SwarmRun {
   let transactions = SwarmTransactor.Notes()
   private(set) var transactors: [SwarmTransactor] = []
   private var fieldClients: [SwarmFieldClient] = []
+  private var redisUsers: [SwarmRedisUser] = []
   private(set) var namespace: SwarmNamespace?
   private let desk = SwarmOperator.Desk()
   private var operators: [SwarmOperator] = []
@@ -29,7 +30,7 @@ package final class SwarmRun {
   var simulator: Simulator { cluster.simulator }
   private var users: [SwarmUser] {
     let others: [SwarmUser?] = [administrator, rival, upgrader, backups, pipelineBackups]
-    let kinds: [[SwarmUser]] = [clients, transactors, fieldClients, operators]
+    let kinds: [[SwarmUser]] = [clients, transactors, fieldClients, redisUsers, operators]
     return kinds.flatMap { $0 } + others.compactMap { $0 }
   }
 
@@ -75,6 +76,14 @@ package final class SwarmRun {
     for _ in 0..<options.fieldClients {
       fieldClients.append(SwarmFieldClient(cluster, options, generator: generator.fork()))
     }
+    for number in 0..<options.redisReaders {
+      redisUsers.append(
+        SwarmRedisReader(number, cluster, options, notes, generator: generator.fork()))
+    }
+    for number in 0..<options.databaseClients {
+      redisUsers.append(
+        SwarmDatabaseClient(number + 1, cluster, options, generator: generator.fork()))
+    }
     if options.historyBytes > 0 {
       namespace = SwarmNamespace(cluster, options, generator: generator.fork())
     }
@@ -90,7 +99,7 @@ package final class SwarmRun {
     var plan = ClusterPlan(
       layout: layout, controllers: options.controllers,
       groups: options.groups.enumerated().map { (GroupID(UInt32($0 + 1)), $1) },
-      servesRedis: options.servesRedis)
+      servesRedis: options.servesRedis || options.redisReaders + options.databaseClients > 0)
     plan.bindsFolders = options.changesMembers
     plan.spareControllers = options.changesMembers ? SwarmOperator.replicasMax : 0
     return plan
@@ -147,6 +156,7 @@ package final class SwarmRun {
       for client in clients { client.begin() }
       for client in transactors { client.begin() }
       for client in fieldClients { client.begin() }
+      for client in redisUsers { client.begin() }
       for person in operators { person.begin() }
       rival?.begin()
       upgrader?.begin()
@@ -190,6 +200,7 @@ package final class SwarmRun {
     if simulator.failure == nil { checkTransactions() }
     checkNamespace()
     if simulator.failure == nil, options.changesMembers { finishChanges() }
+    if simulator.failure == nil, options.redisReaders > 0 { FrozenLeader(self).run() }
     if simulator.failure == nil, options.losesGroup { loseGroup() }
     if simulator.failure == nil, options.servesRedis { useRedisPorts() }
     if simulator.failure == nil, options.slowsFollower { slowFollower() }

@@ -46,6 +46,9 @@ package enum SwarmCount: Int, CaseIterable, Sendable {
   case workersLeft, emptyNodesAsked, groupsRetired
   /// Fields of hashes that were found to have expired in time.
   case expiredFields
+  /// Keys that Redis clients saw expire, leaders that were cut off while their clocks stood still,
+  /// waiting clients that were served in their order, and listings of whole databases.
+  case expiredKeys, frozenLeaders, orderedWaiters, listedDatabases
   /// In namespaces: checked events, watchers that lost their history, leases that ended in time.
   case watchedEvents, compactedWatchers, expiredLeases, restoredNamespaces
   /// Writes to namespaces that were in a log again, and transactions that were applied under a lock

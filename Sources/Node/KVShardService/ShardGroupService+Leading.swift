@@ -8,20 +8,13 @@ import KVShardCommands
 import KVShardMap
 import ShardKV
 
-/// What only a leader has. It is created when the replica begins to lead, and dropped as a whole.
-struct LeaderState: Sendable {
-  /// A random number that tells this leadership from all others.
-  let number: UInt64
-  var traffic: ShardTraffic
-}
-
 /// The work that a leader does although no client has asked for it.
 extension ShardGroupService {
   mutating func beginLeading(seed: UInt64) {
-    leadership = LeaderState(
-      number: seed,
-      traffic: ShardTraffic(
-        layout: identity.layout, measures: measures, now: now.monotonic, seed: seed))
+    (isLeading, reads.leadership) = (true, seed)
+    traffic.restart(now: now.monotonic, seed: seed)
+    lines.follow(machine.configuration.number)
+    for change in waitReporter.all { lines.take(change) }
     tracking.beginLeading(number: seed)
     backups.beginLeading()
     transactions.beginLeading(seed: ~seed)
@@ -30,11 +23,11 @@ extension ShardGroupService {
   }
 
   mutating func endLeading() {
-    measures = leadership?.traffic.measures ?? measures
+    traffic.restart(now: now.monotonic, seed: reads.leadership ?? 0)
     for node in tracking.endLeading() + namespaces.endLeading() { outbox.append(.redirect(node)) }
     backups.endLeading()
     evictor.endLeading()
-    leadership = nil
+    (isLeading, reads.leadership, lines) = (false, nil, WaitingLines())
     migration.endLeading()
     transactions.endLeading()
     pipelines.endLeading()
@@ -54,8 +47,8 @@ extension ShardGroupService {
     evictor.isUrgent = false
     let time = leader.now.monotonic
     if namespaces.deadline <= time { answer(namespaces.takeDue(now: time)) }
-    let loads = leadership?.traffic.takeReport(now: time)
-    migration.noteTraffic(operations: leadership?.traffic.operations ?? 0, loads: loads, now: time)
+    let loads = traffic.takeReport(now: time)
+    migration.noteTraffic(operations: traffic.operations, loads: loads, now: time)
     return migration.requests(machine, leader, &random)
   }
 
