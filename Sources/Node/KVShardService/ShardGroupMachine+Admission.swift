@@ -246,7 +246,7 @@ extension ShardGroupMachine {
   }
 
   /// The same for the question of a Redis client.
-  func locks(before question: RedisPort.Question) -> Wait {
+  func locks(before question: ReadQuestion) -> Wait {
     switch question {
     case .store(let request): locks(before: request, at: ShardID(0))
     case .commands: .keys(question.keys)

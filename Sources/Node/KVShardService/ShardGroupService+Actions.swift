@@ -122,7 +122,7 @@ extension ShardGroupService {
   // The Redis port.
 
   private mutating func execute(
-    _ action: RedisPort.Action, _ replica: ReplicaState, _ clerk: inout Clerk
+    _ action: PortAction, _ replica: ReplicaState, _ clerk: inout Clerk
   ) -> ServiceAction? {
     switch action {
     case .write(let requester, let request): return write(request, of: requester)

@@ -15,12 +15,9 @@ struct GroupRequests: Sendable {
     _ group: GroupID, _ record: GroupRecord, _ shard: ShardID, _ work: [UInt8],
     for requester: Requester, _ clerk: inout Clerk, _ now: Moment
   ) {
-    let timeout = Self.timeout + clerk.extraTimeout(forBytes: work.count)
-    let operation = clerk.submit(
+    let operation = clerk.askGroup(
       .toGroup(group, record, .redis(shard, work: work)), for: .transactions,
-      deadline: now.monotonic + timeout, now: now)
-    clerk.waitForBusyNodes(operation)
-    clerk.exemptFromLimit(operation)
+      timeout: Self.timeout, isExempt: true, now: now)
     asked[operation] = requester
   }
 

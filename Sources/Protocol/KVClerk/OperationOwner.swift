@@ -24,6 +24,21 @@ extension Clerk {
     submit(operation, tag: owner.rawValue, deadline: deadline, now: now)
   }
 
+  /// Asks the leader of a group for work of clients.
+  /// - Parameters:
+  ///   - timeout: in nanoseconds. It is extended for a large request, and while the leader is busy.
+  ///   - isExempt: see ``exemptFromLimit(_:)``.
+  package mutating func askGroup(
+    _ operation: ClerkOperation, for owner: OperationOwner, timeout: UInt64, isExempt: Bool,
+    now: Moment
+  ) -> OperationID {
+    let extra = extraTimeout(forBytes: Pending.Work.user(operation).byteCount)
+    let id = submit(operation, for: owner, deadline: now.monotonic + timeout + extra, now: now)
+    waitForBusyNodes(id)
+    if isExempt { exemptFromLimit(id) }
+    return id
+  }
+
   /// Sends an encoded `PeerRequest` to nodes, whose answers are ignored. A node that cannot be
   /// reached within a second misses it.
   package mutating func tell(_ addresses: [String], _ work: [UInt8], now: Moment) {

@@ -161,3 +161,13 @@ extension KeyspaceCommand {
     }
   }
 }
+
+extension KeyspaceCommand {
+  /// Whether the command concerns the keys of one slot, or counts by slot, on this node itself.
+  var isOnSlot: Bool {
+    switch self {
+    case .countInSlot, .inSlot, .statistics: true
+    case .matching, .scan, .count, .anyKey, .flush, .swap, .scripts, .functionCounts, .notify: false
+    }
+  }
+}

@@ -11,6 +11,23 @@ struct MergedTransactions: Sendable {
   let first: Transaction
   /// The number of commands of each later one.
   let counts: [Int]
+
+  /// The number of requests of the later ones, with MULTI and EXEC.
+  var requestCount: Int { counts.reduce(0) { $0 + $1 + 2 } }
+
+  /// The answers to those requests.
+  /// - Parameter replies: those to their commands; `nil`: their outcome is unknown.
+  func answers(_ replies: ArraySlice<RESPReply>?, _ version: RESPVersion) -> [UInt8] {
+    var (writer, rest) = (ReplyWriter(version: version), replies)
+    for count in counts {
+      writer.write(.ok)
+      for _ in 0..<count { writer.write(.simple("QUEUED")) }
+      writer.write(
+        rest.map { .array(Array($0.prefix(count))) } ?? .error(CommandError.outcomeUnknown.text))
+      rest = rest?.dropFirst(count)
+    }
+    return writer.bytes
+  }
 }
 
 /// Reads the next requests of a client on copies of its parser and session.

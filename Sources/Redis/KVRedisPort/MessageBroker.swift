@@ -23,7 +23,7 @@ struct MessageBroker: Sendable {
   }
 
   /// The request that passes the collected messages to the other nodes.
-  mutating func takeOutgoing() -> RedisPort.Action {
+  mutating func takeOutgoing() -> PortAction {
     defer { outgoing = [] }
     return .tellNodes(nil, .publish(outgoing), .counts(outgoing.map { _ in 0 }))
   }

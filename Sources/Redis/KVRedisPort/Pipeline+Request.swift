@@ -1,5 +1,9 @@
+import KVBasics
+import KVDataCommands
 import KVRESP
 import KVRedisCommands
+import KVShardCommands
+import KVShardMap
 import KVStoreRequests
 
 /// What the present or next stage of a pipeline asks of the store.
@@ -88,5 +92,51 @@ extension Pipeline {
       (.tail, .undivided), (.tail, .held), (.tail, nil), (.idle, _):
       nil
     }
+  }
+
+  /// Whether a feature level that is too low would change how the next request is carried out.
+  func dependsOnLevel(above level: FeatureLevel, _ routing: RedisSettings.Routing) -> Bool {
+    switch (stage, tail) {
+    case (.tail, .undivided): true
+    case (.tail, .watch) where routing == .proxy, (.tail, .keyspace) where routing == .proxy: true
+    default: request.map { $0.level > level || $0.needsHigherLimits } ?? false
+    }
+  }
+
+  /// Whether the arguments fit into a frame together with the watched keys and the prefixes of
+  /// databases, which the limits for requests do not count.
+  @inline(__always)
+  func fits(at level: FeatureLevel) -> Bool {
+    stage != .tail && bytes <= Self.checkedBytesMin
+      || requestBytes <= Limits.commandBytesMax(at: level) + Self.extraBytesMax
+  }
+
+  private static let checkedBytesMin = 1 << 20
+  private static let extraBytesMax = 8 << 20
+
+  private var requestBytes: Int {
+    switch request {
+    case .commands(let commands)?: commands.argumentBytes
+    case .multiExec(let transaction)?: transaction.size.bytes
+    case .versions(let keys)?: keys.reduce(0) { $0 + $1.count }
+    default: 0
+    }
+  }
+
+  /// Whether a follower with routing `redirect` may answer from its applied state.
+  /// - Parameter isReadOnly: whether the client has sent READONLY.
+  func takesStaleAnswer(isReadOnly: Bool) -> Bool {
+    switch (stage, tail) {
+    case (.commands, _): mayBeStale
+    case (.tail, .commit(let transaction)): isReadOnly && !transaction.isWrite
+    case (.tail, .keyspace(let command, _)): !command.isWrite
+    default: false
+    }
+  }
+
+  /// Whether a read has found no room among other commands, none of which has overtaken it.
+  func needsParts(at place: Int, _ outcomes: ArraySlice<CommandOutcome>) -> Bool {
+    run.count > 1 && StreamedReply.isPossible(for: commands[place])
+      && zip(run, outcomes).allSatisfy { $0 == place || $1.isReply == ($0 < place) }
   }
 }

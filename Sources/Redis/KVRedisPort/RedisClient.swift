@@ -1,3 +1,4 @@
+import KVBasics
 import KVPorts
 import KVRESP
 import KVRedisCommands
@@ -102,6 +103,18 @@ final class RedisClient: PortClient, @unchecked Sendable {
   func mustHold(_ command: CommandDescription) -> Bool {
     (!pipeline.commands.isEmpty || awaitedConfirmations > 0) && !session.takesEarly(command)
   }
+
+  /// Clients of Redis Sentinel do not follow redirections, and would ask a former leader forever. A
+  /// closed connection makes them look for the new one.
+  func noteRedirection(in map: ClusterMap, now: UInt64) {
+    if redirectedSince == 0 {
+      redirectedSince = now
+    } else if now >= redirectedSince + Self.redirectionNanoseconds, map.groups.count == 1 {
+      state.isClosing = true
+    }
+  }
+
+  private static let redirectionNanoseconds = 1_000 * nanosecondsPerMillisecond
 
   var heldBytes: Int { parser.bufferedBytes }
   var requestBytes: Int { parser.argumentBytes + session.queuedBytes + pipeline.bytes }

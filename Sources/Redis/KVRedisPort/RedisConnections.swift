@@ -22,6 +22,7 @@ struct RedisConnections: Sendable {
   var siblings = Siblings()
   var denials = DenialRecorder()
   var counters = RedisCounters()
+  var slowLog = SlowLog()
   /// The new lines for the log.
   var events: [LogEvent] = []
   /// The time of the present turn.
@@ -100,5 +101,93 @@ struct RedisConnections: Sendable {
   /// Records the requests that the client's session has refused.
   mutating func noteDenials(of client: RedisClient) {
     events += denials.take(from: client, &counters, now: now)
+  }
+
+  // Requests and answers.
+
+  /// Returns the client that waits for exactly this action.
+  mutating func takeWaiting(_ requester: Requester) -> RedisClient? {
+    guard let client = take(requester.connection) else { return nil }
+    guard client.pipeline.number == requester.request, case .underWay = client.pipeline.phase else {
+      putBack(consume client)
+      return nil
+    }
+    return client
+  }
+
+  /// The same client, which is not taken out.
+  func waiting(_ requester: Requester) -> RedisClient? {
+    guard let client = self.client(of: requester.connection),
+      client.pipeline.number == requester.request, case .underWay = client.pipeline.phase
+    else { return nil }
+    return client
+  }
+
+  /// Writes the known answers of the first stage, and ends a pipeline without a second one.
+  mutating func writeAnswers(of client: RedisClient) {
+    guard client.pipeline.stage == .commands else { return }
+    send(client.pipeline.takeAnswers(&counters), client.connection)
+    guard client.pipeline.openCount == 0 else { return }
+    if client.pipeline.tail == nil { return end(client) }
+    client.pipeline.stage = .tail
+    client.pipeline.phase = .new
+    client.pipeline.waitsSince = nil
+  }
+
+  mutating func finishTail(_ bytes: [UInt8], of client: RedisClient) {
+    if client.pipeline.messages.isEmpty {
+      counters.errors.add(answer: bytes)
+      send(bytes, client.connection)
+    } else {
+      client.pipeline.answerMessages(client.pipeline.messages.map { _ in bytes })
+      send(client.pipeline.takeAnswers(&counters), client.connection)
+    }
+    client.tailRequest = nil
+    end(client)
+  }
+
+  mutating func finishTail(_ reply: RESPReply, of client: RedisClient) {
+    switch client.pipeline.tail {
+    case .keyspace(_, let style)?:
+      let isBegun = client.pipeline.sweep?.hasEffect ?? false
+      finishTail(style.bytes(isBegun ? PartialFailure.partial(reply) : reply), of: client)
+    case .undivided(_, let style)?: finishTail(style.bytes(reply), of: client)
+    case .replicas(let count)?: finishTail(count.style.bytes(reply), of: client)
+    case .messages(_, let style)?: finishTail(style.bytes(reply), of: client)
+    case .watch?, .commit?, .describe?, .transfer?, .held?, nil: break
+    }
+  }
+
+  /// Ends the pipeline of a client whose answers are written.
+  mutating func end(_ client: RedisClient) {
+    let took: UInt64 = client.pipeline.hasWaited ? 0 : now.monotonic - client.pipeline.begunAt
+    counters.byCommand.add(client.pipeline.commands.facts, nanoseconds: took)
+    let microseconds = Int64(clamping: took) / 1_000
+    if microseconds >= SlowLog.microsecondsMin, let command = client.pipeline.firstCommand {
+      slowLog.add(
+        time: Int64(clamping: now.wall / 1_000), microseconds: microseconds, command,
+        address: client.from, client: client.session.clientName)
+    }
+    client.pipeline.clear()
+    if client.scriptReads.areTracked { client.scriptReads = ScriptReads() }
+    if client.parser.bufferedBytes == 0 { client.setbacks = RedisClient.Setbacks() }
+  }
+
+  /// Notes a request, and returns what it counts in limits.
+  mutating func count(_ request: RESPRequest, of client: RedisClient) -> Int {
+    counters.commands += 1
+    client.state.requestCount += 1
+    client.state.lastRequestAt = now.monotonic
+    let cost = request.cost
+    bytesLeft -= cost
+    return cost
+  }
+
+  mutating func noteAdministration(_ command: String, of client: RedisClient) {
+    let words = command.uppercased().replacing("|", with: " ")
+    events.append(
+      LogEvent(
+        .info, "\(words), asked by \(client.session.login?.text ?? "") at \(client.from)",
+        audit: .administration))
   }
 }

@@ -8,7 +8,7 @@ import KVStoreRequests
 /// What INFO, CLIENT LIST and similar commands show of the server.
 extension RedisPort {
   /// The next step of a request that needs details.
-  func nextForDetails(of client: RedisClient, _ requester: Requester) -> Action {
+  func nextForDetails(of client: RedisClient, _ requester: Requester) -> PortAction {
     if !clients.siblings.addresses.isEmpty, client.siblingDetails == nil,
       case .describe(let undescribed)? = client.pipeline.tail
     {
@@ -23,11 +23,11 @@ extension RedisPort {
 
   /// Takes the server's details for a client that needs them.
   package mutating func informed(_ requester: Requester, _ information: InfoFacts) {
-    guard let client = takeWaiting(requester) else { return }
+    guard let client = clients.takeWaiting(requester) else { return }
     guard case .describe(let undescribed)? = client.pipeline.tail else {
       return clients.putBack(consume client)
     }
-    server.details = details(information, for: client)
+    server.details = survey.details(information, for: client)
     let step =
       switch undescribed {
       case .request(let request): client.session.receive(request, server)
@@ -40,65 +40,24 @@ extension RedisPort {
       if client.awaitedConfirmations > 0 {
         client.heldAnswer = bytes
       } else {
-        finishTail(bytes, of: client)
+        clients.finishTail(bytes, of: client)
       }
     }
     leave(consume client)
   }
 
-  private func details(_ information: InfoFacts, for client: RedisClient) -> ServerDetails {
-    var details = ServerDetails(
-      information: adding(to: information), link: client.link(at: now.monotonic),
-      otherClients: clients.descriptions(of: client.describedIDs))
-    details.denials = clients.denials.log
-    var slowLog = server.slowLog
-    client.siblingDetails.take()?.add(to: &details, &slowLog)
-    details.slowRequests = slowLog.requests
-    return details
-  }
-
   /// The answer to a sibling's request for the counters.
   package func counters(besides information: InfoFacts) -> [UInt8] {
-    adding(to: information).counters
+    survey.adding(to: information).counters
   }
 
   /// The text of INFO for a script that has selected this database.
   package func text(of information: InfoFacts, sections: [[UInt8]], database: Int) -> [UInt8] {
-    InfoReply(adding(to: information), server.settings, database: database).bytes(sections)
+    InfoReply(survey.adding(to: information), server.settings, database: database).bytes(sections)
   }
 
-  /// Adds the counters of this port.
-  private func adding(to information: InfoFacts) -> InfoFacts {
-    var information = information
-    information.connectedClients = clients.table.count
-    (information.blockedClients, information.blockingKeys) = (
-      blocking.waiting.count, blocking.waiting.keyCount
-    )
-    information.pausedReason =
-      pause.current.map { $0.writesOnly ? "client_pause_write" : "client_pause" } ?? "none"
-    clients.counters.add(to: &information)
-    information.channels = server.topics.count(.channel)
-    information.patterns = server.topics.count(.pattern)
-    if !clients.siblings.addresses.isEmpty {
-      let names = [blocking.waiting.keys, server.topics.all(.channel), server.topics.all(.pattern)]
-      information.nameHashes = names.map { list in
-        Set(
-          list.map { name in
-            var hash = StableHash()
-            hash.add(name)
-            return hash.value
-          })
-      }
-    }
-    information.trackingClients = tracking.index.clientCount
-    information.subscribers = subscriberCount
-    if hasPause || clients.siblings.awaitsPause {
-      clients.table.forEach {
-        if $0.pipeline.phase == .stalled, pause.holds($0, clients) {
-          information.blockedClients += 1
-        }
-      }
-    }
-    return information
+  private var survey: PortSurvey {
+    PortSurvey(
+      clients: clients, topics: server.topics, blocking: blocking, tracking: tracking, pause: pause)
   }
 }

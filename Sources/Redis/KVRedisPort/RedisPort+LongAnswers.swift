@@ -19,19 +19,12 @@ extension RedisPort {
   /// The version of the protocol for the answer that a client waits for; `nil`: it wants none, or
   /// is gone.
   package func version(for requester: Requester) -> RESPVersion? {
-    waiting(requester)?.pipeline.nextVersion
+    clients.waiting(requester)?.pipeline.nextVersion
   }
 
   /// Whether a client can take the next part of its answer; `nil`: it is gone.
   package func takesPart(_ requester: Requester) -> Bool? {
-    waiting(requester).map { !$0.state.isCongested }
-  }
-
-  private func waiting(_ requester: Requester) -> RedisClient? {
-    guard let client = clients.client(of: requester.connection),
-      client.pipeline.number == requester.request, case .underWay = client.pipeline.phase
-    else { return nil }
-    return client
+    clients.waiting(requester).map { !$0.state.isCongested }
   }
 
   /// Carries a step out, if there is one.
@@ -45,7 +38,7 @@ extension RedisPort {
 
   /// Sends a part of the answer to the first command that a client waits for.
   private mutating func answer(_ requester: Requester, part: [UInt8], isLast: Bool) {
-    guard let client = takeWaiting(requester) else { return }
+    guard let client = clients.takeWaiting(requester) else { return }
     guard client.delayed?.count ?? 0 <= RedisConnections.delayedBytesMax else {
       return close(client, "it reads a long answer more slowly than its messages arrive")
     }
@@ -56,7 +49,7 @@ extension RedisPort {
     }
     client.pipeline.phase = .new
     if client.pipeline.stage == .tail {
-      finishTail(part, of: client)
+      clients.finishTail(part, of: client)
     } else {
       clients.send(part, client.connection)
       client.pipeline.noteReplyWritten()
@@ -68,7 +61,8 @@ extension RedisPort {
   /// The rest of a long answer is lost. If the client has got a part of it, only the end of its
   /// connection can tell it so; otherwise its request starts again.
   private mutating func loseAnswer(_ requester: Requester) {
-    guard waiting(requester)?.delayed != nil, let client = takeWaiting(requester) else {
+    guard clients.waiting(requester)?.delayed != nil, let client = clients.takeWaiting(requester)
+    else {
       return refused(requester, .notNow)
     }
     close(client, "the node that has the rest of its long answer does not send it")

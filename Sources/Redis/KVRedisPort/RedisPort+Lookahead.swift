@@ -52,16 +52,8 @@ extension RedisPort {
       return
     }
     for case .error(let text, _) in rest ?? [] { clients.counters.errors.add(text) }
-    var writer = ReplyWriter(version: client.session.version)
-    for count in merged.counts {
-      writer.write(.ok)
-      for _ in 0..<count { writer.write(.simple("QUEUED")) }
-      writer.write(
-        rest.map { .array(Array($0.prefix(count))) } ?? .error(CommandError.outcomeUnknown.text))
-      rest = rest?.dropFirst(count)
-      skip(count + 2, of: client)
-    }
-    clients.send(writer.bytes, client.connection)
+    skip(merged.requestCount, of: client)
+    clients.send(merged.answers(rest, client.session.version), client.connection)
   }
 
   mutating func takeReadAhead(of client: RedisClient) -> RESPRequest? {
@@ -78,7 +70,7 @@ extension RedisPort {
       guard let request = takeReadAhead(of: client),
         let command = CommandTable.standard.lookUp(request)
       else { return }
-      _ = count(request, of: client)
+      _ = clients.count(request, of: client)
       clients.counters.byCommand.add(command, isRejected: false)
     }
   }

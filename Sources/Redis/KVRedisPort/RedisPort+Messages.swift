@@ -22,7 +22,7 @@ extension RedisPort {
       subscribe(client, kind, names)
       return .answered
     case .unsubscribe(let kind, let names):
-      finishTail(server.topics.unsubscribe(client, kind, names), of: client)
+      clients.finishTail(server.topics.unsubscribe(client, kind, names), of: client)
       return .answered
     case .publish(let message):
       let messages = client.pipeline.messages.isEmpty ? [message] : client.pipeline.messages
@@ -35,7 +35,7 @@ extension RedisPort {
     let own = execute(request)
     // Clients of a cluster ask each node, and add the answers.
     guard settings.routing == .proxy else {
-      finishTail(client.reply(own, to: command), of: client)
+      clients.finishTail(client.reply(own, to: command), of: client)
       return .answered
     }
     return .action(.tellNodes(requester, request, own))
@@ -47,10 +47,10 @@ extension RedisPort {
     return MessageBroker.answer(request, bytesMax: settings.keysBytesMax, server, &clients)
   }
 
-  /// Takes the answers of all nodes to ``Action/tellNodes(_:_:_:)``.
+  /// Takes the answers of all nodes to ``PortAction/tellNodes(_:_:_:)``.
   package mutating func answered(_ requester: Requester, _ answer: MessageAnswer) {
     if case .documents(let documents) = answer { return siblingsAnswered(requester, documents) }
-    guard let client = takeWaiting(requester) else { return }
+    guard let client = clients.takeWaiting(requester) else { return }
     guard case .messages(let command, let style)? = client.pipeline.tail else {
       return clients.putBack(client)
     }
@@ -61,9 +61,9 @@ extension RedisPort {
         answers = [client.pipeline.takeAnswers(&clients.counters)]
       }
       clients.send(answers.flatMap(\.self), client.connection)
-      finishTail([UInt8](), of: client)
+      clients.finishTail([UInt8](), of: client)
     } else {
-      finishTail(client.reply(answer, to: command), of: client)
+      clients.finishTail(client.reply(answer, to: command), of: client)
     }
     leave(client)
   }
@@ -122,7 +122,7 @@ extension RedisPort {
       let confirmations = try server.topics.subscribe(
         client, kind, names, bytesMax: min(settings.subscriptionBytesMax, share / 4),
         totalMax: min(settings.subscriptionBytesTotalMax, share))
-      finishTail(confirmations, of: client)
+      clients.finishTail(confirmations, of: client)
     } catch {
       fail(client, error)
     }

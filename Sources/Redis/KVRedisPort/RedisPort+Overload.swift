@@ -42,7 +42,7 @@ extension RedisPort {
       && (settings.routing == .redirect
         || server.replica.isLeader && client.pipeline.runCommands.allSatisfy(topology.ownsKeys))
     client.pipeline.hasTriedAfterClose = true
-    if !isAdmitted { fail(client, Self.closed) }
+    if !isAdmitted { fail(client, PortError.closed) }
     return isAdmitted
   }
 
@@ -66,7 +66,7 @@ extension RedisPort {
   private mutating func dropsRequests(of client: RedisClient) -> Bool {
     guard client.hasGivenUp, client.pipeline.stage == .commands,
       client.pipeline.openCount == client.pipeline.commands.count,
-      client.pipeline.refuse(with: Self.abandoned, where: { _ in true })
+      client.pipeline.refuse(with: PortError.abandoned, where: { _ in true })
     else { return false }
     dropTail(of: client)
     (client.pipeline.phase, client.state.isClosing) = (.new, true)
@@ -76,25 +76,20 @@ extension RedisPort {
   /// Closes a client that has given up, and whose request has no result. It may still read, so it
   /// gets an error for each request.
   mutating func dismiss(_ client: RedisClient, after refusal: ActionRefusal) {
-    fail(client, refusal == .unknown ? .outcomeUnknown : Self.abandoned)
+    fail(client, refusal == .unknown ? .outcomeUnknown : PortError.abandoned)
     if client.pipeline.stage == .commands {
-      _ = client.pipeline.refuse(with: Self.abandoned) { _ in true }
+      _ = client.pipeline.refuse(with: PortError.abandoned) { _ in true }
       dropTail(of: client)
-      writeAnswers(of: client)
+      clients.writeAnswers(of: client)
     }
     close(client, nil)
   }
 
   private func dropTail(of client: RedisClient) {
     guard client.pipeline.tail.take() != nil else { return }
-    let error = client.session.style.bytes(.error(Self.abandoned.text))
+    let error = client.session.style.bytes(.error(PortError.abandoned.text))
     guard !client.pipeline.messages.isEmpty else { return client.pipeline.add(error) }
     client.pipeline.answerMessages(client.pipeline.messages.map { _ in error })
-  }
-
-  private static var abandoned: CommandError {
-    CommandError(
-      "TRYAGAIN the client has closed its connection while it waited; nothing was changed")
   }
 
   /// Takes the decisions about the large requests that wait for memory.
@@ -103,7 +98,7 @@ extension RedisPort {
   /// Call this with another node's answer while answers lack memory.
   /// - Returns: whether the answer is dropped, and its read repeated when there is memory.
   package mutating func postpones(_ result: StoreResult, for requester: Requester) -> Bool {
-    guard let client = takeWaiting(requester) else { return false }
+    guard let client = clients.takeWaiting(requester) else { return false }
     guard client.pipeline.request?.isWrite == false, lacksAnswerRoom(for: client),
       result.replies.reduce(0, { $0 + ReplyBudget.bytes(of: $1) })
         > MemoryAllowance.shortAnswerBytes

@@ -12,7 +12,7 @@ import KVStoreRequests
 /// Reading requests: the bytes of a client become a pipeline, which continues as far as possible.
 extension RedisPort {
   /// Carries out a client's requests, until they need something from the replica or have to wait.
-  mutating func advance(_ client: RedisClient) -> Action? {
+  mutating func advance(_ client: RedisClient) -> PortAction? {
     while !client.state.isCongested {
       if client.pipeline.isIdle {
         guard !client.state.isClosing else { return nil }
@@ -33,7 +33,7 @@ extension RedisPort {
         stall(client, withoutTimeout: true)
         return nil
       }
-      writeAnswers(of: client)
+      clients.writeAnswers(of: client)
       if client.pipeline.isIdle { continue }
       switch client.pipeline.phase {
       case .underWay, .blocked: return nil
@@ -123,16 +123,6 @@ extension RedisPort {
   @inline(never)
   private static func directRight(_ session: inout RedisSession) -> Right? { session.directRight }
 
-  /// Notes a request, and returns what it counts in limits.
-  mutating func count(_ request: RESPRequest, of client: RedisClient) -> Int {
-    clients.counters.commands += 1
-    client.state.requestCount += 1
-    client.state.lastRequestAt = now.monotonic
-    let cost = request.cost
-    clients.bytesLeft -= cost
-    return cost
-  }
-
   /// Adds a command to the pipeline, unless this server may not carry it out.
   private mutating func add(_ command: KeyedCommand, of client: RedisClient) -> Bool {
     let mayBeStale = client.session.isReadOnly && command.facts.flags.contains(.readOnly)
@@ -141,7 +131,7 @@ extension RedisPort {
     {
       return false
     }
-    let cost = count(command.arguments, of: client)
+    let cost = clients.count(command.arguments, of: client)
     add(command, cost, client.session.style, mayBeStale, of: client)
     return true
   }
@@ -151,17 +141,19 @@ extension RedisPort {
     _ request: RESPRequest, _ description: CommandDescription?, joinsMessages: Bool = false,
     of client: RedisClient
   ) {
-    let cost = count(request, of: client)
+    let cost = clients.count(request, of: client)
     let queuedBytes = client.session.queuedBytes
     // Until the level is known, commands wait for it.
     server.settings.hasNewerRedis = server.replica.level.hasNewerRedis || !server.knowsLevel
     let step = client.session.receive(request, server)
     if let description { note(request, description, step, of: client) }
-    if let command = client.session.administration { noteAdministration(command, of: client) }
+    if let command = client.session.administration {
+      clients.noteAdministration(command, of: client)
+    }
     switch step.action {
     case .answer(let bytes):
       client.pipeline.add(bytes)
-      if step.isRedirection { noteRedirection(of: client) }
+      if step.isRedirection { client.noteRedirection(in: server.map, now: now.monotonic) }
     case .run(let command, let style, let mayBeStale):
       add(command, cost, style, mayBeStale, of: client)
     case .runOnAll(.swap, let style) where settings.routing == .proxy && !topology.hasOneOwner:
@@ -174,7 +166,7 @@ extension RedisPort {
       client.pipeline.tail = .replicas(ReplicaCount(wait, style, now: now.monotonic))
     case .messages(let command, let style):
       if !server.replica.level.allowsLargeValues, Self.size(of: request).needsLargeValues {
-        let error = server.knowsLevel ? CommandError.needsHigherLimits : Self.loading
+        let error = server.knowsLevel ? CommandError.needsHigherLimits : PortError.loading
         client.pipeline.add(style.bytes(.error(error.text)))
       } else if joinsMessages, case .publish(let message) = command {
         (client.pipeline.bytes, client.tailRequest) = (client.pipeline.bytes + cost, request)
@@ -210,7 +202,7 @@ extension RedisPort {
     if client.pipeline.phase == .stalled { client.pipeline.begunAt = now.monotonic }
     // The client sent the request with those commands, so it must not wait for a group again.
     let setbacks = client.setbacks
-    end(client)
+    clients.end(client)
     client.setbacks = setbacks
     tracking.sendInvalidations(to: client, &clients)
     client.pipeline.begin(makePipelineNumber())
@@ -250,14 +242,6 @@ extension RedisPort {
     execute(step.effects, of: client)
   }
 
-  private mutating func noteAdministration(_ command: String, of client: RedisClient) {
-    let words = command.uppercased().replacing("|", with: " ")
-    clients.events.append(
-      LogEvent(
-        .info, "\(words), asked by \(client.session.login?.text ?? "") at \(client.from)",
-        audit: .administration))
-  }
-
   private mutating func add(
     _ command: KeyedCommand, _ cost: Int, _ style: ReplyStyle, _ mayBeStale: Bool,
     of client: RedisClient
@@ -269,64 +253,20 @@ extension RedisPort {
     if (settings.routing == .redirect || isTogether) && !command.facts.keyPlaces.isEmpty {
       client.pipeline.add(command, style, mayBeStale: mayBeStale)
     } else {
-      add(command, style, mayBeStale, to: &client.pipeline)
+      divider.add(command, style, mayBeStale, to: &client.pipeline)
     }
   }
-
-  /// For clients without cluster support, commands on keys of several shards are divided, unless
-  /// they are carried out in one step.
-  func add(
-    _ command: KeyedCommand, _ style: ReplyStyle, _ mayBeStale: Bool, to pipeline: inout Pipeline
-  ) {
-    // Its number of keys is wrong, and the error does not depend on any key.
-    if command.keys.isEmpty, !command.runsScript {
-      var nothing = ScratchStore()
-      return pipeline.add(style.bytes(nothing.run(command, now: 0)))
-    }
-    let isTogether = topology.ownsAll && server.replica.level.allowsMultiShardCommands
-    guard settings.routing == .proxy, !isTogether, topology.layout.shard(of: command.keys) == nil
-    else {
-      return pipeline.add(command, style, mayBeStale: mayBeStale)
-    }
-    if command.keys.isUneven, !command.description.hasMovableKeys {
-      pipeline.add(style.bytes(.error(CommandError.arity(command.description.name).text)))
-    } else if !server.knowsLevel, !settings.bugs.contains(.levelAssumed) {
-      pipeline.tail = .undivided(command, style)
-    } else if !allowsTransactions, let spread = SpreadCommand(command, layout: topology.layout) {
-      pipeline.add(spread, style)
-    } else if spansShards {
-      pipeline.add(command, style, mayBeStale: mayBeStale)
-    } else {
-      pipeline.add(style.bytes(.error(CommandError.crossShard.text)))
-    }
-  }
-
-  /// Whether a command can have keys of any shards.
-  var spansShards: Bool {
-    topology.hasOneOwner || server.replica.level.allowsCrossGroupTransactions
-  }
-
-  /// Whether all groups take part in transactions. Otherwise commands are divided if they can be.
-  private var allowsTransactions: Bool {
-    server.replica.level.allowsCrossGroupTransactions && !knowsOlderGroup
-  }
-
-  /// Clients of Redis Sentinel do not follow redirections, and would ask a former leader forever. A
-  /// closed connection makes them look for the new one.
-  private func noteRedirection(of client: RedisClient) {
-    if client.redirectedSince == 0 {
-      client.redirectedSince = now.monotonic
-    } else if now.monotonic >= client.redirectedSince + Self.redirectionNanoseconds,
-      server.map.groups.count == 1
-    {
-      client.state.isClosing = true
-    }
-  }
-
-  private static let redirectionNanoseconds = 1_000 * nanosecondsPerMillisecond
 
   private static func size(of request: RESPRequest) -> RequestSize {
     request.indices.reduce(into: RequestSize()) { $0.add(value: request.range($1).count) }
+  }
+
+  @inline(__always)
+  var divider: CommandDivider {
+    CommandDivider(
+      routing: settings.routing, topology: topology, level: server.replica.level,
+      knowsLevel: server.knowsLevel || settings.bugs.contains(.levelAssumed),
+      knowsOlderGroup: knowsOlderGroup)
   }
 
   /// Refuses the large requests that have waited for memory for too long. Their clients stay

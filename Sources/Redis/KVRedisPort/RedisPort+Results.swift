@@ -11,7 +11,7 @@ import KVStoreRequests
 extension RedisPort {
   /// A client that waits for a read, until it gets the answer or is put back.
   package struct Reader: Sendable {
-    package let question: Question
+    package let question: ReadQuestion
     fileprivate var client: RedisClient
 
     package var requester: Requester { client.requester }
@@ -25,7 +25,7 @@ extension RedisPort {
 
   /// Takes out the client that waits for a read; `nil`: there is none any more.
   package mutating func takeReader(_ requester: Requester) -> Reader? {
-    takeWaiting(requester).flatMap { makeReader($0) }
+    clients.takeWaiting(requester).flatMap { makeReader($0) }
   }
 
   private mutating func makeReader(_ client: consuming RedisClient) -> Reader? {
@@ -50,7 +50,7 @@ extension RedisPort {
   /// The request of a client that waits for a read, if a command or transaction in it may have
   /// several keys.
   package mutating func requestOfSeveralKeys(_ requester: Requester) -> StoreRequest? {
-    guard let client = takeWaiting(requester) else { return nil }
+    guard let client = clients.takeWaiting(requester) else { return nil }
     defer { clients.putBack(client) }
     let isSimple =
       client.pipeline.stage == .commands && client.pipeline.scope != .atomic
@@ -67,7 +67,7 @@ extension RedisPort {
     leave(reader.client)
   }
 
-  /// The answer to ``Question/store(_:)`` or ``Question/commands(_:_:)``.
+  /// The answer to ``ReadQuestion/store(_:)`` or ``ReadQuestion/commands(_:_:)``.
   package mutating func answer(_ reader: consuming Reader, _ result: StoreResult) {
     take(result, for: reader.client)
     leave(reader.client)
@@ -83,9 +83,9 @@ extension RedisPort {
     leave(client)
   }
 
-  /// The answer to ``Question/slots(_:)``.
+  /// The answer to ``ReadQuestion/slots(_:)``.
   package mutating func answer(_ reader: consuming Reader, _ reply: RESPReply) {
-    finishTail(reply, of: reader.client)
+    clients.finishTail(reply, of: reader.client)
     leave(reader.client)
   }
 
@@ -93,7 +93,7 @@ extension RedisPort {
   package mutating func finished(
     _ requester: Requester, _ outcomes: ArraySlice<CommandOutcome>
   ) {
-    guard let client = takeWaiting(requester) else { return }
+    guard let client = clients.takeWaiting(requester) else { return }
     client.pipeline.phase = .new
     if outcomes.count == 1, client.pipeline.commands.count == 1, client.pipeline.styleOfAll != nil,
       case .reply(.simple(Self.okText)) = outcomes[outcomes.startIndex]
@@ -113,14 +113,14 @@ extension RedisPort {
   /// Takes the result of an action that was carried out here or by another group.
   package mutating func finished(_ requester: Requester, _ result: StoreResult) {
     if case .commands(let outcomes) = result { return finished(requester, outcomes[...]) }
-    guard let client = takeWaiting(requester) else { return }
+    guard let client = clients.takeWaiting(requester) else { return }
     take(result, for: client)
     leave(consume client)
   }
 
-  /// Takes the result of ``Action/batch(_:_:)``.
+  /// Takes the result of ``PortAction/batch(_:_:)``.
   package mutating func finished(_ result: BatchResult) {
-    guard let client = takeWaiting(result.requester) else { return }
+    guard let client = clients.takeWaiting(result.requester) else { return }
     if result.hasTimedOut { client.setbacks.hasTimedOut = true }
     let count = client.pipeline.history.record(batched: result.outcomes, of: client.pipeline.scope)
     for index in 0..<count {
@@ -136,7 +136,7 @@ extension RedisPort {
   /// withdrawn.
   /// - Returns: `false` if the request is no shortcut.
   package mutating func abandonShortcut(of requester: Requester) -> Bool {
-    guard let client = takeWaiting(requester) else { return false }
+    guard let client = clients.takeWaiting(requester) else { return false }
     let isShortcut = client.pipeline.scope == .firstQueue
     clients.putBack(client)
     if isShortcut { finished(requester, [.reply(.nullArray)]) }
@@ -145,7 +145,7 @@ extension RedisPort {
 
   /// An action was not carried out.
   package mutating func refused(_ requester: Requester, _ refusal: ActionRefusal) {
-    guard let client = takeWaiting(requester) else { return }
+    guard let client = clients.takeWaiting(requester) else { return }
     if client.hasGivenUp { return dismiss(client, after: refusal) }
     if client.pipeline.history.isAtFollower {
       (client.pipeline.history.needsLeader, client.pipeline.phase) = (true, .new)
@@ -164,13 +164,14 @@ extension RedisPort {
     }
     switch refusal {
     case .notNow: stall(client)
-    case .overloaded: fail(client, Self.overloaded)
+    case .overloaded: fail(client, PortError.overloaded)
     case .busy: fail(client, .scriptBusy)
     case .noRoom:
       // The commands of a pipeline that need no space are submitted again.
       let isTold =
-        refuseForCapacity(client, growthOnly: true) || refuseForCapacity(client, growthOnly: false)
-      if !isTold { fail(client, Self.noRoom) }
+        refuse(client, for: .room(growthOnly: true))
+        || refuse(client, for: .room(growthOnly: false))
+      if !isTold { fail(client, PortError.noRoom) }
     case .unknown: giveUp(client, .outcomeUnknown)
     case .invalid where !client.session.isTouching && !client.mustTouch:
       client.mustTouch = true
@@ -183,7 +184,7 @@ extension RedisPort {
       // command.
       if client.pipeline.sweep?.askAsReleased() == true {
         client.pipeline.phase = .new
-      } else if !refuseForSize(client), !refuseForLevel(client, above: .zero) {
+      } else if !refuse(client, for: .limits), !refuse(client, for: .level(.zero)) {
         fail(client, CommandError("ERR \(text)"))
       }
     case .failed(let text): giveUp(client, .unavailable(text))
@@ -193,7 +194,7 @@ extension RedisPort {
 
   /// Whether the client's request has waited for as long as one of another node would be held.
   package mutating func hasWaitedLong(_ requester: Requester) -> Bool {
-    guard let client = takeWaiting(requester) else { return false }
+    guard let client = clients.takeWaiting(requester) else { return false }
     defer { clients.putBack(client) }
     return !client.pipeline.hasWaited && now.monotonic >= client.pipeline.begunAt + holdNanoseconds
   }
@@ -204,21 +205,11 @@ extension RedisPort {
     if !skipGroup(for: client) { fail(client, error) }
   }
 
-  /// Returns the client that waits for exactly this action.
-  mutating func takeWaiting(_ requester: Requester) -> RedisClient? {
-    guard let client = clients.take(requester.connection) else { return nil }
-    guard client.pipeline.number == requester.request, case .underWay = client.pipeline.phase else {
-      clients.putBack(consume client)
-      return nil
-    }
-    return client
-  }
-
   /// Leaves a client whose pipeline has made progress. Its answers are written, and its next
   /// requests start when it is the client's turn.
   mutating func leave(_ client: consuming RedisClient) {
     endFinishedAttempt(of: client)
-    writeAnswers(of: client)
+    clients.writeAnswers(of: client)
     tracking.sendInvalidations(to: client, &clients)
     let rests =
       client.pipeline.isIdle && client.parser.bufferedBytes == 0 && !client.state.isClosing
@@ -235,7 +226,7 @@ extension RedisPort {
     if case .commands(let outcomes) = result { return take(outcomes[...], for: client) }
     switch (client.pipeline.stage, client.pipeline.tail, result) {
     case (.tail, .watch, .versions(let versions)):
-      finishTail(client.session.finishWatch(.success(versions)), of: client)
+      clients.finishTail(client.session.finishWatch(.success(versions)), of: client)
     case (.tail, .commit, .multiExec(.result(let result))): finish(result, of: client)
     case (.tail, .commit, .multiExec(.notReady)): stall(client)
     case (.tail, .commit, .multiExec), (.tail, .watch, .elsewhere):
@@ -285,7 +276,7 @@ extension RedisPort {
         }
         client.pipeline.waitsSince = nil
         if case .error(let text, _) = reply { client.setbacks.note(error: text) }
-        if reply.isTooLong, needsParts(at: place, client.pipeline, outcomes) {
+        if reply.isTooLong, client.pipeline.needsParts(at: place, outcomes) {
           client.pipeline.history.longRead = place
         } else if case .null = reply, client.pipeline.commands.facts[place].isBlocking {
           client.pipeline.setReply(Pipeline.Wait.reply, at: place)
@@ -307,7 +298,7 @@ extension RedisPort {
           isOpen = true
           continue
         }
-        client.pipeline.setReply(.error((moved ?? Self.notReady).text), at: place)
+        client.pipeline.setReply(.error((moved ?? PortError.notReady).text), at: place)
       }
     }
     if isOpen { stall(client) }
@@ -328,26 +319,6 @@ extension RedisPort {
     return blocking.block(client, after: reply, at: server.replica.level, topology, &clients)
   }
 
-  /// Whether a read has found no room among other commands, none of which has overtaken it.
-  private func needsParts(
-    at place: Int, _ pipeline: Pipeline, _ outcomes: ArraySlice<CommandOutcome>
-  ) -> Bool {
-    pipeline.run.count > 1
-      && StreamedReply.isPossible(for: pipeline.commands[place])
-      && zip(pipeline.run, outcomes).allSatisfy { $0 == place || $1.isReply == ($0 < place) }
-  }
-
-  /// Writes the known answers of the first stage, and ends a pipeline without a second one.
-  mutating func writeAnswers(of client: RedisClient) {
-    guard client.pipeline.stage == .commands else { return }
-    clients.send(client.pipeline.takeAnswers(&clients.counters), client.connection)
-    guard client.pipeline.openCount == 0 else { return }
-    if client.pipeline.tail == nil { return end(client) }
-    client.pipeline.stage = .tail
-    client.pipeline.phase = .new
-    client.pipeline.waitsSince = nil
-  }
-
   mutating func finish(_ result: Transaction.Result, of client: RedisClient) {
     let result = client.scriptReads.isAsking ? tracking.takeKeys(from: result, for: client) : result
     if !client.unshown.isEmpty { monitors.showTransaction(of: client, result, &clients) }
@@ -358,7 +329,7 @@ extension RedisPort {
     }
     let step = client.session.finishTransaction(result, server)
     switch step.action {
-    case .answer(let bytes): finishTail(bytes, of: client)
+    case .answer(let bytes): clients.finishTail(bytes, of: client)
     case .describe:
       client.pipeline.tail = .describe(.result(result))
       client.pipeline.phase = .new
@@ -366,44 +337,5 @@ extension RedisPort {
       invariant(false, "the result of a transaction must not cause more actions")
     }
     follow(step, of: client)
-  }
-
-  mutating func finishTail(_ bytes: [UInt8], of client: RedisClient) {
-    if client.pipeline.messages.isEmpty {
-      clients.counters.errors.add(answer: bytes)
-      clients.send(bytes, client.connection)
-    } else {
-      client.pipeline.answerMessages(client.pipeline.messages.map { _ in bytes })
-      clients.send(client.pipeline.takeAnswers(&clients.counters), client.connection)
-    }
-    client.tailRequest = nil
-    end(client)
-  }
-
-  /// Ends the pipeline of a client whose answers are written.
-  mutating func end(_ client: RedisClient) {
-    let took: UInt64 = client.pipeline.hasWaited ? 0 : now.monotonic - client.pipeline.begunAt
-    clients.counters.byCommand.add(client.pipeline.commands.facts, nanoseconds: took)
-    let microseconds = Int64(clamping: took) / 1_000
-    if microseconds >= SlowLog.microsecondsMin, let command = client.pipeline.firstCommand {
-      server.slowLog.add(
-        time: Int64(clamping: now.wall / 1_000), microseconds: microseconds, command,
-        address: client.from, client: client.session.clientName)
-    }
-    client.pipeline.clear()
-    if client.scriptReads.areTracked { client.scriptReads = ScriptReads() }
-    if client.parser.bufferedBytes == 0 { client.setbacks = RedisClient.Setbacks() }
-  }
-
-  mutating func finishTail(_ reply: RESPReply, of client: RedisClient) {
-    switch client.pipeline.tail {
-    case .keyspace(_, let style)?:
-      let isBegun = client.pipeline.sweep?.hasEffect ?? false
-      finishTail(style.bytes(isBegun ? PartialFailure.partial(reply) : reply), of: client)
-    case .undivided(_, let style)?: finishTail(style.bytes(reply), of: client)
-    case .replicas(let count)?: finishTail(count.style.bytes(reply), of: client)
-    case .messages(_, let style)?: finishTail(style.bytes(reply), of: client)
-    case .watch?, .commit?, .describe?, .transfer?, .held?, nil: break
-    }
   }
 }

@@ -8,7 +8,7 @@ import KVShardMap
 /// Routing: who carries out the next stage of a pipeline, or what it must wait for.
 extension RedisPort {
   enum Submission {
-    case action(Action)
+    case action(PortAction)
     /// Done without the replica or another group; there may be more to do.
     case answered
     case waits
@@ -25,7 +25,10 @@ extension RedisPort {
     if !topology.health.failed.isEmpty, refuseForFailedGroups(client) { return .answered }
     let plan = plan(for: client)
     if client.scriptReads.areTracked { tracking.askForKeys(of: client, at: replica.level) }
-    if server.lacksMap || !server.knowsLevel && dependsOnLevel(client.pipeline) {
+    if server.lacksMap
+      || !server.knowsLevel
+        && client.pipeline.dependsOnLevel(above: replica.level, settings.routing)
+    {
       return stall(client)
     }
     if client.state.isFinished, !admitAfterClose(client) { return .answered }
@@ -42,13 +45,13 @@ extension RedisPort {
       case .undivided(let command, let style)?:
         client.pipeline.clear()
         client.pipeline.begin(makePipelineNumber())
-        add(command, style, false, to: &client.pipeline)
+        divider.add(command, style, false, to: &client.pipeline)
         client.pipeline.stage = .commands
         return .answered
       case .watch(let keys)?
-      where settings.routing == .proxy && !spansShards && topology.layout.shard(ofAll: keys) == nil:
-        fail(client, .crossShard)
-        return .answered
+      where settings.routing == .proxy && !divider.spansShards
+        && topology.layout.shard(ofAll: keys) == nil:
+        return failed(client, .crossShard)
       case .transfer(let options)?: return .action(.transfer(requester, options))
       case .replicas(let count)?: return submit(count, of: client, requester)
       default: break
@@ -59,10 +62,10 @@ extension RedisPort {
       return submit(command, of: client, requester)
     }
     if settings.routing == .proxy, let submission = follow(plan, for: client) { return submission }
-    if !replica.level.allowsLargeValues, refuseForSize(client) { return .answered }
-    if replica.level < .newest, refuseForLevel(client, above: replica.level) { return .answered }
+    if !replica.level.allowsLargeValues, refuse(client, for: .limits) { return .answered }
+    if replica.level < .newest, refuse(client, for: .level(replica.level)) { return .answered }
     guard replica.isLeader else {
-      if replica.isCaughtUp, answersHere(client.pipeline, client.session) {
+      if replica.isCaughtUp, answersHere(client) {
         return .action(.readApplied(requester))
       }
       if replica.leader == nil { return stall(client) }
@@ -73,23 +76,21 @@ extension RedisPort {
     if let submission = checkCapacity(client) { return submission }
     guard !replica.isOverloaded else {
       if continueWaiting(client) { return .waits }
-      fail(client, Self.overloaded)
-      return .answered
+      return failed(client, PortError.overloaded)
     }
     return action(client, requester)
   }
 
   private var replica: ReplicaState { server.replica }
 
-  /// Whether a feature level that is too low would change how the next request is carried out.
-  private func dependsOnLevel(_ pipeline: Pipeline) -> Bool {
-    switch (pipeline.stage, pipeline.tail) {
-    case (.tail, .undivided): true
-    case (.tail, .watch) where settings.routing == .proxy,
-      (.tail, .keyspace) where settings.routing == .proxy:
-      true
-    default: pipeline.request.map { $0.level > replica.level || $0.needsHigherLimits } ?? false
-    }
+  private mutating func failed(_ client: RedisClient, _ error: CommandError) -> Submission {
+    fail(client, error)
+    return .answered
+  }
+
+  private func answersHere(_ client: RedisClient) -> Bool {
+    settings.routing == .redirect
+      && client.pipeline.takesStaleAnswer(isReadOnly: client.session.isReadOnly)
   }
 
   /// An action for this replica, which is the leader.
@@ -99,30 +100,9 @@ extension RedisPort {
     }
     // Some steps of a `SharedWrite` only read.
     if client.pipeline.stage == .tail, !request.isWrite { return .action(.read(requester)) }
-    if !fits(client, at: replica.level) { return .answered }
+    guard client.pipeline.fits(at: replica.level) else { return failed(client, PortError.tooLong) }
     return .action(.write(requester, request))
   }
-
-  /// Checks that the arguments fit into a frame together with the watched keys and the prefixes of
-  /// databases, which the limits for requests do not count. Otherwise the client gets an error.
-  private mutating func fits(_ client: RedisClient, at level: FeatureLevel) -> Bool {
-    guard client.pipeline.stage == .tail || client.pipeline.bytes > Self.checkedBytesMin else {
-      return true
-    }
-    let bytes =
-      switch client.pipeline.request {
-      case .commands(let commands)?: commands.argumentBytes
-      case .multiExec(let transaction)?: transaction.size.bytes
-      case .versions(let keys)?: keys.reduce(0) { $0 + $1.count }
-      default: 0
-      }
-    if bytes <= Limits.commandBytesMax(at: level) + Self.extraBytesMax { return true }
-    fail(client, Self.tooLong)
-    return false
-  }
-
-  private static let checkedBytesMin = 1 << 20
-  private static let extraBytesMax = 8 << 20
 
   @inline(__always)
   private func plan(for client: RedisClient) -> RunPlan {
@@ -166,11 +146,11 @@ extension RedisPort {
   /// Sends the request to the group that has the keys.
   private mutating func forward(_ client: RedisClient, to shard: ShardID?) -> Submission {
     guard var request = client.request, let shard else {
-      fail(client, CommandError("ERR this server cannot forward this command to other servers"))
-      return .answered
+      return failed(
+        client, CommandError("ERR this server cannot forward this command to other servers"))
     }
     if topology.configuration.owner(of: shard) == .none { return stall(client) }
-    if !fits(client, at: .newest) { return .answered }
+    guard client.pipeline.fits(at: .newest) else { return failed(client, PortError.tooLong) }
     if let waiter = client.reportedWait, case .commands(var commands) = request,
       blocking.groupsWithOrder.contains(topology.configuration.owner(of: shard))
     {
@@ -188,20 +168,6 @@ extension RedisPort {
           || copies == true))
   }
 
-  /// Whether a replica that is not the leader may answer from its applied state.
-  private func answersHere(_ pipeline: Pipeline, _ session: RedisSession) -> Bool {
-    if settings.routing == .proxy { return false }
-    switch (pipeline.stage, pipeline.tail) {
-    case (.commands, _): return pipeline.mayBeStale
-    case (.tail, .commit(let transaction)): return session.isReadOnly && !transaction.isWrite
-    case (.tail, .keyspace(let command, _)): return !command.isWrite
-    case (.tail, .watch), (.tail, .replicas), (.tail, .messages), (.tail, .describe),
-      (.tail, .transfer), (.tail, .undivided), (.tail, .held), (.tail, nil),
-      (.idle, _):
-      return false
-    }
-  }
-
   /// Lets the pipeline wait until it can be submitted. The time is limited, except for an intended
   /// pause; after that the client gets an error.
   @discardableResult
@@ -212,14 +178,14 @@ extension RedisPort {
     let timeout = settings.timeoutMilliseconds * nanosecondsPerMillisecond
     guard now.monotonic < since + timeout else {
       let isUnknowing = !replica.isLeader && !replica.isCaughtUp
-      if isUnknowing, answersHere(client.pipeline, client.session) {
-        fail(client, Self.loading)
+      if isUnknowing, answersHere(client) {
+        fail(client, PortError.loading)
       } else if replica.leader != nil,
         topology.configuration.owner(of: ShardID(0)) == .none
       {
-        fail(client, Self.noGroup)
+        fail(client, PortError.noGroup)
       } else {
-        fail(client, replica.leader == nil ? Self.noLeader : Self.notReady)
+        fail(client, replica.leader == nil ? PortError.noLeader : PortError.notReady)
       }
       return .answered
     }
@@ -242,16 +208,17 @@ extension RedisPort {
       // When the requests arrived this server still was the leader, so this is rare.
       for place in client.pipeline.run {
         let keys = client.pipeline.commands[place].keys
-        let other = keys.isEmpty ? Self.readOnly : Self.notReady
+        let other = keys.isEmpty ? PortError.readOnly : PortError.notReady
         client.pipeline.setReply(.error(refusal(of: keys.slots, or: other).text), at: place)
       }
       client.pipeline.phase = .new
     case (.tail, .watch), (.tail, .commit):
       let keys = client.pipeline.keys
       fail(
-        client, refusal(of: KeySlots(of: keys), or: keys.isEmpty ? Self.readOnly : Self.noLeader))
+        client,
+        refusal(of: KeySlots(of: keys), or: keys.isEmpty ? PortError.readOnly : PortError.noLeader))
     case (.tail, .keyspace(let command, _)):
-      fail(client, command.isWrite ? Self.readOnly : Self.loading)
+      fail(client, command.isWrite ? PortError.readOnly : PortError.loading)
     case (.tail, .replicas), (.tail, .messages), (.tail, .describe), (.tail, .transfer),
       (.tail, .undivided), (.tail, .held), (.tail, nil), (.idle, _):
       break
@@ -269,8 +236,7 @@ extension RedisPort {
     _ count: ReplicaCount, of client: RedisClient, _ requester: Requester
   ) -> Submission {
     guard replica.isLeader || settings.routing == .proxy else {
-      fail(client, ReplicaWait.refusedOnReplica)
-      return .answered
+      return failed(client, ReplicaWait.refusedOnReplica)
     }
     var count = count
     let index = count.index ?? replica.applied
@@ -285,28 +251,18 @@ extension RedisPort {
   ///     disks.
   ///   - isFinal: whether this number will not rise any more.
   package mutating func counted(_ requester: Requester, replicas: Int, isFinal: Bool) {
-    guard let client = takeWaiting(requester) else { return }
+    guard let client = clients.takeWaiting(requester) else { return }
     guard case .replicas(let count)? = client.pipeline.tail else {
       return clients.putBack(client)
     }
     if replicas >= count.wait.count || isFinal || now.monotonic >= count.until
       || replica.isDraining
     {
-      finishTail(count.wait.reply(.integer(Int64(replicas))), of: client)
+      clients.finishTail(count.wait.reply(.integer(Int64(replicas))), of: client)
     } else {
       client.pipeline.phase = .stalled
       stalled.append(client.connection)
     }
     leave(client)
-  }
-}
-
-extension KeyspaceCommand {
-  /// Whether the command concerns the keys of one slot, or counts by slot, on this node itself.
-  var isOnSlot: Bool {
-    switch self {
-    case .countInSlot, .inSlot, .statistics: true
-    case .matching, .scan, .count, .anyKey, .flush, .swap, .scripts, .functionCounts, .notify: false
-    }
   }
 }

@@ -24,8 +24,8 @@ extension RedisPort {
         clients.putBack(client)
       } else {
         // With the order `key`, the replies to later commands may wait behind these.
-        if client.pipeline.refuse(with: Self.stops, where: { _ in true }) {
-          writeAnswers(of: client)
+        if client.pipeline.refuse(with: PortError.stops, where: { _ in true }) {
+          clients.writeAnswers(of: client)
         }
         close(client, nil)
       }
@@ -59,6 +59,4 @@ extension RedisPort {
     }
     return isFound
   }
-
-  private static let stops = CommandError("TRYAGAIN this node is stopping; nothing was changed")
 }

@@ -28,7 +28,7 @@ extension RedisPort {
     if let new = planner.notifications { learn(new.letters, version: new.version) }
     client.pipeline.sweep = sweep
     if let answer {
-      finishTail(answer, of: client)
+      clients.finishTail(answer, of: client)
     } else if sweep.next >= sweep.end {
       finishSweep(sweep, of: command, for: client)
     }
@@ -38,8 +38,10 @@ extension RedisPort {
   mutating func finishSweep(
     _ sweep: KeyspaceSweep, of command: KeyspaceCommand, for client: RedisClient
   ) {
-    guard case .matching = command else { return finishTail(sweep.answer(to: command), of: client) }
-    finishTail(client.pipeline.nextVersion == nil ? [] : sweep.foundKeys, of: client)
+    guard case .matching = command else {
+      return clients.finishTail(sweep.answer(to: command), of: client)
+    }
+    clients.finishTail(client.pipeline.nextVersion == nil ? [] : sweep.foundKeys, of: client)
   }
 
   /// Goes on without a group that has not answered.

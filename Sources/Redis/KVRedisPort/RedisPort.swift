@@ -23,45 +23,13 @@ import KVStoreRequests
 /// 1. ``handle(_:)`` takes its bytes, and queues the client.
 /// 2. ``next(_:)`` starts the client's requests: they are parsed, the session answers those about
 ///    the connection and the server, and the rest becomes one ``StoreRequest`` or several.
-/// 3. Each of these gets a ``RunPlan``. The replica gets it as an ``Action``, another group is
+/// 3. Each of these gets a ``RunPlan``. The replica gets it as an ``PortAction``, another group is
 ///    asked, or it waits for a leader, a shard or the end of a pause.
 /// 4. ``finished(_:_:)`` takes the result of a write, ``answer(_:_:)`` the result of a read, and
 ///    ``refused(_:_:)`` the reason why there is none. What was certainly not carried out is
 ///    submitted again; otherwise the client gets an error.
 /// 5. The answers are written in the order of the requests, and leave with ``flush(into:_:)``.
 package struct RedisPort: Sendable {
-  /// What a client needs from the replica. Each action gets an answer, at least by
-  /// ``refused(_:_:)``.
-  package enum Action: Sendable {
-    /// Propose an entry that carries out the request.
-    case write(Requester, StoreRequest)
-    /// Confirm the present state, and answer ``takeReader(_:)`` from it.
-    case read(Requester)
-    /// The same at a follower. If it cannot answer, it refuses, and the leader is asked.
-    case readAsFollower(Requester)
-    /// Answer ``takeReader(_:)`` from the applied state.
-    case readApplied(Requester)
-    /// Ask the group that owns the shard, with an encoded ``StoreRequest``. Send a write only once:
-    /// without an answer its outcome is unknown. `isLong`: the answer may take as long as a script.
-    case ask(Requester, ShardID, request: [UInt8], isWrite: Bool, isLong: Bool)
-    /// Send each group its share of the commands, with those of other clients, and call
-    /// ``finished(_:)``.
-    case batch(Requester, KeyedCommands)
-    /// Report the server's details with ``informed(_:_:)``.
-    case report(Requester)
-    /// The same, with the keys of all groups.
-    case reportWithKeys(Requester)
-    /// Report how many replicas have everything up to this index of the log, with
-    /// ``counted(_:replicas:isFinal:)``.
-    case countReplicas(Requester, upTo: UInt64)
-    /// Send all keys as an RDB file, with ``answer(_:part:isLast:)``.
-    case transfer(Requester, TransferOptions)
-    /// Pass the request to all other nodes, or one for siblings to those, and call
-    /// ``answered(_:_:)`` with the answers of all nodes together. The last value is the answer of
-    /// this node. `nil`: nobody waits.
-    indirect case tellNodes(Requester?, MessageRequest, MessageAnswer)
-  }
-
   private let anchor = Anchor()
   package var settings: RedisSettings
   /// The address at which clients reach this node.
@@ -194,7 +162,7 @@ package struct RedisPort: Sendable {
   // Actions for the replica.
 
   /// The next action for a client; `nil`: no more in this turn.
-  package mutating func next(_ replica: ReplicaState) -> Action? {
+  package mutating func next(_ replica: ReplicaState) -> PortAction? {
     (server.replica, clients.now) = (replica, replica.now)
     blocking.leaderOutage.note(hasLeader: replica.leader != nil, now: now.monotonic)
     blocking.asksOwnLeader = !replica.isLeader && replica.level.ordersWaiters

@@ -84,7 +84,7 @@ struct RunHistory: Sendable {
   }
 }
 
-/// The result of ``RedisPort/Action/batch(_:_:)``.
+/// The result of ``PortAction/batch(_:_:)``.
 package struct BatchResult: Sendable {
   let requester: Requester
   /// `later`: the command was not carried out. `notReady`: a key has changed while it was read.

@@ -19,7 +19,6 @@ struct SessionServer: ServerFacts, Sendable {
   var hasConfiguration = false
   var details: ServerDetails?
   var topics = Topics()
-  var slowLog = SlowLog()
   /// Whether another group cannot take part in transactions yet.
   var knowsOlderGroup = false
   /// Whether the node's own group has all keys.
@@ -48,7 +47,7 @@ struct SessionServer: ServerFacts, Sendable {
       return .needsOneGroup
     }
     if replica.level.allowsKeylessCalls { return nil }
-    return replica.isCaughtUp ? .needsUpgrade : RedisPort.loading
+    return replica.isCaughtUp ? .needsUpgrade : PortError.loading
   }
   /// As a proxy the server forwards writes to the right group.
   var takesWrites: Bool { routing == .proxy || replica.isLeader }

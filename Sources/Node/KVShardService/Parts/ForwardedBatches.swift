@@ -104,10 +104,9 @@ struct ForwardedBatches: Sendable {
   mutating func send(_ clerk: inout Clerk, _ now: Moment, timeout: UInt64) {
     for var batch in full + open {
       let work = StoreRequest.encoded(batch.commands, batch.kind.batching)
-      let operation = clerk.submit(
+      let operation = clerk.askGroup(
         .redis(batch.shard, work: work, isWrite: batch.kind.isWrite), for: .batches,
-        deadline: now.monotonic + timeout + clerk.extraTimeout(forBytes: work.count), now: now)
-      clerk.waitForBusyNodes(operation)
+        timeout: timeout, isExempt: false, now: now)
       batch.commands = EncodedCommands()
       sent[operation] = batch
     }

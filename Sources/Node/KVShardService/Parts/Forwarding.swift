@@ -37,12 +37,10 @@ struct Forwarding: Sendable {
     now: Moment, timeout: UInt64,
     longTimeout: UInt64
   ) {
-    let deadline = now.monotonic + timeout + clerk.extraTimeout(forBytes: work.count)
-    let operation = clerk.submit(
-      .redis(shard, work: work, isWrite: isWrite), for: .forwarding, deadline: deadline, now: now)
-    clerk.waitForBusyNodes(operation)
+    let operation = clerk.askGroup(
+      .redis(shard, work: work, isWrite: isWrite), for: .forwarding, timeout: timeout,
+      isExempt: work.count <= Self.shortBytesMax, now: now)
     if longTimeout > 0 { clerk.allowOlderNodes(operation, until: now.monotonic + longTimeout) }
-    if work.count <= Self.shortBytesMax { clerk.exemptFromLimit(operation) }
     (clients[operation], operations[client.connection]) = (client, operation)
   }
 

@@ -62,11 +62,9 @@ struct RemoteWaits: Sendable {
       let request = StoreRequest.keyspace(
         KeyspaceQuestion(
           topic: .supply(for: wait.command.arguments), shards: shard.index..<shard.index + 1))
-      let operation = clerk.submit(
+      let operation = clerk.askGroup(
         .redis(shard, work: request.encoded(), isWrite: false), for: .remoteWaits,
-        deadline: now.monotonic + Self.timeout, now: now)
-      clerk.exemptFromLimit(operation)
-      clerk.waitForBusyNodes(operation)
+        timeout: Self.timeout, isExempt: true, now: now)
       asked[operation] = question
     }
     return true

@@ -66,7 +66,7 @@ struct StateReader: Sendable {
 
   /// The answers as a client gets them; `nil`: ask for the result.
   mutating func write(
-    _ question: RedisPort.Question, _ machine: inout ShardGroupMachine,
+    _ question: ReadQuestion, _ machine: inout ShardGroupMachine,
     _ traffic: inout ShardTraffic, now: UInt64
   ) -> [UInt8]? {
     guard case .commands(let commands, let version) = question else { return nil }

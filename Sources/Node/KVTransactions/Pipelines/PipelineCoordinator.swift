@@ -225,11 +225,9 @@ package struct PipelineCoordinator: Sendable {
     guard let record = configuration.groups[group] else { return }
     let timeout =
       if case .resolve(_, 1..., _) = message { Self.executionTimeout } else { Self.lockTimeout }
-    let operation = clerk.submit(
+    let operation = clerk.askGroup(
       .toGroup(group, record, .redis(ShardID(0), work: message.encoded())), for: .pipelines,
-      deadline: now.monotonic + timeout, now: now)
-    clerk.waitForBusyNodes(operation)
-    clerk.exemptFromLimit(operation)
+      timeout: timeout, isExempt: true, now: now)
     asked[operation] = (batch, group)
   }
 }

@@ -2,19 +2,15 @@ import KVRESP
 import KVRedisCommands
 import KVStoreRequests
 
-extension RedisPort {
-  /// The read that a client waits for.
-  package enum Question: Sendable {
-    case store(StoreRequest)
-    /// Commands whose answers can be written together in this version of the protocol: see
-    /// ``answer(_:written:)``.
-    case commands(KeyedCommands, RESPVersion)
-    /// A command on the slots of this node itself.
-    indirect case slots(KeyspaceCommand)
-  }
-}
+/// The read that a client waits for.
+package enum ReadQuestion: Sendable {
+  case store(StoreRequest)
+  /// Commands whose answers can be written together in this version of the protocol: see
+  /// ``RedisPort/answer(_:written:)``.
+  case commands(KeyedCommands, RESPVersion)
+  /// A command on the slots of this node itself.
+  indirect case slots(KeyspaceCommand)
 
-extension RedisPort.Question {
   /// `nil`: it consists of something else.
   package var commands: KeyedCommands? {
     switch self {
