@@ -24,6 +24,9 @@ package struct GroupReports: Sendable {
     /// The latest reported costs of the group's shards, if any, and their time.
     var loads: [ShardID: Double]?
     var loadsAt: UInt64?
+    /// What was reported with them.
+    var sizes: [ShardID: UInt64] = [:]
+    var room: UInt64?
   }
 
   private var heard: [GroupIdentity: Heard] = [:]
@@ -49,7 +52,7 @@ package struct GroupReports: Sendable {
       for (shard, bytes) in report.sizes {
         costs[shard, default: 0] += SpreadPlan.cost(storedBytes: bytes)
       }
-      next.loads = costs
+      (next.loads, next.sizes, next.room) = (costs, report.sizes, report.room)
       next.loadsAt = nil
     }
     heard[report.identity] = next
@@ -147,7 +150,10 @@ package struct GroupReports: Sendable {
       watch.pause(now)
       return nil
     }
-    let moves = watch.moves(configuration, now: now)
+    let news = configuration.groups.mapValues { heard[$0.identity] }
+    let moves = watch.moves(configuration, now: now) { shard, group in
+      news[configuration.owner(of: shard)]??.sizes[shard] ?? 0 <= news[group]??.room ?? .max
+    }
     guard !moves.isEmpty else { return nil }
     let next = configuration.successor(
       configuration, configuration.owners(after: moves), .rebalance)

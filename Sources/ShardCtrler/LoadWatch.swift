@@ -65,13 +65,17 @@ struct LoadWatch: Sendable {
   }
 
   /// The moves that are due. Call ``look`` first.
-  mutating func moves(_ configuration: Configuration, now: UInt64) -> [LoadPlan.Move] {
+  /// - Parameter fits: whether a group has room for the shard of a database.
+  mutating func moves(
+    _ configuration: Configuration, now: UInt64, fits: (ShardID, GroupID) -> Bool = { _, _ in true }
+  ) -> [LoadPlan.Move] {
     begun.removeAll { $0 + Self.minute <= now }
     guard let costs else { return [] }
     var rules = LoadPlan.Rules(movesMax: Self.movesPerMinuteMax - begun.count)
     if isCalm { rules.begin += Self.calmness }
     var moves = configuration.goal.balancesLoad ? configuration.movesByLoad(costs, rules) : []
-    if moves.isEmpty, rules.movesMax > 0, let move = configuration.moveOfDatabase(costs) {
+    if moves.isEmpty, rules.movesMax > 0, let move = configuration.moveOfDatabase(costs, fits: fits)
+    {
       moves = [move]
     }
     if finding?.isEven != moves.isEmpty { finding = (moves.isEmpty, now) }

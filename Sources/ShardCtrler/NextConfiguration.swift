@@ -342,10 +342,11 @@ extension Configuration {
   }
 
   /// The move of a database that these costs require, by shard.
-  func moveOfDatabase(_ costs: [Double]) -> LoadPlan.Move? {
+  func moveOfDatabase(_ costs: [Double], fits: (ShardID, GroupID) -> Bool) -> LoadPlan.Move? {
     SpreadPlan.move(
       of: layout.placedDatabases.map(\.shard.index), owners: shards.map(\.owner.rawValue),
-      costs: costs, groups: placementGroups)
+      costs: costs, groups: placementGroups
+    ) { fits(ShardID($0), GroupID($1)) }
   }
 
   func owners(after moves: [LoadPlan.Move]) -> [GroupID] {

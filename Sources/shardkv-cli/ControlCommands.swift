@@ -71,7 +71,7 @@ extension App {
       guard isChanged else { return }
       Console.message(
         "It stays there until a group joins, leaves, is drained or changes its weight, the policy "
-          + "changes, or you run 'rebalance'.")
+          + "changes, you run 'rebalance', or the controllers even out load or databases.")
     }
   }
 

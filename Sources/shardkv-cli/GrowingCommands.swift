@@ -76,8 +76,8 @@ let growingCommands = [
     flags: [waitFlag, forceFlag, expectFlag, dryRunFlag],
     details: """
       The present group serves the shard until the new one has a copy. The shard then stays there
-      until a group joins, leaves, is drained or changes its weight, the policy changes, or you run
-      'rebalance'.
+      until a group joins, leaves, is drained or changes its weight, the policy changes, you run
+      'rebalance', or the controllers even out load or databases.
       Example: shardkv-cli move 7 2 --wait
       """),
   Command(

@@ -39,10 +39,12 @@ struct GroupLevels: Hashable, Sendable {
     return least
   }
 
-  /// The controllers' level must not exceed that of any group, because all groups read the
+  /// No group goes beyond what all nodes know, so that a refused confirmation leaves the way back
+  /// open. The controllers' level must not exceed that of any group, because all groups read the
   /// configurations.
   static func target(of group: GroupLevels, among all: [GroupLevels]) -> FeatureLevel? {
-    guard let least = group.leastKnown else { return nil }
+    guard let known = group.leastKnown else { return nil }
+    let least = all.compactMap(\.leastKnown).reduce(known, min)
     guard group.group == .none else { return least }
     return all.filter { $0.group != .none }.map(\.level).reduce(least, min)
   }

@@ -186,6 +186,16 @@ struct MachineSetup {
   }
 
   func warnings(_ file: MachineFile) -> [String] {
+    guard options.founding.layout.mapping == .databases, let cluster = file.cluster,
+      cluster.layout.mapping != .databases
+    else { return warningsOfCopies(file) }
+    return warningsOfCopies(file) + [
+      "--mapping has no effect, because this cluster was founded without it and spreads all "
+        + "databases over its groups. To change that, restore a backup into a new cluster"
+    ]
+  }
+
+  private func warningsOfCopies(_ file: MachineFile) -> [String] {
     if options.machine.address.isEmpty, Endpoint(file.address)?.isLoopback == true,
       options.founding.join.contains(where: { Endpoint($0)?.isLoopback == false })
     {

@@ -82,7 +82,7 @@ struct ReadTests {
     bench.acknowledge(2, 1, round: 2)
     #expect(bench.reads == [1, 2].map { .confirmed(context: $0, index: LogIndex(1)) })
     bench.acknowledge(2, 1, round: 65)
-    #expect(bench.reads.count == 70)
+    #expect(bench.reads.count == 68)
   }
 
   /// A round that nobody answers holds up the next reads for a tick at most.

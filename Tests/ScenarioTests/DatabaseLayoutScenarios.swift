@@ -72,6 +72,20 @@ struct DatabaseLayoutScenarios {
     #expect(try one.error(of: "FLUSHALL").contains("one group"))
   }
 
+  @Test(arguments: [0, 1]) func aNodeThatHasJustStartedListsAllKeys(database: Int) throws {
+    let stage = try TransactionLab(groups: 1, replicas: 3)
+    let select = "SELECT \(database)"
+    _ = try stage.pipeline([select, "SET a 1"], by: stage.client(at: 1))
+    let leader = try stage.leader(1)
+    let node = try #require(stage.lab.servers(of: groups[0]).first { $0.host !== leader.host })
+    stage.lab.stop(node)
+    stage.lab.start(node)
+    let client = stage.lab.makeRedisClient()
+    client.address = node.member.redis
+    let replies = try stage.pipeline([select, "KEYS *"].suffix(1 + database), by: client)
+    #expect(replies.last == .array([.bulk("a")]))
+  }
+
   @Test func twoLargeDatabasesPart() throws {
     try #require(try owner(1) == owner(3))
     for database in [1, 3] {

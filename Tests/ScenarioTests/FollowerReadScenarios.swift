@@ -95,6 +95,20 @@ struct FollowerReadScenarios {
         == (1...20).map { .array([.bulk("message"), .bulk("news"), .bulk("\($0)")]) })
   }
 
+  @Test func aMessageDoesNotOvertakeThatOfAScript() throws {
+    let subscriber = stage.lab.makeRedisClient()
+    subscriber.address = follower.member.redis
+    _ = try subscriber.ask("SUBSCRIBE news")
+    let lines = (1...30).flatMap {
+      ["EVAL incr,n;publish,news,\(2 * $0 - 1) 1 n", "PUBLISH news \(2 * $0)"]
+    }
+    _ = try stage.pipeline(lines, by: atFollower)
+    try stage.lab.run(milliseconds: 20)
+    #expect(
+      subscriber.messages
+        == (1...60).map { .array([.bulk("message"), .bulk("news"), .bulk("\($0)")]) })
+  }
+
   @Test func aPushDoesNotOvertakeAMessage() throws {
     let before = try stage.entries()
     let lines = ["SET a 1", "PUBLISH news 1", "LPUSH queue 1", "PUBLISH news 2", "INCR queue"]

@@ -92,8 +92,9 @@ struct TransactionStepScenarios {
     // The participant has only locks. The coordinator has its own locks, and later its decision.
     let (own, other) = (try leadingNode(Self.coordinator), try leadingNode(Self.participant))
     return switch step {
-    case .participantLocks: own.hasTransactions == isLarge && hasProposed(other)
-    case .commitProposed: other.hasTransactions && hasProposed(own)
+    case .participantLocks: !other.hasTransactions && hasProposed(other)
+    case .commitProposed:
+      other.hasTransactions && own.hasTransactions == isLarge && hasProposed(own)
     case .committed: own.hasTransactions && !hasProposed(own) && hasProposed(other)
     case .resolved: !other.hasTransactions
     }

@@ -8,6 +8,7 @@ import Testing
 struct WaiterOrderScenarios {
   private final class Served {
     var numbers: [Int] = []
+    var replies: [Int: RESPReply] = [:]
   }
 
   private let stage: TransactionLab
@@ -27,14 +28,18 @@ struct WaiterOrderScenarios {
 
   /// Lets one client after the other wait at the nodes with these positions.
   @discardableResult
-  private func wait(at places: [Int], _ command: (Int) -> String) throws -> [LabRedisClient] {
+  private func wait(at places: [Int], milliseconds: Int = 40, _ command: (Int) -> String) throws
+    -> [LabRedisClient]
+  {
     try places.enumerated().map { [served] number, place in
       let client = stage.lab.makeRedisClient()
       client.address = nodes[place].member.redis
       client.begin(command(number)) {
-        if case .reply(let reply) = $0, !reply.isError { served.numbers.append(number) }
+        guard case .reply(let reply) = $0, !reply.isError else { return }
+        served.numbers.append(number)
+        served.replies[number] = reply
       }
-      try stage.lab.run(milliseconds: 40)
+      try stage.lab.run(milliseconds: milliseconds)
       return client
     }
   }
@@ -70,10 +75,46 @@ struct WaiterOrderScenarios {
     #expect(served.numbers == Array(places.indices))
   }
 
-  @Test func aPushOfSeveralServesTheFirstOnes() throws {
-    try wait(at: [3, 0, 5, 4, 5, 5]) { _ in "BLPOP \(key) 0" }
-    try push(1) { _ in "RPUSH \(key) 1 2 3" }
-    #expect(served.numbers.sorted() == [0, 1, 2])
+  @Test(arguments: [[3, 0, 5, 4, 5, 3, 5], [3, 4, 5, 4, 3, 5], [4, 3, 5, 5, 0, 0]])
+  func aPushOfSeveralServesTheFirstOnesInOrder(places: [Int]) throws {
+    try wait(at: places) { _ in "BLPOP \(key) 0" }
+    try push(1) { _ in "RPUSH \(key) 0 1 2 3 4" }
+    #expect(served.numbers.sorted() == [0, 1, 2, 3, 4])
+    for (number, reply) in served.replies {
+      #expect(reply == .array([.bulk(key), .bulk("\(number)")]))
+    }
+  }
+
+  @Test func aClientThatTakesSeveralLeavesThoseOfEarlierOnes() throws {
+    let counts = [1, 2, 30, 1, 1]
+    try wait(at: [3, 0, 5, 4, 5]) { "BLMPOP 0 1 \(key) LEFT COUNT \(counts[$0])" }
+    try push(1) { _ in "RPUSH \(key) a b c d e" }
+    let parts: [[String]] = [["a"], ["b", "c"], ["d", "e"]]
+    #expect(served.numbers.count == 3)
+    for (number, part) in parts.enumerated() {
+      #expect(served.replies[number] == .array([.bulk(key), .array(part.map { .bulk($0) })]))
+    }
+  }
+
+  @Test func aClientWhoseFirstKeyBelongsToAnotherTakesItsSecond() throws {
+    let second = try stage.keys(of: 1)[1]
+    try wait(at: [3, 5]) { $0 == 0 ? "BLPOP \(key) 0" : "BLPOP \(key) \(second) 0" }
+    _ = try stage.client(at: 1).execute("RPUSH \(key) a", "RPUSH \(second) b")
+    try stage.lab.run(milliseconds: 60)
+    #expect(served.replies[0] == .array([.bulk(key), .bulk("a")]))
+    #expect(served.replies[1] == .array([.bulk(second), .bulk("b")]))
+  }
+
+  /// Followers see all elements, and would wake each of their clients for them.
+  @Test func manyClientsNeedFewAttempts() throws {
+    let places = (0..<300).map { [3, 4, 5, 0][$0 % 4] }
+    try wait(at: places, milliseconds: 5) { "BLPOP {\(key)}own\($0) \(key) 0" }
+    try stage.lab.run(milliseconds: 100)
+    let before = try stage.leader(1).node?.counters.requests ?? 0
+    try push(1) { _ in "RPUSH \(key) " + (0..<200).map { "\($0)" }.joined(separator: " ") }
+    try stage.lab.run(milliseconds: 100)
+    #expect(served.numbers.sorted() == Array(0..<200))
+    #expect(try stage.leader(1).node?.counters.requests ?? 0 < before + 1_000)
   }
 
   @Test func aClientThatHasLeftDelaysNobody() throws {
@@ -92,6 +133,18 @@ struct WaiterOrderScenarios {
     try stage.lab.run(milliseconds: 250)
     try push(1) { "RPUSH \(key) \($0)" }
     #expect(served.numbers == [3, 4])
+  }
+
+  @Test func aClientThatWaitsForASilentGroupCostsOthersNoPlace() throws {
+    let foreign = try stage.keys(of: 2)[0]
+    try wait(at: [3, 3, 5, 4, 3]) { $0 == 0 ? "BLPOP \(foreign) \(key) 0" : "BLPOP \(key) 0" }
+    for node in nodes.prefix(3) { stage.lab.simulator.pause(node.host) }
+    try stage.lab.run(milliseconds: 300)
+    for number in 0..<4 {
+      try push(1) { _ in "RPUSH \(key) \(number)" }
+      try stage.lab.run(milliseconds: 300)
+    }
+    #expect(served.numbers == [1, 2, 3, 4])
   }
 
   @Test(arguments: [false, true]) func theOrderOutlivesTheLeader(movesShard: Bool) throws {

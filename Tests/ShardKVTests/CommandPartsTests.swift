@@ -50,6 +50,26 @@ struct CommandPartsTests {
     #expect(group.machine.parts.bytes == 0)
   }
 
+  /// Scripts apply proposed entries to a copy, in another thread and at the same time.
+  @Test(arguments: [1_000, CommandPartsTests.payload.count])
+  func aTemporaryCopyLeavesTheSharedPartsAlone(applied: Int) {
+    let (count, lane) = (Self.payload.count, CommandParts.Lane.clients)
+    var group = TestMachine.alone()
+    group.apply(.parts(.begin(lane, count: count, Self.payload[..<applied])))
+    var copy = group
+    copy.machine.makeTemporary()
+    Self.add(applied..<count, in: 5_000, to: &copy)
+    var parts = group.machine.parts
+    let ofCopy = copy.machine.parts.take(lane, count: count)
+    parts.add(Self.payload[applied...], at: applied, to: lane)
+    var twin = parts
+    let (one, other) = (parts.take(lane, count: count), twin.take(lane, count: count))
+    #expect(ofCopy == Self.payload && one == Self.payload)
+    // Only the owner of the shared array gets that array instead of a new one.
+    let places = [ofCopy, one, other].map { $0?.withUnsafeBytes(\.baseAddress) }
+    #expect(places[0] != places[1] && places[1] == places[2])
+  }
+
   @Test func partsOfAnotherLeaderAreNotContinued() {
     var group = TestMachine.alone()
     Self.add(0..<10_000, in: 700, to: &group)

@@ -211,12 +211,23 @@ struct EvictionTests {
     }
   }
 
+  @Test func aKeyThatIsAlwaysInUseIsToldAgainAndAgain() {
+    var clock = UseClock()
+    let news = (0..<256).count { _ in
+      let last = clock.now
+      clock.tick(keys: 1)
+      return !clock.isClose(to: last)
+    }
+    #expect(news == 16)
+  }
+
   @Test func theClockFollowsTheKeysThatArrive() {
     var clock = UseClock()
     let first = clock.now
     for _ in 0..<2_560 where clock.noteNewKey() { clock.tick(keys: 2_560) }
     #expect(clock.age(of: first) == 256)
-    #expect(!clock.isClose(to: first) && clock.isClose(to: clock.now &- 15))
+    #expect(!clock.isClose(to: first) && clock.isClose(to: clock.now &- 1))
+    #expect(!clock.isClose(to: clock.now &- 2))
     #expect(clock.age(of: 0) == .max && !clock.isClose(to: 0))
     for _ in 0..<70_000 { clock.tick(keys: 1) }
     #expect(clock.now != 0)

@@ -18,8 +18,10 @@ package enum SpreadPlan {
   ///   - owners: the owner of each shard.
   ///   - costs: the cost of each shard.
   ///   - groups: the members, with ascending numbers above 0.
+  ///   - fits: whether a group has room for a shard.
   package static func move(
-    of movable: [Int], owners: [UInt32], costs: [Double], groups: [Placement.Group]
+    of movable: [Int], owners: [UInt32], costs: [Double], groups: [Placement.Group],
+    fits: (_ shard: Int, _ group: UInt32) -> Bool = { _, _ in true }
   ) -> LoadPlan.Move? {
     var totals: [UInt32: Double] = [:]
     for (owner, cost) in zip(owners, costs) { totals[owner, default: 0] += cost }
@@ -31,7 +33,7 @@ package enum SpreadPlan {
     where totals[source.number, default: 0] >= LoadPlan.Rules().quiet {
       var (best, least) = (LoadPlan.Move?.none, burden(source) * partMax)
       for shard in movable where owners[shard] == source.number {
-        for target in groups where target != source {
+        for target in groups where target != source && fits(shard, target.number) {
           let after = max(
             burden(source, adding: -costs[shard]), burden(target, adding: costs[shard]))
           guard after < least else { continue }

@@ -42,7 +42,7 @@ extension CommandCall {
     guard ownsAll || hasDatabase(of: Array(pattern[..<star])) else {
       throw CommandError(
         "ERR BY and GET read keys of other names, which only a cluster with one group can do, or a "
-          + "database that stays in one group")
+          + "request whose only database stays in one group")
     }
     // A field of a hash follows `->` behind the star.
     let rest = pattern[(star + 1)...]

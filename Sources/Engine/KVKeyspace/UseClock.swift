@@ -6,7 +6,7 @@
 /// then.
 package struct UseClock: Sendable {
   private static let ticksPerRenewal = 256
-  /// Other replicas need not hear of a use that follows so soon after the last one.
+  /// Other replicas hear of a key's first use in each period of so many ticks.
   private static let closeTicks: UInt16 = 16
 
   /// Never 0, which means that nothing is known.
@@ -32,6 +32,9 @@ package struct UseClock: Sendable {
   /// How long a key was not used; the highest number if that is unknown.
   package func age(of use: UInt16) -> UInt16 { use == 0 ? .max : now &- use }
 
-  /// Whether a use now changes little, because the key was used a short time ago.
-  package func isClose(to use: UInt16) -> Bool { age(of: use) < Self.closeTicks }
+  /// Whether a use now changes little, because the key was used in the same short period.
+  /// The periods are fixed, or each use would hide the next one of a key that is always in use.
+  package func isClose(to use: UInt16) -> Bool {
+    use != 0 && use / Self.closeTicks == now / Self.closeTicks
+  }
 }

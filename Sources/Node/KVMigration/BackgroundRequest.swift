@@ -12,15 +12,15 @@ package struct LeaderContext: Sendable {
   package var record: GroupRecord?
   /// A new unique number for each call.
   package var nonce: UInt64
-  /// The largest shard for which there is enough disk and memory, in bytes; `nil`: unknown.
-  package var shardRoom: Int?
+  package var shardRoom: ShardRoom
   /// The lanes in which this leader is proposing a command in parts.
   package var busyLanes: [CommandParts.Lane] = []
   /// The state of the group's members, about once a second; otherwise `nil`.
   package var health: GroupHealth?
 
   package init(
-    now: Moment, term: Term, record: GroupRecord?, nonce: UInt64 = 0, shardRoom: Int? = nil
+    now: Moment, term: Term, record: GroupRecord?, nonce: UInt64 = 0,
+    shardRoom: ShardRoom = ShardRoom()
   ) {
     self.now = now
     self.term = term

@@ -70,11 +70,14 @@ struct ConfigurationPoll: Sendable {
 extension GroupReport {
   /// Adds what the controllers need from the state of the group.
   /// - Parameter newest: the newest configuration that they have sent.
-  mutating func addFacts(of machine: ShardGroupMachine, beyond newest: Configuration?) {
+  mutating func addFacts(
+    of machine: ShardGroupMachine, beyond newest: Configuration?, room: ShardRoom
+  ) {
     if machine.datedEviction.changedAt > newest?.goal.evictionChangedAt ?? 0 {
       eviction = machine.datedEviction
     }
     guard loads != nil, machine.layout.mapping == .databases else { return }
+    self.room = room.bytes().map { UInt64(clamping: $0) }
     for shard in machine.report() where shard.isOwned {
       sizes[shard.shard] = UInt64(clamping: shard.bytes)
     }

@@ -166,7 +166,7 @@ package struct Migration: Sendable {
     }
     let pause = Int(settings.pollMilliseconds * nanosecondsPerMillisecond)
     if poll.begin(now: now, pause: pause, &random) {
-      operations.append((.configuration, configurationRequest(machine)))
+      operations.append((.configuration, configurationRequest(machine, leader.shardRoom)))
     }
     if level.allowsShardCopies {
       operations += copies.questions(machine, leader, pace: pace).map { (.copy($0), $1) }
@@ -182,7 +182,9 @@ package struct Migration: Sendable {
       + machine.duties().compactMap { operation(for: $0, now: now) }.map(request)
   }
 
-  private mutating func configurationRequest(_ machine: ShardGroupMachine) -> ClerkOperation {
+  private mutating func configurationRequest(_ machine: ShardGroupMachine, _ room: ShardRoom)
+    -> ClerkOperation
+  {
     let present = machine.configuration.number
     let wanted = controllers.wanted(present: present, next: machine.wantedConfiguration)
     // A group without any configuration has no level yet, but must say who it is.
@@ -193,7 +195,7 @@ package struct Migration: Sendable {
       ready: copies.ready(machine), finished: moves, loads: loads, known: copies.fingerprint,
       follows: present)
     (report.health, report.isRecovering) = (poll.health, recovery.cause == .recovery)
-    report.addFacts(of: machine, beyond: copies.newest)
+    report.addFacts(of: machine, beyond: copies.newest, room: room)
     return .report(wanted, report)
   }
 

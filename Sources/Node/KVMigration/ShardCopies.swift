@@ -149,7 +149,7 @@ struct ShardCopies: Sendable {
       guard progress[copy.shard]?.isHeld == false, newest.owner(of: copy.shard) == copy.source,
         let record = newest.record(of: copy.source)
       else { continue }
-      if let room = leader.shardRoom, known.total - copy.bytes > room {
+      if let room = leader.shardRoom.bytes(like: copy), known.total - copy.bytes > room {
         progress[copy.shard]?.obstacle =
           "\(known.total - copy.bytes) more bytes will arrive, but there is disk or memory for "
           + "only \(max(0, room))"

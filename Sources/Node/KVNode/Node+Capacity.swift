@@ -1,4 +1,5 @@
 import KVBasics
+import KVMigration
 import KVJournal
 import KVMigration
 import KVPorts
@@ -122,14 +123,13 @@ extension Node {
     }
   }
 
-  /// The largest shard that can still arrive here, in bytes. On disk its data is temporarily in the
-  /// journal and in two snapshots, and in memory a key takes more than its bytes.
-  var shardRoom: Int? {
+  /// On disk, the data of an arriving shard is temporarily in the journal and in two snapshots.
+  var shardRoom: ShardRoom {
     let onDisk = capacity.disk.space.map { space in
       (Int(clamping: space.free) - Int(clamping: capacity.disk.reserve(settings))) / 3
     }
-    let inMemory = capacity.memory.space.map { _ in capacity.memory.dataRoom / 2 }
-    return [onDisk, inMemory].compactMap { $0 }.min()
+    let memory = capacity.memory.space.map { _ in capacity.memory.dataRoom }
+    return ShardRoom(disk: onDisk, memory: memory)
   }
 
   var diskReport: NodeStatus.Disk? {

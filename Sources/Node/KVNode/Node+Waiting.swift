@@ -72,12 +72,12 @@ extension Node {
   }
 
   mutating func giveUp(_ request: ServiceRequest, of requester: Requester, _ wait: Wait) {
-    if raft.role == .leader { service.noteTimeout(of: wait) }
+    let isBusy = raft.role == .leader && service.noteTimeout(of: wait)
     // These end by themselves, so they must not use up the time limit of the sender.
     let isPassing =
       switch wait {
       case .data(_, orScripts: true), .memory: true
-      default: false
+      default: isBusy && request.writtenBytes > 0
       }
     if isPassing, raft.role == .leader {
       let level = callers[requester.connection]?.level ?? .zero

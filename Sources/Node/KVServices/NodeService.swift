@@ -103,7 +103,9 @@ package protocol NodeService: Sendable {
   /// Whether a request must go on waiting.
   mutating func isBlocked(_ wait: Wait) -> Bool
   /// A request at the leader has waited in vain, and will probably be sent again.
-  mutating func noteTimeout(of wait: Wait)
+  /// - Returns: whether it only waits for other requests that advance.
+  @discardableResult
+  mutating func noteTimeout(of wait: Wait) -> Bool
   /// The next action; `nil`: no more in this turn. Requests to others go through the clerk.
   mutating func next(_ replica: ReplicaState, _ clerk: inout Clerk) -> ServiceAction?
   /// Returns what must be done on connections, and the new log lines.
@@ -130,7 +132,7 @@ extension NodeService {
   package mutating func beginTurn(_ now: Moment) {}
   package mutating func admitAnywhere(_: ServiceRequest, _: LocalContext) -> Admission? { nil }
   package mutating func isBlocked(_ wait: Wait) -> Bool { false }
-  package mutating func noteTimeout(of wait: Wait) {}
+  package mutating func noteTimeout(of wait: Wait) -> Bool { false }
   package mutating func next(_: ReplicaState, _: inout Clerk) -> ServiceAction? { nil }
   package mutating func flush(into links: inout [LinkEffect], _ events: inout [LogEvent]) {}
   package mutating func takeDiscarded() -> [any Sendable] { [] }

@@ -95,6 +95,7 @@ extension ShardGroupService {
     if notifier.isWaiting {
       notifier.send(to: directory.nodesOfOtherGroups(machine.configuration), &clerk, now)
     }
+    reads.keyUses.isSample = isLeading
     if reads.keyUses.areWaiting { reads.keyUses.send(to: directory.otherMembers, &clerk, now) }
     if !isLeading, let reads = traffic.takeReport(ofFollower: identity.replica, now: now.monotonic)
     {
@@ -176,7 +177,9 @@ extension ShardGroupService {
   private mutating func relayMessages(_ clerk: inout Clerk) {
     if now.monotonic >= messages.nextProbe { messages.probe(now: now.monotonic) }
     let nodes = directory.otherNodes(machine.configuration)
-    answer(messages.send(to: nodes, siblings: redis.siblingAddresses, &clerk, now))
+    let answers = messages.send(to: nodes, siblings: redis.siblingAddresses, &clerk, now)
+    if !redis.hasOutgoingMessages { heldAnswers.noteSent(messages.unconfirmed) }
+    answer(answers)
   }
 
   @inline(never)
@@ -206,14 +209,16 @@ extension ShardGroupService {
       return nil
     }
     guard !machine.mustWait(for: request.keys) else {
-      if redis.hasWaitedLong(requester) { noteTimeout(of: .keys(request.keys)) }
+      if redis.hasWaitedLong(requester), noteTimeout(of: .keys(request.keys)) {
+        redis.restartTimeLimit(of: requester)
+      }
       redis.refused(requester, .notNow)
       return nil
     }
     if scripts.isRunning, redis.abandonShortcut(of: requester) { return nil }
     traffic.countWrites(request)
     if machine.findsNothing(request, level) { return .read(requester) }
-    if lines.hasRemote, !hasTurn(request, of: .init(node: nil, number: redis.waiter(requester))) {
+    if lines.hasRemote, !takeTurn(request, of: requester) {
       redis.finished(requester, [.reply(.nullArray)])
       return nil
     }
@@ -225,7 +230,9 @@ extension ShardGroupService {
     return propose(
       growingWrite(request, of: requester) ?? serveBlocked(by: request, of: requester)
         ?? (isAlone ? ProposedWrite(request, for: requester, level) : nil)
-        ?? writes.add(request, of: requester, level, now: now.monotonic))
+        ?? (lines.hasRemote
+          ? writes.add(inLine: request, of: requester, level, now: now.monotonic)
+          : writes.add(request, of: requester, level, now: now.monotonic)))
   }
 
   @inline(__always)
@@ -283,6 +290,9 @@ extension ShardGroupService {
     }
     warnings += messages.takeWarnings()
     transactions.noteMessages(unconfirmed: messages.unconfirmed)
+    while let (node, reply) = heldAnswers.next(messages.unconfirmed) {
+      outbox.append(.reply(node, reply))
+    }
   }
 
   // The directory.

@@ -58,7 +58,9 @@ extension ShardGroupService {
     _ request: ServiceRequest, of requester: Requester, _ context: AdmissionContext,
     _ random: inout SeededGenerator
   ) -> Admission {
-    if case .peer(let work, _, _) = request, let admission = delay(work, of: requester, context) {
+    if case .peer(let work, let shard, _) = request,
+      let admission = delay(work, at: shard, of: requester, context)
+    {
       return admission
     }
     // A shard that was copied in advance arrives within some milliseconds. A client that is told to
@@ -104,7 +106,7 @@ extension ShardGroupService {
         return .share(write)
       }
       if !scripts.isRunning, WriteBatch.isShort(request) {
-        let full = writes.add(forwarded: request, of: requester, level, now: now.monotonic)
+        let full = writes.add(inLine: request, of: requester, level, now: now.monotonic)
         return full.map { .share($0) } ?? .taken
       }
     default: break
@@ -114,12 +116,12 @@ extension ShardGroupService {
 
   /// `nil`: nothing speaks against serving the request now.
   private mutating func delay(
-    _ work: PeerRequest, of requester: Requester, _ context: AdmissionContext
+    _ work: PeerRequest, at shard: ShardID, of requester: Requester, _ context: AdmissionContext
   ) -> Admission? {
     switch work {
     case .store(.commands(let commands)) where commands.batching != nil || commands.isBlocking:
       return machine.sendBack(commands, of: requester, transactions, level)
-    case .waits(let report): return take(report, from: requester)
+    case .waits(let report): return take(report, about: shard, from: requester)
     case .cut(let request):
       guard case .pause(1...) = request.step else { return nil }
       transactions.refusePipelines(until: now.monotonic + holdNanoseconds)
@@ -160,7 +162,8 @@ extension ShardGroupService {
     }
   }
 
-  package mutating func noteTimeout(of wait: Wait) {
+  @discardableResult
+  package mutating func noteTimeout(of wait: Wait) -> Bool {
     transactions.reserve(wait.keys, machine, now: now.monotonic)
   }
 

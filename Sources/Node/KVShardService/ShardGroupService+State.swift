@@ -116,7 +116,8 @@ extension ShardGroupService {
     if tracking.isActive { tracking.add(events) }
     if events.contains(where: { $0.kind == .flushed }) { checkAllAwaited() }
     if redis.hasBlocked || !remoteWaits.isEmpty || lines.hasRemote {
-      serveWaiters(of: events.map(\.key))
+      var seen: Set<[UInt8]> = []
+      serveWaiters(of: events.map(\.key).filter { seen.insert($0).inserted })
     }
     let messages = notifier.messages(for: events)
     guard !messages.isEmpty else { return }

@@ -6,6 +6,7 @@ import KVRedisCommands
 import KVRedisPort
 import KVServices
 import KVShardCommands
+import KVShardMap
 import KVStoreRequests
 import KVWire
 
@@ -27,14 +28,15 @@ extension ShardGroupService {
 
   private mutating func viewOfWaits(_ replica: ReplicaState) -> WaitReporter.View {
     WaitReporter.View(
-      configuration: machine.configuration.number, leader: replica.leader, isLeader: isLeading,
+      configuration: machine.configuration.number, leader: replica.leader,
+      isLeader: replica.isLeader || isLeading,
       reports: level.ordersWaiters && !settings.bugs.contains(.remoteWaitersOvertaken))
   }
 
   @inline(never)
   mutating func continueWaits(_ replica: ReplicaState, _ clerk: inout Clerk) {
     if case let view = viewOfWaits(replica), view != waitReporter.view {
-      waitReporter.follow(view, machine.configuration, own: identity.group)
+      waitReporter.follow(view, machine.configuration, own: identity.group, &clerk)
       redis.learn(groupsWithOrder: [])
     }
     for change in redis.takeWaitChanges() {
@@ -46,8 +48,12 @@ extension ShardGroupService {
     if !lines.changedKeys.isEmpty { serveWaiters(of: lines.takeChangedKeys()) }
   }
 
-  mutating func take(_ report: WaitReport, from node: Requester) -> Admission {
+  mutating func take(_ report: WaitReport, about shard: ShardID, from node: Requester) -> Admission
+  {
     guard level.ordersWaiters else { return .reply(ServiceRequest.unreadable) }
+    guard machine.configuration.owner(of: shard) == identity.group else {
+      return .reply(machine.wrongGroup(shard))
+    }
     let isTaken = lines.take(report, from: node.connection, now: now.monotonic)
     if lines.hasRemote { machine.listsEvents = true }
     return .reply(.redis(StoreResult.count(isTaken ? 1 : 0).encoded()))
@@ -64,13 +70,21 @@ extension ShardGroupService {
       && machine.answer(commands, now: machine.clock, spansShards: true).tookNothing
   }
 
+  /// The same for a client of this node, whose request is proposed if the result is `true`.
+  mutating func takeTurn(_ request: StoreRequest, of client: Requester) -> Bool {
+    let waiter = WaitingLines.Waiter(node: nil, number: redis.waiter(client))
+    guard hasTurn(request, of: waiter) else { return false }
+    lines.noteAttempt(of: waiter, as: client)
+    return true
+  }
+
   /// Decides about another node's blocking command that would take something; `nil`: it may.
   mutating func awaitTurn(_ commands: KeyedCommands, of requester: Requester, mayWait: Bool)
     -> Admission?
   {
     let waiter = WaitingLines.Waiter(node: requester.connection, number: commands.waiter)
     guard !hasTurn(.commands(commands), of: waiter) else {
-      lines.noteAttempt(of: waiter, request: requester.request)
+      lines.noteAttempt(of: waiter, as: requester)
       return nil
     }
     // Its node would try again at once, because it sees the elements.
@@ -83,7 +97,7 @@ extension ShardGroupService {
   /// The entry for a write with the attempts of this node's clients that it may serve.
   mutating func serveBlocked(by request: StoreRequest, of requester: Requester) -> ProposedWrite? {
     guard redis.hasBlocked,
-      let blocked = redis.takeBlocked(behind: request, turns: lines.ownLead(of:from:))
+      let blocked = redis.takeBlocked(behind: request, turns: lines.ownLead(from:))
     else { return nil }
     return writes.serve(blocked, by: request, of: requester, level)
   }
@@ -104,8 +118,16 @@ extension ShardGroupService {
 
   mutating func wakeClients(waitingFor key: [UInt8]) {
     guard redis.isAwaited(key) else { return }
-    redis.wake(key) { [machine, lines] in
-      lines.ownTurns(of: key, from: $0, supply: machine.supply(of: key, for: $0.command))
+    var isPostponed = false
+    redis.wake(key) { [machine, lines] wait in
+      let supply = machine.supply(of: key, for: wait.command)
+      let turns = lines.ownTurns(of: key, from: wait, supply: supply)
+      guard turns > 0, lines.hasRemote,
+        !lines.allows(wait.command, of: .init(node: nil, number: wait.order), machine)
+      else { return max(0, turns) }
+      isPostponed = true
+      return 0
     }
+    if isPostponed, !lines.postponedKeys.contains(key) { lines.postponedKeys.append(key) }
   }
 }

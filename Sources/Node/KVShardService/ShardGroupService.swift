@@ -44,6 +44,7 @@ package struct ShardGroupService: NodeService {
   var pipelineReplies = PipelineReplies()
   var remoteStreams = RemoteStreams()
   var remoteWaits = RemoteWaits()
+  var heldAnswers = HeldAnswers()
   var waitReporter = WaitReporter()
   /// Empty unless this replica leads.
   var lines = WaitingLines()
@@ -223,6 +224,8 @@ package struct ShardGroupService: NodeService {
       case .result(let result): redis.finished(requester, result)
       case .reply(let refusal): redis.refused(requester, ActionRefusal(refusal))
       }
+    case .native where redis.hasOutgoingMessages || messages.hasUnsentOfScripts:
+      heldAnswers.add(completion.reply, for: requester)
     case .native, .http, .clerk: outbox.append(.reply(requester, completion.reply))
     case .scripts:
       scripts.complete(requester, completion, now: now.monotonic)

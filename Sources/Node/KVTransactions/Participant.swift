@@ -111,8 +111,12 @@ struct Participant: Sendable {
   mutating func noteChange() { if !waiters.isEmpty || reservations.hasCommands { hasNews = true } }
 
   /// A command has waited for the locks on these keys for long.
-  mutating func reserve(_ keys: [[UInt8]], _ machine: ShardGroupMachine, now: UInt64) {
-    if isOnlyBusy(keys, machine) { reservations.add(commandOn: keys, now: now) }
+  /// - Returns: whether waiting helps.
+  @discardableResult
+  mutating func reserve(_ keys: [[UInt8]], _ machine: ShardGroupMachine, now: UInt64) -> Bool {
+    guard isOnlyBusy(keys, machine) else { return false }
+    reservations.add(commandOn: keys, now: now)
+    return true
   }
 
   mutating func makeRoomForSweep(now: UInt64) { pausedUntil = now + Self.sweepTime }

@@ -265,8 +265,11 @@ package struct TransactionManager: Sendable {
   }
 
   /// A command on keys of this group has waited for their locks for long.
-  package mutating func reserve(_ keys: [[UInt8]], _ machine: ShardGroupMachine, now: UInt64) {
-    if machine.isLocked(keys) { participant.reserve(keys, machine, now: now) }
+  /// - Returns: whether they are locked, and only by transactions that advance.
+  package mutating func reserve(_ keys: [[UInt8]], _ machine: ShardGroupMachine, now: UInt64)
+    -> Bool
+  {
+    machine.isLocked(keys) && participant.reserve(keys, machine, now: now)
   }
 
   /// A command on whole shards has found locks.

@@ -52,6 +52,11 @@ package struct CommandParts: Sendable {
     return true
   }
 
+  /// Lets this copy take more parts in another thread than the original.
+  package mutating func makeTemporary() {
+    for place in commands.indices { commands[place].isTemporary = true }
+  }
+
   package mutating func drop(_ lane: Lane) { commands[Int(lane.rawValue)] = JoinedParts() }
 
   /// Removes the parts of a lane, and returns them joined; `nil`: they do not have so many bytes.

@@ -6,7 +6,7 @@ import KVBasics
 /// that begins between two parts does not make the command need its memory twice. Parts wait beside
 /// the array only if appending them would move it, or if another copy has continued it.
 struct JoinedParts: @unchecked Sendable {
-  /// Only the thread that applies entries uses its properties.
+  /// Only the thread that applies committed entries uses its properties.
   private final class Buffer {
     var bytes: [UInt8] = []
     /// Whether the array has been handed out, so that a change would move it.
@@ -22,6 +22,8 @@ struct JoinedParts: @unchecked Sendable {
   private var joined = UnsafeRawBufferPointer(start: nil, count: 0)
   private var waiting: [ArraySlice<UInt8>] = []
   private(set) var count = 0
+  /// Whether this copy leaves the buffer alone, because it applies entries in another thread.
+  var isTemporary = false
 
   init() {}
 
@@ -35,7 +37,7 @@ struct JoinedParts: @unchecked Sendable {
   }
 
   private mutating func join(_ most: Int) {
-    guard buffer.bytes.count == joined.count, !buffer.isFinished else { return }
+    guard !isTemporary, buffer.bytes.count == joined.count, !buffer.isFinished else { return }
     guard isKnownUniquelyReferenced(&buffer) || count <= buffer.bytes.capacity else { return }
     for part in waiting.prefix(most) { buffer.bytes += part }
     waiting.removeFirst(min(most, waiting.count))
@@ -45,7 +47,7 @@ struct JoinedParts: @unchecked Sendable {
   /// Joins the rest, and returns all bytes.
   mutating func finish() -> [UInt8] {
     join(.max)
-    if waiting.isEmpty, buffer.bytes.count == count {
+    if !isTemporary, waiting.isEmpty, buffer.bytes.count == count {
       buffer.isFinished = true
       return buffer.bytes
     }

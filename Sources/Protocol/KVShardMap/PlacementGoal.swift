@@ -92,6 +92,8 @@ package struct GroupReport: Hashable, Sendable {
   /// The bytes of keys and values in the group's shards. Included with the loads if the layout
   /// keeps databases in one shard each.
   package var sizes: [ShardID: UInt64] = [:]
+  /// How many more such bytes certainly fit into the group's leader; included with ``sizes``.
+  package var room: UInt64?
 
   package init(
     group: GroupID, identity: GroupIdentity, level: FeatureLevel, ready: [ReadyShard] = [],

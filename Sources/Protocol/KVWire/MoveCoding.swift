@@ -81,6 +81,7 @@ extension FrameWriter {
     if let dated = report.eviction { eviction(dated) }
     if let health = report.health { object("health") { $0.health(health) } }
     if report.isRecovering { flag("recovering", true) }
+    if let room = report.room { wide("room", room) }
     if report.sizes.isEmpty { return }
     array("sizes", report.sizes.sorted { $0.key < $1.key }) { writer, size in
       writer.object { writer in
@@ -154,6 +155,7 @@ extension GroupReport {
     eviction = object.has("evictionChangedAt") ? try DatedPolicies(object) : nil
     health = object.has("health") ? try GroupHealth(object.object("health")) : nil
     isRecovering = object.has("recovering") ? try object.flag("recovering") : false
+    room = object.has("room") ? try object.wide("room") : nil
     guard object.has("sizes") else { return }
     list = try object.list("sizes")
     while let size = try list.object() { sizes[try size.shard("shard")] = try size.wide("bytes") }

@@ -224,9 +224,12 @@ package struct BlockedClients: Sendable {
     return found
   }
 
-  /// Takes out the clients that wait for a key and for which this is true.
-  package mutating func take(waitingFor key: [UInt8], where isMeant: (Wait) -> Bool) -> [Wait] {
-    let found = (lines[key]?.orders ?? []).compactMap { waits[$0] }.filter(isMeant)
+  /// Takes out what one connection waits for.
+  package mutating func take(waitingFor subject: ForeignWait.Subject, on connection: ConnectionID)
+    -> [Wait]
+  {
+    let all = (foreignLines[subject]?.orders ?? []).compactMap { waits[$0] }
+    let found = all.filter { $0.client.connection == connection }
     for wait in found { remove(wait.order) }
     return found
   }

@@ -19,8 +19,8 @@ import KVStoreRequests
 struct BlockingCommands: Sendable {
   /// A client whose next attempt is carried out right behind a write.
   typealias Served = (client: Requester, commands: KeyedCommands)
-  /// How many clients, from the given one on, have waited for a key longer than all at other nodes.
-  typealias Turns = (_ key: [UInt8], BlockedClients.Wait) -> Int
+  /// How many clients, from the given one on, have waited longer than all at other nodes.
+  typealias Turns = (BlockedClients.Wait) -> Int
 
   /// The time until the next attempt of a client whose last one was refused.
   private static let retryNanoseconds = 500 * nanosecondsPerMillisecond
@@ -31,6 +31,7 @@ struct BlockingCommands: Sendable {
 
   private(set) var waiting = BlockedClients()
   var keyChecks = KeyChecks()
+  private var attempts = OpenAttempts()
   var leaderOutage = LeaderOutage()
   /// What other groups must be asked for. The owner takes these.
   var questions: [ForeignWait] = []
@@ -127,13 +128,20 @@ struct BlockingCommands: Sendable {
   }
 
   mutating func giveUpPlace(of client: RedisClient) {
-    if let order = client.reportedWait.take() { changes.append(.ended(order)) }
+    guard let order = client.reportedWait.take() else { return }
+    changes.append(.ended(order))
+    noteEndOfAttempt(order)
+  }
+
+  private mutating func noteEndOfAttempt(_ order: UInt64) {
+    if let key = attempts.end(order), waiting.isAwaited(key) { keyChecks.addAtOnce([key]) }
   }
 
   private mutating func add(
     _ entry: BlockedClients.Wait, of client: RedisClient, _ clients: inout RedisConnections
   ) {
     client.pipeline.phase = .blocked
+    noteEndOfAttempt(entry.order)
     if let reply = client.refusalToWait(&clients) {
       return endWait(of: client, with: reply, &clients)
     }
@@ -206,8 +214,13 @@ struct BlockingCommands: Sendable {
     _ key: [UInt8], _ supply: (BlockedClients.Wait) -> Int, _ clients: inout RedisConnections
   ) {
     let asksLeader = asksOwnLeader
-    let woken = waiting.take(waitingFor: key) {
-      asksLeader && $0.isForeign && $0.command.isWrite ? 0 : supply($0)
+    let woken = waiting.take(waitingFor: key) { [attempts] wait in
+      guard asksLeader, wait.command.isWrite else { return supply(wait) }
+      return wait.isForeign ? 0 : attempts.room(for: wait, at: key, supply: supply(wait))
+    }
+    for wait in woken
+    where asksLeader && clients.client(of: wait.client.connection)?.reportedWait == wait.order {
+      attempts.begin(wait, at: key)
     }
     if !woken.isEmpty, waiting.isAwaited(key) {
       keyChecks.addLater(key, now: clients.now.monotonic)
@@ -267,7 +280,7 @@ struct BlockingCommands: Sendable {
     let most = min(command.arguments.count, Self.servedMax)
     for key in BlockedClients.targets(of: command) {
       let waits = waiting.take(waitingFor: key) { wait in
-        !wait.takesElements ? 0 : min(wait.group == nil ? most : 1, turns(key, wait))
+        !wait.takesElements ? 0 : min(wait.group == nil ? most : 1, turns(wait))
       }
       for wait in waits {
         guard let client = clients.take(wait.client.connection) else { continue }

@@ -8,6 +8,10 @@ struct Departures: Sendable {
   /// A client that closes its side sooner may only have finished sending. In nanoseconds.
   private static var giveUpTime: UInt64 { 100 * nanosecondsPerMillisecond }
 
+  /// For how long the last writes of a node that stops may stay in their queues, in nanoseconds.
+  private static var lastWritesTime: UInt64 { 2_000 * nanosecondsPerMillisecond }
+
+  private var hasWithdrawnLastWrites = false
   var polls = PollTimes()
   private var scripts = AbandonedScripts()
   /// The clients whose requests under way must be withdrawn. The owner takes them.
@@ -35,6 +39,20 @@ struct Departures: Sendable {
     guard client.pipeline.takesElements else { return }
     client.pipeline.hasTriedAfterClose = true
     withdrawn.append(client.connection)
+  }
+
+  /// The node stops. A write that waits for busy keys could otherwise be carried out just when its
+  /// answer can no longer arrive.
+  mutating func withdrawLastWrites(since time: UInt64, _ clients: inout RedisConnections) {
+    guard !hasWithdrawnLastWrites, clients.now.monotonic >= time + Self.lastWritesTime else {
+      return
+    }
+    hasWithdrawnLastWrites = true
+    clients.table.forEach { client in
+      if case .underWay = client.pipeline.phase, client.pipeline.isWrite {
+        withdrawn.append(client.connection)
+      }
+    }
   }
 
   /// Gives the scripts of the client's present request a limited time.

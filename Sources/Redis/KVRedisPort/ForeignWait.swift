@@ -9,7 +9,7 @@ package struct ForeignWait: Sendable {
     case queues(CommandDescription.Group, keys: Set<[UInt8]>)
     case streams([[UInt8]: StreamDemand])
 
-    init(_ command: KeyedCommand) {
+    package init(_ command: KeyedCommand) {
       let kind = command.description.group
       self =
         kind == .stream

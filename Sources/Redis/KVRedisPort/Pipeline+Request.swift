@@ -123,6 +123,18 @@ extension Pipeline {
     }
   }
 
+  /// From when the time limit for waiting counts, in monotonic nanoseconds; `nil`: from now. A slow
+  /// attempt has stood in the queue of a busy leader, which is no lack of progress.
+  func startOfWait(now: UInt64) -> UInt64? {
+    guard now < begunAt + Self.patience, now > stalledAt + Self.quickAttempt else {
+      return waitsSince
+    }
+    return waitsSince.map { $0 + (now - stalledAt - Self.quickAttempt) }
+  }
+
+  private static let quickAttempt = 100 * nanosecondsPerMillisecond
+  private static let patience = 60_000 * nanosecondsPerMillisecond
+
   /// Whether a follower with routing `redirect` may answer from its applied state.
   /// - Parameter isReadOnly: whether the client has sent READONLY.
   func takesStaleAnswer(isReadOnly: Bool) -> Bool {

@@ -106,6 +106,8 @@ struct Pipeline: Sendable {
   var begunAt: UInt64 = 0
   /// Since when the pipeline has waited without progress, in monotonic nanoseconds.
   var waitsSince: UInt64?
+  /// When it was last told to wait.
+  var stalledAt: UInt64 = 0
   /// How the present command waits; `nil`: it is no blocking one, or has not tried before.
   var blocked: Wait? { didSet { if blocked != nil { hasWaited = true } } }
   /// Whether a blocking command has waited.

@@ -32,11 +32,11 @@ extension RedisPort {
 
   /// Lets the first clients try again that wait for elements which this request may bring. Carry
   /// out their commands right behind it, in this order.
-  /// - Parameter turns: how many clients, from the given one on, have waited for a key longer than
+  /// - Parameter turns: how many clients, from the given one on, have waited longer than
   ///   all at other nodes.
   /// - Returns: `nil` if the request cannot bring any.
   package mutating func takeBlocked(
-    behind request: StoreRequest, turns: (_ key: [UInt8], BlockedClients.Wait) -> Int
+    behind request: StoreRequest, turns: (BlockedClients.Wait) -> Int
   ) -> [(client: Requester, commands: KeyedCommands)]? {
     blocking.take(behind: request, turns, &clients)
   }

@@ -103,6 +103,9 @@ extension RedisPort {
   /// How many clients have a subscription.
   package var subscriberCount: Int { server.topics.clientCount }
 
+  /// Whether messages of scripts or transactions have not been passed to the owner yet.
+  package var hasOutgoingMessages: Bool { broker.hasOutgoing }
+
   /// Sends messages that a script has published.
   package mutating func publish(_ messages: [ChannelMessage]) {
     for message in messages { broker.publish(message, from: nil, server, &clients) }

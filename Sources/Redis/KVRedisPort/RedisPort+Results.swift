@@ -199,6 +199,11 @@ extension RedisPort {
     return !client.pipeline.hasWaited && now.monotonic >= client.pipeline.begunAt + holdNanoseconds
   }
 
+  /// The client has only waited for other requests so far, which is no reason for an error.
+  package mutating func restartTimeLimit(of requester: Requester) {
+    clients.waiting(requester)?.pipeline.waitsSince = nil
+  }
+
   /// A group has not answered.
   private mutating func giveUp(_ client: RedisClient, _ error: CommandError) {
     client.setbacks.hasTimedOut = true

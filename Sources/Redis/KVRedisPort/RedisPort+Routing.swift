@@ -37,6 +37,7 @@ extension RedisPort {
       case .keyspace(let command, _)?
       where client.pipeline.sweep?.question == nil && !command.isOnSlot:
         // The shard has no owner.
+        if awaitsOwners(command) { return stall(client) }
         let sweep =
           client.pipeline.sweep
           ?? KeyspaceSweep(command, database: client.pipeline.database, topology.layout)
@@ -174,7 +175,9 @@ extension RedisPort {
   mutating func stall(_ client: RedisClient, withoutTimeout: Bool = false) -> Submission {
     if continueWaiting(client) { return .waits }
     var since = now.monotonic
-    if !withoutTimeout, let before = client.pipeline.waitsSince { since = max(before, slowLocksAt) }
+    if !withoutTimeout, let before = client.pipeline.startOfWait(now: since) {
+      since = max(before, slowLocksAt)
+    }
     let timeout = settings.timeoutMilliseconds * nanosecondsPerMillisecond
     guard now.monotonic < since + timeout else {
       let isUnknowing = !replica.isLeader && !replica.isCaughtUp
@@ -189,7 +192,7 @@ extension RedisPort {
       }
       return .answered
     }
-    client.pipeline.waitsSince = since
+    (client.pipeline.waitsSince, client.pipeline.stalledAt) = (since, now.monotonic)
     client.pipeline.phase = .stalled
     stalled.append(client.connection)
     return .waits

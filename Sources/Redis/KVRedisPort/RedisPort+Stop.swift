@@ -19,6 +19,7 @@ extension RedisPort {
       if let client = clients.take(connection) { close(client, nil) }
     }
     guard now.monotonic >= deadline else { return }
+    departures.withdrawLastWrites(since: deadline, &clients)
     while let client = clients.table.nextReady() {
       if case .underWay = client.pipeline.phase {
         clients.putBack(client)

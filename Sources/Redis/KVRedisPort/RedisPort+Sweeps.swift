@@ -15,7 +15,21 @@ extension RedisPort {
     let planner = sweepPlanner
     var sweep = client.pipeline.sweep ?? planner.begin(command, database: client.pipeline.database)
     sweep.question = planner.question(for: command, &sweep, cursors)
+    // A node that knows no owners yet must not take their shards for done.
+    if sweep.question == nil, server.lacksMap || !server.knowsLevel || awaitsOwners(command) {
+      return
+    }
     client.pipeline.sweep = sweep
+  }
+
+  /// Whether the command must wait like one on a key, because other groups may have joined and got
+  /// keys since this node's configuration.
+  func awaitsOwners(_ command: KeyspaceCommand) -> Bool {
+    switch command {
+    case .matching, .scan, .count, .anyKey, .flush, .swap:
+      settings.routing == .proxy && server.hasUnownedShards
+    default: false
+    }
   }
 
   /// Takes a result, and answers the client when no more requests are needed.

@@ -355,12 +355,13 @@ package struct ScriptScheduler: Sendable {
     guard let batch = unconfirmed.removeValue(forKey: requester.request) else { return }
     switch completion {
     case .result(.ok):
+      // First, so that no answer overtakes the messages.
+      effects.append(.committed(batch.results.messages, batch.results.keyCounts))
       for case (let job, let result?) in zip(batch.jobs, batch.results.results) {
         // The shard of a load has left. A refusal makes every sender try again.
         let hasLeft = if case .elsewhere = result { true } else { false }
         effects.append(.complete(job.requester, hasLeft ? .refused(.notReady) : .result(result)))
       }
-      effects.append(.committed(batch.results.messages, batch.results.keyCounts))
     case .result: repeatJobs(batch.answered, now: now)
     case .reply(.refused(.noRoom)) where batch.answered.contains { $0.memoryRetries > 0 }:
       repeatJobs(large.takeBack(batch.answered), now: now)

@@ -111,7 +111,7 @@ extension ShardGroupMachine {
     let state = shards[shard.index]
     return StagedCopy(
       shard: shard, source: state.source, ticket: ticket, cursor: state.position.cursor,
-      bytes: state.keys.bytes)
+      bytes: state.keys.bytes, keyCount: state.keys.map.count)
   }
 
   /// Whether a copy of the shard can begin here.
@@ -129,6 +129,7 @@ package struct StagedCopy: Hashable, Sendable {
   package var cursor: [UInt8]
   /// The size of the copied keys and values in bytes.
   package var bytes: Int
+  package var keyCount = 0
 }
 
 /// The owner's answer to a group that copies a shard.

@@ -55,6 +55,7 @@ extension ShardGroupMachine {
   package mutating func makeTemporary() {
     if isTemporary { return }
     isTemporary = true
+    parts.makeTemporary()
     for index in shards.indices { shards[index].keys.makeTemporary() }
   }
 

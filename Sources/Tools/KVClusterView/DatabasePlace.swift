@@ -16,6 +16,8 @@ package struct DatabasePlace: Sendable {
   package let groupBytes: Int
   /// The memory of the replica with the least free memory; `nil`: unknown.
   let memory: NodeStatus.Memory?
+  /// Whether it has an eviction policy, and so is meant to fill the memory.
+  let isCache: Bool
 
   /// About how many bytes the database could have if it were alone in its group; `nil`: unknown.
   package var bytesMax: Int? { memory.map { groupBytes + max(0, $0.available) } }
@@ -23,7 +25,7 @@ package struct DatabasePlace: Sendable {
   /// Whether it has most of the data of a group with little free memory.
   var outgrowsGroup: Bool {
     guard let bytes, let memory, bytes > groupBytes / 2 else { return false }
-    return memory.room != .enough || memory.available < bytes / 4
+    return memory.room != .enough || !isCache && memory.available < bytes / 4
   }
 
   var warning: String? {
@@ -55,7 +57,8 @@ extension ClusterView {
         database: database, shard: shard, group: owner,
         bytes: shards.first { $0.shard == shard }?.bytes,
         groupBytes: shards.reduce(0) { $0 + $1.bytes },
-        memory: memories.min { $0.available < $1.available })
+        memory: memories.min { $0.available < $1.available },
+        isCache: configuration.goal.eviction[database] != nil)
     }
   }
 }

@@ -14,12 +14,10 @@ extension BackupManifest {
   private static let digits = 8
 
   package func encoded() -> [UInt8] {
+    let format =
+      shards.contains(where: \.level.usesLeveledFormats) ? Self.leveledFormat : Self.format
     var lines: [(name: String, value: JSON)] = [
-      (
-        "format",
-        .count(
-          shards.allSatisfy { !$0.level.usesLeveledFormats } ? Self.format : Self.leveledFormat)
-      ),
+      ("format", .count(layout.mapping == .databases ? Self.databasesFormat : format)),
       ("backup", .string("\(backup)")),
     ]
     if let base { lines.append(("base", .string("\(base)"))) }
@@ -93,7 +91,7 @@ extension BackupManifest {
 
   private init(_ object: JSONObject) throws(JSONError) {
     let version = try object.whole("format", max: .max)
-    guard version == Self.format || version == Self.leveledFormat else {
+    guard Self.format...Self.databasesFormat ~= version else {
       throw .badField("format", problem: "is \(version), which needs a newer program")
     }
     var shards: [ShardBackup] = []

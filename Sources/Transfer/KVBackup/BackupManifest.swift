@@ -68,6 +68,8 @@ package struct BackupManifest: Hashable, Sendable {
   static let format: UInt64 = 1
   /// Adds the required feature level of each shard.
   static let leveledFormat: UInt64 = 2
+  /// For the mapping `databases`, which older programs would otherwise take for damage.
+  static let databasesFormat: UInt64 = 3
 
   package var backup: BackupID
   /// The previous backup; `nil`: this is a full one.

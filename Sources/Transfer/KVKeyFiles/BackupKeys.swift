@@ -78,11 +78,13 @@ package struct BackupKeys: RestoreSource {
 
   /// Reads all remaining keys, and returns how many bytes of memory the wanted ones need at least,
   /// by the number of their database.
-  package mutating func memoryBytes(ofKeys isWanted: ([UInt8]) -> Bool) throws(BackupFault) -> [Int]
+  /// - Parameter time: in milliseconds since 1970; keys that have expired by then need none.
+  package mutating func memoryBytes(at time: UInt64, ofKeys isWanted: ([UInt8]) -> Bool)
+    throws(BackupFault) -> [Int]
   {
     var bytes = Array(repeating: 0, count: DatabasePrefix.count)
     while let entry = try next() {
-      guard isWanted(entry.key) else { continue }
+      guard isWanted(entry.key), entry.deadline == 0 || entry.deadline >= time else { continue }
       let database = entry.key.withUnsafeBytes(DatabasePrefix.database(amongOthers:)) ?? 0
       bytes[database] += entry.key.count + entry.value.count + Self.keyOverheadMin
       while let part = try nextPart() { bytes[database] += part.count }

@@ -136,7 +136,7 @@ extension App {
     guard target.layout.mapping == .databases else { return }
     var keys = backup
     let needed = try Self.reading { () throws(BackupFault) in
-      try keys.memoryBytes { name.includes($0, in: target.layout) }
+      try keys.memoryBytes(at: clients.now.wall) { name.includes($0, in: target.layout) }
     }
     for place in try clusterView(needsConfiguration: true).databases {
       guard let most = place.bytesMax, needed[place.database] > most else { continue }
@@ -144,7 +144,8 @@ extension App {
         .no,
         "database \(place.database) needs at least \(sized(needed[place.database])) of memory, but "
           + "it stays in group \(place.group), which has \(sized(most)) for data. Give that "
-          + "group's replicas more memory, or restore into a cluster with '--mapping slots'.\n"
+          + "group's replicas more memory, choose a larger group with 'shardkv-cli move "
+          + "\(place.shard) GROUP', or restore into a cluster with '--mapping slots'.\n"
           + "Nothing was stored.")
     }
   }

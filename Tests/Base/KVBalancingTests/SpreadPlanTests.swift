@@ -17,4 +17,12 @@ struct SpreadPlanTests {
       of: [0, 1, 2], owners: owners, costs: costs, groups: [1, 2, 3].map { Placement.Group($0) })
     #expect(move.map { [$0.shard, Int($0.to)] } ?? [] == expected)
   }
+
+  @Test func aShardThatDoesNotFitStays() {
+    let move = SpreadPlan.move(
+      of: [0, 1, 2], owners: [1, 1, 1], costs: [9_000, 4_500, 4_000],
+      groups: [1, 2].map { Placement.Group($0) }
+    ) { shard, _ in shard != 0 }
+    #expect(move?.shard == 1)
+  }
 }

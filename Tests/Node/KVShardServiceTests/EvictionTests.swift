@@ -100,6 +100,15 @@ struct EvictionTests {
     entry(&leader)?.lastUse != longAgo
   }
 
+  @Test func aFollowerTellsAllUses() {
+    var uses = KeyUses()
+    uses.isSample = false
+    uses.add([[1]])
+    #expect(uses.take(5) == [[1]])
+    uses.add((0..<10_000).map { [UInt8($0 % 256)] })
+    #expect(uses.take(6)?.count == 10_000)
+  }
+
   @Test func usesAreToldInSmallMessages() throws {
     var uses = KeyUses()
     #expect(uses.take(0) == nil)

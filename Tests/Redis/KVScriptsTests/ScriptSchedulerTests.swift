@@ -130,7 +130,7 @@ struct ScriptSchedulerTests {
     let before = effects()
     scripts.complete(write.requester, .result(.ok), now: 0)
     let after = effects()
-    #expect(before == [] && after == ["1 result", "committed"] && !scripts.isBusy)
+    #expect(before == [] && after == ["committed", "1 result"] && !scripts.isBusy)
   }
 
   @Test mutating func aBatchWhoseShardsHaveChangedRunsAgainForTwoSeconds() throws {
@@ -182,7 +182,7 @@ struct ScriptSchedulerTests {
     #expect(admit(room: 8_500) == 8_500)
     scripts.complete(try runBatch().requester, .result(.ok), now: 0)
     let effects = effects()
-    #expect(effects == ["1 result", "committed"] && !scripts.holdsLargeWrites)
+    #expect(effects == ["committed", "1 result"] && !scripts.holdsLargeWrites)
   }
 
   @Test mutating func writesThatOutgrowTheFreeMemoryWaitForTheirShareAndThenFail() throws {

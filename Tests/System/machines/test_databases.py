@@ -93,6 +93,39 @@ def test_a_database_that_cannot_fit_is_named(machines):
   wait_for(grows, PATIENCE, lambda: target("status"))
 
 
+def test_keys_that_have_expired_need_no_room(machines):
+  source = start(machines, 1, "1GiB", "slots")
+  client = connect(machines, 1, 5)
+  client.set("lasting", 1)
+  for number in range(100):
+    client.set(number, VALUE * 1000, ex=1000)
+  client.eval("for number = 0, 99 do redis.call('EXPIRE', number, 5) end", 0)
+  source("backup", "saved")
+  wait_for(lambda: client.dbsize() == 1, PATIENCE, client.dbsize)
+  machines.end(1, signal.SIGTERM)
+  start(machines, 2, "256MiB")("restore", "saved")
+  assert connect(machines, 2, 5).dbsize() == 1
+
+
+def test_a_mapping_that_comes_too_late_is_named(machines):
+  start(machines, 1, "1GiB", "slots")
+  machines.end(1, signal.SIGTERM)
+  machines.start(1, "--cores=4", "--mapping=databases", "--memory-max=1GiB", join=None)
+  wait_for(lambda: "--mapping has no effect" in machines.log(1), PATIENCE, lambda: machines.log(1))
+
+
+def test_a_large_database_moves_and_a_cache_outgrows_nothing(machines):
+  cli = start(machines, 1, "512MiB")
+  client = connect(machines, 1, 3)
+  for number in range(11_000):
+    client.set(number, VALUE * 10)
+  before = place(cli, 3)
+  cli("move", before["shard"], 3 - before["group"], "--wait")
+  cli("eviction", "allkeys-lru", "--database=3")
+  fill(client, 150)
+  assert not place(cli, 3)["outgrowsGroup"]
+
+
 @pytest.mark.parametrize("release", ["9107b20"])
 def test_released_programs_reach_database_zero_and_get_no_replica(machines, old_programs):
   cli = start(machines, 1, "1GiB")

@@ -3,6 +3,7 @@ other, and get no errors."""
 
 import collections
 import concurrent.futures
+import threading
 import time
 
 import pytest
@@ -25,8 +26,14 @@ def by_transaction(client, keys, job):
   client.pipeline().incr(keys[0]).lpush(keys[1], job).execute()
 
 
+def by_mixed_transactions(client, keys, job):
+  """Those in one group take no locks, and must get in between the others."""
+  other = keys[threading.get_native_id() % 2] + ":count"
+  client.pipeline().incr(other).lpush(keys[1], job).execute()
+
+
 @pytest.mark.needs(LUA)
-@pytest.mark.parametrize("add", [by_script, by_transaction])
+@pytest.mark.parametrize("add", [by_script, by_transaction, by_mixed_transactions])
 def test_producers_of_large_jobs_wait(start_store, size, add):
   replicas = size(1, 3)
   store = start_store(groups=2, replicas=replicas, controllers=1, routing="proxy")

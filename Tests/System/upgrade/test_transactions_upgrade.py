@@ -2,6 +2,7 @@
 be told to upgrade until all groups are confirmed. No transaction may be applied in part."""
 
 import collections
+import json
 import re
 
 import pytest
@@ -59,6 +60,8 @@ def test_transactions_while_groups_are_upgraded(start_store, old_programs):
     store.control("restart", "c1", *store.nodes(1))
     expect(advice, refusal)
     assert store.cli.attempt("upgrade", "--confirm")[0] != 0, "confirmed with released nodes"
+    levels = json.loads(store.cli("upgrade", "--json"))
+    assert all(group["level"] < levels["newest"] for group in levels["groups"])
     expect(advice, refusal)
     store.control("restart", *store.nodes(2))
     expect(advice, advice)

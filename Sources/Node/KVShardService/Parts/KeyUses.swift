@@ -5,7 +5,6 @@ import KVStoreRequests
 /// Tells the other replicas of the group which keys clients have read here, because any of them may
 /// lead next and choose keys for eviction. Times are monotonic nanoseconds.
 struct KeyUses: Sendable {
-  /// The rest is not told: a sample is enough to compare keys.
   private static let bytesMax = 64 << 10
   private static let pause = 100 * nanosecondsPerMillisecond
 
@@ -13,10 +12,14 @@ struct KeyUses: Sendable {
   private var bytes = 0
   private var nextMessage: UInt64 = 0
 
+  /// Whether to leave out what does not fit into one message for each pause. A sample is enough for
+  /// followers, which evict nothing yet.
+  var isSample = true
+
   var areWaiting: Bool { !keys.isEmpty }
 
   mutating func add(_ used: [[UInt8]]) {
-    for key in used where bytes < Self.bytesMax {
+    for key in used where bytes < Self.bytesMax || !isSample {
       keys.append(key)
       bytes += key.count + 8
     }
@@ -24,7 +27,7 @@ struct KeyUses: Sendable {
 
   /// The uses since the last call, if it is time to tell them.
   mutating func take(_ now: UInt64) -> [[UInt8]]? {
-    guard areWaiting, now >= nextMessage else { return nil }
+    guard areWaiting, now >= nextMessage || !isSample && bytes >= Self.bytesMax else { return nil }
     nextMessage = now + Self.pause
     defer { (keys, bytes) = ([], 0) }
     return keys

@@ -79,6 +79,9 @@ struct MessageRelay: Sendable {
   /// Whether there is something to send.
   var isWaiting: Bool { !waiting.isEmpty || !batch.messages.isEmpty }
 
+  /// Whether that includes messages of scripts or transactions.
+  private(set) var hasUnsentOfScripts = false
+
   /// The first and the last round with messages of scripts or transactions that are on their way.
   var unconfirmed: ClosedRange<UInt64>? {
     unawaited.first.map { $0...lastUnawaited }
@@ -95,6 +98,7 @@ struct MessageRelay: Sendable {
     batch.messages += messages
     batch.counts += counts
     batch.bytes += bytes
+    if requester == nil, !messages.isEmpty { hasUnsentOfScripts = true }
   }
 
   /// A client here publishes or subscribes, so the links to all nodes matter from now on.
@@ -156,7 +160,7 @@ struct MessageRelay: Sendable {
         lastUnawaited = number
       }
     }
-    waiting = []
+    (waiting, hasUnsentOfScripts) = ([], false)
     return finished
   }
 

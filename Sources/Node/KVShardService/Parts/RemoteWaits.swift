@@ -109,7 +109,9 @@ struct RemoteWaits: Sendable {
     let share = Self.share(of: node, for: command, among: 1, machine, lines)
     if share > 0 { return .result(.count(share)) }
     let order = held.makeOrder()
-    held.add(BlockedClients.Wait(node, command, order: order, until: now + holdNanoseconds))
+    held.add(
+      BlockedClients.Wait(
+        node, command, order: order, until: now + holdNanoseconds, isForeign: true))
     return nil
   }
 
@@ -122,8 +124,9 @@ struct RemoteWaits: Sendable {
     var (own, spare) = (0, 0)
     for key in command.awaitedKeys {
       let supply = min(machine.supply(of: key, for: command), supplyMax)
-      let turns = lines.turns(of: key, for: command, at: node.connection, supply: supply)
-      (own, spare) = (own + turns.own, spare + turns.spare)
+      guard supply > 0 else { continue }
+      own += lines.turns(of: key, for: command, at: node.connection, supply: supply)
+      spare += lines.spare(of: key, for: command, supply: supply)
     }
     return own + (spare + nodes - 1) / nodes
   }
@@ -142,13 +145,13 @@ struct RemoteWaits: Sendable {
   ) -> [(Requester, Completion)] {
     guard held.isAwaited(key) else { return [] }
     let count = held.count
-    func turns(_ question: BlockedClients.Wait) -> (own: Int, spare: Int) {
-      let (command, node) = (question.command, question.client.connection)
-      return lines.turns(
-        of: key, for: command, at: node, supply: machine.supply(of: key, for: command))
+    var woken = lines.remoteTurns(of: key, machine).flatMap {
+      held.take(waitingFor: $0.subject, on: $0.node)
     }
-    var woken = lines.hasRemote ? held.take(waitingFor: key, where: { turns($0).own > 0 }) : []
-    woken += held.take(waitingFor: key) { min(turns($0).spare, count) * factor }
+    woken += held.take(waitingFor: key) {
+      let supply = machine.supply(of: key, for: $0.command)
+      return min(lines.spare(of: key, for: $0.command, supply: supply), count) * factor
+    }
     if !woken.isEmpty, held.isAwaited(key) {
       checks[key] = Check(at: now + Self.checkDelay, factor: min(2 * factor, count))
       checkTimes.append((key, now + Self.checkDelay))

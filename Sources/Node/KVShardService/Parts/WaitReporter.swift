@@ -30,6 +30,9 @@ struct WaitReporter: Sendable {
     var isUnderWay = false
     /// When the next one leaves without changes.
     var nextAt: UInt64 = 0
+    var sentAt: UInt64 = 0
+    /// Whether the first report was sent again because it was slow.
+    var hasRepeated = false
 
     var dueAt: UInt64 { isUnderWay ? .max : changed.isEmpty ? nextAt : 0 }
   }
@@ -38,6 +41,9 @@ struct WaitReporter: Sendable {
   /// The same after the refusal of a group that is not upgraded.
   private static let longPause = 30_000 * nanosecondsPerMillisecond
   private static let timeout = 2_000 * nanosecondsPerMillisecond
+  /// A first report that takes longer may have searched for the leader, and its ages are too low by
+  /// that time.
+  private static let firstReportTime = 10 * nanosecondsPerMillisecond
   private static let reportBytesMax = 256 << 10
 
   private(set) var view = View()
@@ -59,7 +65,11 @@ struct WaitReporter: Sendable {
 
   /// Begins again with all clients.
   /// - Parameter own: the group whose leader needs no reports, because this node is it.
-  mutating func follow(_ view: View, _ configuration: Configuration, own: GroupID) {
+  mutating func follow(
+    _ view: View, _ configuration: Configuration, own: GroupID, _ clerk: inout Clerk
+  ) {
+    // An old report that arrived late would replace a new one.
+    for operation in operations.keys.sorted() { clerk.cancel(operation) }
     (self.view, links, operations, deadline) = (view, [:], [:], .max)
     for change in all { take(change, configuration, own: own) }
   }
@@ -69,7 +79,7 @@ struct WaitReporter: Sendable {
     case .waits(let waiter, let command, let since):
       waits[waiter] = (command, since)
       guard view.reports else { return }
-      var groups: Set<GroupID> = view.isLeader ? [.none, own] : [.none]
+      var groups: Set<GroupID> = view.isLeader || view.leader == nil ? [.none, own] : [.none]
       for shard in command.awaitedKeys.map(configuration.layout.shard(of:)) {
         let group = configuration.owner(of: shard)
         guard groups.insert(group).inserted else { continue }
@@ -101,7 +111,7 @@ struct WaitReporter: Sendable {
         .redis(link.shard, work: work, isWrite: false), for: .waitReports,
         deadline: now.monotonic + Self.timeout, now: now)
       clerk.exemptFromLimit(operation)
-      link.isUnderWay = true
+      (link.isUnderWay, link.sentAt) = (true, now.monotonic)
       (operations[operation], links[group]) = (group, link)
     }
     deadline = links.values.map(\.dueAt).min() ?? .max
@@ -129,13 +139,17 @@ struct WaitReporter: Sendable {
     (link.isUnderWay, link.nextAt) = (false, now + Self.pause)
     if case .reply(.redis(let bytes)) = outcome, case .count(1)? = try? StoreResult(encoded: bytes)
     {
-      link.number += 1
+      if link.number == 0, !link.hasRepeated, now > link.sentAt + Self.firstReportTime {
+        (link.hasRepeated, link.nextAt, link.changed) = (true, now, Queue())
+      } else {
+        link.number += 1
+      }
     } else {
       if link.number > 0 { link.nextAt = now }
       if case .failed(let error) = outcome, error.code == .invalid {
         link.nextAt = now + Self.longPause
       }
-      (link.number, link.changed) = (0, Queue())
+      (link.number, link.changed, link.hasRepeated) = (0, Queue(), false)
     }
     links[group] = link
     deadline = min(deadline, link.dueAt)

@@ -34,9 +34,9 @@ struct WriteBatches: Sendable {
     return returningValues.isFull ? returningValues.take(level) : nil
   }
 
-  /// The same for a write of another node.
+  /// The same for a write of another node, or for one that must not overtake their pops.
   mutating func add(
-    forwarded request: StoreRequest, of requester: Requester, _ level: FeatureLevel, now: UInt64
+    inLine request: StoreRequest, of requester: Requester, _ level: FeatureLevel, now: UInt64
   ) -> ProposedWrite? {
     guard case .commands(let commands) = request, commands.isBlocking else {
       return add(request, of: requester, level, now: now)

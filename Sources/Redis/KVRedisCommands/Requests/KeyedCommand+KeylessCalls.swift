@@ -59,5 +59,5 @@ extension KeyedCommand {
 extension CommandError {
   package static let needsOneGroup = CommandError(
     "ERR within MULTI or a script, commands on all keys need a cluster in which one group has all "
-      + "keys, or a database that stays in one group")
+      + "keys, or a request whose only database stays in one group")
 }

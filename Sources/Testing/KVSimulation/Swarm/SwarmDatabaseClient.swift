@@ -6,6 +6,8 @@ import KVRESP
 final class SwarmDatabaseClient: SwarmRedisUser {
   private let database: Int
   private var written = 0
+  /// The latest one, for messages.
+  private var request = ""
   /// The keys that certainly exist, and those that may.
   private var certain: Set<String> = []
   private var possible: Set<String> = []
@@ -19,7 +21,9 @@ final class SwarmDatabaseClient: SwarmRedisUser {
   }
 
   private func call(_ commands: [String]..., then: @escaping (RESPReply?) -> Void) {
-    send([["SELECT", "\(database)"]] + commands, to: anyReplica()) { [unowned self] replies in
+    let replica = anyReplica()
+    request = "\(commands) at \(replica?.host.name ?? "no node")"
+    send([["SELECT", "\(database)"]] + commands, to: replica) { [unowned self] replies in
       defer { begin() }
       // A node that does not know its group's feature level yet refuses SELECT.
       guard replies?.first == .ok else { return }
@@ -28,7 +32,7 @@ final class SwarmDatabaseClient: SwarmRedisUser {
         words.contains("one group") || words.hasPrefix("CROSSSLOT")
       {
         cluster.simulator.fail(
-          .wrongResult, "database \(database) answers \(commands) with \(words)")
+          .wrongResult, "database \(database) answers \(request) with \(words)")
       }
       then(replies?.last)
     }
@@ -73,6 +77,7 @@ final class SwarmDatabaseClient: SwarmRedisUser {
     counters[.listedDatabases] += 1
     guard !certain.isSubset(of: names) || !possible.isSuperset(of: names) else { return }
     cluster.simulator.fail(
-      .wrongResult, "database \(database) lists \(names.sorted()), but has \(certain.sorted())")
+      .wrongResult,
+      "database \(database) lists \(names.sorted()) for \(request), but has \(certain.sorted())")
   }
 }

@@ -80,9 +80,10 @@ package final class SwarmRun {
       redisUsers.append(
         SwarmRedisReader(number, cluster, options, notes, generator: generator.fork()))
     }
+    // The transactors flush database 2.
     for number in 0..<options.databaseClients {
       redisUsers.append(
-        SwarmDatabaseClient(number + 1, cluster, options, generator: generator.fork()))
+        SwarmDatabaseClient(2 * number + 1, cluster, options, generator: generator.fork()))
     }
     if options.historyBytes > 0 {
       namespace = SwarmNamespace(cluster, options, generator: generator.fork())
