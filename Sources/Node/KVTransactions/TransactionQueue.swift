@@ -14,7 +14,7 @@ struct TransactionQueue: Sendable {
   private static let batchBytesMax = 256 << 10
   private static let batchMax = 128
   /// Scripts may need rounds of their own, during which all keys stay locked.
-  private static let scriptsMax = 16
+  private static let scriptsMax = 32
 
   private struct Batch {
     var jobs: [TransactionJob]

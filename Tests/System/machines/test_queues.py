@@ -23,8 +23,9 @@ from test_latency import NUMBERS, ROUND_TRIP_SECONDS, start
 from zones import Zones, zone_of
 
 CLIENT = pathlib.Path(__file__).with_name("queue_clients.py")
-# The numbers of jobs that make about the same number of requests.
-LIBRARIES = {"Sidekiq": 10, "Celery": 3, "RQ": 1, "BullMQ": 10}
+# The numbers of jobs that cost a leader about the same time. A database cannot use more than one
+# group, so an application with most of the load would gain little.
+LIBRARIES = {"Sidekiq": 10, "Celery": 3, "RQ": 1, "BullMQ": 3}
 CLUSTERS = [(4, "databases"), (1, "databases"), (4, "slots")]
 SCRIPT = "redis.call('SET', KEYS[1], 1) return redis.call('INCR', KEYS[2])"
 
@@ -87,6 +88,8 @@ def measure_cluster(hosts, groups, mapping, jobs, benchmark):
   column["Scripts with a shared counter, a second"] = f"{rate:,.0f}"
   for host in hosts.values():
     host.kill()
+  wait_for(lambda: not any(host.processes() for host in hosts.values()), PATIENCE,
+           "the ports are still in use")
   return column
 
 
@@ -109,4 +112,4 @@ def measure(jobs, cluster_count, redis):
 @pytest.mark.skipif(not os.path.exists("/dev/net/tun"), reason="needs /dev/net/tun")
 @pytest.mark.needs("ip", "unshare", "strace", "sidekiq", LUA)
 def test_queues_in_their_own_databases(size):
-  isolated(measure, size(2, 100), size(1, 3), conda.server(conda.REDIS_8))
+  isolated(measure, size(2, 80), size(1, 3), conda.server(conda.REDIS_8))

@@ -38,7 +38,7 @@ def test_producers_of_large_jobs_wait(start_store, size, add):
   replicas = size(1, 3)
   store = start_store(groups=2, replicas=replicas, controllers=1, routing="proxy")
   keys = [f"{{{store.tag_of(group)}}}:queue" for group in (1, 2)]
-  nodes = [node for place, node in enumerate(store.redis()) if place % 3 < replicas]
+  nodes = store.redis()[:2 * replicas]
   job = b"j" * (1 << 20)
 
   def produce(number):
