@@ -31,6 +31,8 @@ struct Leadership: Sendable {
   var asksEveryone = true
   /// The first of the rounds that go to all followers.
   var firstRoundForAll: UInt64 = 0
+  /// How long the rounds for reads have taken together since the last quick one, in nanoseconds.
+  var slowRoundTime: UInt64 = 0
   /// When each round was sent that no quorum has answered yet; only needed for the lease.
   var roundTimes: [RoundTime] = []
   /// The node's tick at which the last round began.
@@ -73,6 +75,8 @@ struct Leadership: Sendable {
 
   struct ReadBatch: Sendable {
     var round: UInt64
+    /// The time at which the turn with this round began, in monotonic nanoseconds.
+    var sentAt: UInt64
     var index: LogIndex
     var reads: [Read]
   }

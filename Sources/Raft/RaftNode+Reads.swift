@@ -6,6 +6,11 @@ extension RaftNode {
   private static let waitingReadsMax = 1 << 16
   /// The most rounds without an answer. Further reads wait, and share the next one.
   private static let openRoundsMax = 64
+  /// A round costs as much processor time as a read. If one is answered within so many nanoseconds,
+  /// overlapping would save too little, so reads wait for the open round and share the next one.
+  private static let quickRound: UInt64 = 800_000
+  /// Rounds overlap when none has been quick for so many nanoseconds of waiting for them.
+  private static let slowRoundTimeMax: UInt64 = 50_000_000
 
   /// Requests an index at which a read is linearizable (ReadIndex, thesis §6.4). The answer is in
   /// ``Ready/reads``. A leader answers once a quorum has replied to a round of messages that was
@@ -62,16 +67,18 @@ extension RaftNode {
   }
 
   /// Begins a round for the waiting reads, unless no entry of this term is committed yet, because
-  /// until then a leader does not know everything that is committed. Rounds overlap, so that no
-  /// read waits for that of another.
+  /// until then a leader does not know everything that is committed. Rounds overlap unless they
+  /// are quick, so that no read waits long for that of another.
   mutating func openReadRound() {
-    guard !leadership.waitingReads.isEmpty, leadership.readBatches.count < Self.openRoundsMax,
+    let openMax = leadership.slowRoundTime < Self.slowRoundTimeMax ? 1 : Self.openRoundsMax
+    guard !leadership.waitingReads.isEmpty, leadership.readBatches.count < openMax,
       isReadyToServe || settings.bugs.contains(.readBeforeOwnTerm)
     else { return }
     openRound()
     leadership.readBatches.append(
       Leadership.ReadBatch(
-        round: leadership.round, index: commitIndex, reads: leadership.waitingReads))
+        round: leadership.round, sentAt: now.monotonic, index: commitIndex,
+        reads: leadership.waitingReads))
     (leadership.waitingReads, leadership.spareReads) = (leadership.spareReads, [])
     roundsAnswered()
   }
@@ -171,6 +178,9 @@ extension RaftNode {
     while !leadership.readBatches.isEmpty, leadership.readBatches[0].round <= answered {
       var batch = leadership.readBatches.removeFirst()
       for read in batch.reads { answer(read, index: batch.index) }
+      let duration = now.monotonic - min(now.monotonic, batch.sentAt)
+      leadership.slowRoundTime =
+        duration < Self.quickRound ? 0 : min(leadership.slowRoundTime + duration, 1 << 60)
       batch.reads.removeAll(keepingUpTo: 64)
       leadership.spareReads = batch.reads
     }

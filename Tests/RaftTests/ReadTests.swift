@@ -71,29 +71,61 @@ struct ReadTests {
     #expect(bench.outcomes == [.heard, .matched(LogIndex(1))])
   }
 
+  /// A leader whose first round has taken long.
+  private func farApart() -> Bench {
+    var bench = Bench.led()
+    bench.node.read(context: 0)
+    bench.drain()
+    bench.pass(milliseconds: 50)
+    bench.acknowledge(2, 1, round: 1)
+    bench.forget()
+    return bench
+  }
+
   /// Up to 64 are open. The reads after those share the next one.
   @Test func roundsOverlap() {
-    var bench = Bench.led()
+    var bench = farApart()
     for context: UInt64 in 1...70 {
       bench.node.read(context: context)
       bench.drain()
     }
-    #expect(bench.appends(to: 2).last?.round == 64)
-    bench.acknowledge(2, 1, round: 2)
+    #expect(bench.appends(to: 2).last?.round == 65)
+    bench.pass(milliseconds: 1)
+    bench.acknowledge(2, 1, round: 3)
     #expect(bench.reads == [1, 2].map { .confirmed(context: $0, index: LogIndex(1)) })
-    bench.acknowledge(2, 1, round: 65)
+    bench.acknowledge(2, 1, round: 66)
     #expect(bench.reads.count == 68)
   }
 
-  /// A round that nobody answers holds up the next reads for a tick at most.
-  @Test func theNextRoundWaitsForATickAtMost() {
-    var bench = Bench.led()
+  @Test func readsShareRoundsWhileTheseAreQuick() {
+    var (bench, round) = (Bench.led(), UInt64(0))
+    /// How many rounds begin at once for two reads in different turns.
+    func rounds(taking milliseconds: UInt64) -> UInt64 {
+      let before = round
+      for context: UInt64 in 1...2 {
+        bench.node.read(context: context)
+        bench.drain()
+      }
+      let begun = (bench.appends(to: 2).last?.round ?? 0) - before
+      bench.pass(milliseconds: milliseconds)
+      bench.acknowledge(2, 1, round: before + 1)
+      bench.pass(milliseconds: milliseconds)
+      round = before + 2
+      bench.acknowledge(2, 1, round: round)
+      #expect(bench.reads.last == .confirmed(context: 2, index: LogIndex(1)))
+      return begun
+    }
+    #expect([0, 10, 10, 10, 1, 0, 1].map(rounds) == [1, 1, 1, 1, 2, 2, 1])
+  }
+
+  @Test func allAreAskedIfARoundIsNotAnsweredWithinATick() {
+    var bench = farApart()
     bench.node.read(context: 1)
     bench.drain()
     bench.node.read(context: 2)
     bench.tick(1)
-    #expect(bench.appends(to: 2).map(\.round) == [2] && bench.appends(to: 3).map(\.round) == [2])
-    bench.acknowledge(3, 1, round: 2)
+    #expect(bench.appends(to: 2).map(\.round) == [3] && bench.appends(to: 3).map(\.round) == [3])
+    bench.acknowledge(3, 1, round: 3)
     #expect(bench.reads == [1, 2].map { .confirmed(context: $0, index: LogIndex(1)) })
   }
 

@@ -81,8 +81,10 @@ package struct CommandCall {
   /// from another module would copy the whole value.
   package init(
     reading shards: [Shard], _ layout: ShardLayout, _ limits: MachineLimits, now: UInt64,
-    ownsAll: Bool, salt: UInt64, countingDatabases: Int, temporaryBytesMax: Int
+    ownsAll: Bool, salt: UInt64, countingDatabases: Int, temporaryBytesMax: Int,
+    isLockedInDatabase: (([UInt8]) -> Bool)?
   ) {
+    self.isLockedInDatabase = isLockedInDatabase
     (self.layout, self.limits, clock, self.now, rules) = (layout, limits, now, now, .newest)
     (self.shards, self.ownsAll, self.salt) = (shards, ownsAll, salt)
     (self.countingDatabases, self.temporaryBytesMax) = (countingDatabases, temporaryBytesMax)

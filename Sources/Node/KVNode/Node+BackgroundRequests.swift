@@ -7,9 +7,14 @@ import KVShardMap
 
 extension Node {
   /// Starts the background requests of a leader, and handles their answers.
+  @inline(__always)
   mutating func runBackgroundRequests(_ inputs: [LinkInput]) {
-    beginBackgroundRequests()
-    guard !inputs.isEmpty || (clerk.nextDeadline ?? .max) <= now.monotonic else { return }
+    if now.monotonic >= nextBackgroundLook { beginBackgroundRequests() }
+    if !inputs.isEmpty || (clerk.nextDeadline ?? .max) <= now.monotonic { runClerk(inputs) }
+  }
+
+  @inline(never)
+  private mutating func runClerk(_ inputs: [LinkInput]) {
     let result = clerk.turn(now, inputs)
     effects.links += result.links
     // Who has forwarded a transaction must wait as long as its coordinator does.
@@ -59,8 +64,8 @@ extension Node {
     }
   }
 
+  @inline(never)
   private mutating func beginBackgroundRequests() {
-    guard now.monotonic >= nextBackgroundLook else { return }
     let isDone = bindMembers()
     backgroundRequests.beginLook(
       applied: applied, isDone: isDone,

@@ -162,12 +162,23 @@ extension Node {
   }
 
   /// Records what has happened in this turn so far.
+  @inline(__always)
   mutating func noteHistory() {
     history.advance(to: now.monotonic, writes: applying.newCommands)
     if let leader = raft.leader, !history.isKnown(leader: leader, term: raft.term) {
-      let address = roster.member(leader)?.address.peer ?? "\(leader)"
-      history.note(leader: leader, at: address, term: raft.term, now: now.wall)
+      noteHistory(newLeader: leader)
     }
+    if !effects.events.isEmpty { noteEventsInHistory() }
+  }
+
+  @inline(never)
+  private mutating func noteHistory(newLeader leader: ReplicaID) {
+    let address = roster.member(leader)?.address.peer ?? "\(leader)"
+    history.note(leader: leader, at: address, term: raft.term, now: now.wall)
+  }
+
+  @inline(never)
+  private mutating func noteEventsInHistory() {
     for event in effects.events {
       guard event.level >= .info, event.audit != .refusal, !event.isInHistory else {
         continue

@@ -43,7 +43,9 @@ struct RequestScan: Sendable {
   /// - Returns: whether there is one.
   mutating func find(in bytes: [UInt8], from start: Int, _ limits: RequestLimits) -> Bool {
     // Requests that were taken may still use the old places.
+    let capacity = min(places.capacity, 128)
     places.removeAll(keepingUpTo: .max)
+    places.reserveCapacity(capacity)
     found.removeAll(keepingUpTo: .max)
     next = 0
     bytes.withUnsafeBytes { bytes in

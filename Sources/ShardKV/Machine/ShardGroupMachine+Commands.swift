@@ -317,11 +317,10 @@ extension ShardGroupMachine {
   }
 
   func makeReadingCall(now: UInt64) -> CommandCall {
-    var call = CommandCall(
+    CommandCall(
       reading: shards, layout, limits, now: now, ownsAll: ownsAll, salt: salt,
-      countingDatabases: eviction.countingDatabases, temporaryBytesMax: temporaryBytesMax)
-    if layout.mapping == .databases { call.isLockedInDatabase = lockCheck }
-    return call
+      countingDatabases: eviction.countingDatabases, temporaryBytesMax: temporaryBytesMax,
+      isLockedInDatabase: layout.mapping == .databases ? lockCheck : nil)
   }
 
   private var lockCheck: ([UInt8]) -> Bool {

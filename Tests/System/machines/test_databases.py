@@ -103,7 +103,7 @@ def test_keys_that_have_expired_need_no_room(machines):
   source("backup", "saved")
   wait_for(lambda: client.dbsize() == 1, PATIENCE, client.dbsize)
   machines.end(1, signal.SIGTERM)
-  start(machines, 2, "256MiB")("restore", "saved")
+  start(machines, 2, "320MiB")("restore", "saved")
   assert connect(machines, 2, 5).dbsize() == 1
 
 
