@@ -213,7 +213,7 @@ let package = Package(
             "KVShardMap",
           ], .inlined),
         tests("KVKeyspaceFixtures", ["KVKeyspace"]),
-        tests("KVKeyspaceTests", ["KVKeyspace", "KVKeyspaceFixtures"]),
+        tests("KVKeyspaceTests", ["CKVSharedBlock", "KVKeyspace", "KVKeyspaceFixtures"]),
       ]),
     // The log and snapshots as files.
     folder(

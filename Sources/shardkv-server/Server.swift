@@ -33,8 +33,7 @@ struct Server: ~Copyable {
   private var inputs: [NodeInput] = []
   private var links: [LinkInput] = []
   private var stopAt: UInt64?
-  /// There are more keys to free, so the next turn must not wait.
-  private var keysWait = false
+  private var keyMemory = KeyMemory()
   private var turns = TurnMeasure()
   private var idleTime = IdleTime()
   private var refusals = RareLine()
@@ -113,7 +112,7 @@ struct Server: ~Copyable {
 
   /// Runs until the node stops. Throws if the disk fails, and sends nothing after that.
   mutating func run() throws(StorageError) -> NodeStop {
-    freeKeysInThisThread()
+    keyMemory.claimThread()
     while true {
       takeInputs()
       let begin = Loop.now()
@@ -148,7 +147,7 @@ struct Server: ~Copyable {
       if let number = try storage.sync(effects) { inputs.append(.synced(number)) }
       storage.order(&effects.background)
       if !effects.scripts.isEmpty { scripts.order(effects.scripts) }
-      keysWait = freeKeys()
+      keyMemory.step { node.compact(&$0) }
       let done = Loop.monotonic()
       turns.note(from: loop.wokeAt, to: done)
       if let change = idleTime.note(from: loop.wokeAt, to: done) { inputs.append(change) }
@@ -230,10 +229,12 @@ struct Server: ~Copyable {
   /// Waits for events, unless some are pending, and collects them.
   private mutating func takeInputs() {
     var deadline: UInt64? = 0
-    if inputs.isEmpty, !keysWait {
+    if inputs.isEmpty {
       // An idle node must check its files, too.
       let isWatching = node.watchesCapacity || node.awaitsMeasurement
-      deadline = min(node.nextDeadline, measureAt, stopAt ?? .max, isWatching ? lookAtRoomAt : .max)
+      deadline = min(
+        node.nextDeadline, measureAt, stopAt ?? .max, isWatching ? lookAtRoomAt : .max,
+        keyMemory.nextStep)
     }
     loop.poll(until: deadline, into: &links)
     if loop.hasLeftInput { inputs.append(.inputLeft) }
@@ -291,8 +292,10 @@ struct Server: ~Copyable {
     (writtenBytes, measuredBuffers) = (0, loop.pendingBytes + loop.readAheadBytes)
     let disk: [NodeInput] = storage.space().map { [.diskSpace($0.part(of: diskParts))] } ?? []
     guard let use = measureMemory(now) else { return disk }
-    var space = MemorySpace(used: use.used, limit: use.limit, allocated: use.allocated)
-    (space.isExact, space.isTrimmed, space.output) = (use.isExact, use.isTrimmed, loop.pendingBytes)
+    let returning = keyMemory.plan(use, isAwaited: node.awaitsFreeMemory, now: now)
+    guard let limit = use.limit else { return disk }
+    var space = MemorySpace(used: use.used, limit: limit, allocated: use.allocated)
+    (space.isExact, space.returning, space.output) = (use.isExact, returning, loop.pendingBytes)
     space.input = loop.readAheadBytes
     loop.limits.readAheadMax = space.inputMax
     // Clients that read are slowed down long before any connection is closed.
@@ -306,13 +309,11 @@ struct Server: ~Copyable {
     return disk + [.memorySpace(space)]
   }
 
-  /// With millions of free blocks this takes longer than followers wait for a heartbeat.
+  /// With gigabytes of free blocks this takes longer than followers wait for a heartbeat.
   private mutating func measureMemory(_ now: UInt64) -> ProcessMemory.Measurement? {
     heartbeats.begin(now)
-    if node.memoryTrimming != .none {
-      memory.giveBack(now, isUrgent: node.memoryTrimming == .urgent)
-    }
-    let use = memory.measure(now, isFull: node.isProcessFull)
+    let isAwaited = node.awaitsFreeMemory || node.awaitsMeasurement
+    let use = memory.measure(now, isAwaited: isAwaited, isFull: node.isProcessFull)
     heartbeats.end()
     if case let end = Loop.monotonic(), end > now + Self.busyNanoseconds {
       inputs.append(.wasBusy(end - now))

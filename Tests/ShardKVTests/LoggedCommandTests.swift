@@ -174,7 +174,7 @@ struct LoggedCommandTests {
     #expect(group.keys(at: 0).isEmpty && group.machine.nextDeadline == .max)
     // The frozen shard is as it was.
     #expect(group.machine.shards[1].keys.map.count == 2)
-    #expect(group.machine.takeDiscarded().map(\.count) == [1, 1])
+    #expect(group.machine.takeDiscarded().map(\.count) == [1])
     _ = group.run("SET 0a 1")
     #expect(Self.version(group, "0a") != seen)
     group.machine.checkAgreement()

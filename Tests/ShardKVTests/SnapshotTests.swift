@@ -85,7 +85,7 @@ struct SnapshotTests {
   @Test func captureAndPiecesLetGoOfWhatTheyHaveGiven() {
     var group = Self.busyGroup()
     let session = SessionID(issued: 1, nonce: 6)
-    func root() -> ObjectIdentifier? { group.machine.shards[0].keys.map.root.map { .init($0) } }
+    func root() -> ObjectIdentifier? { group.machine.shards[0].keys.map.owner.map { .init($0) } }
     var writes: UInt64 = 0
     func isChangedInPlace() -> Bool {
       let before = root()

@@ -18,8 +18,9 @@ package struct TimerHeap<Kind: Sendable>: Sendable {
   package var count: Int { timers.count }
   package var first: Timer? { timers.first }
 
-  package mutating func push(_ kind: Kind, at: UInt64) {
-    timers.append(Timer(at: at, number: nextNumber, kind: kind))
+  /// - Parameter order: decides between equal times; by default, the order of these calls does.
+  package mutating func push(_ kind: Kind, at: UInt64, order: UInt64? = nil) {
+    timers.append(Timer(at: at, number: order ?? nextNumber, kind: kind))
     nextNumber += 1
     siftUp(timers.count - 1)
   }

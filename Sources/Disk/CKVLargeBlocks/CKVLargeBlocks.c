@@ -51,8 +51,8 @@ static void *take(size_t place) {
   return memory;
 }
 
-// Not under the address sanitizer, which must see every free.
-#if !__has_feature(address_sanitizer)
+// Not under the sanitizers, which must see every free, and call malloc before they are ready.
+#if !__has_feature(address_sanitizer) && !__has_feature(thread_sanitizer)
 
 // Takes the smallest block that fits, unless a third of it would be wasted.
 __attribute__((noinline)) static void *reuse(size_t size) {

@@ -8,18 +8,18 @@ import KVEventLoop
 ///
 /// The limit is the given one, or else a little less than the machine's memory and the cgroups (v1
 /// or v2) around the process. Processes in the same cgroup do not know of each other, so each needs
-/// a given limit. Use this in the thread that frees keys.
+/// a given limit.
 package struct ProcessMemory: Sendable {
   /// Bytes of the process.
   package struct Measurement: Sendable {
     package let used: UInt64
-    package let limit: UInt64
+    /// `nil`: there is none.
+    package let limit: UInt64?
     /// The part of `used` that is not free memory of the allocator.
     package let allocated: UInt64
-    /// `false`: `allocated` is an earlier value, corrected by the changes of the keys.
+    /// Whether free memory was just returned to the system. Otherwise `allocated` is an earlier
+    /// value, corrected by the changes of the keys.
     package let isExact: Bool
-    /// Whether free memory was returned to the system since the last measurement.
-    package let isTrimmed: Bool
   }
 
   /// Bytes; 0: no limit.
@@ -31,10 +31,8 @@ package struct ProcessMemory: Sendable {
   /// one.
   private var keyBytes = 0
   private var otherBytes = 0
-  /// The free memory that the allocator could not return, or less if it was used since; `nil`: it
-  /// was just asked to.
-  private var keptBytes: UInt64? = 0
-  private var pacing = AllocatorPacing()
+  /// When the allocator last returned its free memory, in monotonic nanoseconds.
+  private var lastTrim: Range<UInt64>?
 
   private static let lookNanoseconds: UInt64 = 1_000 * nanosecondsPerMillisecond
   /// The most bytes of freed buffers that are kept for the next ones. They count as free memory.
@@ -77,54 +75,55 @@ package struct ProcessMemory: Sendable {
   /// Whether the keys take at least 1 MiB more or less than at the last measurement.
   package var hasChanged: Bool { abs(shardkv_blocks_used() - keyBytes) >= 1 << 20 }
 
-  /// - Parameter isFull: whether the process must not grow, so that freed memory is returned
-  ///   however long that takes.
-  /// - Returns: `nil` if there is no limit, or the system does not report the use.
-  package mutating func measure(_ now: UInt64, isFull: Bool = false) -> Measurement? {
-    keyBytes = shardkv_blocks_used()
-    guard let limit = limit(now), var used = Self.used else { return nil }
+  /// The keys are counted. The allocator has no cheap count of its other blocks, so these are what
+  /// remains of the process when it has just returned its free memory.
+  /// - Parameters:
+  ///   - isAwaited: whether clients wait for memory.
+  ///   - isFull: whether the process must not grow, so that freed memory is returned however long
+  ///     that takes.
+  /// - Returns: `nil` if the system does not report the use.
+  package mutating func measure(_ now: UInt64, isAwaited: Bool = false, isFull: Bool = false)
+    -> Measurement?
+  {
+    guard var used = Self.used else { return nil }
+    let (limit, blocks) = (limit(now), shardkv_blocks_memory())
+    keyBytes = blocks.used
+    let bound = Int(clamping: limit ?? .max)
     // A follower cannot wait until it needs the memory: it must apply whatever its leader had room
     // for.
-    let expected = UInt64(clamping: keyBytes + otherBytes) + (keptBytes ?? 0)
-    if used > limit / 2, used > expected + limit / (isFull ? 64 : 32) {
-      if isFull { trim() } else { giveBack(now, isUrgent: true) }
-      if keptBytes == nil { used = Self.used ?? used }
-    }
-    let isExact = pacing.mayCount(isNearLimit: used >= limit / 2, now: now)
+    let isNearLimit = used > bound / 2
+    let hasGrown = isNearLimit && used - blocks.resident > otherBytes + bound / (isFull ? 64 : 32)
+    let isUrgent = isAwaited || hasGrown
+    let isExact = isFull && hasGrown || hasPaused(isUrgent ? 10 : isNearLimit ? 200 : 1_000, now)
     if isExact {
       let begin = Loop.monotonic()
-      let spare = shardkv_blocks_spare() + shardkv_large_blocks_kept()
-      otherBytes = Int(clamping: allocatedBytes()) - keyBytes - spare
-      pacing.lastCount = begin..<Loop.monotonic()
+      if isUrgent { shardkv_large_blocks_drop() }
+      giveFreeMemoryBack()
+      lastTrim = begin..<Loop.monotonic()
+      used = Self.used ?? used
+      otherBytes = max(0, used - shardkv_blocks_memory().resident - shardkv_large_blocks_kept())
     }
-    let allocated = min(used, UInt64(clamping: keyBytes + otherBytes))
-    let isTrimmed = keptBytes == nil
-    keptBytes = min(keptBytes ?? .max, used - allocated)
     return Measurement(
-      used: used, limit: limit, allocated: allocated, isExact: isExact, isTrimmed: isTrimmed)
+      used: UInt64(used), limit: limit, allocated: UInt64(min(used, keyBytes + otherBytes)),
+      isExact: isExact)
   }
 
-  /// Returns freed memory to the system: in a tenth of the time if clients wait for that, otherwise
-  /// at most once a second.
-  package mutating func giveBack(_ now: UInt64, isUrgent: Bool) {
-    if pacing.mayTrim(isUrgent: isUrgent, now: now) { trim() }
-  }
-
-  private mutating func trim() {
-    let begin = Loop.monotonic()
-    shardkv_blocks_drop_spare()
-    shardkv_large_blocks_drop()
-    giveFreeMemoryBack()
-    (pacing.lastTrim, keptBytes) = (begin..<Loop.monotonic(), nil)
+  /// Returning memory blocks all allocations, so it may take only a part of the time. The pause is
+  /// `factor` times its duration, and at least so many milliseconds.
+  private func hasPaused(_ factor: UInt64, _ now: UInt64) -> Bool {
+    lastTrim.map {
+      now >= $0.upperBound + factor * max(UInt64($0.count), nanosecondsPerMillisecond)
+    }
+      ?? true
   }
 
   /// Bytes of anonymous, unshared memory.
-  private static var used: UInt64? {
+  private static var used: Int? {
     let text = kernelText("/proc/self/statm")
     guard let resident = number(text, field: 1), let shared = number(text, field: 2) else {
       return nil
     }
-    return (resident - min(shared, resident)) * UInt64(max(1, sysconf(Int32(_SC_PAGESIZE))))
+    return Int(resident - min(shared, resident)) * max(1, sysconf(Int32(_SC_PAGESIZE)))
   }
 
   /// The lowest limit of the machine and the cgroups that `cgroups` lists in the format of

@@ -1,3 +1,5 @@
+import KVBasics
+
 /// An index of the hashes of a shard by the earliest deadline of their fields, in milliseconds
 /// since 1970. `UInt64.max` stands for none.
 package struct FieldDeadlines: Sendable {
@@ -19,6 +21,8 @@ package struct FieldDeadlines: Sendable {
   }
 
   mutating func makeTemporary() { map.isTemporary = true }
+
+  mutating func compact(at key: inout [UInt8]) -> CompactionCursor.Step { map.compact(at: &key) }
 
   mutating func set(_ key: [UInt8], to deadline: UInt64) {
     let old: UInt64 = self.deadline(of: key)

@@ -72,7 +72,7 @@ extension Keyspace {
     let counted = counters.databases.isEmpty ? KeyCounters.Database() : counters.databases[database]
     guard database == 0 else { return counted }
     var all = KeyCounters.Database(
-      keys: map.count, withDeadline: index.count, withFieldDeadlines: fields.count)
+      keys: map.count, withDeadline: deadlineCount, withFieldDeadlines: fields.count)
     all.add(counted, times: -1)
     return all
   }

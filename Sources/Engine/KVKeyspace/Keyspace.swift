@@ -1,9 +1,9 @@
 import KVBasics
 import KVRedisCommands
 
-/// The keys of one shard with their deadlines, and an index of these deadlines.
+/// The keys of one shard with their deadlines.
 ///
-/// Every change goes through the functions of this type, so that maps, index and counters agree. A
+/// Every change goes through the functions of this type, so that maps and counters agree. A
 /// key exists up to the millisecond of its deadline. After that, all methods with a time `now`
 /// treat it as missing, whether or not it was removed already. Times are milliseconds of the
 /// replicated clock since 1970.
@@ -13,10 +13,8 @@ package struct Keyspace: Sendable {
   package var runs = RunStore()
   /// Whether ``runs`` has some of collections that are gone.
   package var hasWaste = false
-  /// For each key with a deadline, an entry made of both (``place(of:deadline:)``), so that they
-  /// are in the order in which they expire. The index is derived from `map`, and is not in
-  /// snapshots.
-  package private(set) var index = ByteMap()
+  /// The number of keys with a deadline. It is derived from `map`, and is not in snapshots.
+  package private(set) var deadlineCount = 0
   /// The hashes with fields that expire. It is derived from `map`, too.
   package private(set) var fields: FieldDeadlines = FieldDeadlines()
   /// The numbers of keys in each database and slot. They are derived from `map`, too.
@@ -30,7 +28,7 @@ package struct Keyspace: Sendable {
   /// It does not decrease when keys are removed.
   package var changes: UInt64 = 0
   /// The earliest deadline; `UInt64.max`: there is none.
-  private(set) var firstDeadline = UInt64.max
+  var firstDeadline: UInt64 { map.firstDeadline }
   /// The earliest ``RestoreRecord/deadline``; `UInt64.max`: there is none. Derived from `runs`.
   var firstRestoreDeadline = UInt64.max
   /// The feature level that a program needs to read the keys.
@@ -51,18 +49,18 @@ package struct Keyspace: Sendable {
   /// About how many bytes of memory all of this takes: each key, and each part of a large
   /// collection, has a share in the nodes of its map, and room that its allocation does not use.
   package var memoryBytes: Int {
-    let count = map.count + runs.map.count + index.count + fields.map.count
-    return map.bytes + runs.map.bytes + index.bytes + fields.map.bytes + count * Self.entryBytes
+    let count = map.count + runs.map.count + fields.map.count
+    return bytes + fields.map.bytes + count * Self.entryBytes + deadlineCount * Self.deadlineBytes
   }
 
   /// The part of ``memoryBytes`` that one key takes.
   package func memoryBytes(of entry: KeyEntry) -> Int {
-    let named = entry.key.count + Self.entryBytes
-    return named + weight(of: entry).bytes
-      + (entry.marks.deadline == 0 ? 0 : named + Self.deadlineBytes)
+    entry.key.count + Self.entryBytes + weight(of: entry).bytes
+      + (entry.marks.deadline == 0 ? 0 : Self.deadlineBytes)
   }
 
-  private static let entryBytes = 64
+  private static let entryBytes = 54
+  private static let deadlineBytes = 8
 
   /// When ``removeExpired(now:max:except:)`` has something to do; `UInt64.max`: it has nothing.
   package var firstDuty: UInt64 { hasWaste ? 0 : min(firstExpiry, firstRestoreDeadline) }
@@ -72,9 +70,22 @@ package struct Keyspace: Sendable {
 
   /// See ``ByteMap/isTemporary``.
   package mutating func makeTemporary() {
-    (map.isTemporary, index.isTemporary) = (true, true)
+    map.isTemporary = true
     runs.makeTemporary()
     fields.makeTemporary()
+  }
+
+  /// Takes one step of compaction. The maps of a lending are left out, because they soon go.
+  package mutating func compact(_ cursor: inout CompactionCursor) -> CompactionCursor.Step {
+    let step =
+      switch cursor.map {
+      case 0: map.compact(at: &cursor.key)
+      case 1: runs.compact(at: &cursor.key)
+      default: fields.compact(at: &cursor.key)
+      }
+    guard step == .ended else { return step }
+    (cursor.map, cursor.key) = ((cursor.map + 1) % 3, [])
+    return cursor.map == 0 ? .ended : .advanced
   }
 
   // Reading.
@@ -222,9 +233,8 @@ package struct Keyspace: Sendable {
     if hasWaste { removeWaste(max: max) }
     guard firstDeadline < now, max > 0, !isExpirySuspended else { return [] }
     var keys: [[UInt8]] = []
-    index.forEach { element in
-      guard Self.deadline(ofPlace: element.key) < now else { return false }
-      let key = Array(Self.key(ofPlace: element.key))
+    map.forEachByDeadline(before: now) { entry in
+      let key = Array(entry.key)
       if !isKept(key) { keys.append(key) }
       return keys.count < max
     }
@@ -237,11 +247,8 @@ package struct Keyspace: Sendable {
   package func firstToExpire(of database: Int, _ count: Int) -> [KeyEntry] {
     var found: [KeyEntry] = []
     var looksLeft = 64 + 8 * count
-    index.forEach { element in
-      let key = Self.key(ofPlace: element.key)
-      if DatabaseNames.split(Array(key)).database == database, let entry = map.find(key) {
-        found.append(entry)
-      }
+    map.forEachByDeadline { entry in
+      if DatabaseNames.split(Array(entry.key)).database == database { found.append(entry) }
       looksLeft -= 1
       return found.count < count && looksLeft > 0
     }
@@ -253,14 +260,13 @@ package struct Keyspace: Sendable {
   package mutating func removeAll() -> [ByteMap] {
     defer {
       map = ByteMap()
-      index = ByteMap()
       (fields, counters) = (FieldDeadlines(), KeyCounters())
       runs = RunStore()
       hasWaste = false
-      (firstDeadline, firstRestoreDeadline) = (.max, .max)
+      (deadlineCount, firstRestoreDeadline) = (0, .max)
       (lending, newestRemoved) = (nil, changes)
     }
-    return [map, index, fields.map, runs.map].filter { !$0.isEmpty } + (lending?.maps ?? [])
+    return [map, fields.map, runs.map].filter { !$0.isEmpty } + (lending?.maps ?? [])
   }
 
   /// Records all changes from now on. A lending with another ticket ends.
@@ -299,7 +305,7 @@ package struct Keyspace: Sendable {
     lending?.note(Array(key), number, after: modified, isRemoval: true)
   }
 
-  /// Updates the index, the counters and the lending after a change of a key.
+  /// Updates the counters and the lending after a change of a key.
   mutating func note(_ changed: ByteMap.Changed, of key: UnsafeRawBufferPointer) {
     if changed.marks.kind != .string { level = max(level, .collections) }
     if changed.countAdded != 0 { counters.add(changed.countAdded, keysLike: key) }
@@ -308,19 +314,10 @@ package struct Keyspace: Sendable {
       lending?.note(
         Array(key), changed.marks.modified, after: changed.oldModified, isRemoval: false)
     }
-    let (old, new) = (changed.oldDeadline, changed.marks.deadline)
-    guard old != new else { return }
-    if old == 0 || new == 0 { counters.add(.init(withDeadline: new == 0 ? -1 : 1), of: key) }
-    if new != 0 { index.put(Self.place(of: key, deadline: new), []) }
-    if old != 0 {
-      let isIndexed = index.remove(Self.place(of: key, deadline: old)) != nil
-      invariant(isIndexed, "the index has no key with the deadline \(old)")
-    }
-    if old == firstDeadline {
-      firstDeadline = firstDeadline(now: 0) { _ in false }
-    } else if new != 0 {
-      firstDeadline = min(firstDeadline, new)
-    }
+    let added = (changed.marks.deadline == 0 ? 0 : 1) - (changed.oldDeadline == 0 ? 0 : 1)
+    guard added != 0 else { return }
+    deadlineCount += added
+    counters.add(KeyCounters.Database(withDeadline: added), of: key)
   }
 
   /// Call this after a row of a namespace was stored.
@@ -355,35 +352,13 @@ package struct Keyspace: Sendable {
 
   /// The earliest deadline, without those before `now` whose keys are kept.
   package func firstDeadline(now: UInt64, except isKept: ([UInt8]) -> Bool) -> UInt64 {
+    guard firstDeadline < now else { return firstDeadline }
     var least = UInt64.max
-    index.forEach { element in
-      let deadline = Self.deadline(ofPlace: element.key)
-      if deadline < now, isKept(Array(Self.key(ofPlace: element.key))) { return true }
-      least = deadline
+    map.forEachByDeadline { entry in
+      if entry.expiry < now, isKept(Array(entry.key)) { return true }
+      least = entry.expiry
       return false
     }
     return least
-  }
-}
-
-/// The index of deadlines.
-extension Keyspace {
-  static let deadlineBytes = 8
-
-  /// A key of the index: the deadline with its highest byte first, then the key.
-  private static func place(of key: UnsafeRawBufferPointer, deadline: UInt64) -> [UInt8] {
-    var place: [UInt8] = []
-    place.reserveCapacity(deadlineBytes + key.count)
-    withUnsafeBytes(of: deadline.bigEndian) { place.append(contentsOf: $0) }
-    place.append(contentsOf: key)
-    return place
-  }
-
-  package static func deadline(ofPlace place: UnsafeRawBufferPointer) -> UInt64 {
-    UInt64(bigEndian: place.loadUnaligned(as: UInt64.self))
-  }
-
-  package static func key(ofPlace place: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
-    UnsafeRawBufferPointer(rebasing: place.dropFirst(deadlineBytes))
   }
 }

@@ -8,11 +8,11 @@ package struct MemorySpace: Hashable, Sendable {
   package var limit: UInt64
   /// The part of ``used`` that is not free memory of the allocator.
   package var allocated: UInt64
-  /// `false`: ``allocated`` is an earlier measurement, corrected only by the changes of the keys.
+  /// Whether the allocator has just returned its free memory. Otherwise ``allocated`` is an earlier
+  /// measurement, corrected only by the changes of the keys.
   package var isExact = true
-  /// Whether the allocator has just returned its free memory, so that ``used`` shows what the
-  /// deletes so far have achieved.
-  package var isTrimmed = false
+  /// The part of the free memory that is being returned, so that nothing must be evicted for it.
+  package var returning = 0
   /// The bytes that wait to be sent on connections.
   package var output = 0
   /// The bytes that were read ahead from clients which do not read their answers.

@@ -34,7 +34,7 @@ struct MemoryAccount: Sendable {
   private static let writes = Reservation.Key(.writes)
   /// The time between two increases of ``pressure``, in which the allocator returns memory.
   private static let pressurePause = 50 * nanosecondsPerMillisecond
-  /// The same if the allocator is asked less often, because it has many free blocks.
+  /// The same if the allocator is asked less often, because returning its memory takes long.
   private static let pressurePauseMax = 1_000 * nanosecondsPerMillisecond
   /// A process that is too large for so long does not become smaller by itself.
   private static let excessTime = 200 * nanosecondsPerMillisecond
@@ -222,11 +222,8 @@ struct MemoryAccount: Sendable {
       || !facts.isRetaining && queue.stallTime(of: Self.writes, now: now) >= Self.timeout / 4
   }
 
-  /// How soon the allocator should return its free memory to the system.
-  var trimming: MemoryTrimming {
-    if processRoom <= reserved || facts.lacking > 0 { return .urgent }
-    return fragmentation > 0 || level != .enough ? .occasional : .none
-  }
+  /// Whether work waits until free memory is returned to the system.
+  var awaitsFreeMemory: Bool { processRoom <= reserved || facts.lacking > 0 }
 
   // Changes.
 
@@ -327,7 +324,7 @@ struct MemoryAccount: Sendable {
       overhead = isSettled || overheadAt == nil ? unknown : min(unknown, risen)
       overheadAt = now
       // Deleting keys does not lower this sum, so it cannot empty a cache. It makes larger pieces.
-      let free = Int(clamping: space.used) - allocated
+      let free = max(0, Int(clamping: space.used) - allocated - space.returning)
       let heap = facts.data + overhead + free
       let heapMax = limit - socketMargin - reserve / 4
       fragmentation = facts.evicts ? min(free, 2 * max(0, heap - heapMax)) : 0
@@ -337,20 +334,20 @@ struct MemoryAccount: Sendable {
 
   /// Requests come back by themselves, but not those that wait for the process to become smaller.
   private mutating func noteExcess(_ space: MemorySpace, now: UInt64) {
-    let bytes = 1 - processRoom - space.output
+    let bytes = 1 - processRoom - space.output - space.returning
     exceededSince = bytes > 0 && !facts.isRetaining ? exceededSince ?? now : nil
     let hasLasted = exceededSince.map { now >= $0 + Self.excessTime || now < excessLastsUntil }
     excess = hasLasted == true ? bytes : 0
     if excess > 0 { excessLastsUntil = now + Self.excessTime }
   }
 
-  /// Large values need whole pages, which small keys only leave when all of them there are gone.
+  /// Evicts more while the process stays too large, although no memory is on its way back.
   private mutating func adjustPressure(_ space: MemorySpace, now: UInt64) {
-    let lacking = max(excess, max(facts.lacking, -processRoom - facts.requests) - space.output)
+    let awaited = max(facts.lacking, -processRoom - facts.requests)
+    let lacking = max(excess, awaited - space.output - space.returning)
     guard facts.evicts, lacking > 0 else { return pressure = 0 }
     guard !facts.isRetaining, facts.data <= dataMax + reserve / 16,
-      now >= pressureAt
-        + (space.isExact || space.isTrimmed ? Self.pressurePause : Self.pressurePauseMax)
+      now >= pressureAt + (space.isExact ? Self.pressurePause : Self.pressurePauseMax)
     else { return }
     let step = max(lacking / 2, pressure / 2, reserve / 32)
     pressure = min(limit, pressure + max(0, dataMax - facts.data) + step)
@@ -385,11 +382,4 @@ struct MemoryAccount: Sendable {
           + "free: writes that may make the data grow are refused, and no shard is copied here. "
           + "Delete keys, add groups, or raise --memory-max")
   }
-}
-
-/// How soon the allocator should return its free memory to the system, which takes time.
-package enum MemoryTrimming: Sendable {
-  case none, occasional
-  /// Clients wait for it.
-  case urgent
 }

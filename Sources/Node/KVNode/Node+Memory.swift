@@ -1,3 +1,4 @@
+import KVBasics
 import KVPorts
 import KVServices
 
@@ -83,7 +84,7 @@ extension Node {
   mutating func noteDeletes() {
     guard var space = capacity.memory.space, capacity.memory.isMuchLess(service.usage.dataBytes)
     else { return }
-    (space.isExact, space.isTrimmed) = (false, false)
+    space.isExact = false
     measured(space)
   }
 
@@ -131,7 +132,13 @@ extension Node {
   /// Whether the node needs the memory of answers that clients have not read.
   package var awaitsReaders: Bool { capacity.memory.awaitsReaders(now: now.monotonic) }
 
-  package var memoryTrimming: MemoryTrimming { capacity.memory.trimming }
+  /// Whether work waits until free memory is returned to the system.
+  package var awaitsFreeMemory: Bool { capacity.memory.awaitsFreeMemory }
+
+  /// Moves some keys out of sparse memory. Call this only between turns.
+  package mutating func compact(_ cursor: inout CompactionCursor) -> CompactionCursor.Step {
+    service.compact(&cursor)
+  }
 
   /// Whether there is not enough memory to restore a leader's snapshot, whose state would be as
   /// large as the present one and exist beside it.

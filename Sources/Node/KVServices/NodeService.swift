@@ -113,6 +113,8 @@ package protocol NodeService: Sendable {
   /// Parts of the state that are no longer used and take long to free. Whatever is not taken is
   /// freed by the next command.
   mutating func takeDiscarded() -> [any Sendable]
+  /// Moves some keys out of sparse memory. The state stays the same.
+  mutating func compact(_ cursor: inout CompactionCursor) -> CompactionCursor.Step
   var demand: ServiceDemand { get }
   var clockDemand: ClockDemand { get }
   /// Takes time in proportion to the shards and clients.
@@ -136,6 +138,7 @@ extension NodeService {
   package mutating func next(_: ReplicaState, _: inout Clerk) -> ServiceAction? { nil }
   package mutating func flush(into links: inout [LinkEffect], _ events: inout [LogEvent]) {}
   package mutating func takeDiscarded() -> [any Sendable] { [] }
+  package mutating func compact(_: inout CompactionCursor) -> CompactionCursor.Step { .ended }
   package var demand: ServiceDemand { ServiceDemand() }
   package var clockDemand: ClockDemand { ClockDemand() }
   package var usage: ServiceUsage { ServiceUsage() }

@@ -1,3 +1,4 @@
+import KVBasics
 import KVJournal
 import KVPorts
 import KVRaftMessages
@@ -193,6 +194,10 @@ extension ShardGroupService {
 
   package mutating func flipBit(_ bit: Int, ofValueOf key: [UInt8]) -> Bool {
     machine.flipBit(bit, ofValueOf: key)
+  }
+
+  package mutating func compact(_ cursor: inout CompactionCursor) -> CompactionCursor.Step {
+    machine.compact(&cursor)
   }
 
   package func stateHash() -> UInt64 { machine.stateHash() }

@@ -29,6 +29,7 @@ extension ShardGroupMachine {
     let salt: UInt64
     var candidates: [Candidate] = []
     var bytes = 0
+    /// The first key of each leaf that was visited.
     var seen: Set<UnsafeRawPointer?> = []
   }
 
@@ -105,7 +106,11 @@ extension ShardGroupMachine {
       let place = random.next(in: 0..<total)
       guard let shard = ends.first(where: { $0.end > place })?.shard else { break }
       let keys = shards[shard].keys
-      keys.map.visitAnyLeaf(of: database, &random) { add($0, of: keys, to: &sample) }
+      var isNew: Bool?
+      keys.map.visitAnyLeaf(of: database, &random) { entry in
+        if isNew == nil { isNew = sample.seen.insert(entry.key.baseAddress).inserted }
+        if isNew == true { add(entry, of: keys, to: &sample) }
+      }
       let isEnough = sample.bytes >= bytes && leaves >= Self.leavesMin
       if isEnough || sample.candidates.count >= countMax { break }
     }
@@ -128,8 +133,7 @@ extension ShardGroupMachine {
   private func add(_ entry: KeyEntry, of keys: borrowing Keyspace, to sample: inout Sample) {
     let marks = entry.marks
     guard marks.deadline != 0 || !sample.policy.isVolatile, marks.isAlive(at: clock),
-      locks.isEmpty || !locksOut([Array(entry.key)]),
-      sample.seen.insert(entry.key.baseAddress).inserted
+      locks.isEmpty || !locksOut([Array(entry.key)])
     else { return }
     var order = SeededGenerator(seed: marks.modified ^ sample.salt)
     let rank: UInt64 =

@@ -220,20 +220,19 @@ extension ShardGroupMachine {
   }
 
   /// For INFO: the mean remaining time to live at ``clock`` of each database's keys with a
-  /// deadline, in milliseconds. It is estimated from a few hundred keys of all databases, so one
+  /// deadline, in milliseconds. It is estimated from a few thousand keys of all databases, so one
   /// that has hardly any of them may be missing.
   package func meanLives() -> [Int: UInt64] {
-    let withDeadlines = served.filter { !shards[$0].keys.index.isEmpty }
-    let keys = withDeadlines.reduce(0) { $0 + shards[$1].keys.index.count }
+    let withDeadlines = served.filter { shards[$0].keys.deadlineCount > 0 }
+    let keys = withDeadlines.reduce(0) { $0 + shards[$1].keys.deadlineCount }
     var random = SeededGenerator(seed: clock)
     var lives: [Int: [UInt64]] = [:]
     for shard in withDeadlines {
-      // A proportional part of the sample, and at least one key.
-      let index = shards[shard].keys.index
-      for _ in 0..<max(1, Self.sampleSize * index.count / keys) {
-        _ = index.withAnyElement(&random) { element in
-          let deadline = Keyspace.deadline(ofPlace: element.key)
-          let database = DatabasePrefix.database(amongOthers: Keyspace.key(ofPlace: element.key))
+      // A proportional part of the sample, and at least one leaf.
+      for _ in 0..<max(1, Self.sampledLeaves * shards[shard].keys.deadlineCount / keys) {
+        shards[shard].keys.map.visitAnyDeadlines(&random) { entry in
+          let deadline = entry.marks.deadline
+          let database = DatabasePrefix.database(amongOthers: entry.key)
           lives[database ?? 0, default: []].append(deadline - min(clock, deadline))
         }
       }
@@ -245,7 +244,7 @@ extension ShardGroupMachine {
     }
   }
 
-  private static var sampleSize: Int { 256 }
+  private static var sampledLeaves: Int { 64 }
 
   /// The shards that this group serves, in ascending order.
   private var served: [Int] { shards.indices.filter(isServed) }

@@ -238,6 +238,14 @@ package struct ShardGroupMachine: Sendable {
     return events
   }
 
+  /// Takes one step of compaction, which changes only where keys are in memory.
+  package mutating func compact(_ cursor: inout CompactionCursor) -> CompactionCursor.Step {
+    let step = shards[cursor.shard].keys.compact(&cursor)
+    guard step == .ended else { return step }
+    cursor.shard = (cursor.shard + 1) % shards.count
+    return cursor.shard == 0 ? .ended : .advanced
+  }
+
   package var hasDiscarded: Bool { !discarded.isEmpty }
 
   /// Returns the maps that the last command no longer uses. Freeing a large map takes long, so it

@@ -1,4 +1,5 @@
 import KVBasics
+import KVEventLoop
 import Testing
 
 @testable import KVStorage
@@ -56,22 +57,16 @@ struct ProcessMemoryTests {
     var generous = ProcessMemory(limit: 1 << 50)
     #expect(generous.limit(1) ?? .max < 1 << 50, "the machine has less")
     var none = ProcessMemory(limit: 0)
-    #expect(none.measure(1) == nil)
+    #expect(none.measure(1).map { $0.limit == nil } == true)
   }
 
-  @Test(arguments: [true, false])
-  func slowCountsTakeOnlyAPartOfTheTime(isTrimming: Bool) {
-    let millisecond: UInt64 = 1_000_000
-    var (pacing, now, counts) = (AllocatorPacing(), millisecond, 0)
-    while now < 100_000 * millisecond {
-      now += 2 * millisecond
-      if isTrimming, pacing.mayTrim(isUrgent: true, now: now) {
-        pacing.lastTrim = now - millisecond..<now
-      }
-      guard pacing.mayCount(isNearLimit: true, now: now) else { continue }
-      pacing.lastCount = now..<now + 100 * millisecond
-      (now, counts) = (pacing.lastCount.upperBound, counts + 1)
-    }
-    #expect(counts == (isTrimming ? 91 : 20))
+  @Test func freeMemoryIsReturnedSoonerIfClientsWait() {
+    var memory = ProcessMemory(limit: 0)
+    let now = Loop.monotonic()
+    let first = memory.measure(now)
+    let pause = 10 * max(Loop.monotonic() - now, 1_000_000)
+    let later = Loop.monotonic() + pause
+    let others = [memory.measure(now), memory.measure(later, isAwaited: true)]
+    #expect(([first] + others).map { $0?.isExact } == [true, false, true])
   }
 }

@@ -3,73 +3,59 @@ import Dispatch
 import KVEventLoop
 import Testing
 
-/// What becomes of the memory of keys. One thread takes what others let go of, and others of this
-/// process do so meanwhile: nothing is asked that they could change.
-@Suite(.serialized)
+private func make(_ count: Int, size: Int) -> [UnsafeMutableRawPointer] {
+  (0..<count).compactMap { _ in shardkv_block_make(size) }
+}
+
+private func release(_ blocks: some Sequence<UnsafeMutableRawPointer>) {
+  for block in blocks where shardkv_block_release(block) { shardkv_block_free(block) }
+}
+
+/// Each test has a process of its own, because all threads share the slabs.
 struct SharedBlockTests {
-  private let size = 968
-
-  private func make(_ count: Int) throws -> [UnsafeMutableRawPointer] {
-    try (0..<count).map { _ in try #require(shardkv_block_make(size)) }
-  }
-
-  /// Gives up references in another thread.
-  private func releaseElsewhere(_ blocks: [UnsafeMutableRawPointer]) {
-    let addresses = blocks.map { UInt(bitPattern: $0) }
-    let done = DispatchSemaphore(value: 0)
-    startThread {
-      for address in addresses {
-        if let block = UnsafeMutableRawPointer(bitPattern: address) { shardkv_block_release(block) }
+  @Test func blocksOfAllSizesWasteLittleAndAreCountedExactly() async {
+    await #expect(processExitsWith: .success) {
+      for size in 16...17_000 {
+        let blocks = make(2, size: size)
+        let room = shardkv_block_size(blocks[0])
+        #expect(room >= size && room < size + max(8, size / 16))
+        #expect(abs(blocks[1] - blocks[0]) >= room && Int(bitPattern: blocks[1]) % 8 == 0)
+        #expect(shardkv_blocks_used() == room + shardkv_block_size(blocks[1]))
+        release(blocks)
       }
-      done.signal()
+      #expect(!shardkv_slabs_trim(0, .max) && shardkv_blocks_memory().resident == 0)
     }
-    done.wait()
   }
 
-  @Test func whatAnotherThreadLetsGoOfIsForTheNextOfItsSize() throws {
-    shardkv_blocks_keep(true)
-    defer { shardkv_blocks_keep(false) }
-    let blocks = try make(4_000)
-    let released = blocks.prefix(100)
-    releaseElsewhere(Array(released))
-    // They wait for their turn.
-    #expect(shardkv_blocks_free(10))
-    while shardkv_blocks_free(1_000) {}
-    for _ in 0..<released.count {
-      let before = shardkv_blocks_spare()
-      let block = try #require(shardkv_block_make(size))
-      #expect(shardkv_blocks_spare() == before - shardkv_block_size(block))
-      shardkv_block_retain(block)
-      shardkv_block_release(block)
-      #expect(shardkv_block_is_unique(block))
-      releaseElsewhere([block])
+  @Test func theKeeperFreesWhatOthersReleaseAndReturnsItInSteps() async {
+    await #expect(processExitsWith: .success) {
+      shardkv_blocks_keep()
+      nonisolated(unsafe) let blocks = make(100_000, size: 128)
+      let done = DispatchSemaphore(value: 0)
+      startThread {
+        release(blocks)
+        done.signal()
+      }
+      DispatchQueue(label: "waiting").sync { done.wait() }
+      #expect(shardkv_blocks_used() == 0 && shardkv_blocks_memory().waiting == 12_800_000)
+      #expect(shardkv_blocks_free())
+      while shardkv_blocks_free() {}
+      let before = shardkv_blocks_memory()
+      #expect(before.waiting == 0 && before.empty == before.resident)
+      #expect(shardkv_slabs_trim(0, 10) && !shardkv_slabs_trim(1 << 20, .max))
+      #expect((900_000...1 << 20).contains(shardkv_blocks_memory().resident))
     }
-    for block in blocks.dropFirst(released.count) { shardkv_block_release(block) }
   }
 
-  @Test func nothingIsKeptForWhatIsNotUsed() throws {
-    shardkv_blocks_keep(true)
-    defer { shardkv_blocks_keep(false) }
-    let blocks = try make(20_000)
-    releaseElsewhere(Array(blocks.prefix(1_000)))
-    while shardkv_blocks_free(1_000) {}
-    let kept = shardkv_blocks_spare()
-    #expect(kept >= 1_000 * size)
-    for block in blocks.dropFirst(1_000) { shardkv_block_release(block) }
-    // Others may give up theirs between two calls.
-    for _ in 0..<1_000 where shardkv_blocks_spare() > shardkv_blocks_used() / 16 {
-      while shardkv_blocks_free(1_000) {}
+  @Test func aSlabWhoseBlocksAreNotMovedIsUsedAgain() async {
+    await #expect(processExitsWith: .success) {
+      let blocks = make(128, size: 1_024)
+      release(blocks[1..<127])
+      let left = [blocks[0], blocks[127]].map { UInt(bitPattern: $0) }
+      #expect(shardkv_blocks_memory().sparse == 64 << 10 && shardkv_blocks_to_move(left, 2) == 1)
+      #expect(make(63, size: 1_024).allSatisfy { blocks[64...].contains($0) })
+      #expect(shardkv_slabs_end_round() == 0 && shardkv_slabs_end_round() == 0)
+      #expect(make(63, size: 1_024).allSatisfy { blocks[..<64].contains($0) })
     }
-    #expect(shardkv_blocks_spare() <= shardkv_blocks_used() / 16)
-  }
-
-  @Test func endingItFreesWhatIsKept() throws {
-    shardkv_blocks_keep(true)
-    let blocks = try make(4_000)
-    releaseElsewhere(Array(blocks.prefix(100)))
-    shardkv_blocks_keep(false)
-    #expect(shardkv_blocks_spare() == 0)
-    for block in blocks.dropFirst(100) { shardkv_block_release(block) }
-    #expect(shardkv_blocks_spare() == 0)
   }
 }

@@ -13,42 +13,66 @@ extension ByteMap {
     }
     var keys = 0
     var depths: Set<Int> = []
-    Self.check(root.view, low: nil, high: nil, depth: 0, isRoot: true, &keys, &depths)
+    Self.check(root, low: nil, high: nil, depth: 0, isRoot: true, &keys, &depths)
     invariant(keys == count, "\(keys) keys counted as \(count)")
     invariant(depths.count == 1, "leaves at depths \(depths)")
   }
 
+  /// Stops unless the keys with deadlines are found in their order. Returns their number.
+  func checkDeadlines() -> Int {
+    var expected: [(deadline: UInt64, key: [UInt8])] = []
+    forEach { element in
+      if element.marks.deadline > 0 {
+        expected.append((element.marks.deadline, Array(element.key)))
+      }
+      return true
+    }
+    // The sort is stable.
+    expected.sort { $0.deadline < $1.deadline }
+    var found: [[UInt8]] = []
+    forEachByDeadline { entry in
+      found.append(Array(entry.key))
+      return true
+    }
+    invariant(found == expected.map(\.key), "the keys expire in a wrong order")
+    invariant(firstDeadline == expected.first?.deadline ?? .max, "the first is \(firstDeadline)")
+    return found.count
+  }
+
   private static func check(
-    _ view: NodeView, low: [UInt8]?, high: [UInt8]?, depth: Int, isRoot: Bool, _ keys: inout Int,
+    _ node: TreeNode, low: [UInt8]?, high: [UInt8]?, depth: Int, isRoot: Bool, _ keys: inout Int,
     _ depths: inout Set<Int>
   ) {
-    invariant(view.count > 0 && view.count < TreeNode.capacity, "a node of \(view.count)")
-    invariant(isRoot || view.isLeaf || view.count >= TreeNode.countMin, "an inner of \(view.count)")
-    invariant(view.skip >= view.fence, "skips \(view.skip) of \(view.fence)")
-    for index in view.first..<view.count {
-      let key = Array(view.key(index).key)
-      let word = view.key(index).key.withMemoryRebound(to: UInt8.self) { bytes in
-        keyWord(UnsafeRawBufferPointer(bytes), at: view.skip)
+    invariant(node.count > 0 && node.count < TreeNode.capacity, "a node of \(node.count)")
+    invariant(isRoot || node.isLeaf || node.count >= TreeNode.countMin, "an inner of \(node.count)")
+    invariant(node.skip >= node.fence, "skips \(node.skip) of \(node.fence)")
+    for index in node.first..<node.count {
+      let key = Array(node.key(index).key)
+      let word = node.key(index).key.withMemoryRebound(to: UInt8.self) { bytes in
+        keyWord(UnsafeRawBufferPointer(bytes), at: node.skip)
       }
-      invariant(view.word(index) == word, "an old word")
+      invariant(node.word(index) == word, "an old word")
       invariant(low.map { !key.lexicographicallyPrecedes($0) } ?? true, "below the bound")
       invariant(high.map { key.lexicographicallyPrecedes($0) } ?? true, "above the bound")
-      invariant(key.starts(with: view.key(view.first).key.prefix(view.skip)), "skips too much")
+      invariant(key.starts(with: node.key(node.first).key.prefix(node.skip)), "skips too much")
     }
-    if view.isLeaf {
-      keys += view.count
+    if node.isLeaf {
+      keys += node.count
       depths.insert(depth)
       return
     }
-    for index in 0..<view.count {
-      let weight = view.child(index)._withUnsafeGuaranteedRef {
-        view.hasWeights ? $0.view.totalWeight : .zero
+    for index in 0..<node.count {
+      let child = node.child(index)
+      if node.hasWeights {
+        invariant(node.weight(index) == child.totalWeight, "an old weight")
+      } else {
+        invariant(
+          node.expiry(index) == (0..<child.count).map(child.expiry).min(), "an old deadline")
       }
-      invariant(!view.hasWeights || view.weight(index) == weight, "an old weight")
-      let next = index + 1 < view.count ? Array(view.key(index + 1).key) : high
-      let own = index == 0 ? low : Array(view.key(index).key)
+      let next = index + 1 < node.count ? Array(node.key(index + 1).key) : high
+      let own = index == 0 ? low : Array(node.key(index).key)
       check(
-        view.child(index)._withUnsafeGuaranteedRef { $0.view }, low: own, high: next,
+        node.child(index), low: own, high: next,
         depth: depth + 1, isRoot: false, &keys, &depths)
     }
   }
@@ -63,32 +87,17 @@ extension Keyspace {
     key.withUnsafeBytes { remove($0, now: now) }
   }
 
-  /// Stops unless map, index and counter agree.
+  /// Stops unless maps and counters agree.
   func checkAgreement() {
     map.checkStructure()
-    index.checkStructure()
     runs.map.checkStructure()
     checkCounters()
-    var expected: [[UInt8]] = []
     map.forEach { element in
       let marks = element.marks
       invariant(marks.modified <= changes, "change \(marks.modified) of \(changes)")
-      if marks.deadline > 0 {
-        expected.append(
-          (0..<8).map { UInt8(truncatingIfNeeded: marks.deadline >> (56 - 8 * $0)) }
-            + Array(element.key))
-      }
       return true
     }
-    expected.sort { $0.lexicographicallyPrecedes($1) }
-    var found: [[UInt8]] = []
-    index.forEach { element in
-      found.append(Array(element.key))
-      return true
-    }
-    invariant(found == expected, "the index has \(found) instead of \(expected)")
-    let first = found.first.map { $0.withUnsafeBytes { Keyspace.deadline(ofPlace: $0) } }
-    invariant(firstDeadline == first ?? .max, "the first deadline is \(firstDeadline)")
+    invariant(map.checkDeadlines() == deadlineCount, "\(deadlineCount) deadlines are counted")
   }
 
   private func checkCounters() {

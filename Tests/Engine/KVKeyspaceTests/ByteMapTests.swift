@@ -160,15 +160,15 @@ struct ByteMapTests {
     }
     map.checkStructure()
     var leaves = 0
-    func countLeaves(_ view: NodeView) {
-      if view.isLeaf { leaves += 1 }
-      if !view.isLeaf {
-        for index in 0..<view.count {
-          countLeaves(view.child(index)._withUnsafeGuaranteedRef { $0.view })
+    func countLeaves(_ node: TreeNode) {
+      if node.isLeaf { leaves += 1 }
+      if !node.isLeaf {
+        for index in 0..<node.count {
+          countLeaves(node.child(index))
         }
       }
     }
-    if let root = map.root { countLeaves(root.view) }
+    if let root = map.root { countLeaves(root) }
     #expect(leaves <= 5000 / 63 + 1)
   }
 

@@ -12,7 +12,7 @@ struct MemoryAccountTests {
   private struct Process {
     var account = MemoryAccount()
     var facts = MemoryAccount.Facts()
-    var isOnlyTrimmed = false
+    var returnsFreeMemory = false
     private var now: UInt64 = 1
 
     /// A leader whose program takes 6 MiB.
@@ -28,7 +28,7 @@ struct MemoryAccountTests {
       let allocated = UInt64(6 + data + more) << 20
       var space = MemorySpace(
         used: allocated + UInt64(free) << 20, limit: 256 << 20, allocated: allocated)
-      (space.isExact, space.isTrimmed) = (!isOnlyTrimmed, isOnlyTrimmed)
+      space.returning = returnsFreeMemory ? free << 20 : 0
       account.measured(space, facts, now: now)
     }
 
@@ -212,17 +212,22 @@ struct MemoryAccountTests {
     #expect(!store.account.holdsWrites)
   }
 
-  @Test(arguments: [false, true]) func aCacheEvictsMoreAndMoreForALargeRequest(isOnlyTrimmed: Bool)
-  {
+  @Test(arguments: [false, true]) func holesCostKeysUnlessTheyAreCompacted(isCompacted: Bool) {
     var cache = Process(evicts: true)
-    cache.isOnlyTrimmed = isOnlyTrimmed
+    cache.returnsFreeMemory = isCompacted
+    for _ in 0..<10 { cache.measure(data: 200, free: 45, after: 0.1) }
+    #expect(cache.account.holdsWrites && (cache.dataMax == 210) == isCompacted)
+  }
+
+  @Test func aCacheEvictsMoreAndMoreForALargeRequest() {
+    var cache = Process(evicts: true)
     cache.facts.lacking = 8 << 20
     var sizes = [210]
     for _ in 0..<4 {
       cache.measure(data: sizes[sizes.count - 1], free: 210 - sizes[sizes.count - 1], after: 0.1)
       sizes.append(cache.dataMax)
     }
-    #expect(sizes == [210, 206, 202, 198, 192] && cache.account.trimming == .urgent)
+    #expect(sizes == [210, 206, 202, 198, 192] && cache.account.awaitsFreeMemory)
     cache.facts.lacking = 0
     cache.measure(data: 192)
     #expect(cache.dataMax == 210)
@@ -262,7 +267,7 @@ struct MemoryAccountTests {
     for _ in 0..<2 { cache.measure(data: 400, after: 0.3) }
     #expect(cache.account.allowance.lacking > 150 << 20)
     cache.measure(data: 200, free: 200, after: 0.01)
-    #expect(cache.account.allowance.lacking == 0 && cache.account.trimming == .urgent)
+    #expect(cache.account.allowance.lacking == 0 && cache.account.awaitsFreeMemory)
   }
 
   /// Connections, for example. A busy node cannot tell them from copies of requests at first.

@@ -4,8 +4,6 @@ import fcntl
 import os
 import shutil
 
-import pytest
-
 from processes import ROOT, Command
 
 # The version that nodes report, and the newest servers.
@@ -21,6 +19,8 @@ def install(name: str, *packages: str) -> str:
     fcntl.flock(lock, fcntl.LOCK_EX)
     if not os.path.exists(f"{prefix}/bin"):
       if not shutil.which("micromamba"):
+        # Benchmarks run without pytest, and look for micromamba before they come here.
+        import pytest
         pytest.skip(f"needs micromamba, to install {packages[0]} from conda-forge")
       Command("micromamba", "create", "--yes", "--override-channels", "--channel=conda-forge")(
         "--prefix", prefix, *packages)

@@ -23,6 +23,11 @@ extension ByteMap {
     package var oldModified: UInt64 = 0
     /// How many more entries the map has: 1, 0 or -1.
     var countAdded = 0
+
+    @inline(__always)
+    var deadlines: DeadlineChange {
+      DeadlineChange(old: oldDeadline == 0 ? .max : oldDeadline, new: marks.expiry)
+    }
   }
 
   /// Sets a value.
@@ -138,17 +143,17 @@ extension ByteMap {
   private mutating func change(_ change: Change) -> Change {
     let root = uniqueRoot()
     var done = change
-    Self.apply(&done, to: root.view)
+    Self.apply(&done, to: root)
     count += done.changed.countAdded
     bytes += done.bytesAdded
-    if root.view.count == TreeNode.capacity {
+    note(done.changed.deadlines, root: root)
+    if root.count == TreeNode.capacity {
       let top = TreeNode.make(isLeaf: false, isWeighted: isWeighted)
       let none = UnsafeRawBufferPointer(start: nil, count: 0)
-      top.view.insert(
-        KeyEntry.make(key: none, marks: Self.boundMarks, value: none), child: .passRetained(root),
-        at: 0)
-      Self.splitChild(of: top.view, at: 0, isAtEnd: done.isAtEnd)
-      self.root = top
+      top.insert(
+        KeyEntry.make(key: none, marks: Self.boundMarks, value: none), child: root.retain(), at: 0)
+      Self.splitChild(of: top, at: 0, isAtEnd: done.isAtEnd)
+      owner = TreeRoot(top)
     }
     return done
   }
@@ -157,47 +162,60 @@ extension ByteMap {
   private static var boundMarks: EntryMarks { EntryMarks(version: 1) }
 
   /// The root, after it was copied if another map shares it.
+  @inline(__always)
   mutating func uniqueRoot() -> TreeNode {
-    if !isKnownUniquelyReferenced(&root) {
-      root = root?.copy(borrowing: isTemporary) ?? TreeNode.make(isLeaf: true)
-    }
+    if isRootShared() { copyRoot() }
     return root.unsafelyUnwrapped
   }
 
-  /// A child of a node that only this map uses, after it was copied if another map shares it.
-  static func uniqueChild(of view: NodeView, at index: Int) -> NodeView {
-    if !view.ownsChild(index) { _ = view.child(index).retain() }
-    var child = view.child(index).takeRetainedValue()
-    if !isKnownUniquelyReferenced(&child) { child = child.copy(borrowing: view.isBorrowing) }
-    view.setChild(index, .passRetained(child))
-    return child.view
+  @inline(never)
+  private mutating func copyRoot() {
+    owner = TreeRoot(root?.copy(borrowing: isTemporary) ?? TreeNode.make(isLeaf: true))
   }
 
-  private static func apply(_ change: inout Change, to view: NodeView) {
-    guard !view.isLeaf else {
-      applyToLeaf(&change, view)
+  /// Whether the root is missing, or another map refers to it.
+  @inline(__always)
+  mutating func isRootShared() -> Bool {
+    !isKnownUniquelyReferenced(&owner) || root.unsafelyUnwrapped.isShared
+  }
+
+  /// A child of a node that only this map uses, after it was copied if another map shares it.
+  static func uniqueChild(of node: TreeNode, at index: Int) -> TreeNode {
+    let child = node.child(index)
+    if node.ownsChild(index), !child.isShared { return child }
+    let copy = child.copy(borrowing: node.isBorrowing)
+    if node.ownsChild(index) { child.release() }
+    node.setChild(index, copy)
+    return copy
+  }
+
+  private static func apply(_ change: inout Change, to node: TreeNode) {
+    guard !node.isLeaf else {
+      applyToLeaf(&change, node)
       return
     }
-    let index = view.childIndex(change.key)
-    if index + 1 < view.count { change.isAtEnd = false }
-    let child = uniqueChild(of: view, at: index)
+    let index = node.childIndex(change.key)
+    if index + 1 < node.count { change.isAtEnd = false }
+    let child = uniqueChild(of: node, at: index)
     apply(&change, to: child)
-    if view.hasWeights {
+    if node.hasWeights {
       let added = Weight(elements: change.weightAdded, bytes: change.bytesAdded)
-      view.setWeight(index, view.weight(index) + added)
+      node.setWeight(index, node.weight(index) + added)
+    } else {
+      node.note(change.changed.deadlines, inChild: index)
     }
-    if child.count == TreeNode.capacity { splitChild(of: view, at: index, isAtEnd: change.isAtEnd) }
+    if child.count == TreeNode.capacity { splitChild(of: node, at: index, isAtEnd: change.isAtEnd) }
   }
 
   @inline(__always)
-  private static func applyToLeaf(_ change: inout Change, _ view: NodeView) {
-    let place = view.locate(change.key)
+  private static func applyToLeaf(_ change: inout Change, _ node: TreeNode) {
+    let place = node.locate(change.key)
     guard place.isFound else {
-      if place.index < view.count { change.isAtEnd = false }
+      if place.index < node.count { change.isAtEnd = false }
       let zeros = max(0, change.countMin - change.value.count)
       let entry = KeyEntry.make(
         key: change.key, marks: change.settle(after: nil), value: change.value, zeros: zeros)
-      view.insert(entry, at: place.index)
+      node.insert(entry, at: place.index)
       change.entry = entry
       change.changed.countAdded = 1
       change.bytesAdded = change.key.count + change.value.count + zeros
@@ -205,7 +223,7 @@ extension ByteMap {
       return
     }
     change.isAtEnd = false
-    let entry = view.key(place.index)
+    let entry = node.key(place.index)
     let old = entry.marks
     let isAlive = old.isAlive(at: change.update.now)
     let marks = change.settle(after: isAlive ? old : nil)
@@ -213,39 +231,39 @@ extension ByteMap {
     change.changed.oldModified = old.modified
     change.entry =
       change.keepsValue && isAlive
-      ? extend(entry, at: place.index, view, marks, &change)
-      : replace(entry, at: place.index, view, marks, &change)
+      ? extend(entry, at: place.index, node, marks, &change)
+      : replace(entry, at: place.index, node, marks, &change)
   }
 
   /// Sets the value of an entry, in place if possible. Returns the entry that has it.
   private static func replace(
-    _ entry: KeyEntry, at index: Int, _ view: NodeView, _ marks: EntryMarks, _ change: inout Change
+    _ entry: KeyEntry, at index: Int, _ node: TreeNode, _ marks: EntryMarks, _ change: inout Change
   ) -> KeyEntry {
     let zeros = max(0, change.countMin - change.value.count)
     change.bytesAdded = change.value.count + zeros - entry.value.count
     if change.isWeighted {
       change.weightAdded = Run.count(change.value) - Run.count(entry.value)
     }
-    if zeros == 0, view.ownsKey(index), entry.isUnique,
+    if zeros == 0, node.ownsKey(index), entry.isUnique,
       entry.replaceValue(with: change.value, marks: marks)
     {
       return entry
     }
     let next = KeyEntry.make(key: entry.key, marks: marks, value: change.value, zeros: zeros)
     next.lastUse = entry.lastUse
-    view.release(index..<index + 1)
-    view.setKey(index, next)
+    node.release(index..<index + 1)
+    node.setKey(index, next)
     return next
   }
 
   /// Appends to the value of an entry, in place if possible. Returns the entry that has it.
   private static func extend(
-    _ entry: KeyEntry, at index: Int, _ view: NodeView, _ marks: EntryMarks, _ change: inout Change
+    _ entry: KeyEntry, at index: Int, _ node: TreeNode, _ marks: EntryMarks, _ change: inout Change
   ) -> KeyEntry {
     let zeros = max(0, change.countMin - entry.value.count - change.value.count)
     let added = change.value.count + zeros
     change.bytesAdded = change.mayShrink ? change.countMin - entry.value.count : added
-    if view.ownsKey(index), entry.isUnique,
+    if node.ownsKey(index), entry.isUnique,
       entry.extendValue(by: change.value, zeros: zeros, marks: marks)
     {
       return entry
@@ -256,13 +274,13 @@ extension ByteMap {
       key: entry.key, marks: marks, value: entry.value, suffix: change.value, zeros: zeros,
       spare: min(spare, change.spareMax))
     next.lastUse = entry.lastUse
-    view.release(index..<index + 1)
-    view.setKey(index, next)
+    node.release(index..<index + 1)
+    node.setKey(index, next)
     return next
   }
 
   /// Splits a full child into two.
-  private static func splitChild(of parent: NodeView, at index: Int, isAtEnd: Bool) {
+  private static func splitChild(of parent: TreeNode, at index: Int, isAtEnd: Bool) {
     let left = uniqueChild(of: parent, at: index)
     // Keys in ascending order leave full leaves behind. An inner node keeps at least `countMin`
     // children on both sides, so that each of its leaves has a neighbour for merging.
@@ -273,25 +291,28 @@ extension ByteMap {
       default: left.count / 2
       }
     let right = TreeNode.make(isLeaf: left.isLeaf, isWeighted: left.hasWeights)
-    right.view.append(from: left, cut..<left.count)
+    right.append(from: left, cut..<left.count)
     left.truncate(to: cut)
     parent.insert(
-      bound(between: left, and: right.view), child: .passRetained(right), at: index + 1)
+      bound(between: left, and: right), child: right, at: index + 1)
     left.fit(fence: parent.fence(ofChild: index))
-    right.view.fit(fence: parent.fence(ofChild: index + 1))
-    if parent.hasWeights { weigh(childrenOf: parent, at: index) }
+    right.fit(fence: parent.fence(ofChild: index + 1))
+    summarize(childrenOf: parent, at: index)
   }
 
-  /// Counts the elements of two neighbouring children again.
-  static func weigh(childrenOf parent: NodeView, at index: Int) {
+  /// Computes the weights or the earliest deadlines of two neighbouring children again.
+  static func summarize(childrenOf parent: TreeNode, at index: Int) {
     for place in index...index + 1 where place < parent.count {
-      parent.setWeight(
-        place, parent.child(place)._withUnsafeGuaranteedRef { $0.view.totalWeight })
+      if parent.hasWeights {
+        parent.setWeight(place, parent.child(place).totalWeight)
+      } else {
+        parent.setExpiry(place, parent.child(place).earliestExpiry(atLeast: 0))
+      }
     }
   }
 
   /// The shortest key that is above all keys of `left` and not above any key of `right`.
-  static func bound(between left: NodeView, and right: NodeView) -> KeyEntry {
+  static func bound(between left: TreeNode, and right: TreeNode) -> KeyEntry {
     let next = right.key(0)
     guard left.isLeaf else { return next.retain() }
     let shared = left.count > 0 ? commonPrefix(left.key(left.count - 1).key, next.key) : 0

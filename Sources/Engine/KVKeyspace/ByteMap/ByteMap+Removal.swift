@@ -39,44 +39,49 @@ extension ByteMap {
   private mutating func remove(_ max: Int, from key: UnsafeRawBufferPointer, weight: Weight) -> Int
   {
     let root = uniqueRoot()
-    let removed = Self.remove(max, from: key, in: root.view, weight: weight)
+    let removed = Self.remove(max, from: key, in: root, weight: weight)
     count -= removed.count
     bytes -= removed.bytes
-    let view = root.view
-    if view.count == 0 {
-      self.root = nil
-    } else if !view.isLeaf, view.count == 1 {
-      self.root = view.child(0).takeUnretainedValue()
+    note(removed.deadlines, root: root)
+    if root.count == 0 {
+      owner = nil
+    } else if !root.isLeaf, root.count == 1 {
+      owner = TreeRoot(root.child(0).retain())
     }
     return removed.count
   }
 
   private static func remove(
-    _ max: Int, from key: UnsafeRawBufferPointer, in view: NodeView, weight: Weight
-  ) -> (count: Int, bytes: Int) {
-    guard !view.isLeaf else {
-      let place = view.locate(key)
+    _ max: Int, from key: UnsafeRawBufferPointer, in node: TreeNode, weight: Weight
+  ) -> (count: Int, bytes: Int, deadlines: DeadlineChange) {
+    guard !node.isLeaf else {
+      let place = node.locate(key)
       invariant(place.isFound, "the key was not found in its leaf")
-      let range = place.index..<place.index + min(max, view.count - place.index)
-      let bytes = range.reduce(0) { $0 + view.key($1).key.count + view.key($1).value.count }
-      view.remove(range)
-      return (range.count, bytes)
+      let range = place.index..<place.index + min(max, node.count - place.index)
+      let bytes = range.reduce(0) { $0 + node.key($1).key.count + node.key($1).value.count }
+      let first = range.reduce(UInt64.max) { min($0, node.key($1).expiry) }
+      node.remove(range)
+      return (range.count, bytes, DeadlineChange(old: first, new: .max))
     }
-    let index = view.childIndex(key)
-    let child = uniqueChild(of: view, at: index)
+    let index = node.childIndex(key)
+    let child = uniqueChild(of: node, at: index)
     let removed = remove(max, from: key, in: child, weight: weight)
-    if view.hasWeights { view.setWeight(index, view.weight(index) - weight) }
+    if node.hasWeights {
+      node.setWeight(index, node.weight(index) - weight)
+    } else {
+      node.note(removed.deadlines, inChild: index)
+    }
     if child.count < TreeNode.countMin {
-      let first = Swift.max(0, min(index, view.count - 2))
-      join(childrenOf: view, at: first)
-      if view.hasWeights { weigh(childrenOf: view, at: first) }
+      let first = Swift.max(0, min(index, node.count - 2))
+      join(childrenOf: node, at: first)
+      summarize(childrenOf: node, at: first)
     }
     return removed
   }
 
   /// Merges two neighbouring children of which one has become small, or distributes their entries
   /// evenly.
-  private static func join(childrenOf parent: NodeView, at index: Int) {
+  private static func join(childrenOf parent: TreeNode, at index: Int) {
     invariant(
       index + 1 < parent.count,
       "a child is too small in a node with \(parent.count) children")

@@ -13,44 +13,44 @@ extension ByteMap {
     let counts = ranges.count == 1 ? [1] : ranges.map { estimatedCount(from: $0.start, to: $0.end) }
     let isFirst = random.next(in: 0..<max(1, counts.reduce(0, +))) < counts[0]
     var (start, end) = ranges[isFirst ? 0 : ranges.count - 1]
-    var view = root.view
-    while !view.isLeaf {
-      let (first, last) = Self.children(of: view, from: start, to: end)
+    var node = root
+    while !node.isLeaf {
+      let (first, last) = Self.children(of: node, from: start, to: end)
       let index = random.next(in: first...last)
       // A node can only compare keys that could be in it.
       if index > first { start = nil }
       if index < last { end = nil }
-      view = view.child(index)._withUnsafeGuaranteedRef { $0.view }
+      node = node.child(index)
     }
-    for place in Self.places(in: view, from: start, to: end) { body(view.key(place)) }
+    node.prefetchEntries()
+    for place in Self.places(in: node, from: start, to: end) { body(node.key(place)) }
   }
 
   private func estimatedCount(from start: [UInt8]?, to end: [UInt8]?) -> Int {
-    root.map { root in withExtendedLifetime(root) { Self.estimate(root.view, start, end) } } ?? 0
+    root.map { Self.estimate($0, start, end) } ?? 0
   }
 
-  private static func estimate(_ view: NodeView, _ start: [UInt8]?, _ end: [UInt8]?) -> Int {
+  private static func estimate(_ node: TreeNode, _ start: [UInt8]?, _ end: [UInt8]?) -> Int {
     shardkv_count_visit()
-    if view.isLeaf { return places(in: view, from: start, to: end).count }
+    if node.isLeaf { return places(in: node, from: start, to: end).count }
     func count(_ index: Int, _ start: [UInt8]?, _ end: [UInt8]?) -> Int {
-      estimate(view.child(index)._withUnsafeGuaranteedRef { $0.view }, start, end)
+      estimate(node.child(index), start, end)
     }
-    let (first, last) = children(of: view, from: start, to: end)
+    let (first, last) = children(of: node, from: start, to: end)
     if first == last { return count(first, start, end) }
     let edges = count(first, start, nil) + count(last, nil, end)
-    let middle = view.child((first + last) / 2)._withUnsafeGuaranteedRef { $0.view }
-    if middle.isLeaf { return edges + (last - first - 1) * middle.count }
-    return (first + 1..<last).reduce(edges) { $0 + count($1, nil, nil) }
+    return last == first + 1
+      ? edges : edges + (last - first - 1) * count((first + last) / 2, nil, nil)
   }
 
-  private static func children(of view: NodeView, from start: [UInt8]?, to end: [UInt8]?)
+  private static func children(of node: TreeNode, from start: [UInt8]?, to end: [UInt8]?)
     -> (first: Int, last: Int)
   {
-    let first = start?.withUnsafeBytes { view.childIndex($0) } ?? 0
-    return (first, max(first, end?.withUnsafeBytes { view.childIndex($0) } ?? view.count - 1))
+    let first = start?.withUnsafeBytes { node.childIndex($0) } ?? 0
+    return (first, max(first, end?.withUnsafeBytes { node.childIndex($0) } ?? node.count - 1))
   }
 
-  private static func places(in leaf: NodeView, from start: [UInt8]?, to end: [UInt8]?)
+  private static func places(in leaf: TreeNode, from start: [UInt8]?, to end: [UInt8]?)
     -> Range<Int>
   {
     let high = end?.withUnsafeBytes { leaf.locate($0).index } ?? leaf.count

@@ -39,14 +39,14 @@ extension ByteMap {
   @inline(__always)
   private func sum(below key: UnsafeRawBufferPointer) -> Weight {
     guard let root else { return .zero }
-    var view = root.view
+    var node = root
     var sum = Weight.zero
-    while !view.isLeaf {
-      let index = view.childIndex(key)
-      for place in 0..<index { sum = sum + view.weight(place) }
-      view = view.child(index)._withUnsafeGuaranteedRef { $0.view }
+    while !node.isLeaf {
+      let index = node.childIndex(key)
+      for place in 0..<index { sum = sum + node.weight(place) }
+      node = node.child(index)
     }
-    for place in 0..<view.locate(key).index { sum = sum + Weight(view.key(place)) }
+    for place in 0..<node.locate(key).index { sum = sum + Weight(node.key(place)) }
     return sum
   }
 
@@ -56,29 +56,29 @@ extension ByteMap {
     ofElement number: Int, _ body: (Element, _ first: Int) -> Result
   ) -> Result? {
     guard let root, number >= 0 else { return nil }
-    var view = root.view
+    var node = root
     var first = 0
-    while !view.isLeaf {
+    while !node.isLeaf {
       shardkv_count_visit()
       var place = 0
-      while place < view.count, first + view.weight(place).elements <= number {
-        first += view.weight(place).elements
+      while place < node.count, first + node.weight(place).elements <= number {
+        first += node.weight(place).elements
         place += 1
       }
-      guard place < view.count else { return nil }
-      view = view.child(place)._withUnsafeGuaranteedRef { $0.view }
+      guard place < node.count else { return nil }
+      node = node.child(place)
     }
     shardkv_count_visit()
-    for place in 0..<view.count {
-      let count = Run.count(view.key(place).value)
-      if first + count > number { return body(Element(view.key(place)), first) }
+    for place in 0..<node.count {
+      let count = Run.count(node.key(place).value)
+      if first + count > number { return body(Element(node.key(place)), first) }
       first += count
     }
     return nil
   }
 }
 
-extension NodeView {
+extension TreeNode {
   /// The weight of all entries of this node.
   var totalWeight: Weight {
     (0..<count).reduce(.zero) { $0 + (isLeaf ? Weight(key($1)) : weight($1)) }

@@ -5,16 +5,21 @@ import KVBasics
 /// the keys.
 ///
 /// A copy-on-write B+tree: a copy of the map takes O(1) and shares everything, and the first change
-/// after it copies one path from the root to a leaf. Each entry is one allocation.
+/// after it copies one path from the root to a leaf. Each entry and each node is one block.
 ///
 /// Unchecked sendable: a map changes only nodes and entries that no other map shares, and reference
 /// counts are atomic, so copies of a map are independent values.
 package struct ByteMap: @unchecked Sendable {
-  var root: TreeNode?
+  var owner: TreeRoot?
+  /// Valid while the map is not changed.
+  @inline(__always)
+  var root: TreeNode? { owner?.node }
   /// The number of keys.
   package internal(set) var count = 0
   /// The size of all keys and values in bytes.
   package internal(set) var bytes = 0
+  /// The earliest deadline of an entry; `UInt64.max` if there is none. A weighted map has none.
+  package internal(set) var firstDeadline = UInt64.max
   /// Whether the nodes know the ``Weight`` of their entries.
   let isWeighted: Bool
   /// Whether this is a copy that will soon be dropped. Its first changes then cost a fraction, but
@@ -71,58 +76,58 @@ package struct ByteMap: @unchecked Sendable {
   package func forEach(after cursor: [UInt8]? = nil, _ body: (Element) -> Bool) {
     guard let root else { return }
     if let cursor {
-      _ = cursor.withUnsafeBytes { Self.visit(root.view, after: $0, body) }
+      _ = cursor.withUnsafeBytes { Self.visit(root, after: $0, body) }
     } else {
-      _ = Self.visit(root.view, after: nil, body)
+      _ = Self.visit(root, after: nil, body)
     }
   }
 
   /// The entry of a key, which is valid while the map is not changed.
   package func find(_ key: UnsafeRawBufferPointer) -> KeyEntry? {
     guard let root else { return nil }
-    var view = root.view
-    while !view.isLeaf {
-      view = view.child(view.childIndex(key))._withUnsafeGuaranteedRef { $0.view }
+    var node = root
+    while !node.isLeaf {
+      node = node.child(node.childIndex(key))
     }
-    let place = view.locate(key)
-    return place.isFound ? view.key(place.index) : nil
+    let place = node.locate(key)
+    return place.isFound ? node.key(place.index) : nil
   }
 
   /// The entry with the highest key that is not above `key`. It is valid while the map is not
   /// changed.
   func find(atMost key: UnsafeRawBufferPointer) -> KeyEntry? {
     guard let root else { return nil }
-    var (view, before) = (root.view, Unmanaged<TreeNode>?.none)
-    while !view.isLeaf {
-      let index = view.childIndex(key)
-      if index > 0 { before = view.child(index - 1) }
-      view = view.child(index)._withUnsafeGuaranteedRef { $0.view }
+    var (node, before) = (root, TreeNode?.none)
+    while !node.isLeaf {
+      let index = node.childIndex(key)
+      if index > 0 { before = node.child(index - 1) }
+      node = node.child(index)
     }
-    let place = view.locate(key)
-    if place.isFound { return view.key(place.index) }
-    if place.index > 0 { return view.key(place.index - 1) }
+    let place = node.locate(key)
+    if place.isFound { return node.key(place.index) }
+    if place.index > 0 { return node.key(place.index - 1) }
     guard let before else { return nil }
-    view = before._withUnsafeGuaranteedRef { $0.view }
-    while !view.isLeaf { view = view.child(view.count - 1)._withUnsafeGuaranteedRef { $0.view } }
-    return view.key(view.count - 1)
+    node = before
+    while !node.isLeaf { node = node.child(node.count - 1) }
+    return node.key(node.count - 1)
   }
 
   private static func visit(
-    _ view: NodeView, after cursor: UnsafeRawBufferPointer?, _ body: (Element) -> Bool
+    _ node: TreeNode, after cursor: UnsafeRawBufferPointer?, _ body: (Element) -> Bool
   ) -> Bool {
-    guard !view.isLeaf else {
-      let place = cursor.map { view.locate($0) } ?? (index: 0, isFound: false)
-      for index in (place.isFound ? place.index + 1 : place.index)..<view.count {
+    guard !node.isLeaf else {
+      let place = cursor.map { node.locate($0) } ?? (index: 0, isFound: false)
+      for index in (place.isFound ? place.index + 1 : place.index)..<node.count {
         shardkv_count_visit()
-        guard body(Element(view.key(index))) else { return false }
+        guard body(Element(node.key(index))) else { return false }
         // Neighbouring entries are far apart in memory.
-        view.key(min(index &+ 4, view.count &- 1)).prefetch()
+        node.key(min(index &+ 4, node.count &- 1)).prefetch()
       }
       return true
     }
-    let start = cursor.map { view.childIndex($0) } ?? 0
-    for index in start..<view.count {
-      let child = view.child(index)._withUnsafeGuaranteedRef { $0.view }
+    let start = cursor.map { node.childIndex($0) } ?? 0
+    for index in start..<node.count {
+      let child = node.child(index)
       guard visit(child, after: index == start ? cursor : nil, body) else { return false }
     }
     return true
@@ -139,14 +144,14 @@ package struct ByteMap: @unchecked Sendable {
     guard let root else { return nil }
     while true {
       shardkv_count_visit()
-      var view = root.view
-      var index = random.next(in: 0..<view.count)
-      while !view.isLeaf, index < view.count {
-        view = view.child(index)._withUnsafeGuaranteedRef { $0.view }
+      var node = root
+      var index = random.next(in: 0..<node.count)
+      while !node.isLeaf, index < node.count {
+        node = node.child(index)
         index = random.next(in: 0..<TreeNode.capacity)
       }
-      guard index < view.count else { continue }
-      return body(Element(view.key(index)))
+      guard index < node.count else { continue }
+      return body(Element(node.key(index)))
     }
   }
 }

@@ -41,6 +41,10 @@ package struct EntryMarks: Hashable, Sendable {
     self.kind = kind
   }
 
+  /// The deadline; `UInt64.max` if there is none.
+  @inline(__always)
+  var expiry: UInt64 { deadline == 0 ? .max : deadline }
+
   /// Whether the key exists at time `now`, in milliseconds since 1970.
   @inline(__always)
   package func isAlive(at now: UInt64) -> Bool { deadline == 0 || now <= deadline }
@@ -154,8 +158,18 @@ package struct KeyEntry {
   @inline(__always)
   func release() {
     if isKept { releaseBuffer() }
-    shardkv_block_release(base)
+    if shardkv_block_release(base) { shardkv_block_free(base) }
   }
+
+  /// A copy in another place of the memory, with one reference.
+  func copy() -> KeyEntry {
+    guard let copy = shardkv_block_copy(base) else { fatalError("no memory for an entry") }
+    if isKept { retainBuffer() }
+    return KeyEntry(base: copy)
+  }
+
+  /// Whether there is more than one reference.
+  var isShared: Bool { !shardkv_block_is_unique(base) }
 
   /// Whether the value may be changed in place, because nothing else refers to it.
   @inline(__always)
@@ -194,6 +208,12 @@ package struct KeyEntry {
       deadline: header.pointee.hasDeadline
         ? (base + header.pointee.deadlineOffset).load(as: UInt64.self) : 0,
       kind: header.pointee.kind)
+  }
+
+  /// The deadline; `UInt64.max` if there is none.
+  @inline(__always)
+  var expiry: UInt64 {
+    header.pointee.hasDeadline ? (base + header.pointee.deadlineOffset).load(as: UInt64.self) : .max
   }
 
   /// Whether the entry has space for these marks, and none that they do not need.
@@ -253,6 +273,7 @@ package struct KeyEntry {
   }
 
   /// Appends bytes and then so many zeros to the value; `false` if there is too little space.
+  @inline(__always)
   func extendValue(by suffix: UnsafeRawBufferPointer, zeros: Int, marks: EntryMarks) -> Bool {
     let end = header.pointee.valueOffset + Int(header.pointee.valueCount)
     let added = suffix.count + zeros
@@ -269,6 +290,7 @@ package struct KeyEntry {
   func truncate(to count: Int) { header.pointee.valueCount = UInt32(count) }
 
   /// The value, to be changed in place. Only for an entry that no other map shares.
+  @inline(__always)
   var mutableValue: UnsafeMutableRawBufferPointer {
     UnsafeMutableRawBufferPointer(
       start: base + header.pointee.valueOffset, count: Int(header.pointee.valueCount))

@@ -1,9 +1,9 @@
 // Changes of a node that no other map shares. Keys and children are passed with a reference, which
 // the node then owns.
 
-extension NodeView {
+extension TreeNode {
   /// Inserts a key, and in an inner node its child, at `index`.
-  func insert(_ key: KeyEntry, child: Unmanaged<TreeNode>? = nil, at index: Int) {
+  func insert(_ key: KeyEntry, child: TreeNode? = nil, at index: Int) {
     if skip > fence {
       // The present keys may have a longer common prefix than the node requires, and the new key
       // may not have it.
@@ -38,10 +38,10 @@ extension NodeView {
   }
 
   /// Appends this range of another node; both nodes then share its content.
-  func append(from source: NodeView, _ range: Range<Int>) {
+  func append(from source: TreeNode, _ range: Range<Int>) {
     for index in range { source.key(index).retain() }
     if !isLeaf {
-      for index in range { _ = source.child(index).retain() }
+      for index in range { source.child(index).retain() }
     }
     for column in 0..<columnCount {
       let offset = column * TreeNode.capacity * 8
@@ -53,7 +53,7 @@ extension NodeView {
   }
 
   /// Inserts this range of another node at the beginning; both nodes then share its content.
-  func prepend(from source: NodeView, _ range: Range<Int>) {
+  func prepend(from source: TreeNode, _ range: Range<Int>) {
     let behind = count
     shift(from: 0, by: range.count)
     count = 0

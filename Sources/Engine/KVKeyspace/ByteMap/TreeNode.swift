@@ -13,11 +13,12 @@ struct TreeNodeHeader {
   /// ≥ `fence`.
   var skip: UInt32
   /// The node that keeps the borrowed keys and children of this one alive; `nil`: there are none.
-  var lender: Unmanaged<TreeNode>?
+  var lender: TreeNode?
 }
 
 /// A node of the tree, with its arrays in one allocation: words, keys and, in an inner node,
-/// children. Inner nodes of a weighted map also have the ``Weight`` of each child, in two arrays.
+/// children. Inner nodes of a weighted map also have the ``Weight`` of each child, in two arrays,
+/// and those of other maps the earliest deadline below each child.
 ///
 /// The keys of a leaf are its entries. In an inner node, key `i` is the lower bound of child `i`;
 /// key 0 is the lower bound of the node itself, and is never compared. A word is the eight bytes of
@@ -29,62 +30,90 @@ struct TreeNodeHeader {
 /// A copy of a node needs a reference to each key and child, and in a large map each of those is a
 /// cache miss. So the copies of a temporary map *borrow* them: they retain only the original. The
 /// lowest bit of a borrowed pointer is set.
-final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
+///
+/// This is a pointer to a block, like a ``KeyEntry``: whoever creates a node owns a reference.
+struct TreeNode {
   static let capacity = 64
   /// A node with fewer keys is merged with a neighbour, unless it is the root.
   static let countMin = 16
 
-  static func make(isLeaf: Bool, isWeighted: Bool = false) -> TreeNode {
-    let columnCount = isLeaf ? 2 : isWeighted ? 5 : 3
-    let buffer = TreeNode.create(minimumCapacity: columnCount * capacity) { _ in
-      TreeNodeHeader(count: 0, isLeaf: isLeaf, columnCount: UInt8(columnCount), fence: 0, skip: 0)
-    }
-    buffer.withUnsafeMutablePointerToElements {
-      $0.initialize(repeating: UInt64.max, count: capacity)
-    }
-    return unsafeDowncast(buffer, to: TreeNode.self)
-  }
+  private let block: UnsafeMutableRawPointer
 
-  deinit {
-    shardkv_count_visit()
-    let view = self.view
-    view.release(0..<view.count)
-    view.header.pointee.lender?.release()
-  }
-
-  /// Valid while the node exists.
   @inline(__always)
-  var view: NodeView {
-    withUnsafeMutablePointers { NodeView(header: $0, base: UnsafeMutableRawPointer($1)) }
+  var header: UnsafeMutablePointer<TreeNodeHeader> {
+    (block + 8).assumingMemoryBound(to: TreeNodeHeader.self)
+  }
+  /// The first array. Eight words are in one line of the processor's cache.
+  @inline(__always)
+  var base: UnsafeMutableRawPointer { block + Self.headerBytes }
+  private static var headerBytes: Int { 64 }
+
+  private init(_ header: TreeNodeHeader) {
+    let bytes = Self.headerBytes + Int(header.columnCount) * Self.column
+    guard let block = shardkv_block_make(bytes) else { fatalError("no memory for a node") }
+    self.block = block
+    (block + 8).initializeMemory(as: TreeNodeHeader.self, to: header)
+  }
+
+  static func make(isLeaf: Bool, isWeighted: Bool = false) -> TreeNode {
+    let columnCount: UInt8 = isLeaf ? 2 : isWeighted ? 5 : 4
+    let node = TreeNode(
+      TreeNodeHeader(count: 0, isLeaf: isLeaf, columnCount: columnCount, fence: 0, skip: 0))
+    node.base.initializeMemory(as: UInt64.self, repeating: .max, count: capacity)
+    return node
+  }
+
+  @inline(__always)
+  @discardableResult
+  func retain() -> TreeNode {
+    shardkv_block_retain(block)
+    return self
+  }
+
+  /// Releases a reference, and frees the node with its last one.
+  @inline(__always)
+  func release() {
+    if shardkv_block_release(block) { free() }
+  }
+
+  private func free() {
+    shardkv_count_visit()
+    release(0..<count)
+    header.pointee.lender?.release()
+    shardkv_block_free(block)
+  }
+
+  /// Whether there is more than one reference.
+  @inline(__always)
+  var isShared: Bool { !shardkv_block_is_unique(block) }
+
+  /// Whether the node should be replaced by a copy, so that its slab becomes empty.
+  var shouldMove: Bool {
+    withUnsafePointer(to: UInt(bitPattern: block)) { shardkv_blocks_to_move($0, 1) != 0 }
+  }
+
+  /// The same for these keys, with one bit for each from the lowest on.
+  func keysToMove(_ range: Range<Int>) -> UInt64 {
+    let keys = (base + Self.column).assumingMemoryBound(to: UInt.self)
+    return shardkv_blocks_to_move(keys + range.lowerBound, range.count)
   }
 
   /// A copy of the node that shares its entries or children.
   func copy(borrowing: Bool) -> TreeNode {
-    let source = view
-    let other = TreeNode.make(isLeaf: source.isLeaf, isWeighted: source.hasWeights)
-    let target = other.view
-    target.header.pointee = source.header.pointee
-    target.base.copyMemory(from: source.base, byteCount: source.columnCount * Self.capacity * 8)
-    if borrowing, !source.isBorrowing {
-      target.header.pointee.lender = .passRetained(self)
-      target.mark(0..<target.count, asBorrowed: true)
-      return other
+    let copy = TreeNode(header.pointee)
+    copy.base.copyMemory(from: base, byteCount: columnCount * Self.column)
+    if borrowing, !isBorrowing {
+      copy.header.pointee.lender = retain()
+      copy.mark(0..<count, asBorrowed: true)
+      return copy
     }
-    _ = target.header.pointee.lender?.retain()
-    for index in 0..<target.count where target.ownsKey(index) { target.key(index).retain() }
-    if !target.isLeaf {
-      for index in 0..<target.count where target.ownsChild(index) {
-        _ = target.child(index).retain()
-      }
+    header.pointee.lender?.retain()
+    for index in 0..<count where ownsKey(index) { key(index).retain() }
+    if !isLeaf {
+      for index in 0..<count where ownsChild(index) { child(index).retain() }
     }
-    return other
+    return copy
   }
-}
-
-/// The positions of a ``TreeNode``'s parts. This does not keep the node alive.
-struct NodeView {
-  let header: UnsafeMutablePointer<TreeNodeHeader>
-  let base: UnsafeMutableRawPointer
 
   private static var column: Int { TreeNode.capacity * 8 }
 
@@ -98,7 +127,7 @@ struct NodeView {
   @inline(__always)
   var columnCount: Int { Int(header.pointee.columnCount) }
   @inline(__always)
-  var hasWeights: Bool { columnCount > 3 }
+  var hasWeights: Bool { columnCount == 5 }
   @inline(__always)
   var skip: Int { Int(header.pointee.skip) }
   @inline(__always)
@@ -126,14 +155,14 @@ struct NodeView {
   }
 
   @inline(__always)
-  func child(_ index: Int) -> Unmanaged<TreeNode> {
-    unsafeBitCast(pointer(2, index) & ~1, to: Unmanaged<TreeNode>.self)
+  func child(_ index: Int) -> TreeNode {
+    unsafeBitCast(pointer(2, index) & ~1, to: TreeNode.self)
   }
 
   @inline(__always)
-  func setChild(_ index: Int, _ child: Unmanaged<TreeNode>) {
+  func setChild(_ index: Int, _ child: TreeNode) {
     base.storeBytes(
-      of: child, toByteOffset: 2 &* Self.column &+ index &* 8, as: Unmanaged<TreeNode>.self)
+      of: child, toByteOffset: 2 &* Self.column &+ index &* 8, as: TreeNode.self)
   }
 
   /// Whether the node is a copy in a temporary map.
@@ -181,6 +210,17 @@ struct NodeView {
   func setWeight(_ index: Int, _ weight: Weight) {
     base.storeBytes(of: weight.elements, toByteOffset: 3 &* Self.column &+ index &* 8, as: Int.self)
     base.storeBytes(of: weight.bytes, toByteOffset: 4 &* Self.column &+ index &* 8, as: Int.self)
+  }
+
+  /// The earliest deadline of an entry, or below a child; `UInt64.max` if there is none.
+  @inline(__always)
+  func expiry(_ index: Int) -> UInt64 {
+    isLeaf ? key(index).expiry : UInt64(pointer(3, index))
+  }
+
+  @inline(__always)
+  func setExpiry(_ index: Int, _ expiry: UInt64) {
+    base.storeBytes(of: expiry, toByteOffset: 3 &* Self.column &+ index &* 8, as: UInt64.self)
   }
 
   /// The number of keys below `key`, including those that are not compared, and whether the next
@@ -235,6 +275,16 @@ struct NodeView {
     let place = locate(key)
     return place.isFound ? place.index : place.index - 1
   }
+}
+
+/// A reference to the root of a tree, which Swift counts for the copies of a map.
+final class TreeRoot {
+  let node: TreeNode
+
+  /// Takes over a reference to the node.
+  init(_ node: TreeNode) { self.node = node }
+
+  deinit { node.release() }
 }
 
 extension UnsafeRawBufferPointer {

@@ -100,14 +100,14 @@ extension ByteMap {
     var bound = prefix
     if end == .right { bound[bound.count - 1] += 1 }
     return bound.withUnsafeBytes { bound in
-      var view = root.view
-      while !view.isLeaf {
-        view = view.child(view.childIndex(bound))._withUnsafeGuaranteedRef { $0.view }
+      var node = root
+      while !node.isLeaf {
+        node = node.child(node.childIndex(bound))
       }
       // The neighbour may be in the next leaf, which is rare.
-      let index = view.locate(bound).index - (end == .right ? 1 : 0)
-      guard 0..<view.count ~= index, view.key(index).key.starts(with: prefix) else { return nil }
-      return body(Element(view.key(index)))
+      let index = node.locate(bound).index - (end == .right ? 1 : 0)
+      guard 0..<node.count ~= index, node.key(index).key.starts(with: prefix) else { return nil }
+      return body(Element(node.key(index)))
     }
   }
 }

@@ -1,3 +1,4 @@
+import KVBasics
 import KVRedisCommands
 
 /// The runs of all large collections of a shard. Their keys are the number of the collection, the
@@ -46,6 +47,8 @@ package struct RunStore: Sendable {
   }
 
   mutating func makeTemporary() { map.isTemporary = true }
+
+  mutating func compact(at key: inout [UInt8]) -> CompactionCursor.Step { map.compact(at: &key) }
 
   package mutating func remove(_ key: [UInt8]) {
     guard let old = map.remove(key) else { return }
