@@ -32,6 +32,10 @@ extension SwarmRun {
         voters.contains($0.member.id) && $0.host.isUp && $0.host.index != leader.host.index
       }
       guard others.count >= 2, others.count == voters.count - 1 else { continue }
+      // A replica in doubt does not count, so the group would not survive the stop of another.
+      wait("the end of all doubts in group \(group)", nil) { [self] in
+        !others.contains(where: cluster.isInDoubt)
+      }
       if slow(others[0], of: group, writing: shard) { return }
       let groups = cluster.plan.groups.dropFirst().map(\.id)
       wait("rest after a late move", nil) { [self] in cluster.disagreement(among: groups) == nil }
