@@ -135,6 +135,24 @@ struct WaiterOrderScenarios {
     #expect(served.numbers == [3, 4])
   }
 
+  /// The newcomer is at another group, a follower or the leader.
+  @Test(arguments: [0, 4, 5], [false, true])
+  func aShortTimeoutMissesNoElementThatNobodyTakes(place: Int, isTaken: Bool) throws {
+    try wait(at: [3]) { _ in "BLPOP \(key) 0" }
+    stage.lab.simulator.pause(nodes[3].host)
+    try push(1) { "RPUSH \(key) \($0)" }
+    let newcomer = stage.lab.makeRedisClient()
+    newcomer.address = nodes[place].member.redis
+    newcomer.begin("BLPOP \(key) 0.001") { [served] in
+      if case .reply(let reply) = $0 { served.replies[1] = reply }
+    }
+    try stage.lab.run(milliseconds: 30)
+    if isTaken { stage.lab.simulator.resume(nodes[3].host) }
+    try stage.lab.run(milliseconds: 250)
+    let element = RESPReply.array([.bulk(key), .bulk("0")])
+    #expect(served.replies == (isTaken ? [0: element, 1: .nullArray] : [1: element]))
+  }
+
   @Test func aClientThatWaitsForASilentGroupCostsOthersNoPlace() throws {
     let foreign = try stage.keys(of: 2)[0]
     try wait(at: [3, 3, 5, 4, 3]) { $0 == 0 ? "BLPOP \(foreign) \(key) 0" : "BLPOP \(key) 0" }

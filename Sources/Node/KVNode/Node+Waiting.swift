@@ -72,6 +72,7 @@ extension Node {
   }
 
   mutating func giveUp(_ request: ServiceRequest, of requester: Requester, _ wait: Wait) {
+    if case .turn(_, _, let answer) = wait, raft.role == .leader { return reply(requester, answer) }
     let isBusy = raft.role == .leader && service.noteTimeout(of: wait)
     // These end by themselves, so they must not use up the time limit of the sender.
     let isPassing =

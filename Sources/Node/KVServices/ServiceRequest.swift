@@ -114,8 +114,8 @@ package enum Wait: Sendable {
   /// Pipelines have locks.
   case pipelines
   /// The elements for a blocking command from this connection belong to clients that have waited
-  /// longer.
-  indirect case turn(StoreRequest, ConnectionID)
+  /// longer. If that lasts too long, the command gets the given answer.
+  indirect case turn(StoreRequest, ConnectionID, otherwise: Reply.Body)
 
   /// The keys of a request that waits until none of them is locked; otherwise empty.
   package var keys: [[UInt8]] {

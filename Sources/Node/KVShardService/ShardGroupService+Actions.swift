@@ -219,7 +219,7 @@ extension ShardGroupService {
     traffic.countWrites(request)
     if machine.findsNothing(request, level) { return .read(requester) }
     if lines.hasRemote, !takeTurn(request, of: requester) {
-      redis.finished(requester, [.reply(.nullArray)])
+      turnAway(request, of: requester)
       return nil
     }
     if machine.needsDryRun(request, level) {

@@ -155,7 +155,7 @@ extension ShardGroupService {
     case .scripts: scripts.holdsLargeWrites
     case .memory: false
     case .pipelines: transactions.hasPipelines(machine.locks)
-    case .turn(let request, let node):
+    case .turn(let request, let node, _):
       !hasTurn(request, of: .init(node: node, number: request.keyedCommands?.waiter ?? 0))
     case .keys(let keys): machine.mayChange(keys)
     case .shards(let shards, let serial): machine.hasLocks(in: shards, upTo: serial)

@@ -87,11 +87,22 @@ extension ShardGroupService {
       lines.noteAttempt(of: waiter, as: requester)
       return nil
     }
-    // Its node would try again at once, because it sees the elements.
-    if mayWait, lines.hasPlace(waiter) {
-      return .wait(.turn(.commands(commands), requester.connection))
+    let nothing = Reply.Body.redis(StoreResult.commands([.reply(.nullArray)]).encoded())
+    // With a place, its node would try again at once, because it sees the elements.
+    guard mayWait, lines.hasPlace(waiter) || WaitingLines.endsBeforeTurns(commands[0]) else {
+      return .reply(nothing)
     }
-    return .reply(.redis(StoreResult.commands([.reply(.nullArray)]).encoded()))
+    return .wait(.turn(.commands(commands), requester.connection, otherwise: nothing))
+  }
+
+  /// The same for a client of this node, whose turn it is not.
+  mutating func turnAway(_ request: StoreRequest, of client: Requester) {
+    if redis.waiter(client) == 0, let command = request.keyedCommands?.first,
+      WaitingLines.endsBeforeTurns(command), !redis.hasWaitedLong(client)
+    {
+      return redis.refused(client, .notNow)
+    }
+    redis.finished(client, [.reply(.nullArray)])
   }
 
   /// The entry for a write with the attempts of this node's clients that it may serve.

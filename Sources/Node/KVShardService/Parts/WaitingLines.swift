@@ -192,6 +192,12 @@ struct WaitingLines: Sendable {
     return lines[key]?.first { $0.hasRemote && $0.source.isWanted(by: command) }
   }
 
+  /// Whether a command could time out while its elements wait for clients that have left, and so
+  /// report empty keys that never were. It must then wait for these turns before its time begins.
+  static func endsBeforeTurns(_ command: KeyedCommand) -> Bool {
+    BlockingTimeout(of: command)?.end(after: 0) ?? .max < 4 * turnTime
+  }
+
   func hasPlace(_ waiter: Waiter) -> Bool { records[waiter] != nil }
 
   /// Whether the attempt of a blocking command takes nothing that belongs to others. A client
