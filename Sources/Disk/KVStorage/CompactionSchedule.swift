@@ -40,7 +40,7 @@ struct CompactionSchedule: Sendable {
     let least =
       switch facts.urgency {
       case .none: max(2 << 20, facts.resident / 16)
-      case .nearLimit: max(1 << 20, facts.limit / 128)
+      case .nearLimit: max(1 << 20, facts.limit / 64)
       case .awaited: max(256 << 10, facts.limit / 1_024)
       }
     return facts.sparse - stuck >= least

@@ -42,6 +42,8 @@ package struct ReplicaState: Sendable {
   /// finish them after this one has stopped.
   package var refusesLocks = false
   package var room = Room.enough
+  /// With ``Room/awaited``, writes of up to so many bytes need not wait.
+  package var passingWriteBytes = 0
   /// Whether the limit of active requests is reached.
   package var isOverloaded = false
 

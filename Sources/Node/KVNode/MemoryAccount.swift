@@ -75,6 +75,8 @@ struct MemoryAccount: Sendable {
   /// How much writes can take until the next measurement, and what they have reserved of it.
   private var budget = Int.max / 2
   private var reserved = 0
+  /// How much short writes may still take while the others wait only for eviction.
+  private var shortBudget = 0
   /// The parts of ``reserved`` that will be in a measurement once an entry is applied.
   private var reservations: [(index: LogIndex, bytes: Int)] = []
   /// The longest of the entries that were proposed lately.
@@ -117,6 +119,12 @@ struct MemoryAccount: Sendable {
 
   /// Whether writes that may make the data grow wait, because memory is about to be freed.
   var holdsWrites: Bool { reserved >= budget }
+
+  /// The longest write that need not wait. Otherwise it would wait until a cache has evicted
+  /// thousands of keys for another client's pipeline.
+  var passingWriteBytes: Int {
+    holdsWrites && shortBudget > 0 && processRoom > reserved ? 1_024 : 0
+  }
 
   /// Whether this is a leader whose evictions or deletes may soon give its followers room, so that
   /// it need not refuse any write.
@@ -233,6 +241,7 @@ struct MemoryAccount: Sendable {
   /// The same for a whole write in an entry of this size: the log, and then the state or the
   /// messages to followers.
   mutating func reserve(entry bytes: Int) {
+    shortBudget = holdsWrites ? shortBudget - bytes : facts.evicts ? 64 << 10 : 0
     reserved += 2 * bytes
     longestEntry.note(bytes)
   }

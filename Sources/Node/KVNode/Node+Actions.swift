@@ -34,7 +34,9 @@ extension Node {
     while let action = service.next(state, &clerk) {
       execute(consume action, state)
       state.isOverloaded = isOverloaded
-      if capacity.memory.holdsWrites, awaitsMemory { state.room = .awaited }
+      if capacity.memory.holdsWrites, awaitsMemory {
+        (state.room, state.passingWriteBytes) = (.awaited, capacity.memory.passingWriteBytes)
+      }
       hasBegun = true
     }
     clerk.takesOwnReads = state.readsAsFollower
@@ -118,7 +120,7 @@ extension Node {
     state.isDraining = succession.isDraining
     state.refusesLocks = stopsAlone && succession.refusesLocks(now: now.monotonic)
     if awaitsMemory {
-      state.room = .awaited
+      (state.room, state.passingWriteBytes) = (.awaited, capacity.memory.passingWriteBytes)
     } else if refusesGrowth {
       state.room = seeksCapacity ? .sought : refusesWrites ? .noWrites : .noGrowth
     }

@@ -122,7 +122,11 @@ extension Node {
       return giveUp(request, of: requester, .memory)
     }
     if case .native(.report) = request { backgroundRequests.hurry() }
-    let admission = service.admit(request, of: requester, admissionContext, &random)
+    var context = admissionContext
+    if context.awaitsMemory, request.isShortWrite(bytesMax: capacity.memory.passingWriteBytes) {
+      context.awaitsMemory = false
+    }
+    let admission = service.admit(request, of: requester, context, &random)
     execute(admission, request, of: requester)
   }
 

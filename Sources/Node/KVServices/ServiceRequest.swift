@@ -44,6 +44,15 @@ package enum ServiceRequest: Sendable {
     }
   }
 
+  /// Whether it has at most so many bytes, and cannot store much more than that.
+  package func isShortWrite(bytesMax: Int) -> Bool {
+    switch self {
+    case .native(.write(_, _, let operation)): operation.byteCount < bytesMax
+    case .peer(.store(let request), _, _): request.isShortWrite(bytesMax: bytesMax)
+    default: false
+    }
+  }
+
   /// About how many bytes a write of a client has; 0 for other requests.
   package var writtenBytes: Int {
     switch self {

@@ -112,6 +112,12 @@ package enum StoreRequest: Equatable, Sendable {
     }
   }
 
+  /// Whether it has at most so many bytes, and cannot store much more than that.
+  package func isShortWrite(bytesMax: Int) -> Bool {
+    guard let commands = keyedCommands, commands.argumentBytes <= bytesMax else { return false }
+    return !commands.mayAllocateMuch && !needsScriptEngine
+  }
+
   /// The commands of a pipeline, or of MULTI and EXEC; `nil`: it is another request.
   package var keyedCommands: KeyedCommands? {
     switch self {

@@ -43,7 +43,9 @@ extension RedisPort {
     case .awaited:
       // The node ends this state by itself.
       let grows = client.pipeline.request.map { $0.growsData || $0.needsScriptEngine } ?? false
-      return grows ? stall(client, withoutTimeout: true) : nil
+      let passes =
+        client.pipeline.request?.isShortWrite(bytesMax: server.replica.passingWriteBytes) == true
+      return grows && !passes ? stall(client, withoutTimeout: true) : nil
     case .sought where client.pipeline.isWrite: return stall(client)
     case .sought, .noGrowth: return refuse(client, for: .room(growthOnly: true)) ? .answered : nil
     case .noWrites: return refuse(client, for: .room(growthOnly: false)) ? .answered : nil

@@ -14,7 +14,7 @@ struct CompactionScheduleTests {
     .init(sparse: mebibytes << 20, resident: 512 << 20, urgency: urgency, limit: 1 << 30)
   }
 
-  @Test(arguments: [(MemoryUrgency.none, 32), (.nearLimit, 8), (.awaited, 1)])
+  @Test(arguments: [(MemoryUrgency.none, 32), (.nearLimit, 16), (.awaited, 1)])
   func lessIsWorthARoundIfMemoryIsShort(urgency: MemoryUrgency, least: Int) {
     for sparse in [least - 1, least] {
       var schedule = schedule
@@ -56,9 +56,9 @@ struct CompactionScheduleTests {
     schedule.noteEndOfRound(sparse: 50 << 20, hasFreed: true, now: 1)
     #expect(schedule.isRunning)
     schedule.noteEndOfRound(sparse: 50 << 20, hasFreed: false, now: 2)
-    schedule.measured(Self.facts(sparse: 57, .nearLimit), now: 3)
+    schedule.measured(Self.facts(sparse: 65, .nearLimit), now: 3)
     #expect(!schedule.isRunning)
-    schedule.measured(Self.facts(sparse: 58, .nearLimit), now: 4)
-    #expect(schedule.expectedBytes == 8 << 20)
+    schedule.measured(Self.facts(sparse: 66, .nearLimit), now: 4)
+    #expect(schedule.expectedBytes == 16 << 20)
   }
 }

@@ -219,6 +219,18 @@ struct MemoryAccountTests {
     #expect(cache.account.holdsWrites && (cache.dataMax == 210) == isCompacted)
   }
 
+  @Test(arguments: [false, true]) func someShortWritesPassThoseThatWaitForEviction(evicts: Bool) {
+    var process = Process(evicts: evicts)
+    process.measure(data: 200)
+    while !process.account.holdsWrites { process.account.reserve(entry: 100 << 10) }
+    var passed = 0
+    while process.account.passingWriteBytes > 0 {
+      process.account.reserve(entry: 1_024)
+      passed += 1
+    }
+    #expect(passed == (evicts ? 64 : 0))
+  }
+
   @Test func aCacheEvictsMoreAndMoreForALargeRequest() {
     var cache = Process(evicts: true)
     cache.facts.lacking = 8 << 20

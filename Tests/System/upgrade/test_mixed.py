@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from bulk import NAME, pour
 from commands import KEYED
 from processes import PATIENCE, wait_for
 from resp import Connection
@@ -85,3 +86,18 @@ def test_released_and_new_replicas_have_the_same_state(start_store, old_programs
       send_commands(store, size(100_000, 1_000_000) // TURNS, f"{seed} {upgraded} {turn}",
                     flushes=turn == 0 and upgraded == "g1n1")
     expect_agreement(store)
+
+
+@pytest.mark.slow
+def test_released_and_new_replicas_agree_while_keys_expire(start_store, old_programs):
+  """Thousands of keys expire in the moments before each comparison, and an entry removes only some
+  of them. So the states are equal only if the replicas remove them in the same order."""
+  store = start_store(groups=1, controllers=1, routing="proxy", programs=old_programs)
+  store.control("restart", "g1n1")
+  store.wait_fresh_leader(1)
+  first = int(time.time()) // 20 * 20_000
+  for number in range(40):
+    deadline = first + 20_000 * (1 + number % 4) - number % 3
+    pour(store.redis_address("g1n1"), 2_000, "SET", f"{{{number % 5}}}{NAME}", 1, "PXAT", deadline,
+         seed=number)
+  expect_agreement(store)
