@@ -128,6 +128,28 @@ struct OverloadScenarios {
     #expect(length == 100_000)
   }
 
+  /// All entries of a round are applied in one turn.
+  @Test func aRoundHasFewEntriesIfEachRemovesMuch() throws {
+    let lab = try TransactionLab(groups: 1, replicas: 3)
+    let (client, leader) = (try lab.client(at: 1), try lab.leader(1))
+    for batch in 0..<30 {
+      var answers = 0
+      client.begin((0..<100).map { "HSETEX h\(batch):\($0) PX 2000 FIELDS 1 a 1" }) { _ in
+        answers += 1
+      }
+      try lab.lab.require("the answers") { answers == 1 }
+    }
+    lab.lab.simulator.changeNetwork { $0.conditions.latency = 100_000_000...100_000_000 }
+    var most = 0
+    for _ in 0..<100 {
+      let before = try #require(leader.node?.observation.lastIndex).rawValue
+      try lab.lab.run(milliseconds: 50)
+      most = max(most, Int(try #require(leader.node?.observation.lastIndex).rawValue - before))
+    }
+    #expect((1...8).contains(most))
+    #expect(try client.ask("DBSIZE") == .integer(0))
+  }
+
   @Test func expiredKeysAreRemovedInFewRounds() throws {
     let lab = try TransactionLab(groups: 1, replicas: 3)
     let client = try lab.client(at: 1)

@@ -165,6 +165,13 @@ struct ScanTests {
     #expect(over.machine.randomKey(now: 100, random: &random) == Array("0a".utf8))
   }
 
+  @Test func aShardWithFewDeadlinesCountsLittleForTheirMean() {
+    var group = TestMachine.alone()
+    for number in 0..<5_000 { _ = group.run("SET 0d\(number) x PXAT 1000") }
+    for number in 0..<150 { _ = group.run("SET \(1 + number % 3)d\(number) x PXAT 104000") }
+    #expect(group.machine.meanLives()[0] == 4_000 - group.machine.clock)
+  }
+
   @Test func deadlinesAreCountedAndTheirMeanIsNear() {
     var group = TestMachine.alone()
     #expect(group.machine.meanLives().isEmpty)

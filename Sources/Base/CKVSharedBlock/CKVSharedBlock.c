@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 _Thread_local uint64_t shardkv_visits;
 
@@ -36,6 +37,19 @@ __attribute__((noinline)) static void *make_large(size_t size) {
   return block;
 }
 
+// The C library keeps the pages of a block in its heap until malloc_trim, which would then have
+// gigabytes to return at once. A block that it has mapped by itself begins 16 bytes into a page.
+__attribute__((noinline)) static void free_large(void *block) {
+  size_t size = malloc_usable_size(block), page = (size_t)sysconf(_SC_PAGESIZE);
+  uintptr_t address = (uintptr_t)block, start = (address + page) & -page;
+  uintptr_t end = (address + size) & -page;
+  if (start < end && (size < 64 << 10 || address % page != 16)) {
+    madvise((void *)start, end - start, MADV_DONTNEED);
+  }
+  __atomic_fetch_sub(&large, size, __ATOMIC_RELAXED);
+  free(block);
+}
+
 void *shardkv_block_make(size_t size) {
   if (size < sizeof(FreeBlock)) size = sizeof(FreeBlock);
   uint32_t *block = size <= slab_block_max ? shardkv_slab_take(size) : make_large(size);
@@ -59,8 +73,7 @@ void shardkv_block_free(void *memory) {
   FreeBlock *block = memory;
   size_t size = shardkv_slab_block_size(block);
   if (size == 0) {
-    __atomic_fetch_sub(&large, malloc_usable_size(block), __ATOMIC_RELAXED);
-    free(block);
+    free_large(block);
   } else if (is_keeper || !__atomic_load_n(&is_kept, __ATOMIC_RELAXED)) {
     block->next = NULL;
     if (shardkv_slab_put(block) && !is_keeper) shardkv_slabs_trim(empty_bytes_max, 1);

@@ -49,12 +49,17 @@ struct CompactionSchedule: Sendable {
   /// For each nanosecond of compaction, the loop has so many for its other work.
   private var pauseFactor: UInt64 { facts.urgency == .none ? 9 : 1 }
 
+  private var isBlockedForLong: Bool {
+    blockedSince.map { steppedAt >= $0 + Self.blockedMax } ?? false
+  }
+
   /// The memory that the present rounds are expected to free.
-  var expectedBytes: Int { isRunning ? max(0, facts.sparse - stuck) : 0 }
+  var expectedBytes: Int { isRunning && !isBlockedForLong ? max(0, facts.sparse - stuck) : 0 }
 
   /// When the next step is due; `UInt64.max` if none is.
   var nextStep: UInt64 {
     guard isRunning else { return .max }
+    if isBlockedForLong { return steppedAt + Self.retryAfterBlock }
     let isHurried = facts.urgency == .awaited && blockedSince == nil
     return steppedAt + (isHurried ? 0 : Self.stepMin * pauseFactor)
   }
@@ -76,8 +81,8 @@ struct CompactionSchedule: Sendable {
   mutating func noteStep(isBlocked: Bool, now: UInt64) {
     steppedAt = now
     blockedSince = isBlocked ? blockedSince ?? now : nil
-    guard let blockedSince, now >= blockedSince + Self.blockedMax else { return }
-    stop(retryingAt: now + Self.retryAfterBlock)
+    // The chosen slabs take no keys until the round ends, which only matters if memory is short.
+    if isBlockedForLong, facts.urgency != .none { stop(retryingAt: now + Self.retryAfterBlock) }
   }
 
   /// - Parameters:

@@ -109,12 +109,12 @@ package struct ProcessMemory: Sendable {
   }
 
   /// Returning memory blocks all allocations, so it may take only a part of the time. The pause is
-  /// `factor` times its duration, and at least so many milliseconds.
+  /// `factor` times its duration, and at least so many milliseconds. One slow call must not keep
+  /// memory for minutes.
   private func hasPaused(_ factor: UInt64, _ now: UInt64) -> Bool {
-    lastTrim.map {
-      now >= $0.upperBound + factor * max(UInt64($0.count), nanosecondsPerMillisecond)
-    }
-      ?? true
+    guard let lastTrim else { return true }
+    let pause = factor * max(UInt64(lastTrim.count), nanosecondsPerMillisecond)
+    return now >= lastTrim.upperBound + min(pause, 15_000 * nanosecondsPerMillisecond)
   }
 
   /// Bytes of anonymous, unshared memory.

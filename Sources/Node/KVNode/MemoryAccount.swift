@@ -75,8 +75,8 @@ struct MemoryAccount: Sendable {
   /// How much writes can take until the next measurement, and what they have reserved of it.
   private var budget = Int.max / 2
   private var reserved = 0
-  /// How much short writes may still take while the others wait only for eviction.
-  private var shortBudget = 0
+  /// What short writes may still take while the others wait, and whether a measurement found that.
+  private var shortBudget = (bytes: 0, isInUse: false)
   /// The parts of ``reserved`` that will be in a measurement once an entry is applied.
   private var reservations: [(index: LogIndex, bytes: Int)] = []
   /// The longest of the entries that were proposed lately.
@@ -121,9 +121,9 @@ struct MemoryAccount: Sendable {
   var holdsWrites: Bool { reserved >= budget }
 
   /// The longest write that need not wait. Otherwise it would wait until a cache has evicted
-  /// thousands of keys for another client's pipeline.
+  /// thousands of keys for another client's pipeline, or has written a snapshot.
   var passingWriteBytes: Int {
-    holdsWrites && shortBudget > 0 && processRoom > reserved ? 1_024 : 0
+    holdsWrites && shortBudget.bytes > 0 && processRoom + reserve / 8 > reserved ? 1_024 : 0
   }
 
   /// Whether this is a leader whose evictions or deletes may soon give its followers room, so that
@@ -241,7 +241,7 @@ struct MemoryAccount: Sendable {
   /// The same for a whole write in an entry of this size: the log, and then the state or the
   /// messages to followers.
   mutating func reserve(entry bytes: Int) {
-    shortBudget = holdsWrites ? shortBudget - bytes : facts.evicts ? 64 << 10 : 0
+    if shortBudget.isInUse { shortBudget.bytes -= bytes }
     reserved += 2 * bytes
     longestEntry.note(bytes)
   }
@@ -302,6 +302,7 @@ struct MemoryAccount: Sendable {
     if facts.evicts, facts.isLeader {
       budget = min(budget, writeCeiling + reserve / 4 - facts.data)
     }
+    shortBudget = holdsWrites ? (shortBudget.bytes, true) : (facts.evicts ? 64 << 10 : 0, false)
     if isFreeing { freeings += 1 }
     serve(wanted, now: now)
     heldSince = budget > 0 || facts.isRetaining ? nil : heldSince ?? now

@@ -10,6 +10,8 @@ struct ClockWatch: Sendable {
   static let farMilliseconds: UInt64 = 1_000
   /// The most entries that are proposed together for their stamps.
   static let entriesMax: UInt64 = 64
+  /// The most that they remove together, in small keys. Nothing else happens while they do.
+  static let workMax = 8_192
 
   var isFar = false
   /// The last entry that was proposed only for its stamp.
@@ -30,9 +32,11 @@ extension Node {
     // An entry removes few expired keys, and the longer that takes the more requests must skip
     // them. So if some are left, one is proposed for each millisecond that the last round has
     // taken.
-    let isBehind = service.clockDemand.nextExpiry.map { $0 < service.clock } ?? false
+    let demand = service.clockDemand
+    let isBehind = demand.nextExpiry.map { $0 < service.clock } ?? false
     let count = isBehind ? (now.monotonic - clockWatch.proposedAt) / nanosecondsPerMillisecond : 1
-    for _ in 0..<min(max(count, 1), ClockWatch.entriesMax) {
+    let affordable = UInt64(ClockWatch.workMax / max(1, demand.expiryWork))
+    for _ in 0..<max(1, min(count, affordable, ClockWatch.entriesMax)) {
       clockWatch.entry = raft.propose([], kind: .clock)?.index
     }
     clockWatch.proposedAt = now.monotonic

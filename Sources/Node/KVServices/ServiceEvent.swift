@@ -126,6 +126,8 @@ package struct ClockDemand: Sendable {
   package var isAwaited = false
   /// When the clock alone next changes the state, by that clock; `nil`: never, or not now.
   package var nextExpiry: UInt64?
+  /// About how many small keys could be removed in the time of the latest entry's expiry.
+  package var expiryWork = 0
 
   package init() {}
 }

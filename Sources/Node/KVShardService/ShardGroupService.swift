@@ -275,7 +275,7 @@ package struct ShardGroupService: NodeService {
 
   package var clockDemand: ClockDemand {
     var demand = ClockDemand()
-    demand.isAwaited = !clockReads.isEmpty
+    (demand.isAwaited, demand.expiryWork) = (!clockReads.isEmpty, machine.expiryWork)
     // A key that expires now would change a shard that a running script uses.
     if machine.nextDeadline < .max, !scripts.isRunning { demand.nextExpiry = machine.nextDeadline }
     return demand

@@ -13,7 +13,8 @@ extension ShardGroupMachine {
       return due.count < room
     }
     for key in due where room > 0 {
-      room -= expireFields(of: key, in: shard, now: clock, max: room)
+      let work = expireFields(of: key, in: shard, now: clock, max: room)
+      (room, expiryWork) = (room - work, expiryWork + 16 + 3 * work)
     }
   }
 

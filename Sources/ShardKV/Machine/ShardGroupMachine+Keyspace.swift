@@ -226,22 +226,25 @@ extension ShardGroupMachine {
     let withDeadlines = served.filter { shards[$0].keys.deadlineCount > 0 }
     let keys = withDeadlines.reduce(0) { $0 + shards[$1].keys.deadlineCount }
     var random = SeededGenerator(seed: clock)
-    var lives: [Int: [UInt64]] = [:]
+    var sums: [Int: (life: Double, keys: Double)] = [:]
     for shard in withDeadlines {
+      var lives: [(database: Int, life: UInt64)] = []
+      let count = shards[shard].keys.deadlineCount
       // A proportional part of the sample, and at least one leaf.
-      for _ in 0..<max(1, Self.sampledLeaves * shards[shard].keys.deadlineCount / keys) {
+      for _ in 0..<max(1, Self.sampledLeaves * count / keys) {
         shards[shard].keys.map.visitAnyDeadlines(&random) { entry in
           let deadline = entry.marks.deadline
           let database = DatabasePrefix.database(amongOthers: entry.key)
-          lives[database ?? 0, default: []].append(deadline - min(clock, deadline))
+          lives.append((database ?? 0, deadline - min(clock, deadline)))
         }
       }
+      let weight = Double(count) / Double(max(1, lives.count))
+      for (database, life) in lives {
+        sums[database, default: (0, 0)].life += weight * Double(life)
+        sums[database]?.keys += weight
+      }
     }
-    return lives.mapValues { lives in
-      let count = UInt64(lives.count)
-      let rest = lives.reduce(0) { $0 + $1 % count }
-      return lives.reduce(rest / count) { $0 + $1 / count }
-    }
+    return sums.mapValues { UInt64(min(($0.life / $0.keys).rounded(), 0x1p62)) }
   }
 
   private static var sampledLeaves: Int { 64 }

@@ -56,6 +56,9 @@ package struct ShardGroupMachine: Sendable {
   /// is not past its deadline.
   @inline(__always)
   package var nextDeadline: UInt64 { deadlines.next }
+  /// About how much work the latest entry had that removed anything expired, in small keys. Not
+  /// part of the state.
+  package internal(set) var expiryWork = 0
   /// `false` if the expiry of no shard is suspended, which each write needs to know.
   private(set) var maySuspendExpiry: Bool = false
   /// Maps that are no longer used; see ``takeDiscarded()``.
@@ -191,13 +194,19 @@ package struct ShardGroupMachine: Sendable {
     clock = max(clock, stamp)
     guard nextDeadline < clock else { return }
     var room = limits.expiredPerEntryMax
+    expiryWork = 0
     for index in shards.indices where room > 0 && deadlines.first[index] < clock {
+      let changes = shards[index].keys.changes
       let expired = shards[index].keys.removeExpired(now: clock, max: room) { [locks] in
         !locks.isEmpty && locks.isLocked($0)
       }
       room -= expired.count
       keyCounts.expired += Int64(expired.count)
       if listsEvents { events += expired.map { KeyEvent(.expired, "expired", $0) } }
+      // Each key and each run is one change.
+      expiryWork += expired.reduce(Int(shards[index].keys.changes - changes)) {
+        $0 + $1.count / 128
+      }
       if shards[index].keys.fields.first < clock { expireFields(in: index, room: &room) }
       deadlines.first[index] = firstDuty(index)
     }

@@ -50,6 +50,20 @@ struct CompactionScheduleTests {
     #expect(schedule.expectedBytes == 100 << 20)
   }
 
+  @Test func aSlowRoundOutlastsSnapshots() {
+    var schedule = schedule
+    for time in [0, 5_000] {
+      schedule.measured(Self.facts(sparse: 100, .none), now: UInt64(time) * millisecond)
+    }
+    for time in [5_000, 5_200] {
+      schedule.noteStep(isBlocked: true, now: UInt64(time) * millisecond)
+    }
+    #expect(schedule.isRunning && schedule.expectedBytes == 0)
+    #expect(schedule.nextStep == 5_700 * millisecond)
+    schedule.noteStep(isBlocked: false, now: 5_700 * millisecond)
+    #expect(schedule.expectedBytes == 100 << 20)
+  }
+
   @Test func aRoundThatFreesNothingIsOnlyRepeatedForNewHoles() {
     var schedule = schedule
     schedule.measured(Self.facts(sparse: 100, .nearLimit), now: 0)

@@ -1,5 +1,6 @@
 import CKVSharedBlock
 import Dispatch
+import Glibc
 import KVEventLoop
 import Testing
 
@@ -44,6 +45,17 @@ struct SharedBlockTests {
       #expect(before.waiting == 0 && before.empty == before.resident)
       #expect(shardkv_slabs_trim(0, 10) && !shardkv_slabs_trim(1 << 20, .max))
       #expect((900_000...1 << 20).contains(shardkv_blocks_memory().resident))
+    }
+  }
+
+  @Test func aLargeBlockReturnsItsPagesAtOnce() async {
+    await #expect(processExitsWith: .success) {
+      let (blocks, page) = (make(3, size: 60_000), sysconf(Int32(_SC_PAGESIZE)))
+      for block in blocks { memset(block + 4, 1, 59_996) }
+      release([blocks[1]])
+      var state: UInt8 = 1
+      let middle = blocks[1] + 30_000 - Int(bitPattern: blocks[1] + 30_000) % page
+      #expect(mincore(middle, 1, &state) == 0 && state & 1 == 0)
     }
   }
 

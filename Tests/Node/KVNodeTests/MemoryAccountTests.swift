@@ -223,12 +223,26 @@ struct MemoryAccountTests {
     var process = Process(evicts: evicts)
     process.measure(data: 200)
     while !process.account.holdsWrites { process.account.reserve(entry: 100 << 10) }
+    // This one was admitted in the same turn.
+    process.account.reserve(entry: 100 << 10)
+    process.facts.lastIndex = LogIndex(9)
+    process.measure(data: 200)
     var passed = 0
     while process.account.passingWriteBytes > 0 {
       process.account.reserve(entry: 1_024)
       passed += 1
     }
     #expect(passed == (evicts ? 64 : 0))
+  }
+
+  @Test func shortWritesPassWhileASnapshotFillsTheProcess() {
+    var cache = Process(evicts: true)
+    cache.measure(data: 200)
+    cache.facts.isRetaining = true
+    cache.measure(data: 200, more: 36)
+    #expect(cache.account.isProcessFull && cache.account.passingWriteBytes > 0)
+    cache.measure(data: 200, more: 40)
+    #expect(cache.account.passingWriteBytes == 0)
   }
 
   @Test func aCacheEvictsMoreAndMoreForALargeRequest() {
