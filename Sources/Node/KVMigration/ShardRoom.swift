@@ -3,7 +3,7 @@ import ShardKV
 /// How much more data a leader can take from other groups.
 package struct ShardRoom: Sendable {
   /// What a key with a deadline takes in memory besides its name and value, in bytes.
-  private static let keyOverhead = 170.0
+  private static let keyOverhead = 70.0
   /// The memory for each byte of names and values: at least, and if no copy has begun.
   private static let factors = 1.2...2.0
 

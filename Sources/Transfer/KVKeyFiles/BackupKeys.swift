@@ -93,7 +93,7 @@ package struct BackupKeys: RestoreSource {
   }
 
   /// What the store needs for each key besides its name and value, in bytes.
-  private static let keyOverheadMin = 48
+  private static let keyOverheadMin = 40
 
   /// Reads all remaining keys, and returns the sorted numbers of the databases in which a name has
   /// this prefix.

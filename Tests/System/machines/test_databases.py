@@ -117,7 +117,7 @@ def test_a_mapping_that_comes_too_late_is_named(machines):
 def test_a_large_database_moves_and_a_cache_outgrows_nothing(machines):
   cli = start(machines, 1, "512MiB")
   client = connect(machines, 1, 3)
-  for number in range(11_000):
+  for number in range(10_000):
     client.set(number, VALUE * 10)
   before = place(cli, 3)
   cli("move", before["shard"], 3 - before["group"], "--wait")

@@ -4,11 +4,12 @@ import contextlib
 import json
 import pathlib
 import signal
+import socket
 
 import pytest
 import redis
 
-from processes import CLIENT, PATIENCE, SERVER, wait_for
+from processes import CLIENT, PATIENCE, SERVER, until, wait_for
 
 
 class Machines:
@@ -32,7 +33,17 @@ class Machines:
   def end(self, number, how=signal.SIGKILL):
     process = self.processes.pop(number)
     process.send_signal(how)
-    return process.wait(PATIENCE)
+    code = process.wait(PATIENCE)
+    # The replicas of a killed supervisor end a moment later, unless a test has stopped them.
+    until(lambda: self.is_free(number), 10)
+    return code
+
+  def is_free(self, number):
+    with socket.socket() as probe, contextlib.suppress(OSError):
+      probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+      probe.bind((f"127.0.0.{number}", self.base + 399))
+      return True
+    return False
 
   def client(self, number):
     return redis.Redis(f"127.0.0.{number}", self.base + 399, retry=None, socket_timeout=15)
