@@ -93,6 +93,25 @@ struct LargeScenarios {
     #expect(answers.replies.count == 6)
   }
 
+  /// Otherwise all of them would go through the log, and find their key locked.
+  @Test func theWritesOfATransactionPassLongCommandsOnItsKeys() throws {
+    let stage = try TransactionLab(groups: 2, replicas: 3)
+    let (queue, counter) = (try stage.keys(of: 1)[0], try stage.keys(of: 2)[0])
+    let (job, plain, both) = (String(Self.long.prefix(1 << 20)), Answers(), Answers())
+    let clients = try (0..<12).map { _ in try stage.client(at: 1) }
+    let other = try stage.client(at: 2)
+    let before = try #require(stage.leader(1).node?.observation.lastIndex).rawValue
+    for client in clients { client.begin("RPUSH \(queue) \(job)", then: plain.add) }
+    other.begin(["MULTI", "INCR \(counter)", "RPUSH \(queue) \(job)", "EXEC"]) {
+      if let answer = $0.last { both.add(answer) }
+    }
+    try stage.lab.require("all answers") { plain.replies.count == 12 && both.replies.count == 1 }
+    let entries = try #require(stage.leader(1).node?.observation.lastIndex).rawValue - before
+    // Each command takes six entries.
+    #expect(entries < 19 * 6)
+    #expect(try other.ask("LLEN \(queue)") == .integer(13))
+  }
+
   /// If other writes could overtake its entries, the script would have to run again and again.
   @Test func aScriptWritesMuchWhileOthersWriteToItsShard() throws {
     let lab = try Self.lab()

@@ -30,6 +30,12 @@ struct LongProposals: Sendable {
       (self.proposal, self.growth) = (proposal, growth)
     }
 
+    /// Whether it ends a transaction over several groups. It passes other commands, which would
+    /// otherwise go through the log only to find its keys locked.
+    var holdsLocks: Bool {
+      proposal.requester.origin == .coordinator || LockStep.isResolution(Array(rest.prefix(3)))
+    }
+
     /// How many bytes are in the log.
     var offset: Int { count - rest.count }
   }
@@ -66,7 +72,10 @@ struct LongProposals: Sendable {
   }
 
   mutating func add(_ command: Command, to lane: Lane) {
-    queues[Int(lane.rawValue)].append(command)
+    let queue = Int(lane.rawValue)
+    // The first one may have begun.
+    let next = command.holdsLocks ? queues[queue].dropFirst().firstIndex { !$0.holdsLocks } : nil
+    queues[queue].insert(command, at: next ?? queues[queue].count)
     count += 1
   }
 

@@ -61,7 +61,7 @@ struct Participant: Sendable {
   /// What is known about overdue locks.
   private(set) var delays: [TransactionID: Delay] = [:]
   private(set) var memory = TransactionMemory()
-  /// Large or overdue transactions whose writes have arrived, and are being carried out.
+  /// The transactions whose writes have arrived, and are being carried out.
   private var resolving: Set<TransactionID> = []
   /// The shards with overdue locks.
   private(set) var overdueShards: Set<ShardID> = []
@@ -147,7 +147,7 @@ struct Participant: Sendable {
   mutating func resolve(
     _ id: TransactionID, serial: UInt64, _ commands: KeyedCommands, for requester: Requester
   ) {
-    if memory.hasPromised(to: id) || delays[id] != nil { resolving.insert(id) }
+    resolving.insert(id)
     actions.append(.propose(requester, .resolve(id, serial: serial, commands)))
   }
 

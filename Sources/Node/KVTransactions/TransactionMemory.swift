@@ -14,8 +14,6 @@ struct TransactionMemory: Sendable {
   /// What this leader has promised to the transactions that have its locks.
   private var promised: [TransactionID: Int] = [:]
 
-  func hasPromised(to id: TransactionID) -> Bool { promised[id] != nil }
-
   /// What a transaction must reserve; 0: it is small enough for the reserve of the node.
   static func bytes(of preparation: Preparation, _ machine: ShardGroupMachine) -> Int {
     var growth = GrowthEstimate(isRetaining: true)

@@ -37,7 +37,7 @@ def by_mixed_transactions(client, keys, job):
 def test_producers_of_large_jobs_wait(start_store, size, add):
   replicas = size(1, 3)
   store = start_store(groups=2, replicas=replicas, controllers=1, routing="proxy")
-  keys = [f"{{{store.tag_of(group)}}}:queue" for group in (1, 2)]
+  keys = [f"{store.tag_of(group)}:queue" for group in (1, 2)]
   nodes = store.redis()[:2 * replicas]
   job = b"j" * (1 << 20)
 
