@@ -136,7 +136,6 @@ extension Node {
 
   /// Answers the reads that have waited for their connections, as far as these take more.
   mutating func serveBacklog() {
-    guard !waiters.backlog.isEmpty else { return }
     let readers = waiters.backlog
     waiters.backlog = []
     for reader in readers where callers.contains(reader.requester.connection) { serve(reader) }

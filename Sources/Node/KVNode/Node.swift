@@ -129,8 +129,8 @@ package struct Node: Sendable {
     beginReads()
     proposeClock()
     settle()
-    if proposeParts() { settle() }
-    serveBacklog()
+    if waiters.long.count > 0, proposeParts() { settle() }
+    if !waiters.backlog.isEmpty { serveBacklog() }
     if !waiters.slow.isEmpty { serveSlowReads() }
     if !waiters.locked.isEmpty { serveLockedReads() }
     if !waiters.blocked.isEmpty { resumeBlocked() }
@@ -143,7 +143,7 @@ package struct Node: Sendable {
     if isUpkeepDue { upkeepAfterRequests() }
     updateFreshness()
     flushJournal()
-    drain()
+    if succession.drainDeadline != nil { drain() }
     demand = service.demand
     raft.hasListeners = demand.hasListeners
     if demand.pausesCommits != raft.pausesCommits { raft.pauseCommits(demand.pausesCommits) }
@@ -311,8 +311,13 @@ package struct Node: Sendable {
   }
 
   /// Logs changes of the role, and answers clients whose requests may never finish.
+  @inline(__always)
   private mutating func noteRole() {
-    guard raft.role != told.role || raft.term != told.term else { return }
+    if raft.role != told.role || raft.term != told.term { noteNewRole() }
+  }
+
+  @inline(never)
+  private mutating func noteNewRole() {
     let led = told.role == .leader
     if raft.role == .leader {
       counters.leaderships += 1
