@@ -11,7 +11,7 @@ struct ClockWatch: Sendable {
   /// The most entries that are proposed together for their stamps.
   static let entriesMax: UInt64 = 64
   /// The most that they remove together, in small keys. Nothing else happens while they do.
-  static let workMax = 8_192
+  static let workMax = 4_096
 
   var isFar = false
   /// The last entry that was proposed only for its stamp.
